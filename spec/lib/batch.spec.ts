@@ -21,7 +21,7 @@ const batchOf = (index: number, of: readonly Uint8Array[]): Batch => ({
 })
 
 describe('pack and unpack', () => {
-  it('what is packed comes out as it went in', () => {
+  it('unpacking returns the payloads that were packed', () => {
     fc.assert(
       fc.property(payloads, (of) => {
         expect(unpack(batchOf(3, of))).toEqual(of)

@@ -70,7 +70,7 @@ describe('votes', () => {
     expect(cluster.wire.map(({ message }) => message)).toEqual([vote(1, false)])
   })
 
-  it('each voter counts once, however often it says yes [bug 66]', () => {
+  it('each voter counts once, however often it grants its vote [bug 66]', () => {
     const server = candidate({ voters: 'abcde' })
     for (let i = 0; i < 5; i++) server.receive('b', vote(1))
     expect(server.role).toBe('candidate')
@@ -78,7 +78,7 @@ describe('votes', () => {
     expect(server.role).toBe('leader')
   })
 
-  it('an election starts with an empty tally: yeses of the one before do not count [bug 66]', () => {
+  it('votes of an earlier election do not count [bug 66]', () => {
     const server = candidate({ voters: 'abcde' })
     server.receive('b', vote(1))
     server.take({ type: 'electionTimeout' })
@@ -90,19 +90,19 @@ describe('votes', () => {
     expect(server.role).toBe('candidate')
   })
 
-  it('yeses to a question in advance do not elect', () => {
+  it('pre-votes elect no leader', () => {
     const server = candidate({ voters: 'abcde' })
     for (const id of ['b', 'c', 'd', 'e']) server.receive(id, voteAhead(1))
     expect(server.role).toBe('candidate')
   })
 
-  it('a real vote is no answer to a question in advance', () => {
+  it('a vote does not count as a pre-vote', () => {
     const server = precandidate({ term: 3 })
     server.receive('b', vote(3))
     expect(server.role).toBe('precandidate')
   })
 
-  it('a yes to a question of an earlier term does not start a campaign', () => {
+  it('a pre-vote of an earlier term does not start a campaign', () => {
     const server = precandidate({ voters: 'abcde', term: 3 })
     server.receive('b', voteAhead(4))
     server.receive('c', voteAhead(3))
@@ -119,7 +119,7 @@ describe('votes', () => {
     expect(server.role).toBe('follower')
   })
 
-  it('who is not a voter neither campaigns nor is counted', () => {
+  it('a server without a vote neither campaigns nor counts', () => {
     const outsider = follower({ id: 'z' })
     expect(outsider.take({ type: 'electionTimeout' }).send).toEqual([])
     expect(outsider.role).toBe('follower')
@@ -130,36 +130,39 @@ describe('votes', () => {
   })
 })
 
-describe('asking in advance (thesis §9.6)', () => {
+describe('pre-vote (thesis §9.6)', () => {
   it.each([
     ['follower', follower({ term: 3, vote: 'c', log: [1] })],
     ['precandidate', precandidate({ term: 3, vote: 'c', log: [1] })],
     ['candidate', candidate({ term: 2, log: [1] })],
     ['leader', leader({ term: 2, log: [1] })],
-  ])('neither the question nor a yes moves term or vote of a %s [bug 42]', (_, server) => {
-    const { term, vote: voted, log } = server.state
-    for (const asked of [2, 3, 4, 5, 99]) {
-      expect(server.receive('b', askAhead(asked, 9, 3)).save).toBeUndefined()
-      // The yes for which a precandidate waits would begin its campaign.
-      const isAwaited = server.role === 'precandidate' && asked === term + 1
-      if (!isAwaited) expect(server.receive('b', voteAhead(asked)).save).toBeUndefined()
-    }
-    expect(server.state).toMatchObject({ term, vote: voted, log })
-  })
+  ])(
+    'neither a pre-vote request nor its reply changes the term or vote of a %s [bug 42]',
+    (_, server) => {
+      const { term, vote: voted, log } = server.state
+      for (const asked of [2, 3, 4, 5, 99]) {
+        expect(server.receive('b', askAhead(asked, 9, 3)).save).toBeUndefined()
+        // The yes for which a precandidate waits would begin its campaign.
+        const isAwaited = server.role === 'precandidate' && asked === term + 1
+        if (!isAwaited) expect(server.receive('b', voteAhead(asked)).save).toBeUndefined()
+      }
+      expect(server.state).toMatchObject({ term, vote: voted, log })
+    },
+  )
 
-  it('several may hear yes at once: the answer spends no vote', () => {
+  it('a server may grant pre-votes to several candidates', () => {
     const server = follower({ term: 1 })
     expect(messagesOf(server.receive('b', askAhead(2)))).toEqual([voteAhead(2)])
     expect(messagesOf(server.receive('c', askAhead(2)))).toEqual([voteAhead(2)])
   })
 
-  it('a candidate answers the question of another, of its own term or the next one [bug 41]', () => {
+  it('a candidate replies to pre-vote requests for its own term and the next one [bug 41]', () => {
     const server = candidate({ term: 1 })
     expect(messagesOf(server.receive('b', askAhead(2, 5, 1)))).toEqual([voteAhead(2, false)])
     expect(messagesOf(server.receive('b', askAhead(3, 5, 1)))).toEqual([voteAhead(3)])
   })
 
-  it('one stuck candidate and one with the longer log that asks in advance end with a leader [bug 41]', () => {
+  it('a stuck candidate and a pre-candidate with a longer log elect a leader [bug 41]', () => {
     const cluster = new Cluster('abc', {}, { a: [1], b: [1, 1], c: [1, 1] })
     cluster.timeout('a')
     cluster.settle('c')
@@ -206,7 +209,7 @@ describe('asking in advance (thesis §9.6)', () => {
     },
   )
 
-  it('a server cut off asks for ever and raises no term, so it unseats nobody when it returns', () => {
+  it('an isolated server never raises its term, so it deposes no leader when it returns', () => {
     const cluster = new Cluster('abc')
     cluster.elect('a')
     for (let i = 0; i < 5; i++) {
@@ -219,7 +222,7 @@ describe('asking in advance (thesis §9.6)', () => {
     expect(cluster.server('c').state.term).toBe(1)
   })
 
-  it('without the option a timeout campaigns at once, and alone there is nobody to ask', () => {
+  it('a server campaigns at once if pre-vote is off, or if it is the only voter', () => {
     expect(candidate({ preVote: false }).state.term).toBe(1)
     const alone = follower({ voters: 'a' })
     alone.take({ type: 'electionTimeout' })
@@ -227,7 +230,7 @@ describe('asking in advance (thesis §9.6)', () => {
   })
 })
 
-describe('loyalty to a leader that is heard (thesis §4.2.3)', () => {
+describe('leader stickiness (thesis §4.2.3)', () => {
   const heard = (options = {}) => {
     const server = follower({ term: 1, ...options })
     server.receive('b', heartbeat(1))
@@ -244,21 +247,21 @@ describe('loyalty to a leader that is heard (thesis §4.2.3)', () => {
     expect(server.state).toMatchObject({ term: 5, vote: 'c' })
   })
 
-  it('a question in advance is refused meanwhile', () => {
+  it('a follower that hears its leader refuses pre-votes', () => {
     const server = heard()
     expect(messagesOf(server.receive('c', askAhead(2)))).toEqual([voteAhead(1, false)])
     server.now += 100
     expect(messagesOf(server.receive('c', askAhead(2)))).toEqual([voteAhead(2)])
   })
 
-  it('the leader itself is heard out when it asks: it leads no longer [bug 45]', () => {
+  it('stickiness does not hold against the leader itself, once it campaigns [bug 45]', () => {
     const server = heard()
     expect(messagesOf(server.receive('b', askAhead(2)))).toEqual([voteAhead(2)])
     server.receive('b', ask(2))
     expect(server.state).toMatchObject({ term: 2, vote: 'b' })
   })
 
-  it('a leader that has just heard a quorum is loyal to itself, one that has not gives way', () => {
+  it('a leader is sticky only while it hears a quorum', () => {
     const server = leader({ voters: 'abcde' })
     server.now += 99
     server.receive('b', { type: 'heartbeatReply', term: 1, round: 0 })
@@ -269,7 +272,7 @@ describe('loyalty to a leader that is heard (thesis §4.2.3)', () => {
     expect(server.role).toBe('follower')
   })
 
-  it('who has just started, or asks itself, is loyal to nobody', () => {
+  it('a server that has just started, or that campaigns, is not sticky', () => {
     expect(messagesOf(follower().receive('c', askAhead(1)))).toEqual([voteAhead(1)])
     expect(messagesOf(precandidate().receive('c', askAhead(1)))).toEqual([voteAhead(1)])
   })
@@ -278,7 +281,7 @@ describe('loyalty to a leader that is heard (thesis §4.2.3)', () => {
 describe('a leader cut off from its quorum (thesis §6.2)', () => {
   const timeout = { type: 'quorumTimeout' } as const
 
-  it('steps down in its term after the longest election timeout, and its own reads are told [bug 71]', () => {
+  it('steps down in its term after the longest election timeout, and fails its reads [bug 71]', () => {
     const server = leader({ voters: 'abcde' })
     server.now += 100
     server.receive('b', { type: 'heartbeatReply', term: 1, round: 0 })
@@ -302,7 +305,7 @@ describe('a leader cut off from its quorum (thesis §6.2)', () => {
     expect(server.role).toBe('follower')
   })
 
-  it('goes on while a quorum, itself among it, answers, even from one server of three', () => {
+  it('keeps leading while a quorum replies, itself included', () => {
     const server = leader()
     for (let i = 0; i < 5; i++) {
       server.now += 199
@@ -315,7 +318,7 @@ describe('a leader cut off from its quorum (thesis §6.2)', () => {
   it.each([
     ['an acknowledgement', { type: 'appended', term: 1, match: 0 }],
     ['a refusal', { type: 'rejected', term: 1, prevIndex: 0, hintIndex: 0, hintTerm: 0 }],
-  ] as const)('%s is an answer as well', (_, message) => {
+  ] as const)('counts %s as a reply', (_, message) => {
     const server = leader()
     server.now += 150
     server.receive('b', message)
@@ -324,7 +327,7 @@ describe('a leader cut off from its quorum (thesis §6.2)', () => {
     expect(server.role).toBe('leader')
   })
 
-  it('without the option it never does, and for a single voter there is nothing to miss', () => {
+  it('never steps down without checkQuorum, or as the only voter', () => {
     for (const server of [leader({ checkQuorum: false }), leader({ voters: 'a' })]) {
       server.now += 10_000
       server.take(timeout)
@@ -332,7 +335,7 @@ describe('a leader cut off from its quorum (thesis §6.2)', () => {
     }
   })
 
-  it('a leader that has stepped down can lead again, and then takes in commands [bug 43]', () => {
+  it('can lead again after it stepped down, and then accepts commands [bug 43]', () => {
     const cluster = new Cluster('abc')
     cluster.elect('a')
     cluster.pass(200)
@@ -368,7 +371,7 @@ describe('the moment of election', () => {
     expect(server.state.commitIndex).toBe(2)
   })
 
-  it('its first entry is empty, of its own term, and is sent at once', () => {
+  it('a new leader sends an empty entry of its own term at once', () => {
     const server = candidate({ log: [1, 1] })
     const step = server.receive('b', vote(2))
     expect(step.save?.batches).toMatchObject([{ index: 3, term: 2, kind: 'noop', count: 1 }])

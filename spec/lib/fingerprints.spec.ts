@@ -35,14 +35,14 @@ function led(): Server {
   return server
 }
 
-/** What the leader says with its next sixteen pulses besides. */
+/** What the leader says with its next sixteen heartbeats besides. */
 const told = (server: Server) =>
   Array.from({ length: 16 }, () => server.take({ type: 'heartbeatTimeout' }))
     .flatMap(({ send }) => send)
     .filter(({ message }) => message.type === 'fingerprint')
 
 describe('a leader', () => {
-  it('tells each follower its latest fingerprint, with every sixteenth pulse', () => {
+  it('sends its latest fingerprint with every sixteenth heartbeat', () => {
     const server = leader({ log: [1, 1] })
     expect(told(server)).toEqual([])
     apply(server, 2, [1, 'one'], [2, 'two'])
@@ -52,7 +52,7 @@ describe('a leader', () => {
     ])
   })
 
-  it('is not judged by what others say', () => {
+  it('ignores the fingerprints of other servers', () => {
     const server = leader({ log: [1, 1] })
     apply(server, 2, [2, 'two'])
     expect(() => server.receive('b', claim(2, 'other'))).not.toThrow()
@@ -70,27 +70,27 @@ describe('a follower', () => {
     expect(diverged.retryable).toBe(false)
   })
 
-  it('that has the same goes on', () => {
+  it("continues if its fingerprint equals the leader's", () => {
     const server = led()
     apply(server, 2, [2, 'own'])
     expect(messagesOf(server.receive('b', claim(2, 'own')))).toEqual([])
   })
 
-  it('compares when it has applied as much, also when more came with it [F9]', () => {
+  it('compares when it has applied that entry, also in the middle of a batch [F9]', () => {
     const server = led()
     server.receive('b', claim(2, 'other'))
     apply(server, 1, [1, 'one'])
     expect(() => apply(server, 3, [2, 'own'], [3, 'three'])).toThrow(Diverged)
   })
 
-  it('that is always behind waits for the first that it heard of [F9]', () => {
+  it('that always lags keeps the first fingerprint that it received, and compares that [F9]', () => {
     const server = led()
     server.receive('b', claim(2, 'other'))
     server.receive('b', claim(3, 'three'))
     expect(() => apply(server, 2, [2, 'own'])).toThrow(Diverged)
   })
 
-  it('waits for another when it took none there', () => {
+  it('waits for the next fingerprint if it took none at that entry', () => {
     const server = led()
     server.receive('b', claim(2, 'other'))
     apply(server, 3, [3, 'three'])
@@ -98,21 +98,21 @@ describe('a follower', () => {
     expect(() => server.receive('b', claim(3, 'other'))).toThrow(Diverged)
   })
 
-  it('remembers the last 64 for a leader that applies more slowly', () => {
+  it('remembers its last 64 fingerprints for a leader that applies more slowly', () => {
     const server = led()
     for (let index = 1; index <= 65; index++) apply(server, index, [index, `${index}`])
     expect(() => server.receive('b', claim(1, 'other'))).not.toThrow()
     expect(() => server.receive('b', claim(2, 'other'))).toThrow(Diverged)
   })
 
-  it('believes its leader alone, in its present term', () => {
+  it('accepts fingerprints only from its leader, in the current term', () => {
     const server = led()
     apply(server, 2, [2, 'own'])
     expect(() => server.receive('c', claim(2, 'other'))).not.toThrow()
     expect(() => server.receive('b', claim(2, 'other', 1))).not.toThrow()
   })
 
-  it('that has no state to speak of, as a witness, does not compare', () => {
+  it('without a state, such as a witness, does not compare', () => {
     const server = led()
     const members = { ...server.state.members, witnesses: ['a'] }
     server.state = {

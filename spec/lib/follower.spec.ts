@@ -42,7 +42,7 @@ describe('entries arrive', () => {
     expect(server.saveAll()).toEqual([appended(3, 1)])
   })
 
-  it('a conflict cuts the log there and nowhere else; what comes instead is in the same save', () => {
+  it('a conflict truncates the log at that entry, and the new entries are in the same save', () => {
     const server = follower({ log: [1, 2, 2, 2] })
     const { save } = server.receive('b', append(3, [1, 1], logOf([2, 3], 2)))
     expect(save?.batches).toMatchObject([{ index: 3, term: 3 }])
@@ -60,7 +60,7 @@ describe('entries arrive', () => {
     expect(entriesIn(server.state.log).map(({ text }) => text)).toEqual(['a', 'b', 'c', 'd'])
   })
 
-  it('a committed entry that would be replaced stops the server rather than the promise', () => {
+  it('a server stops rather than replace a committed entry', () => {
     const server = follower({ log: [1, 1], term: 2 })
     server.receive('b', append(2, [2, 1], [], 2))
     expect(() => server.receive('b', append(2, [1, 1], logOf([2], 2)))).toThrow(InvariantError)
@@ -118,15 +118,12 @@ describe('entries are refused', () => {
     ['an earlier term: the same index', [1, 1, 2], [3, 3], { hintIndex: 3, hintTerm: 2 }],
     ['nothing in common: the start', [2, 2], [2, 1], { hintIndex: 0, hintTerm: 0 }],
     ['an empty log: the start', [], [4, 2], { hintIndex: 0, hintTerm: 0 }],
-  ] as const)(
-    'and the refusal tells where the logs may still agree for %s',
-    (_, log, prev, hint) => {
-      const server = follower({ log, term: 4 })
-      expect(messagesOf(server.receive('b', append(4, prev)))).toEqual([
-        { type: 'rejected', term: 4, prevIndex: prev[0], ...hint },
-      ])
-    },
-  )
+  ] as const)('the refusal names where the logs may still agree, for %s', (_, log, prev, hint) => {
+    const server = follower({ log, term: 4 })
+    expect(messagesOf(server.receive('b', append(4, prev)))).toEqual([
+      { type: 'rejected', term: 4, prevIndex: prev[0], ...hint },
+    ])
+  })
 
   it('the hint is never behind an entry that the logs share', () => {
     const term = fc.integer({ min: 1, max: 4 })
@@ -168,7 +165,7 @@ describe('impossible appends are dropped and counted', () => {
     expect(termsIn(server.state.log)).toEqual([1])
   })
 
-  it('what is addressed to others, comes from itself, or from a stranger', () => {
+  it('a server drops messages for other servers, from itself, and from unknown peers', () => {
     const server = follower()
     server.take(received('b', 'c', heartbeat(1)))
     server.take(received('a', 'a', heartbeat(1)))
@@ -184,8 +181,8 @@ describe('impossible appends are dropped and counted', () => {
   })
 })
 
-describe('the pulse', () => {
-  it('is answered at once with its number, also while the disk is busy', () => {
+describe('a heartbeat', () => {
+  it('gets a reply with its round at once, also while the disk is busy', () => {
     const server = follower({ log: [1] })
     server.receive('b', append(1, [1, 1], logOf([1], 2)))
     expect(messagesOf(server.receive('b', heartbeat(1, 0, 7)))).toEqual([
@@ -193,7 +190,7 @@ describe('the pulse', () => {
     ])
   })
 
-  it('commits what the leader says, and never goes back', () => {
+  it('advances the commit index, and never lowers it', () => {
     const server = follower({ log: [1, 1, 1] })
     const steps = [2, 1, 3].map((commit) => server.receive('b', heartbeat(1, commit)))
     expect(steps.map(({ state }) => state.commitIndex)).toEqual([2, 2, 3])
@@ -204,7 +201,7 @@ describe('the pulse', () => {
     ])
   })
 
-  it('a restart commits nothing until a leader says so: not even what is on the disk [bug 61]', () => {
+  it('is needed after a restart before any entry on disk counts as committed [bug 61]', () => {
     const server = follower({ log: [1, 1, 1] })
     expect(server.state).toMatchObject({ commitIndex: 0, appliedIndex: 0 })
     server.receive('b', append(2, [1, 1], logOf([2], 2), 2))
@@ -212,7 +209,7 @@ describe('the pulse', () => {
     expect(termsIn(server.state.log)).toEqual([1, 2])
   })
 
-  it('whoever asks for votes in the same term follows the leader that it hears', () => {
+  it('makes a candidate of the same term follow the leader', () => {
     for (const server of [candidate({ term: 1 }), precandidate({ term: 2 })]) {
       server.receive('c', heartbeat(2))
       expect(server.state.role).toEqual({ type: 'follower', leader: 'c', pendingReads: [] })

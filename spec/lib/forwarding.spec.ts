@@ -25,7 +25,7 @@ const passing = carrying('forward')
 const accepting = carrying('forwarded')
 
 describe('a follower', () => {
-  it('passes on what is proposed to it, in one message for a turn, and hears where it lies', () => {
+  it('forwards the proposals of a turn in one message, and learns their positions', () => {
     const cluster = led()
     cluster.propose('b', 'x', 'y')
     const [passed] = cluster.wire.map(({ message }) => message as Forward)
@@ -36,7 +36,7 @@ describe('a follower', () => {
     expect(texts(cluster, 'c').slice(1)).toEqual(['x', 'y'])
   })
 
-  it('that has joined and knows of no configuration yet hears where it lies, too', () => {
+  it('that has joined and knows no configuration learns the positions, too', () => {
     const server = follower({ id: 'd', voters: '', term: 1, forward })
     server.receive('b', heartbeat(1))
     const [passed] = messagesOf(server.take(proposal(7, 'x')), 'b') as Forward[]
@@ -46,7 +46,7 @@ describe('a follower', () => {
     expect(server.receive('b', accepted).answers).toMatchObject([{ type: 'accepted', index: 9 }])
   })
 
-  it('keeps the kind of what it passes on', () => {
+  it('keeps the kind of a batch that it forwards', () => {
     const cluster = led()
     const { bytes } = batchOf(1, 1, ['x'])
     cluster.turn('b', { type: 'proposed', ticket: 7, kind: 'request', count: 1, bytes })
@@ -54,7 +54,7 @@ describe('a follower', () => {
     expect(cluster.server('a').state.log.batches.at(-1)).toMatchObject({ kind: 'request' })
   })
 
-  it('says who leads when it may not pass on, or knows no leader', () => {
+  it('names the leader if it may not forward, and refuses without a leader', () => {
     const without = led({ forward: false })
     without.propose('b', 'x')
     expect(without.wire).toEqual([])
@@ -64,7 +64,7 @@ describe('a follower', () => {
     expect(alone.answers).toMatchObject([{ type: 'notLeader', leader: undefined }])
   })
 
-  it('has so many bytes on their way and no more, until they are answered [bug 52]', () => {
+  it('limits the forwarded bytes that have no reply yet [bug 52]', () => {
     const cluster = led({ maxInflightBytes: 20 })
     for (const text of ['12345678', '12345678', 'y']) cluster.propose('b', text)
     expect(told(cluster)).toEqual(['overloaded'])
@@ -75,7 +75,7 @@ describe('a follower', () => {
     expect(told(cluster)).toEqual(['overloaded', 'accepted', 'accepted', 'accepted'])
   })
 
-  it('has so many batches on their way and no more', () => {
+  it('limits the forwarded batches that have no reply yet', () => {
     const cluster = led({ maxInflightMessages: 2 })
     for (const text of ['x', 'y', 'z']) cluster.propose('b', text)
     expect(told(cluster)).toEqual(['overloaded'])
@@ -86,7 +86,7 @@ describe('a message that is lost', () => {
   it.each([
     ['on its way to the leader', passing],
     ['on its way back', accepting],
-  ])('%s is made up for with the second pulse, and the batch is taken in once', (_, lost) => {
+  ])('%s is repeated at the second heartbeat, and the batch is appended once', (_, lost) => {
     const cluster = led()
     cluster.propose('b', 'x')
     cluster.propose('b', 'y')
@@ -136,7 +136,7 @@ describe('a leader', () => {
         ['forwarded', 'declined'].includes(message.type),
       )
 
-  it('takes in what comes twice once, and answers it as before [F1]', () => {
+  it('appends a repeated batch once, and repeats its reply [F1]', () => {
     const server = leader()
     const [once] = repliesOf(server.receive('b', passed(0)).send)
     const last = server.state.log.lastIndex
@@ -145,7 +145,7 @@ describe('a leader', () => {
     expect(server.state.log.lastIndex).toBe(last)
   })
 
-  it('leaves what comes too early for later, so that batches keep their order [F1]', () => {
+  it('postpones a batch that arrives early, so that batches keep their order [F1]', () => {
     const server = leader()
     const { lastIndex } = server.state.log
     expect(repliesOf(server.receive('b', passed(1)).send)).toEqual([])
@@ -154,7 +154,7 @@ describe('a leader', () => {
     expect(replies).toMatchObject([{ index: lastIndex + 1 }, { index: lastIndex + 2 }])
   })
 
-  it('says the same of what it has declined, also when it could take it in by now', () => {
+  it('repeats a refusal, even if it could accept the batch by now', () => {
     const server = leader({ maxUncommittedBytes: 9 })
     server.take(proposal(1, '123456'))
     const [declined] = repliesOf(server.receive('b', passed(0)).send)
@@ -167,7 +167,7 @@ describe('a leader', () => {
     expect(repliesOf(server.receive('b', passed(0)).send)).toEqual([declined])
   })
 
-  it('forgets what it answered when the follower has heard of it, but not that it has come', () => {
+  it('forgets a reply that the follower has received, but still recognises the batch', () => {
     const server = leader()
     server.receive('b', passed(0))
     server.receive('b', passed(1, { lowest: 1 }))
@@ -177,7 +177,7 @@ describe('a leader', () => {
     expect(server.state.log.lastIndex).toBe(lastIndex)
   })
 
-  it('keeps the lives of a follower apart, and what an earlier one said is not taken in again', () => {
+  it('keeps the incarnations of a follower apart, and appends no batch of an earlier one again', () => {
     const server = leader()
     server.receive('b', passed(0, { channel: 1 }))
     server.receive('b', passed(0, { channel: 2 }))
@@ -188,7 +188,7 @@ describe('a leader', () => {
     expect(server.state.log.lastIndex).toBe(lastIndex + 1)
   })
 
-  it('that has stepped down says nothing: it may have taken the batch in', () => {
+  it('that has stepped down does not reply, because it may have appended the batch', () => {
     const server = leader()
     server.receive('b', passed(0))
     server.now += 1000
@@ -197,7 +197,7 @@ describe('a leader', () => {
     expect(server.receive('b', passed(0)).send).toEqual([])
   })
 
-  it('drops what no follower sends', () => {
+  it('drops invalid forwarded batches', () => {
     const server = leader()
     for (const more of [{ lowest: 2 }, { count: 0 }]) server.receive('b', passed(1, more))
     server.receive('b', passed(70_000))
@@ -205,8 +205,8 @@ describe('a leader', () => {
   })
 })
 
-describe('what a leader has not answered', () => {
-  it('when another leads is unknown, and may be in the log', () => {
+describe('a forwarded batch without a reply', () => {
+  it('has an unknown outcome once another server leads', () => {
     const cluster = led()
     cluster.propose('b', 'x')
     cluster.deliver(passing)
@@ -235,7 +235,7 @@ describe('what a leader has not answered', () => {
     expect(texts(cluster, 'c').slice(1)).toEqual(['x'])
   })
 
-  it('does not count for the next leader, whose answers are told apart', () => {
+  it('is not confused with the batches for the next leader', () => {
     const cluster = led()
     cluster.propose('b', 'x')
     cluster.deliver(passing)
@@ -248,14 +248,14 @@ describe('what a leader has not answered', () => {
     expect(cluster.answers[1]).toMatchObject({ type: 'accepted', term: 2 })
   })
 
-  it('is answered in the order in which it was passed on, whatever the order of the answers', () => {
+  it('is answered in the order of forwarding, whatever the order of the replies', () => {
     const cluster = led()
     cluster.propose('b', 'x')
     cluster.propose('b', 'y')
     cluster.deliver(passing)
     for (const envelope of [...cluster.take(accepting)].reverse()) cluster.hand(envelope)
     expect(cluster.answers).toMatchObject([{ type: 'accepted', index: 2 }])
-    for (let pulses = 0; pulses < 2; pulses++) {
+    for (let round = 0; round < 2; round++) {
       cluster.heartbeat('a')
       cluster.settle()
     }
@@ -263,7 +263,7 @@ describe('what a leader has not answered', () => {
   })
 })
 
-describe('a leader that cannot take anything in', () => {
+describe('a leader that cannot accept proposals', () => {
   it('tells the follower why', () => {
     const cluster = led()
     cluster.turn('a', { type: 'space', isShort: true })

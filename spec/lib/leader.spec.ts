@@ -71,14 +71,14 @@ describe('proposals', () => {
   it.each([
     ['follower', follower()],
     ['candidate', candidate()],
-  ])('a %s refuses them', (_, server) => {
+  ])('a %s refuses proposals', (_, server) => {
     expect(server.take(proposal(1, 'x'))).toMatchObject({
       answers: [{ type: 'notLeader', ticket: 1, leader: undefined }],
       save: undefined,
     })
   })
 
-  it('beyond its limit of uncommitted bytes a leader refuses, and takes in again once they are applied [bug 52]', () => {
+  it('a leader refuses proposals beyond its limit of uncommitted bytes, until entries are applied [bug 52]', () => {
     const server = inStep({ maxUncommittedBytes: 9 })
     const text = 'x'.repeat(6)
     expect(server.take(proposal(1, text)).answers).toMatchObject([{ type: 'accepted' }])
@@ -89,7 +89,7 @@ describe('proposals', () => {
     expect(server.take(proposal(3, text)).answers).toMatchObject([{ type: 'accepted' }])
   })
 
-  it('what is refused for its bytes is counted from the log itself, over any run of commits, losses and changes of leader [bug 52]', () => {
+  it('uncommitted bytes are counted from the log, over any commits, losses and changes of leader [bug 52]', () => {
     const act = fc.constantFrom('propose', 'commit', 'lose')
     fc.assert(
       fc.property(fc.array(act, { maxLength: 30 }), (acts) => {
@@ -119,7 +119,7 @@ describe('proposals', () => {
 })
 
 describe('windows', () => {
-  it('so many messages are in flight to one follower and no more; each acknowledgement makes room', () => {
+  it('the window limits the messages in flight to a follower, and each acknowledgement opens it', () => {
     const server = inStep({ maxInflightMessages: 2 })
     const sent = [1, 2, 3].map((i) => messagesOf(server.take(proposal(i, 'x')), 'b').length)
     expect(sent).toEqual([1, 1, 0])
@@ -127,7 +127,7 @@ describe('windows', () => {
     expect(indexesOf(next!)).toEqual([5])
   })
 
-  it('so many bytes are in flight and no more, whatever the number of messages', () => {
+  it('the window limits the bytes in flight, whatever the number of messages', () => {
     const server = inStep({ maxInflightBytes: 20 })
     const sent = [1, 2, 3, 4].map(
       (i) => messagesOf(server.take(proposal(i, '12345678')), 'b').length,
@@ -146,7 +146,7 @@ describe('windows', () => {
     expect(step.send.map(({ to }) => to)).toEqual(['c'])
   })
 
-  it('a message holds at most so many bytes, in whole batches; a larger batch travels alone', () => {
+  it('a message holds whole batches up to a limit in bytes, and a larger batch travels alone', () => {
     const server = inStep({ maxAppendBytes: 12 })
     const texts = ['1', '2', 'a large one, larger than the limit', '3', '4', '5']
     const step = server.take(...texts.map((text, i) => proposal(i, text)))
@@ -158,7 +158,7 @@ describe('windows', () => {
     })
   })
 
-  it('a follower that acknowledges what was not sent yet is not sent it', () => {
+  it('a leader skips unsent entries that the follower has acknowledged', () => {
     const server = leader({ log: [1, 1] })
     const step = server.receive('b', appended(2, 3))
     expect(step.send).toEqual([])
@@ -198,8 +198,8 @@ describe('windows', () => {
   })
 })
 
-describe('looking for where the logs agree', () => {
-  it('one message at a time, until the first acknowledgement; then as many as the window holds', () => {
+describe('probing', () => {
+  it('a leader sends one message at a time until the first acknowledgement, then fills the window', () => {
     const server = leader({ log: [1] })
     expect(server.progress('b')).toMatchObject({ probing: true, inflight: [{ last: 2 }] })
     expect(messagesOf(server.take(proposal(1, 'x')))).toEqual([])
@@ -217,7 +217,7 @@ describe('looking for where the logs agree', () => {
     expect(indexesOf(second!)).toEqual([3, 4, 5, 6, 7])
   })
 
-  it('entries from the middle of a batch are sent as what they are', () => {
+  it('a leader can send entries from the middle of a batch', () => {
     const server = follower({ log: [1], term: 4, voters: 'ab', preVote: false })
     server.receive(
       'b',
@@ -252,7 +252,7 @@ describe('looking for where the logs agree', () => {
     expect(cluster.terms('b')).toEqual([1, 1, 1, 2])
   })
 
-  it('while looking, only the refusal of the present question counts', () => {
+  it('only the refusal of the current probe counts', () => {
     const server = leader({ log: [1, 1, 1, 1] })
     server.receive('b', rejected(2, 4, [2, 1]))
     expect(server.progress('b').next).toBe(3)
@@ -289,7 +289,7 @@ describe('looking for where the logs agree', () => {
   })
 })
 
-describe('what was lost is found', () => {
+describe('lost messages', () => {
   const lossy = (options = {}) => {
     const cluster = new Cluster('ab', options)
     cluster.elect('a')
@@ -301,7 +301,7 @@ describe('what was lost is found', () => {
     ['the first', [0]],
     ['the last', [2]],
     ['all', [0, 1, 2]],
-  ])('%s of three appends: one pulse brings them back [bug 48]', (_, lost) => {
+  ])('one heartbeat recovers %s of three appends [bug 48]', (_, lost) => {
     const cluster = lossy()
     const appends = cluster.take(carrying('append'))
     appends.forEach((envelope, i) => lost.includes(i) || cluster.hand(envelope))
@@ -310,7 +310,7 @@ describe('what was lost is found', () => {
     expect(cluster.commitIndex('a')).toBe(4)
   })
 
-  it('all acknowledgements: one pulse brings them back, and no entry is sent again [bug 48]', () => {
+  it('one heartbeat recovers all acknowledgements, and no entry is sent again [bug 48]', () => {
     const cluster = lossy()
     cluster.deliver()
     for (const id of ['b', 'a']) for (let i = 0; i < 3; i++) cluster.save(id)
@@ -325,7 +325,7 @@ describe('what was lost is found', () => {
     expect(cluster.commitIndex('a')).toBe(4)
   })
 
-  it('a full window, all of it lost [bug 48]', () => {
+  it('a leader recovers from the loss of a full window [bug 48]', () => {
     const cluster = lossy({ maxInflightMessages: 2 })
     cluster.drop()
     cluster.heartbeat('a')
@@ -336,19 +336,22 @@ describe('what was lost is found', () => {
   it.each([
     ['one message', { maxInflightMessages: 1 }],
     ['fewer bytes than one batch has', { maxInflightBytes: 2 }],
-  ])('the first append of a term, when %s may be in flight [bug 48]', (_, options) => {
-    const cluster = new Cluster('ab', options)
-    cluster.lead('a')
-    cluster.drop()
-    cluster.settle()
-    for (let i = 0; i < 3; i++) {
-      cluster.heartbeat('a')
+  ])(
+    'a leader repeats the first append of a term, when %s may be in flight [bug 48]',
+    (_, options) => {
+      const cluster = new Cluster('ab', options)
+      cluster.lead('a')
+      cluster.drop()
       cluster.settle()
-    }
-    expect(cluster.commitIndex('a')).toBe(1)
-  })
+      for (let i = 0; i < 3; i++) {
+        cluster.heartbeat('a')
+        cluster.settle()
+      }
+      expect(cluster.commitIndex('a')).toBe(1)
+    },
+  )
 
-  it('nothing is asked of a follower that has answered everything', () => {
+  it('a follower that has acknowledged everything gets no probe', () => {
     const server = inStep()
     expect(server.receive('b', pulseReply(2)).send).toEqual([])
   })
@@ -362,14 +365,14 @@ describe('commits', () => {
     expect(entriesOf(committed).map(({ index }) => index)).toEqual([1, 2, 3])
   })
 
-  it('a pulse tells a follower of a commit only as far as the follower is known to hold it', () => {
+  it('a heartbeat commits only entries that the follower has acknowledged', () => {
     const server = inStep({ log: [1, 1, 1] })
     server.receive('b', appended(2, 4))
     const step = server.take({ type: 'heartbeatTimeout' })
     expect(messagesOf(step)).toMatchObject([{ commit: 4 }, { commit: 0 }])
   })
 
-  it('it is remembered since when a follower could know of a commit that it has not been told of', () => {
+  it('a leader remembers since when a follower waits to learn of a commit', () => {
     const server = inStep()
     expect(server.leader.commitUnsentSince).toBe(server.now)
     const since = server.now
@@ -380,7 +383,7 @@ describe('commits', () => {
     expect(server.leader.commitUnsentSince).toBeUndefined()
   })
 
-  it('a late follower learns of the commit with the next pulse [bug 48]', () => {
+  it('a late follower learns of the commit with the next heartbeat [bug 48]', () => {
     const cluster = new Cluster('abc')
     cluster.elect('a')
     cluster.propose('a', 'x')
@@ -391,7 +394,7 @@ describe('commits', () => {
     expect(cluster.servers.map(({ state }) => state.commitIndex)).toEqual([2, 2, 2])
   })
 
-  it('a leader deposed in the turn in which it took commands in still saves what it promised a ticket for', () => {
+  it('a leader that is deposed in the turn of a proposal still saves the entries that it accepted', () => {
     const server = inStep()
     const step = server.take(
       proposal(1, 'x'),

@@ -21,7 +21,7 @@ describe('a lease (thesis §6.4.1)', () => {
     expect(cluster.wire).toEqual([])
   })
 
-  it('lasts from the moment at which the pulse went out, not from its answer [F27]', () => {
+  it('begins when the heartbeat is sent, not when its reply arrives [F27]', () => {
     const cluster = new Cluster('abc', { lease: 90 })
     cluster.pass(200)
     cluster.elect('a')
@@ -34,7 +34,7 @@ describe('a lease (thesis §6.4.1)', () => {
     expect(reads(cluster)).toBe(false)
   })
 
-  it('is there only when a quorum has answered', () => {
+  it('needs the replies of a quorum', () => {
     const cluster = led()
     cluster.pass(90)
     cluster.heartbeat('a')
@@ -43,7 +43,7 @@ describe('a lease (thesis §6.4.1)', () => {
     expect(reads(cluster)).toBe(true)
   })
 
-  it('is void after a pause that is longer [bug 25]', () => {
+  it('expires during a pause that outlasts it [bug 25]', () => {
     const cluster = led()
     cluster.pass(200)
     cluster.timeout('b')
@@ -54,12 +54,12 @@ describe('a lease (thesis §6.4.1)', () => {
     expect(reads(cluster)).toBe(false)
   })
 
-  it('is void from the moment at which the leadership is handed over [bug 24]', () => {
+  it('ends when a leadership transfer begins [bug 24]', () => {
     const cluster = led()
     expect(reads(cluster)).toBe(true)
     cluster.transfer('a', 'b')
     expect(reads(cluster)).toBe(false)
-    // Its successor is told and silent: the lease does not come back with the leadership that it kept.
+    // The transfer target stays silent: the lease does not come back with the leadership that it kept.
     cluster.drop()
     cluster.pass(60)
     cluster.heartbeat('a')
@@ -70,7 +70,7 @@ describe('a lease (thesis §6.4.1)', () => {
     cluster.settle()
     cluster.heartbeat('a')
     cluster.settle()
-    // Nor later in this term: the word to the successor may still be on its way.
+    // Nor later in this term: the message to the target may still be on its way.
     expect(reads(cluster)).toBe(false)
   })
 
@@ -84,7 +84,7 @@ describe('a lease (thesis §6.4.1)', () => {
     expect(reads(cluster)).toBe(false)
   })
 
-  it('is kept by a voter that starts again and no longer knows what it has answered', () => {
+  it('is respected by a restarted voter, which has forgotten its replies', () => {
     const cluster = led()
     cluster.crash('b')
     cluster.restart('b')
@@ -100,7 +100,7 @@ describe('a lease (thesis §6.4.1)', () => {
     expect(reads(cluster)).toBe(false)
   })
 
-  it('is nobody’s unless it is wanted [F27]', () => {
+  it('is off by default [F27]', () => {
     const cluster = new Cluster('abc')
     cluster.elect('a')
     cluster.heartbeat('a')

@@ -132,7 +132,7 @@ describe('windows on a log', () => {
   })
 })
 
-describe('questions about a log', () => {
+describe('reading a log', () => {
   it('termAt is the term of the entry, 0 for index 0 and nothing after the last entry', () => {
     fc.assert(
       fc.property(oneWindow, ({ log, model }) => {
@@ -291,7 +291,7 @@ describe('a log that begins behind a snapshot', () => {
     )
   })
 
-  it('read gives what is there', () => {
+  it('read returns the entries that remain', () => {
     fc.assert(
       fc.property(oneCut, fc.nat(), fc.nat(40), (cut, at, count) => {
         const from = within(cut, at) + 1
@@ -324,7 +324,7 @@ describe('a log that begins behind a snapshot', () => {
     )
   })
 
-  it('indexBefore leaves so many bytes up to the index, and no batch more than it needs', () => {
+  it('indexBefore keeps the given bytes before the index, in as few batches as possible', () => {
     fc.assert(
       fc.property(oneCut, fc.nat(), fc.nat(120), (cut, at, bytes) => {
         const index = within(cut, at)

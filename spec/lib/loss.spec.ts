@@ -41,7 +41,7 @@ describe('a log whose last record was torn', () => {
   it.each([
     [true, 'rejected'],
     [false, 'DiskLost'],
-  ])('is sent it again, as no other is: %s', (isTorn, said) => {
+  ])('gets that record again: %s', (isTorn, said) => {
     const batches = [noop(1, 1), noop(2, 1)]
     const restored = { type: 'restored', at: 0, term: 1, vote: undefined, batches, isTorn } as const
     const { state } = reduce(initialState(configOf('a', 'abc')), [restored])
@@ -52,14 +52,14 @@ describe('a log whose last record was torn', () => {
   })
 })
 
-describe('a disk that has not what its server acknowledged', () => {
+describe('a disk that has lost acknowledged entries', () => {
   it.each([
     ['is empty', []],
     ['is an old copy', [1]],
     ['lacks the last write alone', [1, 1, 1]],
     ['has something else', [1, 1, 1, 1]],
   ])(
-    '%s: the next pulse stops the server, with the remedy [bug 32][bug 34][F23][F24]',
+    '%s: the next heartbeat stops the server, with the remedy [bug 32][bug 34][F23][F24]',
     (_, terms) => {
       const cluster = settled()
       restartWith(cluster, 'b', terms)
@@ -75,7 +75,7 @@ describe('a disk that has not what its server acknowledged', () => {
     },
   )
 
-  it('is found out by an append too, before anything is sent that would hide it [F24]', () => {
+  it('is detected by an append too, before new entries can hide the loss [F24]', () => {
     const cluster = settled()
     restartWith(cluster, 'b', [1])
     cluster.propose('a', 'x')
@@ -83,12 +83,12 @@ describe('a disk that has not what its server acknowledged', () => {
     expect(index).toBeGreaterThanOrEqual(4)
   })
 
-  it('is found out when the leader has forgotten the entry itself, behind its snapshot [F23]', () => {
+  it('is detected after the leader has compacted the entry [F23]', () => {
     const server = follower({ log: [1], term: 2 })
     expect(lost(() => server.receive('b', heartbeat(2, 3, 1, 0)))).toMatchObject({ index: 3 })
   })
 
-  it('is found out by a leader that leads again, about what was acknowledged to it before [F24]', () => {
+  it('is detected by a re-elected leader, from acknowledgements of its earlier term [F24]', () => {
     const cluster = settled()
     cluster.elect('c', 'b')
     restartWith(cluster, 'b', [])
@@ -100,7 +100,7 @@ describe('a disk that has not what its server acknowledged', () => {
   })
 })
 
-describe('a disk that keeps its promises', () => {
+describe('a disk that keeps all acknowledged entries', () => {
   it('is not suspected for a refusal that comes late', () => {
     const server = leader({ log: [1, 1] })
     server.receive('b', { type: 'appended', term: 2, match: 3 })
@@ -119,7 +119,7 @@ describe('a disk that keeps its promises', () => {
     expect(honest.state.commitIndex).toBe(3)
   })
 
-  it('is not suspected for what it only has not got yet', () => {
+  it('is not suspected for entries that it has not received yet', () => {
     const server = leader({ log: [1, 1] })
     server.receive('b', { type: 'appended', term: 2, match: 2 })
     const refusal = { type: 'rejected', term: 2, prevIndex: 3, hintIndex: 2, hintTerm: 1 } as const
@@ -127,7 +127,7 @@ describe('a disk that keeps its promises', () => {
     expect(types).not.toContain('heartbeat')
   })
 
-  it('has the entry whose term the leader has forgotten, and commits nothing by that', () => {
+  it('passes the check for an entry that the leader has compacted, and commits nothing by it', () => {
     const server = follower({ log: [1, 1, 1], term: 2 })
     server.receive('b', heartbeat(2, 3, 1, 0))
     expect(server.state.commitIndex).toBe(0)

@@ -4,7 +4,7 @@ import type { Term } from '../../lib/types.ts'
 import { Cluster } from './harness/cluster.ts'
 import { entriesOf, logOf } from './harness/entries.ts'
 
-describe('a disk that brings back what was overwritten', () => {
+describe('a disk that brings back overwritten entries', () => {
   it.each<[string, readonly Term[]]>([
     ['fewer', [1, 2, 2]],
     ['as many', [1, 2, 2, 2]],

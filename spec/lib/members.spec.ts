@@ -37,7 +37,7 @@ const text = '{"index":0,"voters":["a","b"],"outgoing":[],"learners":["c"],"addr
 const some = { ...initialConfiguration(['a', 'b'], { a: 'x:1' }), learners: ['c'] }
 
 describe('a configuration as bytes', () => {
-  it('comes back as it was', () => {
+  it('decodes to the configuration that was encoded', () => {
     fc.assert(
       fc.property(members, (any) => {
         expect(decodeMembers(encodeMembers(any))).toEqual(any)
@@ -45,7 +45,7 @@ describe('a configuration as bytes', () => {
     )
   })
 
-  it('can be read by people', () => {
+  it('is readable text', () => {
     expect(new TextDecoder().decode(encodeMembers(some))).toBe(text)
     expect(decodeMembers(utf8(text))).toEqual(some)
   })
@@ -76,23 +76,23 @@ describe('a configuration as bytes', () => {
     ['a witness that is no server', `${text.slice(0, -1)},"witnesses":["x"]}`],
     ['witnesses in another order', `${text.slice(0, -1)},"witnesses":["b","a"]}`],
     ['something besides', text.replace('"outgoing"', '"more":1,"outgoing"')],
-  ])('is none when it is %s', (_, broken) => {
+  ])('is invalid when it is %s', (_, broken) => {
     expect(broken).not.toBe(text)
     expect(decodeMembers(utf8(broken))).toBeUndefined()
   })
 
-  it('is none when it is not UTF-8', () => {
+  it('is invalid when it is not UTF-8', () => {
     const bytes = utf8(text)
     bytes[22] = 0xff
     expect(decodeMembers(bytes)).toBeUndefined()
   })
 
-  it('whatever the bytes, nothing is thrown', () => {
+  it('never makes the decoder throw', () => {
     fc.assert(fc.property(fc.uint8Array(), (bytes) => void decodeMembers(bytes)))
   })
 })
 
-describe('a plan', () => {
+describe('a membership change', () => {
   const abc = {
     ...initialConfiguration(['a', 'b', 'c'], { a: '1', b: '2', c: '3' }),
     learners: ['l'],

@@ -17,6 +17,6 @@ it.each([
   [undefined, 'undefined'],
   [{ message: 'from another realm' }, 'from another realm'],
   [{}, 'unknown error'],
-])('%s says %j', (thrown, message) => {
+])('the message of %s is %j', (thrown, message) => {
   expect(messageOf(thrown)).toBe(message)
 })

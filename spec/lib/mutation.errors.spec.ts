@@ -87,7 +87,7 @@ const cases: readonly (readonly [string, () => RaftError, string])[] = [
 ]
 
 describe('an error', () => {
-  it.each(cases)('says what became of the command: %s', (fate, make, message) => {
+  it.each(cases)('states the outcome of the command: %s', (fate, make, message) => {
     const error = make()
     expect(error).toBeInstanceOf(RaftError)
     expect(fateOf(error)).toBe(fate)
@@ -106,7 +106,7 @@ describe('an error', () => {
   })
 })
 
-describe('an option that cannot be', () => {
+describe('an invalid option', () => {
   const endless: Record<string, unknown> = {}
   endless['self'] = endless
 

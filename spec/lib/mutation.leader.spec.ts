@@ -21,7 +21,7 @@ function inStep(options: Parameters<typeof leader>[0] = {}): Server {
 describe('the limit of uncommitted bytes', () => {
   const answerTo = (server: Server, ticket: number) => server.take(ten(ticket)).answers[0]?.type
 
-  it('is one to be passed, not to be reached', () => {
+  it('applies when it is exceeded, not when it is reached', () => {
     const server = inStep({ maxUncommittedBytes: 10 })
     expect([1, 2, 3].map((ticket) => answerTo(server, ticket))).toEqual([
       'accepted',
@@ -65,12 +65,12 @@ describe('the window', () => {
   const sentToB = (server: Server, ...tickets: readonly number[]) =>
     messagesOf(server.take(...tickets.map(ten)), 'b').length
 
-  it('is full when as many bytes are in flight as may be', () => {
+  it('is full when the bytes in flight reach the limit', () => {
     const server = inStep({ maxInflightBytes: 10 })
     expect([sentToB(server, 1), sentToB(server, 2)]).toEqual([1, 0])
   })
 
-  it('is opened by an acknowledgement only for what that speaks of', () => {
+  it('is opened only for the entries that an acknowledgement covers', () => {
     const server = inStep({ maxInflightMessages: 2, maxAppendBytes: 10 })
     expect(sentToB(server, 1, 2, 3, 4)).toBe(2)
     const sent = messagesOf(server.receive('b', appended(3)), 'b')
@@ -95,18 +95,15 @@ describe('a refusal', () => {
     expect(again?.type === 'append' && entriesOf(again.batches)).toHaveLength(3)
   })
 
-  it.each([1, 2])(
-    'of acknowledged entry %i, while looking further on, tells of a loss',
-    (index) => {
-      const server = pipelining()
-      server.receive('b', rejected(4, 3, 2))
-      expect(server.progress('b')).toMatchObject({ match: 2, next: 4, probing: true })
-      server.receive('b', rejected(index, 0, 0))
-      expect(server.progress('b')).toMatchObject({ match: 0, next: 1, probing: true })
-    },
-  )
+  it.each([1, 2])('of acknowledged entry %i, during a later probe, reveals a loss', (index) => {
+    const server = pipelining()
+    server.receive('b', rejected(4, 3, 2))
+    expect(server.progress('b')).toMatchObject({ match: 2, next: 4, probing: true })
+    server.receive('b', rejected(index, 0, 0))
+    expect(server.progress('b')).toMatchObject({ match: 0, next: 1, probing: true })
+  })
 
-  it('that is old is a sign of life all the same', () => {
+  it('that is old still counts as contact', () => {
     const server = pipelining()
     server.receive('b', rejected(4, 3, 2))
     const before = server.progress('b')
@@ -115,7 +112,7 @@ describe('a refusal', () => {
     expect(server.progress('b')).toEqual({ ...before, contact: server.now })
   })
 
-  it('of what is committed takes no commit back, and sends one message at a time', () => {
+  it('of committed entries undoes no commit, and starts a probe', () => {
     const server = pipelining()
     server.saveAll()
     server.receive('b', appended(5))
@@ -127,8 +124,8 @@ describe('a refusal', () => {
   })
 })
 
-describe('a pulse', () => {
-  it('makes no read wait longer that waits for an earlier one', () => {
+describe('a heartbeat', () => {
+  it('does not delay a read that waits for an earlier round', () => {
     const server = inStep()
     server.take(ten(1))
     server.saveAll()
@@ -142,7 +139,7 @@ describe('a pulse', () => {
     ])
   })
 
-  it('leaves nothing untold, though a follower holds less than is committed', () => {
+  it('leaves no commit to announce, even if a follower lacks committed entries', () => {
     const server = inStep()
     expect(server.progress('c').match).toBe(0)
     server.take({ type: 'heartbeatTimeout' })

@@ -3,8 +3,8 @@ import { isPacked } from '../../lib/batch.ts'
 import { append, emptyLog, read } from '../../lib/log.ts'
 import { batchOf, logOf } from './harness/entries.ts'
 
-describe('a batch of a stranger', () => {
-  it('that names more payloads than it has bytes for is seen through at its end', () => {
+describe('a batch from the network', () => {
+  it('is invalid if it counts more payloads than its bytes hold', () => {
     let reads = 0
     const bytes = new Proxy(new Uint8Array(8), {
       get(target, key) {

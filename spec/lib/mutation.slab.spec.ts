@@ -20,7 +20,7 @@ describe('a slab', () => {
     expect(lengths).toEqual([...doubling, ...[1, 2, 4, 8, 16, 32, 64, 64].map((mib) => mib * MIB)])
   })
 
-  it('has room for a piece that is larger than itself', () => {
+  it('grows for an allocation that is larger than itself', () => {
     const slab = new Arena()
     slab.reserve(100 * KIB)
     expect(slab.bytes.length).toBe(100 * KIB)
@@ -38,7 +38,7 @@ describe('a slab', () => {
     expect(slab.bytes === bytes).toBe(false)
   })
 
-  it('takes an open piece along when it moves, and nothing of the one before it', () => {
+  it('copies only the open allocation when it moves', () => {
     const slab = new Arena()
     slab.reserve(64 * KIB)
     slab.add(Uint8Array.of(1, 2))

@@ -6,15 +6,15 @@ import { append, ask, heartbeat } from './harness/messages.ts'
 import { follower, leader, messagesOf, precandidate } from './harness/server.ts'
 
 /** What only mutation testing found to be said by no test. */
-describe('a message of a later term', () => {
-  it('is followed though it acknowledges more than this log has: it is about another log', () => {
+describe('an acknowledgement beyond the end of the log', () => {
+  it('is followed if its term is later, because it is about another log', () => {
     const server = leader({ log: [1] })
     expect(server.state.term).toBe(2)
     server.receive('b', { type: 'appended', term: 3, match: 99 })
     expect(server.state).toMatchObject({ term: 3, invalidMessages: 0, role: { type: 'follower' } })
   })
 
-  it('of this term that acknowledges more than this log has is dropped', () => {
+  it('is dropped if it is of the current term', () => {
     const server = leader({ log: [1] })
     server.receive('b', { type: 'appended', term: 2, match: 99 })
     expect(server.state).toMatchObject({ term: 2, invalidMessages: 1, role: { type: 'leader' } })
@@ -22,7 +22,7 @@ describe('a message of a later term', () => {
 })
 
 describe('a committed entry', () => {
-  it('that would be replaced is named', () => {
+  it('is named in the error when an append would replace it', () => {
     const server = follower({ log: [1, 1, 1] })
     server.receive('b', append(1, [3, 1], [], 2))
     expect(server.state.commitIndex).toBe(2)
@@ -32,7 +32,7 @@ describe('a committed entry', () => {
 })
 
 describe('an election', () => {
-  it('that is refused does not put off the one of who refuses', () => {
+  it('is not postponed by refusing a vote', () => {
     const server = follower({ log: [1, 1] })
     const { lastContact } = server.state
     server.now += 500
@@ -40,14 +40,14 @@ describe('an election', () => {
     expect(server.state).toMatchObject({ term: 2, vote: undefined, lastContact })
   })
 
-  it('is not begun by who leads, however long nobody was heard', () => {
+  it('is never begun by a leader, however long no peer replies', () => {
     const server = leader()
     server.now += 10_000
     expect(server.take({ type: 'electionTimeout' }).send).toEqual([])
     expect(server.role).toBe('leader')
   })
 
-  it('that two have won is named', () => {
+  it('with two winners ends in an error that says so', () => {
     const server = leader()
     expect(() => server.receive('b', heartbeat(1))).toThrow('b and a both lead in term 1')
   })
@@ -67,7 +67,7 @@ describe('several reads at once', () => {
     expect(messagesOf(step)).toMatchObject([reply(7, 1), reply(8, 1)])
   })
 
-  it('stay asked when another one is confirmed', () => {
+  it('stay pending when another one is confirmed', () => {
     const server = follower({ log: [1] })
     server.receive('b', heartbeat(1))
     for (const ticket of [7, 8]) server.take({ type: 'read', ticket })
@@ -88,7 +88,7 @@ describe('several reads at once', () => {
     expect(answersAt(2)).toEqual([{ type: 'readable', ticket: 8 }])
   })
 
-  it('of others are not told to this server’s own readers when it no longer leads', () => {
+  it('of followers are not answered to local callers when the leader steps down', () => {
     const server = leader()
     server.receive('b', { type: 'readIndex', term: 1, ticket: 7 })
     server.take({ type: 'read', ticket: 8 })
@@ -97,13 +97,13 @@ describe('several reads at once', () => {
     ])
   })
 
-  it('are none while it asks for votes, and so there is nothing to tell when that ends', () => {
+  it('are never pending at a candidate, so the end of a campaign answers none', () => {
     expect(precandidate().receive('b', heartbeat(1)).answers).toEqual([])
   })
 })
 
-describe('nobody', () => {
-  it('reaches nothing', () => {
+describe('an empty set of voters', () => {
+  it('reaches no index', () => {
     expect(reachedByQuorum(initialConfiguration([]), () => 1)).toBe(-Infinity)
   })
 })

@@ -16,13 +16,13 @@ const text = (priorities: string): string =>
 describe('a configuration with priorities', () => {
   const members = withPriorities(initialConfiguration(['a', 'b']), { b: 3, a: 0, z: 9 })
 
-  it('tells of its own servers only, and not of 0', () => {
+  it('lists only its own servers, and no priority of 0', () => {
     expect(members.priorities).toEqual({ b: 3 })
     expect([priorityOf(members, 'a'), priorityOf(members, 'b')]).toEqual([0, 3])
     expect([isOutranked(members, 'a'), isOutranked(members, 'b')]).toEqual([true, false])
   })
 
-  it('is written with them, and as ever where there are none', () => {
+  it('encodes them, and leaves the field out if there are none', () => {
     expect(new TextDecoder().decode(encodeMembers(members))).toBe(text(',"priorities":{"b":3}'))
     expect(decodeMembers(encodeMembers(members))).toEqual(members)
     const none = withPriorities(members, {})
@@ -30,12 +30,12 @@ describe('a configuration with priorities', () => {
     expect(Object.keys(decodeMembers(bytes(text('')))!)).not.toContain('priorities')
   })
 
-  it('puts no witness above anybody: it never leads', () => {
+  it('ignores the priority of a witness, which never leads', () => {
     const some = withPriorities(initialConfiguration(['a', 'b', 'c'], {}, ['c']), { b: 3, c: 9 })
     expect([isOutranked(some, 'a'), isOutranked(some, 'b')]).toEqual([true, false])
   })
 
-  it('knows no server by the name of a property that every object has', () => {
+  it('does not mistake a property of Object.prototype for a server', () => {
     expect(priorityOf(members, 'constructor')).toBe(0)
   })
 
@@ -49,7 +49,7 @@ describe('a configuration with priorities', () => {
     '{"a":-1}',
     'null',
     '[1]',
-  ])('is none with %s', (priorities) => {
+  ])('is invalid with %s', (priorities) => {
     expect(decodeMembers(bytes(text(`,"priorities":${priorities}`)))).toBeUndefined()
   })
 })
@@ -63,7 +63,7 @@ function led(priorities: Record<string, number>, voters = 'abc', joiners = ''): 
   return cluster
 }
 
-/** So much time passes, a pulse each 50 ms; what concerns `cut` is lost. */
+/** So much time passes, a heartbeat each 50 ms; what concerns `cut` is lost. */
 function live(cluster: Cluster, ms: number, ...cut: readonly string[]): void {
   for (let passed = 0; passed < ms; passed += 50) {
     cluster.pass(50)
@@ -82,7 +82,7 @@ const leader = (cluster: Cluster): string =>
 const STEADY = 2_000
 
 describe('a leader that a voter outranks', () => {
-  it('hands over to it when it has kept up for ten election timeouts, and not before', () => {
+  it('transfers leadership once that voter has kept up for ten election timeouts', () => {
     const cluster = led({ b: 1 })
     live(cluster, STEADY - 100)
     expect(leader(cluster)).toBe('a')
@@ -98,14 +98,14 @@ describe('a leader that a voter outranks', () => {
     expect(leader(cluster)).toBe('c')
   })
 
-  it('leads on when none is higher than its own', () => {
+  it('keeps leading when no priority is higher than its own', () => {
     const cluster = led({ a: 2, b: 2, c: 1 })
     live(cluster, 3 * STEADY)
     expect(leader(cluster)).toBe('a')
     expect(cluster.server('a').leader.priorityTarget).toBeUndefined()
   })
 
-  it('hands over to no learner, whatever its priority', () => {
+  it('never transfers to a learner, whatever its priority', () => {
     const cluster = led({}, 'abc', 'l')
     cluster.change('a', { learners: ['l'], priorities: { l: 9 } })
     cluster.settle()
@@ -113,7 +113,7 @@ describe('a leader that a voter outranks', () => {
     expect(leader(cluster)).toBe('a')
   })
 
-  it('waits anew for one that was silent in between', () => {
+  it('waits again if the voter was silent in between', () => {
     const cluster = led({ b: 1 })
     live(cluster, STEADY - 200)
     live(cluster, 400, 'b')
@@ -123,7 +123,7 @@ describe('a leader that a voter outranks', () => {
     expect(leader(cluster)).toBe('b')
   })
 
-  it('waits for one that is heard and does not keep up with what is committed [F21]', () => {
+  it('waits for a voter that replies but lags behind the commit index [F21]', () => {
     const cluster = led({ b: 1 })
     const isDone = (): boolean => cluster.wire.length === 0
     for (let i = 0; i < 100; i++) {
@@ -141,7 +141,7 @@ describe('a leader that a voter outranks', () => {
     expect(cluster.server('a').state.lastLed.priorityTransfer).toBeUndefined()
   })
 
-  it('does not hand over again soon to one that could not take it, and writes go on', () => {
+  it('does not repeat a failed transfer soon, and writes continue', () => {
     const cluster = led({ b: 1 })
     let told = 0
     const live200 = (ms: number): void => {
@@ -161,7 +161,7 @@ describe('a leader that a voter outranks', () => {
     expect(told).toBe(2)
   })
 
-  it('remembers that also when it leads again', () => {
+  it('remembers a failed transfer when it leads again', () => {
     const cluster = led({ b: 1 })
     live(cluster, STEADY + 300)
     expect(leader(cluster)).toBe('b')
@@ -175,7 +175,7 @@ describe('a leader that a voter outranks', () => {
     expect(leader(cluster)).toBe('b')
   })
 
-  it('finishes a change of members first', () => {
+  it('finishes a membership change first', () => {
     const cluster = led({ b: 1 }, 'abc', 'd')
     live(cluster, STEADY - 200)
     cluster.change('a', { voters: ['d'] })
@@ -185,7 +185,7 @@ describe('a leader that a voter outranks', () => {
     expect(leader(cluster)).toBe('b')
   })
 
-  it('does not hand over to a server whose disk is full', () => {
+  it('does not transfer to a server whose disk is full', () => {
     const cluster = led({ b: 1 })
     cluster.turn('b', { type: 'space', isShort: true })
     live(cluster, STEADY + 1_000)
@@ -212,7 +212,7 @@ describe('a change of priorities', () => {
     expect(cluster.server('c').state.members).not.toHaveProperty('priorities')
   })
 
-  it('comes with a newcomer, stays through joint configurations, and goes with whoever leaves', () => {
+  it('comes with a new server, stays through joint configurations, and ends with its removal', () => {
     const cluster = led({ b: 5 }, 'abc', 'd')
     cluster.change('a', { voters: ['d'], priorities: { d: 7 } })
     cluster.settle()

@@ -48,7 +48,7 @@ describe('quorum', () => {
     expect(reachedByQuorum(initialConfiguration([...'abc']), () => -Infinity)).toBe(-Infinity)
   })
 
-  it('nobody is no quorum', () => {
+  it('an empty set is no quorum', () => {
     expect(isQuorum(initialConfiguration([]), () => true)).toBe(false)
   })
 })
@@ -81,7 +81,7 @@ describe('quorum in a leader', () => {
     },
   )
 
-  it('a single voter is its own quorum, once its disk has spoken', () => {
+  it('a single voter is its own quorum, once its save is durable', () => {
     const server = follower({ voters: 'a', log: [1] })
     server.take({ type: 'electionTimeout' })
     expect(server.role).toBe('candidate')
@@ -92,7 +92,7 @@ describe('quorum in a leader', () => {
     expect(server.state.commitIndex).toBe(2)
   })
 
-  it('two of four do not elect [bug 68]', () => {
+  it('two votes of four elect no leader [bug 68]', () => {
     const server = follower({ voters: 'abcd', preVote: false })
     server.take({ type: 'electionTimeout' })
     server.save()

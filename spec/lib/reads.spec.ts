@@ -30,7 +30,7 @@ function ready(voters = 'abc'): Server {
 }
 
 describe('a read at the leader (thesis §6.4)', () => {
-  it('sends one round of pulses, writes nothing, and is answered when a quorum has answered them', () => {
+  it('sends one round of heartbeats, writes nothing, and is answered when a quorum has answered them', () => {
     const server = ready()
     const step = server.take(read(7))
     expect(step.send.map(({ to, message }) => `${to} ${message.type}`)).toEqual([
@@ -60,7 +60,7 @@ describe('a read at the leader (thesis §6.4)', () => {
     },
   )
 
-  it('one round serves all that wait for it; whoever comes later waits for the next one', () => {
+  it('one round serves all waiting reads, and later reads wait for the next one', () => {
     const server = ready()
     server.take(read(1), read(2))
     expect(server.leader.round).toBe(1)
@@ -74,7 +74,7 @@ describe('a read at the leader (thesis §6.4)', () => {
     expect(server.receive('c', reply(1, 2)).answers.map(({ ticket }) => ticket)).toEqual([3, 4])
   })
 
-  it('the next round goes out in the turn in which the one before is answered, not with the next pulse', () => {
+  it('the next round goes out in the turn in which the one before is answered, not with the next heartbeat', () => {
     const server = ready()
     server.take(read(1))
     server.take(read(2))
@@ -84,14 +84,14 @@ describe('a read at the leader (thesis §6.4)', () => {
     expect(server.receive('b', reply(1, 2)).answers).toEqual([{ type: 'readable', ticket: 2 }])
   })
 
-  it('a round that was lost is made good by any later one', () => {
+  it('any later round replaces a lost one', () => {
     const server = ready()
     server.take(read(1))
     server.take({ type: 'heartbeatTimeout' })
     expect(server.receive('c', reply(1, 2)).answers).toEqual([{ type: 'readable', ticket: 1 }])
   })
 
-  it('answers to pulses that went out before the read do not count [bug 21]', () => {
+  it('answers to heartbeats that went out before the read do not count [bug 21]', () => {
     const server = ready()
     server.take({ type: 'heartbeatTimeout' })
     server.take(read(1))
@@ -155,7 +155,7 @@ describe('what a read waits for', () => {
     expect(cluster.server('b').state.appliedIndex).toBe(3)
   })
 
-  it('the state machine must have applied what was committed when the read came, and no more', () => {
+  it('a read waits until the machine has applied the commit index of its arrival, and no longer', () => {
     const server = ready()
     server.take({
       type: 'proposed',
@@ -180,7 +180,7 @@ describe('what a read waits for', () => {
     expect(step.answers).toEqual([{ type: 'readable', ticket: 1 }])
   })
 
-  it('a read that waits for a first entry which is then cut off is told so, rather than left waiting', () => {
+  it('a read fails if the first entry of the term, which it waits for, is truncated', () => {
     const cluster = new Cluster('abc', {}, { a: [1], b: [1, 1, 1, 1], c: [1] })
     cluster.lead('b')
     const ticket = cluster.read('b')
@@ -215,7 +215,7 @@ describe('a read at a follower', () => {
   it.each([
     ['the question', 'readIndex'],
     ['the answer', 'readIndexReply'],
-  ] as const)('%s may be lost: it is asked again with the next pulse', (_, type) => {
+  ] as const)('%s may be lost: it is asked again with the next heartbeat', (_, type) => {
     const cluster = new Cluster('abc')
     cluster.elect('a')
     const ticket = cluster.read('b')
@@ -229,7 +229,7 @@ describe('a read at a follower', () => {
     expect(cluster.answerTo(ticket)).toBe('readable')
   })
 
-  it('a question asked twice is noted once, and an answer that comes twice is given once [bug 21]', () => {
+  it('is registered once and answered once, even if messages are repeated [bug 21]', () => {
     const server = ready()
     server.receive('b', question(1, 5), question(1, 5))
     server.receive('b', question(1, 5))
@@ -252,7 +252,7 @@ describe('a read at a follower', () => {
     expect(replies.map(({ to }) => to)).toEqual(['b', 'c'])
   })
 
-  it('is answered by the leader whom a newcomer follows, though it knows of no configuration', () => {
+  it('works on a new server that knows no configuration yet', () => {
     const server = follower({ id: 'd', voters: '', term: 1 })
     server.receive('b', heartbeat(1))
     server.take(read(5))
@@ -260,12 +260,12 @@ describe('a read at a follower', () => {
     expect(server.receive('b', confirmed(1, 5, 0)).answers).toEqual([
       { type: 'readable', ticket: 5 },
     ])
-    // Otherwise it would ask again with each pulse, and each time be sent another one.
+    // Otherwise it would ask again with each heartbeat, and each time be sent another one.
     const again = messagesOf(server.receive('b', heartbeat(1)), 'b').map(({ type }) => type)
     expect(again).toEqual(['heartbeatReply'])
   })
 
-  it('an answer from one who is not the leader, or to a question that was not asked, is ignored', () => {
+  it('ignores replies from other servers than the leader, and replies to unknown reads', () => {
     const server = follower({ term: 1 })
     server.receive('b', heartbeat(1))
     server.take(read(5))
@@ -287,7 +287,7 @@ describe('a read at a follower', () => {
     ])
   })
 
-  it('when the leader changes, or is silent, the reader is told', () => {
+  it('fails when the leader changes or is silent', () => {
     const changes = [
       (server: Server) => server.receive('c', heartbeat(2)),
       (server: Server) => server.take({ type: 'electionTimeout' }),

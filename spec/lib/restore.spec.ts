@@ -7,7 +7,7 @@ import { applied, installOf, keptOf, markOf, restoreAll } from './harness/snapsh
 
 const appended = (term: number, match: number) => ({ type: 'appended', term, match }) as const
 
-describe('the state machine takes it over', () => {
+describe('restoring a snapshot', () => {
   /** A follower whose disk holds the leader's snapshot, and whose machine has applied two entries. */
   function receiver(length = 400): Server {
     const server = follower({ log: [1, 1], term: 3 })
@@ -21,7 +21,7 @@ describe('the state machine takes it over', () => {
   const restored = (isLast: boolean, index = 9) =>
     ({ type: 'pieceRestored', index, isLast }) as const
 
-  it('piece by piece, the next when the last one is taken', () => {
+  it('the machine gets each chunk after it has finished the one before', () => {
     const server = receiver()
     const pieces = []
     for (let i = 0; i < 3; i++) {
@@ -43,7 +43,7 @@ describe('the state machine takes it over', () => {
     })
   })
 
-  it('and gets no entries meanwhile, but all of them afterwards', () => {
+  it('the machine gets no entries during a restore, and all of them afterwards', () => {
     const server = receiver()
     const step = server.receive('b', append(3, [9, 3], logOf([3, 3], 10), 11))
     expect(step.committed).toEqual([])
@@ -54,7 +54,7 @@ describe('the state machine takes it over', () => {
     expect(server.state).toMatchObject({ applyingIndex: 11, appliedIndex: 9 })
   })
 
-  it('not when it has applied as much already: then only the log is shortened', () => {
+  it('a machine that has applied as much is not restored: only the log is compacted', () => {
     const server = follower({ log: [1, 1, 1], term: 3 })
     server.receive('b', installOf(3, keptOf(2, 1)))
     server.receive('b', heartbeat(3, 3, 1, 1))
@@ -69,7 +69,7 @@ describe('the state machine takes it over', () => {
     expect(server.state.log).toMatchObject({ base: { index: 2 }, lastIndex: 3 })
   })
 
-  it('only the newest: pieces of an older one are not given to it [bug 60]', () => {
+  it('the machine gets no chunks of an older snapshot [bug 60]', () => {
     const server = receiver()
     const old = server.disk.asked
     expect(old).toMatchObject([{ type: 'readChunk', index: 9, offset: 0 }])
@@ -85,7 +85,7 @@ describe('the state machine takes it over', () => {
     expect(server.state).toMatchObject({ applyingIndex: 12, snapshots: { restoring: undefined } })
   })
 
-  it('and a read is answered when it is applied, not while it is half there', () => {
+  it('a read waits until the restore is complete', () => {
     const server = receiver(100)
     server.take({ type: 'read', ticket: 5 })
     const reply = { type: 'readIndexReply', term: 3, ticket: 5, index: 9 } as const
@@ -94,21 +94,21 @@ describe('the state machine takes it over', () => {
     expect(server.take(restored(true)).answers).toEqual([{ type: 'readable', ticket: 5 }])
   })
 
-  it('a piece only once, however often it is read', () => {
+  it('the machine gets each chunk once, however often it is read', () => {
     const server = receiver()
     const read = server.disk.work()!
     expect(server.take(read).restore).toMatchObject({ offset: 0 })
     expect(server.take(read).restore).toBeUndefined()
   })
 
-  it('what it had still to apply before does not set it back', () => {
+  it('late results of earlier entries do not lower the applied index', () => {
     const server = receiver(100)
     while (server.work().restore === undefined);
     server.take(restored(true))
     expect(server.take(applied(2)).state.appliedIndex).toBe(9)
   })
 
-  it('its loss stops the node: nothing else stands for those entries', () => {
+  it('a lost snapshot stops the node, because nothing else covers its entries', () => {
     const server = receiver()
     server.disk.snapshot = undefined
     expect(() => server.work()).toThrow(InvariantError)
@@ -145,7 +145,7 @@ describe('a server that starts with a snapshot', () => {
     expect(server.state).toMatchObject({ applyingIndex: 5, appliedIndex: 5, commitIndex: 5 })
   })
 
-  it('and a tail before it keeps what the disk has, but for the entry whose past is gone [bug 27]', () => {
+  it("keeps the log's tail before the snapshot, except the entry whose predecessor is compacted [bug 27]", () => {
     const server = follower({
       snapshot: keptOf(5, 2),
       base: { index: 2, term: 1 },
@@ -157,7 +157,7 @@ describe('a server that starts with a snapshot', () => {
     expect(server.disk.pending).toEqual([])
   })
 
-  it('and a tail that is of another log forgets it', () => {
+  it('discards a tail that belongs to another log', () => {
     const server = follower({
       snapshot: keptOf(5, 2),
       base: { index: 2, term: 1 },
@@ -168,14 +168,14 @@ describe('a server that starts with a snapshot', () => {
     expect(server.disk.pending).toMatchObject([{ reset: { index: 5, term: 2 } }])
   })
 
-  it('of a later term than its ballot is in that term and has promised nothing there', () => {
+  it('of a later term than the stored one enters that term without a vote', () => {
     const server = follower({ snapshot: keptOf(5, 4), log: [1, 1], term: 2, vote: 'b' })
     expect(server.state).toMatchObject({ term: 4, vote: undefined })
     server.saveAll()
     expect(server.disk).toMatchObject({ ballot: { term: 4, vote: undefined }, log: [] })
   })
 
-  it('votes by its snapshot, when there is nothing behind it (§5.4.1)', () => {
+  it("votes by the snapshot's position when no entries follow (§5.4.1)", () => {
     const server = follower({ snapshot: keptOf(5, 2), term: 2 })
     server.now += 1000
     expect(messagesOf(server.receive('b', ask(3, 4, 2)))).toMatchObject([{ granted: false }])
@@ -183,7 +183,7 @@ describe('a server that starts with a snapshot', () => {
     expect(server.saveAll()).toContainEqual({ type: 'vote', term: 4, pre: false, granted: true })
   })
 
-  it('gives the state machine only what comes behind it', () => {
+  it('applies only the entries after the snapshot', () => {
     const server = follower({ snapshot: keptOf(5, 2), log: [1, 1, 2, 2, 2, 3], term: 3 })
     const step = server.receive('b', heartbeat(3, 6, 1))
     expect(step.committed).toEqual([])

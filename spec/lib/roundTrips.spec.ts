@@ -9,8 +9,8 @@ function tuned(voters = 'abc', isAdaptive = true): Cluster {
   return cluster
 }
 
-/** A pulse goes out and is answered after `ms`. */
-function pulse(cluster: Cluster, ms: number, ...cut: readonly string[]): void {
+/** A heartbeat goes out and is answered after `ms`. */
+function heartbeatRound(cluster: Cluster, ms: number, ...cut: readonly string[]): void {
   cluster.pass(50)
   cluster.heartbeat('a')
   cluster.drop(({ from, to }) => cut.includes(from) || cut.includes(to))
@@ -24,14 +24,14 @@ const tripOf = (cluster: Cluster, id: string) => {
   return role.type === 'follower' ? role.roundTrip : undefined
 }
 
-describe('a round trip', () => {
-  it('is what was measured first, and follows slowly', () => {
+describe('the estimate of a round trip', () => {
+  it('begins with the first sample, and follows later ones slowly', () => {
     const first = addSample(undefined, 8)
     expect(first).toEqual({ mean: 8, deviation: 4 })
     expect(addSample(first, 16)).toEqual({ mean: 9, deviation: 5 })
   })
 
-  it('comes near to what it has been for long, and strays less and less', () => {
+  it('converges on a steady value, with less and less deviation', () => {
     let trip = addSample(undefined, 100)
     for (let i = 0; i < 100; i++) trip = addSample(trip, 10)
     expect(trip.mean).toBeCloseTo(10, 2)
@@ -39,37 +39,37 @@ describe('a round trip', () => {
   })
 })
 
-describe('a leader that times its pulses', () => {
-  it('tells its followers with the next pulse, in whole ms that few round trips exceed', () => {
+describe('a leader that times its heartbeats', () => {
+  it('tells its followers with the next heartbeat, in whole ms that few round trips exceed', () => {
     const cluster = tuned()
-    pulse(cluster, 4)
+    heartbeatRound(cluster, 4)
     expect(tripOf(cluster, 'b')).toBeUndefined()
-    pulse(cluster, 4)
+    heartbeatRound(cluster, 4)
     expect([tripOf(cluster, 'b'), tripOf(cluster, 'c')]).toEqual([12, 12])
-    for (let i = 0; i < 100; i++) pulse(cluster, 4)
+    for (let i = 0; i < 100; i++) heartbeatRound(cluster, 4)
     expect(tripOf(cluster, 'b')).toBe(5)
   })
 
-  it('says nothing where nobody asked for it', () => {
+  it('sends no round trip unless timeouts are adaptive', () => {
     const cluster = tuned('abc', false)
-    for (let i = 0; i < 5; i++) pulse(cluster, 4)
+    for (let i = 0; i < 5; i++) heartbeatRound(cluster, 4)
     expect(tripOf(cluster, 'b')).toBeUndefined()
     expect(cluster.server('a').progress('b').timedHeartbeat).toBeUndefined()
   })
 
-  it('counts from the pulse whose answer was lost to the next answer', () => {
+  it('counts from the heartbeat whose answer was lost to the next answer', () => {
     const cluster = tuned()
-    pulse(cluster, 4)
+    heartbeatRound(cluster, 4)
     cluster.heartbeat('a')
     cluster.drop()
     const before = cluster.server('a').progress('b').roundTrip!.mean
-    pulse(cluster, 4)
+    heartbeatRound(cluster, 4)
     expect(cluster.server('a').progress('b').roundTrip!.mean).toBe(before + (54 - before) / 8)
   })
 
-  it('takes an answer to an earlier pulse for none', () => {
+  it('ignores a reply to an earlier heartbeat', () => {
     const cluster = tuned()
-    pulse(cluster, 4)
+    heartbeatRound(cluster, 4)
     cluster.heartbeat('a')
     cluster.drop()
     const { round, term } = { round: cluster.server('a').leader.round - 1, term: 1 }
@@ -78,7 +78,7 @@ describe('a leader that times its pulses', () => {
     expect(cluster.server('a').progress('b').roundTrip).toBe(before)
   })
 
-  /** The answer of `c` to one pulse comes after `ms`, that of `b` at once. */
+  /** The answer of `c` to one heartbeat comes after `ms`, that of `b` at once. */
   function straggle(cluster: Cluster, ms: number): void {
     cluster.heartbeat('a')
     cluster.deliver()
@@ -89,18 +89,18 @@ describe('a leader that times its pulses', () => {
 
   it('goes by the slowest voter that it hears', () => {
     const cluster = tuned()
-    for (let i = 0; i < 5; i++) pulse(cluster, 4)
+    for (let i = 0; i < 5; i++) heartbeatRound(cluster, 4)
     const near = tripOf(cluster, 'b')!
     straggle(cluster, 140)
-    pulse(cluster, 0)
+    heartbeatRound(cluster, 0)
     expect(tripOf(cluster, 'b')).toBeGreaterThan(near + 100)
-    for (let i = 0; i < 6; i++) pulse(cluster, 4, 'c')
+    for (let i = 0; i < 6; i++) heartbeatRound(cluster, 4, 'c')
     expect(tripOf(cluster, 'b')).toBeLessThanOrEqual(near)
   })
 
-  it('takes none for longer than the longest election timeout', () => {
+  it('caps a round trip at the longest election timeout', () => {
     const cluster = tuned()
-    for (let i = 0; i < 5; i++) pulse(cluster, 4)
+    for (let i = 0; i < 5; i++) heartbeatRound(cluster, 4)
     const { mean } = cluster.server('a').progress('c').roundTrip!
     straggle(cluster, 5_000)
     expect(cluster.server('a').progress('c').roundTrip!.mean).toBe(mean + (200 - mean) / 8)
@@ -115,13 +115,13 @@ describe('a follower', () => {
     return server.state
   }
 
-  it('waits for two pulses and four round trips, between its bounds', () => {
+  it('waits for two heartbeats and four round trips, between its bounds', () => {
     expect(minElectionTimeout(heard(15), 20, 150)).toBe(100)
     expect(minElectionTimeout(heard(0), 10, 150)).toBe(40)
     expect(minElectionTimeout(heard(1_000), 20, 150)).toBe(150)
   })
 
-  it('waits as long as ever where it is not asked to be tuned, or has another leader', () => {
+  it('keeps its usual timeout without adaptive timeouts, or under another leader', () => {
     expect(minElectionTimeout(heard(15, { isAdaptive: false }), 20, 150)).toBe(150)
     const server = follower({ isAdaptive: true })
     server.receive('b', { type: 'heartbeat', term: 1, commit: 0, commitTerm: 0, round: 1 })
@@ -129,9 +129,9 @@ describe('a follower', () => {
     expect(minElectionTimeout(server.state, 20, 150)).toBe(150)
   })
 
-  it('forgets what it was told when it campaigns, or hears of another term', () => {
+  it('forgets the round trip when it campaigns, or enters another term', () => {
     const cluster = tuned()
-    for (let i = 0; i < 3; i++) pulse(cluster, 4)
+    for (let i = 0; i < 3; i++) heartbeatRound(cluster, 4)
     cluster.drop(carrying('roundTrip'))
     cluster.pass(1_000)
     cluster.timeout('b')

@@ -118,10 +118,10 @@ describe('whatever the schedule, Figure 3 holds, reads are linearizable and the 
     const runs = runAll(30, ids, options, joiners, witnesses)
     const commits = runs.reduce((sum, { cluster }) => sum + cluster.witness.committed.length, 0)
     expect(commits).toBeGreaterThan(runs.length * 4)
-    const hollow = runs.filter(({ cluster }) =>
+    const withoutCommands = runs.filter(({ cluster }) =>
       cluster.servers.some(({ state }) => state.disk.hasWithheldEntries),
     )
-    expect(hollow.length).toBeGreaterThan(runs.length / 2)
+    expect(withoutCommands.length).toBeGreaterThan(runs.length / 2)
   })
 
   it('with leases', () => {

@@ -10,7 +10,7 @@ import {
 
 const integer = fc.nat(Number.MAX_SAFE_INTEGER)
 
-it('a request comes back from its bytes, wherever they lie', () => {
+it('a request is decoded from any offset of a buffer', () => {
   const request = fc.record({
     session: fc.record({
       index: fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
@@ -29,7 +29,7 @@ it('a request comes back from its bytes, wherever they lie', () => {
   )
 })
 
-it('so does what opens a session', () => {
+it('the entry that opens a session is decoded as it was encoded', () => {
   fc.assert(
     fc.property(integer, integer, integer, (sessions, results, entries) => {
       const bytes = new Uint8Array(SESSION_HEADER_BYTES)
@@ -40,7 +40,7 @@ it('so does what opens a session', () => {
   )
 })
 
-it('the header is four integers of 8 bytes, little endian', () => {
+it('the header of a request is four integers of 8 bytes, little endian', () => {
   const bytes = new Uint8Array(SESSION_HEADER_BYTES)
   writeRequest(bytes, 0, { session: { index: 258, term: 3 }, sequence: 4, lowest: 2 ** 40 })
   expect([...bytes]).toEqual([
@@ -48,13 +48,13 @@ it('the header is four integers of 8 bytes, little endian', () => {
   ])
 })
 
-it('what is too short for a header is nothing', () => {
+it('bytes that are shorter than a header are no request', () => {
   const bytes = new Uint8Array(SESSION_HEADER_BYTES + 1)
   expect(new RequestReader().read(bytes, 2, bytes.length)).toBeUndefined()
   expect(new RequestReader().read(bytes, 0, SESSION_HEADER_BYTES - 1)).toBeUndefined()
 })
 
-it('a session that has expired may be tried again where nothing can have happened', () => {
+it('a request of an expired session may be retried if it cannot have taken effect', () => {
   expect(new SessionExpired(7, 'none')).toMatchObject({
     code: 'session-expired',
     retryable: true,

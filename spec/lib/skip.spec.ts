@@ -18,7 +18,7 @@ const skipped = [skip(2, 9, MAX_COUNT), skip(2 + MAX_COUNT, 9, MAX_COUNT)]
 const behind = 2 + 2 * MAX_COUNT
 const log = append(emptyLog(), [noop(1, 1), ...skipped, noop(behind, 9)])
 
-describe('entries that nobody wrote', () => {
+describe('skipped entries', () => {
   it('are cut without bytes, and have no payload to read', () => {
     const part = slice(skipped[0]!, 5, MAX_COUNT)
     expect(part).toEqual({ ...skipped[0], index: 5, count: MAX_COUNT - 4 })
@@ -45,7 +45,7 @@ describe('entries that nobody wrote', () => {
     ])
   })
 
-  it('come to a follower that has a part of them, which takes the rest', () => {
+  it('complete the log of a follower that has a part of them', () => {
     const server = follower({ log: [1], term: 9 })
     const [first] = skipped
     server.receive('b', appending(9, [1, 1], [slice(first!, 2, 3_000_000_000)]))

@@ -3,7 +3,7 @@ import { fullServers } from '../../lib/state.ts'
 import { Cluster, carrying } from './harness/cluster.ts'
 
 describe('a full disk', () => {
-  it('of a leader: it takes in nothing new, and lets another one lead', () => {
+  it('makes a leader refuse proposals, and transfer its leadership', () => {
     const cluster = new Cluster('abc')
     cluster.elect('a')
     cluster.turn('a', { type: 'space', isShort: true })
@@ -13,7 +13,7 @@ describe('a full disk', () => {
     expect(['b', 'c'].filter((id) => cluster.server(id).role === 'leader')).toHaveLength(1)
   })
 
-  it('of the only one that can lead: reads go on, and writes do when there is room again', () => {
+  it('of the only possible leader allows reads, and writes resume when there is disk space', () => {
     const cluster = new Cluster('abc')
     cluster.elect('a')
     cluster.turn('a', { type: 'space', isShort: true })

@@ -183,10 +183,10 @@ describe.each(Object.entries(roles))('every message reaches a %s [bug 42]', (rol
   )
 })
 
-describe('until the disk has spoken [bug 23]', () => {
+describe('until the log is loaded [bug 23]', () => {
   const server = () => new Server(configOf('a'))
 
-  it('no message is believed or answered, no timeout heard', () => {
+  it('a server ignores messages and timeouts', () => {
     for (const term of [0, 1, 5]) {
       for (const message of messages(term)) {
         const booted = server()
@@ -207,7 +207,7 @@ describe('until the disk has spoken [bug 23]', () => {
     ])
   })
 
-  it('changes of members and hand-overs are refused rather than forgotten', () => {
+  it('membership changes and transfers are refused rather than forgotten', () => {
     const wanted = [
       { type: 'changeWanted', ticket: 1, plan: { remove: ['b'] } },
       { type: 'transferWanted', ticket: 2, to: undefined },
@@ -219,7 +219,7 @@ describe('until the disk has spoken [bug 23]', () => {
     ])
   })
 
-  it('it speaks once', () => {
+  it('a server waits for one load, and refuses a second', () => {
     const booted = follower()
     expect(() => booted.boot()).toThrow(InvariantError)
   })
@@ -233,7 +233,7 @@ describe('until the disk has spoken [bug 23]', () => {
 })
 
 describe('the other events', () => {
-  it('a timeout that belongs to another role is not heard', () => {
+  it('a timeout of another role is ignored', () => {
     const other = leader()
     expect(other.take({ type: 'electionTimeout' }).send).toEqual([])
     for (const server of [follower(), precandidate(), candidate()]) {
@@ -249,7 +249,7 @@ describe('the other events', () => {
     expect(server.role).toBe('follower')
   })
 
-  it('what the state machine has applied is passed on, and its index remembered', () => {
+  it("the machine's results appear in the step, and advance the applied index", () => {
     const server = follower({ log })
     const batches = logOf(log).map((batch) => ({ batch, results: ['ok'] }))
     const step = server.take({ type: 'applied', index: 2, batches })
@@ -265,7 +265,7 @@ describe('the other events', () => {
     expect(server.state).toEqual(before)
   })
 
-  it('a step tells when it was and what it was made of', () => {
+  it('a step carries its time and its events', () => {
     const server = follower()
     server.now = 4_321
     const step = server.take({ type: 'electionTimeout' })

@@ -12,8 +12,8 @@ const outcomeOf = (cluster: Cluster, ticket: number): string | undefined => {
   return answer?.type === 'kept' ? answer.reason : answer?.type
 }
 
-describe('a leadership that is handed over (thesis §3.10)', () => {
-  it('goes to the one that is named, at once, however loyal the others are', () => {
+describe('a leadership transfer (thesis §3.10)', () => {
+  it('goes to the named server at once, despite stickiness', () => {
     const cluster = led('abc')
     const ticket = cluster.transfer('a', 'b')
     cluster.settle()
@@ -21,7 +21,7 @@ describe('a leadership that is handed over (thesis §3.10)', () => {
     expect(cluster.server('b').state.term).toBe(2)
   })
 
-  it('goes to whoever has most when nobody is named', () => {
+  it('goes to the server with the longest log if none is named', () => {
     const cluster = led('abc')
     cluster.propose('a', 'x')
     cluster.settle('b')
@@ -30,7 +30,7 @@ describe('a leadership that is handed over (thesis §3.10)', () => {
     expect(cluster.server('c').role).toBe('leader')
   })
 
-  it('waits until the successor has everything, and takes in nothing new meanwhile', () => {
+  it('waits until the target has the whole log, and accepts no proposals meanwhile', () => {
     const cluster = led('abc')
     cluster.propose('a', 'x')
     cluster.transfer('a', 'b')
@@ -42,7 +42,7 @@ describe('a leadership that is handed over (thesis §3.10)', () => {
     expect(cluster.committed('b').map(({ text }) => text)).toContain('x')
   })
 
-  it('is given up after the longest election timeout, and writes go on [bug 72]', () => {
+  it('is abandoned after the longest election timeout, and writes continue [bug 72]', () => {
     const cluster = led('abc')
     const ticket = cluster.transfer('a', 'b')
     cluster.drop(carrying('timeoutNow'))
@@ -78,7 +78,7 @@ describe('a leadership that is handed over (thesis §3.10)', () => {
     expect(outcomeOf(cluster, cluster.transfer('a', to))).toBe('nobody')
   })
 
-  it('is refused by a follower, towards one that is not heard, twice, and during a change', () => {
+  it('is refused on a follower, to a silent server, during a transfer, and during a membership change', () => {
     const cluster = led('abc', 'd')
     expect(outcomeOf(cluster, cluster.transfer('b', 'c'))).toBe('notLeader')
     cluster.transfer('a', 'b')
@@ -91,13 +91,13 @@ describe('a leadership that is handed over (thesis §3.10)', () => {
     expect(outcomeOf(alone, alone.transfer('a', 'b'))).toBe('nobody')
   })
 
-  it('to the leader itself is done', () => {
+  it('to the leader itself completes at once', () => {
     const cluster = led('abc')
     expect(outcomeOf(cluster, cluster.transfer('a', 'a'))).toBe('handedOver')
     expect(cluster.server('a').role).toBe('leader')
   })
 
-  it('is not begun by anybody else: only the leader’s word makes a follower campaign', () => {
+  it('makes a follower campaign only if it comes from the leader', () => {
     const cluster = led('abc')
     cluster.hand({ from: 'c', to: 'b', message: { type: 'timeoutNow', term: 1 } })
     expect(cluster.server('b').role).toBe('follower')

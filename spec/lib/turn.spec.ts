@@ -9,7 +9,7 @@ import { candidate, follower, leader, messagesOf, proposal, received } from './h
 const appended = (term: number, match: number) => ({ type: 'appended', term, match }) as const
 const saved = (sequence: number, term: number): Saved => ({ type: 'saved', sequence, term })
 
-describe('what must be durable before it is said', () => {
+describe('messages that wait for a save', () => {
   it('a vote leaves when it is on the disk, not before [bug 6][bug 8]', () => {
     const server = follower({ term: 1 })
     const step = server.receive('b', ask(2))
@@ -38,7 +38,7 @@ describe('what must be durable before it is said', () => {
     expect(cluster.wire.map(({ message }) => message)).toEqual([vote(1, false)])
   })
 
-  it('two candidates of one term, whatever order disk and wire take: one vote [bug 8]', () => {
+  it('only one of two candidates of a term gets the vote, in any order of disk and network [bug 8]', () => {
     const server = follower()
     server.receive('b', ask(1))
     expect(messagesOf(server.receive('c', ask(1)))).toEqual([vote(1, false)])
@@ -46,7 +46,7 @@ describe('what must be durable before it is said', () => {
     expect(messagesOf(server.save())).toEqual([vote(1), vote(1)])
   })
 
-  it('two candidates of one term in one turn: one vote [bug 8]', () => {
+  it('only one of two candidates in the same turn gets the vote [bug 8]', () => {
     const server = follower()
     const step = server.take(received('c', 'a', ask(1)), received('b', 'a', ask(1)))
     expect(step.send.map(({ to, message }) => [to, message])).toEqual([['b', vote(1, false)]])
@@ -65,7 +65,7 @@ describe('what must be durable before it is said', () => {
     expect(cluster.wire).toEqual([{ from: 'a', to: 'c', message: vote(1) }])
   })
 
-  it('entries are acknowledged when they are on the disk, and a crash before that loses no promise [bug 34]', () => {
+  it('entries are acknowledged once they are on disk, so a crash loses no acknowledged entry [bug 34]', () => {
     const cluster = new Cluster('abc')
     cluster.elect('a')
     cluster.propose('a', 'x')
@@ -83,7 +83,7 @@ describe('what must be durable before it is said', () => {
     expect(cluster.commitIndex('a')).toBe(2)
   })
 
-  it('a leader counts itself when its own disk has spoken; followers alone may commit before it', () => {
+  it('a leader counts itself once its save is durable, and followers alone may commit earlier', () => {
     const server = leader({ voters: 'abc' })
     server.take(proposal(1, 'x'))
     server.receive('b', appended(1, 2))
@@ -121,7 +121,7 @@ describe('term and vote', () => {
     ['the first save and a part of the second', 1, 1, { term: 3, vote: undefined }, [1, 3]],
     ['both saves', 2, undefined, { term: 3, vote: undefined }, [1, 3, 3]],
   ] as const)(
-    'a crash that leaves %s leaves a ballot and a log that fit, and no vote is given twice [bug 4][bug 7]',
+    'a crash that leaves %s leaves term, vote and log consistent, and no vote is given twice [bug 4][bug 7]',
     (_, whole, part, ballot, terms) => {
       const cluster = new Cluster('abc', {}, { a: [1], b: [1], c: [1] })
       cluster.hand({ from: 'b', to: 'a', message: ask(2, 1, 1) })
@@ -134,7 +134,7 @@ describe('term and vote', () => {
     },
   )
 
-  it('a log with a later term than the ballot is a broken disk', () => {
+  it('a log with a later term than the stored term is a broken disk', () => {
     expect(() => follower({ log: [3], term: 2 })).toThrow(InvariantError)
   })
 
@@ -161,7 +161,7 @@ describe('an acknowledgement says which save it is about', () => {
     expect(server.save().send).toEqual([{ from: 'a', to: 'c', message: appended(2, 2) }])
   })
 
-  it('a question about entries still being saved is answered only when they are saved [bug 14]', () => {
+  it('a probe for entries that are being saved gets its reply after the save [bug 14]', () => {
     const server = follower({ log: [1] })
     server.receive('b', append(1, [1, 1], logOf([1, 1], 2)))
     expect(server.receive('b', append(1, [3, 1])).send).toEqual([])
@@ -218,7 +218,7 @@ describe('an acknowledgement says which save it is about', () => {
 })
 
 describe('one turn', () => {
-  it('a vote and an entry in one turn: the vote is judged by the log that the turn has made [bug 29]', () => {
+  it('a vote request is checked against the entries that arrived earlier in the same turn [bug 29]', () => {
     const server = follower({ log: [1] })
     const step = server.take(
       received('b', 'a', append(1, [1, 1], logOf([1], 2))),
@@ -232,7 +232,7 @@ describe('one turn', () => {
     expect(server.state.vote).toBeUndefined()
   })
 
-  it('what was committed is handed out once, in order, across turns [bug 30][bug 61]', () => {
+  it('committed entries go to the machine once, in order, across turns [bug 30][bug 61]', () => {
     const server = follower({ log: [1, 1, 1, 1] })
     const commits = [1, 1, 3, 2, 4].map((commit) => server.receive('b', heartbeat(1, commit)))
     expect(commits.map(({ committed }) => committed.map(({ index }) => index))).toEqual([

@@ -108,7 +108,7 @@ export function serverHandshake<P extends HandshakePeer>(
 }
 
 /**
- * The server with the smaller id opens the connection, whoever dialled, and numbers it. So both ends agree
+ * The server with the smaller id opens the connection, whichever dialled, and numbers it. So both ends agree
  * which of two connections is the newer (docs/reference/peer-protocol.md).
  */
 function open<P extends HandshakePeer>(

@@ -63,7 +63,7 @@ describe('a peer that does not read', () => {
     b.socket.pause()
     const speaking = setInterval(() => b.send(heartbeat(1)), 20)
     for (let i = 1; i <= 40; i++) a.send('b', bigAppend(1, MIB, i))
-    await eventually(() => a.received.length > 40, 'more than the idle timeout of pulses')
+    await eventually(() => a.received.length > 40, 'more than the idle timeout of heartbeats')
     b.write(ping(7))
     b.socket.resume()
     await b.received('pong')

@@ -232,7 +232,7 @@ describe('on an open connection', () => {
       if (i < 5) await a.noticed('bad-frame', reason)
       await eventually(
         () => a.received.filter(({ from }) => from === 'b').length > i,
-        'the pulse before',
+        'the heartbeat before',
       )
     }
     const rounds = a.received.map(({ message }) => message.type === 'heartbeat' && message.round)

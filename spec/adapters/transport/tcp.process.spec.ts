@@ -39,7 +39,7 @@ async function echo(a: TestPeer): Promise<void> {
   await eventually(() => {
     a.send('b', heartbeat(mine))
     return roundsFrom(a, 'b').includes(mine)
-  }, `an answer to pulse ${mine}`)
+  }, `an answer to heartbeat ${mine}`)
 }
 
 describe('a server in another process', () => {

@@ -70,7 +70,7 @@ describe('with a shared secret', () => {
     const b = run('b', { b: peers['b']!, a: `127.0.0.1:${port}` }, { secret })
     await meet(a, b)
     b.send('a', heartbeat(1))
-    await eventually(() => a.received.length === 1, 'the pulse')
+    await eventually(() => a.received.length === 1, 'the heartbeat')
     b.stop()
     await a.noticed('peer-disconnected')
     const before = a.notices.length
@@ -156,7 +156,7 @@ describe('with certificates', () => {
     stranger.sendHello({ from: 'b' })
     await stranger.opened()
     stranger.send(heartbeat(1))
-    await eventually(() => a.received.length === 1, 'the pulse')
+    await eventually(() => a.received.length === 1, 'the heartbeat')
     expect(a.received[0]).toEqual({ from: 'b', to: 'a', message: heartbeat(1) })
   })
 
@@ -207,7 +207,7 @@ describe('with certificates', () => {
     first.sendHello({ from: 'b' })
     await first.opened()
     first.send(heartbeat(1))
-    await eventually(() => a.received.length === 1, 'the pulse')
+    await eventually(() => a.received.length === 1, 'the heartbeat')
     // A server that accepted the ticket would ask for no certificate.
     const second = await tlsStranger(peers['a']!, { ca, session: tickets.at(-1)! })
     expect(await second.refused()).toMatch(/its certificate is refused/)

@@ -138,7 +138,7 @@ export class Chaos {
     this.cluster.change(leader, this.#asThey(ids))
   }
 
-  /** Whoever is to keep no commands votes as a witness. */
+  /** A server without commands votes as a witness. */
   #asThey(ids: readonly string[]): Pick<MembershipChange, 'voters' | 'witnesses'> {
     const isHollow = (id: string): boolean => this.witnesses.includes(id)
     return { voters: ids.filter((id) => !isHollow(id)), witnesses: ids.filter(isHollow) }

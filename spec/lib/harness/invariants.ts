@@ -26,7 +26,7 @@ export class InvariantChecker {
   constructor(
     private readonly servers: readonly Server[],
     /** The servers that are to keep no commands. */
-    private readonly hollow = '',
+    private readonly witnesses = '',
   ) {}
 
   restarted(server: Server): void {
@@ -75,7 +75,7 @@ export class InvariantChecker {
     demand(known === server.id, `election safety: ${known} and ${server.id} lead term ${term}`)
     this.#leaders.set(term, known)
     if (before.role.type === 'leader') return
-    demand(!this.hollow.includes(server.id), `the witness ${server.id} leads`)
+    demand(!this.witnesses.includes(server.id), `the witness ${server.id} leads`)
     const { base } = server.state.log
     const held = { base, log: entriesIn(server.state.log) }
     for (const entry of this.committed) {
@@ -90,9 +90,9 @@ export class InvariantChecker {
       log = replace(log, [entry])
       const place = `${entry.index}@${entry.term}`
       const isCommand = !['noop', 'members', 'withheld'].includes(entry.kind)
-      const isHollow = this.hollow.includes(server.id)
-      demand(!isHollow || !isCommand, `the witness ${server.id} has the command ${place}`)
-      demand(isHollow || entry.kind !== 'withheld', `${server.id} has no command at ${place}`)
+      const isWitness = this.witnesses.includes(server.id)
+      demand(!isWitness || !isCommand, `the witness ${server.id} has the command ${place}`)
+      demand(isWitness || entry.kind !== 'withheld', `${server.id} has no command at ${place}`)
       if (entry.kind === 'withheld') continue
       const content = `${entry.kind} ${entry.text} after ${termOf(log, entry.index - 1)}`
       const known = this.#written.get(place) ?? content
@@ -132,7 +132,7 @@ export class InvariantChecker {
     for (const entry of news) {
       const holders = this.servers.filter(({ disk }) => isSame(entryAt(disk, entry.index), entry))
       const isHolder = (id: NodeId): boolean => holders.some((holder) => holder.id === id)
-      const isKept = holders.some(({ id }) => !this.hollow.includes(id))
+      const isKept = holders.some(({ id }) => !this.witnesses.includes(id))
       demand(isKept, `entry ${entry.index} is on the disk of a server that keeps it`)
       for (const voters of electorates) {
         const count = voters.filter(isHolder).length

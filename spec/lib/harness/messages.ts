@@ -38,7 +38,7 @@ export const append = (
   commit: Index = 0,
 ): Append => ({ type: 'append', term, prevIndex, prevTerm, batches, commit })
 
-/** A pulse; the entry that it commits is of the leader's own term unless another is given. */
+/** A heartbeat; the entry that it commits is of the leader's own term unless another is given. */
 export const heartbeat = (
   term: Term,
   commit: Index = 0,

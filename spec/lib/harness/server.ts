@@ -42,7 +42,7 @@ export const configOf = (
   ...options,
 })
 
-/** One server between its disk and whoever holds the test's script. */
+/** One server between its disk and the test's script. */
 export class Server {
   state: State
   now: Millis = 1_000

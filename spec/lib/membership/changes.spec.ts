@@ -4,9 +4,9 @@ import { Cluster } from '../harness/cluster.ts'
 
 const cluster = (voters: string, joiners = ''): Cluster => new Cluster(voters, {}, {}, joiners)
 
-/** Lets a change go on for some pulses of the leader. */
+/** Lets a change go on for some heartbeats of the leader. */
 function goOn(cluster: Cluster, leader: string, ...cut: string[]): void {
-  for (let pulse = 0; pulse < 6; pulse++) {
+  for (let round = 0; round < 6; round++) {
     cluster.settle(...cut)
     cluster.pass(20)
     cluster.heartbeat(leader)
@@ -30,7 +30,7 @@ function led(voters: string, joiners = ''): Cluster {
   return servers
 }
 
-describe('a change of members', () => {
+describe('a membership change', () => {
   it.each<[string, string, string, MembershipChange, string]>([
     ['one server more', 'abc', 'd', { voters: ['d'] }, 'abcd'],
     ['two servers more at once', 'abc', 'de', { voters: ['d', 'e'] }, 'abcde'],
@@ -38,7 +38,7 @@ describe('a change of members', () => {
     ['all others replaced at once', 'abc', 'de', { voters: ['d', 'e'], remove: ['b', 'c'] }, 'ade'],
     ['from one to three', 'a', 'bc', { voters: ['b', 'c'] }, 'abc'],
     ['from three to one', 'abc', '', { remove: ['b', 'c'] }, 'a'],
-  ])('is done: %s (§6) [F28][F31][F41]', (_what, voters, joiners, plan, after) => {
+  ])('completes: %s (§6) [F28][F31][F41]', (_what, voters, joiners, plan, after) => {
     const cluster = led(voters, joiners)
     cluster.propose('a', 'before')
     const ticket = cluster.change('a', plan)
@@ -50,7 +50,7 @@ describe('a change of members', () => {
     for (const id of after) expect(cluster.committed(id).at(-1)?.text).toBe('after')
   })
 
-  it('makes a learner, who gets the log and is not counted', () => {
+  it('adds a learner, which gets the log and does not count for a quorum', () => {
     const cluster = led('ab', 'l')
     const ticket = cluster.change('a', { learners: ['l'] })
     goOn(cluster, 'a')
@@ -70,7 +70,7 @@ describe('a change of members', () => {
     expect(cluster.server('l').role).toBe('follower')
   })
 
-  it('promotes a learner, and makes a learner of a voter', () => {
+  it('promotes a learner, and demotes a voter', () => {
     const cluster = led('abc', 'l')
     cluster.change('a', { learners: ['l'] })
     goOn(cluster, 'a')
@@ -79,7 +79,7 @@ describe('a change of members', () => {
     for (const id of 'abcl') expect(membersOf(cluster, id)).toEqual(['abl', '', 'c'])
   })
 
-  it('waits for a learner that is silent, although it has everything: with its vote nobody could lead', () => {
+  it('waits for a silent learner that has the whole log, because its vote would be needed', () => {
     const cluster = led('a', 'l')
     cluster.change('a', { learners: ['l'] })
     goOn(cluster, 'a')
@@ -101,7 +101,7 @@ describe('a change of members', () => {
     const ticket = cluster.change('a', { remove: ['a'] })
     goOn(cluster, 'b')
     expect([reasonOf(cluster, ticket), cluster.server('a').role]).toEqual(['changed', 'follower'])
-    // It has told its successor.
+    // It has told the transfer target.
     const next = cluster.server('b').role === 'leader' ? 'b' : 'c'
     expect(cluster.server(next).role).toBe('leader')
     expect(membersOf(cluster, next)).toEqual(['bc', '', ''])
@@ -134,7 +134,7 @@ describe('a change of members', () => {
     expect(membersOf(cluster, 'a')).toEqual(['ade', '', ''])
   })
 
-  it('is in force when it is written, and taken back when its entry is [bug 3][bug 42][bug 70]', () => {
+  it('takes effect when its entry is appended, and is undone when the entry is truncated [bug 3][bug 42][bug 70]', () => {
     const cluster = led('abc', 'd')
     cluster.change('a', { learners: ['d'] })
     expect(membersOf(cluster, 'a')).toEqual(['abc', '', 'd'])
@@ -166,7 +166,7 @@ describe('a change of members', () => {
     )
   })
 
-  it('is refused to a follower, without voters, and when too few of the new ones are heard [F32]', () => {
+  it('is refused on a follower, without voters, and when too few new voters reply [F32]', () => {
     const cluster = led('abc')
     expect(reasonOf(cluster, cluster.change('b', { remove: ['c'] }))).toBe('notLeader')
     expect(reasonOf(cluster, cluster.change('a', { remove: ['a', 'b', 'c'] }))).toBe('empty')
@@ -198,7 +198,7 @@ describe('a change of members', () => {
     ).toEqual([[], ['a', 'b', 'c'], []])
   })
 
-  it('survives a restart of everybody in the joint state [bug 54]', () => {
+  it('survives a restart of all servers in the joint configuration [bug 54]', () => {
     const cluster = led('abc', 'd')
     cluster.change('a', { voters: ['d'] })
     cluster.until(() =>
@@ -213,11 +213,11 @@ describe('a change of members', () => {
     for (const id of 'abcd') expect(membersOf(cluster, id)).toEqual(['abcd', '', ''])
   })
 
-  it('gives up a new server that is not heard', () => {
+  it('abandons a new server that does not reply', () => {
     const cluster = led('abc', 'd')
     cluster.crash('d')
     const ticket = cluster.change('a', { voters: ['d'] })
-    for (let pulse = 0; pulse < 120; pulse++) {
+    for (let round = 0; round < 120; round++) {
       cluster.settle()
       cluster.pass(20)
       cluster.heartbeat('a')
@@ -227,7 +227,7 @@ describe('a change of members', () => {
     expect(membersOf(cluster, 'a')).toEqual(['abc', '', 'd'])
   })
 
-  it('ends with the leadership in which it was asked', () => {
+  it('ends when its leader steps down', () => {
     const cluster = led('abc', 'd')
     const ticket = cluster.change('a', { voters: ['d'] })
     cluster.pass(1_000)
@@ -237,7 +237,7 @@ describe('a change of members', () => {
 })
 
 describe('a server that is removed', () => {
-  it('neither disturbs those who stay, nor counts for them [F35]', () => {
+  it('neither disturbs the remaining servers, nor counts for their quorum [F35]', () => {
     const cluster = led('abc')
     cluster.change('a', { remove: ['c'] })
     goOn(cluster, 'a', 'c')

@@ -16,9 +16,9 @@ function led(voters = 'abc', joiners = '', witnesses = 'c', options: Options = {
   return cluster
 }
 
-/** Lets a change go on for some pulses of the leader. */
+/** Lets a change go on for some heartbeats of the leader. */
 function goOn(cluster: Cluster, leader: string, ...cut: string[]): void {
-  for (let pulse = 0; pulse < 6; pulse++) {
+  for (let round = 0; round < 6; round++) {
     cluster.settle(...cut)
     cluster.pass(20)
     cluster.heartbeat(leader)
@@ -42,7 +42,7 @@ const logOf = (cluster: Cluster, id: string): string =>
     .join(' ')
 
 describe('a witness (thesis §11.7.2)', () => {
-  it('has every entry’s place, and no command', () => {
+  it('stores the position of every entry, and no command', () => {
     const cluster = led()
     cluster.propose('a', 'x', 'y')
     cluster.change('a', { remove: ['b'] })
@@ -53,17 +53,17 @@ describe('a witness (thesis §11.7.2)', () => {
     expect(cluster.commitIndex('c')).toBe(5)
   })
 
-  it('gets what has the bytes of no command, beside a full server that gets them', () => {
+  it('gets withheld entries, while a full server gets the commands', () => {
     const cluster = led()
     cluster.propose('a', 'secret', 'more')
     cluster.save('a')
     const sent = (to: string) =>
       cluster.wire.filter((envelope) => envelope.to === to).map(({ message }) => message as Append)
     const [full] = sent('b')
-    const [hollow] = sent('c')
+    const [withoutCommands] = sent('c')
     expect(entriesOf(full!.batches).map(({ text }) => text)).toEqual(['secret', 'more'])
-    expect(hollow).toMatchObject({ ...full, batches: [{ kind: 'withheld', count: 2 }] })
-    expect(hollow!.batches[0]!.bytes).toEqual(new Uint8Array(8))
+    expect(withoutCommands).toMatchObject({ ...full, batches: [{ kind: 'withheld', count: 2 }] })
+    expect(withoutCommands!.batches[0]!.bytes).toEqual(new Uint8Array(8))
   })
 
   it('withholds nothing from a full server that is sent the same in the same turn', () => {
@@ -96,7 +96,7 @@ describe('a witness (thesis §11.7.2)', () => {
     expect(cluster.committed('a').at(-1)?.text).toBe('x')
   })
 
-  it('never campaigns, whatever the silence and whoever asks it to', () => {
+  it('never campaigns, neither after a timeout nor on request', () => {
     const cluster = led()
     cluster.propose('a', 'x')
     cluster.settle()
@@ -110,7 +110,7 @@ describe('a witness (thesis §11.7.2)', () => {
     expect([cluster.server('c').role, cluster.server('c').state.term]).toEqual(['follower', term])
   })
 
-  it('is handed no leadership: not by name, nor because it has most', () => {
+  it('is never a transfer target, neither by name nor for its long log', () => {
     const cluster = led()
     expect(reasonOf(cluster, cluster.transfer('a', 'c'))).toBe('nobody')
     cluster.propose('a', 'x')
@@ -126,7 +126,7 @@ describe('a witness (thesis §11.7.2)', () => {
     })
   })
 
-  it('keeps from winning whoever lacks what it has acknowledged', () => {
+  it('refuses its vote to a candidate that lacks entries that it has acknowledged', () => {
     const cluster = led()
     cluster.propose('a', 'x')
     cluster.settle('b')
@@ -147,7 +147,7 @@ describe('a witness (thesis §11.7.2)', () => {
     expect(cluster.committed('b').map(({ text }) => text)).toContain('x')
   })
 
-  it('answers the pulses that reads wait for', () => {
+  it('answers the heartbeats that reads wait for', () => {
     const cluster = led()
     cluster.crash('b')
     const ticket = cluster.read('a')
@@ -156,7 +156,7 @@ describe('a witness (thesis §11.7.2)', () => {
   })
 })
 
-describe('what a witness is sent', () => {
+describe('the log that a witness gets', () => {
   it('is on the disk of a full server: a leader that loses it in a crash can win again', () => {
     const cluster = led()
     cluster.crash('b')
@@ -210,7 +210,7 @@ describe('what a witness is sent', () => {
     })
   })
 
-  it('is cut by snapshots of its own, for which nobody is asked', () => {
+  it("is compacted by the witness's own snapshots, without a machine", () => {
     const cluster = led('abc', '', 'c', { snapshotEntries: 3 })
     for (const text of ['u', 'v', 'w']) {
       cluster.propose('a', text)
@@ -226,8 +226,8 @@ describe('what a witness is sent', () => {
   })
 })
 
-describe('a change', () => {
-  it('takes a witness in, which gets no command on the way', () => {
+describe('a membership change', () => {
+  it('adds a witness, which gets no command while it catches up', () => {
     const cluster = led('ab', 'w', 'w')
     cluster.propose('a', 'x')
     const ticket = cluster.change('a', { witnesses: ['w'] })
@@ -242,7 +242,7 @@ describe('a change', () => {
     expect(cluster.committed('a').at(-1)?.text).toBe('y')
   })
 
-  it('takes one in behind a snapshot that knows nothing of it', () => {
+  it('adds a witness after a snapshot that does not list it', () => {
     const cluster = led('ab', 'w', 'w', { snapshotEntries: 2 })
     for (const text of ['x', 'y', 'z']) {
       cluster.propose('a', text)
@@ -254,7 +254,7 @@ describe('a change', () => {
     expect(membersOf(cluster, 'w')).toBe('abw   w')
   })
 
-  it('lets one go, which gets no command to its end', () => {
+  it('removes a witness, which gets no command during the change', () => {
     const cluster = led('abcd', '', 'c')
     const ticket = cluster.change('a', { remove: ['c'] })
     expect(membersOf(cluster, 'a')).toBe('abd abcd  c')
@@ -265,7 +265,7 @@ describe('a change', () => {
     expect(logOf(cluster, 'c')).not.toContain('x')
   })
 
-  it('lets one go, which gets no command either once it is not in it any more', () => {
+  it('removes a witness, which gets no command after the change', () => {
     const cluster = led('abcd', '', 'c')
     cluster.change('a', { remove: ['c'] })
     cluster.until(() => membersOf(cluster, 'a') === 'abd   ')
@@ -276,7 +276,7 @@ describe('a change', () => {
     expect(logOf(cluster, 'c')).toBe('noop members members withheld')
   })
 
-  it('replaces one by another at once', () => {
+  it('replaces one witness by another in one step', () => {
     const cluster = led('abc', 'w', 'cw')
     const ticket = cluster.change('a', { witnesses: ['w'], remove: ['c'] })
     goOn(cluster, 'a')
@@ -301,7 +301,7 @@ describe('a change', () => {
 
   it('is refused when the witnesses that are needed are silent [F32]', () => {
     const cluster = led('abc', '', 'c')
-    for (let pulse = 0; pulse < 20; pulse++) {
+    for (let round = 0; round < 20; round++) {
       cluster.pass(20)
       cluster.heartbeat('a')
       cluster.settle('c')
@@ -309,14 +309,14 @@ describe('a change', () => {
     expect(reasonOf(cluster, cluster.change('a', { remove: ['b'] }))).toBe('quorum')
   })
 
-  it('asks again for a witness that is one: it is done', () => {
+  it('completes at once if the server is a witness already', () => {
     const cluster = led()
     expect(reasonOf(cluster, cluster.change('a', { witnesses: ['c'] }))).toBe('changed')
   })
 })
 
 describe('a server without commands', () => {
-  it('stops when the configuration has it as a full one, and promises nothing', () => {
+  it('stops without an acknowledgement when the configuration lists it as a full server', () => {
     const cluster = led('abc', '', 'c')
     cluster.propose('a', 'x')
     cluster.change('a', { remove: ['c'] })
@@ -332,7 +332,7 @@ describe('a server without commands', () => {
   it.each<[string, Options]>([
     ['entries', {}],
     ['a snapshot', { snapshotEntries: 1 }],
-  ])('stops at its start, when nobody tells it that it is a witness: with %s', (_what, options) => {
+  ])('stops at its start unless it is configured as a witness: with %s', (_what, options) => {
     const cluster = led('abc', '', 'c', options)
     cluster.propose('a', 'x')
     goOn(cluster, 'a')
@@ -348,14 +348,14 @@ describe('a server without commands', () => {
     }).toThrow(FormerWitness)
   })
 
-  it('is not made of a full one by a snapshot without a state', () => {
+  it('never results from sending a snapshot without a state to a full server', () => {
     const full = follower({ log: [1], term: 2 })
     const empty = { mark: markOf(7, 1), bytes: new Uint8Array() }
     expect(() => full.receive('b', installOf(2, empty))).toThrow(FormerWitness)
     expect(full.disk.asked).toEqual([])
   })
 
-  it('is told by name what to do', () => {
+  it('gets an error with its name and the remedy', () => {
     expect(new FormerWitness('c').message).toBe(
       'c was a witness, so its log has no commands, but the configuration makes it a full server. ' +
         'Remove c from the members, and add a server with another id and an empty disk',

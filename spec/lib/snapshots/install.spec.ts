@@ -33,7 +33,7 @@ function sentBy(server: Server, to: string) {
 }
 
 describe('a leader whose log begins behind what a follower needs', () => {
-  it('reads the first piece of its snapshot and sends it, with what it stands for', () => {
+  it('sends the first chunk of its snapshot, with the metadata', () => {
     const server = sender()
     const asked = server.receive('b', rejected(3, 7))
     expect(asked.disk).toEqual([{ type: 'readChunk', index: 5, offset: 0, reader: 'b' }])
@@ -54,7 +54,7 @@ describe('a leader whose log begins behind what a follower needs', () => {
     ])
   })
 
-  it('sends piece after piece, the next when the last one is written, and the checksum with the last', () => {
+  it('sends chunk after chunk, the next when the last one is written, and the checksum with the last', () => {
     const server = sender()
     server.receive('b', rejected(3, 7))
     expect(sentBy(server, 'b')).toMatchObject([{ offset: 0, isLast: false }])
@@ -82,7 +82,7 @@ describe('a leader whose log begins behind what a follower needs', () => {
     })
   })
 
-  it('counts a piece as heard from the follower, but not as a disk that holds anything', () => {
+  it('counts the reply to a chunk as contact, but not as an acknowledgement', () => {
     const server = sender()
     server.receive('b', rejected(3, 7))
     server.now += 50
@@ -91,7 +91,7 @@ describe('a leader whose log begins behind what a follower needs', () => {
     expect(server.state.commitIndex).toBe(5)
   })
 
-  it('begins anew for whoever has entries of an earlier term up to where the log begins', () => {
+  it("sends the snapshot to a follower whose entries before the log's start are of an earlier term", () => {
     const server = sender()
     server.receive('b', rejected(3, 7, 7, 1))
     expect(server.progress('b').snapshotSend).toMatchObject({ index: 5, offset: 0 })
@@ -100,14 +100,14 @@ describe('a leader whose log begins behind what a follower needs', () => {
   it('sends no append and names no term of an entry that it does not have any more [bug 18]', () => {
     const server = sender()
     server.receive('b', rejected(3, 7))
-    const pulse = server.take({ type: 'heartbeatTimeout' })
-    expect(messagesOf(pulse, 'b')).toMatchObject([{ type: 'heartbeat', commit: 0, commitTerm: 0 }])
+    const step = server.take({ type: 'heartbeatTimeout' })
+    expect(messagesOf(step, 'b')).toMatchObject([{ type: 'heartbeat', commit: 0, commitTerm: 0 }])
     const { round } = server.leader
     expect(messagesOf(server.receive('b', pulsed(3, round)), 'b')).toEqual([])
     expect(messagesOf(server.take(proposal(1, 'x')), 'b')).toEqual([])
   })
 
-  it('nor when what it had sent before is cut off its log meanwhile [bug 18]', () => {
+  it('sends no append when entries in flight are compacted [bug 18]', () => {
     const server = leader({ log: [1, 1, 1], snapshotEntries: 4, maxInflightMessages: 1 })
     const { term } = server.state
     server.receive('b', rejected(term, 3, 1, 1))
@@ -121,7 +121,7 @@ describe('a leader whose log begins behind what a follower needs', () => {
     expect(messagesOf(step, 'b').filter(({ type }) => type === 'append')).toEqual([])
   })
 
-  it('sends a piece again when pulses are answered and the piece is not', () => {
+  it('sends a chunk again when heartbeats are answered and the chunk is not', () => {
     const server = sender()
     server.receive('b', rejected(3, 7))
     sentBy(server, 'b')
@@ -135,7 +135,7 @@ describe('a leader whose log begins behind what a follower needs', () => {
     expect(rounds[0]).toBe(0)
   })
 
-  it('gives a piece its time, however many pulses reads make meanwhile', () => {
+  it("waits for a chunk's reply, however many heartbeats reads cause meanwhile", () => {
     const server = sender()
     server.receive('b', rejected(3, 7))
     sentBy(server, 'b')
@@ -158,7 +158,7 @@ describe('a leader whose log begins behind what a follower needs', () => {
     expect(sentBy(server, 'b')).toEqual([])
   })
 
-  it('begins again where the follower says that it is', () => {
+  it('continues at the offset that the follower names', () => {
     const server = sender()
     server.receive('b', rejected(3, 7))
     sentBy(server, 'b')
@@ -168,7 +168,7 @@ describe('a leader whose log begins behind what a follower needs', () => {
     expect(sentBy(server, 'b')).toMatchObject([{ offset: 0 }])
   })
 
-  it('takes no notice of an answer about another snapshot', () => {
+  it('ignores a reply about another snapshot', () => {
     const server = sender()
     server.receive('b', rejected(3, 7))
     sentBy(server, 'b')
@@ -196,7 +196,7 @@ describe('a leader whose log begins behind what a follower needs', () => {
     expect(sent).toMatchObject([{ type: 'install', index: 8, offset: 0 }])
   })
 
-  it('lets who needs it commit nothing: the term of the entry that it names is not here any more', () => {
+  it('lets that follower commit nothing, because the term of its last entry is compacted', () => {
     const server = leader({ log: [1, 1, 1], snapshotEntries: 4, maxInflightMessages: 1 })
     const { term } = server.state
     server.receive('b', appended(term, 2))
@@ -209,7 +209,7 @@ describe('a leader whose log begins behind what a follower needs', () => {
     ])
   })
 
-  it('does not send what it read for a place at which the follower is no more', () => {
+  it('does not send a chunk for an offset that the follower has left', () => {
     const server = sender()
     server.receive('b', rejected(3, 7))
     const read = server.disk.work()!
@@ -218,7 +218,7 @@ describe('a leader whose log begins behind what a follower needs', () => {
     expect(sentBy(server, 'b')).toMatchObject([{ offset: 150 }])
   })
 
-  it('does not send a piece of one snapshot as a piece of the next', () => {
+  it('does not send a chunk of one snapshot as a chunk of the next', () => {
     const server = sender()
     server.receive('b', rejected(3, 7))
     const read = server.disk.work()!
@@ -231,7 +231,7 @@ describe('a leader whose log begins behind what a follower needs', () => {
     expect(server.progress('b').snapshotSend).toMatchObject({ index: 8, offset: 0 })
   })
 
-  it('delivers nothing that was read for a role that it has no more', () => {
+  it('sends no chunk that was read before it stepped down', () => {
     const server = sender()
     server.receive('b', rejected(3, 7))
     server.receive('c', append(4, [7, 2], logOf([4], 8)))
@@ -239,7 +239,7 @@ describe('a leader whose log begins behind what a follower needs', () => {
     expect(sentBy(server, 'b')).toEqual([])
   })
 
-  it('sends a snapshot to two at once, each at its own place', () => {
+  it('sends a snapshot to two followers at once, each at its own offset', () => {
     const server = sender()
     server.receive('b', rejected(3, 7))
     server.receive('c', rejected(3, 7))

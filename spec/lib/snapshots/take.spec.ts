@@ -41,7 +41,7 @@ function grow(server: Server) {
 const taken = (ticket: number, index: number) => ({ type: 'snapshotTaken', ticket, index }) as const
 
 describe('a snapshot is taken', () => {
-  it('when so many entries were applied since the last one: committed ones do not count', () => {
+  it('after snapshotEntries applied entries, not committed ones', () => {
     const server = ready(2, { snapshotEntries: 3 })
     server.receive('b', append(1, [2, 1], logOf([1], 3), 3))
     expect(server.state).toMatchObject({
@@ -53,7 +53,7 @@ describe('a snapshot is taken', () => {
     expect(server.state.snapshots.writing).toMatchObject({ meta: undefined, end: 0 })
   })
 
-  it('when so many bytes of entries were applied since the last one', () => {
+  it('after snapshotBytes of applied entries', () => {
     const size = logOf([1])[0]!.bytes.length
     expect(ready(3, { snapshotBytes: 3 * size + 1 }).state.snapshots.writing).toBeUndefined()
     const server = ready(3, { snapshotBytes: 3 * size })
@@ -71,7 +71,7 @@ describe('a snapshot is taken', () => {
     expect(grow(server).capture).toBe('first')
   })
 
-  it('when somebody wants one, who hears of it when it is durable and not before', () => {
+  it('on request, and the caller is answered once it is durable', () => {
     const server = ready(2)
     expect(server.take({ type: 'snapshotWanted', ticket: 7 })).toMatchObject({
       capture: 'first',
@@ -82,19 +82,19 @@ describe('a snapshot is taken', () => {
     expect(server.state.snapshots.waiting).toEqual([])
   })
 
-  it('not again for what one stands for already: whoever wants it is told at once', () => {
+  it('only once for an index: a second caller is answered at once', () => {
     const server = ready(2, { snapshotEntries: 2 })
     snapshotNow(server)
     const step = server.take({ type: 'snapshotWanted', ticket: 1 })
     expect(step).toMatchObject({ answers: [taken(1, 2)], capture: undefined })
   })
 
-  it('of nothing when nothing was applied: there is nothing to wait for', () => {
+  it('only after something was applied: an earlier caller does not wait', () => {
     const step = follower().take({ type: 'snapshotWanted', ticket: 1 })
     expect(step.answers).toEqual([taken(1, 0)])
   })
 
-  it('once more for whoever came after it was begun, when more was applied since', () => {
+  it('again for a caller that came after it began, if more was applied since', () => {
     const server = ready(2, { snapshotEntries: 2 })
     grow(server)
     server.take({ type: 'snapshotWanted', ticket: 1 })
@@ -106,7 +106,7 @@ describe('a snapshot is taken', () => {
     expect(server.work().answers).toEqual([taken(1, 3)])
   })
 
-  it('also for whoever asked before the disk had spoken: nobody waits for ever', () => {
+  it('also for a caller that asked before the log was loaded', () => {
     const wanted = { type: 'snapshotWanted', ticket: 3, at: 0 } as const
     const early = reduce(initialState(configOf('a')), [wanted])
     expect(early.answers.length + early.state.snapshots.waiting.length).toBe(1)
@@ -114,7 +114,7 @@ describe('a snapshot is taken', () => {
 })
 
 describe('a snapshot for which the disk has no space', () => {
-  it('is refused to everybody who wants it, and begun at once for the next one', () => {
+  it('fails for all waiting callers, and begins at once for the next one', () => {
     const server = ready(2)
     server.take({ type: 'snapshotWanted', ticket: 1 })
     server.take({ type: 'snapshotWanted', ticket: 2 })
@@ -129,7 +129,7 @@ describe('a snapshot for which the disk has no space', () => {
   })
 })
 
-describe('its pieces', () => {
+describe('the chunks of a snapshot', () => {
   it('go to the disk one at a time: the next is asked for when the last is written', () => {
     const server = ready(3, { snapshotEntries: 3 })
     const first = server.take(captured({ index: 3, term: 1 }, 0, 40, false))
@@ -153,7 +153,7 @@ describe('its pieces', () => {
     expect(server.disk.snapshot?.bytes).toHaveLength(60)
   })
 
-  it('stand for what the machine had applied when it began, whatever was applied since', () => {
+  it('cover the entries that were applied when it began, and no later ones', () => {
     const server = ready(3, { snapshotEntries: 3 })
     server.take(captured({ index: 3, term: 1 }, 0, 40, false))
     grow(server)
@@ -177,7 +177,7 @@ describe('its pieces', () => {
     expect(ready(3).take(captured({ index: 3, term: 1 }, 0, 8, true)).disk).toEqual([])
   })
 
-  it('of which another one is written change nothing', () => {
+  it("are not affected by the write of another snapshot's chunk", () => {
     const server = ready(3, { snapshotEntries: 3 })
     server.take(captured({ index: 3, term: 1 }, 0, 8, true))
     const { state } = server
@@ -214,7 +214,7 @@ describe('the log behind a durable snapshot', () => {
     expect(step.disk).toEqual([{ type: 'forget', before: 4 }])
   })
 
-  it('keeps a tail of so many bytes, for followers that are a little behind', () => {
+  it('keeps a tail of snapshotTailBytes, for followers that lag a little', () => {
     const size = logOf([1])[0]!.bytes.length
     const server = ready(5, { snapshotEntries: 5, snapshotTailBytes: 2 * size - 1 })
     const { disk } = snapshotNow(server)
@@ -230,7 +230,7 @@ describe('the log behind a durable snapshot', () => {
     expect(server.state.snapshots.latest).toEqual(markOf(5))
   })
 
-  it('never loses an entry that the snapshot does not stand for, in whatever batch it is', () => {
+  it('never loses an entry that the snapshot does not cover, in any batch', () => {
     const server = follower({ snapshotEntries: 2, term: 1 })
     server.receive('b', append(1, [0, 0], [batchOf(1, 1, ['a', 'b', 'c', 'd'])], 4))
     server.save()
@@ -243,8 +243,8 @@ describe('the log behind a durable snapshot', () => {
   })
 })
 
-describe('whoever the server becomes meanwhile', () => {
-  it('its snapshot goes on: a candidate and a leader have one, too', () => {
+describe('a snapshot in progress', () => {
+  it('continues when the server becomes a candidate or a leader', () => {
     const server = ready(3, { snapshotEntries: 3, preVote: false })
     server.take(captured({ index: 3, term: 1 }, 0, 8, false))
     server.now += 1000
@@ -260,7 +260,7 @@ describe('whoever the server becomes meanwhile', () => {
     expect(termsIn(server.state.log)).toEqual([2])
   })
 
-  it('a vote for somebody else does not stop it', () => {
+  it('continues when the server votes for another one', () => {
     const server = ready(3, { snapshotEntries: 3 })
     server.take(captured({ index: 3, term: 1 }, 0, 8, true))
     server.now += 1000
@@ -269,7 +269,7 @@ describe('whoever the server becomes meanwhile', () => {
     expect(server.state).toMatchObject({ term: 2, vote: 'c', snapshots: { latest: markOf(3) } })
   })
 
-  it('the pieces of a leader come first: its own snapshot is given up for them', () => {
+  it('is abandoned for the chunks of a leader', () => {
     const server = ready(3, { snapshotEntries: 3 })
     server.take(captured({ index: 3, term: 1 }, 0, 8, false))
     server.receive('b', installOf(1, keptOf(9), 0, 40))
@@ -281,7 +281,7 @@ describe('whoever the server becomes meanwhile', () => {
     expect(server.take(captured({ index: 3, term: 1 }, 8, 8, true)).disk).toEqual([])
   })
 
-  it('but not when the disk has the last piece of it already, which then counts', () => {
+  it('is kept despite the chunks of a leader if the disk has its last chunk', () => {
     const server = ready(3, { snapshotEntries: 3 })
     server.take(captured({ index: 3, term: 1 }, 0, 8, true))
     server.receive('b', installOf(1, keptOf(9), 0, 40))
@@ -290,15 +290,15 @@ describe('whoever the server becomes meanwhile', () => {
   })
 })
 
-describe('none is taken', () => {
-  it('while a leader sends one, which it would put in its place', () => {
+describe('a server postpones its own snapshot', () => {
+  it('while a leader sends one, which it would overwrite', () => {
     const server = ready(3, { snapshotEntries: 4 })
     server.receive('b', installOf(1, keptOf(9), 0, 40))
     expect(grow(server).capture).toBeUndefined()
     expect(server.state).toMatchObject({ appliedIndex: 4, snapshots: { writing: undefined } })
   })
 
-  it('but when the next leader does not go on with it, or the log has caught up with it', () => {
+  it('only until the next leader drops the transfer, or the log catches up', () => {
     const other = ready(3, { snapshotEntries: 4 })
     other.receive('b', installOf(1, keptOf(9), 0, 40))
     other.work()
@@ -311,7 +311,7 @@ describe('none is taken', () => {
     expect(grow(caughtUp).capture).toBe('first')
   })
 
-  it('and never an older one over a newer one that the disk is about to have', () => {
+  it('while the disk completes a newer one', () => {
     const server = ready(3, { snapshotEntries: 4 })
     server.receive('b', installOf(1, keptOf(9)))
     server.receive('c', append(2, [3, 1], logOf([1], 4), 4))
@@ -320,7 +320,7 @@ describe('none is taken', () => {
     expect(server.state.snapshots.latest).toEqual(markOf(9))
   })
 
-  it('while a follower is sent the last one, unless that follower is silent', () => {
+  it('while it sends the last one to a follower, unless that follower is silent', () => {
     const server = leader({ voters: 'abc', log: [1, 1], snapshotEntries: 3, checkQuorum: false })
     const { term } = server.state
     server.receive('b', { type: 'appended', term, match: 3 })
@@ -352,7 +352,7 @@ describe('none is taken', () => {
     expect(server.receive('b', { type: 'heartbeatReply', term, round: 0 }).capture).toBe('first')
   })
 
-  it('while the state machine takes one over', () => {
+  it('while the machine restores one', () => {
     const server = follower({ snapshot: keptOf(5), snapshotEntries: 1, log: [], term: 1 })
     expect(server.state.snapshots.restoring).toBeDefined()
     server.take({ type: 'snapshotWanted', ticket: 1 })
@@ -360,7 +360,7 @@ describe('none is taken', () => {
   })
 })
 
-it('a message about a snapshot from somebody else changes nothing', () => {
+it('regardless of snapshot messages from other servers', () => {
   const server = ready(3)
   expect(messagesOf(server.receive('b', { type: 'installed', term: 1, index: 3, end: 4 }))).toEqual(
     [],

@@ -19,7 +19,7 @@ const from = (id: string, message: Message): Event => ({
   envelope: { from: id, to: 'a', message },
 })
 const reply = (round: number, term = 1): Message => ({ type: 'heartbeatReply', term, round })
-const pulse = (round: number): Message => ({
+const heartbeat = (round: number): Message => ({
   type: 'heartbeat',
   term: 1,
   commit: 0,
@@ -134,38 +134,38 @@ describe('read index safety: a majority replies to a heartbeat that follows the 
   const asks: Event = from('c', { type: 'readIndex', term: 1, ticket: 7 })
   const tells: Message = { type: 'readIndexReply', term: 1, ticket: 7, index: 1 }
   const leads = (told: Parameters<typeof turn>[1]) => turn('a', { term: 1, role: leader, ...told })
-  const pulses = (round: number, ...events: readonly Event[]) =>
-    leads({ events, says: [['b', pulse(round)]] })
+  const sendsRound = (round: number, ...events: readonly Event[]) =>
+    leads({ events, says: [['b', heartbeat(round)]] })
 
   it('confirmed reads pass, of the leader and of a follower', () => {
     const run = [
-      pulses(1, read(1)),
+      sendsRound(1, read(1)),
       leads({ events: [asks] }),
       leads({ events: [from('b', reply(1))], answers: [readable(1)] }),
-      pulses(2),
+      sendsRound(2),
       leads({ events: [from('b', reply(2))], says: [['c', tells]] }),
     ]
     expect(judge(readIndexSafety, run)).toEqual([])
   })
 
   it.each([
-    ['without confirmation', [pulses(1, read(1)), leads({ answers: [readable(1)] })]],
+    ['without confirmation', [sendsRound(1, read(1)), leads({ answers: [readable(1)] })]],
     [
       'after a reply to the heartbeat before it [bug 21]',
       [
-        pulses(1),
+        sendsRound(1),
         leads({ events: [read(1)] }),
         leads({ events: [from('b', reply(1))], answers: [readable(1)] }),
       ],
     ],
     [
       'after a reply of an earlier term',
-      [pulses(1, read(1)), leads({ events: [from('b', reply(1, 0))], answers: [readable(1)] })],
+      [sendsRound(1, read(1)), leads({ events: [from('b', reply(1, 0))], answers: [readable(1)] })],
     ],
     [
-      "of a follower's, by the pulse before it [bug 67]",
+      "of a follower's, by the heartbeat before it [bug 67]",
       [
-        pulses(1),
+        sendsRound(1),
         leads({ events: [asks] }),
         leads({ events: [from('b', reply(1))], says: [['c', tells]] }),
       ],
@@ -181,7 +181,7 @@ describe('read index safety: a majority replies to a heartbeat that follows the 
   const sends = (message: Message) => ({ says: [['b', message]] as const })
 
   it('a read passes within a lease that starts when the heartbeat is sent', () => {
-    const run = [leased(1, sends(pulse(1))), leased(5, answered), leased(10, reads)]
+    const run = [leased(1, sends(heartbeat(1))), leased(5, answered), leased(10, reads)]
     expect(judge(readIndexSafety, run)).toEqual([])
   })
 
@@ -197,12 +197,12 @@ describe('read index safety: a majority replies to a heartbeat that follows the 
     ],
     [
       'after its lease [bug 24]',
-      [leased(1, sends(pulse(1))), leased(5, answered), leased(11, reads)],
+      [leased(1, sends(heartbeat(1))), leased(5, answered), leased(11, reads)],
     ],
     [
       'after a transfer has started',
       [
-        leased(1, sends(pulse(1))),
+        leased(1, sends(heartbeat(1))),
         leased(5, answered),
         leased(6, sends({ type: 'timeoutNow', term: 1 })),
         leased(7, reads),
@@ -211,7 +211,7 @@ describe('read index safety: a majority replies to a heartbeat that follows the 
     [
       'within a lease after another leader was elected',
       [
-        leased(1, sends(pulse(1))),
+        leased(1, sends(heartbeat(1))),
         leased(5, answered),
         turn('b', { term: 2, role: leader }),
         leased(7, reads),

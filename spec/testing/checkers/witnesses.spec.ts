@@ -106,11 +106,15 @@ describe('witnesses (thesis §11.7.2)', () => {
 
 describe('the data of a witness', () => {
   const held = append(emptyLog(), [command])
-  const hollow = append(emptyLog(), [place])
+  const withoutCommands = append(emptyLog(), [place])
 
   it('an entry without its command counts as the same entry', () => {
     const run = [
-      turnOf('c', { log: hollow, commitIndex: 1, applied: [{ batch: place, results: [] }] }),
+      turnOf('c', {
+        log: withoutCommands,
+        commitIndex: 1,
+        applied: [{ batch: place, results: [] }],
+      }),
       turnOf('a', { log: held, commitIndex: 1, applied: [applied(command)] }),
     ]
     for (const make of [logMatching, committedNeverChanges, stateMachineSafety]) {
@@ -122,7 +126,11 @@ describe('the data of a witness', () => {
   it('a witness hides no difference between other servers', () => {
     const other = batchOf(1, 1, 'y')
     const run = [
-      turnOf('c', { log: hollow, commitIndex: 1, applied: [{ batch: place, results: [] }] }),
+      turnOf('c', {
+        log: withoutCommands,
+        commitIndex: 1,
+        applied: [{ batch: place, results: [] }],
+      }),
       turnOf('a', { log: held, commitIndex: 1, applied: [applied(command)] }),
       turnOf('b', { log: logOf('1:y'), commitIndex: 1, applied: [applied(other)] }),
     ]

@@ -58,7 +58,7 @@ export const elections: readonly Mutant[] = [
   {
     name: 'pre-votes-counted',
     known: ['bug 42', 'bug 66'],
-    defect: 'A candidate goes on with the tally of its question in advance.',
+    defect: 'A candidate goes on with the tally of its pre-vote.',
     file: 'lib/roles.ts',
     find: "role: { type: 'candidate', votes: new Map() },",
     replace: `role: {
@@ -104,15 +104,15 @@ export const elections: readonly Mutant[] = [
     setting: handovers,
   },
   {
-    name: 'refused-in-advance',
+    name: 'pre-vote-refusals-counted',
     known: ['F2'],
-    defect: 'Whoever answers a question in advance is taken to agree.',
+    defect: 'Every reply to a pre-vote counts as granted.',
     file,
     find: 'return tally(turn, role, from, vote.granted, (won) => campaign(won, false))',
     replace: 'return tally(turn, role, from, true, (won) => campaign(won, false))',
   },
   {
-    name: 'nobody-asked-in-advance',
+    name: 'no-pre-vote',
     known: ['F2'],
     defect: 'A server that hears nobody raises its term at once.',
     file,
@@ -145,7 +145,7 @@ export const elections: readonly Mutant[] = [
     replace: 'return saved > commitIndex ? stepDown(turn, role) : turn',
   },
   {
-    name: 'one-patience-for-all',
+    name: 'one-timeout-for-all',
     known: ['bug 53'],
     defect: 'Every server waits equally long before it campaigns.',
     file: 'operators/engine/effects/electionTimer.ts',

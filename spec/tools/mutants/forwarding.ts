@@ -4,9 +4,9 @@ import { passedOn, streaming } from './settings.ts'
 /** Defects in what followers pass on to their leader, and in what they tell whoever proposed it. */
 export const forwarding: readonly Mutant[] = [
   {
-    name: 'passed-on-and-taken-in-twice',
+    name: 'forwarded-twice',
     known: ['F1', 'F42'],
-    defect: 'A leader takes a batch in again that a follower passes on a second time.',
+    defect: 'A leader appends a batch again that a follower forwards a second time.',
     file: 'lib/forwarded.ts',
     find: 'if (sequence < channel.next) return replyAgain(turn, channel, sequence)',
     replace:
@@ -16,8 +16,7 @@ export const forwarding: readonly Mutant[] = [
   {
     name: 'unanswered-as-failed',
     known: ['bug 50', 'F42'],
-    defect:
-      'What a follower passed on to a leader that is one no more is reported as lost for certain.',
+    defect: 'A command forwarded to a deposed leader is reported as lost for certain.',
     file: 'operators/engine/proposals/proposals.ts',
     find: 'return notifyFailures(observers, new Unanswered())',
     replace: 'return notifyFailures(observers, new NotLeader(undefined))',

@@ -2,7 +2,7 @@
 import { parse, type Options } from './options.ts'
 import { trial, type Verdict } from './trial.ts'
 
-/** Tries each mutant, some at a time, and says what came of each as soon as it is known. */
+/** Tries each mutant, some at a time, and prints each result as soon as it is known. */
 async function tryAll(options: Options): Promise<Verdict[]> {
   const verdicts: Verdict[] = []
   const waiting = [...options.mutants]

@@ -69,16 +69,16 @@ export const members: readonly Mutant[] = [
   {
     name: 'leads-without-a-vote',
     known: ['F33'],
-    defect: 'A leader that was sent away leads on.',
+    defect: 'A leader that was removed keeps leading.',
     file: changes,
     find: "role.type !== 'leader' || hasVote(members, config.id) ? turn : stepDown(turn, role)",
     replace: 'turn',
     setting: restlessMembers,
   },
   {
-    name: 'hands-over-for-ever',
+    name: 'transfer-never-ends',
     known: ['bug 43'],
-    defect: 'A hand-over that comes to nothing never ends, and no command is taken in meanwhile.',
+    defect: 'A failed transfer never ends, and no command is accepted meanwhile.',
     file: 'lib/transfer.ts',
     find: 'at - transfer.since >= config.electionTimeoutMax',
     replace: 'at < 0',
@@ -107,7 +107,7 @@ export const members: readonly Mutant[] = [
     name: 'lease-comes-back',
     known: ['bug 24', 'F27'],
     defect:
-      'A leader whose hand-over came to nothing has a lease again, while its word is on its way.',
+      'A leader whose transfer timed out has a lease again, though the target may still campaign.',
     file: 'lib/transfer.ts',
     find: `isTimeoutNowSent: true },
     leaseEnd: NaN,
@@ -135,7 +135,7 @@ export const members: readonly Mutant[] = [
   {
     name: 'repeats-are-applied',
     known: ['F43', 'F45'],
-    defect: 'A command that is repeated under the same name is applied again.',
+    defect: 'A command that is repeated with the same request id is applied again.',
     file: 'operators/engine/machine/deduplication.ts',
     find: "if (request === undefined || known !== 'first') {",
     replace: "if (request === undefined || known === 'expired') {",

@@ -50,7 +50,7 @@ export const proposals: readonly Mutant[] = [
   {
     name: 'stopped-in-silence',
     known: ['bug 50', 'F42'],
-    defect: 'Whoever waits for a command in the log of a node that stops is told nothing.',
+    defect: 'A node that stops does not notify the callers of commands in its log.',
     file,
     find: "notifyFailures(inDoubt, new Stopped('unknown', options))",
     replace: '',
@@ -58,7 +58,7 @@ export const proposals: readonly Mutant[] = [
   {
     name: 'deadlines-never-end',
     known: ['bug 71', 'F5'],
-    defect: 'Whoever waits for an answer waits as long as it takes.',
+    defect: 'Calls never time out.',
     file: 'operators/engine/deadlines.ts',
     find: 'if (ms === Infinity || this.#isStopped) return NEVER',
     replace: 'if (ms > 0 || this.#isStopped) return NEVER',

@@ -30,7 +30,7 @@ export const reads: readonly Mutant[] = [
   {
     name: 'late-answers-confirm',
     known: ['bug 21', 'F1'],
-    defect: 'A late answer to an old pulse counts for the newest one.',
+    defect: 'A late answer to an old heartbeat counts for the newest one.',
     file: 'lib/leader.ts',
     find: 'round: Math.max(progress.round, last)',
     replace: 'round: role.round',
@@ -66,7 +66,7 @@ export const reads: readonly Mutant[] = [
   {
     name: 'read-by-an-earlier-round',
     known: ['bug 21', 'bug 20'],
-    defect: 'A read is released by answers to the pulse before it.',
+    defect: 'A read is released by answers to the heartbeat before it.',
     file,
     find: 'const read: LeaderRead = { from, ticket, index, round: undefined }',
     replace: 'const read: LeaderRead = { from, ticket, index, round: leader.round }',
@@ -85,7 +85,7 @@ export const reads: readonly Mutant[] = [
   {
     name: 'at-least-what-is-in-the-log',
     known: ['bug 23'],
-    defect: 'A question that waits for an entry is answered once the entry is in the log.',
+    defect: 'A query that waits for an entry is answered once the entry is in the log.',
     file: 'operators/engine/reads/createQuery.ts',
     find: 'state.appliedIndex >= index',
     replace: 'state.log.lastIndex >= index',

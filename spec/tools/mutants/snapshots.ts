@@ -70,8 +70,7 @@ export const snapshots: readonly Mutant[] = [
   {
     name: 'entries-before-the-state',
     known: ['bug 30'],
-    defect:
-      'Entries are handed over while the state machine still takes over the snapshot before them.',
+    defect: 'Entries are applied while the machine still restores the snapshot before them.',
     file: 'lib/turn.ts',
     find: 'if (snapshots.restoring !== undefined || applyingIndex === commitIndex)',
     replace: 'if (applyingIndex === commitIndex)',
@@ -88,7 +87,7 @@ export const snapshots: readonly Mutant[] = [
   {
     name: 'piece-counts-as-the-whole',
     known: ['bug 63'],
-    defect: 'A leader takes the acknowledgement of one piece for that of the whole snapshot.',
+    defect: 'A leader takes the acknowledgement of one chunk for that of the whole snapshot.',
     file: 'lib/snapshots/send.ts',
     find: 'return setSnapshotSend(turn, { ...progress, contact: turn.at }, sending)',
     replace:
@@ -114,7 +113,7 @@ export const snapshots: readonly Mutant[] = [
   {
     name: 'half-a-state-is-read',
     known: ['bug 23'],
-    defect: 'Questions are answered from a snapshot of which not all has come.',
+    defect: 'Queries are answered from a snapshot of which not all has come.',
     file: application,
     find: 'if (!isLast) return',
     replace: '',
@@ -132,7 +131,7 @@ export const snapshots: readonly Mutant[] = [
   {
     name: 'lost-pieces-stay-lost',
     known: ['F4', 'bug 57'],
-    defect: 'A piece of a snapshot that is lost on its way is never sent again.',
+    defect: 'A chunk of a snapshot that is lost on its way is never sent again.',
     file: 'lib/snapshots/send.ts',
     find: 'round < sending.round + LOST_AFTER_HEARTBEATS',
     replace: 'round >= 0',

@@ -4,7 +4,7 @@ import type { Catch, Hunt } from './hunt.ts'
 import type { Mutant } from './mutant.ts'
 import type { Options } from './options.ts'
 
-/** What came of one mutant. */
+/** The result for one mutant. */
 export interface Verdict {
   readonly mutant: Mutant
   readonly caught: Catch | undefined

@@ -24,7 +24,7 @@ export const witnesses: readonly Mutant[] = [
   {
     name: 'witness-answers',
     known: ['bug 23'],
-    defect: 'A witness answers questions from a state that is empty.',
+    defect: 'A witness answers queries from a state that is empty.',
     file: 'operators/engine/reads/createQuery.ts',
     find: 'if (isStateless(node.state)) return fail(new NoState(leaderOf(node.state)))',
     replace: '',

@@ -9,7 +9,7 @@ const leading = (lastHeartbeat: number, change: Partial<LeaderState> = {}) =>
   stepWith({
     state: stateWith({ role: leaderRole({ a: 0, b: 0, c: 0 }, { lastHeartbeat, ...change }) }),
   })
-const pulses = (frames: Readonly<Record<string, number>>) =>
+const timeoutsAt = (frames: Readonly<Record<string, number>>) =>
   Object.fromEntries(Object.entries(frames).map(([m, at]) => [m, { type: 'heartbeatTimeout', at }]))
 
 describe('heartbeats', () => {
@@ -22,7 +22,7 @@ describe('heartbeats', () => {
       })
       const whole = '     ^-----------------------------!'
       const result = '    ---------x---------y----------|'
-      const beats = pulses({ x: 9, y: 19 })
+      const beats = timeoutsAt({ x: 9, y: 19 })
       expectObservable(steps$.pipe(heartbeats(5, scheduler))).toBe(result, beats)
       expectSubscriptions(steps$.subscriptions).toBe(whole)
     })
@@ -32,7 +32,7 @@ describe('heartbeats', () => {
     marbles(({ hot, expectObservable }, scheduler) => {
       const steps$ = hot('l--m----------|', { l: leading(0), m: leading(3) })
       const result = '    --------x-----|'
-      expectObservable(steps$.pipe(heartbeats(5, scheduler))).toBe(result, pulses({ x: 8 }))
+      expectObservable(steps$.pipe(heartbeats(5, scheduler))).toBe(result, timeoutsAt({ x: 8 }))
     })
   })
 
@@ -43,7 +43,7 @@ describe('heartbeats', () => {
         m: leading(0, { commitUnsentSince: 5 }),
       })
       const result = '    -------x-----|'
-      expectObservable(steps$.pipe(heartbeats(50, scheduler))).toBe(result, pulses({ x: 7 }))
+      expectObservable(steps$.pipe(heartbeats(50, scheduler))).toBe(result, timeoutsAt({ x: 7 }))
     })
   })
 
@@ -55,7 +55,7 @@ describe('heartbeats', () => {
         n: leading(0),
       })
       const result = '    ---------------x----|'
-      expectObservable(steps$.pipe(heartbeats(15, scheduler))).toBe(result, pulses({ x: 15 }))
+      expectObservable(steps$.pipe(heartbeats(15, scheduler))).toBe(result, timeoutsAt({ x: 15 }))
     })
   })
 

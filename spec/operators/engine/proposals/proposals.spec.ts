@@ -325,8 +325,12 @@ describe('too many proposals', () => {
     const state = stateWith({ role })
     expect(proposals.tryDrain(stepWith({ state }))).toBe(false)
     const message = { type: 'heartbeat', term: 1, commit: 0, commitTerm: 0, round: 1 } as const
-    const pulse = { type: 'received', at: 0, envelope: { from: 'b', to: 'a', message } } as const
-    expect(proposals.tryDrain(stepWith({ state, events: [pulse] }))).toBe(true)
+    const heartbeat = {
+      type: 'received',
+      at: 0,
+      envelope: { from: 'b', to: 'a', message },
+    } as const
+    expect(proposals.tryDrain(stepWith({ state, events: [heartbeat] }))).toBe(true)
   })
 
   it('proposals are accepted again at once when the overloaded leader no longer leads', () => {

@@ -52,15 +52,15 @@ const away = (commitIndex: Index, change: Partial<State> = {}): State => {
   return { ...initialState(config), ...read, applyingIndex: commitIndex, ...change }
 }
 
-describe('a server that is sent away', () => {
-  it('still minds the silence, and campaigns, until that is committed: nobody else may be able to lead', () => {
+describe('a removed server', () => {
+  it('still campaigns until its removal is committed, because no other server may be able to lead', () => {
     expect(needsElectionTimer(away(1), 0)).toBe(true)
     expect(needsElectionTimer(away(2), 0)).toBe(false)
     const { state } = reduce(away(1), [{ type: 'electionTimeout', at: 100 }])
     expect(state.role.type).toBe('precandidate')
   })
 
-  it('gives up a leader that it does not hear any more, and says so to whoever asks', () => {
+  it('forgets a silent leader, and tells callers so', () => {
     const role = { type: 'follower', leader: 'b', pendingReads: [7] } as const
     const following = away(2, { role, lastContact: 50 })
     expect(needsElectionTimer(following, 60)).toBe(true)
@@ -74,7 +74,7 @@ describe('a server that is sent away', () => {
   })
 })
 
-describe('a leader that was sent away before a change that is joint', () => {
+describe('a leader that was removed before a joint configuration', () => {
   const joint: Members = {
     ...initialConfiguration(['b', 'd']),
     index: 3,
@@ -104,7 +104,7 @@ describe('a leader that was sent away before a change that is joint', () => {
     return saved(heard(candidate.state, granted(false))).state
   }
 
-  it('leaves its end to the next leader, once that is committed', () => {
+  it('lets the next leader leave it, once it is committed', () => {
     const leader = leading()
     expect(leader.role.type).toBe('leader')
     const step = heard(leader, () => ({ type: 'appended', term: 2, match: 4 }))
@@ -132,7 +132,7 @@ describe('a server that has joined', () => {
   }
   const applied = (index: Index) => ({ type: 'applied', at: 0, index, batches: [] }) as const
 
-  it('takes no snapshot of a time of which it does not know the members', () => {
+  it('takes no snapshot at an index whose members it does not know', () => {
     expect(reduce(joined(3), [applied(2)]).capture).toBeUndefined()
     expect(reduce(joined(3), [applied(3)]).capture).toBe('first')
   })

@@ -12,7 +12,7 @@ const appended = (term: number, match: number) => ({ type: 'appended', term, mat
 const pulsed = (term: number, round: number) => ({ type: 'heartbeatReply', term, round }) as const
 
 describe('a follower that gets a snapshot', () => {
-  it('writes each piece, asks for the next when it is written, and takes over nothing before the last', () => {
+  it('writes each chunk before it asks for the next, and restores only after the last', () => {
     const server = follower({ log: [1, 1], term: 3 })
     const kept = keptOf(9, 3, 90)
     const first = server.receive('b', installOf(3, kept, 0, 40))
@@ -29,7 +29,7 @@ describe('a follower that gets a snapshot', () => {
     expect(server.state.snapshots.latest).toBeUndefined()
   })
 
-  it('promises its entries when snapshot and log are durable, and not before [bug 63]', () => {
+  it('acknowledges its entries only when snapshot and log are durable [bug 63]', () => {
     const server = follower({ log: [1, 1], term: 3 })
     server.receive('b', installOf(3, keptOf(9, 3)))
     const whole = server.work()
@@ -38,7 +38,7 @@ describe('a follower that gets a snapshot', () => {
     expect(messagesOf(server.save(), 'b')).toEqual([appended(3, 9)])
   })
 
-  it('knows where it is: the log goes on behind it and the commit index is no less [bug 28]', () => {
+  it('continues its log after the snapshot, and counts the snapshot as committed [bug 28]', () => {
     const server = follower({ log: [1, 1], term: 3 })
     server.receive('b', installOf(3, keptOf(9, 3)))
     server.work()
@@ -51,7 +51,7 @@ describe('a follower that gets a snapshot', () => {
     expect(server.disk).toMatchObject({ base: { index: 9, term: 3 }, log: [{ index: 10 }] })
   })
 
-  it('says where to go on when a piece comes twice, too early or for nothing', () => {
+  it('names the offset that it needs when a chunk is repeated, early or unexpected', () => {
     const server = follower({ term: 3 })
     const kept = keptOf(9, 3, 90)
     expect(messagesOf(server.receive('b', installOf(3, kept, 40, 40)))).toEqual([
@@ -69,7 +69,7 @@ describe('a follower that gets a snapshot', () => {
     expect(server.disk.asked).toEqual([])
   })
 
-  it('never mixes the pieces of two leaders, or of one in two terms', () => {
+  it('never mixes the chunks of two leaders, or of one in two terms', () => {
     const server = follower({ term: 3 })
     const kept = keptOf(9, 3, 90)
     server.receive('b', installOf(3, kept, 0, 40))
@@ -86,7 +86,7 @@ describe('a follower that gets a snapshot', () => {
     ])
   })
 
-  it('takes what is written of one leader for nothing of the next', () => {
+  it('does not count the chunks of one leader towards the snapshot of the next', () => {
     const server = follower({ term: 3 })
     const kept = keptOf(9, 3, 90)
     server.receive('b', installOf(3, kept, 0, 40))
@@ -97,7 +97,7 @@ describe('a follower that gets a snapshot', () => {
     expect(messagesOf(server.work(), 'c')).toEqual([installed(4, 9, 30)])
   })
 
-  it('gives the disk no piece behind one that the disk may still refuse', () => {
+  it('gives the disk no chunk behind one that the disk may still refuse', () => {
     const server = follower({ term: 3 })
     const kept = keptOf(9, 3, 90)
     server.receive('b', installOf(3, kept, 0, 40))
@@ -106,7 +106,7 @@ describe('a follower that gets a snapshot', () => {
     expect(server.disk.asked).toMatchObject([{ offset: 0 }])
   })
 
-  it('never mixes the pieces of two snapshots of one leader', () => {
+  it('never mixes the chunks of two snapshots of one leader', () => {
     const server = follower({ term: 3 })
     server.receive('b', installOf(3, keptOf(9, 3, 90), 0, 40))
     server.work()
@@ -117,14 +117,14 @@ describe('a follower that gets a snapshot', () => {
     expect(messagesOf(server.work(), 'b')).toEqual([installed(3, 12, 40)])
   })
 
-  it('tells nobody of a piece that an earlier leader sent', () => {
+  it('does not acknowledge a chunk of an earlier leader', () => {
     const server = follower({ term: 3 })
     server.receive('b', installOf(3, keptOf(9, 3, 90), 0, 40))
     server.receive('c', heartbeat(4))
     expect(messagesOf(server.work()).filter(({ type }) => type === 'installed')).toEqual([])
   })
 
-  it('takes over what an earlier leader sent wholly, and promises it to nobody [bug 60]', () => {
+  it('restores a complete snapshot of an earlier leader, without acknowledging it [bug 60]', () => {
     const server = follower({ term: 3 })
     server.receive('b', installOf(3, keptOf(9, 3)))
     server.receive('c', heartbeat(4))
@@ -133,7 +133,7 @@ describe('a follower that gets a snapshot', () => {
     expect(server.saveAll().filter(({ type }) => type === 'appended')).toEqual([])
   })
 
-  it('keeps track of the newest one when another begins before the disk has spoken [bug 60]', () => {
+  it('tracks the newest snapshot when another begins before the disk replies [bug 60]', () => {
     const server = follower({ term: 3 })
     server.receive('b', installOf(3, keptOf(9, 3)))
     server.receive('c', installOf(4, keptOf(12, 3, 90), 0, 40))
@@ -147,7 +147,7 @@ describe('a follower that gets a snapshot', () => {
     expect(server.state.snapshots.latest).toEqual(server.disk.snapshot?.mark)
   })
 
-  it('has it sent again from the start when it is not what the checksum says', () => {
+  it('asks for it again from the start if the checksum is wrong', () => {
     const server = follower({ log: [1, 1], term: 3 })
     const { bytes, mark } = keptOf(9, 3)
     server.receive('b', { ...installOf(3, { mark, bytes }), checksum: 1 })
@@ -167,20 +167,20 @@ describe('a follower that gets a snapshot', () => {
     expect(messagesOf(step, 'b')).toEqual([appended(3, 2)])
   })
 
-  it('stops rather than take in another one of the same entry [bug 38]', () => {
+  it('stops rather than accept a different snapshot of the same entry [bug 38]', () => {
     const server = follower({ log: [3, 3, 3], term: 4 })
     server.receive('b', heartbeat(4, 3, 1, 3))
     expect(() => server.receive('b', installOf(4, keptOf(3, 4)))).toThrow(InvariantError)
   })
 
-  it('tells a leader of an earlier term of its own, and writes nothing', () => {
+  it('replies to a leader of an earlier term with its own term, and writes nothing', () => {
     const server = follower({ term: 4 })
     const step = server.receive('b', installOf(3, keptOf(9, 3)))
     expect(messagesOf(step, 'b')).toEqual([pulsed(4, 0)])
     expect(step.disk).toEqual([])
   })
 
-  it('follows the leader that sends it, and waits for it as for a pulse', () => {
+  it('follows the sender, and restarts its election timeout as for a heartbeat', () => {
     const server = follower({ term: 3 })
     server.now += 1000
     server.receive('b', installOf(4, keptOf(9, 3), 0, 40))
@@ -195,7 +195,7 @@ describe('a follower that gets a snapshot', () => {
   })
 })
 
-describe('the log of whoever gets a snapshot', () => {
+describe('the log of a follower that gets a snapshot', () => {
   it('keeps what follows the snapshot when it holds its last entry (§7)', () => {
     const server = follower({ log: [1, 1, 1, 1], term: 3 })
     server.receive('b', installOf(3, keptOf(3, 1)))
@@ -209,7 +209,7 @@ describe('the log of whoever gets a snapshot', () => {
     ['has another entry there', [1, 1, 1, 1]],
     ['ends before it', [1, 1]],
     ['is empty', []],
-  ])('is gone as a whole when it %s [bug 12]', (_, log) => {
+  ])('is discarded when it %s [bug 12]', (_, log) => {
     const server = follower({ log, term: 3 })
     server.receive('b', installOf(3, keptOf(3, 2)))
     expect(server.work().save).toMatchObject({ reset: { index: 3, term: 2 } })
@@ -218,7 +218,7 @@ describe('the log of whoever gets a snapshot', () => {
     expect(server.disk).toMatchObject({ base: { index: 3, term: 2 }, log: [] })
   })
 
-  it('is not forgotten before its end is durable: the rest would look as if it followed the snapshot', () => {
+  it('is not compacted before its truncation is durable: the rest would seem to follow the snapshot', () => {
     const server = follower({ log: [1, 1, 1, 1], term: 3 })
     server.receive('b', installOf(3, keptOf(3, 2)))
     const { save, disk } = server.work()
@@ -226,7 +226,7 @@ describe('the log of whoever gets a snapshot', () => {
     expect(disk.filter(({ type }) => type === 'forget')).toEqual([])
   })
 
-  it('writes nothing that came in the same turn for the log that is gone, and all that comes after', () => {
+  it('saves no entries of the same turn for the discarded log, and all later ones', () => {
     const server = follower({ log: [1, 1], term: 3 })
     server.receive('b', installOf(3, keptOf(6, 3)))
     const written = server.disk.work()!
@@ -241,14 +241,14 @@ describe('the log of whoever gets a snapshot', () => {
     expect(server.saveAll()).toEqual([appended(3, 8)])
   })
 
-  it('takes entries again that begin before it', () => {
+  it('accepts an append that begins before the snapshot', () => {
     const server = follower({ snapshot: keptOf(5, 2), base: { index: 5, term: 2 }, term: 3 })
     server.receive('b', append(3, [3, 1], logOf([2, 2, 3, 3], 4)))
     expect(termsIn(server.state.log)).toEqual([3, 3])
     expect(server.saveAll()).toEqual([appended(3, 7)])
   })
 
-  it('takes what is behind it of a batch that begins before it', () => {
+  it('keeps the part of a batch that follows the snapshot', () => {
     const server = follower({ snapshot: keptOf(5, 2), base: { index: 5, term: 2 }, term: 3 })
     server.receive('b', append(3, [3, 1], [batchOf(4, 2, ['d', 'e', 'f', 'g'])]))
     expect(entriesIn(server.state.log).map(({ index, text }) => `${index} ${text}`)).toEqual([
@@ -257,7 +257,7 @@ describe('the log of whoever gets a snapshot', () => {
     ])
   })
 
-  it('says yes to what the snapshot stands for, whatever the message knows of it', () => {
+  it('acknowledges entries that the snapshot covers, whatever the message says of them', () => {
     const server = follower({ snapshot: keptOf(5, 2), base: { index: 5, term: 2 }, term: 3 })
     server.saveAll()
     expect(messagesOf(server.receive('b', append(3, [3, 1], [])))).toEqual([appended(3, 3)])

@@ -23,18 +23,18 @@ function others(cluster: Cluster): void {
   }
 }
 
-/** The leader's pulse goes out and is answered, `ms` later. */
-function pulse(cluster: Cluster, ms: number): void {
+/** The leader's heartbeat goes out and is answered, `ms` later. */
+function heartbeatRound(cluster: Cluster, ms: number): void {
   cluster.pass(ms)
   cluster.heartbeat('a')
   others(cluster)
 }
 
 describe('a leader whose disk stalls', () => {
-  it('leads on until the limit, and then lets one of the others lead at once [F21]', () => {
+  it('keeps leading until the limit, then transfers at once [F21]', () => {
     const cluster = stalled()
-    pulse(cluster, STALL - 100)
-    pulse(cluster, 99)
+    heartbeatRound(cluster, STALL - 100)
+    heartbeatRound(cluster, 99)
     expect(cluster.server('a').role).toBe('leader')
     cluster.pass(1)
     cluster.heartbeat('a')
@@ -45,9 +45,9 @@ describe('a leader whose disk stalls', () => {
     expect(cluster.committed('b').map(({ text }) => text)).toContain('x')
   })
 
-  it('has given its followers all it took in before it leaves', () => {
+  it('sends all accepted entries to its followers before it steps down', () => {
     const cluster = stalled()
-    pulse(cluster, STALL - 100)
+    heartbeatRound(cluster, STALL - 100)
     cluster.pass(100)
     cluster.propose('a', 'y')
     expect(cluster.server('a').role).toBe('follower')
@@ -57,46 +57,46 @@ describe('a leader whose disk stalls', () => {
 
   it('counts from the oldest save that is not answered, not from the newest', () => {
     const cluster = stalled()
-    pulse(cluster, STALL - 100)
+    heartbeatRound(cluster, STALL - 100)
     cluster.propose('a', 'y')
     others(cluster)
     cluster.save('a')
-    pulse(cluster, 100)
+    heartbeatRound(cluster, 100)
     cluster.propose('a', 'z')
     others(cluster)
     expect(cluster.server('a').role).toBe('leader')
-    pulse(cluster, STALL - 101)
+    heartbeatRound(cluster, STALL - 101)
     expect(cluster.server('a').role).toBe('leader')
-    pulse(cluster, 1)
+    heartbeatRound(cluster, 1)
     expect(cluster.server('a').role).toBe('follower')
   })
 
-  it('leads on while the others cannot commit without it [F21]', () => {
+  it('keeps leading while its peers cannot commit without it [F21]', () => {
     const alone = stalled('a')
     alone.pass(10 * STALL)
     alone.heartbeat('a')
     expect(alone.server('a').role).toBe('leader')
     const two = stalled('ab')
-    for (let i = 0; i < 30; i++) pulse(two, 100)
+    for (let i = 0; i < 30; i++) heartbeatRound(two, 100)
     expect(two.server('a').role).toBe('leader')
   })
 
-  it('leads on for ever where the limit is Infinity', () => {
+  it('keeps leading if the limit is Infinity', () => {
     const cluster = stalled('abc', { diskStall: Infinity })
-    for (let i = 0; i < 100; i++) pulse(cluster, 100)
+    for (let i = 0; i < 100; i++) heartbeatRound(cluster, 100)
     expect(cluster.server('a').role).toBe('leader')
   })
 
-  it('takes a change of members and a hand-over down with it', () => {
+  it('abandons a membership change and a transfer when it steps down', () => {
     const cluster = stalled()
     const change = cluster.change('a', { remove: ['c'] })
-    pulse(cluster, STALL - 100)
-    pulse(cluster, 100)
+    heartbeatRound(cluster, STALL - 100)
+    heartbeatRound(cluster, 100)
     expect(cluster.answerTo(change)).toBe('unchanged')
     const other = stalled()
-    pulse(other, STALL - 100)
+    heartbeatRound(other, STALL - 100)
     const transfer = other.transfer('a', 'c')
-    pulse(other, 100)
+    heartbeatRound(other, 100)
     expect(other.answerTo(transfer)).toBe('handedOver')
   })
 })
@@ -110,7 +110,7 @@ describe('a server whose disk has stalled', () => {
     return server
   }
 
-  it('does not campaign before it answers [F21]', () => {
+  it('does not campaign before the disk replies [F21]', () => {
     const server = voting()
     server.now += STALL
     expect(server.take({ type: 'electionTimeout' }).send).toEqual([])
@@ -121,14 +121,14 @@ describe('a server whose disk has stalled', () => {
     expect(server.role).toBe('precandidate')
   })
 
-  it('campaigns as long as it may yet answer', () => {
+  it('campaigns while the stall is within the limit', () => {
     const server = voting()
     server.now += STALL - 1
     server.take({ type: 'electionTimeout' })
     expect(server.role).toBe('precandidate')
   })
 
-  it('is no successor, even when a leader asks', () => {
+  it('refuses a transfer of leadership', () => {
     const server = voting()
     server.receive('b', { type: 'heartbeat', term: 1, commit: 0, commitTerm: 0, round: 1 })
     server.now += STALL

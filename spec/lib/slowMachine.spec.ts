@@ -9,7 +9,7 @@ const ten = (index: Index) => batchOf(index, 1, ['123456'])
 const match = (index: Index) => ({ type: 'appended', term: 1, match: index }) as const
 
 describe('a follower whose machine is slow', () => {
-  it('takes what comes, and acknowledges no more until enough is applied [bug 52]', () => {
+  it('appends new entries, but acknowledges no more until enough is applied [bug 52]', () => {
     const server = follower({ term: 1, maxUncommittedBytes: 15 })
     server.receive('b', append(1, [0, 0], [ten(1)], 1))
     expect(messagesOf(server.save(), 'b')).toEqual([match(1)])
@@ -22,20 +22,20 @@ describe('a follower whose machine is slow', () => {
     expect(messagesOf(server.receive('b', question))).toEqual([match(2)])
   })
 
-  it('acknowledges what is not committed, however much: it cannot be applied before', () => {
+  it('acknowledges any number of uncommitted entries, because it cannot apply them yet', () => {
     const server = follower({ term: 1, maxUncommittedBytes: 15 })
     server.receive('b', append(1, [0, 0], [ten(1), ten(2), ten(3)], 0))
     expect(server.saveAll()).toEqual([match(3)])
   })
 
-  it('does not count what is not committed towards what it is to apply', () => {
+  it('does not count uncommitted entries as waiting to be applied', () => {
     const server = follower({ term: 1, maxUncommittedBytes: 15 })
     server.receive('b', append(1, [0, 0], [ten(1), ten(2), ten(3)], 1))
     expect(server.state).toMatchObject({ commitIndex: 1, appliedIndex: 0 })
     expect(server.saveAll()).toEqual([match(3)])
   })
 
-  it('has no more in its log than the leader has on its way to it, and goes on when it can', () => {
+  it("gets no more than the leader's window, and continues when its machine catches up", () => {
     const limits = { maxUncommittedBytes: 100, maxInflightBytes: 50, maxAppendBytes: 20 }
     const cluster = new Cluster('ab', limits)
     cluster.elect('a')

@@ -16,30 +16,30 @@ function atRest(): Server {
 const mayWait = (server: Server, message: Message, from = 'b'): boolean =>
   isDeferrable(server.state, { ...received(from, 'a', message), at: 0 })
 
-describe('an answer to a pulse', () => {
-  it('may wait while nobody waits for it', () => {
+describe('a reply to a heartbeat', () => {
+  it('may be delayed while nothing depends on it', () => {
     expect(mayWait(atRest(), reply(2))).toBe(true)
   })
 
-  it('is in a hurry when a read waits for a quorum', () => {
+  it('is urgent when a read waits for a quorum', () => {
     const server = atRest()
     server.take({ type: 'read', ticket: 1 })
     expect(mayWait(server, reply(2))).toBe(false)
   })
 
-  it('is in a hurry when a lease rests on it', () => {
+  it('is urgent when a lease depends on it', () => {
     const server = atRest()
     server.state = { ...server.state, config: { ...server.config, lease: 100 } }
     expect(mayWait(server, reply(2))).toBe(false)
   })
 
-  it('is in a hurry when it may tell of a loss', () => {
+  it('is urgent when it may reveal a loss', () => {
     const server = atRest()
     server.take(proposal(1, 'x'))
     expect(mayWait(server, reply(2))).toBe(false)
   })
 
-  it('is in a hurry when it is of another term, or of nobody who is known', () => {
+  it('is urgent when it is of another term, or from an unknown peer', () => {
     expect(mayWait(atRest(), reply(3))).toBe(false)
     expect(mayWait(atRest(), reply(2), 'stranger')).toBe(false)
   })

@@ -8,13 +8,13 @@ function joined(): Cluster {
   const cluster = new Cluster('ab', {}, {}, 'd')
   cluster.elect('a')
   cluster.change('a', { voters: ['d'] })
-  pulses(cluster)
+  heartbeatRounds(cluster)
   expect(cluster.server('d').state.members.voters).toEqual(['a', 'b', 'd'])
   return cluster
 }
 
-function pulses(cluster: Cluster, ...cut: string[]): void {
-  for (let pulse = 0; pulse < 6; pulse++) {
+function heartbeatRounds(cluster: Cluster, ...cut: string[]): void {
+  for (let round = 0; round < 6; round++) {
     cluster.settle(...cut)
     cluster.pass(20)
     cluster.heartbeat('a')
@@ -30,8 +30,8 @@ function wipe(cluster: Cluster, id: string): void {
   cluster.restart(id)
 }
 
-describe('a server that founded nothing and has nothing', () => {
-  it('votes for nobody, in advance or in earnest, though it follows the term', () => {
+describe('an empty server that is no initial member', () => {
+  it('grants neither pre-votes nor votes, but follows the term', () => {
     const server = follower({ id: 'd', voters: '' })
     expect(messagesOf(server.receive('b', askAhead(4, 3, 2)))).toEqual([voteAhead(0, false)])
     expect(messagesOf(server.receive('b', ask(4, 3, 2)))).toEqual([vote(4, false)])
@@ -39,10 +39,10 @@ describe('a server that founded nothing and has nothing', () => {
     expect(server.state).toMatchObject({ term: 4, vote: undefined })
   })
 
-  it('elects nobody who lacks what it had on the disk that is gone [bug 32][F23]', () => {
+  it('elects no server that lacks the entries of its lost disk [bug 32][F23]', () => {
     const cluster = joined()
     cluster.propose('a', 'kept')
-    pulses(cluster, 'b')
+    heartbeatRounds(cluster, 'b')
     expect(cluster.committed('a').at(-1)?.text).toBe('kept')
     cluster.crash('a')
     wipe(cluster, 'd')
@@ -55,11 +55,11 @@ describe('a server that founded nothing and has nothing', () => {
     }
     cluster.restart('a')
     cluster.elect('a')
-    pulses(cluster)
+    heartbeatRounds(cluster)
     expect(cluster.committed('b').map(({ text }) => text)).toContain('kept')
   })
 
-  it('votes once it has caught up, which it has before anybody needs its vote [F31]', () => {
+  it('votes once it has caught up, which is before its vote is needed [F31]', () => {
     const cluster = joined()
     cluster.crash('a')
     cluster.elect('b')
@@ -67,8 +67,8 @@ describe('a server that founded nothing and has nothing', () => {
   })
 })
 
-describe('a founder that has nothing', () => {
-  it('votes: nobody can tell it from one that was wiped', () => {
+describe('an empty initial member', () => {
+  it('votes, because a new disk looks the same as a wiped one', () => {
     const server = follower({ id: 'c' })
     server.receive('b', ask(4, 3, 2))
     expect(server.saveAll()).toEqual([vote(4)])
