@@ -79,7 +79,10 @@ const leaves = ({ id, http }: MemberInfo, members$: StoreNode['members$']): Obse
   )
 
 /** The reports of another server, with the times of this one's clock, and when it goes silent. */
-function messagesOf({ id, http }: MemberInfo, credentials: CredentialSource): Observable<Message> {
+export function messagesOf(
+  { id, http }: MemberInfo,
+  credentials: CredentialSource,
+): Observable<Message> {
   const report$ = http === undefined ? EMPTY : reportsFrom(http, credentials)
   const lost$ = defer(() => of<Message>({ type: 'lost', server: id, at: Date.now() }))
   return defer(() => {

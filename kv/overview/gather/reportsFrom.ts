@@ -30,11 +30,15 @@ export const reportsFrom = (server: string, credentials: CredentialSource): Obse
   )
 
 /** Server-sent events. Errors when they end. */
-const eventsFrom = (server: string, credentials: CredentialSource): Observable<ServerSentEvent> =>
+export const eventsFrom = (
+  server: string,
+  credentials: CredentialSource,
+  path = OWN_REPORTS,
+): Observable<ServerSentEvent> =>
   new Observable((subscriber) => {
     const abort = new AbortController()
     const read = async (): Promise<void> => {
-      const request = { method: 'GET', path: OWN_REPORTS, signal: abort.signal } as const
+      const request = { method: 'GET', path, signal: abort.signal } as const
       const response = await open(server, request, TIMEOUT, credentials)
       const { statusCode: status = 0, headers } = response
       if (status !== 200) {
