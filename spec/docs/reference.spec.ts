@@ -56,6 +56,7 @@ describe('docs/reference/options.md', () => {
     SubmitOptions: 'Methods of a node',
     QueryOptions: 'Methods of a node',
     InOrderOptions: 'Methods of a node',
+    CombineOptions: '`combine()`',
     FileOptions: '`file()`',
     MetricsOptions: 'Methods of a node',
     RecoverClusterOptions: '`file()`',

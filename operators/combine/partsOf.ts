@@ -1,0 +1,43 @@
+import { filter, map } from 'rxjs'
+import type { RaftNode } from '../engine/node.ts'
+import type { CommandOf, Part, Parts, QueryOf, QueryResultOf, ResultOf } from './types.ts'
+
+/** The calls of a node for one part of its machine, with the types of that part. */
+export type NodePart<T extends Part> = Pick<
+  RaftNode<CommandOf<T>, ResultOf<T>, QueryOf<T>, QueryResultOf<T>>,
+  'apply' | 'propose' | 'query' | 'commits$'
+>
+
+/**
+ * Returns `apply`, `propose`, `query` and `commits$` of a node for each part of its machine. They add and remove the
+ * name of the part, and have its exact types.
+ *
+ * ```ts
+ * const { accounts, flags } = partsOf(node, machine)
+ * const cents = await accounts.apply({ id: 'ann', cents: 500 })
+ * ```
+ */
+export function partsOf<P extends Parts>(
+  node: NodePart<Part>,
+  { parts, main }: { readonly parts: P; readonly main: keyof P | undefined },
+): { readonly [K in keyof P]: NodePart<P[K]> } {
+  const names = Object.keys(parts)
+  const ownerOf = (command: unknown) =>
+    (Array.isArray(command) ? names.find((name) => name === command[0]) : undefined) ?? main
+  const partOf = (name: string): NodePart<Part> => {
+    const wrap = (value: unknown) => (name === main ? value : [name, value])
+    const unwrap = (value: unknown) => (name === main ? value : (value as readonly unknown[])[1])
+    return {
+      apply: (command, options) => node.apply(wrap(command), options),
+      propose: (command, options) => node.propose(wrap(command), options),
+      query: (query, options) => node.query(wrap(query), options),
+      commits$: node.commits$.pipe(
+        filter(({ command }) => ownerOf(command) === name),
+        map((commit) => ({ ...commit, command: unwrap(commit.command) })),
+      ),
+    }
+  }
+  return Object.fromEntries(names.map((name) => [name, partOf(name)])) as {
+    readonly [K in keyof P]: NodePart<P[K]>
+  }
+}

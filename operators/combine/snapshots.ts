@@ -1,0 +1,74 @@
+import type { SnapshotPieces } from '../engine/machine/chunks.ts'
+import { copyState } from '../engine/machine/copyState.ts'
+import type { Part, Parts, States } from './types.ts'
+
+/** Tells the pieces of named parts from those of the main part, which stay as they are. */
+const TAG = 'rxraft.part'
+
+/** Without a piece, it begins a part. So a part that yields nothing is restored too. */
+type NamedPiece = readonly [tag: typeof TAG, name: string, piece?: unknown]
+
+const isNamed = (piece: unknown): piece is NamedPiece => Array.isArray(piece) && piece[0] === TAG
+
+interface Source<T = SnapshotPieces> {
+  /** `undefined` for the main part. */
+  readonly name: string | undefined
+  readonly pieces: T
+}
+
+/** Calls `snapshot` of all parts at once, so that they show the same entry. Stays synchronous if all parts are. */
+export function piecesOf(parts: Parts, main: string | undefined, states: States): SnapshotPieces {
+  const sources = Object.entries(states).map(([name, state]): Source => ({
+    name: name === main ? undefined : name,
+    pieces: parts[name]!.snapshot?.(state) ?? [state],
+  }))
+  return sources.every(isSync) ? joinSync(sources) : joinAsync(sources)
+}
+
+const isSync = (source: Source): source is Source<Iterable<unknown>> =>
+  Symbol.iterator in source.pieces
+
+function* joinSync(sources: readonly Source<Iterable<unknown>>[]): Generator<unknown> {
+  for (const { name, pieces } of sources) {
+    if (name !== undefined) yield [TAG, name]
+    for (const piece of pieces) yield name === undefined ? piece : [TAG, name, piece]
+  }
+}
+
+async function* joinAsync(sources: readonly Source[]): AsyncGenerator<unknown> {
+  for (const { name, pieces } of sources) {
+    if (name !== undefined) yield [TAG, name]
+    for await (const piece of pieces) yield name === undefined ? piece : [TAG, name, piece]
+  }
+}
+
+/** Throws for a piece of an unknown part: to drop it would lose data. */
+export function restorePiece(
+  parts: Parts,
+  main: string | undefined,
+  states: States,
+  piece: unknown,
+): States {
+  if (isNamed(piece)) return restoreNamed(parts, states, piece)
+  if (main === undefined) {
+    throw new TypeError(
+      'the snapshot was taken without combine(), or with a main part: name the part that it belongs to in the option `main`',
+    )
+  }
+  return { ...states, [main]: addPiece(parts[main]!, states[main], piece) }
+}
+
+function restoreNamed(parts: Parts, states: States, named: NamedPiece): States {
+  const [, name, piece] = named
+  if (!Object.hasOwn(parts, name)) {
+    throw new TypeError(
+      `the snapshot contains the part "${name}", which this server lacks: start it with a release that has this part`,
+    )
+  }
+  const part = parts[name]!
+  const state = named.length === 2 ? copyState(part.initial) : addPiece(part, states[name], piece)
+  return { ...states, [name]: state }
+}
+
+const addPiece = (part: Part, state: unknown, piece: unknown): unknown =>
+  part.restore === undefined ? piece : part.restore(state, piece)

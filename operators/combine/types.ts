@@ -1,0 +1,36 @@
+import type { Machine } from '../machine.ts'
+
+/** A reducer with any types. */
+export type Part = Machine<unknown, unknown, unknown, unknown, unknown>
+
+/** Reducers by name. */
+export type Parts = Readonly<Record<string, Part>>
+
+/** The states of the parts, by name. A part has none until its first command. */
+export type States = Readonly<Record<string, unknown>>
+
+export interface CombineOptions<P extends Parts, M extends keyof P = never> {
+  /**
+   * The part that gets commands and queries without a name. It keeps the log, the snapshots and the fingerprint that it
+   * has alone, so a cluster that ran it alone can change to `combine`. Default: none.
+   */
+  readonly main?: M
+}
+
+type QueryFunction<T extends Part> = 'query' extends keyof T ? NonNullable<T['query']> : never
+
+export type CommandOf<T extends Part> = Parameters<T['apply']>[1]
+export type ResultOf<T extends Part> = ReturnType<T['apply']>[1]
+export type QueryOf<T extends Part> = Parameters<QueryFunction<T>>[1]
+export type QueryResultOf<T extends Part> = ReturnType<QueryFunction<T>>
+
+/** A machine of the parts `P`. Commands and queries are `[name, value]`, except those of the main part `M`. */
+export type Combined<P extends Parts, M extends keyof P = never> = Required<
+  Machine<
+    { readonly [K in keyof P]?: Parameters<P[K]['apply']>[0] },
+    { [K in keyof P]: K extends M ? CommandOf<P[K]> : readonly [K, CommandOf<P[K]>] }[keyof P],
+    { [K in keyof P]: ResultOf<P[K]> }[keyof P],
+    { [K in keyof P]: K extends M ? QueryOf<P[K]> : readonly [K, QueryOf<P[K]>] }[keyof P],
+    { [K in keyof P]: QueryResultOf<P[K]> }[keyof P]
+  >
+> & { readonly parts: P; readonly main: M | undefined }
