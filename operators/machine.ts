@@ -10,6 +10,8 @@ export interface ApplyContext {
    * A node always sets `run`.
    */
   readonly run?: object
+  /** The version in force at this entry: see `Machine.version`. A node sets it if the machine has a `version`. */
+  readonly version?: number
 }
 
 /**
@@ -27,6 +29,16 @@ export interface Machine<S, C, R, Q = never, A = never> {
   readonly initial: S
   /** Returns the next state and the result of the command. */
   apply(state: S, command: C, context: ApplyContext): readonly [S, R]
+  /**
+   * The highest version that this code knows. A new cluster upgrades to it with its first entry, a running one with
+   * `node.upgrade()`. Until then `apply` must behave as `context.version` did. Default: 0.
+   */
+  readonly version?: number
+  /**
+   * Turns a state of `version - 1` into one of `version`. `initial` has version 0. An error stops the node with
+   * `MachineFailed`. Default: the state stays as it is.
+   */
+  upgrade?(state: S, version: number): S
   /** Answers a query. Must not change the state. */
   query?(state: S, query: Q): A
   /**

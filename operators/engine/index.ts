@@ -40,6 +40,7 @@ export { bytes, msgpack, NotReplicable, Undecodable, type Codec } from '../codec
 export { combine } from '../combine/combine.ts'
 export { partsOf, type NodePart } from '../combine/partsOf.ts'
 export type { Combined, CombineOptions } from '../combine/types.ts'
+export type * from '../durableMachine.ts'
 export type { ApplyContext, Machine } from '../machine.ts'
 export { commandsIn } from './commandsIn.ts'
 export type * from './deprecated.ts'
