@@ -11,12 +11,7 @@ import {
 import { jsonIn, type HttpResponse } from '../httpClient/httpRequest.ts'
 import { EXIT_FAILED, type Io } from './io.ts'
 import { printable, printableJson, shellWord } from './printable.ts'
-import {
-  formatCluster,
-  leaderAmong,
-  clusterStatus,
-  type ServerStatus,
-} from '../httpClient/clusterStatus.ts'
+import { leaderAmong, clusterStatus } from '../httpClient/clusterStatus.ts'
 import { followEvents } from '../httpClient/sseClient.ts'
 import { encodeValue, type Encoded } from '../http/values.ts'
 
@@ -28,7 +23,6 @@ export function addClientCommands(program: Command, io: Io, exit: Exit): void {
   addDelete(program, io)
   addList(program, io)
   addWatch(program, io)
-  addStatus(program, io, exit)
   addLeader(program, io, exit)
 }
 
@@ -212,28 +206,6 @@ const formatChange = (change: ChangeEvent): string =>
   change.type === 'put'
     ? `${change.version} put ${printable(change.key)} = ${formatValue(change)}`
     : `${change.version} delete ${printable(change.key)}`
-
-function addStatus(program: Command, io: Io, exit: Exit): void {
-  clientCommand(program, 'status', 'print the status of each server').action(
-    async (flags: ClientCommandOptions) => {
-      const all = await clusterStatus(flags.servers, flags.credentials)
-      print(io, flags, all, () => all.map(formatServer).join('\n'))
-      if (all.every(({ status }) => status === undefined)) exit(EXIT_FAILED)
-    },
-  )
-}
-
-function formatServer({ server, status, error }: ServerStatus): string {
-  if (status === undefined) return `${server}  ${error}`
-  const { id, term, commitIndex, appliedIndex, lastIndex, members } = status
-  const isWitness = members.some((member) => member.id === id && member.role === 'witness')
-  const role = isWitness ? 'witness' : status.role
-  // Servers of version 0.1.0 do not send `isCaughtUp`.
-  const doubt = status.isCaughtUp === false ? '; does not know yet what is committed' : ''
-  const indexes = `applied ${appliedIndex}, committed ${commitIndex}, last ${lastIndex}`
-  const why = status.whyNoLeader ? `; ${status.whyNoLeader}` : ''
-  return `${server}  ${id} ${role} in term ${term}: ${indexes}${doubt}${why}${formatCluster(status)}`
-}
 
 function addLeader(program: Command, io: Io, exit: Exit): void {
   clientCommand(program, 'leader', 'print the current leader').action(

@@ -13,6 +13,10 @@ export const EXIT_FAILED = 1
 export const EXIT_USAGE = 2
 /** The cluster has removed this server. Do not start it again. */
 export const EXIT_REMOVED = 3
+/** `status --check`: the cluster needs attention. */
+export const EXIT_WARNING = 4
+/** `status --check`: the cluster refuses writes. */
+export const EXIT_OUTAGE = 5
 
 /** Maximum bytes that wait to be written to `err`. Further lines are dropped. */
 const UNREAD_BYTES = 1024 * 1024

@@ -8,6 +8,8 @@ import { addInspectCommand } from './inspectCommand.ts'
 import { EXIT_OK, type Io } from './io.ts'
 import { addRecoverCommand } from './recoverCommand.ts'
 import { addServeCommand } from './serveCommand.ts'
+import { addStatusCommand } from './statusCommand.ts'
+import { addTopCommand } from './topCommand.ts'
 import { addVerifyCommand } from './verifyCommand.ts'
 import { VERSION } from './version.ts'
 
@@ -29,6 +31,8 @@ export async function run(args: readonly string[], io: Io, file: string): Promis
     .showHelpAfterError('(use --help for all commands and options)')
   addServeCommand(program, io)
   addClientCommands(program, io, exit)
+  addStatusCommand(program, io, exit)
+  addTopCommand(program, io)
   addClusterCommands(program, io, exit)
   addDemoCommand(program, io, file)
   addInspectCommand(program, io, exit)

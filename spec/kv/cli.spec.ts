@@ -358,8 +358,14 @@ describe('status and leader', () => {
     })
   })
 
+  it('status begins with the headline on a terminal', async () => {
+    const { cli } = await started()
+    const { out } = await cli(['status'], { isTerminal: true })
+    expect(out).toMatch(/^Healthy\. This is the only server\.\na .*\n\nhttp:/)
+  })
+
   it('status explains why there is no leader', async () => {
-    const { url } = await start(alone())
+    const { url } = await start({ ...alone(), addresses: {} })
     const { out } = await eventually(async () => {
       const answer = await rxraft('status', '--servers', url)
       return answer.out.includes(' a ') ? answer : undefined
