@@ -45,6 +45,7 @@ function documentOf(names: readonly string[]): string {
 <title>rxraft</title>
 <meta name="viewport" content="width=device-width">
 <meta name="color-scheme" content="light dark">
+<link rel="icon" href="data:,">
 ${linksTo('.woff2', (path) => `<link rel="preload" href="${path}" as="font" type="font/woff2" crossorigin>`)}
 ${linksTo('.css', (path) => `<link rel="stylesheet" href="${path}">`)}
 ${linksTo('.js', (path) => `<script type="module" src="${path}"></script>`)}

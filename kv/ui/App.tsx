@@ -1,13 +1,13 @@
-import { useMemo } from 'preact/hooks'
-import { fromEvent, map, startWith, type Observable } from 'rxjs'
 import type { ClusterView } from '../overview/view.ts'
 import { AddServer } from './acts/AddServer.tsx'
 import { ServerActs } from './acts/ServerActs.tsx'
 import { ClusterPage } from './cluster/ClusterPage.tsx'
+import type { ClusterConnection } from './connection/connect.ts'
+import { Refused } from './connection/refused.ts'
 import { KeysPage } from './keys/KeysPage.tsx'
+import { SignIn } from './SignIn.tsx'
 import { TopBar } from './TopBar.tsx'
-import type { Connection, Visitor } from './types.ts'
-import { useObservable } from './useObservable.ts'
+import type { Visitor } from './types.ts'
 
 /** The page that the address names. What follows `#keys/` belongs to the keys page. */
 export type Route = 'cluster' | 'keys'
@@ -15,30 +15,29 @@ export type Route = 'cluster' | 'keys'
 const routeOf = (hash: string): Route => (/^#keys(\/|$)/.test(hash) ? 'keys' : 'cluster')
 
 interface AppProps {
-  readonly connection: Connection
-  readonly view$: Observable<ClusterView>
-  readonly visitor$: Observable<Visitor>
+  readonly connection: ClusterConnection
+  readonly view: ClusterView | undefined
+  readonly visitor: Visitor | Refused | undefined
 }
 
 const LOOKING: Visitor = { role: 'read' }
 
-export function App({ connection, view$, visitor$ }: AppProps) {
-  const route$ = useMemo(
-    () =>
-      fromEvent(window, 'hashchange').pipe(
-        startWith(undefined),
-        map(() => routeOf(location.hash)),
-      ),
-    [],
-  )
-  const route = useObservable(route$, routeOf(location.hash))
-  const view = useObservable<ClusterView | undefined>(view$, undefined)
-  const visitor = useObservable(visitor$, LOOKING)
+export function App({ connection, view, visitor = LOOKING }: AppProps) {
+  const route = routeOf(location.hash)
+  if (visitor instanceof Refused) {
+    return (
+      <>
+        <TopBar route={route} />
+        <SignIn connection={connection} refusal={visitor} />
+      </>
+    )
+  }
+  const signOut = connection.hasToken() ? () => connection.signIn('') : undefined
   if (view === undefined) return <TopBar route={route} />
   const props = { view, connection, visitor }
   return (
     <>
-      <TopBar route={route} view={view} visitor={visitor} />
+      <TopBar route={route} view={view} visitor={visitor} signOut={signOut} />
       {route === 'keys' ? (
         <KeysPage {...props} />
       ) : (

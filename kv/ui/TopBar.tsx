@@ -7,6 +7,8 @@ interface TopBarProps {
   /** `undefined` before a server has answered. */
   readonly view?: ClusterView
   readonly visitor?: Visitor
+  /** `undefined` without a token. */
+  readonly signOut?: (() => void) | undefined
 }
 
 const RIGHTS: Readonly<Record<Visitor['role'], string>> = {
@@ -15,7 +17,7 @@ const RIGHTS: Readonly<Record<Visitor['role'], string>> = {
   read: 'You may look, not change.',
 }
 
-export function TopBar({ route, view, visitor }: TopBarProps) {
+export function TopBar({ route, view, visitor, signOut }: TopBarProps) {
   const link = (to: Route, text: string) => (
     <a class="tab" href={`#${to}`} aria-current={route === to ? 'page' : undefined}>
       {text}
@@ -30,9 +32,14 @@ export function TopBar({ route, view, visitor }: TopBarProps) {
         {link('keys', 'Keys')}
       </nav>
       {view && visitor && (
-        <span class="visitor">
+        <span class="second">
           Served by {view.servedBy}. {RIGHTS[visitor.role]}
         </span>
+      )}
+      {signOut && (
+        <button class="link" onClick={signOut}>
+          Sign out
+        </button>
       )}
     </header>
   )
@@ -42,10 +49,10 @@ export function TopBar({ route, view, visitor }: TopBarProps) {
 function Mark() {
   return (
     <svg class="mark" width="42" height="14" viewBox="0 0 42 14" aria-hidden="true">
-      <path d="M7 7h14" />
-      <circle cx="7" cy="7" r="7" />
-      <circle cx="21" cy="7" r="7" />
-      <circle class="spare" cx="35" cy="7" r="6" />
+      <path d="M7 7h14" stroke-width="5" />
+      <circle cx="7" cy="7" r="5.6" />
+      <circle cx="21" cy="7" r="5.6" />
+      <circle fill="none" cx="35" cy="7" r="5.6" />
     </svg>
   )
 }

@@ -1,22 +1,55 @@
 import { render } from 'preact'
-import { catchError, defer, EMPTY, map } from 'rxjs'
+import { auditTime, map, startWith, switchMap, timer } from 'rxjs'
+import { NOTHING_KNOWN } from '../overview/overview.ts'
 import type { ClusterView } from '../overview/view.ts'
+import { viewOf } from '../overview/viewOf.ts'
 import { App } from './App.tsx'
 import { connect } from './connection/connect.ts'
+import { Refused } from './connection/refused.ts'
+import { showInTab } from './tab.ts'
 import type { Visitor } from './types.ts'
 
+/** Milliseconds in which messages are drawn together. Servers report at each full second. */
+const TOGETHER = 40
+
+/** Milliseconds after which the page draws without a message. */
+const REDRAW = 1_100
+
+/** Milliseconds that the first server has to answer. */
+const FIRST_ANSWER = 3_000
+
 const connection = connect()
+let view: ClusterView | undefined
+let visitor: Visitor | Refused | undefined
 
-const view$ = connection.events('/overview').pipe(
-  map(({ data }) => JSON.parse(data) as ClusterView),
-  catchError(() => EMPTY),
-)
-const visitor$ = defer(async () => {
-  const response = await connection.request('/access')
-  return (await response.json()) as Visitor
+function draw(): void {
+  if (visitor instanceof Refused) document.title = 'rxraft: sign in'
+  else if (view !== undefined) showInTab(view)
+  if (document.hidden) return
+  render(
+    <App connection={connection} view={view} visitor={visitor} />,
+    document.querySelector('#page')!,
+  )
+}
+
+connection.visitor$.subscribe((next) => {
+  visitor = next
+  draw()
 })
-
-render(
-  <App connection={connection} view$={view$} visitor$={visitor$} />,
-  document.querySelector('#page')!,
-)
+connection.overview$
+  .pipe(
+    auditTime(TOGETHER),
+    startWith(NOTHING_KNOWN),
+    switchMap((overview) =>
+      timer(overview === NOTHING_KNOWN ? FIRST_ANSWER : 0, REDRAW).pipe(
+        map(() => viewOf(overview, Date.now())),
+      ),
+    ),
+  )
+  .subscribe((next) => {
+    view = visitor instanceof Refused ? undefined : next
+    draw()
+  })
+document.addEventListener('visibilitychange', draw)
+addEventListener('hashchange', draw)
+draw()

@@ -7,7 +7,7 @@ import type { ClusterView, ServerView } from '../overview/view.ts'
  * answering, and sends the visitor's token.
  */
 export interface Connection {
-  /** Sends a request, such as `request('/kv/greeting')`. Repeats only `GET`, at another server. */
+  /** Sends a request, such as `request('/kv/greeting')`. Never repeats it. */
   readonly request: (path: string, init?: RequestInit) => Promise<Response>
   /**
    * Emits server-sent events, such as those of `/watch?prefix=`. Connects again after a failure, with

@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
 import type { ClusterView, ServerView } from '../../overview/view.ts'
 
 interface ClusterPageProps {
@@ -7,10 +8,20 @@ interface ClusterPageProps {
   readonly addServer: ComponentChildren
 }
 
-export function ClusterPage({ view }: ClusterPageProps) {
+export function ClusterPage({ view, actsOn, addServer }: ClusterPageProps) {
+  const [opened, open] = useState('')
   return (
     <main class="content">
       <h1>{view.health.headline}</h1>
+      {view.servers.map((server) => (
+        <div key={server.id}>
+          <button onClick={() => open(server.id)} aria-expanded={opened === server.id}>
+            Details of {server.id}
+          </button>
+          {opened === server.id && actsOn(server)}
+        </div>
+      ))}
+      {addServer}
     </main>
   )
 }

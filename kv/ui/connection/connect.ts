@@ -2,111 +2,103 @@ import {
   BehaviorSubject,
   defer,
   distinctUntilChanged,
+  filter,
+  map,
   retry,
+  Subject,
   switchMap,
+  takeUntil,
   tap,
   throwError,
-  timeout,
   timer,
   type Observable,
 } from 'rxjs'
 import type { ServerSentEvent } from '../../httpClient/sse.ts'
-import type { Connection } from '../types.ts'
+import type { Message, Overview } from '../../overview/overview.ts'
+import { watchOverview, type OpenOverview } from '../../overview/watchOverview.ts'
+import type { Connection, Visitor } from '../types.ts'
 import { openEvents } from './openEvents.ts'
-import { Refused } from './refused.ts'
+import { Refused, refusedBy } from './refused.ts'
 
-/** Milliseconds after which a server counts as stopped if its stream is silent. It sends something each second. */
-const STREAM_TIMEOUT = 2_500
-
-/** Milliseconds between two rounds through all servers. */
+/** Milliseconds before a request that failed is sent again. */
 const PAUSE = 500
 
 const TOKEN = 'rxraft-token'
 
 export interface ClusterConnection extends Connection {
-  /** Emits `false` as soon as no server answers. */
-  readonly isConnected$: Observable<boolean>
-  /** Sets the HTTP addresses of the members, at which the page can go on. */
-  readonly setMembers: (addresses: readonly string[]) => void
-  /** Sends this token from now on. It stays in this tab. */
+  /** Subscribe once. This stream finds a server that answers, and all requests go there. */
+  readonly overview$: Observable<Overview>
+  /** The rights of the visitor, or why the server wants another token. */
+  readonly visitor$: Observable<Visitor | Refused>
+  /** Sends this token from now on, or none if it is empty. It stays in this tab. */
   readonly signIn: (token: string) => void
+  readonly hasToken: () => boolean
 }
 
 export function connect(): ClusterConnection {
   const own = new URL('.', document.baseURI).href.replace(/\/$/, '')
-  let bases: readonly string[] = [own]
-  let base = own
-  let failures = 0
-  const isConnected$ = new BehaviorSubject(true)
+  const server$ = new BehaviorSubject(own)
   const token$ = new BehaviorSubject(sessionStorage.getItem(TOKEN) ?? '')
+  /** Emits `undefined` when a server accepts the visitor. */
+  const refusal$ = new Subject<Refused | undefined>()
 
-  const send = async (path: string, init: RequestInit = {}): Promise<Response> => {
+  const request = async (path: string, init: RequestInit = {}, server = server$.value) => {
     const headers = new Headers(init.headers)
     if (token$.value !== '') headers.set('authorization', `Bearer ${token$.value}`)
-    return fetch(base + path, { cache: 'no-store', credentials: 'omit', ...init, headers })
+    return fetch(server + path, { cache: 'no-store', ...init, headers })
   }
 
-  /** Turns to the next server, unless another request has done so since. */
-  const turnFrom = (failed: string): void => {
-    if (failed !== base) return
-    failures += 1
-    base = bases[(bases.indexOf(base) + 1) % bases.length]!
-    if (failures >= bases.length) isConnected$.next(false)
-  }
+  const open: OpenOverview = (server) =>
+    openEvents('/overview', '', async (path, init) => request(path, init, server)).pipe(
+      map(({ data }) => (data === '' ? undefined : (JSON.parse(data) as Message))),
+      tap({
+        next: (message) => {
+          if (message?.type !== 'hello') return
+          server$.next(server)
+          refusal$.next(undefined)
+        },
+        error: (error: unknown) => {
+          // A server of an earlier version has no overview, and the next one may.
+          if (error instanceof Refused && error.status !== 404) refusal$.next(error)
+        },
+      }),
+    )
 
-  const onAnswer = (): void => {
-    failures = 0
-    if (!isConnected$.value) isConnected$.next(true)
-  }
+  const rights$ = defer(async () => {
+    const response = await request('/access')
+    if (!response.ok) throw await refusedBy(response)
+    return (await response.json()) as Visitor
+  }).pipe(retry({ delay: PAUSE }))
 
-  const request = async (path: string, init: RequestInit = {}): Promise<Response> => {
-    const isRead = (init.method ?? 'GET') === 'GET'
-    for (let tried = 1; ; tried += 1) {
-      const used = base
-      try {
-        return await send(path, init)
-      } catch (error) {
-        if (init.signal?.aborted) throw error
-        turnFrom(used)
-        if (!isRead || tried >= bases.length) throw error
-      }
-    }
-  }
-
-  const events = (path: string): Observable<ServerSentEvent> =>
-    defer(() => {
-      let last = ''
-      let used = base
-      return defer(() => {
-        used = base
-        return openEvents(path, last, send)
-      }).pipe(
-        timeout({ each: STREAM_TIMEOUT }),
-        tap(({ id }) => {
-          onAnswer()
-          if (id !== '') last = id
-        }),
-        retry({
-          delay: (error) => {
-            if (error instanceof Refused) return throwError(() => error)
-            turnFrom(used)
-            return timer(failures < bases.length ? 0 : PAUSE)
-          },
-        }),
-      )
-    })
-
+  // Do not repeat a wrong token: the server would make this host wait.
+  const refused$ = refusal$.pipe(filter(Boolean))
   return {
     request,
-    // A new token starts the stream again.
-    events: (path) => token$.pipe(switchMap(() => events(path))),
-    isConnected$: isConnected$.pipe(distinctUntilChanged()),
-    setMembers: (addresses) => {
-      bases = [...new Set([own, ...addresses])]
-    },
+    events: (path) => resumedEvents(path, server$, request),
+    overview$: token$.pipe(switchMap(() => watchOverview([own], open).pipe(takeUntil(refused$)))),
+    visitor$: refusal$.pipe(switchMap((refusal) => (refusal === undefined ? rights$ : [refusal]))),
     signIn: (token) => {
       sessionStorage.setItem(TOKEN, token)
       token$.next(token)
     },
+    hasToken: () => token$.value !== '',
   }
 }
+
+/** Continues after the last event when the stream fails, or the page turns to another server. */
+const resumedEvents = (
+  path: string,
+  server$: Observable<string>,
+  request: Connection['request'],
+): Observable<ServerSentEvent> =>
+  defer(() => {
+    let last = ''
+    return server$.pipe(
+      distinctUntilChanged(),
+      switchMap(() => openEvents(path, last, request)),
+      tap(({ id }) => (last = id === '' ? last : id)),
+      retry({
+        delay: (error) => (error instanceof Refused ? throwError(() => error) : timer(PAUSE)),
+      }),
+    )
+  })
