@@ -1,4 +1,4 @@
-import type { Server } from 'node:http'
+import { Server } from 'node:http'
 import { concat, defer, EMPTY, map, NEVER, Observable, of, switchMap, take, takeUntil } from 'rxjs'
 import { raft, type Envelope, type Transport } from 'rxraft'
 import { file, type FileOptions } from 'rxraft/storage/file'
@@ -34,6 +34,8 @@ import type { MemberInfo } from './http/memberList.ts'
 import { createOverview } from './overview/streams.ts'
 import { writeMembershipMarker, wasMember } from './membership/membershipMarker.ts'
 import { publishOwnAddresses } from './membership/ownAddresses.ts'
+import { logLine, type LogLine } from './monitoring/logLine.ts'
+import { Monitor } from './monitoring/monitor.ts'
 import { logLines } from './monitoring/logLines.ts'
 import { explainError } from './monitoring/explainError.ts'
 import { watchRemoval } from './membership/removal.ts'
@@ -54,7 +56,7 @@ const CLOSE_TIMEOUT = 1_000
  * Runs a server while it is subscribed to, and emits log lines for the operator. Errors if the
  * server fails. Completes after `stop$` emits. Unsubscribing stops the server at once.
  */
-export function serve(options: ServeOptions): Observable<string> {
+export function serve(options: ServeOptions): Observable<LogLine> {
   const { id, joinOptions, data, members, isExisting = false } = options
   if (joinOptions === undefined) {
     const checked$ = isExisting ? requireExistingData(id, data) : EMPTY
@@ -63,8 +65,19 @@ export function serve(options: ServeOptions): Observable<string> {
   const joinWithCredentials = { ...joinOptions, credentials: credentialsOf(options) }
   const found$ = discoverMembers(joinWithCredentials, data).pipe(takeUntil(options.stop$ ?? NEVER))
   return found$.pipe(
-    switchMap((found) => (typeof found === 'string' ? of(found) : run(options, toPeers(found)))),
+    switchMap((found) => ('code' in found ? of(found) : run(options, toPeers(found)))),
   )
+}
+
+/** Throws `ConfigError` for options that a server would refuse. Opens no port and no directory. */
+export function checkOptions(options: ServeOptions): void {
+  const node = raft({
+    ...nodeOptions(options),
+    storage: file(options.data, fileOptions(options)),
+    transport: createTransport(options, options.members),
+  })
+  const security = createHttpSecurity(options, () => undefined)
+  serveStoreClients(node, new ChangeBuffer(node), new Server(), options, security)
 }
 
 type Peers = readonly Member[]
@@ -74,7 +87,7 @@ const toPeers = (found: readonly MemberInfo[]): Peers =>
     peer === undefined || http === undefined ? [] : [{ id, peer, http }],
   )
 
-function run(options: ServeOptions, peers: Peers): Observable<string> {
+function run(options: ServeOptions, peers: Peers): Observable<LogLine> {
   return new Observable((subscriber) => {
     const node = raft({
       ...nodeOptions(options),
@@ -84,14 +97,21 @@ function run(options: ServeOptions, peers: Peers): Observable<string> {
     const changes = new ChangeBuffer(node)
     const clock = new LogClock(node)
     const contacts = new Contacts(node)
-    const next = (line: string): void => subscriber.next(line)
+    const monitor = new Monitor(node, options.settings)
+    subscriber.add(monitor.start())
+    const next = (line: LogLine): void => subscriber.next(monitor.record(line))
     const error = (cause: unknown): void => subscriber.error(explainError(cause, options))
     const complete = (): void => subscriber.complete()
     const security = createHttpSecurity(options, next)
     const { credentials } = security
     const overview = createOverview(node, options, credentials)
     subscriber.add(overview.start())
-    const server = createApi({ node, contacts, changes, clock, overview }, options, security, next)
+    const server = createApi(
+      { node, monitor, contacts, changes, clock, overview },
+      options,
+      security,
+      next,
+    )
     server.on('error', error)
     subscriber.add(security.notices$.subscribe({ next }))
 
@@ -121,16 +141,16 @@ function run(options: ServeOptions, peers: Peers): Observable<string> {
 
 /** Creates the HTTP API. The caller makes it listen. */
 function createApi(
-  parts: Pick<ApiServices, 'node' | 'contacts' | 'changes' | 'clock' | 'overview'>,
+  parts: Pick<ApiServices, 'node' | 'monitor' | 'contacts' | 'changes' | 'clock' | 'overview'>,
   options: ServeOptions,
   { identify, changed$, ...security }: HttpSecurity,
-  report: (line: string) => void,
+  report: (line: LogLine) => void,
 ): Server {
   const { node } = parts
   const { cluster, data, http, maxValueBytes, maxDescriptors } = options
   const guard = createGuard(identify, pageRules(node, options))
   const mayConnect = clientDescriptors({
-    report,
+    report: (message) => report(logLine('accept-failed', message)),
     ...(maxDescriptors !== undefined && { maxDescriptors }),
   })
   const forwarder = new Forwarder(node, () => security.credentials().ca)
@@ -146,7 +166,7 @@ function createApi(
     ...(options.forward !== false && { forwarder }),
   })
   const url = `${security.httpTls ? 'https' : 'http'}://${formatAddress(http)}`
-  server.on('listening', () => report(`serving HTTP on ${url}`))
+  server.on('listening', () => report(logLine('listening', `serving HTTP on ${url}`)))
   const revoked = revokeRequests(server, guard, changed$).subscribe()
   return server.on('close', () => revoked.unsubscribe())
 }
@@ -167,7 +187,7 @@ function membership(
   options: ServeOptions,
   peers: Peers,
   credentials: () => Credentials,
-): Observable<string> {
+): Observable<LogLine> {
   const { id, cluster, data, joinOptions } = options
   const others = peers.flatMap((peer) => (peer.id === id ? [] : [peer.http]))
   const contacts = joinOptions === undefined ? others : joinOptions.contacts
@@ -175,7 +195,9 @@ function membership(
     joinOptions === undefined ? EMPTY : join(node, { ...joinOptions, credentials }, data, others)
   return concat(
     joined$,
-    defer(() => watchRemoval(node, cluster, { contacts, credentials, wasMember: wasMember(data) })),
+    defer(() =>
+      watchRemoval(node, cluster, { contacts, credentials, wasMember: wasMember(data) }),
+    ).pipe(map((message) => logLine('not-member', message))),
   )
 }
 

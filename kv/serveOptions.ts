@@ -47,4 +47,14 @@ export interface ServeOptions extends SecurityOptions {
    * completes. Default: never.
    */
   readonly stop$?: Observable<unknown>
+  /** What these options were made from, for `rxraft debug`. */
+  readonly settings?: readonly Setting[]
+}
+
+/** An option as the user wrote it. It holds no secret: options only name the files that do. */
+export interface Setting {
+  readonly name: string
+  readonly value: string
+  /** Such as `rxraft.toml:3`, `RXRAFT_ID` or `command line`. */
+  readonly origin: string
 }

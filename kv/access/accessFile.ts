@@ -3,6 +3,7 @@ import { messageOf } from 'rxraft'
 import { NOBODY, parseAccessList, type AccessList } from './accessList.ts'
 import { readText } from './files.ts'
 import { fileChanges } from './fileChanges.ts'
+import { logLine, type LogLine } from '../monitoring/logLine.ts'
 
 /** The access file, which says who may use the HTTP port. Reads it again when it changes. */
 export class AccessFile {
@@ -26,21 +27,25 @@ export class AccessFile {
   }
 
   /** Reads the file again when it changes, and emits a log line about the result. */
-  watch(pause?: number): Observable<string> {
+  watch(pause?: number): Observable<LogLine> {
     return fileChanges([this.path], pause).pipe(map(() => this.#read()))
   }
 
   /** If the file is missing, lock everybody out: an operator may have deleted it to do so. */
-  #read(): string {
+  #read(): LogLine {
     try {
       const list = parseAccessList(readText(this.path))
       this.#list$.next(list)
       const { length } = list.entries
       const counted = `${this.path} gives access to ${length} ${length === 1 ? 'token or certificate' : 'tokens and certificates'}`
-      return [counted, ...list.faults].join('; ')
+      const code = list.faults.length === 0 ? 'access-file-read' : 'access-file-invalid'
+      return logLine(code, [counted, ...list.faults].join('; '))
     } catch (error) {
       this.#list$.next(NOBODY)
-      return `nobody has access, because the access file cannot be read: ${messageOf(error)}`
+      return logLine(
+        'access-file-invalid',
+        `nobody has access, because the access file cannot be read: ${messageOf(error)}`,
+      )
     }
   }
 }

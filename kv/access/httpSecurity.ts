@@ -8,6 +8,7 @@ import type { Credentials } from './credentials.ts'
 import { ADMIN, type Identify } from './guard.ts'
 import { createIdentify } from './identify.ts'
 import { serverPasses } from './serverPass.ts'
+import { logLine, type LogLine } from '../monitoring/logLine.ts'
 
 type HttpSecurityOptions = SecurityOptions & {
   readonly cluster: string
@@ -30,7 +31,7 @@ export interface HttpSecurity {
   /** Emits when a client may have lost rights. */
   readonly changed$: Observable<unknown>
   /** Log lines for the operator, at the start and later. */
-  readonly notices$: Observable<string>
+  readonly notices$: Observable<LogLine>
 }
 
 interface Ending {
@@ -47,14 +48,14 @@ export interface Access {
 
 export function createHttpSecurity(
   options: HttpSecurityOptions,
-  report: (message: string) => void,
+  report: (line: LogLine) => void,
 ): HttpSecurity {
   const { cluster, secret, accessFile, isCertified } = options
   const passes = secret === undefined ? undefined : serverPasses(secret, cluster)
   const known = {
     cluster,
     passes,
-    report,
+    report: (message: string) => report(logLine('wrong-tokens', message)),
     ...(accessFile && { list: () => accessFile.list }),
   }
   const isProtected = accessFile !== undefined || isCertified === true
@@ -69,7 +70,7 @@ export function createHttpSecurity(
     credentials: credentialsOf(options),
     changed$: accessFile?.changed$ ?? EMPTY,
     notices$: merge(
-      access.warning === undefined ? EMPTY : of(access.warning),
+      access.warning === undefined ? EMPTY : of(logLine('http-open', access.warning)),
       accessFile?.watch() ?? EMPTY,
       // The transport already warns about the certificate that both ports share.
       httpTls === undefined || httpTls().cert === tls?.().cert
@@ -85,8 +86,10 @@ function endingsOf(port: Ending['port'], shown: TlsFiles | undefined): Ending[] 
   return all.map(({ what, end }) => ({ port, what, ends: new Date(end).toISOString() }))
 }
 
-const renewalsOf = (read: () => TlsFiles): Observable<string> =>
-  renewals(() => ({ ...read(), ca: '' })).pipe(map((message) => `the HTTP port: ${message}`))
+const renewalsOf = (read: () => TlsFiles): Observable<LogLine> =>
+  renewals(() => ({ ...read(), ca: '' })).pipe(
+    map((message) => logLine('certificate', `the HTTP port: ${message}`)),
+  )
 
 /**
  * Credentials for requests to other servers: a token or a proof of the shared secret, and the

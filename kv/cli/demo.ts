@@ -75,6 +75,10 @@ function start(member: Member, file: string, directory: string): DemoServer {
   // The servers stop when this channel closes, even if this process was killed.
   const child = spawn(process.execPath, [...process.execArgv, file, ...args], {
     stdio: ['ignore', 'ignore', output, 'ipc'],
+    // The variables may belong to a real server on this machine.
+    env: Object.fromEntries(
+      Object.entries(process.env).filter(([name]) => !name.startsWith('RXRAFT_')),
+    ),
   })
   closeSync(output)
   const command = ['node', ...process.execArgv, relative('.', file), ...args].join(' ')

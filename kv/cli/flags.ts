@@ -1,5 +1,8 @@
-/** Flag for an option of the library. */
-export const flagOf = (option: string): string => FLAGS.get(option) ?? option
+import type { ConfigError } from 'rxraft'
+
+/** Says which flag has made an option of the library invalid. */
+export const formatConfigError = ({ option, message }: ConfigError): string =>
+  `option '${FLAGS.get(option) ?? option}' is invalid: ${inFlags(message)}`
 
 /** Replaces names of options by flags in a message of the library. */
 export const inFlags = (message: string): string =>

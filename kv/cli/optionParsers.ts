@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from 'commander'
+import { InvalidArgumentError, type Option } from 'commander'
 import { messageOf } from 'rxraft'
 import { HIGHEST_PRIORITY } from '../http/memberChange.ts'
 
@@ -15,7 +15,24 @@ export function parseWith<T>(parse: (text: string) => T): (text: string) => T {
 
 /** As `parseWith`, for options that may be repeated. */
 export function repeatable<T>(parse: (text: string) => T): (text: string, before?: T[]) => T[] {
-  return (text, before = []) => [...before, parseWith(parse)(text)]
+  return repeatableList((text) => [parse(text)])
+}
+
+/** As `repeatable`, for options that take several values at a time. */
+export function repeatableList<T>(
+  parse: (text: string) => T[],
+): (text: string, before?: T[]) => T[] {
+  const append = (text: string, before: T[] = []): T[] => [...before, ...parseWith(parse)(text)]
+  return Object.assign(append, { isRepeatable: true })
+}
+
+export const isRepeatable = ({ parseArg }: Option): boolean =>
+  parseArg !== undefined && 'isRepeatable' in parseArg
+
+export function parseBoolean(text: string): boolean {
+  if (/^(true|yes|on|1)$/i.test(text)) return true
+  if (/^(false|no|off|0)$/i.test(text)) return false
+  throw new Error(`"${text}" should be true or false`)
 }
 
 export function parseInteger(text: string): number {

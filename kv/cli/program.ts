@@ -2,6 +2,7 @@ import { Command } from 'commander'
 import { addTokenCommand } from './tokenCommand.ts'
 import { addClientCommands } from './clientCommands.ts'
 import { addClusterCommands } from './clusterCommands.ts'
+import { addConfigCommand } from './configCommand.ts'
 import { addDemoCommand } from './demoCommand.ts'
 import { reportError } from './reportError.ts'
 import { addInspectCommand } from './inspectCommand.ts'
@@ -29,7 +30,8 @@ export async function run(args: readonly string[], io: Io, file: string): Promis
     .exitOverride()
     .configureOutput({ writeOut: io.out, writeErr: io.err })
     .showHelpAfterError('(use --help for all commands and options)')
-  addServeCommand(program, io)
+  addServeCommand(program, io, exit)
+  addConfigCommand(program, io)
   addClientCommands(program, io, exit)
   addStatusCommand(program, io, exit)
   addTopCommand(program, io)

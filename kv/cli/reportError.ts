@@ -1,7 +1,7 @@
 import { CommanderError } from 'commander'
 import { ConfigError, messageOf, RaftError } from 'rxraft'
 import { ClientError, HttpError } from '../httpClient/httpRequest.ts'
-import { flagOf, inFlags } from './flags.ts'
+import { formatConfigError } from './flags.ts'
 import { EXIT_FAILED, EXIT_USAGE, EXIT_OK, EXIT_REMOVED, type Io } from './io.ts'
 import { printable } from './printable.ts'
 import { Removed } from '../membership/removal.ts'
@@ -13,7 +13,7 @@ import { Removed } from '../membership/removal.ts'
 export function reportError(error: unknown, io: Io): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT_OK : EXIT_USAGE
   if (error instanceof ConfigError) {
-    io.err(`error: option '${flagOf(error.option)}' is invalid: ${inFlags(error.message)}\n`)
+    io.err(`error: ${formatConfigError(error)}\n`)
     return EXIT_USAGE
   }
   io.err(`rxraft: ${printable(causeOf(error), '\n')}\n`)

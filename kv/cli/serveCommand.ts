@@ -1,257 +1,36 @@
-import { Option, type Command } from 'commander'
-import { fromEvent, lastValueFrom, merge, tap } from 'rxjs'
-import {
-  formatAddress,
-  parseAddress,
-  parseContacts,
-  parseMember,
-  parseMemberAddresses,
-  type Address,
-  type Member,
-  type MemberAddresses,
-} from '../addresses.ts'
-import {
-  repeatable,
-  parseRange,
-  parseMemberPriority,
-  parseInteger,
-  parseWith,
-} from './optionParsers.ts'
-import type { Io } from './io.ts'
-import { printable } from './printable.ts'
+import type { Command } from 'commander'
+import { fromEvent, merge } from 'rxjs'
+import { logLine } from '../monitoring/logLine.ts'
 import { serve } from '../serve.ts'
-import type { ServeOptions } from '../serveOptions.ts'
-import {
-  checkScheme,
-  hasHttpTls,
-  toSecurityOptions,
-  securityOptions,
-  type Fail,
-  type SecurityFlags,
-} from './serveSecurity.ts'
+import { addConfiguration } from './configuration.ts'
+import type { Io } from './io.ts'
+import { createLogger } from './logger.ts'
+import { reportError } from './reportError.ts'
 
-/** Parsed flags, not yet checked against each other. */
-interface Flags extends SecurityFlags {
-  readonly id: string
-  readonly data: string
-  readonly listen: Address
-  readonly http: Address
-  readonly clients?: Address
-  readonly member?: readonly Member[]
-  readonly priority?: readonly (readonly [id: string, priority: number])[]
-  readonly existing?: true
-  readonly join?: readonly string[]
-  readonly learner?: true
-  readonly witness?: true
-  readonly advertise?: MemberAddresses
-  readonly cluster: string
-  readonly electionTimeout?: readonly [number, number]
-  readonly heartbeat?: number
-  readonly adaptiveTimeouts?: number
-  readonly tuned?: number
-  readonly diskStall?: number
-  readonly maxValue: number
-  readonly snapshotEntries?: number
-  readonly snapshotTail?: number
-  readonly segment?: number
-  readonly maxDescriptors?: number
-  readonly forward?: boolean
-}
+const SOURCES = `
+Each option can also be a variable (RXRAFT_MAX_VALUE) or a key of the --config file (max-value).
+A flag wins over a variable, and a variable over the file.`
 
-export function addServeCommand(program: Command, io: Io): void {
+export function addServeCommand(program: Command, io: Io, exit: (code: number) => void): void {
   const command = program.command('serve').description('run one server of a cluster')
-  for (const option of options()) command.addOption(option)
-  command.action(async (flags: Flags) => {
-    const settings = toServeOptions(flags, (message) => command.error(`error: ${message}`))
-    const log = (line: string): void =>
-      io.err(`${new Date().toISOString()} ${printable(`${settings.id}: ${line}`)}\n`)
-    const serving$ = serve({ ...settings, stop$: stopSignals() })
-    await lastValueFrom(serving$.pipe(tap(log)), { defaultValue: '' })
-    log('stopped')
-  })
-}
-
-function options(): Option[] {
-  return [
-    new Option('--id <id>', 'unique id of this server').makeOptionMandatory(),
-    new Option('--data <directory>', 'directory for its log and snapshots').makeOptionMandatory(),
-    new Option('--listen <host:port>', 'address to listen on for other servers')
-      .argParser(parseWith(parseAddress))
-      .makeOptionMandatory(),
-    new Option('--http <host:port>', 'address to listen on for the HTTP API')
-      .argParser(parseWith(parseAddress))
-      .makeOptionMandatory(),
-    ...clientOptions(),
-    new Option(
-      '--member <member>',
-      'an initial member of the cluster, as ID=HOST:PORT,http://HOST:PORT; repeat it for each one, this server too. Append ,tcp://HOST:PORT for its --clients port, and ,witness for a voter without data',
-    ).argParser(repeatable(parseMember)),
-    new Option(
-      '--priority <id=number>',
-      'priority of an initial member (default: 0); those with a higher one lead if they can. Repeat it for each one, alike on all servers',
-    ).argParser(repeatable(parseMemberPriority)),
-    new Option(
-      '--existing',
-      'this server has been in the cluster before: refuse an empty directory',
-    ),
-    ...joinOptions(),
-    new Option(
-      '--cluster <name>',
-      'name of the cluster; servers connect only to those with the same name',
-    ).default('rxraft'),
-    ...securityOptions(),
-    ...tuningOptions(),
-  ]
-}
-
-function clientOptions(): Option[] {
-  return [
-    new Option(
-      '--clients <host:port>',
-      'address to listen on for clients that use rxraft/kv',
-    ).argParser(parseWith(parseAddress)),
-    new Option(
-      '--max-descriptors <n>',
-      'maximum number of file descriptors, some of which are reserved for the server itself; default: ulimit -n',
-    ).argParser(parseWith(parseInteger)),
-  ]
-}
-
-function tuningOptions(): Option[] {
-  return [
-    new Option('--forward', 'ask the leader for what only it can do: the default').hideHelp(),
-    new Option(
-      '--no-forward',
-      'redirect clients to the leader instead of forwarding their requests',
-    ),
-    new Option(
-      '--election-timeout <min-max>',
-      'time without a leader before an election, in ms',
-    ).argParser(parseWith(parseRange)),
-    new Option('--heartbeat <ms>', 'interval between heartbeats').argParser(
-      parseWith(parseInteger),
-    ),
-    new Option(
-      '--adaptive-timeouts <ms>',
-      'derive the election timeout from round trips, but make it no shorter than this',
-    ).argParser(parseWith(parseInteger)),
-    // Name of `--adaptive-timeouts` in version 0.1.
-    new Option('--tuned <ms>').argParser(parseWith(parseInteger)).hideHelp(),
-    new Option(
-      '--disk-stall <ms>',
-      'a leader steps down if its disk does not respond for this long',
-    ).argParser(parseWith(parseInteger)),
-    new Option('--max-value <bytes>', 'maximum size of a value')
-      .argParser(parseWith(parseInteger))
-      .default(1024 * 1024),
-    ...logOptions(),
-  ]
-}
-
-/** Options for snapshots and log files. */
-function logOptions(): Option[] {
-  return [
-    new Option('--snapshot-entries <n>', 'number of entries between two snapshots').argParser(
-      parseWith(parseInteger),
-    ),
-    new Option('--segment <bytes>', 'size of each log file').argParser(parseWith(parseInteger)),
-    new Option('--snapshot-tail <bytes>', 'size of the log to keep before a snapshot').argParser(
-      parseWith(parseInteger),
-    ),
-  ]
-}
-
-function joinOptions(): Option[] {
-  return [
-    new Option(
-      '--join <url>',
-      'a server of the existing cluster to join; name several in case one is down',
-    )
-      .argParser((text, before: string[] = []) => [...before, ...parseWith(parseContacts)(text)])
-      .conflicts(['member', 'existing']),
-    new Option('--learner', 'with --join: join without a vote').conflicts('member'),
-    new Option('--witness', 'with --join: join with a vote, but without data').conflicts([
-      'member',
-      'learner',
-    ]),
-    new Option(
-      '--advertise <place>',
-      'with --join: addresses at which others reach this server, as HOST:PORT,http://HOST:PORT; default: those it listens on',
-    )
-      .argParser(parseWith(parseMemberAddresses))
-      .conflicts('member'),
-  ]
-}
-
-function toServeOptions(flags: Flags, fail: Fail): ServeOptions {
-  const { id, data, cluster, listen, http, electionTimeout, heartbeat, maxValue } = flags
-  const {
-    tuned,
-    adaptiveTimeouts = tuned,
-    diskStall,
-    snapshotEntries,
-    snapshotTail,
-    segment,
-    forward,
-  } = flags
-  const { clients, maxDescriptors } = flags
-  return {
-    id,
-    cluster,
-    data,
-    listen: formatAddress(listen),
-    http,
-    maxValueBytes: maxValue,
-    ...(maxDescriptors !== undefined && { maxDescriptors }),
-    ...(clients !== undefined && { clients }),
-    ...clusterSettings(flags, fail),
-    ...toSecurityOptions(flags, fail),
-    ...(electionTimeout !== undefined && { electionTimeout }),
-    ...(heartbeat !== undefined && { heartbeat }),
-    ...(adaptiveTimeouts !== undefined && { adaptiveTimeouts: { atLeast: adaptiveTimeouts } }),
-    ...(diskStall !== undefined && { diskStall }),
-    ...(snapshotEntries !== undefined && { snapshotEntries }),
-    ...(snapshotTail !== undefined && { snapshotTailBytes: snapshotTail }),
-    ...(segment !== undefined && { segmentSize: segment }),
-    ...(forward !== undefined && { forward }),
-  }
-}
-
-/** Options of the cluster: its initial members, or how to join it. */
-function clusterSettings(
-  flags: Flags,
-  fail: Fail,
-): Pick<ServeOptions, 'members' | 'joinOptions' | 'priorities' | 'isExisting'> {
-  const { id, member: members = [], join, learner, witness, advertise, listen, http } = flags
-  const { priority, existing, cluster } = flags
-  if (join !== undefined) {
-    if (priority !== undefined)
-      fail(
-        "option '--priority' is for initial members: after joining, use 'rxraft members priority'",
-      )
-    const here = {
-      peer: formatAddress(listen),
-      http: `${hasHttpTls(flags) ? 'https' : 'http'}://${formatAddress(http)}`,
-      ...(flags.clients !== undefined && { clients: formatAddress(flags.clients) }),
+  const readConfiguration = addConfiguration(command)
+  command.addHelpText('after', SOURCES).action(async () => {
+    const { flags, options, warnings } = await readConfiguration()
+    const log = createLogger(flags, io.err)
+    for (const warning of warnings) log(logLine('unknown-variable', warning))
+    try {
+      await serve({ ...options, stop$: stopSignals() }).forEach(log)
+      log(logLine('stopped', 'stopped'))
+    } catch (error) {
+      let report = ''
+      const code = reportError(error, { ...io, err: (text) => (report += text) })
+      const isJson = flags.logFormat === 'json'
+      log(logLine('failed', isJson ? report.trim() : `stops with exit code ${code}`))
+      // Supervisors read the error code at the start of the last line of text.
+      if (!isJson) io.err(report)
+      exit(code)
     }
-    const as = witness ? 'witnesses' : learner ? 'learners' : 'voters'
-    const joinOptions = { id, cluster, contacts: join, as, ...(advertise ?? here) } as const
-    checkScheme(joinOptions, '--advertise', flags, fail)
-    return { members: [], joinOptions }
-  }
-  if (learner ?? witness ?? advertise) fail("option '--join' is missing")
-  const ids = members.map((it) => it.id)
-  if (ids.length === 0) fail("option '--member' is missing, or '--join' for an existing cluster")
-  const twice = ids.find((it, i) => ids.indexOf(it) !== i)
-  if (twice !== undefined) fail(`option '--member' names ${twice} twice`)
-  const own = members.find((it) => it.id === id)
-  if (own === undefined) return fail(`option '--id' is "${id}", which no '--member' names`)
-  checkScheme(own, '--member', flags, fail)
-  return {
-    members,
-    ...(priority !== undefined && { priorities: Object.fromEntries(priority) }),
-    ...(existing !== undefined && { isExisting: existing }),
-  }
+  })
 }
 
 /** Emits on SIGTERM and SIGINT, and when the parent process closes its channel. */

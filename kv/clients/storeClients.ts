@@ -1,6 +1,6 @@
 import type { IncomingMessage, Server } from 'node:http'
-import { EMPTY, ignoreElements, map, merge, type Observable } from 'rxjs'
-import type { Members, NodeId } from 'rxraft'
+import { EMPTY, ignoreElements, merge, type Observable } from 'rxjs'
+import type { Members, NodeId, Notice } from 'rxraft'
 import { serveClients } from 'rxraft/client/server'
 import { serveWebSockets } from 'rxraft/client/websocket'
 import { WebSocketServer } from 'ws'
@@ -39,7 +39,7 @@ export function serveStoreClients(
   server: Server,
   options: StoreClientsOptions,
   entrance: Pick<HttpSecurity, 'identify' | 'access' | 'changed$'>,
-): Observable<string> {
+): Observable<Notice> {
   const { clients, clientsSecret: secret, origins = [], cluster, maxValueBytes } = options
   // Clients that prove that they know the secret need no token.
   const identify = secret === undefined ? entrance.identify : () => ADMIN
@@ -63,8 +63,7 @@ export function serveStoreClients(
   })
   const listen = clients && formatAddress(clients)
   const tcp$ = listen && serveClients(node, { ...port, ...clientSecurity(options), listen })
-  const notices$ = merge(web$, tcp$ || EMPTY).pipe(map(({ message }) => message))
-  return merge(notices$, end$.pipe(ignoreElements()))
+  return merge(web$, tcp$ || EMPTY, end$.pipe(ignoreElements()))
 }
 
 /**

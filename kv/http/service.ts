@@ -8,6 +8,7 @@ import type { RequestContext } from './requestContext.ts'
 import type { LogClock } from '../store/clock.ts'
 import type { Forwarder } from './forwarding.ts'
 import type { Contacts } from '../monitoring/contacts.ts'
+import type { Monitor } from '../monitoring/monitor.ts'
 import type { OverviewStreams } from '../overview/streams.ts'
 import type { ChangeBuffer } from '../changes/changeBuffer.ts'
 import type { QueryResult, Query, StoreNode } from '../store/types.ts'
@@ -29,6 +30,8 @@ export interface ApiServices {
   readonly guard?: Guard
   /** Contact with the other servers. */
   readonly contacts: Pick<Contacts, 'all' | 'isReachable'>
+  /** Default: `/metrics` and `/debug` are unknown. */
+  readonly monitor?: Monitor
   /** Directory of the log, if there is one. */
   readonly data?: string
   /** What clients must show, for `/status`. */

@@ -33,6 +33,7 @@ import type { StoreNode } from '../store/types.ts'
 import { listedMembers, type MemberInfo } from '../http/memberList.ts'
 import { wasMember } from './membershipMarker.ts'
 import { isSameCluster, isRemovedFrom, Removed, type Membership } from './removal.ts'
+import { logLine, type LogLine } from '../monitoring/logLine.ts'
 
 /** How a server joins an existing cluster. */
 export interface JoinOptions extends MemberAddresses {
@@ -68,13 +69,13 @@ const JOIN_TIMEOUT = 40_000
 export function discoverMembers(
   options: JoinOptions,
   directory: string,
-): Observable<string | readonly MemberInfo[]> {
+): Observable<LogLine | readonly MemberInfo[]> {
   const { id } = options
   return defer(() => isEmpty(directory)).pipe(
     switchMap((isNew) => (isNew ? membershipAt(options, options.contacts) : of(undefined))),
     map((known) => {
       if (known === undefined) return []
-      if (typeof known === 'string') return known
+      if ('code' in known) return known
       const { members } = known
       const self = members.find((member) => member.id === id)
       if (self === undefined || self.role === 'learner') return members
@@ -115,7 +116,7 @@ export function join(
   options: JoinOptions,
   directory: string,
   others: readonly string[] = [],
-): Observable<string> {
+): Observable<LogLine> {
   const { id, contacts } = options
   const booted$ = node.role$.pipe(take(1))
   return booted$.pipe(
@@ -124,11 +125,11 @@ export function join(
       if (isIn(status, options)) return EMPTY
       const servers = [...new Set([...contacts, ...others, ...httpAddressesIn(status)])]
       return concat(
-        of(`asking ${contacts.join(' or ')} to add ${id}`),
+        of(logLine('joining', `asking ${contacts.join(' or ')} to add ${id}`)),
         verifyNotRemoved(status, options, directory, servers),
         retryUntilAccepted(options, joinRequest(options), { servers, timeout: JOIN_TIMEOUT }).pipe(
           map((response) =>
-            typeof response === 'string' ? response : `${id} has joined the cluster`,
+            'code' in response ? response : logLine('joined', `${id} has joined the cluster`),
           ),
         ),
       )
@@ -154,10 +155,10 @@ const verifyNotRemoved = (
   options: JoinOptions,
   directory: string,
   servers: readonly string[],
-): Observable<string> =>
+): Observable<LogLine> =>
   membershipAt(options, servers).pipe(
     concatMap((known) => {
-      if (typeof known === 'string') return [known]
+      if ('code' in known) return [known]
       if (wasMember(directory) && isRemovedFrom(known, status))
         throw new Removed(status.id, known.index)
       return []
@@ -171,14 +172,14 @@ const verifyNotRemoved = (
 const membershipAt = (
   options: JoinOptions,
   servers: readonly string[],
-): Observable<string | Membership> =>
+): Observable<LogLine | Membership> =>
   retryUntilAccepted(
     options,
     { method: 'GET', path: '/members' },
     { servers, timeout: MEMBERS_TIMEOUT },
   ).pipe(
     map((response) => {
-      if (typeof response === 'string') return response
+      if ('code' in response) return response
       const known = jsonIn<Membership>(response)
       if (isSameCluster(options.cluster, known)) return known
       throw new Error(
@@ -209,14 +210,14 @@ function retryUntilAccepted(
   { id, credentials }: JoinOptions,
   ask: HttpRequest,
   { servers, timeout }: { readonly servers: readonly string[]; readonly timeout: number },
-): Observable<string | HttpResponse> {
+): Observable<LogLine | HttpResponse> {
   let first = -1
   // Start with another server each time, since one may not respond for long.
   const next = (): string[] => {
     first = (first + 1) % servers.length
     return [...servers.slice(first), ...servers.slice(0, first)]
   }
-  const waits$ = new Subject<string>()
+  const waits$ = new Subject<LogLine>()
   const response$ = defer(() =>
     requestOnSubscribe(ask, { servers: next(), timeout, credentials }),
   ).pipe(
@@ -227,7 +228,7 @@ function retryUntilAccepted(
     retry({
       delay: (error: unknown) => {
         if (!isRetryable(error)) throw error
-        waits$.next(formatWaiting(id, error))
+        waits$.next(logLine('join-waiting', formatWaiting(id, error)))
         return timer(PAUSE)
       },
     }),

@@ -14,6 +14,7 @@ import {
 import { requestWithRetry } from '../httpClient/requestWithRetry.ts'
 import type { StoreNode } from '../store/types.ts'
 import { currentStatus } from '../http/currentStatus.ts'
+import { logLine, type LogLine } from '../monitoring/logLine.ts'
 
 /** Milliseconds between two attempts. */
 const PAUSE = 500
@@ -40,7 +41,7 @@ export const publishOwnAddresses = (
   own: OwnAddresses | undefined,
   others: readonly Member[],
   credentials?: CredentialSource,
-): Observable<string> =>
+): Observable<LogLine> =>
   own === undefined
     ? EMPTY
     : timer(0, PAUSE).pipe(
@@ -58,7 +59,7 @@ async function publish(
   options: OwnAddresses,
   others: readonly Member[],
   credentials: CredentialSource | undefined,
-): Promise<string | undefined> {
+): Promise<LogLine | '' | undefined> {
   const now = currentStatus(node)
   const { id, leader, members, commitIndex } = now
   const isIn = [...members.voters, ...members.learners].includes(id)
@@ -67,12 +68,18 @@ async function publish(
   const before = memberAddressesOf(members, id)
   const own = addressesNow(options, before)
   if (before !== undefined && hostsOf(before).some(isWildcard) && hostsOf(own).some(isWildcard)) {
-    return `other machines cannot reach ${id} at ${displayMemberAddresses(own)}: give an address of this machine in --advertise (with --join) or --member`
+    return logLine(
+      'address-unusable',
+      `other machines cannot reach ${id} at ${displayMemberAddresses(own)}: give an address of this machine in --advertise (with --join) or --member`,
+    )
   }
   if (isSame(before, own) || !isBetter(own, before)) return ''
   await write(node, now, { [id]: formatMemberAddresses(own) }, others, credentials)
   const from = before === undefined ? '' : ` (before: ${displayMemberAddresses(before)})`
-  return `changed the addresses of ${id} in the cluster to ${displayMemberAddresses(own)}${from}`
+  return logLine(
+    'address-changed',
+    `changed the addresses of ${id} in the cluster to ${displayMemberAddresses(own)}${from}`,
+  )
 }
 
 /**

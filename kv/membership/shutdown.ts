@@ -1,6 +1,7 @@
 import { catchError, concat, EMPTY, filter, map, of, timeout, type Observable } from 'rxjs'
 import { messageOf } from 'rxraft'
 import type { StoreNode } from '../store/types.ts'
+import { logLine, type LogLine } from '../monitoring/logLine.ts'
 
 /** Milliseconds that the last snapshot may take. */
 const SNAPSHOT_TIMEOUT = 5_000
@@ -13,16 +14,18 @@ const SNAPSHOT_TIMEOUT = 5_000
 export function gracefulShutdown(
   node: Pick<StoreNode, 'transfer' | 'snapshot'>,
   snapshotTimeout = SNAPSHOT_TIMEOUT,
-): Observable<string> {
+): Observable<LogLine> {
   const transfer$ = node.transfer().pipe(
-    map((leader) => `transferred leadership to ${leader}`),
+    map((leader) => logLine('leadership-transferred', `transferred leadership to ${leader}`)),
     catchError(() => EMPTY),
   )
   const snapshot$ = node.snapshot().pipe(
     timeout(snapshotTimeout),
     filter((index) => index > 0),
-    map((index) => `took a snapshot up to index ${index}`),
-    catchError((error: unknown) => of(`took no final snapshot: ${messageOf(error)}`)),
+    map((index) => logLine('snapshot-taken', `took a snapshot up to index ${index}`)),
+    catchError((error: unknown) =>
+      of(logLine('snapshot-failed', `took no final snapshot: ${messageOf(error)}`)),
+    ),
   )
   return concat(transfer$, snapshot$)
 }

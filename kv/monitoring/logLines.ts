@@ -17,22 +17,26 @@ import { throttleWithBackoff } from './throttleWithBackoff.ts'
 import type { StoreNode } from '../store/types.ts'
 import { formatNotice } from './explainError.ts'
 import { whyLeaderless } from './whyLeaderless.ts'
+import { logLine, type LogLine } from './logLine.ts'
 
 type IsReachable = (id: NodeId) => boolean
 
 /** Log lines for the operator: notices, changes of the leader, and why there is no leader. */
 export const logLines = (
-  node: Pick<StoreNode, 'trace$' | 'leader$' | 'status$'>,
+  node: Pick<StoreNode, 'trace$' | 'role$' | 'leader$' | 'status$'>,
   isReachable: IsReachable,
-): Observable<string> => merge(notices(node), leaders(node, isReachable))
+): Observable<LogLine> => merge(notices(node), roles(node), leaders(node, isReachable))
 
-function notices({ trace$ }: Pick<StoreNode, 'trace$'>): Observable<string> {
+const roles = ({ role$ }: Pick<StoreNode, 'role$'>): Observable<LogLine> =>
+  role$.pipe(map(({ role }) => logLine('role-changed', `is a ${role}`)))
+
+function notices({ trace$ }: Pick<StoreNode, 'trace$'>): Observable<LogLine> {
   return trace$.pipe(
     filter((trace: Trace): trace is Notice => trace.type === 'notice'),
     groupBy(({ source, peer }) => `${source} ${peer}`),
     // Report a peer that stays away once, and not at each attempt to connect.
     mergeMap((notices$) => notices$.pipe(distinctUntilChanged((a, b) => a.message === b.message))),
-    map(formatNotice),
+    map((notice) => ({ ...notice, message: formatNotice(notice) })),
   )
 }
 
@@ -40,13 +44,14 @@ function notices({ trace$ }: Pick<StoreNode, 'trace$'>): Observable<string> {
 function leaders(
   { leader$, status$ }: Pick<StoreNode, 'leader$' | 'status$'>,
   isReachable: IsReachable,
-): Observable<string> {
+): Observable<LogLine> {
   return leader$.pipe(
     switchMap((leader, i) => {
-      if (leader !== undefined) return of(`${leader.id} leads in term ${leader.term}`)
+      if (leader !== undefined)
+        return of(logLine('leader-known', `${leader.id} leads in term ${leader.term}`))
       const why$ = reasonsForNoLeader(status$, isReachable)
       // A server that has just started cannot know the leader yet.
-      return i === 0 ? why$ : why$.pipe(startWith('no leader'))
+      return i === 0 ? why$ : why$.pipe(startWith(logLine('leader-lost', 'no leader')))
     }),
   )
 }
@@ -61,7 +66,7 @@ const CHECK_INTERVAL = 3_000
 const reasonsForNoLeader = (
   status$: StoreNode['status$'],
   isReachable: IsReachable,
-): Observable<string> =>
+): Observable<LogLine> =>
   timer(CHECK_INTERVAL, CHECK_INTERVAL).pipe(
     withLatestFrom(status$),
     map(([, status]) => whyLeaderless(status, isReachable)),
@@ -69,7 +74,7 @@ const reasonsForNoLeader = (
     distinctUntilChanged(),
     switchMap((reason) =>
       timer(0, CHECK_INTERVAL).pipe(
-        map(() => reason),
+        map(() => logLine('no-leader', reason)),
         throttleWithBackoff(),
       ),
     ),

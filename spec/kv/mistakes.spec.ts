@@ -333,7 +333,7 @@ describe('notices of a running server', () => {
 
   it.concurrent.each(mistakes)('a running server reports %s', async (_, servers, advice) => {
     const lines$ = merge(...(await servers()).map(serve))
-    await firstValueFrom(lines$.pipe(filter((line) => line.includes(advice))))
+    await firstValueFrom(lines$.pipe(filter(({ message }) => message.includes(advice))))
   })
 })
 

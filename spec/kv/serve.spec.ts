@@ -1,6 +1,6 @@
 import { createServer } from 'node:http'
 import { join } from 'node:path'
-import { lastValueFrom, Subject, tap, toArray } from 'rxjs'
+import { lastValueFrom, map, Subject, tap, toArray } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 import { afterEach, describe, expect, it } from 'vitest'
 import { freePorts } from '../../bench/harness/ports.ts'
@@ -42,7 +42,10 @@ describe('a server that cannot reach the cluster to join', () => {
     const [one, two, ...own] = await freePorts(4)
     const contacts = [`http://127.0.0.1:${one}`, `http://127.0.0.1:${two}`]
     const stop$ = new Subject<void>()
-    const lines$ = serve({ ...joining(contacts, own), stop$ }).pipe(tap(() => stop$.next()))
+    const lines$ = serve({ ...joining(contacts, own), stop$ }).pipe(
+      tap(() => stop$.next()),
+      map(({ message }) => message),
+    )
     const lines = await lastValueFrom(lines$.pipe(toArray()))
     expect(lines).toEqual([containing('d cannot reach the cluster: ')])
     for (const contact of contacts) expect(lines[0]).toContain(`${contact} cannot be reached`)

@@ -35,7 +35,12 @@ function run(options: Omit<ServeOptions, keyof SecurityFlags>, flags: SecurityFl
   const said: string[] = []
   const security = toSecurityOptions(flags, fail)
   const error = (cause: unknown): void => void said.push(String(cause))
-  life.add(serve({ ...options, ...security }).subscribe({ next: (text) => said.push(text), error }))
+  life.add(
+    serve({ ...options, ...security }).subscribe({
+      next: ({ message }) => said.push(message),
+      error,
+    }),
+  )
   return said
 }
 

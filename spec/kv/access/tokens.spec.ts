@@ -70,7 +70,7 @@ describe('a server with an access file', () => {
     )
     running = await leading({ service: { guard } })
     running.life.add(revokeRequests(running.server, guard, file.changed$).subscribe())
-    running.life.add(file.watch(20).subscribe(report))
+    running.life.add(file.watch(20).subscribe(({ message }) => report(message)))
   })
   afterAll(stopAll)
   afterEach(() => void told.splice(0))

@@ -1,5 +1,5 @@
 import { mkdirSync } from 'node:fs'
-import { firstValueFrom, lastValueFrom, toArray } from 'rxjs'
+import { firstValueFrom, lastValueFrom, map, toArray } from 'rxjs'
 import { afterEach, describe, expect, it } from 'vitest'
 import { parseMemberAddresses } from '../../../kv/addresses.ts'
 import { join, discoverMembers, type JoinOptions } from '../../../kv/membership/join.ts'
@@ -33,7 +33,12 @@ const joining = (
 
 /** Joins, and resolves with the log lines. */
 const joined = (cluster: Cluster, how: JoinOptions, directory = UNMARKED): Promise<string[]> =>
-  lastValueFrom(join(cluster.server(how.id).node, how, directory).pipe(toArray()))
+  lastValueFrom(
+    join(cluster.server(how.id).node, how, directory).pipe(
+      map(({ message }) => message),
+      toArray(),
+    ),
+  )
 
 const rolesIn = async (cluster: Cluster): Promise<string[]> => {
   const { members } = (await (await cluster.leader()).ask('/members')).json
@@ -86,7 +91,10 @@ describe('a server that joins', () => {
     const servers = await cluster('ab', 'c')
     const { url } = await servers.follower()
     const how = joining(servers, 'c', 'http://127.0.0.1:1')
-    const told$ = join(servers.server('c').node, how, UNMARKED, [url]).pipe(toArray())
+    const told$ = join(servers.server('c').node, how, UNMARKED, [url]).pipe(
+      map(({ message }) => message),
+      toArray(),
+    )
     expect(await lastValueFrom(told$)).toContain('c has joined the cluster')
     expect(await rolesIn(servers)).toEqual(['a:voter', 'b:voter', 'c:voter'])
   })

@@ -49,5 +49,7 @@ it('a server warns about an address that other machines cannot reach', async () 
   const { node } = await start({ addresses: { a: formatMemberAddresses(place) } })
   const listens = { http: at('0.0.0.0', 8001) }
   const told = await lastValueFrom(publishOwnAddresses(node, { ...place, listens }, []))
-  expect(told).toContain('other machines cannot reach a at 0.0.0.0:7001,http://0.0.0.0:8001')
+  expect(told.message).toContain(
+    'other machines cannot reach a at 0.0.0.0:7001,http://0.0.0.0:8001',
+  )
 })

@@ -2,6 +2,7 @@ import { TransferFailed } from 'rxraft'
 import { TestScheduler } from 'rxjs/testing'
 import { describe, expect, it } from 'vitest'
 import { gracefulShutdown } from '../../../kv/membership/shutdown.ts'
+import { logLine } from '../../../kv/monitoring/logLine.ts'
 
 /** Expects these log lines. The marbles say when the transfer and the snapshot end. */
 function expectWords(
@@ -15,10 +16,10 @@ function expectWords(
       snapshot: () => cold(snapshot, { n: 7, z: 0 }, new Error('the node is stopped')),
     }
     expectObservable(gracefulShutdown(node, 5)).toBe(words, {
-      b: 'transferred leadership to b',
-      n: 'took a snapshot up to index 7',
-      t: 'took no final snapshot: Timeout has occurred',
-      s: 'took no final snapshot: the node is stopped',
+      b: logLine('leadership-transferred', 'transferred leadership to b'),
+      n: logLine('snapshot-taken', 'took a snapshot up to index 7'),
+      t: logLine('snapshot-failed', 'took no final snapshot: Timeout has occurred'),
+      s: logLine('snapshot-failed', 'took no final snapshot: the node is stopped'),
     })
   })
 }

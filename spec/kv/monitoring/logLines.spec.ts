@@ -4,6 +4,7 @@ import { TestScheduler } from 'rxjs/testing'
 import { describe, expect, it } from 'vitest'
 import { formatNotice } from '../../../kv/monitoring/explainError.ts'
 import { logLines } from '../../../kv/monitoring/logLines.ts'
+import { logLine } from '../../../kv/monitoring/logLine.ts'
 
 const members: Members = {
   index: 0,
@@ -26,15 +27,19 @@ function expectLines(leaders: string, lines: string, back = Infinity): void {
     const status = { id: 'a', leader: undefined, members } as Status
     const node = {
       trace$: NEVER,
+      role$: NEVER,
       leader$: hot(leaders, { b, n: undefined }),
       status$: hot('s', { s: status }),
     }
     const isHeard = (id: string): boolean => id === 'b' && scheduler.now() >= back
     expectObservable(logLines(node, isHeard), '^ 89999ms !').toBe(lines, {
-      b: 'b leads in term 7',
-      n: 'no leader',
-      2: 'no leader: reaches 1 of 3 voters, missing b, c',
-      1: 'no leader: reaches 2 of 3 voters, missing c: enough to elect one, but none is elected yet',
+      b: logLine('leader-known', 'b leads in term 7'),
+      n: logLine('leader-lost', 'no leader'),
+      2: logLine('no-leader', 'no leader: reaches 1 of 3 voters, missing b, c'),
+      1: logLine(
+        'no-leader',
+        'no leader: reaches 2 of 3 voters, missing c: enough to elect one, but none is elected yet',
+      ),
     })
   })
 }
