@@ -1,0 +1,179 @@
+import { join } from 'node:path'
+import type { Page } from 'playwright-core'
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import type { StatusBody } from '../../kv/httpClient/clusterStatus.ts'
+import { rxraft } from '../kv/rxraft.ts'
+import { eventually } from '../support/eventually.ts'
+import { lacksBrowser, openRow, shows, useBrowser } from './browser/dashboard.ts'
+import { Servers } from './servers.ts'
+import { writeFileSync } from 'node:fs'
+
+const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).last()
+
+const field = (page: Page, name: string) => page.getByRole('textbox', { name, exact: true })
+
+/** Answers the open question, and waits until it closes. */
+async function answer(page: Page, name: string): Promise<void> {
+  await button(page, name).click()
+  await page.locator('dialog').waitFor({ state: 'detached' })
+}
+
+describe.skipIf(lacksBrowser)('acts in the dashboard', { timeout: 90_000 }, () => {
+  const browse = useBrowser()
+  const tokens = { admin: '', reader: '' }
+  let servers: Servers
+  let args: string[]
+
+  const httpOf = (id: string): string => servers.running.get(id)!.http
+  const ask = (path: string, init: RequestInit = {}, id = 'a') =>
+    fetch(httpOf(id) + path, { ...init, headers: { authorization: `Bearer ${tokens.admin}` } })
+  const put = (key: string, body: string | Buffer<ArrayBuffer>) =>
+    ask(`/kv/${key}`, { method: 'PUT', body })
+  const get = async (key: string) => (await ask(`/kv/${encodeURIComponent(key)}`)).text()
+  const status = async (id = 'a') => (await (await ask('/status', {}, id)).json()) as StatusBody
+  const hasMembers = (roles: string) =>
+    eventually(
+      async () => (await status()).members.map((it) => `${it.id} ${it.role}`).join() === roles,
+      roles,
+    )
+
+  async function open(hash: string, token = tokens.admin, id = 'a'): Promise<Page> {
+    const page = await browse(`${httpOf(id)}/ui${hash}`)
+    await page.locator('.sign-in input').fill(token)
+    await page.keyboard.press('Enter')
+    return page
+  }
+
+  beforeAll(async () => {
+    servers = await Servers.shared(['d'])
+    const access = `--access-file=${join(servers.data, 'access')}`
+    const create = async (...flags: string[]) =>
+      (await rxraft('token', 'create', access, ...flags)).out.trim()
+    tokens.admin = await create('--role=admin')
+    tokens.reader = await create('--role=read', '--prefix=public/')
+    const secret = join(servers.data, 'secret')
+    writeFileSync(secret, 'long enough for servers')
+    args = [access, `--secret-file=${secret}`, '--election-timeout=600-1000']
+    servers.startAll(args)
+    await eventually(async () => (await put('public/a', 'for all').catch(() => undefined))?.ok)
+  }, 60_000)
+  beforeEach(() => servers.explainFailure())
+  afterAll(() => servers.close())
+
+  it('the keys page searches, follows changes, and turns pages', async () => {
+    await Promise.all(
+      Array.from({ length: 102 }, (_, i) => put(`cart/${100 + i}`, `{"items":${i}}`)),
+    )
+    const page = await open('#keys')
+    await field(page, 'Keys that begin with').fill('cart/')
+    await page.getByText('199', { exact: true }).waitFor()
+    await put('cart/100', '<b>text</b>')
+    await put('cart/101?ttl=1', 'soon gone')
+    await put('other', 'not watched')
+    await ask('/kv/cart/102', { method: 'DELETE' })
+    await shows(page, '2 written, 1 deleted, 1 expired')
+    expect(await page.locator('tbody tr').first().innerText()).toContain('<b>text</b>')
+    expect(await page.locator('tbody tr').count()).toBe(98)
+    await button(page, 'Next keys').click()
+    await button(page, 'cart/201').click()
+    await shows(page, '"items": 101')
+  })
+
+  it('an admin writes, changes and deletes a key, but never a version that the page did not show', async () => {
+    const key = 'new/é ?#%+'
+    const page = await open('#keys/new/')
+    await button(page, 'Write a key').click()
+    await field(page, 'Key').fill(key)
+    await field(page, 'Value').fill('first')
+    await answer(page, 'Write the key')
+    expect(await get(key)).toBe('first')
+
+    await button(page, key).click()
+    await button(page, 'Change').click()
+    await put(`${encodeURIComponent(key)}?ttl=600`, 'from\r\nelsewhere')
+    await shows(page, 'elsewhere')
+    await button(page, 'Change the value').click()
+    await shows(page, 'The key has changed meanwhile, and stays as it is.')
+    await answer(page, 'Keep the value')
+
+    await button(page, 'Change').click()
+    await field(page, 'Value').fill('two\nlines')
+    await answer(page, 'Change the value')
+    expect(await get(key)).toBe('two\r\nlines')
+    await page.locator('pre', { hasText: 'lines' }).waitFor()
+    await shows(page, /^(9|10) min$/)
+
+    await button(page, 'Delete').click()
+    await answer(page, 'Delete the key')
+    await shows(page, 'No key begins with this.')
+  })
+
+  it('a visitor who may only look sees the keys of the token, and no acts', async () => {
+    const page = await open('#keys', tokens.reader)
+    const acts = page.getByRole('button', { name: /Write|Change|Delete|Remove|Add|lead|snapshot/ })
+    await button(page, 'public/a').click()
+    expect(await acts.count()).toBe(0)
+    await field(page, 'Keys that begin with').fill('cart/')
+    await shows(page, 'but you have "read" for keys that begin with "public/"')
+    await page.getByRole('link', { name: 'Cluster' }).click()
+    await openRow(page, 'a')
+    expect(await acts.count()).toBe(0)
+  })
+
+  it('an admin transfers the leadership, and takes a snapshot of another server', async () => {
+    const id = (await status()).leader === 'b' ? 'c' : 'b'
+    const page = await open('')
+    await openRow(page, id)
+    await button(page, 'Let it lead').click()
+    await answer(page, `Let ${id} lead`)
+    await eventually(async () => (await status()).leader === id)
+    await button(page, 'Take a snapshot').click()
+    await answer(page, 'Take a snapshot')
+    expect((await status(id)).snapshotIndex).toBeGreaterThan(0)
+  })
+
+  it('an admin adds, promotes and removes servers, and types the name of the last one to spare', async () => {
+    const [, peer, http] = servers.memberOf('d').split(/[=,]/)
+    const page = await open('')
+    await button(page, 'Add a server').click()
+    await field(page, 'Name').fill('d')
+    await page.getByLabel('Kind').selectOption('learner')
+    await field(page, 'Address for servers').fill('no-port')
+    await field(page, 'Address for clients').fill(http!)
+    await button(page, 'Add d').click()
+    await shows(page, 'should be HOST:PORT')
+    await field(page, 'Address for servers').fill(peer!)
+    await answer(page, 'Add d')
+    await hasMembers('a voter,b voter,c voter,d learner')
+
+    servers.start('d', { args: [...args, '--learner'], contact: httpOf('a') })
+    await openRow(page, 'd')
+    await button(page, 'Give it a vote').click()
+    await answer(page, 'Give d a vote')
+    await hasMembers('a voter,b voter,c voter,d voter')
+
+    await button(page, 'Remove').click()
+    await shows(page, 'Then there is one server to spare.')
+    await answer(page, 'Remove d')
+    await hasMembers('a voter,b voter,c voter')
+
+    await openRow(page, 'c')
+    await button(page, 'Remove').click()
+    await shows(page, 'Then there is no server to spare.')
+    expect(await button(page, 'Remove c').isDisabled()).toBe(true)
+    await field(page, 'Type c to go on').fill('c')
+    await answer(page, 'Remove c')
+    await hasMembers('a voter,b voter')
+  })
+
+  it('without a majority there are no acts on members, and the keys can still be read', async () => {
+    const page = await open('')
+    await openRow(page, 'b')
+    await Promise.all(['b', 'c'].map((id) => servers.stop(id, 'SIGKILL')))
+    await shows(page, 'No majority.')
+    expect(await page.getByRole('button', { name: /Remove|Add a|lead/ }).count()).toBe(0)
+    await page.getByRole('link', { name: 'Keys' }).click()
+    await field(page, 'Keys that begin with').fill('public/')
+    await shows(page, 'for all')
+  })
+})
