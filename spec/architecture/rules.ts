@@ -51,6 +51,9 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'operators/engine/settings.ts': ['Math.random'],
   // Servers on other machines watch this file in real time.
   'adapters/storage/file/livenessFile.ts': ['performance', 'setTimeout', 'setInterval'],
+  // Laws wait for real disks and sockets.
+  'testing/laws/eventually.ts': ['performance', 'setTimeout'],
+  'testing/laws/storage/storageLaws.ts': ['performance'],
   // These files copy and encode dates, and read no clock.
   'operators/engine/machine/copyState.ts': ['Date'],
   'operators/codec/dates.ts': ['Date'],
@@ -121,6 +124,7 @@ function mayImport(path: string, { from, typeOnly }: Import): boolean {
       return (isClient(path) ? CLIENT_VALUES : ADAPTER_VALUES).includes(target)
     case 'testing':
       if (target === undefined) return isRx(from)
+      if (target === 'adapters/bytes/crc32.ts') return true
       return ['lib', 'operators', 'testing'].includes(folder!) || isMemoryAdapter(target)
     case 'kv':
     case 'examples':

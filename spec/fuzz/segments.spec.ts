@@ -7,7 +7,7 @@ import { readLog } from '../../adapters/storage/file/log/readLog.ts'
 import { fileStorage } from '../../adapters/storage/file/storage.ts'
 import { CorruptLog, UnknownFormat } from '../../lib/errors.ts'
 import { contentOf, temporaryDirectories } from '../adapters/storage/directories.ts'
-import { batch, entriesOf, logAfter, save, saveAll } from '../adapters/storage/run.ts'
+import { batch, entriesOf, logAfter, save, saveAll } from '../../testing/laws/storage/run.ts'
 import { damage, damaged } from './anything.ts'
 
 const directory = temporaryDirectories()

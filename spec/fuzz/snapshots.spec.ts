@@ -9,9 +9,9 @@ import { nodeFileSystem } from '../../adapters/storage/file/filesystem.ts'
 import { CHUNK_BYTES } from '../../adapters/storage/file/snapshots/snapshotFile.ts'
 import { openSnapshot, readChunk } from '../../adapters/storage/file/snapshots/snapshotReader.ts'
 import { CorruptLog, UnknownFormat } from '../../lib/errors.ts'
-import { mark, snapshotAt, someBytes } from '../adapters/storage/chunks.ts'
+import { mark, snapshotAt, someBytes } from '../../testing/laws/storage/chunks.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
-import { reopen, save, saveAll } from '../adapters/storage/run.ts'
+import { reopen, save, saveAll } from '../../testing/laws/storage/run.ts'
 import { damage, damaged } from './anything.ts'
 
 const directory = temporaryDirectories()

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { file } from 'rxraft/storage/file'
-import { mark, snapshotAt, someBytes } from '../adapters/storage/chunks.ts'
-import { batch, run as start, save, saveAll } from '../adapters/storage/run.ts'
+import { mark, snapshotAt, someBytes } from '../../testing/laws/storage/chunks.ts'
+import { batch, run as start, save, saveAll } from '../../testing/laws/storage/run.ts'
 import { rxraft } from './rxraft.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'rxraft-inspect-'))

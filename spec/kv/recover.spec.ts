@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { file, type RecoverClusterResult } from 'rxraft/storage/file'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { batch, save, saveAll } from '../adapters/storage/run.ts'
+import { batch, save, saveAll } from '../../testing/laws/storage/run.ts'
 import { rxraft } from './rxraft.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'rxraft-recover-'))

@@ -5,9 +5,9 @@ import { file, inspect, verify } from '../../../adapters/storage/file.ts'
 import { CHUNK_BYTES } from '../../../adapters/storage/file/snapshots/snapshotFile.ts'
 import { CorruptLog } from '../../../lib/errors.ts'
 import type { Save } from '../../../lib/storage.ts'
-import { chunksOf, mark, someBytes, write } from './chunks.ts'
+import { chunksOf, mark, someBytes, write } from '../../../testing/laws/storage/chunks.ts'
 import { contentOf, expectUnchanged, temporaryDirectories } from './directories.ts'
-import { batch, reopen, run, save } from './run.ts'
+import { batch, reopen, run, save } from '../../../testing/laws/storage/run.ts'
 
 export const directory = temporaryDirectories()
 export const open = (path: string) => file(path, { segmentSize: 16 << 10, unsafeNoFsync: true })

@@ -3,7 +3,7 @@ import { file, inspect } from '../../../adapters/storage/file.ts'
 import { ConfigError, WrongCluster } from '../../../lib/errors.ts'
 import { fingerprintOf } from './directories.ts'
 import { directoryOfVersion } from './oldVersions.ts'
-import { batch, entriesOf, reopen, run, save, saveAll } from './run.ts'
+import { batch, entriesOf, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
 import { directory, directoryWith, open } from './compactedLog.ts'
 
 const of = (path: string, cluster: string) =>

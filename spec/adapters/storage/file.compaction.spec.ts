@@ -7,10 +7,24 @@ import { file, verify } from '../../../adapters/storage/file.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import type { Save } from '../../../lib/storage.ts'
 import type { Index, Position } from '../../../lib/types.ts'
-import { chunksOf, mark, snapshotIn, someBytes, write } from './chunks.ts'
+import {
+  chunksOf,
+  mark,
+  snapshotIn,
+  someBytes,
+  write,
+} from '../../../testing/laws/storage/chunks.ts'
 import { released, temporaryDirectories } from './directories.ts'
 import { faulty, type CallOutcome } from './faulty.ts'
-import { areConsecutive, batch, entriesOf, reopen, run, save, type Run } from './run.ts'
+import {
+  areConsecutive,
+  batch,
+  entriesOf,
+  reopen,
+  run,
+  save,
+  type Run,
+} from '../../../testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10

@@ -3,11 +3,12 @@ import { describe, expect, it } from 'vitest'
 import { file } from '../../../adapters/storage/file.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import type { Save } from '../../../lib/storage.ts'
-import { identifying, identityOf } from '../../contracts/identity.ts'
-import { randomSaves } from '../../contracts/storage.ts'
+import { identifying, identityOf } from '../../../testing/laws/storage/identity.ts'
+import { randomSaves } from '../../../testing/laws/storage/storageLaws.ts'
+import { Prng } from '../../../testing/simulation/profile/prng.ts'
 import { temporaryDirectories } from './directories.ts'
 import { faulty, type CallOutcome, type Range } from './faulty.ts'
-import { batch, entriesOf, logAfter, reopen, run, save } from './run.ts'
+import { batch, entriesOf, logAfter, reopen, run, save } from '../../../testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10
@@ -107,7 +108,7 @@ describe('a crash', { timeout: 120_000 }, () => {
   it('a crash that loses any sectors of a write leaves a prefix with all acknowledged entries [bug 34]', () =>
     fc.assert(
       fc.asyncProperty(
-        randomSaves(12),
+        fc.nat().map((seed) => randomSaves(new Prng(seed, 'saves'), 12)),
         fc.array(
           fc.record({
             nth: fc.integer({ min: 1, max: 25 }),

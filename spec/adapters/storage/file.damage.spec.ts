@@ -8,7 +8,7 @@ import { encodeHeader, SEGMENT_HEADER } from '../../../adapters/storage/file/log
 import { CorruptLog, UnknownFormat } from '../../../lib/errors.ts'
 import type { Ballot } from '../../../lib/types.ts'
 import { contentOf, expectUnchanged, temporaryDirectories } from './directories.ts'
-import { batch, entriesOf, logAfter, reopen, run, save } from './run.ts'
+import { batch, entriesOf, logAfter, reopen, run, save } from '../../../testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 const open = (path: string) => file(path, { segmentSize: 16 << 10, unsafeNoFsync: true })

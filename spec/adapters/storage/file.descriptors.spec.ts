@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { temporaryDirectories } from './directories.ts'
 import { faulty } from './faulty.ts'
-import { batch, entriesOf, logAfter, reopen, run, save } from './run.ts'
+import { batch, entriesOf, logAfter, reopen, run, save } from '../../../testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10

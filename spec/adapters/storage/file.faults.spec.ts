@@ -9,7 +9,16 @@ import { StorageError } from '../../../lib/errors.ts'
 import type { Save } from '../../../lib/storage.ts'
 import { fingerprintOf, temporaryDirectories } from './directories.ts'
 import { faulty, systemError, type Change, type CallOutcome } from './faulty.ts'
-import { batch, entriesOf, logAfter, reopen, run, save, saveAll, type Run } from './run.ts'
+import {
+  batch,
+  entriesOf,
+  logAfter,
+  reopen,
+  run,
+  save,
+  saveAll,
+  type Run,
+} from '../../../testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10

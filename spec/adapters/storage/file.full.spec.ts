@@ -6,7 +6,16 @@ import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { temporaryDirectories } from './directories.ts'
 import { faulty, type CallOutcome } from './faulty.ts'
 import type { Save } from '../../../lib/storage.ts'
-import { batch, entriesOf, logAfter, reopen, run, save, saveAll, type Run } from './run.ts'
+import {
+  batch,
+  entriesOf,
+  logAfter,
+  reopen,
+  run,
+  save,
+  saveAll,
+  type Run,
+} from '../../../testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10
@@ -35,7 +44,7 @@ async function oneByOne(node: Run, saves: readonly Save[]): Promise<void> {
 }
 
 const spaceIn = (node: Run): boolean[] =>
-  node.said.flatMap((event) => (event.type === 'space' ? [event.isShort] : []))
+  node.events.flatMap((event) => (event.type === 'space' ? [event.isShort] : []))
 
 const codesOf = (node: Run): string[] => node.notices.map(({ code }) => code)
 

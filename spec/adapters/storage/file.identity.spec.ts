@@ -5,10 +5,10 @@ import { file, verify } from '../../../adapters/storage/file.ts'
 import { nodeFileSystem } from '../../../adapters/storage/file/filesystem.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { ConfigError, CorruptLog, WrongServer } from '../../../lib/errors.ts'
-import { identifying, identityOf } from '../../contracts/identity.ts'
+import { identifying, identityOf } from '../../../testing/laws/storage/identity.ts'
 import { contentOf, expectUnchanged, released } from './directories.ts'
 import { systemError } from './faulty.ts'
-import { batch, entriesOf, reopen, run, save, saveAll } from './run.ts'
+import { batch, entriesOf, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
 import { directory, directoryWith, flipped, without } from './compactedLog.ts'
 
 const SEGMENT = 16 << 10
@@ -77,7 +77,7 @@ describe('the file identity', () => {
     disk.isFull = true
     node.save$.next(identifying(save(1, 1, 'a', batch(1, 1, ['x'])), drawn))
     const space = () =>
-      node.said.flatMap((event) => (event.type === 'space' ? [event.isShort] : []))
+      node.events.flatMap((event) => (event.type === 'space' ? [event.isShort] : []))
     await expect.poll(space, { timeout: 5_000 }).toEqual([true])
     expect(node.saved).toEqual([])
     disk.isFull = false

@@ -8,7 +8,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest'
 import { file } from '../../../adapters/storage/file.ts'
 import { DirectoryLocked } from '../../../lib/errors.ts'
 import { temporaryDirectories } from './directories.ts'
-import { batch, reopen, run, save, saveAll } from './run.ts'
+import { batch, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 const children: ChildProcess[] = []

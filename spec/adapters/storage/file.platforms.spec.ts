@@ -6,7 +6,7 @@ import { nodeFileSystem, type FileSystem } from '../../../adapters/storage/file/
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { released, temporaryDirectories } from './directories.ts'
 import { systemError } from './faulty.ts'
-import { batch, reopen, save, saveAll } from './run.ts'
+import { batch, reopen, save, saveAll } from '../../../testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 

@@ -17,11 +17,17 @@ import { initialConfiguration, membersIn } from '../../../lib/members.ts'
 import type { Storage } from '../../../operators/adapterTypes.ts'
 import { raft } from '../../../operators/engine/raft.ts'
 import { network } from '../../../adapters/transport/memory.ts'
-import { chunksOf, mark, snapshotAt, someBytes, write } from './chunks.ts'
+import {
+  chunksOf,
+  mark,
+  snapshotAt,
+  someBytes,
+  write,
+} from '../../../testing/laws/storage/chunks.ts'
 import { contentOf, expectUnchanged, released } from './directories.ts'
 import { faulty } from './faulty.ts'
 import { directoryOfVersion } from './oldVersions.ts'
-import { batch, entriesOf, reopen, run, save, saveAll } from './run.ts'
+import { batch, entriesOf, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
 import { directory, directoryWith, flipped, segmentsIn, without } from './compactedLog.ts'
 
 const of = (path: string, cluster: string) =>

@@ -2,10 +2,10 @@ import { renameSync } from 'node:fs'
 import { describe, expect, it, vi } from 'vitest'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import type { Save } from '../../../lib/storage.ts'
-import { chunksOf, mark, snapshotIn, write } from './chunks.ts'
+import { chunksOf, mark, snapshotIn, write } from '../../../testing/laws/storage/chunks.ts'
 import { contentOf } from './directories.ts'
 import { faulty } from './faulty.ts'
-import { batch, entriesOf, logAfter, reopen, run, save } from './run.ts'
+import { batch, entriesOf, logAfter, reopen, run, save } from '../../../testing/laws/storage/run.ts'
 import {
   BYTES,
   directory,

@@ -10,9 +10,16 @@ import {
 } from '../../../adapters/storage/file/snapshots/snapshotFile.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import type { ChunkRead } from '../../../lib/storage.ts'
-import { chunksOf, mark, read, snapshotIn, someBytes, write } from './chunks.ts'
+import {
+  chunksOf,
+  mark,
+  read,
+  snapshotIn,
+  someBytes,
+  write,
+} from '../../../testing/laws/storage/chunks.ts'
 import { faulty, systemError } from './faulty.ts'
-import { batch, reopen, run, save } from './run.ts'
+import { batch, reopen, run, save } from '../../../testing/laws/storage/run.ts'
 import {
   BYTES,
   directoryWith,

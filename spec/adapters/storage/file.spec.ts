@@ -10,27 +10,45 @@ import { SEGMENT_HEADER } from '../../../adapters/storage/file/log/segment.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { ConfigError } from '../../../lib/errors.ts'
 import type { Save } from '../../../lib/storage.ts'
-import { storageLaws } from '../../contracts/storage.ts'
+import { storageLaws } from '../../../testing/laws/storage/storageLaws.ts'
 import { contentOf, temporaryDirectories } from './directories.ts'
-import { batch, entriesOf, logAfter, reopen, run, save, saveAll } from './run.ts'
+import {
+  batch,
+  entriesOf,
+  logAfter,
+  reopen,
+  run,
+  save,
+  saveAll,
+} from '../../../testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 
 // Preallocating segments of the default size would take most of the time of this spec.
 const segmentSize = 1 << 20
 
-storageLaws('file', () => file(directory(), { segmentSize }))
-storageLaws('file without fsync', () => file(directory(), { unsafeNoFsync: true, segmentSize }))
-storageLaws('file with a datasync after each write', () =>
-  fileStorage({ ...nodeFileSystem, durableFlag: 0 }, directory(), segmentSize),
-)
-storageLaws('file through the page cache', () =>
-  fileStorage({ ...nodeFileSystem, directFlag: 0 }, directory(), segmentSize),
-)
-storageLaws('file on a system that refuses direct writes', () =>
-  fileStorage({ ...nodeFileSystem, preallocate: refusingDirect }, directory(), segmentSize),
-)
-storageLaws('file in small segments', () => file(directory(), { segmentSize: 16 << 10 }))
+describe('file fulfils the contract of a storage', () => {
+  storageLaws(it, () => file(directory(), { segmentSize }))
+})
+describe('file without fsync fulfils the contract of a storage', () => {
+  storageLaws(it, () => file(directory(), { unsafeNoFsync: true, segmentSize }))
+})
+describe('file with a datasync after each write fulfils the contract of a storage', () => {
+  storageLaws(it, () =>
+    fileStorage({ ...nodeFileSystem, durableFlag: 0 }, directory(), segmentSize),
+  )
+})
+describe('file through the page cache fulfils the contract of a storage', () => {
+  storageLaws(it, () => fileStorage({ ...nodeFileSystem, directFlag: 0 }, directory(), segmentSize))
+})
+describe('file on a system that refuses direct writes fulfils the contract of a storage', () => {
+  storageLaws(it, () =>
+    fileStorage({ ...nodeFileSystem, preallocate: refusingDirect }, directory(), segmentSize),
+  )
+})
+describe('file in small segments fulfils the contract of a storage', () => {
+  storageLaws(it, () => file(directory(), { segmentSize: 16 << 10 }))
+})
 
 /** The error of file systems that refuse direct writes. */
 const refusingDirect: FileSystem['preallocate'] = (path, size, directFlag) =>

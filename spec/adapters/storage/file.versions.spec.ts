@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest'
 import { verify } from '../../../adapters/storage/file.ts'
 import { UnknownFormat } from '../../../lib/errors.ts'
 import { crc32 } from 'node:zlib'
-import { snapshotIn, someBytes } from './chunks.ts'
+import { snapshotIn, someBytes } from '../../../testing/laws/storage/chunks.ts'
 import { expectUnchanged } from './directories.ts'
 import { directoryOfVersion } from './oldVersions.ts'
-import { batch, entriesOf, reopen, run, save, saveAll } from './run.ts'
+import { batch, entriesOf, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
 import { directoryWith, open } from './compactedLog.ts'
 
 const ENTRIES = [

@@ -2,17 +2,19 @@ import { delay, map, of } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 import { describe, expect, it } from 'vitest'
 import { memory, memoryDisk } from '../../../adapters/storage/memory.ts'
-import { storageLaws } from '../../contracts/storage.ts'
-import { batch, entriesOf, reopen, run, save, saveAll } from './run.ts'
+import { storageLaws } from '../../../testing/laws/storage/storageLaws.ts'
+import { batch, entriesOf, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
 
-storageLaws('memory', () => memory())
+describe('memory fulfils the contract of a storage', () => {
+  storageLaws(it, () => memory())
+})
 
 describe('memory', () => {
   it('the memory storage loads on subscription, and acknowledges each save at once', () => {
     const node = run(memory())
-    expect(node.said).toHaveLength(1)
+    expect(node.events).toHaveLength(1)
     node.save$.next(save(1, 1, 'a'))
-    expect(node.said).toHaveLength(2)
+    expect(node.events).toHaveLength(2)
     node.stop()
   })
 

@@ -26,12 +26,14 @@ import {
 } from '../../../adapters/transport/memory.ts'
 import { ConfigError } from '../../../lib/errors.ts'
 import type { Envelope } from '../../../lib/messages.ts'
-import { transportLaws } from '../../contracts/transport.ts'
+import { transportLaws } from '../../../testing/laws/transport/transportLaws.ts'
 import { heartbeat } from './testPeer.ts'
 
-transportLaws('memory', () => {
-  const net = network()
-  return (id) => net.join(id)
+describe('memory fulfils the contract of a transport', () => {
+  transportLaws(it, () => {
+    const net = network()
+    return (id) => net.join(id)
+  })
 })
 
 const run = (picture: (helpers: RunHelpers) => void): void =>

@@ -147,10 +147,4 @@ export const anyMessage: fc.Arbitrary<Message> = fc.oneof(
   }),
 )
 
-/** An append with one batch of `count` entries of `size` bytes. */
-export function bigAppend(count: number, size: number, index = 1): Append {
-  const payloads = Array.from({ length: count }, (_, i) => new Uint8Array(size).fill(i + index))
-  const batch: Batch = { index, term: 2, kind: 'command', count, bytes: pack(payloads) }
-  const prevTerm = index === 1 ? 0 : 2
-  return { type: 'append', term: 2, prevIndex: index - 1, prevTerm, batches: [batch], commit: 0 }
-}
+export { bigAppend } from '../../../testing/laws/transport/messages.ts'

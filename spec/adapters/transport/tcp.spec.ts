@@ -1,6 +1,7 @@
+import { describe, it } from 'vitest'
 import { randomBytes } from 'node:crypto'
 import { tcp, type TcpOptions } from '../../../adapters/transport/tcp.ts'
-import { transportLaws, type Join } from '../../contracts/transport.ts'
+import { transportLaws, type Join } from '../../../testing/laws/transport/transportLaws.ts'
 import { authority } from './certificates.ts'
 import { freeAddresses } from './testPeer.ts'
 
@@ -9,12 +10,16 @@ async function cluster(more: (id: string) => Partial<TcpOptions> = () => ({})): 
   return (id) => tcp({ id, cluster: 'laws', listen: peers[id]!, peers, ...more(id) })
 }
 
-transportLaws('tcp', () => cluster())
+describe('tcp fulfils the contract of a transport', () => {
+  transportLaws(it, () => cluster())
+})
 
 const secret = randomBytes(32)
-transportLaws('tcp with a shared secret', () => cluster(() => ({ secret })))
+describe('tcp with a shared secret fulfils the contract of a transport', () => {
+  transportLaws(it, () => cluster(() => ({ secret })))
+})
 
 const { issue } = authority()
-transportLaws('tcp with certificates', () =>
-  cluster((id) => ({ tls: issue([`raft://laws/${id}`]) })),
-)
+describe('tcp with certificates fulfils the contract of a transport', () => {
+  transportLaws(it, () => cluster((id) => ({ tls: issue([`raft://laws/${id}`]) })))
+})

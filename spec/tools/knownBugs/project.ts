@@ -9,11 +9,15 @@ const text = (path: string): string => readFileSync(new URL(path, root), 'utf8')
 /** These specs test the checkers, not the engine. */
 const CHECKERS = 'spec/testing/checkers/'
 
+const sourcesIn = (folder: string): string[] =>
+  readdirSync(new URL(folder, root), { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.ts'))
+    .map((file) => folder + file.replaceAll('\\', '/'))
+
 /** Reads the tables and the specs of this project. */
 export function readBugTests(): BugTests {
-  const files = readdirSync(new URL('spec/', root), { recursive: true, encoding: 'utf8' })
-    .filter((file) => file.endsWith('.ts'))
-    .map((file) => `spec/${file.replaceAll('\\', '/')}`)
+  const files = ['spec/', 'testing/laws/']
+    .flatMap(sourcesIn)
     .filter((file) => !file.startsWith(CHECKERS))
     .sort()
   const rows = ['docs/internals/known-bugs.md', 'docs/internals/faults.md'].flatMap((path) =>

@@ -1,10 +1,10 @@
-import { expect, it } from 'vitest'
-import { InvariantError } from '../../lib/errors.ts'
-import { initialConfiguration } from '../../lib/members.ts'
-import type { Save } from '../../lib/storage.ts'
-import type { SavedIdentity } from '../../lib/types.ts'
-import { batch, entriesOf, reopen, run, save, saveAll } from '../adapters/storage/run.ts'
+import { initialConfiguration } from '../../../lib/members.ts'
+import type { Save } from '../../../lib/storage.ts'
+import type { SavedIdentity } from '../../../lib/types.ts'
+import { batch, entriesOf, reopen, run, save, saveAll } from './run.ts'
 import type { MakeStorage } from './makeStorage.ts'
+import { assertEqual, assertFields, assertInvariantError } from '../assertions.ts'
+import { type Law } from '../law.ts'
 
 export const identityOf = (id: string | undefined, isConfirmed = false): SavedIdentity => {
   const addresses = { b: 'there:7', 'ü\u2028': 'x' }
@@ -15,12 +15,12 @@ export const identityOf = (id: string | undefined, isConfirmed = false): SavedId
 export const identifying = (save: Save, identity: SavedIdentity): Save => ({ ...save, identity })
 
 /** The contract of a storage for the identity of a cluster. */
-export function identityLaws(make: MakeStorage): void {
+export function identityLaws(it: Law, make: MakeStorage): void {
   it('keeps the latest identity, also through saves without one', async () => {
     const storage = await make()
     const [none, drawn] = [identityOf(undefined), identityOf('1f'.repeat(16))]
     await saveAll(storage, [identifying(save(1, 1, 'a'), none)])
-    expect((await reopen(storage)).identity).toEqual(none)
+    assertEqual((await reopen(storage)).identity, none)
     await saveAll(storage, [
       identifying(save(1, 1, 'a', batch(1, 1, ['x'])), identityOf('00'.repeat(16))),
       save(2, 1, 'a', batch(2, 1, ['y'])),
@@ -28,37 +28,40 @@ export function identityLaws(make: MakeStorage): void {
       save(4, 1, 'a', batch(4, 1, ['!'])),
     ])
     const { identity, batches } = await reopen(storage)
-    expect([identity, entriesOf(batches)]).toEqual([
-      drawn,
-      ['1@1 command x', '2@1 command y', '3@1 command z', '4@1 command !'],
-    ])
+    assertEqual(
+      [identity, entriesOf(batches)],
+      [drawn, ['1@1 command x', '2@1 command y', '3@1 command z', '4@1 command !']],
+    )
   })
 
   it('keeps an identity that is saved without entries, and the existing term and vote', async () => {
     const storage = await make()
     const confirmed = identityOf('2e'.repeat(16), true)
     await saveAll(storage, [save(1, 3, 'b'), identifying(save(2, 3, 'b'), confirmed)])
-    expect(await reopen(storage)).toMatchObject({ term: 3, vote: 'b', identity: confirmed })
+    assertFields(await reopen(storage), { term: 3, vote: 'b', identity: confirmed })
   })
 
   it('keeps the initial members of a joining server, which are empty', async () => {
     const storage = await make()
     const joining = { ...identityOf(undefined), initialMembers: initialConfiguration([]) }
     await saveAll(storage, [identifying(save(1, 0, undefined), joining)])
-    expect((await reopen(storage)).identity).toEqual(joining)
+    assertEqual((await reopen(storage)).identity, joining)
   })
 
-  it.each([
+  const cases = [
     ['another identity in place of a confirmed one', identityOf('00'.repeat(16), true)],
     ['to forget that an identity is confirmed', identityOf('2e'.repeat(16))],
     ['the identity of another server', { ...identityOf('2e'.repeat(16), true), server: 'b' }],
-  ])('refuses %s', async (_what, wrong) => {
-    const storage = await make()
-    const confirmed = identityOf('2e'.repeat(16), true)
-    const node = run(storage, [identifying(save(1, 1, 'a'), confirmed)])
-    await node.acknowledged(1)
-    node.save$.next(identifying(save(2, 1, 'a', batch(1, 1, ['x'])), wrong))
-    expect(await node.ended()).toBeInstanceOf(InvariantError)
-    expect(await reopen(storage)).toMatchObject({ identity: confirmed, batches: [] })
-  })
+  ] as const
+  for (const [what, wrong] of cases) {
+    it(`refuses ${what}`, async () => {
+      const storage = await make()
+      const confirmed = identityOf('2e'.repeat(16), true)
+      const node = run(storage, [identifying(save(1, 1, 'a'), confirmed)])
+      await node.acknowledged(1)
+      node.save$.next(identifying(save(2, 1, 'a', batch(1, 1, ['x'])), wrong))
+      assertInvariantError(await node.ended())
+      assertFields(await reopen(storage), { identity: confirmed, batches: [] })
+    })
+  }
 }

@@ -5,7 +5,7 @@ import type { Storage } from '../../../operators/adapterTypes.ts'
 
 /** A subscribed storage and its output. */
 export interface Run {
-  readonly said: readonly DiskEvent[]
+  readonly events: readonly DiskEvent[]
   readonly saved: readonly Saved[]
   /** All events about snapshots. */
   readonly pieces: readonly Piece[]
@@ -29,7 +29,7 @@ const isPiece = (fact: DiskEvent): fact is Piece => fact.type.startsWith('chunk'
 
 /** Subscribes to a storage. `early` is sent at once. */
 export function run(storage: Storage, early: readonly DiskRequest[] = []): Run {
-  const said: DiskEvent[] = []
+  const events: DiskEvent[] = []
   const save$ = new Subject<DiskRequest>()
   const checks = new Set<() => void>()
   let end: { readonly error: unknown } | undefined
@@ -40,7 +40,7 @@ export function run(storage: Storage, early: readonly DiskRequest[] = []): Run {
   }
   const subscription = storage(save$).subscribe({
     next: (event) => {
-      said.push(event)
+      events.push(event)
       recheck()
     },
     error: finish,
@@ -59,28 +59,28 @@ export function run(storage: Storage, early: readonly DiskRequest[] = []): Run {
       checks.add(check)
       check()
     })
-  const saved = (): Saved[] => said.filter((event) => event.type === 'saved')
+  const saved = (): Saved[] => events.filter((event) => event.type === 'saved')
   return {
-    said,
+    events,
     save$,
     get saved() {
       return saved()
     },
     get pieces() {
-      return said.filter(isPiece)
+      return events.filter(isPiece)
     },
     get notices() {
-      return said.filter((event) => event.type === 'notice')
+      return events.filter((event) => event.type === 'notice')
     },
     async restored() {
-      const find = (): Loaded | undefined => said.find((event) => event.type === 'restored')
+      const find = (): Loaded | undefined => events.find((event) => event.type === 'restored')
       await until(() => find() !== undefined)
       return find()!
     },
     acknowledged: (count) => until(() => saved().length >= count),
     async answered(count) {
-      await until(() => said.filter(isPiece).length >= count)
-      return said.filter(isPiece)[count - 1]!
+      await until(() => events.filter(isPiece).length >= count)
+      return events.filter(isPiece)[count - 1]!
     },
     async ended() {
       await until(() => end !== undefined)

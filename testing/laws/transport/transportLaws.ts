@@ -1,62 +1,69 @@
-import fc from 'fast-check'
 import { EMPTY, throwError } from 'rxjs'
-import { afterEach, describe, expect, it } from 'vitest'
-import type { Envelope } from '../../lib/messages.ts'
-import type { Identity, NodeId } from '../../lib/types.ts'
-import type { Transport } from '../../operators/adapterTypes.ts'
-import { anyMessage, bigAppend } from '../adapters/transport/messages.ts'
-import {
-  meet,
-  heartbeat,
-  reach,
-  roundsFrom,
-  start,
-  type TestPeer,
-} from '../adapters/transport/testPeer.ts'
-import { eventually } from '../support/eventually.ts'
+import type { Envelope } from '../../../lib/messages.ts'
+import type { Identity, NodeId } from '../../../lib/types.ts'
+import type { Transport } from '../../../operators/adapterTypes.ts'
+import { bigAppend, sampleMessages } from './messages.ts'
+import { meet, heartbeat, reach, roundsFrom, start, type TestPeer } from './testPeer.ts'
+import { eventually } from '../eventually.ts'
+import { assertEqual } from '../assertions.ts'
+import { lawsOf, type Law, type TestFunction } from '../law.ts'
 
 /** Transports of the servers `a`, `b` and `c` on a network of their own. */
 export type Join = (id: NodeId) => Transport
 
 /**
- * The contract of a transport, on a network without faults except those that the tests cause. Each
- * subscription to a transport is a start of its server.
+ * Adds a test for each law of a transport. `make` returns a new network without faults. Each subscription to a
+ * transport is a start of its server.
+ *
+ * ```ts
+ * describe('my transport', () => transportLaws(it, () => {
+ *   const bus = new EventEmitter()
+ *   return (id) => myTransport(bus, id)
+ * }))
+ * ```
  */
-export function transportLaws(name: string, make: () => Join | Promise<Join>): void {
-  describe(`${name} fulfils the contract of a transport`, () => {
-    const running: TestPeer[] = []
-    afterEach(() => running.splice(0).forEach((peer) => peer.stop()))
-
-    const run = (join: Join, id: NodeId, received?: OnReceived): TestPeer => {
-      const peer = start(id, join(id), received)
-      running.push(peer)
-      return peer
-    }
-    const pair = async (): Promise<Pair> => {
-      const join = await make()
-      const [a, b] = [run(join, 'a'), run(join, 'b')]
-      await meet(a, b)
-      return { join, a, b }
-    }
-    deliveryLaws(pair, run, make)
-    absenceLaws(pair, run, make)
-    lifecycleLaws(pair, run, make)
-  })
+export function transportLaws(test: TestFunction, make: () => Join | Promise<Join>): void {
+  const running: TestPeer[] = []
+  const it = lawsOf(test, () => running.splice(0).forEach((peer) => peer.stop()))
+  const run = (join: Join, id: NodeId, received?: OnReceived): TestPeer => {
+    const peer = start(id, join(id), received)
+    running.push(peer)
+    return peer
+  }
+  const pair = async (): Promise<Pair> => {
+    const join = await make()
+    const [a, b] = [run(join, 'a'), run(join, 'b')]
+    await meet(a, b)
+    return { join, a, b }
+  }
+  deliveryLaws(it, pair, run)
+  loadLaws(it, pair, run, make)
+  absenceLaws(it, pair, run, make)
+  lifecycleLaws(it, pair, run, make)
 }
 
 type OnReceived = (envelope: Envelope, peer: TestPeer) => void
 type Run = (join: Join, id: NodeId, received?: OnReceived) => TestPeer
 type Pair = { readonly join: Join; readonly a: TestPeer; readonly b: TestPeer }
 
-function deliveryLaws(pair: () => Promise<Pair>, run: Run, make: () => Join | Promise<Join>): void {
+function deliveryLaws(it: Law, pair: () => Promise<Pair>, run: Run): void {
   it('delivers every kind of message unchanged, in both directions', async () => {
     const { a, b } = await pair()
-    const messages = fc.sample(anyMessage, { numRuns: 300, seed: 7 })
+    const messages = [1, 300, 2 ** 32 + 1, 2 ** 52].flatMap(sampleMessages)
     a.send('b', ...messages)
     b.send('a', ...[...messages].reverse())
-    await eventually(() => a.received.length >= 300 && b.received.length >= 300, 'all to arrive')
-    expect(b.received).toEqual(messages.map((message) => ({ from: 'a', to: 'b', message })))
-    expect(a.received.map(({ message }) => message)).toEqual([...messages].reverse())
+    await eventually(
+      () => a.received.length >= messages.length && b.received.length >= messages.length,
+      'all to arrive',
+    )
+    assertEqual(
+      b.received,
+      messages.map((message) => ({ from: 'a', to: 'b', message })),
+    )
+    assertEqual(
+      a.received.map(({ message }) => message),
+      [...messages].reverse(),
+    )
   })
 
   it('delivers each message to its receiver, with its sender', async () => {
@@ -76,11 +83,18 @@ function deliveryLaws(pair: () => Promise<Pair>, run: Run, make: () => Join | Pr
         .map((envelope) => `${envelope.from} to ${envelope.to}: ${roundOf(envelope)}`)
         .sort()
     await eventually(() => [a, b, c].every((peer) => peer.received.length >= 2), 'all to arrive')
-    expect(received(a)).toEqual(['b to a: 2', 'c to a: 3'])
-    expect(received(b)).toEqual(['a to b: 1', 'c to b: 3'])
-    expect(received(c)).toEqual(['a to c: 1', 'b to c: 2'])
+    assertEqual(received(a), ['b to a: 2', 'c to a: 3'])
+    assertEqual(received(b), ['a to b: 1', 'c to b: 3'])
+    assertEqual(received(c), ['a to c: 1', 'b to c: 2'])
   })
+}
 
+function loadLaws(
+  it: Law,
+  pair: () => Promise<Pair>,
+  run: Run,
+  make: () => Join | Promise<Join>,
+): void {
   it('keeps the order of thousands of small messages from two senders', async () => {
     const { join, a, b } = await pair()
     const c = run(join, 'c')
@@ -93,8 +107,8 @@ function deliveryLaws(pair: () => Promise<Pair>, run: Run, make: () => Join | Pr
     await eventually(() => b.received.length >= 10_000, 'all to arrive', {
       instead: () => b.received.length,
     })
-    expect(roundsFrom(b, 'a')).toEqual(rounds)
-    expect(roundsFrom(b, 'c')).toEqual(rounds)
+    assertEqual(roundsFrom(b, 'a'), rounds)
+    assertEqual(roundsFrom(b, 'c'), rounds)
   })
 
   it('delivers a message of one mebibyte between small ones', async () => {
@@ -102,13 +116,12 @@ function deliveryLaws(pair: () => Promise<Pair>, run: Run, make: () => Join | Pr
     const large = bigAppend(16, 64 * 1024)
     a.send('b', heartbeat(1), large, heartbeat(2))
     await eventually(() => b.received.length >= 3, 'all to arrive')
-    expect(b.received.map(({ message }) => message.type)).toEqual([
-      'heartbeat',
-      'append',
-      'heartbeat',
-    ])
+    assertEqual(
+      b.received.map(({ message }) => message.type),
+      ['heartbeat', 'append', 'heartbeat'],
+    )
     const [batch] = (b.received[1]!.message as typeof large).batches
-    expect(Buffer.compare(batch!.bytes, large.batches[0]!.bytes)).toBe(0)
+    assertEqual(Buffer.compare(batch!.bytes, large.batches[0]!.bytes), 0)
   })
 
   it('delivers with each message the identity that its sender had then', async () => {
@@ -122,8 +135,9 @@ function deliveryLaws(pair: () => Promise<Pair>, run: Run, make: () => Join | Pr
     await eventually(() => roundsFrom(b, 'a').length >= 7, 'all to arrive')
     const heartbeats = b.received.filter(({ message }) => message.type === 'heartbeat')
     const [first, ...others] = heartbeats
-    expect(first).toEqual({ from: 'a', to: 'b', message: heartbeat(1) })
-    expect(others.map(({ identity }) => identity)).toEqual(
+    assertEqual(first, { from: 'a', to: 'b', message: heartbeat(1) })
+    assertEqual(
+      others.map(({ identity }) => identity),
       identities.flatMap((identity) => [identity, identity]),
     )
   })
@@ -141,11 +155,16 @@ function deliveryLaws(pair: () => Promise<Pair>, run: Run, make: () => Join | Pr
     a.send('b', heartbeat(1))
     const last = (): number => roundsFrom(b, 'a').at(-1) ?? 0
     await eventually(() => last() >= 3_999, 'the last round', { instead: last })
-    expect([a.error, b.error]).toEqual([undefined, undefined])
+    assertEqual([a.error, b.error], [undefined, undefined])
   })
 }
 
-function absenceLaws(pair: () => Promise<Pair>, run: Run, make: () => Join | Promise<Join>): void {
+function absenceLaws(
+  it: Law,
+  pair: () => Promise<Pair>,
+  run: Run,
+  make: () => Join | Promise<Join>,
+): void {
   it('keeps running without a peer, and finds it when it starts', async () => {
     const join = await make()
     const a = run(join, 'a')
@@ -153,7 +172,7 @@ function absenceLaws(pair: () => Promise<Pair>, run: Run, make: () => Join | Pro
     a.send('c', heartbeat(1))
     const b = run(join, 'b')
     await meet(a, b)
-    expect(a.error).toBeUndefined()
+    assertEqual(a.error, undefined)
   })
 
   it('finds a restarted server, which finds the others', async () => {
@@ -162,7 +181,7 @@ function absenceLaws(pair: () => Promise<Pair>, run: Run, make: () => Join | Pro
     a.send('b', heartbeat(1))
     await meet(a, run(join, 'b'))
     a.stop()
-    expect(a.error).toBeUndefined()
+    assertEqual(a.error, undefined)
   })
 
   it('delivers nothing to a restarted server that was sent before its restart [F1]', async () => {
@@ -175,7 +194,10 @@ function absenceLaws(pair: () => Promise<Pair>, run: Run, make: () => Join | Pro
       return again.received.length > 0
     }, 'b to be reached')
     await reach(again, a)
-    expect(roundsFrom(again, 'a').filter((round) => round !== 2_000)).toEqual([])
+    assertEqual(
+      roundsFrom(again, 'a').filter((round) => round !== 2_000),
+      [],
+    )
   })
 
   it('drops messages to unknown servers and to itself, and no others', async () => {
@@ -186,13 +208,17 @@ function absenceLaws(pair: () => Promise<Pair>, run: Run, make: () => Join | Pro
     a.send('b', heartbeat(2))
     await eventually(() => b.received.length > 0, 'b to hear')
     await reach(b, a)
-    expect(roundsFrom(b, 'a')).toEqual([2])
-    expect(a.received.every(({ from }) => from === 'b')).toBe(true)
-    expect(a.error).toBeUndefined()
+    assertEqual(roundsFrom(b, 'a'), [2])
+    assertEqual(
+      a.received.every(({ from }) => from === 'b'),
+      true,
+    )
+    assertEqual(a.error, undefined)
   })
 }
 
 function lifecycleLaws(
+  it: Law,
   pair: () => Promise<Pair>,
   run: Run,
   make: () => Join | Promise<Join>,
@@ -207,7 +233,7 @@ function lifecycleLaws(
     a.send('b', heartbeat(1), heartbeat(2), heartbeat(3))
     await eventually(() => roundsFrom(last, 'a').includes(1), 'b to stop')
     await meet(a, run(join, 'b'))
-    expect(roundsFrom(last, 'a')).toEqual([1])
+    assertEqual(roundsFrom(last, 'a'), [1])
   })
 
   it('can be subscribed to again', async () => {
@@ -232,7 +258,7 @@ function lifecycleLaws(
       a.send('b', heartbeat(1))
       return received.length > 0
     }, 'b to hear')
-    expect(quiet.closed).toBe(false)
+    assertEqual(quiet.closed, false)
     quiet.unsubscribe()
 
     const cause = new Error('the source broke')
@@ -240,7 +266,7 @@ function lifecycleLaws(
     throwError(() => cause)
       .pipe(join('c'))
       .subscribe({ error: (error: unknown) => errors.push(error) })
-    expect(errors).toEqual([cause])
+    assertEqual(errors, [cause])
   })
 }
 

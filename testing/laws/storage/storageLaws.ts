@@ -1,36 +1,33 @@
-import fc from 'fast-check'
 import { of, Subject, throwError } from 'rxjs'
-import { describe, expect, it } from 'vitest'
-import { pack, type Batch } from '../../lib/batch.ts'
-import { InvariantError } from '../../lib/errors.ts'
-import type { Save } from '../../lib/storage.ts'
-import {
-  areConsecutive,
-  batch,
-  entriesOf,
-  logAfter,
-  reopen,
-  run,
-  save,
-  saveAll,
-} from '../adapters/storage/run.ts'
+import { pack, type Batch } from '../../../lib/batch.ts'
+import type { Save } from '../../../lib/storage.ts'
+import { areConsecutive, batch, entriesOf, logAfter, reopen, run, save, saveAll } from './run.ts'
 import { compactionLaws } from './compaction.ts'
 import { identityLaws } from './identity.ts'
 import type { MakeStorage } from './makeStorage.ts'
 import { snapshotLaws } from './snapshots.ts'
+import { assertEqual, assertFields, assertInvariantError } from '../assertions.ts'
+import { forSeeds, lawsOf, type Law, type TestFunction } from '../law.ts'
+import type { Prng } from '../../simulation/profile/prng.ts'
 
-/** The contract of a storage. */
-export function storageLaws(name: string, make: MakeStorage): void {
-  describe(`${name} fulfils the contract of a storage`, () => {
-    acknowledgementLaws(make)
-    logLaws(make)
-    voteLaws(make)
-    identityLaws(make)
-    lifecycleLaws(make)
-    modelLaws(make)
-    snapshotLaws(make)
-    compactionLaws(make)
-  })
+/**
+ * Adds a test for each law of a storage. `make` returns a new, empty storage; each subscription to it is a restart.
+ *
+ * ```ts
+ * describe('my storage', () => storageLaws(it, () => myStorage(newDirectory())))
+ * ```
+ */
+export function storageLaws(test: TestFunction, make: MakeStorage): void {
+  const it = lawsOf(test)
+  acknowledgementLaws(it, make)
+  logLaws(it, make)
+  refusalLaws(it, make)
+  voteLaws(it, make)
+  identityLaws(it, make)
+  lifecycleLaws(it, make)
+  modelLaws(it, make)
+  snapshotLaws(it, make)
+  compactionLaws(it, make)
 }
 
 const appends = (count: number, from = 1): Save[] =>
@@ -38,11 +35,11 @@ const appends = (count: number, from = 1): Save[] =>
     save(i + 1, 1, 'a', batch(from + i, 1, [`command ${from + i}`])),
   )
 
-function acknowledgementLaws(make: MakeStorage): void {
+function acknowledgementLaws(it: Law, make: MakeStorage): void {
   it('loads an empty log from an empty disk, before any other event', async () => {
     const node = run(await make())
     await node.restored()
-    expect(node.said).toEqual([{ type: 'restored', term: 0, vote: undefined, batches: [] }])
+    assertEqual(node.events, [{ type: 'restored', term: 0, vote: undefined, batches: [] }])
     node.stop()
   })
 
@@ -53,7 +50,7 @@ function acknowledgementLaws(make: MakeStorage): void {
     node.save$.next(save(2, 2, undefined))
     node.save$.next(save(3, 2, 'b', batch(1, 2, ['y', 'z'])))
     await node.acknowledged(3)
-    expect(node.said.slice(1)).toEqual([
+    assertEqual(node.events.slice(1), [
       { type: 'saved', sequence: 1, term: 1 },
       { type: 'saved', sequence: 2, term: 2 },
       { type: 'saved', sequence: 3, term: 2 },
@@ -65,9 +62,12 @@ function acknowledgementLaws(make: MakeStorage): void {
     const storage = await make()
     const node = run(storage, appends(3))
     await node.acknowledged(3)
-    expect(node.said.map((event) => event.type)).toEqual(['restored', 'saved', 'saved', 'saved'])
+    assertEqual(
+      node.events.map((event) => event.type),
+      ['restored', 'saved', 'saved', 'saved'],
+    )
     node.stop()
-    expect(entriesOf((await reopen(storage)).batches)).toEqual(logAfter(appends(3)))
+    assertEqual(entriesOf((await reopen(storage)).batches), logAfter(appends(3)))
   })
 
   it('acknowledges each save of a burst', async () => {
@@ -77,9 +77,12 @@ function acknowledgementLaws(make: MakeStorage): void {
     await node.restored()
     for (const save of saves) node.save$.next(save)
     await node.acknowledged(saves.length)
-    expect(node.saved.map((saved) => saved.sequence)).toEqual(saves.map((save) => save.sequence))
+    assertEqual(
+      node.saved.map((saved) => saved.sequence),
+      saves.map((save) => save.sequence),
+    )
     node.stop()
-    expect(entriesOf((await reopen(storage)).batches)).toEqual(logAfter(saves))
+    assertEqual(entriesOf((await reopen(storage)).batches), logAfter(saves))
   })
 
   it('accepts a save while it emits an acknowledgement', async () => {
@@ -100,17 +103,20 @@ function acknowledgementLaws(make: MakeStorage): void {
         }),
       )
     })
-    expect(sequences).toEqual(saves.map((save) => save.sequence))
+    assertEqual(
+      sequences,
+      saves.map((save) => save.sequence),
+    )
   })
 }
 
-function logLaws(make: MakeStorage): void {
+function logLaws(it: Law, make: MakeStorage): void {
   const restoresWhatWasSaved = async (saves: Save[]): Promise<void> => {
     const storage = await make()
     await saveAll(storage, saves)
     const { batches } = await reopen(storage)
-    expect(entriesOf(batches)).toEqual(logAfter(saves))
-    expect(areConsecutive(batches)).toBe(true)
+    assertEqual(entriesOf(batches), logAfter(saves))
+    assertEqual(areConsecutive(batches), true)
   }
 
   it('loads commands and empty entries of any length', () =>
@@ -132,98 +138,106 @@ function logLaws(make: MakeStorage): void {
     const batch: Batch = { index: 1, term: 7, kind: 'command', count: 2, bytes }
     await saveAll(storage, [save(1, 7, 'a', batch)])
     const [restored] = (await reopen(storage)).batches
-    expect({ ...restored, bytes: [...restored!.bytes] }).toEqual({ ...batch, bytes: [...bytes] })
+    assertEqual({ ...restored, bytes: [...restored!.bytes] }, { ...batch, bytes: [...bytes] })
   })
 
   it('keeps its log over several restarts', async () => {
     const storage = await make()
     for (const round of [0, 1, 2]) await saveAll(storage, appends(5, 1 + 5 * round))
-    expect(entriesOf((await reopen(storage)).batches)).toEqual(logAfter(appends(15)))
+    assertEqual(entriesOf((await reopen(storage)).batches), logAfter(appends(15)))
   })
 
   const four = batch(1, 1, ['a', 'b', 'c', 'd'])
-  it.each([
+  const cases = [
     ['from its beginning', [batch(1, 2, ['x'])]],
     ['in its middle', [batch(3, 2, ['x'])]],
     ['at its last entry', [batch(4, 2, ['x', 'y'])]],
     ['across batches', [batch(5, 1, ['e', 'f']), batch(7, 1, ['g']), batch(2, 2, ['x', 'y'])]],
     ['again and again', [batch(3, 2, ['x', 'y', 'z']), batch(4, 3, ['p']), batch(5, 3, ['q'])]],
-  ])('replaces entries that a new batch overlaps %s [bug 12]', async (_where, batches) => {
-    await restoresWhatWasSaved([save(1, 3, 'a', four, ...batches)])
-    await restoresWhatWasSaved([
-      save(1, 3, 'a', four),
-      ...batches.map((batch, i) => save(i + 2, 3, 'a', batch)),
-    ])
-  })
+  ] as const
+  for (const [where, batches] of cases) {
+    it(`replaces entries that a new batch overlaps ${where} [bug 12]`, async () => {
+      await restoresWhatWasSaved([save(1, 3, 'a', four, ...batches)])
+      await restoresWhatWasSaved([
+        save(1, 3, 'a', four),
+        ...batches.map((batch, i) => save(i + 2, 3, 'a', batch)),
+      ])
+    })
+  }
+}
 
-  it.each([
+function refusalLaws(it: Law, make: MakeStorage): void {
+  const cases = [
     ['a gap', save(2, 1, 'a', batch(3, 1, ['x']))],
     ['a term that falls', save(2, 2, 'a', batch(2, 2, ['x']), batch(3, 1, ['y']))],
     ['entries of a term that has no ballot', save(2, 1, 'a', batch(2, 2, ['x']))],
-  ])('refuses %s [bug 17]', async (_what, wrong) => {
-    const storage = await make()
-    const node = run(storage, [save(1, 1, 'a', batch(1, 1, ['first']))])
-    await node.acknowledged(1)
-    node.save$.next(wrong)
-    expect(await node.ended()).toBeInstanceOf(InvariantError)
-    expect(entriesOf((await reopen(storage)).batches)).toEqual(['1@1 command first'])
-  })
+  ] as const
+  for (const [what, wrong] of cases) {
+    it(`refuses ${what} [bug 17]`, async () => {
+      const storage = await make()
+      const node = run(storage, [save(1, 1, 'a', batch(1, 1, ['first']))])
+      await node.acknowledged(1)
+      node.save$.next(wrong)
+      assertInvariantError(await node.ended())
+      assertEqual(entriesOf((await reopen(storage)).batches), ['1@1 command first'])
+    })
+  }
 }
 
-function voteLaws(make: MakeStorage): void {
+function voteLaws(it: Law, make: MakeStorage): void {
   it('keeps the term and vote, also without entries [bug 7]', async () => {
     const storage = await make()
     await saveAll(storage, [save(1, 4, undefined), save(2, 4, 'n-ä')])
-    expect(await reopen(storage)).toMatchObject({ term: 4, vote: 'n-ä' })
+    assertFields(await reopen(storage), { term: 4, vote: 'n-ä' })
     await saveAll(storage, [save(1, 5, undefined)])
-    expect(await reopen(storage)).toMatchObject({ term: 5, vote: undefined })
+    assertFields(await reopen(storage), { term: 5, vote: undefined })
   })
 
   it('keeps a term and vote that are saved with entries [bug 4]', async () => {
     const storage = await make()
     await saveAll(storage, [save(1, 3, 'b', batch(1, 2, ['x']))])
     const { term, vote, batches } = await reopen(storage)
-    expect([term, vote, ...entriesOf(batches)]).toEqual([3, 'b', '1@2 command x'])
+    assertEqual([term, vote, ...entriesOf(batches)], [3, 'b', '1@2 command x'])
   })
 
-  it.each([
+  const cases = [
     ['goes back', save(2, 4, 'b'), 'is lower than the saved term'],
     ['is voted in twice', save(2, 5, 'b'), 'vote in term 5'],
     ['forgets its vote', save(2, 5, undefined), 'vote in term 5'],
-  ])('refuses a term that %s [bug 69]', async (_how, wrong, expected) => {
-    const storage = await make()
-    const node = run(storage, [save(1, 5, 'a')])
-    await node.acknowledged(1)
-    node.save$.next(wrong)
-    expect(await node.ended()).toMatchObject({
-      code: 'invariant',
-      message: expect.stringContaining(expected) as string,
+  ] as const
+  for (const [how, wrong, expected] of cases) {
+    it(`refuses a term that ${how} [bug 69]`, async () => {
+      const storage = await make()
+      const node = run(storage, [save(1, 5, 'a')])
+      await node.acknowledged(1)
+      node.save$.next(wrong)
+      assertInvariantError(await node.ended(), expected)
+      assertFields(await reopen(storage), { term: 5, vote: 'a' })
     })
-    expect(await reopen(storage)).toMatchObject({ term: 5, vote: 'a' })
-  })
+  }
 }
 
-function lifecycleLaws(make: MakeStorage): void {
+function lifecycleLaws(it: Law, make: MakeStorage): void {
   it('completes after the last acknowledgement when its source completes', async () => {
     const node = run(await make(), appends(20))
     node.save$.complete()
-    expect(await node.ended()).toBeUndefined()
-    expect(node.saved).toHaveLength(20)
+    assertEqual(await node.ended(), undefined)
+    assertEqual(node.saved.length, 20)
   })
 
   it('completes if its source completes before it has loaded', async () => {
     const storage = await make()
     const types: string[] = []
     await storage(of(...appends(2))).forEach((event) => void types.push(event.type))
-    expect(types).toEqual(['restored', 'saved', 'saved'])
+    assertEqual(types, ['restored', 'saved', 'saved'])
   })
 
   it('passes on the error of its source', async () => {
     const storage = await make()
-    await expect(storage(throwError(() => new Error('mine'))).forEach(() => {})).rejects.toThrow(
-      'mine',
-    )
-    expect((await reopen(storage)).batches).toEqual([])
+    const cause = new Error('mine')
+    const ended = storage(throwError(() => cause)).forEach(() => {})
+    assertEqual(await ended.catch((error: unknown) => error), cause)
+    assertEqual((await reopen(storage)).batches, [])
   })
 
   it('emits nothing after it is unsubscribed, and can be subscribed again at once', async () => {
@@ -232,11 +246,11 @@ function lifecycleLaws(make: MakeStorage): void {
     await first.restored()
     for (const save of appends(10)) first.save$.next(save)
     first.stop()
-    const expected = first.said.length
+    const expected = first.events.length
     const second = run(storage)
     const found = entriesOf((await second.restored()).batches)
-    expect(found).toEqual(logAfter(appends(10)).slice(0, found.length))
-    expect(first.said).toHaveLength(expected)
+    assertEqual(found, logAfter(appends(10)).slice(0, found.length))
+    assertEqual(first.events.length, expected)
     second.stop()
   })
 
@@ -254,7 +268,7 @@ function lifecycleLaws(make: MakeStorage): void {
       for (const save of appends(10)) save$.next(save)
     })
     await reopen(storage)
-    expect(sequences).toEqual([1])
+    assertEqual(sequences, [1])
   })
 
   it('leaves no timers, files or other handles open', async () => {
@@ -269,58 +283,43 @@ function lifecycleLaws(make: MakeStorage): void {
     }
     const deadline = performance.now() + 10_000
     while (!isClosed() && performance.now() < deadline) await new Promise(setImmediate)
-    expect(isClosed()).toBe(true)
+    assertEqual(isClosed(), true)
   })
 }
 
-/** One random request of a node, relative to its log. */
-const randomRequest = fc.record({
-  raise: fc.boolean(),
-  vote: fc.constantFrom(undefined, 'a', 'b'),
-  back: fc.nat({ max: 4 }),
-  sizes: fc.array(fc.array(fc.nat({ max: 40 }), { minLength: 1, maxLength: 4 }), { maxLength: 3 }),
-})
-
-/** Turns random requests into saves that a correct node could make. */
-function savesOf(
-  requests: readonly (typeof randomRequest extends fc.Arbitrary<infer D> ? D : never)[],
-): Save[] {
+/** Random saves of a correct node, in order. */
+export function randomSaves(random: Prng, maxLength: number): Save[] {
   let term = 1
   let vote: string | undefined
   let last = 0
-  return requests.map(({ raise, back, sizes, ...request }, i) => {
-    if (raise) term++
-    vote = raise ? request.vote : (vote ?? request.vote)
-    if (raise && sizes.length > 0) last = Math.max(0, last - back)
-    const batches = sizes.map((texts) => {
-      const item = batch(
-        last + 1,
-        term,
-        texts.map((size) => `${i}`.repeat(size)),
-      )
-      last += item.count
-      return item
+  return Array.from({ length: random.whole(1, maxLength) }, (_, i) => {
+    const length = random.whole(0, 3)
+    if (random.is(0.5)) {
+      term++
+      vote = undefined
+      if (length > 0) last = Math.max(0, last - random.whole(0, 4))
+    }
+    vote ??= random.pick([undefined, 'a', 'b'])
+    const text = () => `${i}`.repeat(random.whole(0, 40))
+    const batches = Array.from({ length }, () => {
+      const next = batch(last + 1, term, Array.from({ length: random.whole(1, 4) }, text))
+      last += next.count
+      return next
     })
     return save(i + 1, term, vote, ...batches)
   })
 }
 
-/** Random saves of a correct node, in order. */
-export const randomSaves = (maxLength = 30): fc.Arbitrary<Save[]> =>
-  fc.array(randomRequest, { minLength: 1, maxLength }).map(savesOf)
-
-function modelLaws(make: MakeStorage): void {
+function modelLaws(it: Law, make: MakeStorage): void {
   it('loads the same log as a plain array, with a restart after any save', () =>
-    fc.assert(
-      fc.asyncProperty(randomSaves(), fc.nat(), async (saves, cut) => {
-        const storage = await make()
-        const restart = cut % saves.length
-        await saveAll(storage, saves.slice(0, restart))
-        await saveAll(storage, saves.slice(restart))
-        const { term, vote, batches } = await reopen(storage)
-        const { term: lastTerm, vote: lastVote } = saves.at(-1)!
-        expect([term, vote, entriesOf(batches)]).toEqual([lastTerm, lastVote, logAfter(saves)])
-      }),
-      { numRuns: 40 },
-    ))
+    forSeeds(40, async (random) => {
+      const storage = await make()
+      const saves = randomSaves(random, 20)
+      const restart = random.whole(0, saves.length - 1)
+      await saveAll(storage, saves.slice(0, restart))
+      await saveAll(storage, saves.slice(restart))
+      const { term, vote, batches } = await reopen(storage)
+      const { term: lastTerm, vote: lastVote } = saves.at(-1)!
+      assertEqual([term, vote, entriesOf(batches)], [lastTerm, lastVote, logAfter(saves)])
+    }))
 }
