@@ -1,10 +1,13 @@
 /** Public entry points of the library, and their sources. */
 export const LIBRARY: Readonly<Record<string, string>> = {
   index: 'operators/engine/index.ts',
+  core: 'adapters/core.ts',
   operators: 'operators/index.ts',
   metrics: 'operators/metrics/index.ts',
   'storage/memory': 'adapters/storage/memory.ts',
   'storage/file': 'adapters/storage/file.ts',
+  'storage/level': 'adapters/storage/level.ts',
+  'storage/custom': 'adapters/storage/custom.ts',
   'transport/memory': 'adapters/transport/memory.ts',
   'transport/tcp': 'adapters/transport/tcp.ts',
   client: 'adapters/client.ts',

@@ -14,6 +14,8 @@ export type {
 export { cluster, type Cluster, type Failure } from './cluster.ts'
 export type { ClusterOptions, SizedOptions } from './clusterOptions.ts'
 export type { TestFunction } from './laws/law.ts'
+export { machineLaws } from './laws/machine/machineLaws.ts'
+export type { MachineSamples } from './laws/machine/replica.ts'
 export { storageLaws } from './laws/storage/storageLaws.ts'
 export { transportLaws } from './laws/transport/transportLaws.ts'
 export { expectLeader } from './marbles/expectLeader.ts'

@@ -1,9 +1,11 @@
 import { ConfigError } from '../../lib/errors.ts'
 import { copyState } from '../engine/machine/copyState.ts'
 import { reducerOf, type Reducer } from '../engine/machine/reducer.ts'
+import { fnv1a } from '../fnv1a.ts'
 import type { Machine } from '../machine.ts'
 import { piecesOf, restorePiece } from './snapshots.ts'
 import type { Combined, CombineOptions, Part, Parts, States } from './types.ts'
+import { ownVersion, timelineOf, type Timeline } from './versions.ts'
 
 /**
  * Makes one machine of several reducers. Each part has its own state, commands, queries, snapshot and fingerprint.
@@ -17,24 +19,27 @@ import type { Combined, CombineOptions, Part, Parts, States } from './types.ts'
  */
 export function combine<P extends Parts, M extends keyof P & string = never>(
   parts: P,
-  options: CombineOptions<P, M> = {},
+  options: CombineOptions<NoInfer<P>, M> = {},
 ): Combined<P, NoInfer<M>> {
   const { main } = options
-  checkParts(parts, main)
-  const routeOf = createRouter(parts, main)
+  checkParts(parts, options)
+  const routes = Object.keys(parts).map((name) => routeTo(parts, name, options))
+  const routeOf = createRouter(routes, main)
   const machine: Machine<States, unknown, unknown, unknown, unknown> = {
     initial: main === undefined ? {} : { [main]: parts[main]!.initial },
     apply(states, command, context) {
-      const { name, part, reduce, unwrap } = routeOf(command)
-      const state = name in states ? states[name] : copyState(part.initial)
-      const [next, result] = reduce(state, unwrap(command), context)
-      return [withState(states, name, next), result]
+      const route = routeOf(command, context.version ?? 0)
+      const [next, result] = route.reduce(stateOf(states, route), route.unwrap(command), context)
+      return [withState(states, route.name, next), result]
     },
     query(states, query) {
-      const { name, part, unwrap } = routeOf(query)
+      const { name, part, unwrap } = routeOf(query, Infinity)
       if (part.query === undefined) throw new TypeError(`the part "${name}" has no query function`)
       return part.query(name in states ? states[name] : part.initial, unwrap(query))
     },
+    version: Math.max(...routes.flatMap(({ since, upgrades }) => [since, ...upgrades])),
+    upgrade: (states, version) =>
+      routes.reduce((upgraded, route) => upgradePart(upgraded, route, version), states),
     fingerprint: (states) => fingerprintOf(parts, main, states),
     snapshot: (states) => piecesOf(parts, main, states),
     restore: (states, piece) => restorePiece(parts, main, states, piece),
@@ -44,13 +49,10 @@ export function combine<P extends Parts, M extends keyof P & string = never>(
 
 function withState(states: States, name: string, state: unknown): States {
   if (Object.is(states[name], state) && name in states) return states
-  // A computed key inside the literal is several times slower.
-  const copy = { ...states }
-  copy[name] = state
-  return copy
+  return { ...states, [name]: state }
 }
 
-interface Route {
+interface Route extends Timeline {
   readonly name: string
   readonly part: Part
   readonly reduce: Reducer<unknown, unknown, unknown>
@@ -58,30 +60,58 @@ interface Route {
   readonly unwrap: (value: unknown) => unknown
 }
 
-/** Returns a function that finds the part for a command or a query. */
-function createRouter(parts: Parts, main: string | undefined): (value: unknown) => Route {
-  const routes = Object.entries(parts).map(([name, part]): Route => ({
+function routeTo(parts: Parts, name: string, options: CombineOptions<Parts, string>): Route {
+  const part = parts[name]!
+  const timeline = timelineOf(parts, name, options)
+  const reduce = reducerOf(part)
+  const reduceAtOwnVersion: typeof reduce = (state, command, context) =>
+    reduce(state, command, { ...context, version: ownVersion(timeline, context.version ?? 0) })
+  return {
+    ...timeline,
     name,
     part,
-    reduce: reducerOf(part),
-    unwrap: name === main ? (value) => value : (value) => (value as readonly unknown[])[1],
-  }))
+    reduce: part.version === undefined ? reduce : reduceAtOwnVersion,
+    unwrap: name === options.main ? (value) => value : (value) => (value as readonly unknown[])[1],
+  }
+}
+
+/** Finds the part for a command or a query. Before `since` it acts exactly as a release without that part does. */
+function createRouter(
+  routes: readonly Route[],
+  main: string | undefined,
+): (value: unknown, version: number) => Route {
   const fallback = routes.find(({ name }) => name === main)
   const named = new Map<unknown, Route>(routes.map((route) => [route.name, route]))
-  named.delete(main)
-  return (value) => {
+  return (value, version) => {
     const name: unknown = Array.isArray(value) ? value[0] : undefined
-    const route = named.get(name) ?? fallback
-    if (route !== undefined) return route
-    throw unknownPart(name, routes)
+    const route = named.get(name)
+    if (route !== undefined && route.since <= version) return route
+    if (fallback !== undefined) return fallback
+    throw unknownPart(
+      name,
+      routes.filter(({ since }) => since <= version),
+    )
   }
 }
 
 function unknownPart(name: unknown, routes: readonly Route[]): TypeError {
   const names = routes.map((route) => route.name).sort()
-  const problem = typeof name === 'string' ? `there is no part "${name}"` : 'no part is named'
-  return new TypeError(`${problem}: expected [name, value] with one of ${names.join(', ')}`)
+  const expected = `expected [name, value] with one of ${names.join(', ')}`
+  if (typeof name !== 'string') return new TypeError(`no part is named: ${expected}`)
+  return new TypeError(`there is no part "${name}": ${expected}. A new part needs node.upgrade()`)
 }
+
+function upgradePart(states: States, route: Route, version: number): States {
+  const { name, part, upgrades } = route
+  return upgrades.reduce((upgraded, at, i) => {
+    if (at !== version) return upgraded
+    const state = stateOf(upgraded, route)
+    return withState(upgraded, name, part.upgrade ? part.upgrade(state, i + 1) : state)
+  }, states)
+}
+
+const stateOf = (states: States, { name, part }: Route): unknown =>
+  name in states ? states[name] : copyState(part.initial)
 
 /** Parts without a state do not count, so that servers with and without a new part agree. */
 function fingerprintOf(parts: Parts, main: string | undefined, states: States): number | string {
@@ -91,13 +121,10 @@ function fingerprintOf(parts: Parts, main: string | undefined, states: States): 
   return fnv1a(JSON.stringify([names, values.map(String)]))
 }
 
-function fnv1a(text: string): number {
-  let hash = 0x811c9dc5
-  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
-  return hash >>> 0
-}
-
-function checkParts(parts: Parts, main: string | undefined): void {
+function checkParts(
+  parts: Parts,
+  { main, since = {}, upgrades = {} }: CombineOptions<Parts, string>,
+): void {
   const names = Object.keys(Object(parts) as object)
   if (names.length === 0 || Array.isArray(parts)) {
     throw new ConfigError('parts', parts, 'reducers by name, such as { accounts, flags }')
@@ -112,7 +139,14 @@ function checkParts(parts: Parts, main: string | undefined): void {
       throw new ConfigError('the name of a part', name, 'no property of Object.prototype')
     }
   }
-  if (main !== undefined && !names.includes(main)) {
-    throw new ConfigError('main', main, `one of ${names.join(', ')}`)
+  const named = {
+    main: main === undefined ? [] : [main],
+    since: Object.keys(since),
+    upgrades: Object.keys(upgrades),
+  }
+  for (const [option, given] of Object.entries(named)) {
+    const unknown = given.find((name) => !names.includes(name))
+    if (unknown !== undefined)
+      throw new ConfigError(`a part in ${option}`, unknown, `one of ${names.join(', ')}`)
   }
 }

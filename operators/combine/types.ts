@@ -15,6 +15,16 @@ export interface CombineOptions<P extends Parts, M extends keyof P = never> {
    * has alone, so a cluster that ran it alone can change to `combine`. Default: none.
    */
   readonly main?: M
+  /**
+   * For a part that a later release adds: the next version of the whole machine. All servers refuse its commands until
+   * `node.upgrade()` reaches that version. Default: 0, from the beginning.
+   */
+  readonly since?: { readonly [K in keyof P]?: number }
+  /**
+   * For a part with a `version`: the versions of the whole machine at which the part goes to its own version 1, 2 and so
+   * on. Never change a number that a cluster has reached.
+   */
+  readonly upgrades?: { readonly [K in keyof P]?: readonly number[] }
 }
 
 type QueryFunction<T extends Part> = 'query' extends keyof T ? NonNullable<T['query']> : never

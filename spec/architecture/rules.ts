@@ -21,7 +21,7 @@ interface Source {
 const FOLDERS = ['lib', 'operators', 'adapters', 'testing', 'kv', 'examples', 'bench', 'spec']
 
 const PUBLIC =
-  /^rxraft(\/(operators|metrics|testing|client|client\/server|client\/websocket|kv|storage\/[a-z]+|transport\/[a-z]+))?$/
+  /^rxraft(\/(core|operators|metrics|testing|client|client\/server|client\/websocket|kv|storage\/[a-z]+|transport\/[a-z]+))?$/
 
 /** The only values that adapters may import from lib. Types are always allowed. */
 const ADAPTER_VALUES = [
@@ -120,7 +120,8 @@ function mayImport(path: string, { from, typeOnly }: Import): boolean {
     case 'adapters':
       if (target === undefined) return isRx(from) || from.startsWith('node:')
       if (folder === 'adapters') return true
-      if (typeOnly) return folder === 'lib' || folder === 'operators'
+      // This entry joins the reducer with the codec of the transports.
+      if (typeOnly || path === 'adapters/core.ts') return folder === 'lib' || folder === 'operators'
       return (isClient(path) ? CLIENT_VALUES : ADAPTER_VALUES).includes(target)
     case 'testing':
       if (target === undefined) return isRx(from)

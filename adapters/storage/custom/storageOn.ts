@@ -1,0 +1,120 @@
+import { Observable, type Subscriber } from 'rxjs'
+import { DirectoryLocked, RaftError, StorageError } from '../../../lib/errors.ts'
+import type { DiskEvent, DiskRequest, ReadChunk } from '../../../lib/storage.ts'
+import type { Storage } from '../../../operators/adapterTypes.ts'
+import type { Awaitable } from '../../../operators/durableMachine.ts'
+import type { KeyValueStore } from './keyValueStore.ts'
+import type { Changes } from './records.ts'
+import { StoredLog } from './storedLog.ts'
+import { StoredSnapshots } from './storedSnapshots.ts'
+
+/**
+ * Makes a storage of any database with sorted keys and atomic writes. Each subscription calls `open`, after the one
+ * before it has closed its store. Requests that arrive during a write share the next one.
+ *
+ * ```
+ * requests   ---a-b-c-------|
+ * storageOn  -L------a--(bc)|
+ * ```
+ *
+ * Errors with `StorageError` if the database fails or is damaged, and with `DirectoryLocked` if another node uses this
+ * storage. The database must keep other processes out.
+ */
+export function storageOn(open: () => Awaitable<KeyValueStore>): Storage {
+  let closed = Promise.resolve()
+  let user: Subscriber<DiskEvent> | undefined
+  return (request$) =>
+    new Observable<DiskEvent>((subscriber) => {
+      if (user?.closed === false) throw new DirectoryLocked('the database', false, true)
+      user = subscriber
+      const writer = new Writer(request$, subscriber)
+      closed = closed
+        .then(() => writer.run(open))
+        // An observer may subscribe again while it handles the end.
+        .finally(() => (user = user === subscriber ? undefined : user))
+        .then(
+          () => subscriber.complete(),
+          (error: unknown) => subscriber.error(asStorageError(error)),
+        )
+    })
+}
+
+function asStorageError(cause: unknown): RaftError {
+  if (cause instanceof RaftError) return cause
+  // abstract-level gives the reason, such as a held lock, only in the cause of its error.
+  const reason = cause instanceof Error && cause.cause instanceof Error ? cause.cause : cause
+  return new StorageError(`the database of the log failed: ${String(reason)}`, { cause })
+}
+
+/** Serves the requests of one subscription, with one call of the store at a time. */
+class Writer {
+  readonly #snapshots = new StoredSnapshots()
+  readonly #log = new StoredLog(this.#snapshots)
+  readonly #requests: DiskRequest[] = []
+  #isComplete = false
+  #wake = (): void => {}
+
+  constructor(
+    request$: Observable<DiskRequest>,
+    private readonly subscriber: Subscriber<DiskEvent>,
+  ) {
+    subscriber.add(() => this.#wake())
+    subscriber.add(
+      request$.subscribe({
+        next: (request) => {
+          this.#requests.push(request)
+          this.#wake()
+        },
+        error: (error: unknown) => subscriber.error(error),
+        complete: () => {
+          this.#isComplete = true
+          this.#wake()
+        },
+      }),
+    )
+  }
+
+  async run(open: () => Awaitable<KeyValueStore>): Promise<void> {
+    if (this.subscriber.closed) return
+    const store = await open()
+    try {
+      await this.#snapshots.load(store)
+      this.subscriber.next(await this.#log.load(store))
+      while (!this.subscriber.closed) {
+        if (this.#requests.length > 0 || this.#log.canCompact) await this.#flush(store)
+        else if (this.#isComplete) return
+        else await new Promise<void>((resolve) => (this.#wake = resolve))
+      }
+    } finally {
+      await store.close?.()
+    }
+  }
+
+  async #flush(store: KeyValueStore): Promise<void> {
+    const changes: Changes = new Map()
+    const due = this.#requests.splice(0).flatMap((request) => this.#prepare(request, changes) ?? [])
+    this.#log.compactSome(changes)
+    if (changes.size > 0) await store.write([...changes])
+    for (const item of due) {
+      this.subscriber.next(
+        item.type === 'readChunk' ? await this.#snapshots.read(store, item) : item,
+      )
+    }
+  }
+
+  /** Returns what follows the write: an event to emit, or a chunk to read. */
+  #prepare(request: DiskRequest, changes: Changes): DiskEvent | ReadChunk | undefined {
+    switch (request.type) {
+      case 'save':
+        this.#log.save(request, changes)
+        return { type: 'saved', sequence: request.sequence, term: request.term }
+      case 'writeChunk':
+        return this.#snapshots.write(request, changes)
+      case 'readChunk':
+        return request
+      case 'forget':
+        this.#log.allowCompaction(request.before)
+        return undefined
+    }
+  }
+}

@@ -1,0 +1,58 @@
+import type { DurableEntry, DurableResult } from '../../../operators/durableMachine.ts'
+import { copyState } from '../../../operators/engine/machine/copyState.ts'
+import { reducerOf } from '../../../operators/engine/machine/reducer.ts'
+import type { Machine } from '../../../operators/machine.ts'
+import { stateCodec, type Replica } from './replica.ts'
+
+/** Runs a reducer at its highest version. */
+export class ReducerReplica<C> implements Replica<C> {
+  #state: unknown
+
+  constructor(private readonly machine: Machine<unknown, C, unknown, unknown, unknown>) {
+    this.#state = copyState(machine.initial)
+    for (let version = 1; version <= (machine.version ?? 0); version++) {
+      if (machine.upgrade !== undefined) this.#state = machine.upgrade(this.#state, version)
+    }
+  }
+
+  apply(entries: readonly DurableEntry<C>[]): DurableResult<unknown>[] {
+    const reduce = reducerOf(this.machine)
+    const shared = { run: {}, version: this.machine.version ?? 0 }
+    return entries.map(({ command, ...position }) => {
+      try {
+        const [state, result] = reduce(this.#state, command, { ...position, ...shared })
+        this.#state = state
+        return { ok: true, result }
+      } catch (error) {
+        return { ok: false, error }
+      }
+    })
+  }
+
+  query(query: unknown): unknown {
+    return this.machine.query?.(this.#state, query)
+  }
+
+  fingerprint(): number | string | undefined {
+    return this.machine.fingerprint?.(this.#state)
+  }
+
+  snapshot(): () => Promise<Uint8Array[]> {
+    const pieces = this.machine.snapshot?.(this.#state) ?? [this.#state]
+    return async () => {
+      const encoded: Uint8Array[] = []
+      for await (const piece of pieces) encoded.push(stateCodec.encode(piece))
+      return encoded
+    }
+  }
+
+  restore(snapshot: readonly Uint8Array[]): void {
+    const { machine } = this
+    this.#state = snapshot
+      .map((bytes) => stateCodec.decode(bytes))
+      .reduce(
+        (state, piece) => (machine.restore ? machine.restore(state, piece) : piece),
+        copyState(machine.initial),
+      )
+  }
+}
