@@ -48,6 +48,7 @@ export default defineConfig({
       { find: /^rxraft\/metrics$/, replacement: here('operators/metrics/index.ts') },
       { find: /^rxraft\/storage\/(.*)$/, replacement: here('adapters/storage/$1.ts') },
       { find: /^rxraft\/transport\/(.*)$/, replacement: here('adapters/transport/$1.ts') },
+      { find: /^rxraft\/machine\/(.*)$/, replacement: here('adapters/machine/$1.ts') },
       { find: /^rxraft\/client$/, replacement: here('adapters/client.ts') },
       { find: /^rxraft\/client\/(.*)$/, replacement: here('adapters/client/$1.ts') },
       { find: /^rxraft\/kv$/, replacement: here('kv/connect.ts') },

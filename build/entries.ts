@@ -10,11 +10,17 @@ export const LIBRARY: Readonly<Record<string, string>> = {
   'storage/custom': 'adapters/storage/custom.ts',
   'transport/memory': 'adapters/transport/memory.ts',
   'transport/tcp': 'adapters/transport/tcp.ts',
+  'machine/sqlite': 'adapters/machine/sqlite.ts',
   client: 'adapters/client.ts',
   'client/server': 'adapters/client/server.ts',
   'client/websocket': 'adapters/client/websocket.ts',
   kv: 'kv/connect.ts',
   testing: 'testing/index.ts',
+}
+
+/** Programs that the library runs in worker threads. */
+export const WORKERS: Readonly<Record<string, string>> = {
+  'machine/sqlite/worker': 'adapters/machine/sqlite/worker.ts',
 }
 
 /** Browsers get these sources in place of the entry point before the slash. */

@@ -1,5 +1,5 @@
 import { build, type BuildOptions, type OutputFile } from 'esbuild'
-import { BROWSER, LIBRARY, PROGRAM } from './entries.ts'
+import { BROWSER, LIBRARY, PROGRAM, WORKERS } from './entries.ts'
 
 /** Contents of the files in `dist`, by path. */
 export type Files = ReadonlyMap<string, string | Uint8Array>
@@ -23,7 +23,7 @@ const common = {
 export async function libraryFiles(): Promise<Files> {
   const { outputFiles, metafile } = await build({
     ...common,
-    entryPoints: { ...LIBRARY, 'client/browser': BROWSER['client/browser']! },
+    entryPoints: { ...LIBRARY, ...WORKERS, 'client/browser': BROWSER['client/browser']! },
     platform: 'node',
     splitting: true,
     metafile: true,
@@ -94,6 +94,7 @@ function commonJs(module: string): string {
       return `module.exports = {${names.replace(/(\w+) as (\w+)/g, '$2: $1')}};`
     })
     .replace(/(require\("\.[^"]*)\.js"\)/g, '$1.cjs")')
+    .replaceAll('import.meta.url', 'require("node:url").pathToFileURL(__filename).href')
   const left = /^(import|export)\b.*/m.exec(text)
   if (left !== null) throw new Error(`no CommonJS for: ${left[0]}`)
   return `'use strict';\n${text}`

@@ -107,8 +107,17 @@ describe('the package', () => {
 
   it('depends only on the packages that it imports', () => {
     expect(manifest.dependencies).toBeUndefined()
-    expect(Object.keys(manifest.peerDependencies)).toEqual(['rxjs', 'ws'])
-    expect(manifest.peerDependenciesMeta).toEqual({ ws: { optional: true } })
+    expect(Object.keys(manifest.peerDependencies)).toEqual([
+      'better-sqlite3',
+      'libsql',
+      'rxjs',
+      'ws',
+    ])
+    expect(manifest.peerDependenciesMeta).toEqual({
+      'better-sqlite3': { optional: true },
+      libsql: { optional: true },
+      ws: { optional: true },
+    })
   })
 })
 

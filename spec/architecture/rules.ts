@@ -21,7 +21,7 @@ interface Source {
 const FOLDERS = ['lib', 'operators', 'adapters', 'testing', 'kv', 'examples', 'bench', 'spec']
 
 const PUBLIC =
-  /^rxraft(\/(core|operators|metrics|testing|client|client\/server|client\/websocket|kv|storage\/[a-z]+|transport\/[a-z]+))?$/
+  /^rxraft(\/(core|operators|metrics|testing|client|client\/server|client\/websocket|kv|machine\/sqlite|storage\/[a-z]+|transport\/[a-z]+))?$/
 
 /** The only values that adapters may import from lib. Types are always allowed. */
 const ADAPTER_VALUES = [
@@ -35,6 +35,12 @@ const CLIENT_VALUES = [
   'operators/sequenceMap.ts',
   ...['operators/engine/deadlines.ts', 'operators/engine/monotonic.ts'],
 ]
+
+/** A machine in a worker thread loads the application's module, and encodes its messages. */
+const WORKER_IMPORTS: Readonly<Record<string, string>> = {
+  'adapters/machine/sqlite/worker.ts': 'url',
+  'adapters/machine/sqlite/messages.ts': 'operators/codec.ts',
+}
 
 /** Pure functions must not use these. */
 const IMPURE = [
@@ -118,6 +124,7 @@ function mayImport(path: string, { from, typeOnly }: Import): boolean {
       if (target === undefined) return isRx(from)
       return folder === 'lib' || folder === 'operators'
     case 'adapters':
+      if (WORKER_IMPORTS[path] === (target ?? from)) return true
       if (target === undefined) return isRx(from) || from.startsWith('node:')
       if (folder === 'adapters') return true
       // This entry joins the reducer with the codec of the transports.

@@ -60,6 +60,7 @@ describe('docs/reference/options.md', () => {
     FileOptions: '`file()`',
     MetricsOptions: 'Methods of a node',
     RecoverClusterOptions: '`file()`',
+    SqliteOptions: '`sqlite()`',
     TcpOptions: '`tcp()`',
     ConnectOptions: '`connect()`',
     WriteOptions: '`connect()`',

@@ -1,0 +1,72 @@
+import { extname, resolve } from 'node:path'
+import { ConfigError } from '../../lib/errors.ts'
+import type { DurableMachine } from '../../operators/durableMachine.ts'
+import { localMachine } from './sqlite/machine.ts'
+import { threadMachine } from './sqlite/threadMachine.ts'
+import type { SqliteOptions } from './sqlite/types.ts'
+
+export { ConstraintViolated, DatabaseInUse, SqlError } from './sqlite/errors.ts'
+export type * from './sqlite/types.ts'
+
+/**
+ * A state machine whose state is the SQLite database at `path`. Each server needs a file of its own.
+ *
+ * ```ts
+ * const machine = sqlite('./data/a/notes.db', {
+ *   migrations: ['create table note (text text not null)'],
+ *   apply: (db, text: string) => db.run('insert into note values (?)', text),
+ *   query: (db, pattern: string) => db.all('select text from note where text like ?', pattern),
+ * })
+ * ```
+ *
+ * With the URL of a module that exports the options, the machine runs in a worker thread. Throws `ConfigError`,
+ * `SqlError` for a migration that breaks a rule, and `Unsupported` without a driver.
+ */
+export function sqlite<C, R, Q = never, A = never>(
+  path: string,
+  options: SqliteOptions<C, R, Q, A> | URL,
+): DurableMachine<C, R, Q, A>
+/** Runs the machine of a module in a worker thread. The module has `export const machine = sqlite(path, options)`. */
+export function sqlite<C, R, Q = never, A = never>(module: URL): DurableMachine<C, R, Q, A>
+export function sqlite<C, R, Q, A>(
+  path: string | URL,
+  options?: SqliteOptions<C, R, Q, A> | URL,
+): DurableMachine<C, R, Q, A> {
+  if (path instanceof URL && options === undefined) return inThread(path, undefined)
+  if (typeof path !== 'string' || path === '' || path === ':memory:') {
+    throw new ConfigError('path', path, "the path of a file, such as './data/a/bank.db'")
+  }
+  const file = resolve(path)
+  return options instanceof URL
+    ? inThread(options, file)
+    : inTurn(file, localMachine(file, options!))
+}
+
+function inThread<C, R, Q, A>({ href }: URL, path: string | undefined): DurableMachine<C, R, Q, A> {
+  const program = new URL(`./sqlite/worker${extname(import.meta.url)}`, import.meta.url)
+  return inTurn(path ?? href, threadMachine(program, { url: href, path }))
+}
+
+const closing = new Map<string, Promise<unknown>>()
+
+/** Lets a node start while the one before it still closes the same database, as after a hot reload. */
+function inTurn<C, R, Q, A>(
+  name: string,
+  machine: DurableMachine<C, R, Q, A>,
+): DurableMachine<C, R, Q, A> {
+  const inner = { ...machine }
+  return Object.assign(machine, {
+    open: async () => {
+      await closing.get(name)
+      return inner.open()
+    },
+    close: () => {
+      const closed = inner.close()
+      closing.set(
+        name,
+        Promise.allSettled([closed]).then(() => closing.delete(name)),
+      )
+      return closed
+    },
+  })
+}

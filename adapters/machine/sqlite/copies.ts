@@ -1,0 +1,107 @@
+// A snapshot is the main file, then the WAL if the main file lacks a part of it, then the sizes of both.
+import { createReadStream, existsSync, promises as fs } from 'node:fs'
+import { dirname } from 'node:path'
+import { StorageError } from '../../../lib/errors.ts'
+import type { DurableSnapshot } from '../../../operators/durableMachine.ts'
+import { nodeFileSystem, syncDirectory, syncFile } from '../../storage/file/filesystem.ts'
+import { Checkpointer } from './checkpointer.ts'
+import type { Driver } from './drivers.ts'
+
+/** The first bytes of a file. */
+interface Prefix {
+  readonly file: fs.FileHandle
+  readonly size: number
+}
+
+const TRAILER_BYTES = 16
+
+/** Syncing a whole database at once would delay the log's writes. */
+const SYNC_BYTES = 2 << 20
+
+export function snapshotOf(main: Prefix, wal: Prefix, close: () => void): DurableSnapshot {
+  const trailer = Buffer.alloc(TRAILER_BYTES)
+  trailer.writeBigUInt64BE(BigInt(main.size), 0)
+  trailer.writeBigUInt64BE(BigInt(wal.size), 8)
+  const end = main.size + wal.size
+  const read = async (offset: number, length: number): Promise<Uint8Array> => {
+    const bytes = new Uint8Array(length)
+    let at = offset
+    while (at < Math.min(end, offset + length)) {
+      const [{ file, size }, position] = at < main.size ? [main, at] : [wal, at - main.size]
+      const count = Math.min(size - position, offset + length - at)
+      const { bytesRead } = await file.read(bytes, at - offset, count, position)
+      if (bytesRead === 0)
+        throw new StorageError(`a file of the database ends at ${position} of ${size} bytes`)
+      at += bytesRead
+    }
+    if (at >= end) trailer.copy(bytes, at - offset, at - end)
+    return bytes
+  }
+  return { size: end + TRAILER_BYTES, read, close }
+}
+
+export async function stage(path: string, chunk: Uint8Array, offset: number): Promise<void> {
+  const file = await fs.open(`${path}-staged`, offset === 0 ? 'w' : 'r+')
+  try {
+    for (let at = 0; at < chunk.length;) {
+      at += (await file.write(chunk, at, chunk.length - at, offset + at)).bytesWritten
+    }
+    if ((offset % SYNC_BYTES) + chunk.length >= SYNC_BYTES) await file.datasync()
+  } finally {
+    await file.close()
+  }
+}
+
+/** Turns the staged snapshot into a durable database. From its last rename on, every start completes the restore. */
+export async function sealStaged(path: string, driver: Driver): Promise<void> {
+  const staged = `${path}-staged`
+  const [mainSize, walSize] = await sizesIn(staged)
+  if (walSize > 0) {
+    await fs.writeFile(
+      `${staged}-wal`,
+      createReadStream(staged, { start: mainSize, end: mainSize + walSize - 1 }),
+    )
+  }
+  await fs.truncate(staged, mainSize)
+  if (walSize > 0) {
+    const checkpointer = new Checkpointer(driver, staged)
+    await checkpointer.run('truncate').finally(() => checkpointer.close())
+  }
+  await syncFile(nodeFileSystem, staged)
+  await fs.rename(staged, `${path}-restored`)
+}
+
+async function sizesIn(staged: string): Promise<[main: number, wal: number]> {
+  const file = await fs.open(staged)
+  try {
+    const end = (await file.stat()).size - TRAILER_BYTES
+    const { buffer } = await file.read(
+      Buffer.alloc(TRAILER_BYTES),
+      0,
+      TRAILER_BYTES,
+      Math.max(0, end),
+    )
+    const [main, wal] = [Number(buffer.readBigUInt64BE(0)), Number(buffer.readBigUInt64BE(8))]
+    if (main > 0 && main + wal === end) return [main, wal]
+    throw new StorageError(
+      `${staged} is no whole snapshot of SQLite: run the same machine on all servers`,
+    )
+  } finally {
+    await file.close()
+  }
+}
+
+/** Puts a sealed database in place, and drops an unsealed one. The database must be closed. */
+export async function completeRestore(path: string): Promise<void> {
+  const remove = (...endings: string[]) =>
+    Promise.all(endings.map((ending) => fs.rm(path + ending, { force: true })))
+  await remove('-staged', '-staged-wal', '-staged-shm')
+  if (!existsSync(`${path}-restored`)) return
+  const syncNames = () => syncDirectory(nodeFileSystem, dirname(path))
+  await syncNames()
+  // SQLite would apply the old WAL to the new file.
+  await remove('-wal', '-shm')
+  await syncNames()
+  await fs.rename(`${path}-restored`, path)
+  await syncNames()
+}

@@ -1,0 +1,134 @@
+import { promises as fs } from 'node:fs'
+import { dirname } from 'node:path'
+import type { Awaitable, DurableSnapshot, DurableWrite } from '../../../operators/durableMachine.ts'
+import { nodeFileSystem, syncDirectory } from '../../storage/file/filesystem.ts'
+import { Checkpointer } from './checkpointer.ts'
+import { completeRestore, snapshotOf } from './copies.ts'
+import { readNumber, type Connection, type Driver } from './drivers.ts'
+import { Guard } from './guard.ts'
+import type { ReadonlyDatabase, SqliteOptions } from './types.ts'
+import { Wal, WAL_BYTES } from './wal.ts'
+import { claim, Writer } from './writer.ts'
+
+/** The drivers have different defaults. A commit does not wait for the disk, because the log has its commands. */
+const SETTINGS = `
+  pragma busy_timeout = 1000; pragma synchronous = normal; pragma checkpoint_fullfsync = on;
+  pragma foreign_keys = on; pragma secure_delete = off; pragma temp_store = memory; pragma cache_size = -8000;
+  pragma wal_autocheckpoint = 0; pragma journal_size_limit = ${WAL_BYTES}`
+
+const WAL_HEADER_BYTES = 32
+const FRAME_HEADER_BYTES = 24
+
+/** The connections to one file, from the start or a restore until the next restore or the stop. */
+export class DatabaseFile<C, R> {
+  readonly writer: Writer<C, R>
+  readonly #reader: Guard
+  readonly #wal: Wal
+  /** Stays open as long as the connections: closing any descriptor of a file drops the process's locks on it. */
+  #mainFile: fs.FileHandle | undefined
+  #schemaWrites = 0
+
+  static async open<C, R>(
+    path: string,
+    driver: Driver,
+    options: SqliteOptions<C, R, never, unknown>,
+  ): Promise<DatabaseFile<C, R>> {
+    await completeRestore(path)
+    const opened: { close(): unknown }[] = []
+    const connect = (): Connection => {
+      const connection = driver.connect(path)
+      opened.push(connection)
+      connection.exec(SETTINGS)
+      return connection
+    }
+    try {
+      const writing = connect()
+      claim(writing, path)
+      // A copy by hand may have another journal mode. The first read creates the WAL.
+      writing.exec('pragma journal_mode = wal; select 1 from _rxraft limit 0')
+      const reading = connect()
+      reading.exec('pragma query_only = on')
+      const walFile = await fs.open(`${path}-wal`, 'r+')
+      opened.push(walFile)
+      await syncDirectory(nodeFileSystem, dirname(path))
+      return new DatabaseFile(path, driver, writing, reading, walFile, options)
+    } catch (error) {
+      for (const resource of opened.reverse()) await resource.close()
+      throw error
+    }
+  }
+
+  private constructor(
+    private readonly path: string,
+    private readonly driver: Driver,
+    private readonly writing: Connection,
+    private readonly reading: Connection,
+    private readonly walFile: fs.FileHandle,
+    options: SqliteOptions<C, R, never, unknown>,
+  ) {
+    this.writer = new Writer(writing, path, options)
+    this.#reader = new Guard(reading, 'query')
+    this.#wal = new Wal(walFile.fd, new Checkpointer(driver, path), this.writer)
+  }
+
+  /** Writes at once, or after the end of a checkpoint. */
+  write<T>(work: (writer: Writer<C, R>) => T): Awaitable<T> {
+    const { pause } = this.#wal
+    return pause === undefined ? work(this.writer) : pause.then(() => work(this.writer))
+  }
+
+  commit(rows: readonly DurableWrite[]): Awaitable<void> {
+    return this.write((writer) => {
+      writer.commit(rows)
+      if (writer.schemaWrites !== this.#schemaWrites) this.#reloadSchema()
+      this.#wal.afterCommit()
+    })
+  }
+
+  /** A connection prepares statements for the old schema until it has read from the file. */
+  #reloadSchema(): void {
+    this.#schemaWrites = this.writer.schemaWrites
+    this.#reader.clearCache()
+    this.reading.exec('select 1 from _rxraft limit 0')
+  }
+
+  read<T>(use: (db: ReadonlyDatabase) => T): T {
+    return this.#reader.lend(use, undefined, undefined)
+  }
+
+  /** The WAL is enough: SQLite syncs the main file before it overwrites a frame. */
+  sync(): Promise<void> {
+    return this.walFile.datasync()
+  }
+
+  /** Needs no second copy on disk: while a read transaction is open, later commits only lengthen the WAL. */
+  async snapshot(): Promise<DurableSnapshot> {
+    const { log, checkpointed } = await this.#wal.freeze()
+    const file = (this.#mainFile ??= await fs.open(this.path))
+    const { size } = await file.stat()
+    const frameBytes = FRAME_HEADER_BYTES + readNumber(this.writing.prepare('pragma page_size'))
+    // A reader of another program keeps newer frames out of the main file.
+    const walSize = log === checkpointed ? 0 : WAL_HEADER_BYTES + log * frameBytes
+    const frozen = this.driver.connect(this.path)
+    frozen.exec('begin; select 1 from _rxraft limit 0')
+    return snapshotOf({ file, size }, { file: this.walFile, size: walSize }, () => {
+      frozen.close()
+      this.#wal.thaw()
+    })
+  }
+
+  async close(): Promise<void> {
+    await this.#wal.close()
+    await this.walFile.close()
+    try {
+      this.writer.rollback()
+      // libsql closes a connection, and empties the WAL, only when its statements are garbage collected.
+      this.writing.exec('pragma busy_timeout = 0; pragma wal_checkpoint(truncate)')
+    } catch {
+      // On a full disk the WAL stays, and the next start reads it.
+    }
+    this.reading.close()
+    this.writing.close()
+    await this.#mainFile?.close()
+  }
+}

@@ -1,0 +1,149 @@
+import { createRequire } from 'node:module'
+import { ConfigError } from '../../../lib/errors.ts'
+import { Unsupported } from '../../runtime.ts'
+import { messageOf } from './errors.ts'
+import type { DriverName, SqlValue } from './types.ts'
+
+/** The part of a SQLite library that the machine uses. */
+export interface Driver {
+  /** What another thread passes to `require` to load the same library. */
+  readonly module: string
+  connect(path: string): Connection
+}
+
+export interface Connection {
+  exec(sql: string): void
+  prepare(sql: string): Statement
+  isInTransaction(): boolean
+  close(): void
+}
+
+export interface Statement {
+  columns(): readonly string[]
+  /** For statements without columns. Returns SQLite's `changes()`. */
+  run(values: readonly SqlValue[]): number
+  /** For statements with columns. Whole numbers are `bigint`s. */
+  rows(values: readonly SqlValue[]): SqlValue[][]
+}
+
+interface NativeDatabase<S> {
+  exec(sql: string): void
+  prepare(sql: string): S
+  close(): void
+}
+
+interface NativeStatement {
+  columns(): { readonly name: string }[]
+  run(...values: unknown[]): { readonly changes: number | bigint }
+  all(...values: unknown[]): SqlValue[][]
+}
+
+interface BuiltinStatement extends NativeStatement {
+  setReadBigInts(isOn: boolean): void
+  setReturnArrays(isOn: boolean): void
+}
+
+interface Builtin {
+  DatabaseSync: new (path: string) => NativeDatabase<BuiltinStatement> & { isTransaction: boolean }
+  StatementSync: { readonly prototype: object }
+}
+
+interface PackageStatement extends NativeStatement {
+  readonly reader: boolean
+  safeIntegers(isOn: boolean): this
+  raw(isOn: boolean): this
+}
+
+/** `libsql` has the interface of `better-sqlite3`. */
+type Package = new (path: string) => NativeDatabase<PackageStatement> & { inTransaction: boolean }
+
+export const DRIVER_NAMES: readonly DriverName[] = ['node:sqlite', 'better-sqlite3', 'libsql']
+
+const load = createRequire(import.meta.url)
+
+/** Loads the driver of this name, or else the first one that works. */
+export function loadDriver(wanted?: DriverName): Driver {
+  if (wanted !== undefined && !DRIVER_NAMES.includes(wanted)) {
+    throw new ConfigError('driver', wanted, `one of ${DRIVER_NAMES.join(', ')}`)
+  }
+  const reasons: string[] = []
+  for (const name of wanted === undefined ? DRIVER_NAMES : [wanted]) {
+    try {
+      const driver = name === 'node:sqlite' ? builtinDriver() : packageDriver(name)
+      // A package can be installed without its binary, which only the first connection loads.
+      driver.connect(':memory:').close()
+      return driver
+    } catch (error) {
+      reasons.push(`${name}: ${messageOf(error).split('\n')[0]}`)
+    }
+  }
+  throw new Unsupported(
+    `cannot load a SQLite driver (${reasons.join('; ')}): use Node.js 22.16 or later, or install better-sqlite3 or libsql`,
+  )
+}
+
+function builtinDriver(): Driver {
+  const { DatabaseSync, StatementSync } = load('node:sqlite') as Builtin
+  if (!('setReturnArrays' in StatementSync.prototype)) throw new Error('too old')
+  const connect = (path: string): Connection => {
+    const database = new DatabaseSync(path)
+    return {
+      exec: (sql) => database.exec(sql),
+      close: () => database.close(),
+      isInTransaction: () => database.isTransaction,
+      prepare: (sql) => {
+        const statement = database.prepare(sql)
+        statement.setReadBigInts(true)
+        statement.setReturnArrays(true)
+        return {
+          columns: () => statement.columns().map(({ name }) => name),
+          run: (values) => Number(statement.run(...values).changes),
+          rows: (values) => statement.all(...values),
+        }
+      },
+    }
+  }
+  return { module: 'node:sqlite', connect }
+}
+
+function packageDriver(name: DriverName): Driver {
+  const Database = load(name) as Package
+  const connect = (path: string): Connection => {
+    const database = new Database(path)
+    return {
+      exec: (sql) => void database.exec(sql),
+      close: () => void database.close(),
+      isInTransaction: () => database.inTransaction,
+      prepare: (sql) => {
+        const statement = database.prepare(sql)
+        if (statement.reader) statement.safeIntegers(true).raw(true)
+        // Always pass one array: libsql aborts the process for a buffer or `null` as the only argument.
+        return {
+          columns: () => (statement.reader ? statement.columns().map(({ name }) => name) : []),
+          run: (values) => Number(statement.run(values).changes),
+          rows: (values) => statement.all(values),
+        }
+      },
+    }
+  }
+  return { module: load.resolve(name), connect }
+}
+
+const RESULT_CODES: Readonly<Record<number, string>> = {
+  1: 'ERROR',
+  5: 'BUSY',
+  8: 'READONLY',
+  18: 'TOOBIG',
+  19: 'CONSTRAINT',
+  20: 'MISMATCH',
+}
+
+/** Returns SQLite's primary result code in a driver's error, such as `CONSTRAINT`. */
+export function resultCodeOf(error: unknown): string | undefined {
+  const { code, errcode, rawCode } = error as { code?: string; errcode?: number; rawCode?: number }
+  const number = errcode ?? rawCode
+  return number === undefined ? code?.split('_')[1] : RESULT_CODES[number & 0xff]
+}
+
+/** Runs a statement whose result is one number. */
+export const readNumber = (statement: Statement): number => Number(statement.rows([])[0]![0])

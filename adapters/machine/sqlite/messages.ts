@@ -1,0 +1,39 @@
+// Messages between the node's thread and the worker thread.
+import { ConfigError, StorageError } from '../../../lib/errors.ts'
+import { structuredCodec } from '../../../operators/codec.ts'
+import type { DurableResult } from '../../../operators/durableMachine.ts'
+import { Unsupported } from '../../runtime.ts'
+import { ConstraintViolated, DatabaseInUse, SqlError } from './errors.ts'
+
+export interface WorkerData {
+  readonly url: string
+  /** Without a path, the module exports a whole machine. */
+  readonly path: string | undefined
+}
+
+const codec = structuredCodec()
+
+/** `postMessage` is slower, and would copy all the log's memory behind a binary value. */
+export const encode = (value: unknown) => new Uint8Array(codec.encode(value))
+export const decode = (bytes: Uint8Array): unknown => codec.decode(bytes)
+
+/** A result alone, or an error with its own fields, which the codec leaves out. */
+export type Packed = readonly [result: unknown] | readonly [error: unknown, fields: object]
+
+const ERRORS = [ConfigError, StorageError, Unsupported, ConstraintViolated, DatabaseInUse, SqlError]
+
+export function pack(result: DurableResult<unknown>): Packed {
+  if (result.ok) return [result.result]
+  const { error } = result
+  return [error, error instanceof Error ? { ...error, stack: error.stack } : {}]
+}
+
+export function unpack<R>([value, fields]: Packed): DurableResult<R> {
+  if (fields === undefined) return { ok: true, result: value as R }
+  if (value instanceof Error) {
+    const known = ERRORS.find(({ name }) => name === value.name)
+    if (known !== undefined) Object.setPrototypeOf(value, known.prototype)
+    Object.assign(value, fields)
+  }
+  return { ok: false, error: value }
+}

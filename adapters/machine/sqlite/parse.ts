@@ -1,0 +1,103 @@
+import { SqlError } from './errors.ts'
+import { dateInputsOf, refusalInCommand, refusalInQuery, SCHEMA_VERBS } from './rules.ts'
+import { statementsOf, type Token } from './tokens.ts'
+
+export type Purpose = 'command' | 'query'
+
+/** A statement that keeps the rules. */
+export interface Parsed {
+  /** Has `?` for every parameter, the only form that all drivers bind alike. */
+  readonly sql: string
+  /** What the statement can change. */
+  readonly changes: 'nothing' | 'rows' | 'schema'
+  readonly slots: readonly Slot[]
+  /** The number of values that the caller gives, or `named` for one object. */
+  readonly arity: number | 'named'
+}
+
+/** One `?` of a statement. */
+export interface Slot {
+  /** The place or the name of its value. */
+  readonly key: number | string
+  /** Texts that would make a date function read the clock. */
+  readonly forbidden: RegExp | undefined
+}
+
+/** Replaces half of a surrogate pair, for which better-sqlite3 alone stores invalid UTF-8. */
+export const wellFormed = (text: string): string =>
+  (text as string & { toWellFormed(): string }).toWellFormed()
+
+const EXCERPT_LENGTH = 100
+
+export function refuse(reason: string, sql: string): never {
+  const line = sql.trim().replace(/\s+/g, ' ')
+  const excerpt = wellFormed(line.slice(0, EXCERPT_LENGTH))
+  throw new SqlError(`${reason} (in: ${excerpt}${excerpt === line ? '' : '…'})`)
+}
+
+function checkedStatements(sql: string): Token[][] {
+  if (typeof sql !== 'string') throw new SqlError(`SQL must be a string, not ${typeof sql}`)
+  if (sql.includes('\0'))
+    throw new SqlError('SQL contains U+0000: if its file is UTF-16, decode it as that')
+  return statementsOf(sql)
+}
+
+/** Splits a script into its statements. */
+export const split = (script: string): string[] =>
+  checkedStatements(script).map((tokens) => script.slice(tokens[0]!.start, tokens.at(-1)!.end))
+
+export function parse(sql: string, purpose: Purpose): Parsed {
+  const statements = checkedStatements(sql)
+  if (statements.length !== 1) {
+    refuse(`expected 1 statement, got ${statements.length}: db.exec runs several`, sql)
+  }
+  const tokens = statements[0]!
+  const refusal = purpose === 'command' ? refusalInCommand(tokens) : refusalInQuery(tokens)
+  if (refusal !== undefined) refuse(refusal, sql)
+  return {
+    sql: wellFormed(withPlainParameters(sql, tokens)),
+    changes: changesOf(tokens),
+    ...slotsOf(sql, tokens, new Map(purpose === 'command' ? dateInputsOf(tokens) : [])),
+  }
+}
+
+function changesOf(tokens: readonly Token[]): Parsed['changes'] {
+  if (SCHEMA_VERBS.includes(tokens[0]!.text)) return 'schema'
+  // The verb can follow a `with`. Inserts are found by `into`, because `replace` is also a function.
+  const writes = tokens.some(
+    ({ kind, text }) => kind === 'word' && ['into', 'update', 'delete'].includes(text),
+  )
+  return writes ? 'rows' : 'nothing'
+}
+
+const isParameter = ({ kind }: Token): boolean => kind === 'parameter'
+
+function withPlainParameters(sql: string, tokens: readonly Token[]): string {
+  let text = ''
+  let from = tokens[0]!.start
+  for (const { start, end } of tokens.filter(isParameter)) {
+    text += `${sql.slice(from, start)}?`
+    from = end
+  }
+  return text + sql.slice(from, tokens.at(-1)!.end)
+}
+
+function slotsOf(
+  sql: string,
+  tokens: readonly Token[],
+  dateInputs: ReadonlyMap<Token, RegExp>,
+): Pick<Parsed, 'slots' | 'arity'> {
+  let count = 0
+  const keyOf = ({ text }: Token): Slot['key'] => {
+    if (!text.startsWith('?')) return text.slice(1)
+    const number = text === '?' ? count + 1 : Number(text.slice(1))
+    count = Math.max(count, number)
+    return number - 1
+  }
+  const slots = tokens
+    .filter(isParameter)
+    .map((token) => ({ key: keyOf(token), forbidden: dateInputs.get(token) }))
+  const isNamed = slots.some(({ key }) => typeof key === 'string')
+  if (isNamed && count > 0) refuse('"?" stands beside a named parameter: use one form', sql)
+  return { slots, arity: isNamed ? 'named' : count }
+}

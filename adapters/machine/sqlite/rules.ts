@@ -1,0 +1,111 @@
+// The rules read the text of a statement, because its `explain` differs between versions of SQLite. They also cover
+// defaults, triggers and views: the statement that creates one passes through here.
+import { argumentsAt, hasAt, type Token } from './tokens.ts'
+
+const READ_VERBS = ['select', 'values', 'with']
+export const SCHEMA_VERBS = ['create', 'alter', 'drop', 'reindex', 'analyze']
+const WRITE_VERBS = ['insert', 'replace', 'update', 'delete', ...SCHEMA_VERBS]
+
+/** For each date function, the place of the argument whose default is the present time. */
+const DATE_FUNCTIONS = new Map(
+  Object.entries({
+    date: 0,
+    time: 0,
+    datetime: 0,
+    julianday: 0,
+    unixepoch: 0,
+    timediff: 0,
+    strftime: 1,
+  }),
+)
+
+/** Functions without arguments whose result depends on the process. */
+const LOCAL_FUNCTIONS = new Map([
+  ['random', 'put random values into the command'],
+  ['last_insert_rowid', 'use "returning"'],
+  ['changes', 'use the result of db.run'],
+  ['total_changes', 'use the result of db.run'],
+  ['sqlite_version', 'read it in a query'],
+  ['sqlite_source_id', 'read it in a query'],
+])
+
+/** Tables and functions that show the layout of the file, or the build of SQLite. */
+const LOCAL_NAMES =
+  /^(_rxraft|dbstat$|sqlite_(dbpage|stmt|offset|compileoption)|pragma_(?!table_x?info|index_|foreign_key_))/
+
+export const CLOCK_REMEDY =
+  'reads the clock or time zone of one server: put the time into the command'
+
+/** Returns why a query cannot run this statement. */
+export function refusalInQuery(tokens: readonly Token[]): string | undefined {
+  const verb = tokens[0]!.text
+  if (READ_VERBS.includes(verb)) return undefined
+  return `a query cannot run "${verb}": it can only select`
+}
+
+/** Returns why this statement could make the databases differ, or affect other commands of its transaction. */
+export function refusalInCommand(tokens: readonly Token[]): string | undefined {
+  const verbs = [...READ_VERBS, ...WRITE_VERBS]
+  const verb = tokens[0]!.text
+  if (!verbs.includes(verb)) {
+    return `a command is part of a transaction and cannot run "${verb}": expected one of ${verbs.join(', ')}`
+  }
+  for (let at = 0; at < tokens.length; at++) {
+    const refusal = refusalOfKeywords(tokens, at) ?? refusalOfName(tokens, at)
+    if (refusal !== undefined) return refusal
+  }
+  return undefined
+}
+
+function refusalOfKeywords(tokens: readonly Token[], at: number): string | undefined {
+  const has = (...texts: string[]): boolean => hasAt(tokens, at, ...texts)
+  if (has('or', 'rollback') || has('conflict', 'rollback') || has('raise', '(', 'rollback')) {
+    return '"rollback" would undo other commands too: use "abort"'
+  }
+  if (has('initially', 'deferred')) {
+    return 'a deferred foreign key would fail other commands too: remove "initially deferred"'
+  }
+  const isInTemp =
+    hasAt(tokens, 0, 'create') && tokens[at]!.text === 'temp' && hasAt(tokens, at + 1, '.')
+  if (isInTemp || has('create', 'temp') || has('create', 'temporary')) {
+    return 'a server loses temporary objects when it restarts: create an ordinary one'
+  }
+  if (has('current_time') || has('current_date') || has('current_timestamp')) {
+    return `${tokens[at]!.text} ${CLOCK_REMEDY}`
+  }
+  return undefined
+}
+
+function refusalOfName(tokens: readonly Token[], at: number): string | undefined {
+  const { kind, text } = tokens[at]!
+  if (kind !== 'word' && kind !== 'quoted') return undefined
+  if (LOCAL_NAMES.test(text)) return `${text} differs between servers: read it in a query`
+  if (!hasAt(tokens, at + 1, '(')) return undefined
+  if (text === 'randomblob' || (LOCAL_FUNCTIONS.has(text) && hasAt(tokens, at + 2, ')'))) {
+    return `${text}() differs between servers: ${LOCAL_FUNCTIONS.get(text) ?? LOCAL_FUNCTIONS.get('random')}`
+  }
+  const inputs = dateInputsAt(tokens, at)
+  const readsClock =
+    inputs?.length === 0 ||
+    inputs?.some(([token, forbidden]) => token.kind === 'string' && forbidden.test(token.text))
+  return readsClock ? `${text}() ${CLOCK_REMEDY}` : undefined
+}
+
+/** A token within the arguments of a date function, and the texts that must not stand there. */
+type DateInput = readonly [Token, RegExp]
+
+const LOCAL_TIME = /^(now|subsec|subsecond)$/i
+const LOCAL_MODIFIER = /^(now|localtime|utc)$/i
+
+function dateInputsAt(tokens: readonly Token[], at: number): DateInput[] | undefined {
+  const place = DATE_FUNCTIONS.get(tokens[at]!.text)
+  if (place === undefined || !hasAt(tokens, at + 1, '(')) return undefined
+  return argumentsAt(tokens, at)
+    .slice(place)
+    .flatMap((argument, i) =>
+      argument.map((token): DateInput => [token, i === 0 ? LOCAL_TIME : LOCAL_MODIFIER]),
+    )
+}
+
+export const dateInputsOf = (tokens: readonly Token[]): DateInput[] =>
+  tokens.flatMap((_, at) => dateInputsAt(tokens, at) ?? [])

@@ -1,0 +1,73 @@
+import { Worker } from 'node:worker_threads'
+import { StorageError } from '../../../lib/errors.ts'
+import type { DurableMachine } from '../../../operators/durableMachine.ts'
+import { Calls } from './calls.ts'
+import { decode, encode, unpack, type Packed, type WorkerData } from './messages.ts'
+import type { Methods } from './worker.ts'
+
+type Thread = Calls<Uint8Array, Uint8Array>
+
+async function call<K extends keyof Methods>(
+  thread: Thread | undefined,
+  name: K,
+  ...values: Parameters<Methods[K]>
+): Promise<Awaited<ReturnType<Methods[K]>>> {
+  if (thread === undefined) throw new StorageError('the database is not open')
+  const bytes = await thread.call(encode([name, ...values]))
+  const reply = unpack<Awaited<ReturnType<Methods[K]>>>(decode(bytes) as Packed)
+  if (reply.ok) return reply.result
+  throw reply.error
+}
+
+/** The machine in a worker thread, which runs from `open` to `close`. */
+export function threadMachine<C, R, Q, A>(
+  program: URL,
+  workerData: WorkerData,
+): DurableMachine<C, R, Q, A> {
+  let thread: Thread | undefined
+  const machine: DurableMachine<C, R, Q, A> = {
+    open: async () => {
+      // Importing the program also works under `--input-type`, which a worker inherits and refuses for a file.
+      const source = `import(${JSON.stringify(program.href)})`
+      const started: Thread = new Calls(
+        new Worker(source, { eval: true, workerData, argv: process.argv.slice(2) }),
+      )
+      try {
+        const { rows, version, hasFingerprint } = await call(started, 'open')
+        thread = started
+        Object.assign(
+          machine,
+          { version },
+          hasFingerprint && { fingerprint: () => call(thread, 'fingerprint') },
+        )
+        return rows
+      } catch (error) {
+        await started.close()
+        throw error
+      }
+    },
+    apply: async (entries) => (await call(thread, 'apply', entries)).map(unpack<R>),
+    upgrade: (version) => call(thread, 'upgrade', version),
+    rehearse: (from, to) => call(thread, 'rehearse', from, to),
+    commit: (rows) => call(thread, 'commit', rows),
+    sync: () => call(thread, 'sync'),
+    query: (query) => call(thread, 'query', query) as Promise<A>,
+    snapshot: async () => ({
+      size: await call(thread, 'snapshot'),
+      read: (offset, length) => call(thread, 'readSnapshot', offset, length),
+      close: () => call(thread, 'closeSnapshot'),
+    }),
+    stage: (chunk, offset) => call(thread, 'stage', chunk, offset),
+    restore: () => call(thread, 'restore'),
+    close: async () => {
+      const closing = thread
+      thread = undefined
+      try {
+        if (closing?.hasFailed === false) await call(closing, 'close')
+      } finally {
+        await closing?.close()
+      }
+    },
+  }
+  return machine
+}

@@ -1,0 +1,49 @@
+import type { Position } from '../../../lib/types.ts'
+
+/** A value of SQLite. A whole number is read as a `bigint` only if a `number` cannot hold it exactly. */
+export type SqlValue = null | number | bigint | string | Uint8Array
+
+export type SqlRow = Record<string, SqlValue>
+
+/** One value for each `?`, or one object with a field for each `:name`. */
+export type SqlParameters = readonly SqlValue[] | readonly [named: object]
+
+/** The database as a query sees it. Statements are prepared once, and throw `SqlError`. */
+export interface ReadonlyDatabase {
+  /** Runs a statement to its end, and returns its first row. */
+  get<T = SqlRow>(sql: string, ...parameters: SqlParameters): T | undefined
+  all<T = SqlRow>(sql: string, ...parameters: SqlParameters): T[]
+}
+
+/** The database as a command or a migration sees it. */
+export interface Database extends ReadonlyDatabase {
+  /** Returns the number of rows that the statement changed. For the id of a new row, use `returning` and `get`. */
+  run(sql: string, ...parameters: SqlParameters): { readonly changes: number }
+  /** Runs several statements without parameters. */
+  exec(script: string): void
+}
+
+export type DriverName = 'node:sqlite' | 'better-sqlite3' | 'libsql'
+
+/** SQL statements, or a function under the rules of `apply`. */
+export type Migration = string | ((db: Database) => void)
+
+export interface SqliteOptions<C, R, Q = never, A = never> {
+  /** Changes of the schema, oldest first. Entries of the log apply them. Only ever add to the end. */
+  readonly migrations?: readonly Migration[]
+  /**
+   * Returns the result of a command. A throw undoes this command alone. It can run twice for one command, so it must be
+   * synchronous and deterministic, and change nothing but the database.
+   */
+  apply(db: Database, command: C, context: SqliteContext): R
+  query?(db: ReadonlyDatabase, query: Q): A
+  /** Returns a short, cheap value that differs for different data: see `Machine.fingerprint`. */
+  fingerprint?(db: ReadonlyDatabase): number | string
+  /** Default: the first that is present of `node:sqlite`, `better-sqlite3` and `libsql`. */
+  readonly driver?: DriverName
+}
+
+export interface SqliteContext extends Position {
+  /** The number of migrations that the database has at this entry. */
+  readonly version: number
+}

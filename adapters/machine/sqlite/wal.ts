@@ -1,0 +1,89 @@
+import { fstatSync } from 'node:fs'
+import type { Checkpointer, Frames } from './checkpointer.ts'
+import type { Writer } from './writer.ts'
+
+/** The size of the WAL at which a checkpoint begins. SQLite cuts the file to it when it starts the WAL anew. */
+export const WAL_BYTES = 8 << 20
+
+/** Cutting a longer file would block the event loop. */
+const LONG_WAL_BYTES = 4 * WAL_BYTES
+
+/** A pass that copies fewer frames leaves little for the last one. */
+const FEW_FRAMES = 4096
+const MAX_PASSES = 8
+
+/**
+ * Keeps the WAL short. Checkpoints run beside the transactions. Only the last pass pauses them, because SQLite starts
+ * the WAL anew only when the main file has all of it.
+ */
+export class Wal {
+  /** The next transaction waits for this. It stays rejected after a failed checkpoint. */
+  pause: Promise<unknown> | undefined
+  #phase: 'idle' | 'copying' | 'copied' | 'frozen' = 'idle'
+  #copying: Promise<void> | undefined
+  #dueBytes = WAL_BYTES
+
+  constructor(
+    private readonly fd: number,
+    private readonly checkpointer: Checkpointer,
+    private readonly writer: Pick<Writer<never, unknown>, 'excuse'>,
+  ) {}
+
+  afterCommit(): void {
+    if (this.#phase === 'copying' || this.#phase === 'frozen') return
+    const { size } = fstatSync(this.fd)
+    if (size <= WAL_BYTES) {
+      this.#phase = 'idle'
+      this.#dueBytes = WAL_BYTES
+    } else if (this.#phase === 'copied') {
+      this.#phase = 'idle'
+      // A reader of another program can keep the WAL long: do not try again after each commit.
+      this.#dueBytes = size + WAL_BYTES
+      this.#pauseFor(this.#finish(size))
+    } else if (size > this.#dueBytes) {
+      this.#phase = 'copying'
+      const copying = this.#copy()
+      this.#copying = copying.catch(() => this.#pauseFor(copying))
+    }
+  }
+
+  async #copy(): Promise<void> {
+    for (let pass = 0, before = 0; pass < MAX_PASSES; pass++) {
+      const { checkpointed } = await this.checkpointer.run('passive')
+      if (checkpointed - before < FEW_FRAMES) break
+      before = checkpointed
+    }
+    this.#phase = 'copied'
+  }
+
+  #finish(size: number): Promise<unknown> {
+    if (size < LONG_WAL_BYTES) return this.checkpointer.run('passive')
+    return this.writer.excuse(() => this.checkpointer.run('truncate'))
+  }
+
+  #pauseFor(work: Promise<unknown>): void {
+    this.pause = work.then(() => (this.pause = undefined))
+    // The next transaction reports the error.
+    this.pause.catch(() => {})
+  }
+
+  /** Makes one more checkpoint between two transactions, and then none until `thaw`. */
+  async freeze(): Promise<Frames> {
+    await this.#copying
+    await this.pause
+    this.#phase = 'frozen'
+    for (;;) {
+      const frames = await this.checkpointer.run('passive')
+      if (frames.log >= 0) return frames
+    }
+  }
+
+  thaw(): void {
+    this.#phase = 'idle'
+  }
+
+  async close(): Promise<void> {
+    await Promise.allSettled([this.#copying, this.pause])
+    await this.checkpointer.close()
+  }
+}

@@ -1,0 +1,73 @@
+// The program of the worker thread: loads the application's module, and runs its machine.
+import { parentPort, workerData } from 'node:worker_threads'
+import { ConfigError } from '../../../lib/errors.ts'
+import type {
+  DurableEntry,
+  DurableMachine,
+  DurableSnapshot,
+  DurableWrite,
+} from '../../../operators/durableMachine.ts'
+import { localMachine } from './machine.ts'
+import { decode, encode, pack, type WorkerData } from './messages.ts'
+import type { SqliteOptions } from './types.ts'
+
+type AnyMachine = DurableMachine<unknown, unknown, unknown, unknown>
+
+async function load({ url, path }: WorkerData): Promise<AnyMachine> {
+  const module = (await import(url)) as { default?: object; machine?: object }
+  // The exports of CommonJS arrive as the default export.
+  const exported = { ...module.default, ...module }
+  if (path !== undefined)
+    return localMachine(path, exported as SqliteOptions<unknown, unknown, unknown, unknown>)
+  const found = exported.machine ?? exported
+  if ('open' in found) return found as AnyMachine
+  throw new ConfigError(
+    'module',
+    url,
+    'a module with `export const machine = sqlite(path, options)`',
+  )
+}
+
+let machine: AnyMachine
+let snapshot: DurableSnapshot
+
+const methods = {
+  open: async () => {
+    machine = await load(workerData as WorkerData)
+    const rows = await machine.open()
+    return { rows, version: machine.version ?? 0, hasFingerprint: 'fingerprint' in machine }
+  },
+  apply: async (entries: readonly DurableEntry<unknown>[]) =>
+    (await machine.apply(entries)).map(pack),
+  upgrade: (version: number) => machine.upgrade?.(version),
+  rehearse: (from: number, to: number) => machine.rehearse?.(from, to),
+  commit: (rows: readonly DurableWrite[]) => machine.commit(rows),
+  sync: () => machine.sync(),
+  query: (query: unknown) => {
+    if (machine.query === undefined) throw new TypeError('the state machine has no query function')
+    return machine.query(query)
+  },
+  fingerprint: () => machine.fingerprint!(),
+  snapshot: async () => (snapshot = await machine.snapshot()).size,
+  readSnapshot: (offset: number, length: number) => snapshot.read(offset, length),
+  closeSnapshot: () => snapshot.close(),
+  stage: (chunk: Uint8Array, offset: number) => machine.stage(chunk, offset),
+  restore: () => machine.restore(),
+  close: () => machine.close(),
+}
+
+export type Methods = typeof methods
+
+async function respond(request: Uint8Array) {
+  try {
+    const [name, ...values] = decode(request) as [keyof Methods, ...unknown[]]
+    const method = methods[name] as (...values: unknown[]) => unknown
+    return encode(pack({ ok: true, result: await method(...values) }))
+  } catch (error) {
+    return encode(pack({ ok: false, error }))
+  }
+}
+
+parentPort!.on('message', ([ticket, request]: [number, Uint8Array]) => {
+  void respond(request).then((reply) => parentPort!.postMessage([ticket, reply]))
+})

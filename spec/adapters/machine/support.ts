@@ -1,0 +1,81 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { DurableMachine, DurableResult, DurableSnapshot } from 'rxraft'
+import {
+  sqlite,
+  type Database,
+  type DriverName,
+  type Migration,
+  type ReadonlyDatabase,
+} from 'rxraft/machine/sqlite'
+import { onTestFinished } from 'vitest'
+import { DRIVER_NAMES, loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
+
+function isPresent(name: DriverName): boolean {
+  try {
+    loadDriver(name)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** The drivers that `SQLITE_DRIVERS` lists, or else libsql and the others that are present. */
+export const drivers =
+  (process.env.SQLITE_DRIVERS?.split(',') as DriverName[] | undefined) ??
+  DRIVER_NAMES.filter((name) => name === 'libsql' || isPresent(name))
+
+export function temporaryPath(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'rxraft-sqlite-'))
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  return join(directory, 'test.db')
+}
+
+export type Command = (db: Database) => unknown
+
+export const entriesOf = <C>(commands: readonly C[]) =>
+  commands.map((command, i) => ({ index: i + 1, term: 1, command }))
+
+export const valueOf = (result: DurableResult<unknown>): unknown =>
+  result.ok ? result.result : result.error
+
+export const TABLE = 'create table t (id integer primary key, v)'
+
+/** Opens a machine whose commands and queries are functions. */
+export async function opened(
+  driver: DriverName,
+  path = temporaryPath(),
+  migrations: Migration[] = [],
+) {
+  const machine = sqlite(path, {
+    driver,
+    migrations,
+    apply: (db, command: Command) => command(db),
+    query: (db, query: (db: ReadonlyDatabase) => unknown) => query(db),
+  })
+  const rows = await machine.open()
+  onTestFinished(async () => machine.close())
+  const transact = async (...commands: (Command | string)[]): Promise<unknown[]> => {
+    const functions = commands.map((command): Command =>
+      typeof command === 'string' ? (db) => db.exec(command) : command,
+    )
+    const results = await machine.apply(entriesOf(functions))
+    await machine.commit([])
+    return results.map(valueOf)
+  }
+  const select = async (sql: string) => await machine.query!((db) => db.all(sql))
+  const ids = async () =>
+    ((await select('select id from t order by id')) as { id: number }[]).map(({ id }) => id)
+  return { machine, path, rows, transact, select, ids }
+}
+
+export async function stageAll(
+  snapshot: DurableSnapshot,
+  target: Pick<DurableMachine<never, unknown>, 'stage'>,
+  chunkBytes = 4099,
+): Promise<void> {
+  for (let at = 0; at < snapshot.size; at += chunkBytes) {
+    await target.stage(await snapshot.read(at, Math.min(chunkBytes, snapshot.size - at)), at)
+  }
+}
