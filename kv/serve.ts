@@ -27,6 +27,7 @@ import { ChangeBuffer } from './changes/changeBuffer.ts'
 import { createApiServer } from './http/apiServer.ts'
 import { MAX_IDEMPOTENCY_KEY_BYTES } from './http/idempotency.ts'
 import { requireExistingData, join, discoverMembers } from './membership/join.ts'
+import { Limits } from './limits/limits.ts'
 import { MAX_KEY_BYTES } from './store/keys.ts'
 import { store } from './store/machine.ts'
 import type { StoreNode } from './store/types.ts'
@@ -89,12 +90,15 @@ const toPeers = (found: readonly MemberInfo[]): Peers =>
 
 function run(options: ServeOptions, peers: Peers): Observable<LogLine> {
   return new Observable((subscriber) => {
+    const limits = new Limits(options)
     const node = raft({
+      ...limits.sizes.node,
+      full$: limits.full$,
       ...nodeOptions(options),
-      storage: file(options.data, fileOptions(options)),
+      storage: file(options.data, { ...limits.sizes.file, ...fileOptions(options) }),
       transport: createTransport(options, peers),
     })
-    const changes = new ChangeBuffer(node)
+    const changes = new ChangeBuffer(node, limits.sizes.changes)
     const clock = new LogClock(node)
     const contacts = new Contacts(node)
     const monitor = new Monitor(node, options.settings)
@@ -107,7 +111,7 @@ function run(options: ServeOptions, peers: Peers): Observable<LogLine> {
     const overview = createOverview(node, options, credentials)
     subscriber.add(overview.start())
     const server = createApi(
-      { node, monitor, contacts, changes, clock, overview },
+      { node, monitor, contacts, changes, clock, overview, limits },
       options,
       security,
       next,
@@ -116,6 +120,7 @@ function run(options: ServeOptions, peers: Peers): Observable<LogLine> {
     subscriber.add(security.notices$.subscribe({ next }))
 
     subscriber.add(logLines(node, contacts.isReachable).subscribe({ next, error, complete }))
+    subscriber.add(limits.watch(node).subscribe({ next, error }))
     subscriber.add(expireKeys(node, clock).subscribe({ error: () => undefined }))
     subscriber.add(writeMembershipMarker(node, options.data).subscribe({ error: () => undefined }))
     subscriber.add(membership(node, options, peers, credentials).subscribe({ next, error }))
@@ -126,7 +131,10 @@ function run(options: ServeOptions, peers: Peers): Observable<LogLine> {
     }
     subscriber.add(publishOwnAddresses(node, own, peers, credentials).subscribe({ next, error }))
     subscriber.add(
-      serveStoreClients(node, changes, server, options, security).subscribe({ next, error }),
+      serveStoreClients(node, changes, server, { ...options, limits }, security).subscribe({
+        next,
+        error,
+      }),
     )
     const stopped$ = (options.stop$ ?? NEVER).pipe(
       take(1),
@@ -141,7 +149,10 @@ function run(options: ServeOptions, peers: Peers): Observable<LogLine> {
 
 /** Creates the HTTP API. The caller makes it listen. */
 function createApi(
-  parts: Pick<ApiServices, 'node' | 'monitor' | 'contacts' | 'changes' | 'clock' | 'overview'>,
+  parts: Pick<
+    ApiServices,
+    'node' | 'monitor' | 'contacts' | 'changes' | 'clock' | 'overview' | 'limits'
+  >,
   options: ServeOptions,
   { identify, changed$, ...security }: HttpSecurity,
   report: (line: LogLine) => void,
@@ -229,10 +240,11 @@ function nodeOptions(options: ServeOptions) {
   }
 }
 
-const fileOptions = ({ id, cluster, segmentSize }: ServeOptions): FileOptions => ({
+const fileOptions = ({ id, cluster, segmentSize, keepSegments }: ServeOptions): FileOptions => ({
   cluster,
   server: id,
   ...(segmentSize !== undefined && { segmentSize }),
+  ...(keepSegments !== undefined && { keepSegments }),
 })
 
 /** Creates the TCP transport. It gets the peer addresses only, and no client addresses. */

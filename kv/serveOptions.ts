@@ -1,10 +1,11 @@
 import type { Observable } from 'rxjs'
 import type { SecurityOptions } from './access/securityOptions.ts'
 import type { Address, Member } from './addresses.ts'
+import type { LimitOptions } from './limits/limits.ts'
 import type { JoinOptions } from './membership/join.ts'
 
 /** Options of one server of the cluster. */
-export interface ServeOptions extends SecurityOptions {
+export interface ServeOptions extends SecurityOptions, LimitOptions {
   readonly id: string
   readonly cluster: string
   /** Directory of the log and of the snapshots. */
@@ -35,6 +36,8 @@ export interface ServeOptions extends SecurityOptions {
   readonly snapshotTailBytes?: number
   /** Size of each log file, in bytes. */
   readonly segmentSize?: number
+  /** Number of old log files to keep. Default: 0. */
+  readonly keepSegments?: number
   /** Maximum number of file descriptors. Default: the limit of the process. */
   readonly maxDescriptors?: number
   /**

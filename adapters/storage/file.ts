@@ -28,6 +28,11 @@ export interface FileOptions {
    */
   readonly segmentSize?: number
   /**
+   * Number of log files to keep after a snapshot has covered them. They move to the subdirectory `kept`, and cost
+   * neither memory nor time at a start. Default: 0.
+   */
+  readonly keepSegments?: number
+  /**
    * Name of the cluster that the server belongs to, as in the options of its transport: 1 to 255 bytes. The
    * storage writes the name into the directory, and errors with `WrongCluster` if the directory has another
    * one. Default: no check.
@@ -81,13 +86,22 @@ const MAX_SEGMENT = 1 << 30
 export function file(directory: string, options: FileOptions = {}): Storage {
   checkNode()
   checkLocks()
-  const { segmentSize = 16 << 20, unsafeNoFsync = false, cluster, server } = options
+  const {
+    segmentSize = 16 << 20,
+    keepSegments = 0,
+    unsafeNoFsync = false,
+    cluster,
+    server,
+  } = options
   if (typeof directory !== 'string' || directory === '') {
     throw new ConfigError('directory', directory, 'a path')
   }
   if (!Number.isInteger(segmentSize) || segmentSize < MIN_SEGMENT || segmentSize > MAX_SEGMENT) {
     const range = `a whole number of bytes from ${MIN_SEGMENT} to ${MAX_SEGMENT}`
     throw new ConfigError('segmentSize', segmentSize, range)
+  }
+  if (!Number.isInteger(keepSegments) || keepSegments < 0) {
+    throw new ConfigError('keepSegments', keepSegments, 'a whole number, at least 0')
   }
   if (typeof unsafeNoFsync !== 'boolean') {
     throw new ConfigError('unsafeNoFsync', unsafeNoFsync, 'true or false')
@@ -99,7 +113,7 @@ export function file(directory: string, options: FileOptions = {}): Storage {
     throw new ConfigError('server', server, "the server's id, such as 'a'")
   }
   const files = unsafeNoFsync ? withoutSync(nodeFileSystem) : nodeFileSystem
-  return fileStorage(files, directory, segmentSize, { cluster, server })
+  return fileStorage(files, directory, segmentSize, { cluster, server, keepSegments })
 }
 
 /** @deprecated Use `recoverCluster`. */

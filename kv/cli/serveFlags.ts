@@ -19,6 +19,7 @@ import {
 } from './optionParsers.ts'
 import { LOG_FORMATS, type LogFlags } from './logger.ts'
 import { LOG_LEVELS } from '../monitoring/logLine.ts'
+import { limitOptions, toLimitOptions, type LimitFlags } from './limitFlags.ts'
 import type { ServeOptions } from '../serveOptions.ts'
 import {
   checkScheme,
@@ -30,7 +31,7 @@ import {
 } from './serveSecurity.ts'
 
 /** Parsed flags, not yet checked against each other. */
-export interface Flags extends LogFlags, SecurityFlags {
+export interface Flags extends LimitFlags, LogFlags, SecurityFlags {
   readonly id: string
   readonly data: string
   readonly listen: Address
@@ -89,6 +90,7 @@ export function serveFlags(): Option[] {
     ).default('rxraft'),
     ...securityOptions(),
     ...tuningOptions(),
+    ...limitOptions(),
     new Option('--log-format <format>', 'format of the lines on standard error')
       .choices(LOG_FORMATS)
       .default('text'),
@@ -200,6 +202,7 @@ export function toServeOptions(flags: Flags, fail: Fail): ServeOptions {
     ...(clients !== undefined && { clients }),
     ...clusterSettings(flags, fail),
     ...toSecurityOptions(flags, fail),
+    ...toLimitOptions(flags, fail),
     ...(electionTimeout !== undefined && { electionTimeout }),
     ...(heartbeat !== undefined && { heartbeat }),
     ...(adaptiveTimeouts !== undefined && { adaptiveTimeouts: { atLeast: adaptiveTimeouts } }),

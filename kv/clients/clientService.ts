@@ -4,6 +4,7 @@ import type { FindMissingRight } from '../access/clientRights.ts'
 import { memberAddressesOf } from '../addresses.ts'
 import { resultCodec } from '../store/codec.ts'
 import type { Change, ChangeBuffer } from '../changes/changeBuffer.ts'
+import type { Limits } from '../limits/limits.ts'
 import { MAX_KEY_BYTES } from '../store/keys.ts'
 import type { Command, Query, Result, StoreNode } from '../store/types.ts'
 import { currentIndex } from '../http/currentStatus.ts'
@@ -30,11 +31,13 @@ export const clientService = (
   changes: ChangeBuffer,
   maxValueBytes: number,
   lackOf: FindMissingRight = () => undefined,
+  limits?: Pick<Limits, 'refusal'>,
 ): ClientService => ({
   addressOf: (id: NodeId, members: Members) => memberAddressesOf(members, id)?.clients,
   checkCommand: (command, from) =>
     findCommandFault(command, maxValueBytes) ??
-    lackOf(from, { role: 'write', keys: String(command[1]) }),
+    lackOf(from, { role: 'write', keys: String(command[1]) }) ??
+    (command[0] === 'put' ? limits?.refusal() : undefined),
   checkQuestion: (query, from) =>
     checkQuestion(query) ?? lackOf(from, { role: 'read', keys: keysOf(query) }),
   checkCommits: (from) => lackOf(from, { role: 'read', keys: '' }),

@@ -15,6 +15,7 @@ import type { ChangeBuffer } from '../changes/changeBuffer.ts'
 import { WEBSOCKET_PATH } from '../http/apiServer.ts'
 import type { StoreNode } from '../store/types.ts'
 import { targetOf } from '../http/requests.ts'
+import type { ApiServices } from '../http/service.ts'
 import type { ServeOptions } from '../serveOptions.ts'
 
 type StoreClientsOptions = Pick<
@@ -27,7 +28,8 @@ type StoreClientsOptions = Pick<
   | 'maxValueBytes'
   | 'origins'
   | 'tls'
->
+> &
+  Pick<ApiServices, 'limits'>
 
 /**
  * Serves clients of `rxraft/kv`: over TCP if the options name a port, and over WebSockets on the
@@ -48,7 +50,7 @@ export function serveStoreClients(
   const { checkRequest, end$ } = admission(guard, isGuarded, entrance.changed$)
   const port = {
     cluster,
-    ...clientService(node, changes, maxValueBytes, missingRightBy(identify)),
+    ...clientService(node, changes, maxValueBytes, missingRightBy(identify), options.limits),
     ...(options.maxDescriptors !== undefined && { maxDescriptors: options.maxDescriptors }),
   }
   const web$ = serveWebSockets(node, {

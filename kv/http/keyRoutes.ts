@@ -26,6 +26,8 @@ export async function put(service: ApiServices, call: RequestContext): Promise<H
   const condition = conditionOf(call.request)
   const seconds = integerParam(call.params.get('ttl'), 'ttl', 1, MAX_TTL)
   const value = await call.body.read(service.maxValueBytes)
+  const refusal = service.limits?.refusal()
+  if (refusal !== undefined) throw refusal
   if (seconds === undefined) return write(service, call, ['put', key, value, condition])
   const now = currentStatus(service.node)
   // Let the leader set the time. The clock of a follower may be behind, and the key would expire

@@ -71,7 +71,9 @@ export function replyTo(error: unknown, hasIdempotencyKey = false): HttpReply {
   if (outcome === 'unknown') return unknownOutcome(code, message, fields, hasIdempotencyKey)
   if (error instanceof CommandTooLarge) return problem(413, code, message, { fields })
   if (CONFLICTS.includes(reason)) return problem(409, code, message, { fields })
-  if (error instanceof NoSpace) return problem(507, code, message, { fields, headers: RETRY_AFTER })
+  if (error instanceof NoSpace || code === 'over-limit') {
+    return problem(507, code, message, { fields, headers: RETRY_AFTER })
+  }
   if (retryable || code === 'stopped' || error instanceof NoState) {
     return problem(503, code, message, { fields, headers: RETRY_AFTER })
   }

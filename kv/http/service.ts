@@ -6,6 +6,7 @@ import type { Guard } from '../access/guard.ts'
 import type { MemberAddresses } from '../addresses.ts'
 import type { RequestContext } from './requestContext.ts'
 import type { LogClock } from '../store/clock.ts'
+import type { Limits } from '../limits/limits.ts'
 import type { Forwarder } from './forwarding.ts'
 import type { Contacts } from '../monitoring/contacts.ts'
 import type { Monitor } from '../monitoring/monitor.ts'
@@ -46,6 +47,8 @@ export interface ApiServices {
   /** The last 15 minutes of this server, and of all servers. Default: `/overview` is unknown. */
   readonly overview?: OverviewStreams
   readonly clock: Pick<LogClock, 'now'>
+  /** Memory and disk space. Default: no limits. */
+  readonly limits?: Pick<Limits, 'usage' | 'refusal'>
   /** Maximum size of a value, in bytes. */
   readonly maxValueBytes: number
   /**

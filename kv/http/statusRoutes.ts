@@ -20,6 +20,7 @@ export async function status(service: ApiServices): Promise<HttpReply> {
     identity: confirmedId(identity) ?? null,
     members: listedMembers(members),
     ...(await diagnosisOf(service, known)),
+    limits: service.limits?.usage(),
     ...(access && { access }),
   })
 }

@@ -70,5 +70,5 @@ const LEVELS: Readonly<Partial<Record<LogLevel, readonly string[]>>> = {
     'unknown-variable',
     'wrong-tokens',
   ],
-  error: ['failed', 'no-descriptor', 'no-space', 'other-cluster'],
+  error: ['failed', 'no-descriptor', 'no-space', 'other-cluster', 'over-limit'],
 }

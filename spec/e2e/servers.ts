@@ -81,6 +81,8 @@ export class Servers {
       descriptors?: number
       /** Program of another version. Default: this version. */
       program?: string
+      /** Flags of Node.js itself. */
+      nodeFlags?: readonly string[]
     } = {},
   ): Server {
     const { args = [], data = join(this.data, id), contact, program = cli } = options
@@ -95,7 +97,7 @@ export class Servers {
     const child = spawn(
       'sh',
       // prettier-ignore
-      ['-c', `${limit}exec "$0" "$@"`, process.execPath, program, 'serve', '--id', id, '--data', data,
+      ['-c', `${limit}exec "$0" "$@"`, process.execPath, ...(options.nodeFlags ?? []), program, 'serve', '--id', id, '--data', data,
         '--listen', `127.0.0.1:${listen}`, '--http', `127.0.0.1:${http}`, ...members, ...args],
       { stdio: ['ignore', 'pipe', 'pipe'] },
     )

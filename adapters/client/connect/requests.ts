@@ -5,7 +5,7 @@ import type { Index, Term } from '../../../lib/types.ts'
 import type { Deadlines, DeadlineObserver } from '../../../operators/engine/deadlines.ts'
 import type { Consistency } from '../../../operators/engine/node.ts'
 import { CONSISTENCY, REQUEST } from '../protocol/codes.ts'
-import { ResultLost } from '../protocol/errors.ts'
+import { ResultLost, ServerError } from '../protocol/errors.ts'
 import type { FrameWriter } from '../protocol/frameWriter.ts'
 import type { RequestHandler } from './serverConnection.ts'
 import type { ClientSession } from './session.ts'
@@ -161,7 +161,9 @@ export class PendingProposal<R> implements PendingRequest {
     if (error.outcome === 'unknown') this.#isInDoubt = true
     else this.refusal = error
     if (error.retryable || error.outcome === 'unknown') return true
-    this.#finish(error)
+    // A server that refuses this attempt says nothing about an earlier one.
+    const isInDoubt = this.#isInDoubt && error instanceof ServerError
+    this.#finish(isInDoubt ? new ServerError(error.kind, error.message, 'unknown', false) : error)
     return false
   }
 

@@ -33,8 +33,9 @@ export interface ClientHandlerOptions<C, Q, R = unknown> {
   /**
    * Returns why a client may not propose a command, or `undefined` if it may. `from` is the HTTP request that
    * opened the client's WebSocket; over TCP there is none. Default: every command is allowed.
+   * The client gets a text as `InvalidRequest`, and an error of your own as `ServerError`.
    */
-  readonly checkCommand?: (command: C, from?: IncomingMessage) => string | undefined
+  readonly checkCommand?: (command: C, from?: IncomingMessage) => string | RaftError | undefined
   /**
    * Returns the events of a topic, which clients ask for with `watch(what)`. The field `from` of the source
    * is the index at which a client begins that wants new events only. A client gets the errors that this
@@ -231,6 +232,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R> {
       // A command that cannot be decoded must never reach the log.
       command = this.node.codec.decode(encoded)
       const fault = this.options.checkCommand?.(command, this.from)
+      if (fault instanceof RaftError) return void this.failed(id, fault)
       if (fault !== undefined) throw new InvalidRequest(fault)
     } catch (error) {
       return this.#fail(

@@ -11,16 +11,18 @@ import { makeDirectory, openLog, type OpenLog, type Owner } from './log/open.ts'
 import { SnapshotStore, type SnapshotStoreObserver } from './snapshots/snapshotStore.ts'
 import { LogWriter, type LogWriterObserver } from './log/logWriter.ts'
 
+type Options = Owner & { readonly keepSegments?: number }
+
 /** The file storage on any file system. */
 export function fileStorage(
   files: FileSystem,
   directory: string,
   segmentSize: number,
-  owner: Owner = {},
+  options: Options = {},
 ): Storage {
   return (request$) =>
     new Observable((subscriber) => {
-      const storageRun = new FileStorageRun(files, directory, segmentSize, owner, subscriber)
+      const storageRun = new FileStorageRun(files, directory, segmentSize, options, subscriber)
       subscriber.add(
         request$.subscribe({
           next: (request) => storageRun.handle(request),
@@ -45,7 +47,7 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
     files: FileSystem,
     private readonly directory: string,
     private readonly segmentSize: number,
-    private readonly owner: Owner,
+    private readonly options: Options,
     private readonly subscriber: Subscriber<DiskEvent>,
   ) {
     this.#files = waitForDescriptors(files, (isWaiting) =>
@@ -67,7 +69,7 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
     try {
       const log = await this.#open(unsubscribed)
       if (log === undefined) return
-      const writer = new LogWriter(files, this.segmentSize, log, this)
+      const writer = new LogWriter(files, this.segmentSize, log, this, this.options.keepSegments)
       const snapshots = new SnapshotStore(files, log, this)
       this.#start(log, writer, snapshots)
       await unsubscribed
@@ -79,13 +81,13 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
 
   /** Opening rewrites the last segment. On a full disk it waits for space, until the node unsubscribes. */
   async #open(unsubscribed: Promise<void>): Promise<OpenLog | undefined> {
-    const { directory, segmentSize, owner, subscriber } = this
+    const { directory, segmentSize, options, subscriber } = this
     const files = this.#files
     if (subscriber.closed) return undefined
     const space = new DiskSpace(from(unsubscribed), (isShort) =>
       subscriber.next(spaceNotice(directory, isShort)),
     )
-    return space.wait(() => openLog(files, directory, segmentSize, owner))
+    return space.wait(() => openLog(files, directory, segmentSize, options))
   }
 
   handle(request: DiskRequest): void {

@@ -76,6 +76,7 @@ export class LogWriter {
     private readonly segmentSize: number,
     log: OpenLog,
     private readonly observer: LogWriterObserver,
+    keepSegments = 0,
   ) {
     this.#state = log.state
     this.#directory = log.directory
@@ -86,7 +87,8 @@ export class LogWriter {
     this.#buffer = new PageWriter(log.content)
     this.#space = new DiskSpace(this.#closing$, (isShort) => observer.onSpaceChange(isShort))
     this.#nextSegment = this.#preallocateNext()
-    this.#compactor = new SegmentCompactor(files, log, this.#space, (error) => this.#fail(error))
+    const fail = (error: unknown): void => this.#fail(error)
+    this.#compactor = new SegmentCompactor(files, log, this.#space, fail, keepSegments)
   }
 
   /** Whether all saves are durable and the observer knows. */

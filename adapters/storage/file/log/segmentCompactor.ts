@@ -1,11 +1,10 @@
-import { join } from 'node:path'
 import { lastIndexOf } from '../../../../lib/batch.ts'
 import type { Save } from '../../../../lib/storage.ts'
 import type { Index } from '../../../../lib/types.ts'
 import type { DiskSpace } from '../diskSpace.ts'
-import { removeIfThere, syncDirectory, type FileSystem } from '../filesystem.ts'
+import { syncDirectory, type FileSystem } from '../filesystem.ts'
 import type { OpenLog } from './open.ts'
-import { segmentName } from './segment.ts'
+import { retireSegment } from './keptSegments.ts'
 
 /** A segment with records, and its highest index that may still be needed. */
 interface ClosedSegment {
@@ -31,6 +30,7 @@ export class SegmentCompactor {
     private readonly log: Pick<OpenLog, 'directory' | 'segments' | 'snapshot'>,
     private readonly space: DiskSpace,
     private readonly onError: (error: unknown) => void,
+    private readonly keep = 0,
   ) {
     this.#segments = log.segments
       .filter(({ records }) => records > 0)
@@ -71,8 +71,8 @@ export class SegmentCompactor {
     const segments = this.#segments
     this.#isRemoving = true
     while (!this.#isStopped && segments.length > 1 && segments[0]!.lastIndex < this.#before) {
-      const file = join(log.directory, segmentName(segments[0]!.number))
-      await this.space.wait(() => removeIfThere(files, file))
+      const { number } = segments[0]!
+      await this.space.wait(() => retireSegment(files, log.directory, number, this.keep))
       await this.space.wait(() => syncDirectory(files, log.directory))
       segments.shift()
     }

@@ -1,0 +1,29 @@
+import { join } from 'node:path'
+import { isFull, removeIfThere, type FileSystem } from '../filesystem.ts'
+import { segmentName, segmentNumbers } from './segment.ts'
+
+/** Subdirectory for segments that a snapshot covers. No start reads them. */
+export const KEPT = 'kept'
+
+/** Takes a segment out of the log. The newest `keep` of such segments stay in a subdirectory. */
+export async function retireSegment(
+  files: FileSystem,
+  directory: string,
+  number: number,
+  keep: number,
+): Promise<void> {
+  const file = join(directory, segmentName(number))
+  if (keep === 0) return removeIfThere(files, file)
+  const kept = join(directory, KEPT)
+  try {
+    await files.makeDirectory(kept)
+    for (const old of segmentNumbers(await files.list(kept))) {
+      if (old <= number - keep) await removeIfThere(files, join(kept, segmentName(old)))
+    }
+    await files.rename(file, join(kept, segmentName(number)))
+  } catch (error) {
+    // The log matters more than its history: the disk is full, or an operator has just deleted the subdirectory.
+    if (!isFull(error) && (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    await removeIfThere(files, file)
+  }
+}

@@ -1,0 +1,135 @@
+import { RaftError, type NodeId } from 'rxraft'
+import {
+  BehaviorSubject,
+  catchError,
+  combineLatest,
+  distinctUntilChanged,
+  EMPTY,
+  exhaustMap,
+  filter,
+  ignoreElements,
+  map,
+  merge,
+  of,
+  skipWhile,
+  switchMap,
+  tap,
+  timeInterval,
+  timer,
+  type Observable,
+} from 'rxjs'
+import type { LogLine } from '../monitoring/logLine.ts'
+import { formatBytes, formatList } from '../overview/view/format.ts'
+import type { StoreNode } from '../store/types.ts'
+import { watchDisk } from './disk.ts'
+import { memoryLimits, watchMemory, type Memory } from './memory.ts'
+import { sizesWithin, type Sizes } from './sizes.ts'
+import { usageOf, type Usage } from './usage.ts'
+
+export interface LimitOptions {
+  /** Bytes of heap and buffers from which puts are refused. Default: 45 % of the host's or container's memory. */
+  readonly maxMemory?: number
+  /** Bytes of log and snapshot from which puts are refused. Default: no limit. */
+  readonly maxDisk?: number
+}
+
+/** What a server uses of its limits. `disk` is `null` if it has no limit. */
+export interface LimitUsage {
+  readonly memory: Usage
+  readonly disk: Usage | null
+}
+
+/** A server has reached a limit. Not retryable: a client that repeats a put would delay its own deletes. */
+export class OverLimit extends RaftError {
+  readonly code = 'over-limit'
+}
+
+/** From this share of a limit on, a server compacts its log early. */
+const NEARLY_FULL = 0.9
+
+/** Keeps a server from running out of memory or disk space. */
+export class Limits {
+  readonly sizes: Sizes
+  /** For the option of the node, which reports it to the leader. */
+  readonly full$: Observable<boolean>
+
+  readonly #memory: Memory
+  readonly #usage$: BehaviorSubject<LimitUsage>
+  /** The full servers, while this one leads. */
+  #full: readonly NodeId[] = []
+
+  constructor(
+    private readonly options: LimitOptions & { readonly id: NodeId; readonly data: string },
+  ) {
+    this.#memory = memoryLimits(options.maxMemory)
+    this.sizes = sizesWithin(this.#memory, options.maxDisk)
+    const memory = usageOf(0, this.#memory.total, false)
+    this.#usage$ = new BehaviorSubject<LimitUsage>({ memory, disk: null })
+    this.full$ = this.#usage$.pipe(
+      map(({ memory, disk }) => memory.isFull || disk?.isFull === true),
+      distinctUntilChanged(),
+    )
+  }
+
+  /** The latest measurement. */
+  usage(): LimitUsage {
+    return this.#usage$.value
+  }
+
+  /** The error for a command that needs more space, if this server leads and any server is full. */
+  refusal(): OverLimit | undefined {
+    if (this.#full.length === 0) return undefined
+    const reasons = this.#full.map((id) =>
+      id === this.options.id ? this.#reason() : `${id} is at its limit of memory or disk space`,
+    )
+    return new OverLimit(`${formatList(reasons)}: delete keys, or raise the limit`)
+  }
+
+  /** Measures while it is subscribed to. Emits when this server becomes full, and has space again. */
+  watch(node: Pick<StoreNode, 'status$' | 'snapshot'>): Observable<LogLine> {
+    const { data, maxDisk } = this.options
+    const measured$ = combineLatest({
+      memory: watchMemory(this.#memory),
+      disk: maxDisk === undefined ? of(null) : watchDisk(data, maxDisk),
+    }).pipe(tap((usage) => this.#usage$.next(usage)))
+    const reported$ = node.status$.pipe(
+      tap(({ role, full }) => (this.#full = role === 'leader' ? full : [])),
+      catchError(() => EMPTY),
+    )
+    const compacted$ = this.#usage$.pipe(
+      filter(({ memory, disk }) => isNearlyFull(memory) || isNearlyFull(disk)),
+      exhaustMap(() => compact(node)),
+    )
+    const changed$ = this.full$.pipe(
+      skipWhile((isFull) => !isFull),
+      map((isFull) => ({
+        code: isFull ? 'over-limit' : 'below-limit',
+        message: isFull
+          ? `${this.#reason()}: puts are refused until you delete keys or raise the limit`
+          : 'below its limits again',
+      })),
+    )
+    return merge(changed$, merge(measured$, reported$, compacted$).pipe(ignoreElements()))
+  }
+
+  #reason(): string {
+    const { memory, disk } = this.usage()
+    const [{ limit }, kind] = disk?.isFull
+      ? [disk, 'disk space (--max-disk)']
+      : memory.limit === this.#memory.total
+        ? [memory, 'memory (--max-memory)']
+        : [memory, "heap (45 % of Node.js's --max-old-space-size)"]
+    return `${this.options.id} is at its limit of ${formatBytes(limit)} of ${kind}`
+  }
+}
+
+const isNearlyFull = (usage: Usage | null): boolean =>
+  usage !== null && usage.used >= NEARLY_FULL * usage.limit
+
+/** Only a snapshot frees the log and the disk space of deleted keys. Rests afterwards, four times as long. */
+const compact = (node: Pick<StoreNode, 'snapshot'>): Observable<unknown> =>
+  node.snapshot().pipe(
+    catchError(() => of(0)),
+    timeInterval(),
+    switchMap(({ interval }) => timer(Math.max(500, 4 * interval))),
+  )

@@ -1,0 +1,38 @@
+import type { Memory } from './memory.ts'
+
+const MIB = 2 ** 20
+
+/** Defaults for the log and the changes. A part is left out where its usual default fits. */
+export interface Sizes {
+  readonly node: {
+    readonly snapshotEntries?: number
+    readonly snapshotBytes?: number
+    readonly snapshotTailBytes?: number
+    readonly maxUncommittedBytes?: number
+  }
+  readonly file: { readonly segmentSize?: number }
+  readonly changes: { readonly changes?: number; readonly bytes?: number }
+}
+
+/** Shrinks what a server keeps besides its keys. Under a small limit, that alone would fill it for good. */
+export function sizesWithin({ heap, total }: Memory, maxDisk = Infinity): Sizes {
+  const memory = Math.min(heap, total)
+  const space = Math.min(total, maxDisk)
+  return {
+    node: {
+      // An entry in a batch of its own takes about 250 bytes of the heap.
+      ...below('snapshotEntries', memory / 800, 1_000_000),
+      ...below('snapshotBytes', space / 8, 64 * MIB),
+      ...below('snapshotTailBytes', Math.min(memory, space) / 48, 16 * MIB),
+      ...below('maxUncommittedBytes', space / 8, 64 * MIB),
+    },
+    file: below('segmentSize', space / 32, 16 * MIB),
+    changes: {
+      ...below('changes', memory / 5_000, 100_000),
+      ...below('bytes', total / 16, 64 * MIB),
+    },
+  }
+}
+
+const below = <Name extends string>(name: Name, size: number, usual: number) =>
+  (size < usual ? { [name]: Math.floor(size) } : {}) as Partial<Record<Name, number>>

@@ -1,0 +1,103 @@
+import { firstValueFrom } from 'rxjs'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { freePorts } from '../../bench/harness/ports.ts'
+import { connect, type StoreClient } from '../../kv/connect.ts'
+import type { LimitUsage } from '../../kv/limits/limits.ts'
+import { ask, containing } from '../kv/support.ts'
+import { eventually } from '../support/eventually.ts'
+import { Servers, type Server } from './servers.ts'
+
+let servers: Servers
+
+beforeEach(async () => {
+  servers = await Servers.create()
+})
+afterEach(() => servers.close())
+
+const put = ({ http }: Server, key: string, body: string | Uint8Array = 'x') =>
+  ask(http, `/kv/${key}`, { method: 'PUT', body })
+
+const limitsOf = async ({ http }: Server) =>
+  (await ask(http, '/status')).json['limits'] as LimitUsage
+
+const whenPutGets = (server: Server, status: number) =>
+  eventually(
+    async () => (await put(server, 'probe')).status === status || undefined,
+    `status ${status}`,
+  )
+
+const range = (from: number, length: number): string[] =>
+  Array.from({ length }, (_, i) => `key-${from + i}`)
+
+/** Puts keys as fast as the server accepts them. Resolves with their number, and the first error. */
+async function fill(store: StoreClient, value: Uint8Array, step: number) {
+  for (let count = 0; count < 1_000 * step; count += step) {
+    const puts = range(count, step).map((key) => firstValueFrom(store.put(key, value)))
+    const failed = (await Promise.allSettled(puts)).find((it) => it.status === 'rejected')
+    if (failed !== undefined) return { count, error: failed.reason as unknown }
+  }
+  throw new Error('the server refused nothing')
+}
+
+test.each([
+  {
+    limit: '--max-old-space-size',
+    nodeFlags: ['--max-old-space-size=100'],
+    flags: [],
+    bytes: 64,
+    step: 1_000,
+  },
+  { limit: '--max-memory', nodeFlags: [], flags: ['--max-memory', '64MB'], bytes: 50_000, step: 4 },
+])(
+  'a server at the limit of $limit refuses puts, starts again, and goes on after deletes',
+  { timeout: 120_000 },
+  async ({ limit, nodeFlags, flags, bytes, step }) => {
+    const address = `127.0.0.1:${(await freePorts(1))[0]}`
+    const options = { founders: ['a'], nodeFlags, args: ['--clients', address, ...flags] }
+    const first = servers.start('a', options)
+    await servers.leader()
+    const store = connect({ servers: [address], timeout: 30_000 })
+    onTestFinished(() => store.close())
+
+    const { count, error } = await fill(store, new Uint8Array(bytes), step)
+    expect(error).toMatchObject({ kind: 'over-limit', outcome: 'none', message: containing(limit) })
+    expect(first.output()).not.toContain('ExperimentalWarning')
+
+    await servers.stop('a', 'SIGKILL')
+    const second = servers.start('a', options)
+    expect((await firstValueFrom(store.get(`key-${count - 1}`)))?.value).toHaveLength(bytes)
+    for (let from = 0; from < 0.8 * count; from += step) {
+      await Promise.all(range(from, step).map((key) => firstValueFrom(store.delete(key))))
+    }
+    await whenPutGets(second, 200)
+  },
+)
+
+test(
+  'a follower at --max-disk stops puts in the whole cluster until keys are deleted',
+  { timeout: 120_000 },
+  async () => {
+    const leader = servers.start('a', { founders: ['a'] })
+    await servers.leader()
+    const keys = range(0, 66)
+    for (const key of keys) await put(leader, key, new Uint8Array(1_000_000))
+    const small = servers.start('b', {
+      contact: leader.http,
+      args: ['--learner', '--max-disk', '64MB'],
+    })
+
+    await whenPutGets(leader, 507)
+    expect(await put(small, 'more')).toMatchObject({
+      status: 507,
+      json: { error: 'over-limit', outcome: 'none', message: containing('b is at its limit') },
+    })
+    expect((await limitsOf(small)).disk).toMatchObject({ limit: 64_000_000, isFull: true })
+    expect((await ask(leader.http, '/status')).json['full']).toEqual(['b'])
+    expect(small.output()).toContain('of disk space (--max-disk)')
+
+    for (const key of keys) {
+      expect((await ask(small.http, `/kv/${key}`, { method: 'DELETE' })).status).toBe(200)
+    }
+    await whenPutGets(small, 200)
+  },
+)
