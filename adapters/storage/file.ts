@@ -18,6 +18,7 @@ export type {
   Problem,
   Verification,
 } from './file/inspection.ts'
+export { readEntries, type StoredBatch } from './file/readEntries.ts'
 export { recoverCluster, type RecoverClusterOptions, type RecoverClusterResult }
 
 /** Options of {@link file}. */

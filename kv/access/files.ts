@@ -7,9 +7,11 @@ export function readText(path: string): string {
 
 /** Decodes UTF-8, and UTF-16 with a byte order mark, which the `>` of PowerShell writes. */
 export function textIn(bytes: Uint8Array): string {
-  const encoding = UTF_16.find(([first, second]) => bytes[0] === first && bytes[1] === second)?.[2]
-  return new TextDecoder(encoding ?? 'utf-8').decode(bytes)
+  return new TextDecoder(encodingOf(bytes)).decode(bytes)
 }
+
+export const encodingOf = (start: Uint8Array): string =>
+  UTF_16.find(([first, second]) => start[0] === first && start[1] === second)?.[2] ?? 'utf-8'
 
 const UTF_16 = [
   [0xff, 0xfe, 'utf-16le'],

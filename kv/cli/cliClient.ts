@@ -54,7 +54,7 @@ export async function request(
  */
 export function print<T>(
   io: Io,
-  { json }: ClientCommandOptions,
+  { json }: Pick<ClientCommandOptions, 'json'>,
   value: T,
   human: (value: T) => string,
 ): void {

@@ -1,6 +1,8 @@
 /** Input and output of a command. */
 export interface Io {
   readonly out: (text: string | Uint8Array) => void
+  /** Resolves when `out` has passed everything on. Default: it does so at once. */
+  readonly drained?: () => Promise<void>
   readonly err: (text: string) => void
   /** Whether `out` is a terminal. */
   readonly isTerminal: boolean
@@ -24,6 +26,7 @@ const UNREAD_BYTES = 1024 * 1024
 /** Input and output of this process. */
 export const processIo: Io = {
   out: (text) => void process.stdout.write(text),
+  drained: () => new Promise((resolve) => process.stdout.write('', () => resolve())),
   err: (text) => {
     if (process.stderr.writableLength < UNREAD_BYTES) process.stderr.write(text)
   },

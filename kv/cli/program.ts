@@ -7,6 +7,10 @@ import { addDemoCommand } from './demoCommand.ts'
 import { reportError } from './reportError.ts'
 import { addInspectCommand } from './inspectCommand.ts'
 import { EXIT_OK, type Io } from './io.ts'
+import { addBackupCommands } from './backupCommands.ts'
+import { addExportCommands } from './exportCommands.ts'
+import { addLogCommand } from './logCommand.ts'
+import { addPromoteCommand } from './promoteCommand.ts'
 import { addRecoverCommand } from './recoverCommand.ts'
 import { addServeCommand } from './serveCommand.ts'
 import { addStatusCommand } from './statusCommand.ts'
@@ -39,7 +43,11 @@ export async function run(args: readonly string[], io: Io, file: string): Promis
   addDemoCommand(program, io, file)
   addInspectCommand(program, io, exit)
   addVerifyCommand(program, io, exit)
+  addLogCommand(program, io)
+  addBackupCommands(program, io)
+  addExportCommands(program, io)
   addRecoverCommand(program, io)
+  addPromoteCommand(program, io)
   addTokenCommand(program, io)
   try {
     await program.parseAsync(args, { from: 'user' })

@@ -1,16 +1,22 @@
+import { statSync } from 'node:fs'
 import type { Command } from 'commander'
 import { verify, type Problem, type Verification } from 'rxraft/storage/file'
+import { verifyBackup } from './backupCommands.ts'
 import { EXIT_FAILED, type Io } from './io.ts'
 
 export function addVerifyCommand(program: Command, io: Io, exit: (status: number) => void): void {
   program
     .command('verify <directory>')
-    .description('check all checksums in the directory of a server; changes nothing')
+    .description(
+      'check all checksums in the directory of a server, or in a backup; changes nothing',
+    )
     .option('--json', 'print JSON')
-    .action(async (directory: string, { json }: { readonly json?: true }) => {
+    .action(async (directory: string, flags: { readonly json?: true }) => {
+      if (directory === '-' || !statSync(directory).isDirectory())
+        return verifyBackup(directory, flags, io)
       const verification = await verify(directory)
       const { inspection, problems } = verification
-      if (json) io.out(`${JSON.stringify(verification)}\n`)
+      if (flags.json) io.out(`${JSON.stringify(verification)}\n`)
       else if (problems.length === 0) io.out(`${summary(directory, verification)}\n`)
       else for (const problem of problems) io.err(`${formatProblem(problem)}\n`)
       if (problems.length > 0 || inspection?.logId === undefined) exit(EXIT_FAILED)

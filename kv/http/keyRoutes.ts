@@ -16,7 +16,7 @@ import { encodeValue } from './values.ts'
 const LIST_BYTES = 4 * 1024 * 1024
 
 /** Maximum time to live, in seconds: ten years. */
-const MAX_TTL = 315_360_000
+export const MAX_TTL = 315_360_000
 
 export async function put(service: ApiServices, call: RequestContext): Promise<HttpReply> {
   const key = keyOf(call.rest)

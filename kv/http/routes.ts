@@ -1,4 +1,5 @@
 import { clusterOverview, ownReports } from '../overview/routes.ts'
+import { backup } from './backupRoute.ts'
 import { listKeys, put, read, remove } from './keyRoutes.ts'
 import { changeMembers, listMembers, removeMember, transfer } from './memberRoutes.ts'
 import { page, pageFile, PAGE_PATH } from './pageRoutes.ts'
@@ -17,6 +18,7 @@ const routes = new Map<string, Route>([
   ['/members', route({ GET: listMembers, POST: changeMembers })],
   ['/transfer', route({ POST: transfer })],
   ['/snapshot', route({ POST: takeSnapshot })],
+  ['/backup', route({ GET: backup })],
   ['/status', route({ GET: status })],
   ['/access', route({ GET: access })],
   ['/overview', route({ GET: clusterOverview })],

@@ -1,4 +1,4 @@
-import { request, type IncomingHttpHeaders, type IncomingMessage } from 'node:http'
+import { request, type Agent, type IncomingHttpHeaders, type IncomingMessage } from 'node:http'
 import { request as requestSecurely } from 'node:https'
 import { buffer } from 'node:stream/consumers'
 import { messageOf } from 'rxraft'
@@ -16,6 +16,12 @@ export interface HttpRequest {
    * `text/event-stream`.
    */
   readonly onEvent?: (event: ServerSentEvent) => void
+  /** Reads the body of a response with status 200 as it arrives. Its errors end the request for good. */
+  readonly readBody?: (body: IncomingMessage) => Promise<void>
+  /** Whether it does no harm if the write takes effect twice. Default: only with an idempotency key. */
+  readonly isRepeatable?: boolean
+  /** Connections to use again, for repeatable requests. Default: a new connection. */
+  readonly agents?: Readonly<Record<'http' | 'https', Agent>>
   /** Aborts the request. */
   readonly signal?: AbortSignal
 }
@@ -57,6 +63,10 @@ export async function send(
 ): Promise<HttpResponse> {
   const response = await open(server, httpRequest, timeout, credentials)
   const { statusCode = 0, headers } = response
+  if (statusCode === 200 && httpRequest.readBody !== undefined) {
+    await httpRequest.readBody(response).finally(() => response.destroy())
+    return { server, status: statusCode, headers, body: Buffer.alloc(0) }
+  }
   try {
     const isEventStream = headers['content-type'] === 'text/event-stream'
     if (isEventStream) return { server, headers, ...(await finalEvent(response, httpRequest)) }
@@ -107,13 +117,16 @@ export function open(
       method,
       path,
       headers,
-      agent: false,
+      agent: httpRequest.agents?.[isSecure ? 'https' : 'http'] ?? false,
       timeout,
       ...tlsOptionsFor(shown),
       ...(signal !== undefined && { signal }),
     }
     const outgoing = begin(server, options)
-    outgoing.on('socket', (socket) => socket.once(ready, () => (isSent = true)))
+    outgoing.on('socket', (socket) => {
+      if (outgoing.reusedSocket) isSent = true
+      else socket.once(ready, () => (isSent = true))
+    })
     outgoing.on('timeout', () => outgoing.destroy(new Error(`no data for ${timeout} ms`)))
     outgoing.on('error', (error) => reject(connectionError(server, httpRequest, error, isSent)))
     outgoing.on('response', resolve)

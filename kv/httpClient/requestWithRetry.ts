@@ -23,7 +23,7 @@ const PAUSE = 200
 /**
  * Asks one server after the other until one gives a final response. If there is no leader, tries
  * again for `retryFor` ms, then resolves with the last response.
- * A write that a server may have received is sent again only if it has an idempotency key. If its
+ * A write that a server may have received is sent again only if it is repeatable. If its
  * outcome is still unknown in the end, the result says so, whatever other servers responded.
  */
 export async function requestWithRetry(
@@ -31,7 +31,7 @@ export async function requestWithRetry(
   options: RequestOptions,
 ): Promise<HttpResponse> {
   const { retryFor = 5_000, timeout = 10_000, credentials } = options
-  const hasIdempotencyKey = request.headers?.['idempotency-key'] !== undefined
+  const { isRepeatable = request.headers?.['idempotency-key'] !== undefined } = request
   const deadline = performance.now() + retryFor
   let unknown: HttpResponse | ClientError | undefined
   for (;;) {
@@ -40,7 +40,7 @@ export async function requestWithRetry(
       const outcome = await sendFollowingRedirects(server, request, timeout, credentials).catch(
         toClientError,
       )
-      if (hasIdempotencyKey && isUnknown(outcome)) unknown = outcome
+      if (isRepeatable && isUnknown(outcome)) unknown = outcome
       else if (!isRetryable(outcome)) return unwrap(outcome)
       outcomes.push(outcome)
     }

@@ -125,7 +125,7 @@ const isLocal = (addresses: MemberAddresses): boolean =>
 const hostsOf = (addresses: MemberAddresses): string[] =>
   socketsOf(addresses).map(({ host }) => host)
 
-const socketsOf = ({ peer, http }: MemberAddresses): [peer: Address, http: Address] => [
+export const socketsOf = ({ peer, http }: MemberAddresses): [peer: Address, http: Address] => [
   parseAddress(peer),
   parseAddress(http.replace(/^https?:\/\//, '')),
 ]

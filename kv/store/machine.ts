@@ -141,7 +141,8 @@ function holds(condition: Condition, current: Entry | undefined): boolean {
 /** A decoded value is a view of the log's memory, and would keep it from being freed. */
 const copy = (value: Uint8Array): Uint8Array => new Uint8Array(value)
 
-function query({ entries, deadlines, index, now }: Store, storeQuery: Query): QueryResult {
+function query(state: Store, storeQuery: Query): QueryResult {
+  const { entries, deadlines, index, now } = state
   switch (storeQuery.type) {
     case 'clock': {
       const [first] = ascend(deadlines)
@@ -152,6 +153,8 @@ function query({ entries, deadlines, index, now }: Store, storeQuery: Query): Qu
       const items = entry === undefined ? [] : [{ key: storeQuery.key, ...entry }]
       return { items, more: false, index, now }
     }
+    case 'backup':
+      return { items: [], more: false, index, now, pieces: snapshotPieces(state) }
     case 'list':
       return { ...list(entries, storeQuery), index, now }
   }

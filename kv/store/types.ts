@@ -53,7 +53,10 @@ export type Result =
     }
 
 export type Query =
-  { readonly type: 'get'; readonly key: string } | List | { readonly type: 'clock' }
+  | { readonly type: 'get'; readonly key: string }
+  | List
+  | { readonly type: 'clock' }
+  | { readonly type: 'backup' }
 
 /** Lists keys with a prefix, ordered by their UTF-8 bytes. */
 export interface List {
@@ -84,6 +87,8 @@ export interface QueryResult {
   readonly now: number
   /** Answer to `clock`: when the next key expires. `undefined` if no key has a TTL. */
   readonly next?: number | undefined
+  /** Answer to `backup`: the whole state, as the pieces of a snapshot. */
+  readonly pieces?: Iterable<unknown>
 }
 
 export type StoreNode = RaftNode<Command, Result, Query, QueryResult>

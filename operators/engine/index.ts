@@ -65,3 +65,4 @@ export type {
 } from './node.ts'
 export type { RaftOptions } from './options.ts'
 export { raft, raft$ } from './raft.ts'
+export { restoreCluster, type RestoreClusterOptions } from './restoreCluster.ts'

@@ -61,6 +61,7 @@ describe('docs/reference/options.md', () => {
     MetricsOptions: 'Methods of a node',
     RecoverClusterOptions: '`file()`',
     SqliteOptions: '`sqlite()`',
+    RestoreClusterOptions: '`file()`',
     TcpOptions: '`tcp()`',
     ConnectOptions: '`connect()`',
     WriteOptions: '`connect()`',

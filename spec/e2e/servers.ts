@@ -194,3 +194,15 @@ export async function statusOf(server: Server): Promise<Status | undefined> {
     return undefined
   }
 }
+
+/** Waits until the server has a leader, and has caught up. */
+export const whenReady = ({ id, http }: Pick<Server, 'id' | 'http'>): Promise<unknown> =>
+  eventually(
+    () =>
+      fetch(`${http}/readyz`).then(
+        ({ ok }) => ok,
+        () => false,
+      ),
+    `${id} to be ready`,
+    { within: 60_000 },
+  )

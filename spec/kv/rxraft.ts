@@ -42,3 +42,16 @@ export async function started(): Promise<{ running: Running; cli: Cli }> {
   const cli: Cli = (args, around = {}) => rxraftIn(around, [...args, '--servers', running.url])
   return { running, cli }
 }
+
+export const jsonLines = <T = Record<string, unknown>>(text: string): T[] =>
+  text
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => JSON.parse(line) as T)
+
+/** All keys of a server, by `rxraft export`. */
+export async function exported(server: string, ...args: string[]) {
+  const { code, out, err } = await rxraft('export', '--servers', server, ...args)
+  if (code !== 0) throw new Error(err)
+  return jsonLines<{ key: string; version: number; value: string; ttl?: number }>(out)
+}

@@ -1,6 +1,14 @@
 import { lastIndexOf, type Batch } from '../../../lib/batch.ts'
 import { CorruptLog, UnknownFormat } from '../../../lib/errors.ts'
-import type { Index, SnapshotMeta, NodeId, SavedIdentity, Term } from '../../../lib/types.ts'
+import { membersIn } from '../../../lib/members.ts'
+import type {
+  Index,
+  Members,
+  SnapshotMeta,
+  NodeId,
+  SavedIdentity,
+  Term,
+} from '../../../lib/types.ts'
 import { nodeFileSystem, type FileSystem } from './filesystem.ts'
 import { isHeld } from './lock.ts'
 import { readLog, type LoadedLog, type Torn } from './log/readLog.ts'
@@ -20,6 +28,8 @@ export interface Inspection {
    * in a cluster.
    */
   readonly identity: SavedIdentity | undefined
+  /** The last configuration in log or snapshot; `undefined` if neither has one yet. */
+  readonly members: Members | undefined
   readonly term: Term
   /** The candidate that got this server's vote in `term`. */
   readonly vote: NodeId | undefined
@@ -91,7 +101,7 @@ export const verify = (directory: string): Promise<Verification> =>
   retryWhileChanging(directory, () => verifyDirectory(directory))
 
 /** Reads again if the list of files has changed: a running node deletes old files. */
-async function retryWhileChanging<T>(directory: string, read: () => Promise<T>): Promise<T> {
+export async function retryWhileChanging<T>(directory: string, read: () => Promise<T>): Promise<T> {
   const list = async (): Promise<string> => (await nodeFileSystem.list(directory)).sort().join()
   for (let names = await list(); ;) {
     try {
@@ -160,6 +170,7 @@ function toInspection(
     torn,
     terms: termsOf(batches),
     identity: state.identity,
+    members: lastMembers(batches, snapshot?.meta),
     entries: rangeOf(batches),
     skipped: rangeOf(batches.filter(({ kind }) => kind === 'skip')),
     segments: segments.map(({ file, records, size, used }) => ({ file, records, size, used })),
@@ -170,6 +181,13 @@ function toInspection(
       checksum: snapshot.checksum,
     },
   }
+}
+
+function lastMembers(batches: readonly Batch[], snapshot?: SnapshotMeta): Members | undefined {
+  const last = batches.findLast(({ kind }) => kind === 'members')
+  return last !== undefined && last.index > (snapshot?.index ?? 0)
+    ? membersIn(last)
+    : snapshot?.members
 }
 
 function rangeOf(batches: readonly Batch[]): Inspection['entries'] {

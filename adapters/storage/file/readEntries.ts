@@ -1,0 +1,33 @@
+import { lastIndexOf, slice, type Batch } from '../../../lib/batch.ts'
+import { StorageError } from '../../../lib/errors.ts'
+import { membersIn } from '../../../lib/members.ts'
+import type { Index, Members } from '../../../lib/types.ts'
+import { nodeFileSystem } from './filesystem.ts'
+import { retryWhileChanging } from './inspection.ts'
+import { withKeptSegments } from './log/keptSegments.ts'
+import { readLog } from './log/readLog.ts'
+
+/** Entries of a log. `commandsIn` of `rxraft` decodes their commands. */
+export interface StoredBatch extends Batch {
+  /** The configuration, in a batch of the kind `members`. */
+  readonly members?: Members | undefined
+}
+
+/**
+ * Reads the entries of a storage directory from an index on, with those that `keepSegments` has kept. The last ones may
+ * not be committed. It changes nothing, takes no lock, and holds all log files in memory.
+ *
+ * Rejects with `CorruptLog`, `UnknownFormat`, or the system's error; with `StorageError` if there is no log.
+ */
+export const readEntries = (directory: string, from: Index = 1): Promise<StoredBatch[]> =>
+  retryWhileChanging(directory, async () => {
+    const { logId, batches } = await readLog(
+      await withKeptSegments(nodeFileSystem, directory),
+      directory,
+    )
+    if (logId === undefined) throw new StorageError(`${directory} holds no log`)
+    return batches
+      .filter((batch) => lastIndexOf(batch) >= from)
+      .map((batch) => (batch.index < from ? slice(batch, from, lastIndexOf(batch)) : batch))
+      .map((batch) => (batch.kind === 'members' ? { ...batch, members: membersIn(batch) } : batch))
+  })

@@ -1,0 +1,60 @@
+import { randomBytes } from 'node:crypto'
+import { existsSync, rmSync, statSync } from 'node:fs'
+import { mkdir, open, realpath, rename, rm } from 'node:fs/promises'
+import { dirname, resolve } from 'node:path'
+import { fromEvent, merge, take } from 'rxjs'
+
+export type Write = (bytes: string | Uint8Array) => Promise<void>
+
+/** Writes a file that only its owner can read. An older file stays until the new one is whole and on disk. */
+export async function replaceFile<T>(path: string, fill: (write: Write) => Promise<T>): Promise<T> {
+  const found = statSync(path, { throwIfNoEntry: false })
+  if (found?.isDirectory()) throw new Error(`${path} is a directory: expected the name of a file`)
+  // Pipes and devices must stay what they are.
+  if (found?.isFile() === false) return writeFile(path, fill)
+  if (!existsSync(dirname(path))) throw new Error(`there is no directory ${dirname(path)}`)
+  const target = found === undefined ? path : await realpath(path)
+  const draft = `${target}.${randomBytes(4).toString('hex')}.part`
+  const interrupted = merge(fromEvent(process, 'SIGINT'), fromEvent(process, 'SIGTERM'))
+    .pipe(take(1))
+    .subscribe(() => {
+      rmSync(draft, { force: true })
+      process.exit(1)
+    })
+  try {
+    const result = await writeFile(draft, fill)
+    await rename(draft, target)
+    await syncDirectory(dirname(target))
+    return result
+  } finally {
+    interrupted.unsubscribe()
+    await rm(draft, { force: true })
+  }
+}
+
+async function writeFile<T>(path: string, fill: (write: Write) => Promise<T>): Promise<T> {
+  const file = await open(path, 'w', 0o600)
+  try {
+    const result = await fill((bytes) => file.writeFile(bytes))
+    if ((await file.stat()).isFile()) await file.sync()
+    return result
+  } finally {
+    await file.close()
+  }
+}
+
+/** Creates a directory and its missing parents, durably. */
+export async function makeDirectory(path: string): Promise<void> {
+  const whole = resolve(path)
+  if (existsSync(whole) || dirname(whole) === whole) return
+  await makeDirectory(dirname(whole))
+  await mkdir(whole)
+  await syncDirectory(dirname(whole))
+}
+
+/** Makes the names in a directory durable. Windows has no call for that. */
+export async function syncDirectory(path: string): Promise<void> {
+  if (process.platform === 'win32') return
+  const directory = await open(path, 'r')
+  await directory.sync().finally(() => directory.close())
+}
