@@ -19,7 +19,7 @@ import { comparable, entriesOf, observe, type MachineSamples, type Replica } fro
  * machineLaws(it, () => sqlite(newPath(), bank), { commands, queries })
  * ```
  */
-export function machineLaws<S, C, R, Q = never, A = never>(
+export function machineLaws<S, C, R, Q, A>(
   test: TestFunction,
   machine: Machine<S, C, R, Q, A> | (() => DurableMachine<C, R, Q, A>),
   samples: NoInfer<MachineSamples<C, Q>>,

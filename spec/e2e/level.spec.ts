@@ -1,0 +1,119 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { createInterface } from 'node:readline'
+import { ClassicLevel } from 'classic-level'
+import { build } from 'esbuild'
+import { ConfigError, DirectoryLocked } from 'rxraft'
+import { level } from 'rxraft/storage/level'
+import { storageLaws } from 'rxraft/testing'
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { reopen, run, save, saveAll } from '../../testing/laws/storage/run.ts'
+import { temporaryDirectories } from '../adapters/storage/directories.ts'
+import { lacksBrowser, shows, useBrowser } from './browser/dashboard.ts'
+
+const directory = temporaryDirectories()
+
+/** Bundles a program that counts on `node`, with a snapshot every few entries. */
+async function counter(platform: 'node' | 'browser', setUp: string, work: string): Promise<string> {
+  const contents = `
+    import { raft } from 'rxraft'
+    import { level } from 'rxraft/storage/level'
+    ${setUp}
+    const machine = { initial: 0, apply: (sum, by) => [sum + by, sum + by] }
+    const node = raft({ id: 'a', machine, storage: level(database), snapshotEntries: 7, snapshotTailBytes: 0 })
+    node.connect()
+    ${work}`
+  const stdin = { contents, resolveDir: '.' }
+  const { outputFiles } = await build({
+    stdin,
+    platform,
+    bundle: true,
+    format: 'esm',
+    write: false,
+    external: ['classic-level'],
+  })
+  return outputFiles[0]!.text
+}
+
+describe('level on LevelDB', () => {
+  const database = new ClassicLevel(directory())
+  let count = 0
+  const sublevel = () => database.sublevel(String(count++), { valueEncoding: 'json' })
+  afterAll(() => database.close())
+
+  storageLaws(it, () => level(sublevel()))
+
+  it('waits for the disk with each write, and leaves other keys alone', async () => {
+    const own = sublevel()
+    await own.put('mine', 'kept')
+    const batch = vi.spyOn(own, 'batch')
+    await saveAll(level(own), [save(1, 1, 'a')])
+    expect(batch.mock.calls).toMatchObject([[[{ key: 'raft/state' }], { sync: true }]])
+    expect(await own.get('mine')).toBe('kept')
+  })
+
+  it('refuses a path, a database that a node uses, and a locked directory', async () => {
+    expect(() => level('./data' as never)).toThrow(ConfigError)
+    const first = run(level(database))
+    await first.restored()
+    await expect(reopen(level(database))).rejects.toThrow(DirectoryLocked)
+    await expect(reopen(level(new ClassicLevel(database.location)))).rejects.toThrow(/lock/i)
+    first.stop()
+  })
+
+  it('a server keeps every acknowledged command over kill -9', { timeout: 60_000 }, async () => {
+    const program = await counter(
+      'node',
+      `import { ClassicLevel } from 'classic-level'
+       const database = new ClassicLevel(${JSON.stringify(directory())})`,
+      'for (;;) console.log(String(await node.apply(1, { timeout: 30_000 })))',
+    )
+    let acknowledged = 0
+    for (const commands of [30, 9, 45, 1]) {
+      const child = spawn(process.execPath, ['--input-type=module'], {
+        stdio: ['pipe', 'pipe', 'inherit'],
+      })
+      onTestFinished(() => void child.kill('SIGKILL'))
+      const exited = once(child, 'exit')
+      child.stdin.end(program)
+      const sums: number[] = []
+      for await (const line of createInterface(child.stdout)) {
+        if (sums.push(parseInt(line)) === commands) child.kill('SIGKILL')
+      }
+      await exited
+      // The command in flight may have been saved too.
+      expect([acknowledged + 1, acknowledged + 2]).toContain(sums[0])
+      acknowledged = sums.at(-1)!
+    }
+  })
+})
+
+describe.skipIf(lacksBrowser)('level on IndexedDB', { timeout: 90_000 }, () => {
+  const browse = useBrowser()
+
+  it('a node in a page keeps its state over a reload, and keeps a second tab out', async () => {
+    const script = await counter(
+      'browser',
+      `import { BrowserLevel } from 'browser-level'
+       const database = new BrowserLevel('counter')`,
+      `node.status$.subscribe({ error: (error) => document.body.append(error.message) })
+       node.ready().then(async () => {
+         for (let i = 0; i < 20; i++) document.body.textContent = 'sum ' + (await node.apply(1))
+       }, () => {})`,
+    )
+    const server = createServer((_, response) => {
+      response.setHeader('content-type', 'text/html; charset=utf-8')
+      response.end(`<script type="module">${script}</script>`)
+    })
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    onTestFinished(() => void server.close())
+    const page = await browse(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
+    await shows(page, 'sum 20')
+    await page.reload()
+    await shows(page, 'sum 40')
+    const [tab] = await Promise.all([page.waitForEvent('popup'), page.evaluate('void open("/")')])
+    await shows(tab, 'counter is in use')
+  })
+})
