@@ -5,7 +5,7 @@ import type { Index, Term } from './types.ts'
  * The kind of all entries in a batch:
  * - `command`: commands of the application.
  * - `request`: commands with a request id, which are applied once even if they are in the log twice (§8, `sessions.ts`).
- * - `noop`: the empty entry with which a leader begins its term (§8).
+ * - `noop`: the empty entry with which a leader begins its term (§8). With a payload, see `naming.ts` and `upgrades.ts`.
  * - `members`: a configuration (§6), alone in its batch.
  * - `withheld`: commands or requests in the log of a witness, without their payload (`membership/witnesses.ts`).
  * - `skip`: indexes without entries. A recovered cluster skips those that the lost one may have used.

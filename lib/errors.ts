@@ -2,6 +2,7 @@ import { messageOf } from './messageOf.ts'
 import { RaftError, type Outcome } from './raftError.ts'
 import type { Index, NodeId } from './types.ts'
 
+export * from './machineErrors.ts'
 export { messageOf } from './messageOf.ts'
 export { isRaftError, RaftError, type Outcome } from './raftError.ts'
 export * from './storageErrors.ts'

@@ -14,7 +14,7 @@ import type { Index, MembershipChange, Millis, NodeId, Position, Term } from './
 /** All events of a server, each with the time at which it came. */
 export type Event =
   /** The disk was read. */
-  | Stamped<Loaded>
+  | LoadedEvent
   /** A save is on disk. */
   | Stamped<Saved>
   /** An adapter tells an operator something. Changes no state. */
@@ -77,6 +77,11 @@ export type Event =
       readonly batches: readonly AppliedBatch[]
     }
 
+export interface LoadedEvent extends Stamped<Loaded> {
+  /** Replaces `machineVersion` of the settings: a durable machine knows its version only once it is open. */
+  readonly machineVersion?: number | undefined
+}
+
 /** Callers propose commands: all those of one turn together, packed like a batch. */
 export interface ProposeEvent {
   readonly type: 'proposed'
@@ -97,6 +102,8 @@ export type Stamped<T> = T & { readonly at: Millis }
 export interface AppliedBatch {
   readonly batch: Batch
   readonly results: readonly unknown[]
+  /** The database of a durable machine had these entries already, so there are no results. */
+  readonly isCovered?: boolean
   /** Fingerprints of the state, after entries of this batch where all servers take one. */
   readonly fingerprints?: readonly Fingerprint[]
 }

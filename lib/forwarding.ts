@@ -15,7 +15,8 @@ export function forwardProposal(turn: Turn, proposal: ProposeEvent): Turn {
   const { config, role } = turn.state
   const { ticket } = proposal
   const leader = leaderOf(turn.state)
-  const mayForward = config.forward || proposal.isForwarded === true
+  // The message can carry commands and requests, but no upgrade.
+  const mayForward = proposal.kind !== 'noop' && (config.forward || proposal.isForwarded === true)
   // A witness would never learn the results, because it applies nothing.
   const canForward = mayForward && role.type === 'follower' && !isStateless(turn.state)
   if (!canForward || leader === undefined) {

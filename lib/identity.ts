@@ -155,7 +155,8 @@ function countIdentified(turn: Turn, from: NodeId, { id }: Identity): Turn {
 export function openingEntry({ log, term, config, cluster, members }: State): Batch {
   const position = { index: log.lastIndex + 1, term }
   if (log.lastIndex > 0 || config.identitySeed === undefined) return noop(position.index, term)
-  return namingEntry(position, { identity: cluster.identity.id ?? draw(config, term), members })
+  const identity = cluster.identity.id ?? draw(config, term)
+  return namingEntry(position, { identity, members, version: config.machineVersion })
 }
 
 /** The seed is random, and a server leads at most once in a term: no identity is drawn twice. */

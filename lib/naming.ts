@@ -11,14 +11,20 @@ export interface Naming {
   readonly identity: string
   /** The configuration in force, which this entry does not change. In entry 1, the initial members. */
   readonly members: Members
+  /** In entry 1, the version with which the state machine begins. Left out for 0. */
+  readonly version?: number | undefined
 }
 
-const PATTERN = /^\{"identity":"([0-9a-f]{32})","members":(.*)\}$/s
+const PATTERN = /^\{"identity":"([0-9a-f]{32})"(?:,"version":(\d+))?,"members":(.*)\}$/s
 
 /** An entry that names a cluster and its members. */
-export function namingEntry({ index, term }: Position, { identity, members }: Naming): Batch {
+export function namingEntry(
+  { index, term }: Position,
+  { identity, members, version = 0 }: Naming,
+): Batch {
   const text = new TextDecoder().decode(encodeMembers(members))
-  const payload = new TextEncoder().encode(`{"identity":"${identity}","members":${text}}`)
+  const upgrade = version === 0 ? '' : `,"version":${version}`
+  const payload = new TextEncoder().encode(`{"identity":"${identity}"${upgrade},"members":${text}}`)
   return { ...noop(index, term), bytes: pack([payload]) }
 }
 
@@ -29,10 +35,13 @@ const isNaming = ({ kind, bytes }: Pick<Batch, 'kind' | 'bytes'>): boolean =>
 /** Reads the identity and members from an entry. `undefined` if it has none, or is not valid. */
 export function namingIn(batch: Batch): Naming | undefined {
   if (!isNaming(batch) || batch.count !== 1) return undefined
-  const [, identity, text] = PATTERN.exec(new TextDecoder().decode(unpack(batch)[0])) ?? []
+  const [, identity, version, text] = PATTERN.exec(new TextDecoder().decode(unpack(batch)[0])) ?? []
   if (identity === undefined || text === undefined) return undefined
   const members = decodeMembers(new TextEncoder().encode(text))
-  return members === undefined ? undefined : { identity, members }
+  if (members === undefined) return undefined
+  return version === undefined
+    ? { identity, members }
+    : { identity, members, version: Number(version) }
 }
 
 /** The initial members, if these batches begin with an entry 1 that names them. */

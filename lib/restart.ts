@@ -1,6 +1,6 @@
 import { lastIndexOf, slice, type Batch } from './batch.ts'
 import { InvariantError } from './errors.ts'
-import type { Stamped } from './events.ts'
+import type { LoadedEvent } from './events.ts'
 import { loadIdentity } from './identity.ts'
 import { append, emptyLog, termAt, type Log } from './log.ts'
 import { replaceAfter } from './membership/configurations.ts'
@@ -11,8 +11,8 @@ import { patchTurn, setTermAndVote, type Turn } from './turn.ts'
 import type { Members, SnapshotMeta } from './types.ts'
 
 /** Rebuilds the state from what the disk held at the start. The state machine then restores the snapshot. */
-export function restart(turn: Turn, loaded: Stamped<Loaded>): Turn {
-  const { term, vote, batches, snapshot, isTorn = false, at } = loaded
+export function restart(turn: Turn, loaded: LoadedEvent): Turn {
+  const { term, vote, batches, snapshot, isTorn = false, machineVersion, at } = loaded
   const lastTerm = batches.at(-1)?.term ?? 0
   if (lastTerm > term) {
     throw new InvariantError(`the log ends in term ${lastTerm}, but the saved term is ${term}`)
@@ -24,7 +24,12 @@ export function restart(turn: Turn, loaded: Stamped<Loaded>): Turn {
     initialMembers(loaded, turn.state.config.members)
   const later = log.batches.filter(({ index }) => index > first.index)
   const hasWithheldEntries = log.batches.some(({ kind }) => kind === 'withheld')
-  const read = patchState(turn.state, {
+  const { config } = turn.state
+  const versioned =
+    machineVersion === undefined
+      ? turn.state
+      : { ...turn.state, config: { ...config, machineVersion } }
+  const read = patchState(versioned, {
     log,
     configurations: replaceAfter([first], Infinity, later),
     lastContact: at,

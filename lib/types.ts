@@ -96,6 +96,8 @@ export interface ProtocolConfig {
    * in servers of earlier versions.
    */
   readonly identitySeed?: string | undefined
+  /** The version of the state machine with which this server bootstraps a cluster. Default 0. */
+  readonly machineVersion?: number | undefined
   /**
    * The shortest time without contact to the leader, in ms, after which a follower campaigns. Within this time it refuses its vote
    * to others.

@@ -1,4 +1,4 @@
-import { Observable } from 'rxjs'
+import { Observable, take, tap } from 'rxjs'
 import { Compacted } from '../lib/errors.ts'
 import { codeOf } from '../lib/raftError.ts'
 import type { Index } from '../lib/types.ts'
@@ -17,7 +17,8 @@ import type { Commit, RaftNode } from './engine/node.ts'
  * `index`, or if a snapshot that the node restores covers commands that were not emitted yet.
  */
 export function commitsFrom<C>(
-  node: Pick<RaftNode<C, unknown>, 'commits$' | 'restored$' | 'history'>,
+  node: Pick<RaftNode<C, unknown>, 'commits$' | 'restored$' | 'history'> &
+    Partial<Pick<RaftNode<C, unknown>, 'status$'>>,
   index: Index,
 ): Observable<Commit<C>> {
   return new Observable((subscriber) => {
@@ -28,16 +29,26 @@ export function commitsFrom<C>(
       const commit = { index: at, term, command }
       subscriber.next(codeOf(error) === 'undecodable' ? { ...commit, error } : commit)
     }
-    for (let past = node.history(next); past.length > 0; past = node.history(next)) {
-      for (const commit of past) {
-        emit(commit)
-        if (subscriber.closed) return
+    const emitHistory = (): void => {
+      for (let past = node.history(next); past.length > 0; past = node.history(next)) {
+        for (const commit of past) {
+          emit(commit)
+          if (subscriber.closed) return
+        }
       }
     }
+    const onRestored = (through: Index): void => {
+      if (through < next) return
+      // Entries that a durable machine had already are applied by now, and may still be in the log.
+      if (appliedIndexOf(node) < through) throw new Compacted(next, through + 1)
+      emitHistory()
+    }
+    emitHistory()
+    if (subscriber.closed) return
     subscriber.add(
-      node.restored$.subscribe((through) => {
-        if (through >= next) subscriber.error(new Compacted(next, through + 1))
-      }),
+      node.restored$
+        .pipe(tap(onRestored))
+        .subscribe({ error: (error: unknown) => subscriber.error(error) }),
     )
     subscriber.add(
       node.commits$.subscribe({
@@ -47,4 +58,10 @@ export function commitsFrom<C>(
       }),
     )
   })
+}
+
+function appliedIndexOf({ status$ }: Partial<Pick<RaftNode<never, unknown>, 'status$'>>): Index {
+  let index = 0
+  status$?.pipe(take(1)).subscribe(({ appliedIndex }) => (index = appliedIndex))
+  return index
 }

@@ -1,6 +1,6 @@
 import { Arena } from '../../lib/arena.ts'
 import { combineChecksums } from '../bytes/combineChecksums.ts'
-import { crc32 } from '../bytes/crc32.ts'
+import { crc32 } from '../../operators/crc32.ts'
 import { readU32, writeU32 } from '../../lib/integers.ts'
 
 /**

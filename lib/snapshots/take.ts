@@ -1,10 +1,10 @@
 import type { Event } from '../events.ts'
-import { bytesAfter, compact, tailStart, termAt } from '../log.ts'
-import { configurationAt, dropSuperseded } from '../membership/configurations.ts'
+import { bytesAfter, compact, read, tailStart, termAt } from '../log.ts'
+import { configurationAt, dropSuperseded, replaceAfter } from '../membership/configurations.ts'
 import type { State } from '../state.ts'
 import type { ChunkRefused, ChunkWritten } from '../storage.ts'
 import { answer, patchTurn, requestDisk, update, type Turn } from '../turn.ts'
-import type { Index, Millis, SnapshotMeta } from '../types.ts'
+import type { Index, Members, Millis, SnapshotMeta } from '../types.ts'
 
 /**
  * A server takes snapshots of its own state (§7). The state machine gives one chunk at a time, and the disk writes it. Then
@@ -89,11 +89,11 @@ const isSending = ({ role, config }: State, at: Millis): boolean =>
 
 /** The state machine gave a chunk of its state. The disk writes it. */
 export function writeCaptured(turn: Turn, chunk: Extract<Event, { type: 'captured' }>): Turn {
-  const { snapshots, configurations } = turn.state
+  const { snapshots } = turn.state
   const { writing } = snapshots
   const { index, term, offset, bytes, isLast } = chunk
   if (writing === undefined || offset !== writing.end) return turn
-  const meta = writing.meta ?? { index, term, members: configurationAt(configurations, index) }
+  const meta = writing.meta ?? { index, term, members: membersAt(turn.state, index) }
   const end = offset + bytes.length
   return requestDisk(update(turn, { snapshots: { writing: { meta, end, isWhole: isLast } } }), {
     type: 'writeChunk',
@@ -103,6 +103,17 @@ export function writeCaptured(turn: Turn, chunk: Extract<Event, { type: 'capture
     isLast,
     checksum: undefined,
   })
+}
+
+/** A leader drops a configuration once the next is committed. If its machine is not that far, the log still has it. */
+function membersAt(
+  { configurations, snapshots: { latest }, cluster, log }: State,
+  index: Index,
+): Members {
+  const known = configurationAt(configurations, index)
+  if (known.index <= index) return known
+  const entries = read(log, (latest?.index ?? 0) + 1, index)
+  return replaceAfter([latest?.members ?? cluster.initialMembers], Infinity, entries).at(-1)!
 }
 
 /** The disk has written a chunk of this server's own snapshot. */

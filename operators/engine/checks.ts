@@ -33,6 +33,7 @@ const ranges = {
 /** Throws `ConfigError` for the first invalid option. Expects all defaults to be filled in. */
 export function checkOptions(options: UncheckedOptions): void {
   checkParts(options)
+  checkMachine(options)
   checkMembers(options)
   checkWitnesses(options)
   checkAddresses(options)
@@ -84,6 +85,26 @@ function checkParts(options: UncheckedOptions): void {
   }
   for (const name of ['preVote', 'checkQuorum', 'leaseReads', 'forward'] as const) {
     assertOption(name, options[name], typeof options[name] === 'boolean', 'true or false')
+  }
+}
+
+/** Whether a machine keeps its state in a database of its own. */
+export const isDurable = (machine: unknown): boolean =>
+  has(machine, 'open') && !('initial' in (machine as object))
+
+function checkMachine({ machine }: UncheckedOptions): void {
+  const parts = machine as Readonly<Record<string, unknown>>
+  const { version = 0 } = parts
+  const isVersion = Number.isSafeInteger(version) && Number(version) >= 0
+  assertOption('machine.version', version, isVersion, 'a whole number, 0 or more')
+  if (!isDurable(machine)) return
+  for (const name of ['commit', 'sync', 'snapshot', 'stage', 'restore', 'close']) {
+    assertOption(
+      `machine.${name}`,
+      parts[name],
+      has(machine, name),
+      'a function, because the machine has `open`',
+    )
   }
 }
 

@@ -172,13 +172,16 @@ export class Core<C, R> {
     return this.#applyPipeline
   }
 
-  connect(): NodeSubscription {
+  connect(released?: Promise<void>): NodeSubscription {
     if (this.#subscription !== undefined) {
       if (this.#subscription.closed) this.log?.onRestart()
       return this.#subscription
     }
     this.log?.onStart()
-    const subscription = new NodeSubscription(() => this.#end((stream$) => stream$.complete()))
+    const subscription = new NodeSubscription(
+      () => this.#end((stream$) => stream$.complete()),
+      released,
+    )
     this.#subscription = subscription
     const error = (cause: unknown): void => {
       this.#fail(cause)

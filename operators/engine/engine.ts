@@ -4,8 +4,7 @@ import { initialState } from '../../lib/state.ts'
 import { reduce } from '../../lib/step.ts'
 import { startTurn, finish, type Step } from '../../lib/turn.ts'
 import { isDeferrable } from '../../lib/leader.ts'
-import { apply } from './effects/apply.ts'
-import type { Application } from './machine/application.ts'
+import type { MachineDriver } from './machine/driver.ts'
 import { deliver } from './effects/deliver.ts'
 import { electionTimer } from './effects/electionTimer.ts'
 import { heartbeats } from './effects/heartbeats.ts'
@@ -14,7 +13,6 @@ import { loop } from './loop.ts'
 import type { EngineSettings } from './settings.ts'
 import { persist } from './effects/persist.ts'
 import { quorumTimer } from './effects/quorumTimer.ts'
-import { snapshots } from './effects/snapshots.ts'
 
 /**
  * The engine of a node. Calls go in as events, and the reducer turns the events of each turn into a step. Effects carry
@@ -23,7 +21,6 @@ import { snapshots } from './effects/snapshots.ts'
 export function engine(
   {
     protocol,
-    storage,
     transport,
     electionTimeout,
     heartbeat,
@@ -32,7 +29,7 @@ export function engine(
     turnScheduler,
     scheduler,
   }: EngineSettings,
-  application: Application<never, unknown>,
+  { storage, apply, snapshots }: MachineDriver<never, unknown>,
 ): OperatorFunction<Event, Step> {
   const state = initialState(protocol)
   return loop<Event, Step>(
@@ -40,8 +37,8 @@ export function engine(
     [
       persist(storage, scheduler), // what is on disk
       deliver(transport, scheduler), // messages of the peers
-      apply(application.apply, scheduler), // results of committed commands
-      snapshots(application, scheduler), // chunks of the state machine's state
+      apply, // results of committed commands
+      snapshots, // chunks of the state machine's state
       electionTimer(electionTimeout, random, heartbeat, scheduler), // no leader for too long
       heartbeats(heartbeat, scheduler), // time for a heartbeat
       quorumTimer(scheduler), // a leader without a quorum

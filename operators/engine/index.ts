@@ -63,6 +63,6 @@ export type {
   SubmitOptions,
   Trace,
 } from './node.ts'
-export type { RaftOptions } from './options.ts'
+export type { DurableRaftOptions, RaftOptions } from './options.ts'
 export { raft, raft$ } from './raft.ts'
 export { restoreCluster, type RestoreClusterOptions } from './restoreCluster.ts'

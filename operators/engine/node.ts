@@ -90,6 +90,8 @@ export interface Status {
   readonly snapshotIndex: Index
   /** Client sessions whose results this server remembers. */
   readonly sessions: number
+  /** The version of the state machine that is in force on this server: see `upgrade`. */
+  readonly machineVersion: number
   /** The latest fingerprint of this server's state; `undefined` before the first one. */
   readonly fingerprint: Fingerprint | undefined
   readonly members: Members
@@ -212,7 +214,7 @@ export interface RaftNode<C, R, Q = never, A = never> {
   readonly commits$: Observable<Applied<C, R>>
   /**
    * The machine has restored a snapshot of another server, which covers everything up to this index. `commits$`
-   * continues after it.
+   * continues after it. A durable machine also emits the end of entries that its database had already.
    */
   readonly restored$: Observable<Index>
   /** The configuration: which servers there are, and who votes. **Replayed.** */
@@ -320,6 +322,17 @@ export interface RaftNode<C, R, Q = never, A = never> {
    * Cold: each subscription asks once. Errors with `TransferFailed`, `Stopped`.
    */
   transfer(to?: NodeId): Observable<NodeId>
+
+  /**
+   * Switches the state machines of all servers to `version` at the same entry, and emits the version in force. Works on
+   * the leader. Default: the `version` of this server's machine. A version never goes back.
+   *
+   * **First give every server code that knows the version**: one that does not stops with `UnknownVersion`.
+   *
+   * Cold: each subscription asks once, and asking again is safe. Errors with `ConfigError`, `NotLeader`,
+   * `UpgradeRefused`, and otherwise like `session`.
+   */
+  upgrade(version?: number, options?: Pick<ProposeOptions, 'timeout'>): Observable<number>
 
   /**
    * Starts the node. Unsubscribing stops it and everything that it started; `await using running = node.connect()` does

@@ -3,6 +3,7 @@ import type { Notice } from '../../lib/storage.ts'
 import type { NodeId } from '../../lib/types.ts'
 import type { Storage, Transport } from '../adapterTypes.ts'
 import type { Codec } from '../codec.ts'
+import type { DurableMachine } from '../durableMachine.ts'
 import type { Machine } from '../machine.ts'
 
 /**
@@ -117,7 +118,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   readonly maxUncommittedBytes?: number
   /** Takes a snapshot after this many applied entries, 1 or more. Default: 1,000,000. */
   readonly snapshotEntries?: number
-  /** Takes a snapshot after this many bytes of applied entries, 1 or more. Default: 64 MiB. */
+  /** Takes a snapshot after this many bytes of applied entries, 1 or more. Default: 64 MiB; 4 MiB for a durable machine. */
   readonly snapshotBytes?: number
   /**
    * Keeps this many bytes of the log before a snapshot, for followers that are a little behind. Default: 16
@@ -186,4 +187,12 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    * the monotonic clock.
    */
   readonly scheduler?: SchedulerLike
+}
+
+/** The options of `raft()` for a state machine with a database of its own. */
+export interface DurableRaftOptions<C, R, Q = never, A = never> extends Omit<
+  RaftOptions<never, C, R, Q, A>,
+  'machine'
+> {
+  readonly machine: DurableMachine<C, R, Q, A>
 }

@@ -1,23 +1,26 @@
 import { Observable } from 'rxjs'
 import type { RequestHeader } from '../../lib/sessions.ts'
+import type { DurableMachine } from '../durableMachine.ts'
+import { isDurable } from './checks.ts'
 import { Core } from './core.ts'
 import { createReady } from './createReady.ts'
+import { DurableDriver } from './durable/durableDriver.ts'
 import { engine } from './engine.ts'
 import { history } from './history.ts'
-import { createApplication } from './machine/application.ts'
-import { createPurityCheck } from './machine/purityCheck.ts'
+import { reducerDriver, type MachineDriver } from './machine/driver.ts'
 import type { RaftNode } from './node.ts'
 import { nodeLog } from './notices/nodeLog.ts'
 import { observeCall } from './observeCall.ts'
 import { observeChange } from './observeChange.ts'
-import type { RaftOptions } from './options.ts'
+import type { DurableRaftOptions, RaftOptions } from './options.ts'
 import { createApply } from './proposals/createApply.ts'
 import { createPropose, createSession } from './proposals/createPropose.ts'
 import { createSubmit } from './proposals/createSubmit.ts'
+import { createUpgrade } from './proposals/createUpgrade.ts'
 import { RequestIds } from './proposals/requestIds.ts'
 import { createQuery } from './reads/createQuery.ts'
 import { resolveSettings, sessionLimits } from './settings.ts'
-import { commits, leader, members, restored, role, status, trace } from './views.ts'
+import { commits, leader, members, role, status, trace } from './views.ts'
 
 /**
  * Creates a server of a cluster. It does nothing until `connect()`.
@@ -32,24 +35,33 @@ import { commits, leader, members, restored, role, status, trace } from './views
  */
 export function raft<S, C, R, Q = never, A = never>(
   options: RaftOptions<S, C, R, Q, A>,
-): RaftNode<C, R, Q, A> {
-  const settings = resolveSettings(options)
+): RaftNode<C, R, Q, A>
+/** Creates a server whose state machine may be a `DurableMachine`. It does nothing until `connect()`. */
+export function raft<S, C, R, Q = never, A = never>(
+  options: Options<S, C, R, Q, A>,
+): RaftNode<C, R, Q, A>
+export function raft<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A> {
+  return createNode(options)
+}
+
+/** Reducers have an overload of their own, so that TypeScript infers the parameters and the tuple of their `apply`. */
+type Options<S, C, R, Q, A> = RaftOptions<S, C, R, Q, A> | DurableRaftOptions<C, R, Q, A>
+
+function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A> {
+  const settings = resolveSettings(options as RaftOptions<S, C, R, Q, A>)
   const { protocol, codec, scheduler, turnScheduler, proposeTimeout, queryTimeout } = settings
-  const application = createApplication(
-    settings.machine,
-    codec,
-    settings.fingerprintEntries,
-    createPurityCheck(settings),
-  )
+  const driver: MachineDriver<Q, A> = isDurable(options.machine)
+    ? new DurableDriver(options.machine as DurableMachine<C, R, Q, A>, settings)
+    : reducerDriver(settings)
   const limits = sessionLimits(settings)
   const core = new Core<C, R>(
     settings,
-    engine(settings, application),
-    (session) => application.deduplicator.mayBeOpen(session, limits),
+    engine(settings, driver),
+    (session) => driver.deduplicator().mayBeOpen(session, limits),
     nodeLog(settings),
   )
   const { proposals, deadlines, state$, steps$, drain$ } = core
-  const find = (request: RequestHeader) => application.deduplicator.find(request)
+  const find = (request: RequestHeader) => driver.find(request)
   const proposalContext = {
     requestIds: new RequestIds(limits, (...args) => proposals.openSession(...args)),
     request: proposals.request.bind(proposals),
@@ -66,9 +78,14 @@ export function raft<S, C, R, Q = never, A = never>(
     leader$: state$.pipe(leader),
     role$: state$.pipe(role),
     members$: state$.pipe(members),
-    status$: state$.pipe(status(() => application.deduplicator.sessionCount)),
+    status$: state$.pipe(
+      status(
+        () => driver.deduplicator().sessionCount,
+        () => driver.version(),
+      ),
+    ),
     commits$: steps$.pipe(commits<C, R>()),
-    restored$: steps$.pipe(restored),
+    restored$: steps$.pipe(driver.restored),
     trace$: steps$.pipe(trace),
     drain$,
     room$: drain$,
@@ -77,15 +94,16 @@ export function raft<S, C, R, Q = never, A = never>(
     propose: createPropose(proposalContext, proposeSettings),
     session: () =>
       createSession((observer) => proposals.openSession(limits, observer), proposeSettings),
-    query: createQuery(application, core, queryTimeout),
+    query: createQuery(driver, core, queryTimeout),
     submit: createSubmit(proposals, core.submitPipeline, find),
     codec,
     snapshot: () => observeCall(core.snapshots, undefined),
     transfer: (to) => observeCall(core.transfers, to),
     change: (plan) => observeChange(core.changes, state$, plan),
+    upgrade: createUpgrade(options.machine, driver, core, proposeTimeout),
     history: (from, limit) =>
-      history(core.state, codec, from, limit, application.deduplicator.skipped),
-    connect: () => core.connect(),
+      history(core.state, codec, from, limit, driver.deduplicator().skipped),
+    connect: () => core.connect(driver.released),
   }
 }
 
@@ -99,9 +117,16 @@ export function raft<S, C, R, Q = never, A = never>(
  */
 export function raft$<S, C, R, Q = never, A = never>(
   options: RaftOptions<S, C, R, Q, A>,
+): Observable<RaftNode<C, R, Q, A>>
+/** Creates a node whose state machine may be a `DurableMachine`, as a cold Observable: each subscription starts a new one. */
+export function raft$<S, C, R, Q = never, A = never>(
+  options: Options<S, C, R, Q, A>,
+): Observable<RaftNode<C, R, Q, A>>
+export function raft$<S, C, R, Q, A>(
+  options: Options<S, C, R, Q, A>,
 ): Observable<RaftNode<C, R, Q, A>> {
   return new Observable((subscriber) => {
-    const node = raft(options)
+    const node = createNode(options)
     subscriber.add(
       node.status$.subscribe({
         error: (error: unknown) => subscriber.error(error),

@@ -3,7 +3,7 @@ import { initialConfiguration, withPriorities } from '../../lib/members.ts'
 import type { SessionLimits } from '../../lib/sessions.ts'
 import type { ProtocolConfig } from '../../lib/types.ts'
 import { msgpack } from '../codec.ts'
-import { checkOptions, checkAdapters, LONGEST_STALL } from './checks.ts'
+import { checkOptions, checkAdapters, isDurable, LONGEST_STALL } from './checks.ts'
 import { microtaskScheduler } from './microtasks.ts'
 import { monotonicScheduler } from './monotonic.ts'
 import { noTransport, noStorage } from './noAdapters.ts'
@@ -33,6 +33,8 @@ export function resolveSettings<S, C, R, Q, A>(
   const electionTimeout = given.electionTimeout ?? electionTimeoutFor(given)
   const filled = {
     ...defaults,
+    // The snapshot of a durable machine costs one sync, and a short log makes a quick start.
+    ...(isDurable(given.machine) && { snapshotBytes: 4 * MIB }),
     electionTimeout,
     codec: msgpack<C>(),
     maxCommandBytes: Math.min(MIB, options.maxAppendBytes || MIB),
@@ -45,7 +47,10 @@ export function resolveSettings<S, C, R, Q, A>(
   }
   checkOptions(filled)
   checkAdapters(given)
-  return { ...filled, protocol: protocolConfig(filled) }
+  return {
+    ...filled,
+    protocol: { ...protocolConfig(filled), machineVersion: filled.machine.version },
+  }
 }
 
 /** Copies the deprecated options to their new names. */

@@ -28,7 +28,10 @@ export const members: OperatorFunction<State, Members> = pipe(
 )
 
 /** `countSessions`: the sessions are a part of the state machine's state. */
-export const status = (countSessions: () => number): OperatorFunction<State, Status> =>
+export const status = (
+  countSessions: () => number,
+  machineVersion: () => number = () => 0,
+): OperatorFunction<State, Status> =>
   map((state) => ({
     id: state.config.id,
     role: state.role.type,
@@ -40,6 +43,7 @@ export const status = (countSessions: () => number): OperatorFunction<State, Sta
     lastIndex: state.log.lastIndex,
     snapshotIndex: state.snapshots.latest?.index ?? 0,
     sessions: countSessions(),
+    machineVersion: machineVersion(),
     fingerprint: state.fingerprints.taken.at(-1),
     members: state.members,
     identity: state.cluster.identity,
@@ -72,6 +76,15 @@ export const commits =
 
 export const restored: OperatorFunction<Step, Index> = (steps) =>
   flatten(steps, ({ restore }) => (restore?.isLast === true ? [restore.mark.index] : []))
+
+/** `restored` for a durable machine: its database covers a snapshot, and often entries after it. */
+export const covered: OperatorFunction<Step, Index> = (steps) =>
+  flatten(steps, ({ events }) =>
+    events.flatMap((event) => {
+      if (event.type === 'pieceRestored') return event.isLast ? [event.index] : []
+      return event.type === 'applied' && event.batches[0]?.isCovered === true ? [event.index] : []
+    }),
+  )
 
 export const trace: OperatorFunction<Step, Trace> = (steps) =>
   flatten(steps, (step): Trace[] => [

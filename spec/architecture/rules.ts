@@ -23,9 +23,10 @@ const FOLDERS = ['lib', 'operators', 'adapters', 'testing', 'kv', 'examples', 'b
 const PUBLIC =
   /^rxraft(\/(core|operators|metrics|testing|client|client\/server|client\/websocket|kv|machine\/sqlite|storage\/[a-z]+|transport\/[a-z]+))?$/
 
-/** The only values that adapters may import from lib. Types are always allowed. */
+/** The only values that adapters may import from lib and operators. Types are always allowed. */
 const ADAPTER_VALUES = [
   ...['lib/errors.ts', 'lib/batch.ts', 'lib/arena.ts', 'lib/members.ts', 'lib/integers.ts'],
+  'operators/crc32.ts',
 ]
 
 /** Values that the client shares with the engine, so that both use the same names, limits and encoding. */
@@ -132,7 +133,7 @@ function mayImport(path: string, { from, typeOnly }: Import): boolean {
       return (isClient(path) ? CLIENT_VALUES : ADAPTER_VALUES).includes(target)
     case 'testing':
       if (target === undefined) return isRx(from)
-      if (target === 'adapters/bytes/crc32.ts') return true
+      if (target === 'operators/crc32.ts') return true
       return ['lib', 'operators', 'testing'].includes(folder!) || isMemoryAdapter(target)
     case 'kv':
     case 'examples':

@@ -1,7 +1,7 @@
 import type { Envelope } from '../../lib/messages.ts'
 import type { Step } from '../../lib/turn.ts'
 import type { Millis, NodeId } from '../../lib/types.ts'
-import { StorageError } from '../../lib/errors.ts'
+import { MachineFailed, StorageError } from '../../lib/errors.ts'
 import type {
   Checker,
   CheckerFactory,
@@ -85,7 +85,8 @@ export class SimulationRecorder implements ClusterObserver, FaultObserver {
     this.#log(`${id} stops${error === undefined ? '' : `: ${messageOf(error)}`}`)
     const stopped = { type: 'stopped', at: this.now(), id, life: incarnation } as const
     this.#observe(error === undefined ? stopped : { ...stopped, error })
-    if (error !== undefined && !(error instanceof StorageError)) {
+    const cause = error instanceof MachineFailed ? error.cause : error
+    if (error !== undefined && !(cause instanceof StorageError)) {
       this.violate('engine', `${id} stopped with an error: ${messageOf(error)}`)
     }
   }

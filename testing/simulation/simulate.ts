@@ -7,6 +7,7 @@ import { AdminWorkload, type Administration } from './members/adminWorkload.ts'
 import { Prng } from './profile/prng.ts'
 import { chaosSchedule, scheduled, type ChaosOptions } from './faults/chaos.ts'
 import { drawEarlierCluster, startsWithOthers, type EarlierCluster } from './disk/earlierCluster.ts'
+import { DurableRun } from './durable/durableRun.ts'
 import type { Fault, FaultEvent } from './faults/faults.ts'
 import { runRecoveryPhase } from './recoveryPhase.ts'
 import { Injector } from './faults/injector.ts'
@@ -50,9 +51,14 @@ export interface Simulation {
   readonly witnesses?: number
   /**
    * Whether one initial member starts with the disk of an earlier cluster of the same members, which had or
-   * had not committed its first entry. Default: random, `none` in most runs.
+   * had not committed its first entry. Default: random, `none` in most runs. Always `none` with `durable`.
    */
   readonly earlier?: EarlierCluster
+  /**
+   * Whether the servers have durable machines. The seed then also draws upgrades and faults of their databases,
+   * whatever `faults` says. Default: false.
+   */
+  readonly durable?: boolean
   /** Whether the report includes the trace. Default: false. */
   readonly trace?: boolean
   /** Default: all checkers. */
@@ -117,10 +123,20 @@ export function simulate(simulation: Simulation): Report {
   const { configure = (options) => options } = simulation
   const membership = new MembershipTracker()
   const drawn = drawOptions(simulation, initialMembers, spares)
-  const factories = simulation.checkers ?? checkersFor(seed, drawn.earlier)
-  const recorder = new SimulationRecorder(() => cluster.clock.now(), membership, factories, trace)
+  const durable =
+    simulation.durable === true
+      ? new DurableRun(seed, duration, (kind) => recorder.countEffect(kind))
+      : undefined
+  const chosen = simulation.checkers ?? checkersFor(seed, drawn.earlier)
+  const factories = durable?.checkers(chosen) ?? chosen
+  const recorder: SimulationRecorder = new SimulationRecorder(
+    () => cluster.clock.now(),
+    membership,
+    factories,
+    trace,
+  )
   const cluster: SimulatedCluster = new SimulatedCluster(
-    { initialMembers, spares, seed, configure, ...drawn },
+    { initialMembers, spares, seed, configure, durable: durable?.machine, ...drawn },
     membership,
     recorder,
   )
@@ -135,6 +151,7 @@ export function simulate(simulation: Simulation): Report {
   const run = (): void => {
     cluster.clock.limit(EVENTS + EVENTS_PER_MS * duration)
     cluster.startInitialMembers()
+    durable?.scheduleUpgrades(cluster)
     while (cluster.clock.now() < duration && recorder.violations.length === 0) {
       cluster.clock.runUntil(Math.min(cluster.clock.now() + CHECK_INTERVAL_MS, duration))
     }
@@ -197,7 +214,10 @@ const drawOptions = (
   profile: drawProfile(simulation.seed, clockDrift(simulation)),
   priorities: drawPriorities(new Prng(simulation.seed, 'priorities'), initialMembers),
   witnesses: drawWitnesses(simulation.seed, initialMembers, spares, simulation.witnesses),
-  earlier: simulation.earlier ?? drawEarlierCluster(simulation.seed, initialMembers.length),
+  earlier:
+    simulation.durable === true
+      ? 'none'
+      : (simulation.earlier ?? drawEarlierCluster(simulation.seed, initialMembers.length)),
 })
 
 /** In half of the runs, servers have different priorities. */

@@ -13,6 +13,7 @@ import {
   type Latency,
   type NetworkObserver,
 } from './simulatedNetwork.ts'
+import type { DurableStore } from './durable/simulatedDatabase.ts'
 import { SimulatedServer, type ServerObserver } from './simulatedServer.ts'
 import { ServerClock } from './time/serverClock.ts'
 import type { MembershipTracker } from './members/membershipTracker.ts'
@@ -44,6 +45,8 @@ export interface SimulatedClusterOptions {
   readonly witnesses?: ReadonlySet<NodeId>
   /** What the last initial member's disk has from an earlier cluster. Default: nothing. */
   readonly earlier?: EarlierCluster
+  /** Returns a durable machine for a server that starts. Default: servers have a reducer. */
+  readonly durable?: ((cluster: SimulatedCluster, id: NodeId) => DurableStore) | undefined
   /** Changes the options of each node before it starts. */
   readonly configure?: (options: StoreOptions) => StoreOptions
 }
@@ -192,7 +195,9 @@ export class SimulatedCluster {
       })
       // Short enough for the disk stalls that are injected.
       const diskStall = 2 * (nodeOptions.electionTimeout?.[1] ?? 300)
-      return raft({ diskStall, log: false, ...nodeOptions })
+      const options: StoreOptions = { diskStall, log: false, ...nodeOptions }
+      const machine = this.options.durable?.(this, id)
+      return machine === undefined ? raft(options) : raft({ ...options, machine })
     }
     return new SimulatedServer(
       id,

@@ -1,5 +1,5 @@
 import { Arena } from '../../../lib/arena.ts'
-import { crc32 } from '../../bytes/crc32.ts'
+import { crc32 } from '../../../operators/crc32.ts'
 import { writeU32, writeU64 } from '../../../lib/integers.ts'
 import { HEADER_BYTES, writeHeader } from '../../net/frame.ts'
 

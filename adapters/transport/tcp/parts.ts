@@ -1,5 +1,5 @@
 import type { Envelope } from '../../../lib/messages.ts'
-import { crc32 } from '../../bytes/crc32.ts'
+import { crc32 } from '../../../operators/crc32.ts'
 import { bodyLength, headLength, writeHead } from '../codec.ts'
 import { writeU32 } from '../../../lib/integers.ts'
 import { HEADER_BYTES, LENGTH_BYTES, writeHeader } from '../../net/frame.ts'

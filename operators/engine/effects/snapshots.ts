@@ -8,8 +8,8 @@ import { monotonicScheduler } from '../monotonic.ts'
 export interface Snapshots {
   /** Begins a snapshot of the present state. The machine can apply commands meanwhile. */
   readonly capture: () => Capture
-  /** Restores a chunk of a snapshot. The last chunk replaces the present state. */
-  readonly restore: (chunk: SnapshotChunk) => void
+  /** Restores a chunk of a snapshot. The last chunk replaces the present state. Left out if another effect does it. */
+  readonly restore?: (chunk: SnapshotChunk) => void
   /** The log is compacted: no one reads entries before this index. */
   readonly forget?: (before: Index) => void
 }
@@ -83,6 +83,7 @@ class SnapshotStreamer {
   }
 
   #restore(chunk: SnapshotChunk): void {
+    if (this.machine.restore === undefined) return
     this.machine.restore(chunk)
     const { mark, isLast } = chunk
     const { index } = mark

@@ -1,9 +1,9 @@
 import { lastIndexOf, mapPayloads, slice, type Batch } from '../../../lib/batch.ts'
-import { isFingerprint } from '../../../lib/fingerprints.ts'
 import { type Fingerprint, type AppliedBatch } from '../../../lib/events.ts'
 import type { SnapshotChunk } from '../../../lib/turn.ts'
 import type { Index, Position } from '../../../lib/types.ts'
-import { ImpureReducer } from '../../../lib/errors.ts'
+import { ImpureReducer, MachineFailed, WrongDatabase } from '../../../lib/errors.ts'
+import { versionIn } from '../../../lib/upgrades.ts'
 import { rangeDecoder, type Codec } from '../../codec.ts'
 import type { Machine } from '../../machine.ts'
 import {
@@ -15,11 +15,16 @@ import {
 import { undecodable } from '../commandsIn.ts'
 import { copyState } from './copyState.ts'
 import { ChunkEncoder, ChunkDecoder, type SnapshotPieces } from './chunks.ts'
+import { fingerprintIndexAfter, toFingerprint } from './fingerprints.ts'
+import { MARKER, matchesMarker } from './marker.ts'
+import { appliedUpgrade, checkVersion } from './versions.ts'
 import { reducerOf, type Reducer } from './reducer.ts'
 import type { Capture, Snapshots } from '../effects/snapshots.ts'
 
 /** The state machine with its present state. Nothing else in a node changes in place. */
-export interface Application<Q, A> extends Snapshots {
+export interface Application<Q, A> extends Required<Snapshots> {
+  /** The version in force. */
+  readonly version: number
   /**
    * Applies the commands of a committed batch in order. A command that throws changes nothing. Returns no results for a
    * batch that a restored snapshot covers already.
@@ -45,12 +50,16 @@ export const createApplication = <S, C, R, Q, A>(
   )
 
 class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
+  version = 0
+  /** A witness has no state to upgrade. */
+  #isWitness = false
   #state: S
   #deduplicator = new RequestDeduplicator()
   #position: Position = { index: 0, term: 0 }
   #restoring: RestoringState<S> | undefined
   /** The `run` of the commands that are being applied: see `ApplyContext`. */
   #run: object = {}
+  readonly #hasVersions: boolean
   readonly #decode: Required<Codec<C>>['decodeWithin']
   /** The entry after which the next fingerprint is taken. */
   #nextFingerprintAt: Index
@@ -62,6 +71,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     private readonly fingerprintInterval: number,
     private readonly reduce: Reducer<S, C, R>,
   ) {
+    this.#hasVersions = machine.version !== undefined
     this.#decode = rangeDecoder(codec)
     this.#nextFingerprintAt = fingerprintInterval
     this.#state = copyState(machine.initial)
@@ -83,15 +93,8 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     const index = lastIndexOf(batch)
     this.#deduplicator.skip(index - this.#position.index)
     this.#position = { index, term: batch.term }
-    this.#nextFingerprintAt = this.#fingerprintIndexAfter(index)
+    this.#nextFingerprintAt = fingerprintIndexAfter(index, this.fingerprintInterval)
     return { batch, results: [] }
-  }
-
-  /** All servers take fingerprints at the same entries, wherever their logs begin. */
-  #fingerprintIndexAfter(index: Index): Index {
-    return this.fingerprintInterval === Infinity
-      ? Infinity
-      : index - (index % this.fingerprintInterval) + this.fingerprintInterval
   }
 
   #applyAll(batch: Batch): AppliedBatch {
@@ -99,11 +102,32 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     this.#position = { index: lastIndexOf(batch), term }
     this.#run = {}
     if (kind === 'request') return this.#deduplicator.apply(batch, this.#applyOne)
-    if (kind !== 'command') return { batch, results: [] }
+    if (kind !== 'command') return this.#applyOther(batch)
     const results = mapPayloads(batch, (bytes, start, end, index) =>
       this.#applyOne(bytes, start, end, index, term),
     )
     return { batch, results }
+  }
+
+  #applyOther(batch: Batch): AppliedBatch {
+    const { machine } = this
+    this.#isWitness ||= batch.kind === 'withheld'
+    const version = versionIn(batch)
+    if (version === undefined || this.#isWitness) return { batch, results: [] }
+    checkVersion(machine, version, batch.index)
+    for (let next = this.version + 1; next <= version; next++) {
+      try {
+        if (machine.upgrade !== undefined) this.#state = machine.upgrade(this.#state, next)
+      } catch (cause) {
+        throw new MachineFailed(
+          `upgrade to version ${next} at entry ${batch.index}`,
+          batch.index,
+          cause,
+        )
+      }
+      this.version = next
+    }
+    return appliedUpgrade(batch, this.version)
   }
 
   /** Cuts the batch at the entries where a fingerprint is taken. */
@@ -122,11 +146,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
 
   #fingerprint(index: Index): Fingerprint {
     this.#nextFingerprintAt = index + this.fingerprintInterval
-    const value = String(this.machine.fingerprint!(this.#state))
-    if (isFingerprint(value)) return { index, value }
-    throw new TypeError(
-      `the state machine's fingerprint is "${value}": it should be a number or 1 to 64 visible characters of ASCII`,
-    )
+    return toFingerprint(index, this.machine.fingerprint!(this.#state))
   }
 
   readonly #applyOne: Apply<C, R> = (bytes, start, end, index, term) => {
@@ -136,7 +156,9 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     } catch (cause) {
       return { ...undecodable<C>(bytes.subarray(start, end), index, term, cause), ok: false }
     }
-    const context = { index, term, run: this.#run }
+    const context = this.#hasVersions
+      ? { index, term, run: this.#run, version: this.version }
+      : { index, term, run: this.#run }
     try {
       const [next, result] = this.reduce(this.#state, command, context)
       this.#state = next
@@ -156,12 +178,18 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
 
   readonly capture = (): Capture => {
     const pieces = this.machine.snapshot?.(this.#state) ?? [this.#state]
-    const encoder = new ChunkEncoder(concatPieces(this.#deduplicator.pieces(), pieces))
+    const encoder = new ChunkEncoder(concatPieces(this.#deduplicator.pieces(this.version), pieces))
     const next: Capture['next'] = (give, fail) => encoder.next(give, fail)
     return { position: this.#position, next, close: () => encoder.close() }
   }
 
-  readonly restore = ({ mark, offset, bytes, isLast }: SnapshotChunk): void => {
+  readonly restore = (chunk: SnapshotChunk): void => {
+    const { mark, offset, bytes, isLast } = chunk
+    if (offset === 0 && bytes.length >= MARKER.length && matchesMarker(chunk)) {
+      throw new WrongDatabase(
+        `the snapshot of entry ${mark.index} is that of a durable machine: start this server with that machine`,
+      )
+    }
     if (offset === 0 || this.#restoring === undefined) {
       this.#restoring = beginRestore(copyState(this.machine.initial))
     }
@@ -170,13 +198,16 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     for (const piece of decoder.decode(bytes)) {
       if (deduplicatorReader.isDone) restoring.state = this.#restoreOne(restoring.state, piece)
       else deduplicatorReader.add(piece)
+      checkVersion(this.machine, deduplicatorReader.version, mark.index)
     }
     if (!isLast) return
     this.#restoring = undefined
     this.#state = restoring.state
     this.#deduplicator = deduplicatorReader.deduplicator
+    this.version = deduplicatorReader.version
+    this.#isWitness = offset + bytes.length === 0
     this.#position = mark
-    this.#nextFingerprintAt = this.#fingerprintIndexAfter(mark.index)
+    this.#nextFingerprintAt = fingerprintIndexAfter(mark.index, this.fingerprintInterval)
   }
 
   #restoreOne(state: S, piece: unknown): S {
@@ -188,6 +219,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
 
 /** Joins the results of the parts of a batch. */
 function joinResults(batch: Batch, parts: readonly AppliedBatch[]): AppliedBatch {
+  if (parts.length === 1) return parts[0]!
   const results = concatAll(parts.map((part) => part.results))
   if (batch.kind !== 'request') return { batch, results }
   const requests = parts as readonly AppliedRequests<unknown, unknown>[]

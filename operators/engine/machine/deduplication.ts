@@ -73,9 +73,9 @@ export class RequestDeduplicator {
     return this.sessions.mayBeOpen(session, limits)
   }
 
-  /** Returns the present content, as pieces of a snapshot. */
-  pieces(): Iterable<unknown> {
-    const repeats = this.skipped.piece()
+  /** Returns the present content, as pieces of a snapshot. The first piece also carries the machine's version. */
+  pieces(version = 0): Iterable<unknown> {
+    const repeats = { ...this.skipped.piece(), ...(version > 0 && { version }) }
     const sessions = this.sessions.pieces()
     return (function* () {
       yield repeats
@@ -113,6 +113,8 @@ export class RequestDeduplicator {
 
 /** Restores a deduplicator from its pieces. Each snapshot begins with them. */
 export class DeduplicatorReader {
+  /** The version of the machine that took the snapshot. */
+  version = 0
   readonly #sessions = new SessionReader()
   #repeats: SkippedEntries | undefined
 
@@ -126,8 +128,9 @@ export class DeduplicatorReader {
   }
 
   add(piece: unknown): void {
-    if (this.#repeats === undefined)
-      this.#repeats = new SkippedEntries(piece as SkippedEntriesPiece)
-    else this.#sessions.add(piece)
+    if (this.#repeats !== undefined) return this.#sessions.add(piece)
+    const first = piece as SkippedEntriesPiece & { readonly version?: number }
+    this.#repeats = new SkippedEntries(first)
+    this.version = first.version ?? 0
   }
 }

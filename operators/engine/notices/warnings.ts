@@ -6,6 +6,7 @@ const WARNINGS: ReadonlySet<string> = new Set([
   'accept-failed',
   'certificate',
   'impure-reducer',
+  'machine-failed',
   'no-descriptor',
   'no-leader',
   'no-space',

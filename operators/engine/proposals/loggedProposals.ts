@@ -51,6 +51,7 @@ export class LoggedProposals<R> {
     const last = lastIndexOf(batch)
     this.#settledIndex = Math.max(this.#settledIndex, last)
     if (this.#batches.length === 0) return
+    if (applied.isCovered === true) this.onSnapshotRestored(last)
     const results = entryResultsOf(applied)
     for (let head = this.#batches[0]; head !== undefined; head = this.#batches[0]) {
       // Terms never fall along the log. So an applied entry of a later term proves that commands of an earlier term are

@@ -319,6 +319,7 @@ export class Pipeline<C, R> {
       const from = first.index + first.nextResult
       // As in `LoggedProposals`: an applied entry of another term proves that the command is lost (§5.3).
       if (first.term >= batch.term && from > last) return
+      if (applied.isCovered === true && from <= last) return this.#onSnapshotRestored(last)
       if (first.term !== batch.term) return this.#requeue(this.#clearLogged())
       if (results[from - batch.index] === undefined && this.#hasExpired(first)) {
         return this.#replaceSession()

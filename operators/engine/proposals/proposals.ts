@@ -18,6 +18,7 @@ import {
   type SessionLimits,
 } from '../../../lib/sessions.ts'
 import type { Answer, Step } from '../../../lib/turn.ts'
+import { encodeUpgrade } from '../../../lib/upgrades.ts'
 import type { Codec } from '../../codec.ts'
 import type { SubmitObserver } from '../node.ts'
 import { TurnEnd } from '../turnEnd.ts'
@@ -102,6 +103,15 @@ export class Proposals<C, R> {
     if (!this.#prepareBatch('request', 0, observer)) return
     this.#builder.addWithHeader(NO_COMMAND, (bytes, at) => writeSessionLimits(bytes, at, limits))
     this.#addObserver(observer as SubmitObserver<unknown>)
+  }
+
+  /** Proposes an upgrade of the state machine, in a batch of its own. Its result is the version in force. */
+  upgrade(version: number, observer: SubmitObserver<number>): void {
+    if (this.#refusal !== undefined) return observer.failed(this.#refusal)
+    if (!this.#prepareBatch('noop', 0, observer)) return
+    this.#builder.add(encodeUpgrade(version))
+    this.#addObserver(observer as SubmitObserver<unknown>)
+    this.#sendBatch()
   }
 
   /** Whether an observer waits for a result. */

@@ -13,7 +13,7 @@ import { leaderOf } from '../../../lib/state.ts'
 import type { Index, Millis } from '../../../lib/types.ts'
 import type { Deadlines } from '../deadlines.ts'
 import type { StartState } from '../failUnlessStarted.ts'
-import type { Application } from '../machine/application.ts'
+import type { MachineDriver } from '../machine/driver.ts'
 import type { Consistency, RaftNode } from '../node.ts'
 import type { IndexReads } from './indexReads.ts'
 import type { QuorumReads, ReadObserver } from './quorumReads.ts'
@@ -28,7 +28,7 @@ interface QueryContext extends StartState {
 /** Creates `node.query`. */
 export const createQuery =
   <Q, A>(
-    machine: Pick<Application<Q, A>, 'query'>,
+    machine: Pick<MachineDriver<Q, A>, 'query'>,
     node: QueryContext,
     defaultTimeout: Millis,
   ): RaftNode<never, never, Q, A>['query'] =>
@@ -39,16 +39,19 @@ export const createQuery =
       const ready = (): void => {
         if (isStateless(node.state)) return fail(new NoState(leaderOf(node.state)))
         try {
-          subscriber.next(machine.query(query))
-          subscriber.complete()
+          machine.query(query, subscriber)
         } catch (error) {
           fail(error)
         }
       }
-      if (isFreshEnough(consistency, node) || isStateless(node.state)) return ready()
-      const onDeadline = (): void => fail(timeoutError(consistency, node, timeout))
+      const isReady = isFreshEnough(consistency, node) || isStateless(node.state)
+      if (isReady) ready()
+      // A durable machine may answer later, so its query still needs the deadline.
+      if (subscriber.closed) return
+      const onDeadline = (): void =>
+        fail(isReady ? new Timeout(timeout, 'none') : timeoutError(consistency, node, timeout))
       subscriber.add(node.deadlines.set(timeout, { onDeadline }))
-      subscriber.add(waitUntilFresh(consistency, node, { ready, fail }))
+      if (!isReady) subscriber.add(waitUntilFresh(consistency, node, { ready, fail }))
     })
   }
 

@@ -76,6 +76,7 @@ describe('the streams of a node', () => {
           snapshotIndex: 0,
           isCaughtUp: false,
           sessions: 7,
+          machineVersion: 0,
           fingerprint: undefined,
           identity: { id: undefined, isConfirmed: false },
           unidentified: [],

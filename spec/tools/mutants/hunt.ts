@@ -28,6 +28,7 @@ function hunt({ seeds, nodes, seconds, setting }: Hunt): Catch | null {
       nodes,
       seed,
       duration: seconds * 1000,
+      durable: setting.durable ?? false,
       faults,
       workload,
       administration,

@@ -27,6 +27,8 @@ export interface Mutant {
 /** A cluster unlike the others: the engine without the defect must pass in it too. */
 export interface Setting {
   readonly nodes?: number
+  /** Whether the servers have durable machines. */
+  readonly durable?: boolean
   /** Virtual seconds of faults. */
   readonly seconds?: number
   /** Founders that are witnesses. */
@@ -40,6 +42,7 @@ export interface Setting {
     | 'forward'
     | 'heartbeat'
     | 'leaseReads'
+    | 'maxAppendBytes'
     | 'maxClockDrift'
     | 'maxInflightMessages'
     | 'snapshotEntries'

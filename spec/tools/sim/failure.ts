@@ -21,7 +21,7 @@ export function explain(simulation: Simulation): string {
   const shortest = simulate({ ...simulation, faults: smallest, trace: true })
   return [
     `seed ${seed} fails: ${messages(report).join('; ')}`,
-    `  again:  npm run sim -- --seed ${seed} --nodes ${nodes} --seconds ${duration / 1000}`,
+    `  again:  npm run sim -- --seed ${seed} --nodes ${nodes} --seconds ${duration / 1000}${simulation.durable === true ? ' --durable' : ''}`,
     `  faults: ${report.schedule.length}, shrunk to ${smallest.length}`,
     ...smallest.map((event) => `    ${JSON.stringify(event)}`),
     `  trace:  ${writeTrace(shortest)}`,

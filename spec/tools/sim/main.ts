@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url'
 import { explain } from './failure.ts'
 import { parseOptions, USAGE, type Options } from './options.ts'
 import { add, json, emptyTotals, table, type Totals } from './totals.ts'
-import { shareSeeds, runWorker } from './workers.ts'
+import { shareSeeds, runWorker, simulationOf } from './workers.ts'
 
 /** Further failing seeds are only listed. */
 const MAX_EXPLAINED = 3
@@ -24,7 +24,6 @@ async function main(args: readonly string[]): Promise<void> {
 }
 
 async function run(options: Options): Promise<number> {
-  const { nodes, seconds } = options
   const begun = performance.now()
   const reportProgress = progressReporter(options.seeds.length)
   const failing: number[] = []
@@ -38,7 +37,7 @@ async function run(options: Options): Promise<number> {
   const ms = performance.now() - begun
   failing.sort((a, b) => a - b)
   for (const seed of failing.slice(0, MAX_EXPLAINED)) {
-    console.log(explain({ nodes, seed, duration: seconds * 1000 }))
+    console.log(explain(simulationOf({ ...options, seed })))
   }
   if (failing.length > MAX_EXPLAINED) console.log(`failing seeds: ${failing.join(' ')}`)
   console.log(table(totals, ms))

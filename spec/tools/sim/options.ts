@@ -1,10 +1,13 @@
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
+import { databases } from './durable.ts'
 
 export interface Options {
   readonly seeds: readonly number[]
   readonly nodes: number
   readonly seconds: number
+  /** Whether the servers have durable machines. */
+  readonly durable: boolean
   /** Number of processes. */
   readonly jobs: number
   /** Whether the last line is the result as JSON. */
@@ -12,7 +15,8 @@ export interface Options {
 }
 
 export const USAGE = `npm run sim -- [--seeds 1000] [--from 1] [--nodes 5] [--seconds 30] [--jobs n] [--json]
-npm run sim -- --seed 42 [--nodes 5] [--seconds 30]     repeats one seed`
+npm run sim -- --seed 42 [--nodes 5] [--seconds 30]     repeats one seed
+npm run sim -- --durable [--nodes 3] [--seconds 1]      short runs of durable machines`
 
 /** Reads the command line. Throws for invalid options. */
 export function parseOptions(args: readonly string[]): Options {
@@ -22,19 +26,22 @@ export function parseOptions(args: readonly string[]): Options {
       seeds: { type: 'string', default: '1000' },
       seed: { type: 'string' },
       from: { type: 'string', default: '1' },
-      nodes: { type: 'string', default: '5' },
-      seconds: { type: 'string', default: '30' },
+      nodes: { type: 'string' },
+      seconds: { type: 'string' },
+      durable: { type: 'boolean', default: false },
       jobs: { type: 'string', default: String(availableParallelism()) },
       json: { type: 'boolean', default: false },
     },
   })
   const from = whole('seed', values.seed ?? values.from, 0, Number.MAX_SAFE_INTEGER)
   const count = values.seed === undefined ? whole('seeds', values.seeds, 1, 1e9) : 1
+  const { nodes, seconds } = values.durable ? databases : { nodes: 5, seconds: 30 }
   return {
     seeds: Array.from({ length: count }, (_, i) => from + i),
-    nodes: whole('nodes', values.nodes, 1, 9),
-    seconds: whole('seconds', values.seconds, 0, 86_400),
+    nodes: whole('nodes', values.nodes ?? String(nodes), 1, 9),
+    seconds: whole('seconds', values.seconds ?? String(seconds), 0, 86_400),
     jobs: Math.min(count, whole('jobs', values.jobs, 1, 1024)),
+    durable: values.durable,
     json: values.json,
   }
 }

@@ -1,22 +1,30 @@
 import { fork } from 'node:child_process'
-import { simulate } from '../../../testing/simulation/simulate.ts'
+import { simulate, type Simulation } from '../../../testing/simulation/simulate.ts'
+import { durableOptions } from './durable.ts'
 import type { Options } from './options.ts'
 import { summaryOf, type Summary } from './totals.ts'
 
 /** A worker runs one seed at a time. */
-type Task = Pick<Options, 'nodes' | 'seconds'> & { readonly seed: number }
+type Task = Pick<Options, 'nodes' | 'seconds' | 'durable'> & { readonly seed: number }
+
+export const simulationOf = ({ seed, nodes, seconds, durable }: Task): Simulation => ({
+  nodes,
+  seed,
+  duration: seconds * 1000,
+  ...(durable && durableOptions),
+})
 
 /** Runs the seeds that the parent process sends, until it disconnects. */
 export function runWorker(): void {
-  process.on('message', ({ seed, nodes, seconds }: Task) => {
-    process.send!(summaryOf(simulate({ nodes, seed, duration: seconds * 1000 })))
+  process.on('message', (task: Task) => {
+    process.send!(summaryOf(simulate(simulationOf(task))))
   })
 }
 
 /** Distributes the seeds over processes of `program`, which call {@link runWorker}. */
 export async function shareSeeds(
   program: string,
-  { seeds, nodes, seconds, jobs }: Options,
+  { seeds, nodes, seconds, durable, jobs }: Options,
   onSummary: (summary: Summary) => void,
 ): Promise<void> {
   const waiting = seeds[Symbol.iterator]()
@@ -27,7 +35,7 @@ export async function shareSeeds(
       const serve = (): void => {
         const next = waiting.next()
         if (next.done !== true) {
-          worker.send({ seed: next.value, nodes, seconds } satisfies Task)
+          worker.send({ seed: next.value, nodes, seconds, durable } satisfies Task)
           return
         }
         isDone = true

@@ -1,4 +1,4 @@
-import { crc32 } from '../../../adapters/bytes/crc32.ts'
+import { crc32 } from '../../../operators/crc32.ts'
 import type { WriteChunk } from '../../../lib/storage.ts'
 import type { Index, SnapshotMeta, Term } from '../../../lib/types.ts'
 import type { Storage } from '../../../operators/adapterTypes.ts'

@@ -1,6 +1,7 @@
 import { InvariantError } from '../../../lib/errors.ts'
 import type { ChunkRead, DiskEvent, ReadChunk, WriteChunk } from '../../../lib/storage.ts'
 import type { SnapshotMeta, Millis } from '../../../lib/types.ts'
+import { crc32 } from '../../../operators/crc32.ts'
 import type { VirtualClock } from '../time/virtualClock.ts'
 import { SerialQueue } from '../time/serialQueue.ts'
 import type { DiskImage } from './diskImage.ts'
@@ -115,7 +116,7 @@ export class SimulatedSnapshotStore {
 
   /** Makes the snapshot durable if it has the expected checksum. */
   #finish({ mark, bytes }: Draft, expected?: number): boolean {
-    const checksum = checksumOf(bytes)
+    const checksum = crc32(bytes)
     if (expected !== undefined && expected !== checksum) return false
     this.image.store({ mark, bytes, checksum })
     this.counts[expected === undefined ? 'taken' : 'installed']++
@@ -148,11 +149,4 @@ function concat(before: Uint8Array, after: Uint8Array): Uint8Array {
   bytes.set(before)
   bytes.set(after, before.length)
   return bytes
-}
-
-/** FNV-1a, with 0 for no bytes as in CRC-32. Other code treats a checksum as any number. */
-function checksumOf(bytes: Uint8Array): number {
-  let sum = 0x811c9dc5
-  for (const byte of bytes) sum = Math.imul(sum ^ byte, 0x01000193)
-  return (sum ^ 0x811c9dc5) >>> 0
 }

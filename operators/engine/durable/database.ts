@@ -1,0 +1,167 @@
+import { lastIndexOf, type Batch } from '../../../lib/batch.ts'
+import { DatabaseBehind, WrongDatabase } from '../../../lib/errors.ts'
+import type { AppliedBatch } from '../../../lib/events.ts'
+import { read, type Log } from '../../../lib/log.ts'
+import { showCluster } from '../../../lib/naming.ts'
+import type { State } from '../../../lib/state.ts'
+import type { SnapshotChunk } from '../../../lib/turn.ts'
+import type { Index } from '../../../lib/types.ts'
+import type { Codec } from '../../codec.ts'
+import type { Awaitable, DurableMachine, DurableRow } from '../../durableMachine.ts'
+import { MARKER, matchesMarker } from '../machine/marker.ts'
+import { checkVersion } from '../machine/versions.ts'
+import type { EngineSettings } from '../settings.ts'
+import { Backlog } from './backlog.ts'
+import { Journal } from './journal.ts'
+import { SnapshotSource } from './snapshotSource.ts'
+import { callMachine, wait, type Task } from './tasks.ts'
+import { Transactions } from './transactions.ts'
+
+const CHUNK_BYTES = 256 * 1024
+const JOURNAL_BYTES = 256 * 1024
+
+/**
+ * The database of a durable machine, and its relation to the log. The database's own position decides which entries it
+ * gets, wherever log and snapshot say that the server stands. Run one of its tasks at a time.
+ */
+export class Database<C> {
+  readonly backlog = new Backlog()
+  readonly source: SnapshotSource
+  journal = new Journal([], 0)
+  readonly #transactions: Transactions<C>
+  #isOpen = false
+  /** A witness has no commands, so its database gets nothing more. */
+  #isWitness = false
+  /** The identity of the log's cluster, once it is confirmed. */
+  #cluster: string | undefined
+  #syncing: Awaitable<void> = undefined
+
+  constructor(
+    private readonly machine: DurableMachine<C, unknown, never, unknown>,
+    private readonly settings: EngineSettings & { readonly codec: Codec<C> },
+  ) {
+    this.#transactions = new Transactions(machine, settings, this.backlog)
+    this.source = new SnapshotSource(machine, Math.min(CHUNK_BYTES, settings.maxAppendBytes))
+  }
+
+  /** The last entry in the database. */
+  get index(): Index {
+    return this.journal.position.index
+  }
+
+  *open(): Task {
+    const rows = yield* this.#call('open its database', () => this.machine.open())
+    this.#isOpen = true
+    this.#load(rows)
+  }
+
+  #load(rows: readonly DurableRow[]): void {
+    this.journal = new Journal(rows, Math.min(JOURNAL_BYTES, this.settings.snapshotBytes))
+    checkVersion(this.machine, this.journal.version, this.index)
+  }
+
+  /** Throws `WrongDatabase` as soon as the log proves to be of another cluster. */
+  checkCluster({ cluster: { identity }, log }: State): void {
+    if (this.#cluster !== undefined || !identity.isConfirmed) return
+    this.#cluster = identity.id
+    const { cluster = identity.id } = this.journal
+    if (cluster === identity.id || isRecoveredAfter(log, this.index)) return
+    throw new WrongDatabase(
+      `the database belongs to ${showCluster(cluster)}, and the log to ${showCluster(identity.id)}: ` +
+        'give this server the `storage` and the database that were used together, or an empty database',
+    )
+  }
+
+  /** Applies or skips the first entries of the backlog. */
+  *applyNext(log: Log): Task<readonly AppliedBatch[]> {
+    const { backlog, journal } = this
+    this.#isWitness ||= backlog.first!.kind === 'withheld'
+    if (!this.#isWitness && backlog.first!.index > this.index) {
+      journal.setCluster(this.#cluster ?? journal.cluster)
+      return yield* this.#transactions.run(journal)
+    }
+    const skipped: AppliedBatch[] = []
+    const last = this.#isWitness ? Infinity : this.index
+    while (backlog.first !== undefined && backlog.first.index <= last) {
+      const batch = backlog.shift(last - backlog.first.index + 1)
+      if (lastIndexOf(batch) === last) this.#checkTerm(batch, log)
+      skipped.push({ batch, results: [], isCovered: !this.#isWitness })
+    }
+    return skipped
+  }
+
+  #checkTerm({ kind, term }: Batch, log: Log): void {
+    const { position } = this.journal
+    // A survivor's database may have entries that its log lost. That is safe if all new servers need a copy of it.
+    if (term === position.term || (kind === 'skip' && log.base.index > 0)) return
+    throw new WrongDatabase(
+      `the database ends with entry ${position.index} of term ${position.term}, which has term ${term} in the log: ` +
+        'move the database away, so that the log builds a new one',
+    )
+  }
+
+  /** A snapshot without a database needs this one. Throws `DatabaseBehind` if the log cannot bring it that far. */
+  checkSnapshot(chunk: SnapshotChunk, log: Log): void {
+    const { mark, offset, bytes, isLast } = chunk
+    if (!matchesMarker(chunk)) {
+      throw new WrongDatabase(
+        `the snapshot of entry ${mark.index} is that of a reducer: a durable machine needs a cluster of its own`,
+      )
+    }
+    if (!isLast || offset + bytes.length !== MARKER.length || this.index >= mark.index) return
+    if (this.index < log.base.index) throw new DatabaseBehind(this.index, log.base.index + 1)
+    this.backlog.push(read(log, this.index + 1, mark.index))
+  }
+
+  /** Stages a chunk, unless the database is as new as the snapshot. The last chunk replaces the database. */
+  *restore({ mark, offset, bytes, isLast }: SnapshotChunk): Task {
+    this.#isWitness ||= isLast && offset + bytes.length === 0
+    if (this.#isWitness || this.index >= mark.index) return
+    const action = `restore the snapshot of entry ${mark.index}`
+    const data = bytes.subarray(Math.max(0, MARKER.length - offset))
+    const start = Math.max(0, offset - MARKER.length)
+    if (data.length > 0) yield* this.#call(action, () => this.machine.stage(data, start))
+    if (!isLast) return
+    yield* this.source.close()
+    yield* this.awaitSync()
+    this.#load(yield* this.#call(action, () => this.machine.restore()))
+    if (this.index < mark.index) throw new DatabaseBehind(this.index, mark.index + 1)
+  }
+
+  /** Puts the database on disk. Once this task has begun, transactions may run beside it. */
+  sync(): Task {
+    return this.#call(
+      `put the entries up to ${this.index} on disk`,
+      () => (this.#syncing = this.machine.sync()),
+    )
+  }
+
+  *awaitSync(): Task {
+    try {
+      yield* wait(this.#syncing)
+    } catch {
+      // The task of `sync` reports the error.
+    }
+  }
+
+  *close(): Task {
+    if (!this.#isOpen) return
+    this.#isOpen = false
+    try {
+      yield* this.awaitSync()
+      yield* this.source.close()
+    } finally {
+      yield* this.#call('close its database', () => this.machine.close())
+    }
+  }
+
+  #call<T>(action: string, call: () => Awaitable<T>): Task<T> {
+    return callMachine(action, this.index + 1, call)
+  }
+}
+
+/** A recovered cluster has a new identity, and continues with the database of the lost one. */
+const isRecoveredAfter = (log: Log, index: Index): boolean =>
+  log.batches
+    .slice(0, log.length)
+    .some((batch) => batch.kind === 'skip' && lastIndexOf(batch) > index)

@@ -1,0 +1,298 @@
+import {
+  AsyncSubject,
+  concat,
+  defer,
+  filter,
+  map,
+  Observable,
+  type Observer,
+  type OperatorFunction,
+  type Subscriber,
+  type Subscription,
+} from 'rxjs'
+import { lastIndexOf } from '../../../lib/batch.ts'
+import { NotConnected, Stopped, UpgradeRefused } from '../../../lib/errors.ts'
+import type { Event, LoadedEvent } from '../../../lib/events.ts'
+import { messageOf } from '../../../lib/messageOf.ts'
+import type { RequestHeader } from '../../../lib/sessions.ts'
+import type { DiskEvent, DiskRequest, ReadChunk } from '../../../lib/storage.ts'
+import type { SnapshotChunk, Step } from '../../../lib/turn.ts'
+import type { Position } from '../../../lib/types.ts'
+import type { Storage } from '../../adapterTypes.ts'
+import type { Codec } from '../../codec.ts'
+import type { DurableMachine } from '../../durableMachine.ts'
+import { Fifo } from '../../fifo.ts'
+import { snapshots, type Capture } from '../effects/snapshots.ts'
+import type { RequestDeduplicator } from '../machine/deduplication.ts'
+import type { MachineDriver } from '../machine/driver.ts'
+import { MARKER } from '../machine/marker.ts'
+import type { CommandResult } from '../machine/sessions.ts'
+import { callSafely } from '../report.ts'
+import type { EngineSettings } from '../settings.ts'
+import { covered } from '../views.ts'
+import { Database } from './database.ts'
+import { Queries } from './queries.ts'
+import { Receivers } from './receivers.ts'
+import { runTask, TaskRunner, wait, type Task } from './tasks.ts'
+
+/** Machines that a stopped node has yet to close. The next node of `raft$` opens the same one. */
+const closing = new WeakMap<object, Promise<void>>()
+
+/** Turns the steps of a node into tasks for its database, runs one at a time, and turns their results into events. */
+export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
+  readonly snapshots: OperatorFunction<Step, Event>
+  readonly restored = covered
+  #onReleased!: () => void
+  readonly released = new Promise<void>((resolve) => (this.#onReleased = resolve))
+  readonly #database: Database<C>
+  readonly #queries: Queries<Q, A>
+  readonly #receivers = new Receivers()
+  readonly #opened$ = new AsyncSubject<never>()
+  readonly #runner = new TaskRunner(
+    () => this.#nextTask(),
+    (error) => this.#fail(error),
+  )
+  /** Tasks that run before the next transaction. */
+  readonly #tasks = new Fifo<Task>()
+  /** Chunks to restore, after the backlog. */
+  readonly #chunks = new Fifo<SnapshotChunk>()
+  #events!: Subscriber<Event>
+  #step!: Step
+  /** The last entry that was reported as applied. The database can be ahead of it. */
+  #applied: Position = { index: 0, term: 0 }
+  /** Leaves the event loop to others between two transactions. */
+  #pause: Subscription | undefined
+  /** Finishes this server's snapshot, unless a follower still needs the log. */
+  #tryCompact: (() => void) | undefined
+  #failure: ErrorOptions | undefined
+  #stopped: Stopped | undefined
+
+  constructor(
+    private readonly machine: DurableMachine<C, unknown, Q, A>,
+    private readonly settings: EngineSettings & { readonly codec: Codec<C> },
+  ) {
+    this.#database = new Database(machine, settings)
+    this.#queries = new Queries(machine, new NotConnected(settings.id))
+    this.snapshots = snapshots(
+      {
+        capture: () => this.#capture(),
+        forget: (before) => this.deduplicator().skipped.compact(before),
+      },
+      settings.scheduler,
+    )
+  }
+
+  /** Loads the log once the database is open. Chunks for followers come from the database, not from the storage. */
+  readonly storage: Storage = (requests) =>
+    concat(
+      this.#opened$,
+      defer(() =>
+        requests.pipe(
+          filter((request) => !this.#isForFollower(request)),
+          this.settings.storage,
+          map((event) => this.#onDiskEvent(event)),
+        ),
+      ),
+    )
+
+  readonly apply: OperatorFunction<Step, Event> = (steps) =>
+    new Observable<Event>((subscriber) => {
+      this.#events = subscriber
+      this.#queries.start()
+      subscriber.add(() => this.#stop())
+      subscriber.add(
+        steps.subscribe({
+          next: (step) => this.#onStep(step),
+          error: (error: unknown) => subscriber.error(error),
+          complete: () => subscriber.complete(),
+        }),
+      )
+      this.#enqueue(this.#open())
+    })
+
+  deduplicator(): RequestDeduplicator {
+    return this.#database.journal.deduplicator
+  }
+
+  version(): number {
+    return this.#database.journal.version
+  }
+
+  /** Hides the results of an open transaction. */
+  find(request: RequestHeader): CommandResult | undefined {
+    const result = this.deduplicator().find(request)
+    return result !== undefined && result.index <= this.#applied.index ? result : undefined
+  }
+
+  query(query: Q, observer: Observer<A>): void {
+    this.#queries.submit(query, observer)
+  }
+
+  rehearse(version: number, done: () => void, fail: (error: unknown) => void): void {
+    this.#enqueue(this.#rehearse(version, done, fail))
+  }
+
+  *#rehearse(version: number, done: () => void, fail: (error: unknown) => void): Task {
+    if (this.#stopped !== undefined) return fail(this.#stopped)
+    try {
+      if (version > this.version()) yield* wait(this.machine.rehearse?.(this.version(), version))
+    } catch (cause) {
+      return fail(new UpgradeRefused(version, cause))
+    }
+    done()
+  }
+
+  *#open(): Task {
+    yield* wait(closing.get(this.machine))
+    yield* this.#database.open()
+    this.#opened$.complete()
+    this.#queries.resume()
+  }
+
+  #isForFollower(request: DiskRequest): request is ReadChunk {
+    return request.type === 'readChunk' && request.reader !== this.settings.id
+  }
+
+  #onDiskEvent(event: DiskEvent): DiskEvent | Omit<LoadedEvent, 'at'> {
+    if (event.type === 'restored') return { ...event, machineVersion: this.machine.version }
+    // A database that is as new as the snapshot needs no more of it.
+    const isCovered = event.type === 'chunkRead' && event.index <= this.#database.index
+    return isCovered ? { ...event, isLast: true } : event
+  }
+
+  #onStep(step: Step): void {
+    const { state, committed, restore, disk } = (this.#step = step)
+    const database = this.#database
+    try {
+      database.checkCluster(state)
+      if (restore !== undefined) database.checkSnapshot(restore, state.log)
+    } catch (error) {
+      return this.#fail(error)
+    }
+    database.backlog.push(committed)
+    if (restore !== undefined) this.#chunks.push(restore)
+    for (const request of disk) {
+      if (this.#isForFollower(request)) this.#tasks.push(this.#readChunk(request))
+    }
+    this.#tryCompact?.()
+    this.#runner.wake()
+  }
+
+  #enqueue(task: Task): void {
+    this.#tasks.push(task)
+    this.#runner.wake()
+  }
+
+  #nextTask(): Task | undefined {
+    const { backlog, source } = this.#database
+    if (this.#tasks.length > 0 || this.#stopped !== undefined) return this.#tasks.shift()
+    if (source.isOpen && !this.#receivers.areReading(this.#step)) return source.close()
+    if (backlog.first !== undefined)
+      return this.#pause === undefined ? this.#applyNext() : undefined
+    const chunk = this.#chunks.shift()
+    return chunk && this.#restore(chunk)
+  }
+
+  *#applyNext(): Task {
+    const { scheduler } = this.settings
+    const step = this.#step
+    const batches = yield* this.#database.applyNext(step.state.log)
+    const { batch } = batches.at(-1)!
+    const index = lastIndexOf(batch)
+    this.#applied = { index, term: batch.term }
+    this.#events.next({ type: 'applied', at: scheduler.now(), index, batches })
+    // A step during the transaction shows that the machine does not block the node.
+    if (this.#database.backlog.first === undefined || step !== this.#step || this.#events.closed)
+      return
+    this.#pause = scheduler.schedule(() => {
+      this.#pause = undefined
+      this.#runner.wake()
+    })
+  }
+
+  *#restore(chunk: SnapshotChunk): Task {
+    const {
+      mark: { index, term },
+      isLast,
+    } = chunk
+    if (isLast) this.#queries.pause()
+    yield* this.#database.restore(chunk)
+    if (isLast) this.#applied = { index, term }
+    this.#events.next({ type: 'pieceRestored', at: this.settings.scheduler.now(), index, isLast })
+    this.#queries.resume()
+  }
+
+  *#readChunk(request: ReadChunk): Task {
+    const database = this.#database
+    // A new leader may still restore this snapshot itself. It asks again, as for a lost chunk.
+    if (this.#stopped !== undefined || database.index < request.index) return
+    const chunk = yield* database.source.read(request, database.index)
+    const at = this.settings.scheduler.now()
+    this.#receivers.onChunk(request.reader, request.offset, at)
+    this.#events.next({ ...request, ...chunk, type: 'chunkRead', at })
+  }
+
+  /** This server's own snapshot is the marker alone, written once the database is on disk. */
+  #capture(): Capture {
+    const position = this.#applied
+    let isClosed = false
+    const next: Capture['next'] = (give) => {
+      const tryCompact = (): void => {
+        const isRequested = this.#step.state.snapshots.waiting.length > 0
+        if (isRequested || !this.#receivers.needLog(this.#step, position.index)) give(MARKER, true)
+      }
+      const onSynced = (): void => {
+        if (isClosed) return
+        this.#tryCompact = tryCompact
+        tryCompact()
+      }
+      this.#enqueue(this.#startSync(onSynced))
+    }
+    const close = (): void => {
+      isClosed = true
+      this.#tryCompact = undefined
+    }
+    return { position, next, close }
+  }
+
+  *#startSync(onSynced: () => void): Task {
+    yield* this.#database.awaitSync()
+    if (this.#stopped !== undefined) return
+    runTask(this.#database.sync(), onSynced, (error) => this.#fail(error))
+  }
+
+  #fail(cause: unknown): void {
+    this.#failure ??= { cause }
+    if (this.#stopped === undefined) return this.#events.error(cause)
+    // The streams of a stopped node have ended, so only its log can report the error.
+    const { log } = this.settings
+    if (log === false) return
+    callSafely(() =>
+      log({
+        type: 'notice',
+        source: 'engine',
+        code: 'machine-failed',
+        message: messageOf(cause),
+        cause,
+      }),
+    )
+  }
+
+  /** The task that runs is finished first, so the machine never closes during a call. */
+  #stop(): void {
+    this.#stopped = new Stopped('none', this.#failure)
+    this.#pause?.unsubscribe()
+    closing.set(this.machine, this.released)
+    this.#queries.stop(this.#stopped)
+    this.#enqueue(this.#close())
+  }
+
+  *#close(): Task {
+    try {
+      yield* this.#database.close()
+    } finally {
+      if (closing.get(this.machine) === this.released) closing.delete(this.machine)
+      this.#onReleased()
+    }
+  }
+}

@@ -1,0 +1,76 @@
+import { mapPayloads, type Batch } from '../../../lib/batch.ts'
+import type { AppliedBatch } from '../../../lib/events.ts'
+import type { Codec } from '../../codec.ts'
+import type { DurableEntry, DurableResult } from '../../durableMachine.ts'
+import { undecodable } from '../commandsIn.ts'
+import type { AppliedRequests, Apply } from '../machine/deduplication.ts'
+import type { Journal } from './journal.ts'
+
+/** A result that is filled in later. */
+interface Placeholder {
+  ok: boolean
+  result?: unknown
+  error?: unknown
+}
+
+/**
+ * The commands of one call of a machine's `apply`. The sessions get a placeholder for each result, so that a request
+ * that comes twice in one call is applied once.
+ */
+export class PendingCommands<C> {
+  readonly entries: DurableEntry<C>[] = []
+  readonly #placeholders: Placeholder[] = []
+  readonly #batches: AppliedBatch[] = []
+
+  constructor(
+    private readonly journal: Journal,
+    private readonly decode: Required<Codec<C>>['decodeWithin'],
+  ) {}
+
+  add(batch: Batch): void {
+    if (batch.kind === 'request') {
+      this.#batches.push(this.journal.deduplicator.apply(batch, this.#addOne))
+      return
+    }
+    const results = mapPayloads(batch, (bytes, start, end, index) =>
+      this.#addOne(bytes, start, end, index, batch.term),
+    )
+    this.#batches.push({ batch, results })
+  }
+
+  readonly #addOne: Apply<C, unknown> = (bytes, start, end, index, term) => {
+    let command: C
+    try {
+      command = this.decode(bytes, start, end)
+    } catch (cause) {
+      return { ...undecodable<C>(bytes.subarray(start, end), index, term, cause), ok: false }
+    }
+    const placeholder = { index, term, command, ok: true as const, result: undefined }
+    this.entries.push({ index, term, command })
+    this.#placeholders.push(placeholder)
+    return placeholder
+  }
+
+  /** Fills in one result for each of `entries`, and adds the requests to the journal. */
+  finish(results: readonly DurableResult<unknown>[]): readonly AppliedBatch[] {
+    this.#placeholders.forEach((placeholder, i) => fill(placeholder, results[i]!))
+    for (const applied of this.#batches) {
+      if (applied.batch.kind !== 'request') continue
+      const requests = applied as AppliedRequests<C, unknown>
+      const { entryResults, batch } = requests
+      for (const result of requests.results) fill(entryResults[result.index - batch.index]!, result)
+      this.journal.add(requests)
+    }
+    return this.#batches
+  }
+}
+
+function fill(placeholder: Placeholder, result: DurableResult<unknown>): void {
+  if (result.ok) {
+    placeholder.result = result.result
+    return
+  }
+  delete placeholder.result
+  placeholder.ok = false
+  placeholder.error = result.error
+}

@@ -1,0 +1,63 @@
+import type { Observer } from 'rxjs'
+import type { DurableMachine } from '../../durableMachine.ts'
+import { isPromise } from './tasks.ts'
+
+/** Gives queries to a durable machine while its database is open. */
+export class Queries<Q, A> {
+  /** Queries that wait while the database is opened or replaced. `undefined` at other times. */
+  #waiting: (readonly [Q, Observer<A>])[] | undefined
+  readonly #running = new Set<Observer<A>>()
+
+  constructor(
+    private readonly machine: Pick<DurableMachine<never, unknown, Q, A>, 'query'>,
+    /** The error of new queries, while the node does not run. */
+    private refusal: Error | undefined,
+  ) {}
+
+  submit(query: Q, observer: Observer<A>): void {
+    if (this.refusal !== undefined) return observer.error(this.refusal)
+    if (this.#waiting !== undefined) return void this.#waiting.push([query, observer])
+    const emit = (result: A): void => {
+      this.#running.delete(observer)
+      observer.next(result)
+      observer.complete()
+    }
+    const fail = (error: unknown): void => {
+      this.#running.delete(observer)
+      observer.error(error)
+    }
+    try {
+      if (this.machine.query === undefined)
+        throw new TypeError('the state machine has no query function')
+      const result = this.machine.query(query)
+      if (!isPromise(result)) return emit(result)
+      this.#running.add(observer)
+      result.then(emit, fail)
+    } catch (error) {
+      fail(error)
+    }
+  }
+
+  /** Accepts queries, which wait for `resume`. */
+  start(): void {
+    this.refusal = undefined
+    this.pause()
+  }
+
+  pause(): void {
+    this.#waiting ??= []
+  }
+
+  resume(): void {
+    const waiting = this.#waiting ?? []
+    this.#waiting = undefined
+    for (const [query, observer] of waiting) this.submit(query, observer)
+  }
+
+  stop(error: Error): void {
+    this.refusal = error
+    this.resume()
+    for (const observer of this.#running) observer.error(error)
+    this.#running.clear()
+  }
+}

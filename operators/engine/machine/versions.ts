@@ -1,0 +1,21 @@
+import type { Batch } from '../../../lib/batch.ts'
+import { UnknownVersion } from '../../../lib/errors.ts'
+import type { Index } from '../../../lib/types.ts'
+import type { AppliedRequests } from './deduplication.ts'
+
+/** Throws `UnknownVersion` if the machine's code lacks the version that is in force at `index`. */
+export function checkVersion(
+  machine: { readonly version?: number },
+  version: number,
+  index: Index,
+): void {
+  const known = machine.version ?? 0
+  if (version > known) throw new UnknownVersion(version, known, index)
+}
+
+/** An applied upgrade. Its caller gets the version in force, and `commits$` gets nothing. */
+export const appliedUpgrade = (batch: Batch, version: number): AppliedRequests<never, never> => ({
+  batch,
+  results: [],
+  entryResults: [{ index: batch.index, term: batch.term, ok: true, result: version }],
+})

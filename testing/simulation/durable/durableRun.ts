@@ -1,0 +1,165 @@
+import { AsyncSubject } from 'rxjs'
+import { StorageError } from '../../../lib/errors.ts'
+import type { Millis, NodeId } from '../../../lib/types.ts'
+import type { CheckerFactory } from '../../checkers/observation.ts'
+import { snapshotBytesMatch } from '../../checkers/snapshots/snapshotBytesMatch.ts'
+import { snapshotMatchesReplay } from '../../checkers/snapshots/snapshotMatchesReplay.ts'
+import { Prng } from '../profile/prng.ts'
+import type { SimulatedCluster } from '../simulatedCluster.ts'
+import type { SimulatedServer } from '../simulatedServer.ts'
+import { ReferenceStore } from './referenceStore.ts'
+import {
+  SimulatedDatabase,
+  type Call,
+  type DurableStore,
+  type Perform,
+} from './simulatedDatabase.ts'
+
+/** The highest probability of a fault during a call. Rare calls have more, so that each is hit in many runs. */
+const FAULT_RATES: Partial<Record<Call, number>> = {
+  open: 0.05,
+  apply: 0.005,
+  upgrade: 0.1,
+  commit: 0.015,
+  sync: 0.05,
+  snapshot: 0.05,
+  read: 0.02,
+  stage: 0.03,
+  restore: 0.4,
+}
+
+/** The longest time that a server is down after such a fault, and between two upgrades. */
+const [DOWN_MS, UPGRADE_MS] = [150, 1_000]
+
+/** Gives the servers of a simulation durable machines, with faults of their own, and checks their databases. */
+export class DurableRun {
+  readonly #databases = new Map<NodeId, SimulatedDatabase>()
+  readonly #reference = new ReferenceStore()
+  readonly #chance: Prng
+  /** The longest half of a call, in ms. 0 for a synchronous machine. */
+  readonly #latency: Millis
+  readonly #faultRate: number
+  #version = 1
+
+  constructor(
+    seed: number,
+    /** When the faults end. */
+    private readonly end: Millis,
+    private readonly countEffect: (kind: string) => void,
+  ) {
+    const chance = (this.#chance = new Prng(seed, 'databases'))
+    this.#latency = chance.is(0.3) ? 0 : 0.1 * 40 ** chance.next()
+    this.#faultRate = chance.next()
+  }
+
+  /** Returns the machine of a server that starts. Its database may have lost what was not synced. */
+  readonly machine = (cluster: SimulatedCluster, id: NodeId): DurableStore => {
+    const server = cluster.server(id)!
+    const database = this.#databases.get(id) ?? new SimulatedDatabase()
+    this.#databases.set(id, database)
+    const keep = this.#chance.pick([0, 1, this.#chance.next()])
+    if (database.losePower(keep) > 0) this.countEffect('loseTransactions')
+    if (database.data.lastCommand > server.disk.image.lastIndex)
+      this.countEffect('logBehindDatabase')
+    const machine = database.machine(this.#perform(cluster, server))
+    return Object.defineProperty(machine, 'version', { get: () => this.#version })
+  }
+
+  /** From time to time, gives all servers a new version, and asks each to upgrade. */
+  scheduleUpgrades(cluster: SimulatedCluster): void {
+    cluster.clock.after(this.#chance.between(0, UPGRADE_MS), () => {
+      if (cluster.clock.now() >= this.end) return
+      this.#version += this.#chance.whole(0, 2)
+      for (const { node, clock } of cluster.running) {
+        clock.deliver(() => node!.upgrade().subscribe({ error: () => undefined }))
+      }
+      this.scheduleUpgrades(cluster)
+    })
+  }
+
+  /** Adapts the checkers to durable machines. One for the databases replaces those for a reducer's snapshots. */
+  checkers(factories: readonly CheckerFactory[]): readonly CheckerFactory[] {
+    const adapt =
+      (make: CheckerFactory): CheckerFactory =>
+      (violate) => {
+        const checker = make(violate)
+        return {
+          name: checker.name,
+          observe: (seen) => {
+            const lacksResults =
+              seen.type === 'step' && seen.step.applied.some(({ isCovered }) => isCovered === true)
+            checker.observe(
+              lacksResults ? { ...seen, step: this.#reference.withAllResults(seen.step) } : seen,
+            )
+          },
+        }
+      }
+    const others = factories.filter(
+      (make) => make !== snapshotBytesMatch && make !== snapshotMatchesReplay,
+    )
+    return [this.#databaseMatchesReplay, ...others.map(adapt)]
+  }
+
+  readonly #databaseMatchesReplay: CheckerFactory = (violate) => ({
+    name: 'database matches replay',
+    observe: (seen) => {
+      if (seen.type !== 'step') return
+      const { committed, applied, events, state } = seen.step
+      for (const batch of committed) this.#reference.add(batch)
+      const hasChanged = applied.length > 0 || events.some(({ type }) => type === 'pieceRestored')
+      if (!hasChanged || state.disk.hasWithheldEntries) return
+      const differences = [
+        ...applied.map((batch) => this.#reference.compareResults(batch)),
+        this.#reference.compareData(this.#databases.get(seen.id)!.data, state.appliedIndex),
+      ]
+      for (const difference of differences)
+        if (difference !== undefined) violate(`${seen.id} ${difference}`)
+    },
+  })
+
+  #perform(cluster: SimulatedCluster, server: SimulatedServer): Perform {
+    const chance = this.#chance
+    return <T>(call: Call, effect: () => T) => {
+      const latency = call === 'sync' ? 10 * this.#latency : this.#latency
+      const isStruck = chance.is(this.#faultRate * (FAULT_RATES[call] ?? 0))
+      const fails = isStruck && chance.is(0.25)
+      if (isStruck && !fails) {
+        cluster.clock.after(chance.between(0, latency), () => {
+          if (this.#strike(cluster, server, `powerCut:${call}`))
+            server.crash(chance.pick([0, chance.next()]))
+        })
+      }
+      const attempt = (): T => {
+        if (fails && this.#strike(cluster, server, 'failDatabase'))
+          throw new StorageError(`${call} failed`)
+        return effect()
+      }
+      if (latency === 0) return attempt()
+      return delayed(attempt, (run) => server.clock.after(chance.between(0, latency), run))
+    }
+  }
+
+  /** Returns whether a fault may strike now. If so, counts it and schedules the restart. */
+  #strike(cluster: SimulatedCluster, server: SimulatedServer, kind: string): boolean {
+    if (server.node === undefined || cluster.clock.now() + DOWN_MS >= this.end) return false
+    this.countEffect(kind)
+    cluster.clock.after(this.#chance.between(1, DOWN_MS), () => cluster.start(server))
+    return true
+  }
+}
+
+/** A promise in virtual time, without chaining. One delay comes before the effect, and one after it. */
+function delayed<T>(effect: () => T, later: (run: () => void) => void): PromiseLike<T> {
+  const result$ = new AsyncSubject<T>()
+  later(() => {
+    try {
+      result$.next(effect())
+      later(() => result$.complete())
+    } catch (error) {
+      result$.error(error)
+    }
+  })
+  const then = (next: (value: T) => void, error: (cause: unknown) => void): unknown =>
+    result$.subscribe({ next, error })
+  return { then } as PromiseLike<T>
+}
