@@ -45,6 +45,7 @@ export default defineConfig({
       { find: /^rxraft$/, replacement: here('operators/engine/index.ts') },
       { find: /^rxraft\/core$/, replacement: here('adapters/core.ts') },
       { find: /^rxraft\/operators$/, replacement: here('operators/index.ts') },
+      { find: /^rxraft\/coordination$/, replacement: here('operators/coordination/index.ts') },
       { find: /^rxraft\/metrics$/, replacement: here('operators/metrics/index.ts') },
       { find: /^rxraft\/storage\/(.*)$/, replacement: here('adapters/storage/$1.ts') },
       { find: /^rxraft\/transport\/(.*)$/, replacement: here('adapters/transport/$1.ts') },

@@ -1,4 +1,4 @@
-import type { Observable, Subscription } from 'rxjs'
+import type { Observable, SchedulerLike, Subscription } from 'rxjs'
 import type { Fingerprint } from '../../lib/events.ts'
 import type { Session } from '../../lib/sessions.ts'
 import type { Notice } from '../../lib/storage.ts'
@@ -170,6 +170,8 @@ export interface SubmitOptions {
    * gets no `queued` and no `committed`. Default: `false`.
    */
   readonly ordered?: boolean
+  /** With `ordered`: a follower forwards the command, in one order with those of `apply`. Default: `false`. */
+  readonly forward?: boolean
 }
 
 /**
@@ -293,6 +295,8 @@ export interface RaftNode<C, R, Q = never, A = never> {
   submit(command: C, observer: SubmitObserver<R>, options?: SubmitOptions): void
   /** Encodes the commands of this node. */
   readonly codec: Codec<C>
+  /** The clock and timers of this node. Code that uses them runs in virtual time when the node does. */
+  readonly scheduler: SchedulerLike
   /**
    * Returns commands that this server has applied, from index `from` on, at most `limit` (default 1,000). Throws
    * `Compacted` if the log begins after `from`, and `NoState` at a witness.

@@ -29,6 +29,8 @@ const refused = [
   ['operators/a.ts', `import { file } from '../adapters/storage/file.ts'`, 'adapters/storage'],
   ['operators/a.ts', `import { Packr } from 'msgpackr'`, 'values from msgpackr'],
   ['operators/a.ts', `import { hrtime } from 'node:process'`, 'node:process'],
+  ['operators/coordination/a.ts', `import { Fifo } from '../fifo.ts'`, '../fifo.ts'],
+  ['operators/coordination/a.ts', `import type { Term } from '../../lib/types.ts'`, 'lib/types'],
   ['adapters/storage/a.ts', `import { step } from '../../lib/step.ts'`, 'values from'],
   ['adapters/storage/a.ts', `import { raft } from '../../operators/engine/index.ts'`, 'values'],
   ['adapters/storage/a.ts', `import { Hono } from 'hono'`, 'hono'],

@@ -21,7 +21,7 @@ interface Source {
 const FOLDERS = ['lib', 'operators', 'adapters', 'testing', 'kv', 'examples', 'bench', 'spec']
 
 const PUBLIC =
-  /^rxraft(\/(core|operators|metrics|testing|client|client\/server|client\/websocket|kv|machine\/sqlite|storage\/[a-z]+|transport\/[a-z]+))?$/
+  /^rxraft(\/(core|operators|coordination|metrics|testing|client|client\/server|client\/websocket|kv|machine\/sqlite|storage\/[a-z]+|transport\/[a-z]+))?$/
 
 /** The only values that adapters may import from lib and operators. Types are always allowed. */
 const ADAPTER_VALUES = [
@@ -61,6 +61,10 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   // Laws wait for real disks and sockets.
   'testing/laws/eventually.ts': ['performance', 'setTimeout'],
   'testing/laws/storage/storageLaws.ts': ['performance'],
+  'operators/coordination/client/link.ts': ['performance'],
+  // These files turn given times into dates.
+  'operators/coordination/client/schedule.ts': ['Date'],
+  'operators/coordination/client/timetable.ts': ['Date'],
   // These files copy and encode dates, and read no clock.
   'operators/engine/machine/copyState.ts': ['Date'],
   'operators/codec/dates.ts': ['Date'],
@@ -118,6 +122,11 @@ function forbiddenGlobals(path: string): readonly string[] {
 function mayImport(path: string, { from, typeOnly }: Import): boolean {
   const target = from.startsWith('.') ? posix.join(posix.dirname(path), from) : undefined
   const folder = target === undefined ? undefined : folderOf(target)
+  // Coordination stands on the public package, as an application does.
+  if (isCoordination(path)) {
+    if (target !== undefined) return isCoordination(target)
+    return isRx(from) || PUBLIC.test(from) || ['croner', 'sorted-btree'].includes(from)
+  }
   switch (folderOf(path)) {
     case 'lib':
       return folder === 'lib' && from.endsWith('.ts')
@@ -146,6 +155,7 @@ function mayImport(path: string, { from, typeOnly }: Import): boolean {
 
 const folderOf = (path: string): string => path.split('/')[0]!
 const isRx = (from: string): boolean => from === 'rxjs' || from === 'rxjs/testing'
+const isCoordination = (path: string): boolean => path.startsWith('operators/coordination/')
 const isClient = (path: string): boolean => /^adapters\/client[./]/.test(path)
 const isMemoryAdapter = (path: string): boolean => /^adapters\/[a-z]+\/memory\.ts$/.test(path)
 

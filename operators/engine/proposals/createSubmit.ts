@@ -10,17 +10,19 @@ import type { Proposals } from './proposals.ts'
 export const createSubmit =
   <C, R>(
     proposals: Pick<Proposals<C, R>, 'submit' | 'request'>,
-    pipeline: Pick<Pipeline<C, R>, 'submit'>,
+    pipelines: Readonly<Record<'submitPipeline' | 'applyPipeline', Pick<Pipeline<C, R>, 'submit'>>>,
     find: (request: RequestHeader) => CommandResult | undefined,
   ): RaftNode<C, R>['submit'] =>
   (command, observer, options) => {
-    const { request: givenId, encoded, ordered } = options ?? {}
+    const { request: givenId, encoded, ordered, forward } = options ?? {}
     const request = givenId && validateRequestId(givenId)
     const known = request && find(request)
     if (known !== undefined) {
       notifyCommit(observer, known.index, known.term)
       notifyResult(observer, known, known.index)
-    } else if (ordered === true) pipeline.submit(command, observer, encoded, request)
-    else if (request === undefined) proposals.submit(command, observer, encoded)
+    } else if (ordered === true) {
+      const pipeline = forward === true ? pipelines.applyPipeline : pipelines.submitPipeline
+      pipeline.submit(command, observer, encoded, request)
+    } else if (request === undefined) proposals.submit(command, observer, encoded)
     else proposals.request(command, request, observer, encoded)
   }

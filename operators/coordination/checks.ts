@@ -1,0 +1,158 @@
+import { ConfigError } from 'rxraft'
+import type { Command, CommandType, Query, QueryType } from './protocol.ts'
+
+/** Throws `ConfigError` for an invalid value. */
+type Check = (value: unknown, name: string) => void
+
+const expecting =
+  (expected: string, isValid: (value: unknown) => boolean): Check =>
+  (value, name) => {
+    if (!isValid(value)) throw new ConfigError(name, value, expected)
+  }
+
+export const whole = (min: number, max: number): Check =>
+  expecting(
+    `a whole number from ${min} to ${max}`,
+    (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
+  )
+
+const text = (min: number, max: number): Check =>
+  expecting(
+    `a string of ${min} to ${max} characters`,
+    (value) => typeof value === 'string' && value.length >= min && value.length <= max,
+  )
+
+export const oneOf = (...values: readonly unknown[]): Check =>
+  expecting(`one of ${values.join(', ')}`, (value) => values.includes(value))
+
+export const optional =
+  (check: Check): Check =>
+  (value, name) => {
+    if (value !== undefined) check(value, name)
+  }
+
+export const object = expecting('an object', (value) => typeof value === 'object' && value !== null)
+export const array = expecting('an array', Array.isArray)
+
+export function fields(checks: Readonly<Record<string, Check>>): Check {
+  const entries = Object.entries(checks)
+  return (value, name) => {
+    object(value, name)
+    for (const [field, check] of entries) check((value as Record<string, unknown>)[field], field)
+  }
+}
+
+const listOf =
+  (check: Check): Check =>
+  (value, name) => {
+    array(value, name)
+    for (const item of value as unknown[]) check(item, name)
+  }
+
+/** About 30 years. */
+const MAX_DURATION = 1e12
+
+export const duration = (min: number, max = MAX_DURATION): Check =>
+  expecting(
+    `milliseconds from ${min} to ${max}`,
+    (value) => typeof value === 'number' && value >= min && value <= max,
+  )
+
+/** A longer timer of JavaScript fires at once. */
+export const timerDuration = (min: number): Check => duration(min, 2 ** 31 - 1)
+
+export const MAX_PRIORITY = 1_000_000
+export const MAX_ERROR_LENGTH = 2000
+
+export const callable = expecting('a function', (value) => typeof value === 'function')
+export const name = text(1, 1024)
+export const count = whole(0, Number.MAX_SAFE_INTEGER)
+export const sessionTimeout = whole(10, 3_600_000)
+const positive = whole(1, Number.MAX_SAFE_INTEGER)
+const bytes = expecting('bytes', (value) => value instanceof Uint8Array)
+const flag = oneOf(true, false)
+const kind = oneOf('lock', 'leader')
+const session = fields({ id: name, label: name, timeout: sessionTimeout })
+const timetable = { name, expression: name, timeZone: name, next: optional(count) }
+const jobAddress = { name, id: positive }
+const rateFields = { per: duration(1), max: positive }
+export const rate = fields(rateFields)
+
+export const job = fields({
+  value: bytes,
+  key: optional(name),
+  delay: optional(duration(0)),
+  once: optional(name),
+  priority: optional(whole(-MAX_PRIORITY, MAX_PRIORITY)),
+  attempts: optional(positive),
+  backoff: optional(duration(0)),
+})
+
+const report = fields({
+  id: positive,
+  fence: count,
+  result: optional(bytes),
+  error: optional(text(0, MAX_ERROR_LENGTH)),
+  isFinal: optional(flag),
+})
+
+function byType<T extends string>(checks: Readonly<Record<T, Check>>): Check {
+  const hasType = fields({ type: oneOf(...Object.keys(checks)) })
+  return (value, name) => {
+    hasType(value, name)
+    checks[(value as { type: T }).type](value, name)
+  }
+}
+
+const command = byType<CommandType>({
+  add: fields({ name, jobs: listOf(job) }),
+  work: fields({
+    name,
+    session,
+    reports: listOf(report),
+    take: count,
+    keep: count,
+    onceFor: duration(0),
+    limit: optional(rate),
+  }),
+  tick: fields({ now: count, ticks: count, timers: count, term: count }),
+  renew: fields({ session }),
+  release: fields({ session, fences: listOf(count) }),
+  acquire: fields({ name, kind, session }),
+  progress: fields({ ...jobAddress, fence: count, progress: bytes }),
+  observe: fields(jobAddress),
+  retry: fields(jobAddress),
+  remove: fields(jobAddress),
+  pause: fields({ name, isPaused: flag }),
+  limit: fields({ name, ...rateFields, cost: count }),
+  set: fields({ name, value: bytes, version: optional(count) }),
+  schedule: fields({ ...timetable, after: count }),
+  fire: fields({ ...timetable, due: count, add: optional(fields({ queue: name, job })) }),
+  unschedule: fields({ name }),
+})
+
+const query = byType<QueryType>({
+  clock: object,
+  overview: fields({ name: text(0, 1024) }),
+  counts: fields({ name }),
+  job: fields(jobAddress),
+  jobs: fields({
+    name,
+    state: oneOf('waiting', 'delayed', 'running', 'done', 'failed'),
+    limit: whole(1, 10_000),
+  }),
+  holder: fields({ name, kind }),
+  shared: fields({ name }),
+})
+
+export const topic = fields({ type: oneOf('queue', 'job', 'lock', 'leader', 'shared'), name })
+
+/** Throws `ConfigError` unless the value is a command of coordination. No rule throws after this check. */
+export function checkCommand(value: unknown): asserts value is Command {
+  command(value, 'command')
+}
+
+/** Throws `ConfigError` unless the value is a query of coordination. */
+export function checkQuery(value: unknown): asserts value is Query {
+  query(value, 'query')
+}

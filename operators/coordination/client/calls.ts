@@ -1,0 +1,53 @@
+import {
+  defer,
+  firstValueFrom,
+  from,
+  fromEvent,
+  identity,
+  map,
+  NEVER,
+  observable,
+  of,
+  takeUntil,
+  throwIfEmpty,
+  type MonoTypeOperatorFunction,
+  type Observable,
+  type ObservableInput,
+} from 'rxjs'
+import { Stopped } from 'rxraft'
+
+export interface AbortOptions {
+  /** Aborting cancels the call. A command that was sent may still take effect. Default: none. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** What a user's function returns: a promise, an Observable or another `ObservableInput`, or a plain result. */
+export type Work<T> = ObservableInput<T> | T
+
+/** A string counts as one result, not as its characters. */
+export const isObservableInput = <T>(work: Work<T>): work is ObservableInput<T> =>
+  typeof work === 'object' &&
+  work !== null &&
+  ('then' in work || observable in work || Symbol.asyncIterator in work || Symbol.iterator in work)
+
+export const fromWork = <T>(work: Work<T>): Observable<T> =>
+  isObservableInput(work) ? from(work) : of(work)
+
+export const whenAborted = (signal: AbortSignal | undefined): Observable<unknown> =>
+  signal === undefined
+    ? NEVER
+    : defer(() => (signal.aborted ? of(true) : fromEvent(signal, 'abort')))
+
+/** Errors with the reason of the signal. */
+export const failOnAbort = <T>(signal: AbortSignal | undefined): MonoTypeOperatorFunction<T> =>
+  signal === undefined
+    ? identity
+    : takeUntil(whenAborted(signal).pipe(map(() => signal.throwIfAborted())))
+
+export const toPromise = <T>(source: Observable<T>, options?: AbortOptions): Promise<T> =>
+  firstValueFrom(
+    source.pipe(
+      failOnAbort(options?.signal),
+      throwIfEmpty(() => new Stopped('none')),
+    ),
+  )

@@ -1,0 +1,96 @@
+import { isRaftError, Timeout } from 'rxraft'
+import type { NewJob } from '../protocol.ts'
+import type { Link } from './link.ts'
+import { BATCH_BYTES } from './values.ts'
+
+/** Full batches in flight. More would delay the renewals of sessions, which travel behind them. */
+const WINDOW = 4
+const BATCH_JOBS = 256
+
+interface Call {
+  readonly count: number
+  readonly resolve: (ids: number[]) => void
+  readonly reject: (error: unknown) => void
+}
+
+interface Batch {
+  readonly name: string
+  readonly jobs: NewJob[]
+  readonly calls: Call[]
+  bytes: number
+}
+
+const sizeOf = ({ value, key = '', once = '' }: NewJob): number =>
+  value.length + 3 * (key.length + once.length)
+
+/** Packs the jobs that a process adds to a queue in one turn into one command, in their order. */
+export class Producer {
+  readonly #waiting: Batch[] = []
+  /** The last batch of each queue, until it is sent. */
+  readonly #open = new Map<string, Batch>()
+  #inFlight = 0
+
+  constructor(private readonly link: Link) {}
+
+  /** The jobs of one call stay in one command. */
+  add(name: string, jobs: readonly NewJob[]): Promise<number[]> {
+    const bytes = jobs.reduce((sum, job) => sum + sizeOf(job), 0)
+    const open = this.#open.get(name)
+    const fits =
+      open !== undefined &&
+      open.bytes + bytes <= BATCH_BYTES &&
+      open.jobs.length + jobs.length <= BATCH_JOBS
+    const batch = fits ? open : this.#openBatch(name)
+    for (const job of jobs) batch.jobs.push(job)
+    batch.bytes += bytes
+    return new Promise((resolve, reject) =>
+      batch.calls.push({ count: jobs.length, resolve, reject }),
+    )
+  }
+
+  #openBatch(name: string): Batch {
+    const batch = { name, jobs: [], calls: [], bytes: 0 }
+    this.#open.set(name, batch)
+    if (this.#waiting.push(batch) === 1) this.link.atEndOfTurn(this.#flush)
+    return batch
+  }
+
+  readonly #flush = (): void => {
+    while (this.#inFlight < WINDOW * BATCH_JOBS && this.#waiting.length > 0)
+      this.#send(this.#shift())
+  }
+
+  #shift(): Batch {
+    const batch = this.#waiting.shift()!
+    if (this.#open.get(batch.name) === batch) this.#open.delete(batch.name)
+    return batch
+  }
+
+  #send({ name, jobs, calls, bytes }: Batch): void {
+    const weight = Math.max(jobs.length, Math.ceil((bytes / BATCH_BYTES) * BATCH_JOBS))
+    const onEnd = (): void => {
+      this.#inFlight -= weight
+      if (this.#waiting.length > 0) this.link.atEndOfTurn(this.#flush)
+    }
+    this.#inFlight += weight
+    this.link.send({ type: 'add', name, jobs }).subscribe({
+      next: (ids) => {
+        let at = 0
+        for (const { count, resolve } of calls) resolve(ids.slice(at, (at += count)))
+        onEnd()
+      },
+      error: (error: unknown) => {
+        for (const { reject } of calls) reject(error)
+        if (isRaftError(error) && ['timeout', 'unreachable'].includes(error.code))
+          this.#failWaiting()
+        onEnd()
+      },
+    })
+  }
+
+  /** Otherwise each window would wait for a timeout of its own. */
+  #failWaiting(): void {
+    const error = new Timeout(this.link.timeout, 'none', 'earlier jobs could not be added')
+    while (this.#waiting.length > 0) for (const { reject } of this.#shift().calls) reject(error)
+  }
+}

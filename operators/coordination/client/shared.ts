@@ -1,0 +1,73 @@
+import { concatMap, distinctUntilChanged, map, of, type Observable } from 'rxjs'
+import { Timeout } from 'rxraft'
+import * as check from '../checks.ts'
+import type { Versioned } from '../protocol.ts'
+import { toPromise, type AbortOptions } from './calls.ts'
+import type { Link } from './link.ts'
+import { decodeValue, encodeValue } from './values.ts'
+
+export interface Shared<T> {
+  /**
+   * The present value, then each change. After a lost connection it goes on with the present value. Cold.
+   *
+   * ```
+   * set       -a-----b--c-
+   * value$       ^a---b--c
+   * ```
+   */
+  readonly value$: Observable<T>
+  /** Includes every change that was acknowledged before the call. */
+  get(options?: AbortOptions): Promise<T>
+  set(value: T, options?: AbortOptions): Promise<void>
+  /** Changes the value atomically, and resolves with the new one. Calls `change` again if another process came first. */
+  update(change: (value: T) => T | PromiseLike<T>, options?: AbortOptions): Promise<T>
+}
+
+/** `updates` has the latest update of each name: those of one process take turns, so they do not conflict. */
+export function createShared<T>(
+  { link, name }: { readonly link: Link; readonly name: string },
+  updates: Map<string, Promise<unknown>>,
+  initial: T,
+): Shared<T> {
+  const encodedInitial = encodeValue(initial)
+  const decode = ({ value = encodedInitial }: Versioned): T => decodeValue(value)
+  const present$ = link.query({ type: 'shared', name })
+
+  const compareAndSet: Shared<T>['update'] = async (change, options) => {
+    check.callable(change, 'change')
+    const deadline = link.scheduler.now() + link.timeout
+    let present = await toPromise(present$, options)
+    do {
+      const next = await change(decode(present))
+      const { version } = present
+      const newer = await toPromise(
+        link.send({ type: 'set', name, value: encodeValue(next), version }),
+        options,
+      )
+      if (newer === undefined) return next
+      present = newer
+    } while (link.scheduler.now() < deadline)
+    throw new Timeout(link.timeout, 'none', `other processes kept changing ${JSON.stringify(name)}`)
+  }
+
+  return {
+    value$: link.changes({ type: 'shared', name }).pipe(
+      concatMap((change) => (change === null ? present$.pipe(link.retryTransient()) : of(change))),
+      distinctUntilChanged((emitted, next) => next.version <= emitted.version),
+      map(decode),
+      link.untilStopped(),
+    ),
+    get: (options) => toPromise(present$.pipe(map(decode)), options),
+    async set(value, options) {
+      await toPromise(link.send({ type: 'set', name, value: encodeValue(value) }), options)
+    },
+    update(change, options) {
+      const start = () => compareAndSet(change, options)
+      const update = updates.get(name)?.then(start, start) ?? start()
+      updates.set(name, update)
+      return update.finally(() => {
+        if (updates.get(name) === update) updates.delete(name)
+      })
+    },
+  }
+}

@@ -1,0 +1,118 @@
+import type { SchedulerLike } from 'rxjs'
+import { ConfigError } from 'rxraft'
+import * as check from './checks.ts'
+import { toPromise, type AbortOptions } from './client/calls.ts'
+import { Link, type CoordinationClient } from './client/link.ts'
+import { createLeadership, createLock, type Leadership, type Lock } from './client/lock.ts'
+import { Producer } from './client/producer.ts'
+import { createQueue, type Queue } from './client/queue.ts'
+import { createSchedule, type Schedule, type ScheduleOptions } from './client/schedule.ts'
+import { Session } from './client/session.ts'
+import { createShared, type Shared } from './client/shared.ts'
+import type { LimitResult, Overview, Rate } from './protocol.ts'
+import type { CoordinationNode } from './server/node.ts'
+
+export interface CoordinateOptions {
+  /** Names this process as a holder of locks and jobs. Default: the id of the node, or `HOST:PID`. */
+  readonly label?: string
+  /** Milliseconds without a sign of life after which the cluster frees what this process holds. Default: 500. */
+  readonly sessionTimeout?: number
+  /**
+   * Milliseconds without an answer of the cluster after which this process aborts what it holds. Default: 3,000, or a
+   * quarter of `sessionTimeout` if that is more.
+   */
+  readonly offlineTimeout?: number
+  /** Milliseconds that a command or query may take, in calls that return a promise. Default: 10,000. */
+  readonly timeout?: number
+  /** Clock and timers. Default: those of the node, or real ones. */
+  readonly scheduler?: SchedulerLike
+}
+
+export interface LimitOptions extends Rate, AbortOptions {
+  /** How much of `max` this call uses. With 0 it only looks. Default: 1. */
+  readonly cost?: number
+}
+
+/** Each kind has names of its own, of 1 to 1,024 characters. */
+export interface Coordinator {
+  /** `expression` is a cron expression of five fields, or of six with the seconds first. */
+  schedule(name: string, expression: string, options?: ScheduleOptions): Schedule
+  /** Forgets a schedule that no process subscribes to any more. Resolves with false if there is none. */
+  unschedule(name: string, options?: AbortOptions): Promise<boolean>
+  lock(name: string): Lock
+  leader(name: string): Leadership
+  queue<T = unknown, R = unknown>(name: string): Queue<T, R>
+  /** Allows `max` calls in the `per` ms from the first one on. Refused calls do not count. */
+  limit(name: string, options: LimitOptions): Promise<LimitResult>
+  /** `initial` is the value until a process sets one. */
+  shared<T>(name: string, initial: T): Shared<T>
+  /** Lists the queues, schedules and held locks whose names begin with `prefix`. */
+  overview(options?: AbortOptions & { readonly prefix?: string }): Promise<Overview>
+}
+
+const checkOptions = check.fields({
+  label: check.optional(check.name),
+  sessionTimeout: check.optional(check.sessionTimeout),
+  offlineTimeout: check.optional(check.timerDuration(1)),
+  timeout: check.optional(check.timerDuration(1)),
+})
+
+/**
+ * Gives a process schedules, locks, queues, limits, shared values and leaders. Takes a node whose machine has the part
+ * `coordination`, or a client of its cluster. It needs no closing. Throws `ConfigError`.
+ *
+ * ```ts
+ * const shop = coordinate(raft({ id: 'a', machine: combine(coordination) }))
+ * ```
+ */
+export function coordinate(
+  target: CoordinationNode | CoordinationClient,
+  options: CoordinateOptions = {},
+): Coordinator {
+  if (typeof target?.query !== 'function') {
+    throw new ConfigError(
+      'the target of coordinate',
+      target,
+      'a node, or a client of rxraft/client',
+    )
+  }
+  checkOptions(options, 'options')
+  const {
+    label = labelOf(target),
+    sessionTimeout = 500,
+    offlineTimeout,
+    timeout = 10_000,
+  } = options
+  const link = new Link(target, timeout, options.scheduler)
+  const session = new Session(link, { label, sessionTimeout, offlineTimeout })
+  const producer = new Producer(link)
+  const updates = new Map<string, Promise<unknown>>()
+  const contextOf = (name: string) => {
+    check.name(name, 'name')
+    return { link, session, name }
+  }
+  return {
+    schedule: (name, expression, options = {}) =>
+      createSchedule(contextOf(name), expression, options),
+    unschedule: (name, options) => toPromise(link.send({ type: 'unschedule', name }), options),
+    lock: (name) => createLock({ ...contextOf(name), kind: 'lock' }),
+    leader: (name) => createLeadership({ ...contextOf(name), kind: 'leader' }),
+    queue: (name) => createQueue(contextOf(name), producer),
+    async limit(name, options) {
+      check.rate(options, 'options')
+      const { per, max, cost = 1 } = options
+      check.whole(0, max)(cost, 'cost')
+      return toPromise(link.send({ type: 'limit', name, per, max, cost }), options)
+    },
+    shared: (name, initial) => createShared(contextOf(name), updates, initial),
+    overview: (options) =>
+      toPromise(link.query({ type: 'overview', name: options?.prefix ?? '' }), options),
+  }
+}
+
+function labelOf(target: CoordinationNode | CoordinationClient): string {
+  if ('submit' in target) return target.id
+  const runtime = globalThis.process as NodeJS.Process | undefined
+  const host = runtime?.getBuiltinModule?.('node:os').hostname()
+  return host === undefined ? 'client' : `${host}:${runtime?.pid}`
+}

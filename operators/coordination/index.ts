@@ -1,0 +1,39 @@
+// The entry of 'rxraft/coordination'. This folder uses the public package only, as any application.
+
+export { checkCommand, checkQuery } from './checks.ts'
+export type { Job } from './client/attempt.ts'
+export type { AbortOptions, Work } from './client/calls.ts'
+export type { CoordinationClient } from './client/link.ts'
+export type { Held, Holder, HoldOptions, Leadership, Lock } from './client/lock.ts'
+export type { Queue } from './client/queue.ts'
+export type { Firing, RunOptions, Schedule, ScheduleOptions } from './client/schedule.ts'
+export type { Shared } from './client/shared.ts'
+export type { TimetableOptions } from './client/timetable.ts'
+export type { AttemptResult, WorkOptions } from './client/worker.ts'
+export {
+  coordinate,
+  type CoordinateOptions,
+  type Coordinator,
+  type LimitOptions,
+} from './coordinate.ts'
+export { ClaimLost, JobFailed, JobNotFound, LockBusy } from './errors.ts'
+export { coordination, type CoordinationState } from './machine/memory.ts'
+export { sqliteCoordination } from './machine/sqlite.ts'
+export { namesIn } from './protocol.ts'
+export type {
+  Command as CoordinationCommand,
+  Query as CoordinationQuery,
+  QueryResult as CoordinationQueryResult,
+  Result as CoordinationResult,
+  JobInfo,
+  JobOptions,
+  JobState,
+  LimitResult,
+  LockInfo,
+  Overview,
+  QueueInfo,
+  Rate,
+  ScheduleInfo,
+} from './protocol.ts'
+export type { CoordinationNode } from './server/node.ts'
+export { serveCoordination, type CoordinationServer } from './server/serve.ts'

@@ -1,0 +1,141 @@
+import type { Machine } from 'rxraft'
+import sortedBtree from 'sorted-btree'
+import type { Command, Query, QueryResult, Result } from '../protocol.ts'
+import { applyCommand } from './apply.ts'
+import { answerQuery } from './query.ts'
+import {
+  createTables,
+  TABLE_NAMES,
+  type Key,
+  type Table,
+  type TableName,
+  type Tables,
+} from './tables.ts'
+import { fingerprintOf } from './transaction.ts'
+
+// The package is CommonJS: Node.js gives its exports as the default, and bundlers give the class.
+const BTree = (sortedBtree as { default?: typeof sortedBtree }).default ?? sortedBtree
+
+const ROWS_PER_PIECE = 64
+
+function compareKeys(a: Key, b: Key): number {
+  const length = Math.min(a.length, b.length)
+  for (let i = 0; i < length; i++) {
+    if (a[i] !== b[i]) return a[i]! < b[i]! ? -1 : 1
+  }
+  return a.length - b.length
+}
+
+/** Shares its tree with the table that it was forked from, and copies the nodes that it changes. */
+class MemoryTable implements Table<unknown> {
+  #tree = EMPTY_TREE
+  #isShared = true
+
+  fork(): MemoryTable {
+    const fork = new MemoryTable()
+    fork.#tree = this.#tree
+    this.#isShared = true
+    return fork
+  }
+
+  get(key: Key): unknown {
+    return this.#tree.get(key)
+  }
+
+  set(key: Key, row: unknown): void {
+    this.#ownTree().set(key, row)
+  }
+
+  delete(key: Key): void {
+    this.#ownTree().delete(key)
+  }
+
+  scan(prefix: Key, limit = Infinity): unknown[] {
+    const rows: unknown[] = []
+    const last = this.#tree.maxKey()
+    if (last === undefined || limit === 0 || compareKeys(prefix, last) > 0) return rows
+    this.#tree.forRange(prefix, last, true, (key, row) =>
+      prefix.every((part, i) => part === key[i]) && rows.push(row) < limit ? undefined : STOP,
+    )
+    return rows
+  }
+
+  entries(): Iterable<[Key, unknown]> {
+    return this.#tree.entries()
+  }
+
+  #ownTree() {
+    if (this.#isShared) this.#tree = this.#tree.clone()
+    this.#isShared = false
+    return this.#tree
+  }
+}
+
+const EMPTY_TREE = new BTree<Key, unknown>(undefined, compareKeys)
+const STOP = { break: true }
+
+/** The state of coordination in memory. Read it with queries. */
+export class CoordinationState {
+  readonly #tables: Tables
+  /** The run that created this state, and so may change it in place: see `ApplyContext`. */
+  readonly #run: object | undefined
+
+  constructor(tables = createTables(() => new MemoryTable()), run?: object) {
+    this.#tables = tables
+    this.#run = run
+  }
+
+  get tables(): Tables {
+    return this.#tables
+  }
+
+  /** Returns a state that the caller may change. */
+  draft(run?: object): CoordinationState {
+    if (run !== undefined && run === this.#run) return this
+    return new CoordinationState(
+      createTables((name) => (this.#tables[name] as MemoryTable).fork()),
+      run,
+    )
+  }
+}
+
+type Piece = readonly [table: TableName, rows: readonly (readonly [Key, unknown])[]]
+
+function* piecesOf({ tables }: CoordinationState): Generator<Piece> {
+  for (const name of TABLE_NAMES) {
+    let rows: [Key, unknown][] = []
+    for (const entry of (tables[name] as MemoryTable).entries()) {
+      if (rows.push(entry) < ROWS_PER_PIECE) continue
+      yield [name, rows]
+      rows = []
+    }
+    if (rows.length > 0) yield [name, rows]
+  }
+}
+
+const machine = {
+  initial: new CoordinationState(),
+  apply(state, command, context): readonly [CoordinationState, Result] {
+    const next = state.draft(context.run)
+    return [next, applyCommand(next.tables, command, context)]
+  },
+  query: ({ tables }, query) => answerQuery(tables, query),
+  fingerprint: ({ tables }) => fingerprintOf(tables),
+  snapshot: piecesOf,
+  restore(state, piece) {
+    const [name, rows] = piece as Piece
+    const next = state.draft()
+    for (const [key, row] of rows) (next.tables[name] as MemoryTable).set(key, row)
+    return next
+  },
+} satisfies Machine<CoordinationState, Command, Result, Query, QueryResult>
+
+/**
+ * The state machine behind `coordinate`, as a part for `combine`.
+ *
+ * ```ts
+ * const alone = combine(coordination)
+ * const together = combine({ app: myReducer, ...coordination })
+ * ```
+ */
+export const coordination = { coordination: machine }

@@ -1,0 +1,150 @@
+import type { Clock, JobState, LockKind, ScheduleInfo, Versioned } from '../protocol.ts'
+
+/** Numbers are whole, from 0 on, and sort by size. No rule depends on the order of strings. */
+export type Key = readonly (string | number)[]
+
+/** A sorted map of immutable rows. The rules need no more, so they run in memory and on SQLite. */
+export interface Table<V> {
+  get(key: Key): V | undefined
+  set(key: Key, row: V): void
+  delete(key: Key): void
+  /** Returns the first rows whose keys begin with `prefix`. Default: all of them. */
+  scan(prefix: Key, limit?: number): V[]
+}
+
+/** The row of each table, with its key. Snapshots and databases store these names and fields. */
+interface Rows {
+  /** `[]` */
+  counters: Counters
+  /** `[...subject]` */
+  timers: Timer
+  /** `[0, number]` until a tick starts the timer, then `[1, due, number]` */
+  timerOrder: Timer
+  /** `[session]` */
+  sessions: SessionRow
+  /** `[session, 'held' or 'waiting', fence]` */
+  claims: Claim
+  /** `[kind, name, fence]`: the first one holds the lock. */
+  locks: LockRow
+  /** `[queue]` */
+  queues: QueueRow
+  /** `[queue, id]` */
+  jobs: JobRow
+  /** `[queue, state, rank, order]`: the id. */
+  jobOrder: number
+  /** `[queue, key, order]`: the id of each unfinished job with a key. */
+  keyOrder: number
+  /** `[queue, once]`: the id. */
+  once: number
+  /** `['limit' or 'rate', name]`: how much of the window is used. */
+  windows: number
+  /** `[name]` */
+  shared: Versioned
+  /** `[name]` */
+  schedules: ScheduleInfo & { readonly after: number }
+}
+
+export type TableName = keyof Rows
+export type Tables = { readonly [N in TableName]: Table<Rows[N]> }
+
+export const TABLE_NAMES: readonly TableName[] = [
+  'counters',
+  'timers',
+  'timerOrder',
+  'sessions',
+  'claims',
+  'locks',
+  'queues',
+  'jobs',
+  'jobOrder',
+  'keyOrder',
+  'once',
+  'windows',
+  'shared',
+  'schedules',
+]
+
+export function createTables(create: (name: TableName) => Table<unknown>): Tables {
+  const tables: Partial<Record<TableName, Table<unknown>>> = {}
+  for (const name of TABLE_NAMES) tables[name] = create(name)
+  return tables as Tables
+}
+
+export interface Counters {
+  readonly clock: Clock
+  readonly fence: number
+}
+
+export type WindowKey = readonly [type: 'limit' | 'rate', name: string]
+
+/** What a timer is for. Each subject has at most one timer. */
+export type TimerSubject =
+  | readonly [type: 'session', id: string]
+  | readonly [type: 'job', queue: string, id: number]
+  | readonly [type: 'once', queue: string, once: string]
+  | WindowKey
+
+export interface Timer {
+  readonly subject: TimerSubject
+  readonly number: number
+  readonly isStarted: boolean
+  /** When the timer is due; before its start, its length. */
+  readonly time: number
+}
+
+export interface SessionRow {
+  readonly id: string
+  readonly label: string
+  readonly timeout: number
+  readonly isHolding: boolean
+  /** Checks since its latest command. */
+  readonly misses: number
+  /** The term of its latest command or check. */
+  readonly term: number
+}
+
+export interface LockRow {
+  readonly kind: LockKind
+  readonly name: string
+  readonly fence: number
+  readonly session: string
+}
+
+/** A lock or a job that a session holds or waits for. */
+export type Claim =
+  | LockRow
+  | { readonly kind: 'job'; readonly name: string; readonly fence: number; readonly id: number }
+
+/** A `blocked` job waits for an earlier one with its key. Users see it as `waiting`. */
+export type StoredState = JobState | 'blocked'
+
+export interface QueueRow extends Record<StoredState, number> {
+  readonly name: string
+  lastId: number
+  lastOrder: number
+  completed: number
+  isPaused: boolean
+}
+
+export interface JobRow {
+  readonly id: number
+  readonly state: StoredState
+  readonly order: number
+  readonly value: Uint8Array
+  readonly key: string | undefined
+  readonly once: string | undefined
+  readonly priority: number
+  readonly attempts: number
+  readonly backoff: number
+  readonly attempt: number
+  readonly errors: number
+  /** Attempts that ended with their session. */
+  readonly losses: number
+  readonly fence: number
+  readonly session: string | undefined
+  readonly progress: Uint8Array | undefined
+  readonly result: Uint8Array | undefined
+  readonly error: string | undefined
+  /** Only observed jobs publish their changes. */
+  readonly isObserved: boolean
+}

@@ -1,0 +1,74 @@
+import type { Subscription } from 'rxjs'
+import type { Leader } from 'rxraft'
+import type { Clock, Command } from '../protocol.ts'
+import { submitTo, type CoordinationNode } from './node.ts'
+
+/** A follower ticks only if the leader is this many ms late, as when the leader does not keep the time. */
+const STANDBY_DELAY = 250
+/** Milliseconds before another tick, after one that had no effect. */
+const RETRY_DELAY = 20
+
+/**
+ * Proposes a tick whenever a timer of the machine needs one. The time of a tick is that of the previous one, plus the
+ * time since then on this server's monotonic clock.
+ */
+export class Timekeeper {
+  #clock: Clock = { now: 0, ticks: -1, timers: 0, wakeAt: Infinity }
+  /** The time of the log minus the time of this server. */
+  #offset = 0
+  #leader: Leader | undefined
+  #latestTick: Command<'tick'> | undefined
+  #hasTickedLast = false
+  #isTicking = false
+  #timer: Subscription | undefined
+
+  constructor(private readonly node: CoordinationNode) {}
+
+  /** Without a leader, no tick is proposed. */
+  onLeader(leader: Leader | undefined): void {
+    this.#leader = leader
+    this.#schedule()
+  }
+
+  onClock(clock: Clock): void {
+    const before = this.#clock
+    if (clock.ticks < before.ticks || clock.timers < before.timers) return
+    this.#clock = clock
+    if (clock.ticks > before.ticks) {
+      const own = this.#latestTick
+      this.#hasTickedLast = own?.ticks === clock.ticks - 1 && own.now === clock.now
+      // Keep the offset after an own tick, or the log would lose the time that each commit takes.
+      if (!this.#hasTickedLast) this.#offset = clock.now - this.node.scheduler.now()
+    } else if (clock.wakeAt === before.wakeAt) return
+    this.#schedule()
+  }
+
+  #now(): number {
+    return Math.max(this.#clock.now, Math.floor(this.node.scheduler.now() + this.#offset))
+  }
+
+  #schedule(atLeast = 0): void {
+    this.#timer?.unsubscribe()
+    const leader = this.#leader
+    const { wakeAt } = this.#clock
+    if (leader === undefined || wakeAt === Infinity || this.#isTicking) return
+    const standby = leader.id === this.node.id || this.#hasTickedLast ? 0 : STANDBY_DELAY
+    const delay = Math.max(atLeast, wakeAt - this.#now()) + standby
+    this.#timer = this.node.scheduler.schedule(() => this.#tick(leader.term), delay)
+  }
+
+  #tick(term: number): void {
+    const { ticks, timers } = this.#clock
+    this.#isTicking = true
+    this.#latestTick = { type: 'tick', now: this.#now(), ticks, timers, term }
+    const onEnd = (clock?: Clock): void => {
+      if (clock !== undefined) this.onClock(clock)
+      this.#isTicking = false
+      this.#schedule(clock === undefined ? RETRY_DELAY : 0)
+    }
+    submitTo(this.node, this.#latestTick).subscribe({
+      next: ({ clock }) => onEnd(clock),
+      error: () => onEnd(),
+    })
+  }
+}

@@ -1,0 +1,99 @@
+import { firstValueFrom, NEVER, Subscription } from 'rxjs'
+import { combine, raft } from 'rxraft'
+import { connect } from 'rxraft/client'
+import { serveClients } from 'rxraft/client/server'
+import { coordinate, coordination, serveCoordination } from 'rxraft/coordination'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { freePorts } from '../../../bench/harness/ports.ts'
+import { eventually } from '../../support/eventually.ts'
+import { record } from './world.ts'
+
+const counter = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }
+const machine = combine({ counter, ...coordination })
+
+async function setUp(hasWatch = true) {
+  const [port] = await freePorts(1)
+  const listen = `127.0.0.1:${port}`
+  const node = raft({ id: 'a', machine })
+  const running = new Subscription()
+  onTestFinished(() => running.unsubscribe())
+  running.add(node.connect())
+  const serve = () =>
+    serveClients(node, {
+      cluster: 'shop',
+      listen,
+      ...(hasWatch && serveCoordination(node)),
+    }).subscribe()
+  const join = (sessionTimeout = 60_000) => {
+    const client = connect({ cluster: 'shop', servers: [listen], machine })
+    running.add(() => client.close())
+    return { ...coordinate(client, { sessionTimeout }), close: () => client.close() }
+  }
+  return { node, join, serve, serving: serve() }
+}
+
+describe('clients of rxraft/client', () => {
+  it('work on jobs, await results and share values, beside another part of the machine', async () => {
+    const { node, join } = await setUp()
+    const [one, other] = [join(), join()]
+    const flags = record(one.shared('flags', 'old').value$)
+    const worker = record(one.queue<number>('q').work(({ value }) => 2 * value, { concurrency: 4 }))
+    const schedule = record(one.schedule('x', '0 0 1 1 *'))
+    const queue = other.queue('q')
+    const results = [1, 2, 3].map(async (value) =>
+      queue.result(await queue.add(value, { delay: 5 })),
+    )
+    expect(await Promise.all(results)).toEqual([2, 4, 6])
+    expect(await node.apply(['counter', 2])).toBe(2)
+    await other.shared('flags', 'old').set('new')
+    await eventually(() => flags.values.join() === 'old,new')
+    one.close()
+    await eventually(() => [flags, worker, schedule].every(({ isComplete }) => isComplete))
+  })
+
+  it('take over the leadership of a client that is closed', async () => {
+    const { join } = await setUp()
+    const [one, other] = [join(100), join()]
+    const first = record(one.leader('x').run(({ fence }) => fence))
+    await eventually(() => first.values.length > 0)
+    one.close()
+    expect(await firstValueFrom(other.leader('x').run(({ fence }) => fence))).toBeGreaterThan(
+      first.values[0]!,
+    )
+    await eventually(() => first.isComplete)
+  })
+
+  it('find the job and the lock that came while their connection was lost', async () => {
+    const { node, join, serve, serving } = await setUp()
+    const [local, remote] = [coordinate(node, { sessionTimeout: 60_000 }), join()]
+    const holder = record(local.lock('x').hold(() => NEVER))
+    const streams = [
+      record(remote.queue('q').work(() => 1)),
+      record(remote.lock('x').hold(() => 1)),
+    ]
+    await eventually(async () => (await remote.overview()).locks[0]?.waiting === 1)
+    serving.unsubscribe()
+    holder.stop()
+    await local.queue('q').add('x')
+    serve()
+    await eventually(() => streams.every(({ values }) => values.length === 1))
+  })
+
+  it('keep their locks and limits when the wall clock jumps', async () => {
+    const shop = (await setUp()).join(2000)
+    const held = record(shop.leader('x').run(({ signal }) => signal))
+    await eventually(() => held.values.length > 0)
+    await shop.limit('x', { per: 60_000, max: 1 })
+    vi.setSystemTime(Date.now() + 86_400_000)
+    onTestFinished(() => void vi.useRealTimers())
+    record(shop.queue('q').work(() => 0))
+    await shop.queue('q').result(await shop.queue('q').add('makes the clock tick', { delay: 1 }))
+    expect(await shop.limit('x', { per: 60_000, max: 1 })).toMatchObject({ allowed: false })
+    expect(held.values[0]!.aborted).toBe(false)
+  })
+
+  it('are told what the servers lack without serveCoordination', async () => {
+    const shop = (await setUp(false)).join()
+    await expect(firstValueFrom(shop.queue('q').work(() => 0))).rejects.toThrow('serveCoordination')
+  })
+})

@@ -1,0 +1,118 @@
+import { merge } from 'rxjs'
+import type { Firing, Job } from 'rxraft/coordination'
+import { describe, expect, it } from 'vitest'
+import { Timetable } from '../../../operators/coordination/client/timetable.ts'
+import { createWorld, record } from './world.ts'
+
+const EACH_SECOND = '* * * * * *'
+const secondsOf = (firings: Firing[]) => firings.map(({ due }) => due.getTime() / 1000)
+
+describe('a schedule', () => {
+  it('emits each firing once in the cluster, also when the process that got them dies', async () => {
+    const { a, b, c, crash, pass, settle } = createWorld({ strict: true })
+    const { values } = record(merge(...[a, b, c].map((shop) => shop.schedule('x', EACH_SECOND))))
+    pass(2550)
+    crash('a')
+    pass(2500)
+    expect(secondsOf(values)).toEqual([1, 2, 3, 4, 5])
+    expect(values.slice(1).every(({ fence }, i) => fence > values[i]!.fence)).toBe(true)
+    expect((await settle(b.overview())).schedules).toEqual([
+      { name: 'x', expression: EACH_SECOND, timeZone: 'UTC', last: 5000, next: 6000 },
+    ])
+  })
+
+  it('does not repeat a firing whose subscriber died while it took it', () => {
+    const { b, c, crash, pass } = createWorld()
+    const first = record(b.schedule('x', EACH_SECOND))
+    pass(602)
+    crash('b')
+    const second = record(c.schedule('x', EACH_SECOND))
+    pass(1500)
+    expect(secondsOf([...first.values, ...second.values])).toEqual([2])
+  })
+
+  it('runs a firing again if its process dies during `run`, and never two at a time', () => {
+    const { a, b, crash, endless, pass } = createWorld()
+    const { starts, work } = endless<Firing & Job<Date>>()
+    for (const shop of [a, b]) record(shop.schedule('x', EACH_SECOND).run(work))
+    pass(3000)
+    crash('a')
+    pass(500)
+    expect(secondsOf(starts)).toEqual([1, 1])
+  })
+
+  it.each([
+    ['skip', [6]],
+    ['once', [5, 6]],
+    ['all', [2, 3, 4, 5, 6]],
+  ] as const)('with missed: %s, emits %s after four missed firings', (missed, expected) => {
+    const { a, pass } = createWorld()
+    const schedule$ = a.schedule('x', EACH_SECOND, { missed, missedAfter: 200 })
+    const before = record(schedule$)
+    pass(1000)
+    before.stop()
+    pass(4000)
+    const { values } = record(schedule$)
+    pass(1000)
+    expect(secondsOf(values)).toEqual(expected)
+  })
+
+  it('has missed nothing after its expression changes, and can be forgotten', async () => {
+    const { a, pass, settle } = createWorld()
+    record(a.schedule('x', '0 0 1 1 *'))
+    pass(3000)
+    const { values } = record(a.schedule('x', EACH_SECOND, { missed: 'all' }))
+    pass(1000)
+    expect(secondsOf(values)).toEqual([4])
+    expect([await settle(a.unschedule('x')), await settle(a.unschedule('x'))]).toEqual([
+      true,
+      false,
+    ])
+  })
+
+  it('adds one repeated job for each firing', async () => {
+    const { a, b, pass, settle } = createWorld()
+    for (const shop of [a, b]) record(shop.queue('q').repeat('x', EACH_SECOND, 'digest'))
+    pass(2000)
+    expect(await settle(a.queue('q').jobs('waiting'))).toMatchObject([
+      { value: 'digest' },
+      { value: 'digest' },
+    ])
+  })
+
+  it.each([
+    [
+      'a time that spring skips fires when the clock jumps',
+      '30 2 * * *',
+      '2027-03-27T12:00Z',
+      ['03-28T01:00', '03-29T00:30'],
+    ],
+    [
+      'a time that autumn repeats fires once',
+      '30 2 * * *',
+      '2026-10-24T12:00Z',
+      ['10-25T00:30', '10-26T01:30'],
+    ],
+    [
+      'an hourly schedule fires in both repeated hours',
+      '30 * * * *',
+      '2026-10-25T00:00Z',
+      ['10-25T00:30', '10-25T01:30'],
+    ],
+  ])('in Berlin, %s', (_, expression, from, expected) => {
+    const timetable = new Timetable(expression, { timeZone: 'Europe/Berlin' })
+    const first = timetable.next(Date.parse(from))!
+    expect(
+      [first, timetable.next(first)!].map((time) => new Date(time).toISOString().slice(5, 16)),
+    ).toEqual(expected)
+  })
+
+  it.each([
+    ['61 * * * *', {}, 'expression is "61 * * * *"'],
+    ['0 0 30 2 *', {}, 'no day that exists'],
+    ['daily', {}, 'a cron expression'],
+    ['* * * * *', { timeZone: 'Berlin' }, 'an IANA time zone'],
+  ])('refuses %s with %j at once', (expression, options, message) => {
+    expect(() => new Timetable(expression, options)).toThrow(message)
+  })
+})
