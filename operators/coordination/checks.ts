@@ -16,10 +16,17 @@ export const whole = (min: number, max: number): Check =>
     (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
   )
 
+/** Half of a character, as `slice` can leave it. No command can contain one. */
+export const LONE_SURROGATE = /\p{Surrogate}/gu
+
 const text = (min: number, max: number): Check =>
   expecting(
-    `a string of ${min} to ${max} characters`,
-    (value) => typeof value === 'string' && value.length >= min && value.length <= max,
+    `a string of ${min} to ${max} whole characters`,
+    (value) =>
+      typeof value === 'string' &&
+      value.length >= min &&
+      value.length <= max &&
+      value.search(LONE_SURROGATE) < 0,
   )
 
 export const oneOf = (...values: readonly unknown[]): Check =>

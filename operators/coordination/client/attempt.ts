@@ -1,6 +1,6 @@
 import { from, type Subscription } from 'rxjs'
 import { Timeout } from 'rxraft'
-import { MAX_ERROR_LENGTH } from '../checks.ts'
+import { LONE_SURROGATE, MAX_ERROR_LENGTH } from '../checks.ts'
 import { JobFailed } from '../errors.ts'
 import type { Report, TakenJob } from '../protocol.ts'
 import { isObservableInput, type Work } from './calls.ts'
@@ -162,7 +162,8 @@ function reportResult({ id, fence }: Pick<Report, 'id' | 'fence'>, result: unkno
 function describeError(error: unknown): string {
   try {
     const isData = typeof error === 'object' && !(error instanceof Error)
-    return (isData ? JSON.stringify(error) : String(error)).slice(0, MAX_ERROR_LENGTH)
+    const text = isData ? JSON.stringify(error) : String(error)
+    return text.slice(0, MAX_ERROR_LENGTH).replace(LONE_SURROGATE, '\ufffd')
   } catch {
     return 'an error that cannot be shown as text'
   }

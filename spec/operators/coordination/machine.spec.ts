@@ -27,7 +27,7 @@ const piecesOf = (state: CoordinationState) => [...machine.snapshot(state)]
 const value = Uint8Array.of(1)
 const sessionOf = (id: string) => ({ id, label: id, timeout: 100 })
 /** Names that begin with each other, or that SQL text cannot hold. */
-const NAMES = ['a', 'a"', 'a\0\ud800']
+const NAMES = ['a', 'a"', 'a\0😀']
 
 function tickOf({ tables }: CoordinationState, ms: number): Command {
   const { now, ticks, timers } = countersOf(tables).clock

@@ -110,6 +110,13 @@ describe('a queue', () => {
     expect(second?.error).toContain('close')
   })
 
+  it('stores a long error, even if the cut falls inside a character', async () => {
+    const { a, settle } = setUp()
+    record(a.work(() => Promise.reject(new Error('😀'.repeat(5000)))))
+    const id = await settle(a.add('x', { attempts: 1 }))
+    await expect(settle(a.result(id))).rejects.toThrow(/😀\ufffd$/)
+  })
+
   it('adds a job once, until onceFor after it is done', async () => {
     const { a, b, pass, settle } = setUp()
     const add = (queue = a) => queue.add('x', { once: 'order 7' })
@@ -254,6 +261,7 @@ describe('a queue', () => {
     const calls = [
       a.add(() => 0),
       a.add(1, { delay: -1 }),
+      a.add(1, { key: '😀'.slice(1) }),
       a.add('x'.repeat(600_000)),
       a.add(1, { signal: AbortSignal.abort('no') }),
       a.add(1),
@@ -261,6 +269,7 @@ describe('a queue', () => {
     expect(await settle(Promise.allSettled(calls))).toMatchObject([
       { reason: { code: 'not-replicable' } },
       { reason: { option: 'delay' } },
+      { reason: { option: 'key' } },
       { reason: { expected: 'at most 524288 bytes' } },
       { reason: 'no' },
       { value: 1 },
