@@ -10,6 +10,7 @@ import { idle } from './idle.ts'
 import { lib } from './lib.ts'
 import { logAppend } from './logAppend.ts'
 import { memory } from './memory.ts'
+import { metrics } from './metrics.ts'
 import { restart } from './restart.ts'
 import { size } from './size.ts'
 import { slowFollower } from './slowFollower.ts'
@@ -55,6 +56,7 @@ export const suites: readonly Suite[] = [
   failover,
   restart,
   idle,
+  metrics,
   http,
   size,
   storeSuite(

@@ -32,7 +32,15 @@ export const isAllowed = ({ role, prefix = '' }: Right, need: Need): boolean =>
 const PUBLIC = /^\/(healthz|readyz|ui|ui\/.*)$/
 
 /** `/clients` opens a WebSocket, on which each command is checked. */
-const READABLE = ['/status', '/members', '/clients', '/access', '/overview', '/overview/own']
+const READABLE = [
+  '/status',
+  '/metrics',
+  '/members',
+  '/clients',
+  '/access',
+  '/overview',
+  '/overview/own',
+]
 
 /**
  * Rights that a request requires. `undefined` if everybody may send it. An unknown path requires

@@ -3,6 +3,7 @@ import { addTokenCommand } from './tokenCommand.ts'
 import { addClientCommands } from './clientCommands.ts'
 import { addClusterCommands } from './clusterCommands.ts'
 import { addConfigCommand } from './configCommand.ts'
+import { addDebugCommand } from './debugCommand.ts'
 import { addDemoCommand } from './demoCommand.ts'
 import { reportError } from './reportError.ts'
 import { addInspectCommand } from './inspectCommand.ts'
@@ -40,6 +41,7 @@ export async function run(args: readonly string[], io: Io, file: string): Promis
   addStatusCommand(program, io, exit)
   addTopCommand(program, io)
   addClusterCommands(program, io, exit)
+  addDebugCommand(program, io)
   addDemoCommand(program, io, file)
   addInspectCommand(program, io, exit)
   addVerifyCommand(program, io, exit)

@@ -1,3 +1,5 @@
+import { debugConfig, debugLog, debugTrace } from '../monitoring/debugRoutes.ts'
+import { scrape } from '../monitoring/metricsRoute.ts'
 import { clusterOverview, ownReports } from '../overview/routes.ts'
 import { backup } from './backupRoute.ts'
 import { listKeys, put, read, remove } from './keyRoutes.ts'
@@ -23,6 +25,10 @@ const routes = new Map<string, Route>([
   ['/access', route({ GET: access })],
   ['/overview', route({ GET: clusterOverview })],
   ['/overview/own', route({ GET: ownReports })],
+  ['/metrics', route({ GET: scrape })],
+  ['/debug/config', route({ GET: debugConfig })],
+  ['/debug/log', route({ GET: debugLog })],
+  ['/debug/trace', route({ GET: debugTrace })],
   ['/healthz', route({ GET: health })],
   ['/readyz', route({ GET: readiness })],
   [PAGE_PATH, route({ GET: page })],

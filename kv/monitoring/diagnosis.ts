@@ -17,7 +17,7 @@ export const diagnosisOf = async ({ contacts, data, certificates }: ApiServices,
  * Free and total bytes of the file system that holds the directory, or `null` if the system does
  * not say.
  */
-async function spaceAt(directory: string): Promise<{ free: number; size: number } | null> {
+export async function spaceAt(directory: string): Promise<{ free: number; size: number } | null> {
   try {
     const { bsize, bavail, blocks } = await statfs(directory)
     return { free: bsize * bavail, size: bsize * blocks }

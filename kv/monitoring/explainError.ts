@@ -48,6 +48,10 @@ export function explainError(error: unknown, options: AddressOptions): unknown {
   if (error instanceof StorageError && DIRECTORY_FAULTS.has(code)) {
     return new ExplainedError(error, `--data ${data} ${DIRECTORY_FAULTS.get(code)}`, error.code)
   }
+  if (error instanceof StorageError && syscall === 'mkdir') {
+    const message = `--data ${data} cannot be created (${code}): name another directory`
+    return new ExplainedError(error, message, error.code)
+  }
   return error
 }
 

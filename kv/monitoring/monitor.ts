@@ -1,5 +1,6 @@
 import { catchError, EMPTY, shareReplay, take, type Observable, type Subscription } from 'rxjs'
 import { metrics, type Metrics } from 'rxraft/metrics'
+import { refuse } from '../http/replies.ts'
 import type { Setting } from '../serveOptions.ts'
 import type { StoreNode } from '../store/types.ts'
 import { toRecord, type LogLine, type LogRecord } from './logLine.ts'
@@ -43,4 +44,10 @@ export class Monitor {
   get records(): readonly LogRecord[] {
     return this.#records
   }
+}
+
+/** Refuses the request if the HTTP API has no monitor. */
+export function monitorOf({ monitor }: { readonly monitor?: Monitor }): Monitor {
+  if (monitor === undefined) throw refuse(404, 'unknown-path', 'this server is not monitored')
+  return monitor
 }

@@ -109,6 +109,9 @@ export interface Status {
   readonly full: readonly NodeId[]
 }
 
+/** Numbers of queries, by consistency. */
+export type ReadCounts = Readonly<Record<'linearizable' | 'within' | 'atLeast' | 'stale', number>>
+
 /** A step of the engine, or a notice of the storage, the transport or the engine. */
 export type Trace = { readonly type: 'step'; readonly step: Step } | Notice
 
@@ -302,6 +305,9 @@ export interface RaftNode<C, R, Q = never, A = never> {
    * `Compacted` if the log begins after `from`, and `NoState` at a witness.
    */
   history(from: Index, limit?: number): readonly Commit<C>[]
+
+  /** Counts the queries at this node so far. `trace$` lacks those that need no quorum. */
+  readCounts(): ReadCounts
 
   /**
    * Takes a snapshot of the applied state, and emits the last index that it covers once it is on disk. Takes none if

@@ -67,6 +67,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     request: proposals.request.bind(proposals),
     find,
   }
+  const reads = { linearizable: 0, within: 0, atLeast: 0, stale: 0 }
   const proposeSettings = {
     timeout: proposeTimeout,
     retryDelay: settings.heartbeat,
@@ -94,7 +95,8 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     propose: createPropose(proposalContext, proposeSettings),
     session: () =>
       createSession((observer) => proposals.openSession(limits, observer), proposeSettings),
-    query: createQuery(driver, core, queryTimeout),
+    query: createQuery(driver, core, queryTimeout, reads),
+    readCounts: () => ({ ...reads }),
     submit: createSubmit(proposals, core, find),
     scheduler,
     codec,

@@ -5,6 +5,7 @@ import { fullServers, leaderOf, type State } from '../../lib/state.ts'
 import type { Step } from '../../lib/turn.ts'
 import type { Index, Members, NodeId } from '../../lib/types.ts'
 import type { Applied, Leader, RoleStatus, Status, Trace } from './node.ts'
+import type { Event } from '../../lib/events.ts'
 
 // The streams of a node, as operators on its states or steps.
 
@@ -87,12 +88,12 @@ export const covered: OperatorFunction<Step, Index> = (steps) =>
   )
 
 export const trace: OperatorFunction<Step, Trace> = (steps) =>
-  flatten(steps, (step): Trace[] => [
-    ...step.events.filter(
-      (event): event is Extract<typeof event, Notice> => event.type === 'notice',
-    ),
-    { type: 'step', step },
-  ])
+  flatten(steps, (step) => {
+    const own: Trace = { type: 'step', step }
+    return step.events.some(isNotice) ? [...step.events.filter(isNotice), own] : [own]
+  })
+
+const isNotice = (event: Event): event is Extract<Event, Notice> => event.type === 'notice'
 
 /** `concatMap` for arrays, without an inner Observable for each. */
 function flatten<T, U>(source: Observable<T>, expand: (value: T) => readonly U[]): Observable<U> {

@@ -1,12 +1,13 @@
 export { histogramSince, quantile } from './histogram.ts'
 export { metrics, type MetricsOptions } from './metrics.ts'
+export { PROMETHEUS_TYPE, prometheusText } from './prometheus.ts'
+export type { Family, Sample } from './families.ts'
 export { isGood, spareServers, type Condition } from './spareServers.ts'
 export type {
   Histogram,
   Metrics,
   PeerMetrics,
   ProposalOutcome,
-  ReadOutcome,
   SnapshotMetrics,
   Volume,
 } from './types.ts'

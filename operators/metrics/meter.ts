@@ -5,21 +5,15 @@ import type { State } from '../../lib/state.ts'
 import type { Answer, Step } from '../../lib/turn.ts'
 import type { Index, Millis, NodeId } from '../../lib/types.ts'
 import { Fifo } from '../fifo.ts'
-import type { Status } from '../engine/node.ts'
+import type { ReadCounts, Status } from '../engine/node.ts'
 import { CommandTimes } from './commandTimes.ts'
 import { Recorder } from './histogram.ts'
 import { LogAges } from './logAges.ts'
 import { isGood, spareServers } from './spareServers.ts'
-import type { Metrics, PeerMetrics, ProposalOutcome, ReadOutcome, Volume } from './types.ts'
+import type { Metrics, PeerMetrics, ProposalOutcome, Volume } from './types.ts'
 
 /** A server without a message for this long, or for the longest election timeout, does not answer. */
 const CONTACT_TIMEOUT: Millis = 1_000
-
-/** Commands on their way into a log. */
-interface Proposal {
-  readonly count: number
-  readonly at: Millis
-}
 
 /** Adds up the steps of a node. Does nothing for each command, only for each batch. */
 export class Meter {
@@ -32,13 +26,13 @@ export class Meter {
     overloaded: 0,
     noSpace: 0,
   }
-  /** By ticket. */
-  readonly #proposed = new Map<number, Proposal>()
-  readonly #reads: Record<ReadOutcome, number> = { confirmed: 0, refused: 0 }
+  /** Numbers of commands on their way into a log, by ticket. */
+  readonly #proposed = new Map<number, number>()
   readonly #applied = new VolumeCounter()
   readonly #saved = new VolumeCounter()
   readonly #queueTime = new Recorder()
   readonly #saveTime = new Recorder()
+  #lastSaved = 0
   readonly #applyTime = new Recorder()
   readonly #commandTimes = new CommandTimes()
   readonly #logAges = new LogAges()
@@ -74,17 +68,22 @@ export class Meter {
   #onEvent(event: Event, before: State | undefined): void {
     switch (event.type) {
       case 'proposed':
-        this.#proposed.set(event.ticket, event)
+        this.#proposed.set(event.ticket, event.count)
         return
-      case 'saved': {
-        const pending = before?.pendingSaves.find(({ sequence }) => sequence === event.sequence)
-        if (pending !== undefined) this.#saveTime.record(event.at - pending.at)
-        return
-      }
+      case 'saved':
+        return this.#onSaved(event.sequence, event.at, before)
       case 'applied':
         return this.#onApplied(event.index, event.at)
       default:
     }
+  }
+
+  /** One event confirms all saves up to its own. */
+  #onSaved(last: number, now: Millis, before: State | undefined): void {
+    for (const { sequence, at } of before?.pendingSaves ?? []) {
+      if (sequence > this.#lastSaved && sequence <= last) this.#saveTime.record(now - at)
+    }
+    this.#lastSaved = last
   }
 
   #onApplied(index: Index, at: Millis): void {
@@ -102,14 +101,8 @@ export class Meter {
       case 'unanswered':
       case 'overloaded':
       case 'noSpace':
-        this.#proposals[type] += this.#proposed.get(ticket)?.count ?? 0
+        this.#proposals[type] += this.#proposed.get(ticket) ?? 0
         this.#proposed.delete(ticket)
-        return
-      case 'readable':
-        this.#reads.confirmed++
-        return
-      case 'unreadable':
-        this.#reads.refused++
         return
       default:
     }
@@ -119,9 +112,12 @@ export class Meter {
   #measureCommands({ at, events, state, save }: Step): void {
     const { role, commitIndex, config, log, term } = state
     if (role.type !== 'leader') return this.#commandTimes.clear()
-    const appended = save?.batches.filter((batch) => batch.term === term && hasCommands(batch))
-    if (appended !== undefined && appended.length > 0) {
-      const count = appended.reduce((sum, batch) => sum + batch.count, 0)
+    let count = 0
+    if (save !== undefined) {
+      for (const batch of save.batches)
+        if (batch.term === term && hasCommands(batch)) count += batch.count
+    }
+    if (count > 0) {
       const proposedAt = events.find(isProposal)?.at ?? at
       this.#queueTime.record(at - proposedAt, count)
       this.#commandTimes.onAppended({ last: log.lastIndex, count, proposedAt })
@@ -147,7 +143,7 @@ export class Meter {
   }
 
   /** `at` is the time of day, and `now` that of the node's clock. */
-  read(status: Status, at: number, now: Millis): Metrics {
+  read(status: Status, reads: ReadCounts, at: number, now: Millis): Metrics {
     const { id, role, term, leader, commitIndex, appliedIndex, lastIndex } = status
     const { snapshotIndex, members, sessions } = status
     const isDiskFull = this.#state?.disk.isFull ?? false
@@ -171,7 +167,7 @@ export class Meter {
       saveTime: this.#saveTime.histogram,
       commitTime: this.#commandTimes.commitTime.histogram,
       applyTime: this.#applyTime.histogram,
-      reads: { ...this.#reads },
+      reads,
       peers,
       snapshots: { ...this.#snapshots, duration: this.#snapshotTime.histogram },
       sessions,

@@ -1,7 +1,8 @@
 import { asyncScheduler, interval, Observable, take, type SchedulerLike } from 'rxjs'
+import { ConfigError } from '../../lib/errors.ts'
 import type { Millis } from '../../lib/types.ts'
 import { monotonicScheduler } from '../engine/monotonic.ts'
-import type { RaftNode, Status } from '../engine/node.ts'
+import type { RaftNode, ReadCounts, Status } from '../engine/node.ts'
 import { Meter } from './meter.ts'
 import type { Metrics } from './types.ts'
 
@@ -26,16 +27,20 @@ const TIMER_PERIOD = 50
  * Each subscription counts from 0. Share one if several parts of your program need the metrics.
  */
 export function metrics(
-  node: Pick<RaftNode<never, unknown>, 'status$' | 'trace$'>,
+  node: Pick<RaftNode<never, unknown>, 'status$' | 'trace$' | 'readCounts'>,
   { period = 1_000, scheduler }: MetricsOptions = {},
 ): Observable<Metrics> {
+  if (!(period > 0 && period < 2 ** 31))
+    throw new ConfigError('period', period, 'a time in ms above 0')
   return new Observable((subscriber) => {
     const meter = new Meter()
+    const earlierReads = node.readCounts()
     const clock = scheduler ?? monotonicScheduler
     const emit = (): void => {
       const status = latestStatus(node)
       if (status === undefined) return
-      subscriber.next(meter.read(status, asyncScheduler.now(), clock.now()))
+      const reads = readsSince(node.readCounts(), earlierReads)
+      subscriber.next(meter.read(status, reads, asyncScheduler.now(), clock.now()))
     }
     subscriber.add(
       node.trace$.subscribe({
@@ -58,6 +63,13 @@ export function metrics(
     subscriber.add(interval(period, scheduler).subscribe(emit))
   })
 }
+
+const readsSince = (now: ReadCounts, earlier: ReadCounts): ReadCounts => ({
+  linearizable: now.linearizable - earlier.linearizable,
+  within: now.within - earlier.within,
+  atLeast: now.atLeast - earlier.atLeast,
+  stale: now.stale - earlier.stale,
+})
 
 /** `undefined` if the node has stopped. */
 function latestStatus({ status$ }: Pick<RaftNode<never, unknown>, 'status$'>): Status | undefined {

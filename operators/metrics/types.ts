@@ -1,5 +1,5 @@
 import type { Index, Millis, NodeId, Term } from '../../lib/types.ts'
-import type { RoleName } from '../engine/node.ts'
+import type { ReadCounts, RoleName } from '../engine/node.ts'
 
 /**
  * What a node has done, and how it is now. Plain values: ready for JSON and for `structuredClone`. Counters begin at 0
@@ -34,8 +34,8 @@ export interface Metrics {
   readonly commitTime: Histogram
   /** For each entry: from the commit until the state machine has applied it. */
   readonly applyTime: Histogram
-  /** Linearizable queries of this server, by outcome. */
-  readonly reads: Readonly<Record<ReadOutcome, number>>
+  /** Queries at this server, by consistency. */
+  readonly reads: ReadCounts
   /** The other members. */
   readonly peers: readonly PeerMetrics[]
   readonly snapshots: SnapshotMetrics
@@ -48,9 +48,6 @@ export interface Metrics {
 
 /** `accepted`: the commands are in a leader's log. `unanswered`: they were forwarded, and may take effect. */
 export type ProposalOutcome = 'accepted' | 'notLeader' | 'unanswered' | 'overloaded' | 'noSpace'
-
-/** `confirmed` by a quorum or by the leader's lease, or `refused` without either. The node tries refused ones again. */
-export type ReadOutcome = 'confirmed' | 'refused'
 
 export interface Volume {
   readonly entries: number

@@ -189,6 +189,16 @@ describe('mistakes beside a running server', () => {
     expect(await failure(() => lastValueFrom(serve(started)))).toContain(advice)
   })
 
+  it.runIf(process.platform === 'linux')(
+    'a server fails if its directory cannot be created',
+    async () => {
+      const started = await alone('a', { data: '/proc/rxraft/a' })
+      expect(await failure(() => lastValueFrom(serve(started)))).toMatch(
+        /^--data \/proc\/rxraft\/a .* another directory$/,
+      )
+    },
+  )
+
   const commands: Mistakes<() => readonly string[]> = [
     ['nobody there', () => ['get', 'x', '--servers', nowhere], "name others with '--servers'"],
     ['the port for peers', () => ['get', 'x', '--servers', options.listen], 'an --http address'],

@@ -1,4 +1,5 @@
 import * as fs from 'node:fs'
+import { dirname } from 'node:path'
 import { alignDown, BLOCK, allocAligned, alignUp } from './alignedBuffer.ts'
 
 type Done = (error: Error | null) => void
@@ -56,7 +57,7 @@ export const nodeFileSystem: FileSystem = {
   directFlag: process.platform === 'linux' ? fs.constants.O_DIRECT : 0,
   write: fs.write,
   datasync: fs.fdatasync,
-  makeDirectory: (path) => fs.promises.mkdir(path, { recursive: true }),
+  makeDirectory,
   list: (directory) => fs.promises.readdir(directory),
   readFile,
   read,
@@ -162,6 +163,20 @@ async function readFile(path: string): Promise<Buffer> {
     return bytes.subarray(0, offset)
   } finally {
     await handle.close()
+  }
+}
+
+/** Creates one level at a time: Node's recursive `mkdir` never ends below `/proc` or a deleted directory. */
+async function makeDirectory(path: string): Promise<string | undefined> {
+  const parent = dirname(path)
+  const first = parent === path || fs.existsSync(parent) ? undefined : await makeDirectory(parent)
+  try {
+    await fs.promises.mkdir(path)
+    return first ?? path
+  } catch (error) {
+    const found = await fs.promises.stat(path).catch(() => undefined)
+    if (found?.isDirectory() === true) return first
+    throw error
   }
 }
 

@@ -14,7 +14,7 @@ import type { Index, Millis } from '../../../lib/types.ts'
 import type { Deadlines } from '../deadlines.ts'
 import type { StartState } from '../failUnlessStarted.ts'
 import type { MachineDriver } from '../machine/driver.ts'
-import type { Consistency, RaftNode } from '../node.ts'
+import type { Consistency, RaftNode, ReadCounts } from '../node.ts'
 import type { IndexReads } from './indexReads.ts'
 import type { QuorumReads, ReadObserver } from './quorumReads.ts'
 
@@ -31,10 +31,12 @@ export const createQuery =
     machine: Pick<MachineDriver<Q, A>, 'query'>,
     node: QueryContext,
     defaultTimeout: Millis,
+    counts: Record<keyof ReadCounts, number>,
   ): RaftNode<never, never, Q, A>['query'] =>
   (query, { consistency = 'linearizable', timeout = defaultTimeout } = {}) => {
     checkConsistency(consistency)
     return new Observable<A>((subscriber) => {
+      counts[kindOf(consistency)]++
       const fail = (error: unknown): void => subscriber.error(error)
       const ready = (): void => {
         if (isStateless(node.state)) return fail(new NoState(leaderOf(node.state)))
@@ -54,6 +56,9 @@ export const createQuery =
       if (!isReady) subscriber.add(waitUntilFresh(consistency, node, { ready, fail }))
     })
   }
+
+const kindOf = (consistency: Consistency): keyof ReadCounts =>
+  typeof consistency === 'string' ? consistency : 'within' in consistency ? 'within' : 'atLeast'
 
 /** Whether the applied state is already as fresh as the query needs it. */
 function isFreshEnough(

@@ -1,0 +1,102 @@
+import type { Histogram, Metrics, PeerMetrics } from './types.ts'
+
+/** The samples of one name in Prometheus. */
+export interface Family {
+  readonly name: string
+  readonly type: 'counter' | 'gauge' | 'histogram'
+  readonly help: string
+  readonly samples: readonly Sample[]
+}
+
+export interface Sample {
+  readonly labels?: Labels
+  /** `undefined` leaves the sample out. The milliseconds of a histogram become seconds. */
+  readonly value: number | Histogram | undefined
+}
+
+export type Labels = Readonly<Record<string, string>>
+
+/** Gives the metrics the names and units of Prometheus. */
+export const familiesOf = (metrics: Metrics): Family[] =>
+  [gauges, counters, histograms, ofPeers].flatMap((some) => some(metrics))
+
+const family =
+  (type: Family['type'], suffix: string) =>
+  (name: string, help: string, value: Sample['value'] | Sample[]): Family => ({
+    name: `rxraft_${name}${suffix}`,
+    type,
+    help,
+    samples: Array.isArray(value) ? value : [{ value }],
+  })
+
+const gauge = family('gauge', '')
+const counter = family('counter', '_total')
+const histogram = family('histogram', '_seconds')
+
+const gauges = ({ id, role, leader, ...now }: Metrics): Family[] => [
+  gauge('server_info', 'The id of this server.', [{ labels: { server: id }, value: 1 }]),
+  gauge('spare_servers', 'Servers that may fail before writes stop.', now.spareServers),
+  gauge('is_leader', 'Whether this server leads.', Number(role === 'leader')),
+  gauge('has_leader', 'Whether this server knows a leader.', Number(leader !== undefined)),
+  gauge('term', 'The current term.', now.term),
+  gauge('last_index', 'The last entry of the log.', now.lastIndex),
+  gauge('commit_index', 'The last committed entry.', now.commitIndex),
+  gauge('applied_index', 'The last applied entry.', now.appliedIndex),
+  gauge('snapshot_index', 'The last entry that the snapshot covers.', now.snapshotIndex),
+  gauge('sessions', 'Sessions whose results this server remembers.', now.sessions),
+  gauge('disk_full', 'Whether the disk refuses writes.', Number(now.isDiskFull)),
+]
+
+const counters = ({
+  elections,
+  proposals,
+  reads,
+  applied,
+  saved,
+  snapshots,
+}: Metrics): Family[] => [
+  counter('elections_begun', 'Elections in which this server was a candidate.', elections.begun),
+  counter('elections_won', 'Elections that this server won.', elections.won),
+  counter('proposals', 'Commands proposed at this server.', by('outcome', proposals)),
+  counter('reads', 'Queries at this server.', by('consistency', reads)),
+  counter('applied_entries', 'Commands applied.', applied.entries),
+  counter('applied_batches', 'Batches of commands applied.', applied.batches),
+  counter('applied_bytes', 'Bytes of commands applied.', applied.bytes),
+  counter('saved_entries', 'Entries given to the disk.', saved.entries),
+  counter('saved_batches', 'Batches given to the disk.', saved.batches),
+  counter('saved_bytes', 'Bytes of entries given to the disk.', saved.bytes),
+  counter('snapshots_taken', 'Snapshots that this server completed.', snapshots.taken),
+  counter('snapshots_installed', 'Snapshots received from a leader.', snapshots.installed),
+]
+
+const histograms = (times: Metrics): Family[] => [
+  histogram('queue_duration', 'From a proposal until the leader appends it.', times.queueTime),
+  histogram('commit_duration', 'From a proposal until it is committed.', times.commitTime),
+  histogram('fsync_duration', 'From a save until it is durable.', times.saveTime),
+  histogram('apply_duration', 'From a commit until the entry is applied.', times.applyTime),
+  histogram('snapshot_duration', 'Time to take a snapshot.', times.snapshots.duration),
+  histogram('event_loop_delay', 'How late timers run.', times.eventLoopDelay),
+]
+
+function ofPeers({ peers }: Metrics): Family[] {
+  const each = (read: (peer: PeerMetrics) => Sample['value']): Sample[] =>
+    peers.map((peer) => ({ labels: { peer: peer.id }, value: read(peer) }))
+  const lags = each(({ lag }) => lag)
+  const ages = each(({ behind }) => seconds(behind))
+  const contacts = each(({ lastContact }) => seconds(lastContact))
+  const acks = each(({ ackTime }) => ackTime)
+  return [
+    gauge('peer_lag_entries', 'Entries that a follower lacks.', lags),
+    gauge('peer_lag_seconds', 'Age of the first entry that a follower lacks.', ages),
+    gauge('peer_last_contact_seconds', 'Time since the last message of a peer.', contacts),
+    histogram('peer_ack_duration', 'From a proposal until a follower acknowledges it.', acks),
+  ]
+}
+
+const by = (label: string, counts: Readonly<Record<string, number>>): Sample[] =>
+  Object.entries(counts).map(([name, value]) => ({
+    labels: { [label]: name.replace(/[A-Z]/g, '_$&').toLowerCase() },
+    value,
+  }))
+
+const seconds = (ms: number | undefined): number | undefined => ms && ms / 1000
