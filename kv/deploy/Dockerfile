@@ -1,0 +1,33 @@
+# Builds an image of the npm package in the build context:
+#
+#   docker build --file kv/deploy/Dockerfile --tag rxraft:0.2.0 .
+#
+# For an application of your own, change the last line to its `bin`.
+ARG BASE=docker.io/library/node:22-alpine
+
+FROM ${BASE} AS build
+WORKDIR /source
+COPY . .
+RUN npm ci --no-audit --no-fund && mkdir /package && npm pack --pack-destination /package
+RUN npm install --prefix /app --omit=dev --no-audit --no-fund /package/*.tgz
+
+FROM ${BASE}
+COPY --from=build /app/node_modules /app/node_modules
+RUN mkdir -p /var/lib/rxraft && chown 1000:1000 /var/lib/rxraft
+# Variables win over a configuration file: set one to "" if your file has that option.
+ENV NODE_ENV=production \
+    PATH=/app/node_modules/.bin:$PATH \
+    RXRAFT_DATA=/var/lib/rxraft/data \
+    RXRAFT_LISTEN=0.0.0.0:7001 \
+    RXRAFT_HTTP=0.0.0.0:8001 \
+    HEALTH_URL=http://127.0.0.1:8001/healthz
+# A number, because Kubernetes cannot check `runAsNonRoot` by a name.
+USER 1000:1000
+WORKDIR /var/lib/rxraft
+VOLUME /var/lib/rxraft
+EXPOSE 7001 8001
+HEALTHCHECK --interval=10s --timeout=5s --start-period=60s \
+    CMD ["node", "-e", "fetch(process.env.HEALTH_URL).then(({ ok }) => process.exit(ok ? 0 : 1))"]
+# No shell and no npm in between: the server itself must get SIGTERM to transfer its leadership.
+ENTRYPOINT []
+CMD ["rxraft", "serve"]

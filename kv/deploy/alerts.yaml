@@ -1,0 +1,116 @@
+# Alert rules for Prometheus. They expect one scrape job for each cluster.
+groups:
+  - name: rxraft
+    rules:
+      - alert: RxraftNoLeader
+        expr: max by (job) (rxraft_is_leader) == 0
+          or (max by (job) (up) == 0 and on (job) last_over_time(rxraft_server_info[1d]))
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.job }} has no leader, so writes fail.'
+          description: Run `rxraft status`, and start the voters that it names. If their disks are lost, see "A lost quorum" in docs/operate/recovery.md.
+
+      - alert: RxraftNoSpareServer
+        expr: min by (job) (rxraft_spare_servers) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.job }} has no server to spare. The next failure stops writes.'
+          description: Restart nothing that works. Run `rxraft status`, and start or replace the server that is down, behind or full.
+
+      - alert: RxraftServerDown
+        expr: up == 0 and on (job) last_over_time(rxraft_server_info[1d])
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} does not answer Prometheus.'
+          description: Read the last line of its log, and start it. If it runs, check the token of Prometheus.
+
+      - alert: RxraftPeerUnreachable
+        expr: max by (job, peer) (rxraft_peer_last_contact_seconds) > 5
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The leader of {{ $labels.job }} does not reach {{ $labels.peer }}.'
+          description: Start that server. If it runs, look for `peer-refused` in its log, and check the network to its --listen port.
+
+      - alert: RxraftFollowerBehind
+        expr: max by (job, peer) (rxraft_peer_lag_seconds > 5 and rxraft_peer_last_contact_seconds <= 5)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.peer }} of {{ $labels.job }} is more than 5 s behind.'
+          description: Give that server a faster disk or network, or write less.
+
+      - alert: RxraftFrequentElections
+        expr: max by (job) (delta(rxraft_term[15m])) > 5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.job }} had more than 5 elections in 15 minutes.'
+          description: Look for a slow disk, a busy processor or lost packets. On a slow network, raise --election-timeout.
+
+      - alert: RxraftSlowDisk
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(rxraft_fsync_duration_seconds_bucket[5m]))) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} needs more than 100 ms for 1 in 100 writes.'
+          description: Move --data to a local SSD that no other program keeps busy. If the server leads, run `rxraft transfer`.
+
+      - alert: RxraftSlowEventLoop
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(rxraft_event_loop_delay_seconds_bucket[5m]))) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Timers of {{ $labels.instance }} run more than 100 ms late.'
+          description: Give the server a processor core of its own, without a CPU limit and without swapping.
+
+      - alert: RxraftOverloaded
+        expr: rate(rxraft_proposals_total{outcome="overloaded"}[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} refuses proposals, because too many wait.'
+          description: Let clients send fewer writes at a time, and look for a slow disk.
+
+      - alert: RxraftDiskFilling
+        expr: rxraft_disk_free_bytes / rxraft_disk_size_bytes < 0.15
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} has less than 15 % free.'
+          description: Enlarge the disk, or delete keys and run `rxraft snapshot`. Never delete files in --data.
+
+      - alert: RxraftDiskFull
+        expr: rxraft_disk_full == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} is full.'
+          description: Free space outside of --data, or enlarge the disk. The server continues without a restart.
+
+      - alert: RxraftNearLimit
+        expr: rxraft_limit_used_bytes / rxraft_limit_bytes > 0.9
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} uses more than 90 % of its {{ $labels.resource }} limit.'
+          description: Delete keys, or raise the limit on one server after another. See docs/operate/limits.md.
+
+      - alert: RxraftLimitReached
+        expr: rxraft_limit_reached == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} is at its {{ $labels.resource }} limit, so the cluster refuses puts.'
+          description: Delete keys, or raise the limit. Reads and deletes still work. See docs/operate/limits.md.
+
+      - alert: RxraftCertificateExpiring
+        expr: rxraft_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A certificate of {{ $labels.instance }} ends within 14 days.'
+          description: Replace the files. `GET /status` names the certificate, and the server needs no restart.

@@ -1,0 +1,171 @@
+# For `promtool test rules`.
+rule_files: [../../../kv/deploy/alerts.yaml]
+tests:
+  - name: a healthy cluster raises no alert
+    interval: 1m
+    input_series:
+      - series: up{job="shop"}
+        values: 1x60
+      - series: rxraft_server_info{job="shop"}
+        values: 1x60
+      - series: rxraft_is_leader{job="shop"}
+        values: 1x60
+      - series: rxraft_spare_servers{job="shop"}
+        values: 1x60
+      - series: rxraft_term{job="shop"}
+        values: 9x60
+      - series: rxraft_peer_last_contact_seconds{job="shop",peer="b"}
+        values: 0.05x60
+      - series: rxraft_peer_lag_seconds{job="shop",peer="b"}
+        values: 0x60
+      - series: rxraft_proposals_total{job="shop",outcome="overloaded"}
+        values: 7x60
+      - series: rxraft_disk_free_bytes{job="shop"}
+        values: 50x60
+      - series: rxraft_disk_size_bytes{job="shop"}
+        values: 100x60
+      - series: rxraft_disk_full{job="shop"}
+        values: 0x60
+      - series: rxraft_limit_used_bytes{job="shop",resource="memory"}
+        values: 50x60
+      - series: rxraft_limit_bytes{job="shop",resource="memory"}
+        values: 100x60
+      - series: rxraft_limit_reached{job="shop",resource="memory"}
+        values: 0x60
+      - series: rxraft_certificate_expiry_timestamp_seconds{job="shop"}
+        values: 9000000x60
+      - series: rxraft_fsync_duration_seconds_bucket{job="shop",le="0.05"}
+        values: 0+60x60
+      - series: rxraft_fsync_duration_seconds_bucket{job="shop",le="0.25"}
+        values: 0+60x60
+      - series: rxraft_fsync_duration_seconds_bucket{job="shop",le="+Inf"}
+        values: 0+60x60
+      - series: rxraft_event_loop_delay_seconds_bucket{job="shop",le="0.05"}
+        values: 0+60x60
+      - series: rxraft_event_loop_delay_seconds_bucket{job="shop",le="0.25"}
+        values: 0+60x60
+      - series: rxraft_event_loop_delay_seconds_bucket{job="shop",le="+Inf"}
+        values: 0+60x60
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+
+  - name: a job of another program raises no alert
+    interval: 1m
+    input_series:
+      - series: up{job="shop"}
+        values: 0x60
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+
+  - name: servers without a quorum have no leader
+    interval: 1m
+    input_series:
+      - series: rxraft_is_leader{job="shop"}
+        values: 0x60
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="RxraftNoLeader"}', value: 1 }
+
+  - name: a cluster whose servers are all down has no leader
+    interval: 1m
+    input_series:
+      - series: up{job="shop"}
+        values: 1 0x60
+      - series: rxraft_server_info{job="shop"}
+        values: 1 stale
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="RxraftNoLeader"}', value: 1 }
+          - { labels: '{alertname="RxraftServerDown"}', value: 1 }
+
+  - name: a follower that is down is unreachable, and not behind
+    interval: 1m
+    input_series:
+      - series: rxraft_spare_servers{job="shop"}
+        values: 0x60
+      - series: rxraft_peer_last_contact_seconds{job="shop",peer="b"}
+        values: 0+60x60
+      - series: rxraft_peer_lag_seconds{job="shop",peer="b"}
+        values: 0+60x60
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="RxraftNoSpareServer"}', value: 1 }
+          - { labels: '{alertname="RxraftPeerUnreachable"}', value: 1 }
+
+  - name: a slow server raises an alert for each symptom
+    interval: 1m
+    input_series:
+      - series: rxraft_peer_last_contact_seconds{job="shop",peer="b"}
+        values: 0.05x60
+      - series: rxraft_peer_lag_seconds{job="shop",peer="b"}
+        values: 9x60
+      - series: rxraft_term{job="shop"}
+        values: 1+1x60
+      - series: rxraft_proposals_total{job="shop",outcome="overloaded"}
+        values: 0+5x60
+      - series: rxraft_fsync_duration_seconds_bucket{job="shop",le="0.05"}
+        values: 0x60
+      - series: rxraft_fsync_duration_seconds_bucket{job="shop",le="0.25"}
+        values: 0+60x60
+      - series: rxraft_fsync_duration_seconds_bucket{job="shop",le="+Inf"}
+        values: 0+60x60
+      - series: rxraft_event_loop_delay_seconds_bucket{job="shop",le="0.05"}
+        values: 0x60
+      - series: rxraft_event_loop_delay_seconds_bucket{job="shop",le="0.25"}
+        values: 0+60x60
+      - series: rxraft_event_loop_delay_seconds_bucket{job="shop",le="+Inf"}
+        values: 0+60x60
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="RxraftFollowerBehind"}', value: 1 }
+          - { labels: '{alertname="RxraftFrequentElections"}', value: 1 }
+          - { labels: '{alertname="RxraftSlowDisk"}', value: 1 }
+          - { labels: '{alertname="RxraftSlowEventLoop"}', value: 1 }
+          - { labels: '{alertname="RxraftOverloaded"}', value: 1 }
+
+  - name: warnings come before a resource ends
+    interval: 1m
+    input_series:
+      - series: rxraft_disk_free_bytes{job="shop"}
+        values: 10x60
+      - series: rxraft_disk_size_bytes{job="shop"}
+        values: 100x60
+      - series: rxraft_limit_used_bytes{job="shop",resource="memory"}
+        values: 95x60
+      - series: rxraft_limit_bytes{job="shop",resource="memory"}
+        values: 100x60
+      - series: rxraft_certificate_expiry_timestamp_seconds{job="shop"}
+        values: 86400x60
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="RxraftDiskFilling"}', value: 1 }
+          - { labels: '{alertname="RxraftNearLimit"}', value: 1 }
+          - { labels: '{alertname="RxraftCertificateExpiring"}', value: 1 }
+
+  - name: a full server raises an alert
+    interval: 1m
+    input_series:
+      - series: rxraft_disk_full{job="shop"}
+        values: 1x60
+      - series: rxraft_limit_reached{job="shop",resource="memory"}
+        values: 1x60
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="RxraftDiskFull"}', value: 1 }
+          - { labels: '{alertname="RxraftLimitReached"}', value: 1 }
