@@ -1,7 +1,12 @@
-import { concatMap, take, timer, VirtualTimeScheduler } from 'rxjs'
+import { concatMap, Subject, take, timer, VirtualTimeScheduler } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { latency } from '../../../adapters/transport/memory.ts'
-import { metrics, quantile, type Metrics } from '../../../operators/metrics/index.ts'
+import {
+  metrics,
+  prometheusText,
+  quantile,
+  type Metrics,
+} from '../../../operators/metrics/index.ts'
 import type { RaftNode } from '../../../operators/engine/node.ts'
 import { cluster, type ClusterOptions } from '../../../testing/index.ts'
 
@@ -71,5 +76,89 @@ describe('the metrics of a node', () => {
     // One message there, one back.
     expect(a!.commitTime).toMatchObject({ count: 21, sum: 21 * 2 })
     expect(quantile(a!.peers[0]!.ackTime, 0.5)).toBe(2)
+  })
+
+  it('count each query by its consistency, even if several share a round', () => {
+    const { a, b } = after(100, ({ b }, scheduler) => {
+      const kinds = [
+        'linearizable',
+        'linearizable',
+        'stale',
+        { within: 9 },
+        { atLeast: 1 },
+      ] as const
+      timer(50, scheduler).subscribe(() => {
+        for (const consistency of kinds) b!.query('total', { consistency }).subscribe()
+      })
+    })
+    expect(b!.reads).toEqual({ linearizable: 2, stale: 1, within: 1, atLeast: 1 })
+    expect(a!.reads.linearizable).toBe(0)
+  })
+
+  /** `c` crashes, `a` commits 20 commands and compacts its log, and `c` restarts after 1.2 s. */
+  function withCrash(ms: number): Readonly<Record<string, Metrics>> {
+    const [crash$, restart$] = [new Subject<string>(), new Subject<string>()]
+    return after(
+      ms,
+      ({ a }, scheduler) => {
+        timer(40, scheduler).subscribe(() => crash$.next('c'))
+        timer(50, 1, scheduler)
+          .pipe(
+            take(20),
+            concatMap(() => a!.propose(1)),
+          )
+          .subscribe()
+        timer(500, scheduler)
+          .pipe(concatMap(() => a!.snapshot()))
+          .subscribe()
+        timer(1_200, scheduler).subscribe(() => restart$.next('c'))
+      },
+      { crash$, restart$, snapshotTailBytes: 0 },
+    )
+  }
+
+  it('show the lag of a crashed follower, and no server to spare', () => {
+    const { a } = withCrash(1_150)
+    expect(a).toMatchObject({ spareServers: 0, peers: [{ lag: 0 }, { lag: 21 }] })
+    expect(a!.peers[1]!.lastContact).toBeGreaterThan(1_100)
+    expect(a!.peers[1]!.behind).toBeGreaterThan(1_000)
+  })
+
+  it('count the snapshot with which a follower catches up', () => {
+    const { a, c } = withCrash(1_400)
+    expect(a).toMatchObject({ spareServers: 1, snapshots: { taken: 1, installed: 0 } })
+    expect(c!.snapshots).toMatchObject({ taken: 0, installed: 1 })
+  })
+
+  it('count the commands that a node refuses before they reach its log', () => {
+    let refused = 0
+    const { a } = after(
+      100,
+      ({ a }, scheduler) => {
+        timer(50, scheduler).subscribe(() => {
+          for (let i = 0; i < 30; i++) {
+            a!.submit(1, { applied: () => undefined, failed: () => refused++ })
+          }
+        })
+      },
+      { maxOpenProposals: 10 },
+    )
+    expect(refused).toBe(20)
+    expect(a!.proposals.overloaded).toBe(refused)
+  })
+
+  it('have cumulative buckets in seconds and escaped labels for Prometheus', () => {
+    const { a, b } = withCrash(300)
+    expect(prometheusText({ ...a!, id: 'x"\\\n' }).split('\n')).toEqual(
+      expect.arrayContaining([
+        String.raw`rxraft_server_info{server="x\"\\\n"} 1`,
+        'rxraft_commit_duration_seconds_bucket{le="0.001"} 0',
+        'rxraft_commit_duration_seconds_bucket{le="0.0025"} 21',
+        'rxraft_commit_duration_seconds_bucket{le="60"} 21',
+        'rxraft_commit_duration_seconds_sum 0.042',
+        'rxraft_proposals_total{outcome="not_leader"} 0',
+      ]),
+    )
+    expect(prometheusText(b!)).not.toContain('rxraft_spare_servers')
   })
 })
