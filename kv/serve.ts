@@ -1,6 +1,6 @@
 import { Server } from 'node:http'
 import { concat, defer, EMPTY, map, NEVER, Observable, of, switchMap, take, takeUntil } from 'rxjs'
-import { raft, type Envelope, type Transport } from 'rxraft'
+import { ConfigError, raft, type Envelope, type Transport } from 'rxraft'
 import { file, type FileOptions } from 'rxraft/storage/file'
 import { clientDescriptors } from 'rxraft/client/server'
 import { tcp } from 'rxraft/transport/tcp'
@@ -38,7 +38,7 @@ import { publishOwnAddresses } from './membership/ownAddresses.ts'
 import { logLine, type LogLine } from './monitoring/logLine.ts'
 import { Monitor } from './monitoring/monitor.ts'
 import { logLines } from './monitoring/logLines.ts'
-import { explainError } from './monitoring/explainError.ts'
+import { explainError, forClients } from './monitoring/explainError.ts'
 import { watchRemoval } from './membership/removal.ts'
 import type { ApiServices } from './http/service.ts'
 import type { ServeOptions } from './serveOptions.ts'
@@ -78,7 +78,11 @@ export function checkOptions(options: ServeOptions): void {
     transport: createTransport(options, options.members),
   })
   const security = createHttpSecurity(options, () => undefined)
-  serveStoreClients(node, new ChangeBuffer(node), new Server(), options, security)
+  try {
+    serveStoreClients(node, new ChangeBuffer(node), new Server(), options, security)
+  } catch (error) {
+    throw error instanceof ConfigError ? forClients(error) : error
+  }
 }
 
 type Peers = readonly Member[]

@@ -21,6 +21,8 @@ const FLAGS = new Map([
   ['listen', '--listen'],
   ['cluster', '--cluster'],
   ['secret', '--secret-file'],
+  ['clients.listen', '--clients'],
+  ['clients.secret', '--clients-secret-file'],
   ['tls', '--tls-ca'],
   ['tls.ca', '--tls-ca'],
   ['tls.cert', '--tls-cert'],

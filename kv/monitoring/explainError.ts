@@ -4,6 +4,7 @@ import {
   RaftError,
   StorageError,
   UnknownMembers,
+  type ConfigError,
   type Notice,
 } from 'rxraft'
 import { ListenError } from 'rxraft/transport/tcp'
@@ -54,6 +55,13 @@ export function explainError(error: unknown, options: AddressOptions): unknown {
   }
   return error
 }
+
+/** The ports for clients and for peers have options of the same names, but different flags. */
+export const forClients = (error: ConfigError): ConfigError =>
+  Object.assign(error, {
+    option: error.option.replace(/^(listen|secret)$/, 'clients.$1'),
+    message: error.message.replace('`secret`', '--clients-secret-file'),
+  })
 
 /** The operating system's error: the error itself, or its cause. */
 function systemErrorIn(error: unknown): Partial<NodeJS.ErrnoException> {

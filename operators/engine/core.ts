@@ -160,6 +160,12 @@ export class Core<C, R> {
     return this.#state$.value
   }
 
+  /** Commands that failed with `Overloaded` before the reducer saw them. */
+  get overloaded(): number {
+    const { proposals, submitPipeline } = this
+    return proposals.overloaded + submitPipeline.overloaded + (this.#applyPipeline?.overloaded ?? 0)
+  }
+
   get isStarted(): boolean {
     return this.#subscription !== undefined
   }

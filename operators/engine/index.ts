@@ -56,6 +56,7 @@ export type {
   QueryOptions,
   RaftNode,
   RequestId,
+  CallCounts,
   ReadCounts,
   RoleName,
   RoleStatus,

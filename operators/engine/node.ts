@@ -112,6 +112,12 @@ export interface Status {
 /** Numbers of queries, by consistency. */
 export type ReadCounts = Readonly<Record<'linearizable' | 'within' | 'atLeast' | 'stale', number>>
 
+export interface CallCounts {
+  readonly reads: ReadCounts
+  /** Commands that failed with `Overloaded` at once. */
+  readonly overloaded: number
+}
+
 /** A step of the engine, or a notice of the storage, the transport or the engine. */
 export type Trace = { readonly type: 'step'; readonly step: Step } | Notice
 
@@ -306,8 +312,8 @@ export interface RaftNode<C, R, Q = never, A = never> {
    */
   history(from: Index, limit?: number): readonly Commit<C>[]
 
-  /** Counts the queries at this node so far. `trace$` lacks those that need no quorum. */
-  readCounts(): ReadCounts
+  /** Counts calls that `trace$` does not show. `metrics(node)` includes them. */
+  callCounts(): CallCounts
 
   /**
    * Takes a snapshot of the applied state, and emits the last index that it covers once it is on disk. Takes none if

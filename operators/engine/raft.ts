@@ -62,11 +62,8 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
   )
   const { proposals, deadlines, state$, steps$, drain$ } = core
   const find = (request: RequestHeader) => driver.find(request)
-  const proposalContext = {
-    requestIds: new RequestIds(limits, (...args) => proposals.openSession(...args)),
-    request: proposals.request.bind(proposals),
-    find,
-  }
+  const requestIds = new RequestIds(limits, (...args) => proposals.openSession(...args))
+  const proposalContext = { requestIds, request: proposals.request.bind(proposals), find }
   const reads = { linearizable: 0, within: 0, atLeast: 0, stale: 0 }
   const proposeSettings = {
     timeout: proposeTimeout,
@@ -96,9 +93,12 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     session: () =>
       createSession((observer) => proposals.openSession(limits, observer), proposeSettings),
     query: createQuery(driver, core, queryTimeout, reads),
-    readCounts: () => ({ ...reads }),
     submit: createSubmit(proposals, core, find),
     scheduler,
+    callCounts: () => ({
+      reads: { ...reads },
+      overloaded: core.overloaded + requestIds.overloaded,
+    }),
     codec,
     snapshot: () => observeCall(core.snapshots, undefined),
     transfer: (to) => observeCall(core.transfers, to),

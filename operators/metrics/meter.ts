@@ -5,7 +5,7 @@ import type { State } from '../../lib/state.ts'
 import type { Answer, Step } from '../../lib/turn.ts'
 import type { Index, Millis, NodeId } from '../../lib/types.ts'
 import { Fifo } from '../fifo.ts'
-import type { ReadCounts, Status } from '../engine/node.ts'
+import type { CallCounts, Status } from '../engine/node.ts'
 import { CommandTimes } from './commandTimes.ts'
 import { Recorder } from './histogram.ts'
 import { LogAges } from './logAges.ts'
@@ -143,7 +143,7 @@ export class Meter {
   }
 
   /** `at` is the time of day, and `now` that of the node's clock. */
-  read(status: Status, reads: ReadCounts, at: number, now: Millis): Metrics {
+  read(status: Status, { reads, overloaded }: CallCounts, at: number, now: Millis): Metrics {
     const { id, role, term, leader, commitIndex, appliedIndex, lastIndex } = status
     const { snapshotIndex, members, sessions } = status
     const isDiskFull = this.#state?.disk.isFull ?? false
@@ -160,7 +160,7 @@ export class Meter {
       snapshotIndex,
       spareServers: role === 'leader' ? this.#spareServers(status, peers) : undefined,
       elections: { ...this.#elections },
-      proposals: { ...this.#proposals },
+      proposals: { ...this.#proposals, overloaded: this.#proposals.overloaded + overloaded },
       applied: this.#applied.volume,
       saved: this.#saved.volume,
       queueTime: this.#queueTime.histogram,

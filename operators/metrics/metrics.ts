@@ -2,7 +2,7 @@ import { asyncScheduler, interval, Observable, take, type SchedulerLike } from '
 import { ConfigError } from '../../lib/errors.ts'
 import type { Millis } from '../../lib/types.ts'
 import { monotonicScheduler } from '../engine/monotonic.ts'
-import type { RaftNode, ReadCounts, Status } from '../engine/node.ts'
+import type { CallCounts, RaftNode, Status } from '../engine/node.ts'
 import { Meter } from './meter.ts'
 import type { Metrics } from './types.ts'
 
@@ -27,20 +27,20 @@ const TIMER_PERIOD = 50
  * Each subscription counts from 0. Share one if several parts of your program need the metrics.
  */
 export function metrics(
-  node: Pick<RaftNode<never, unknown>, 'status$' | 'trace$' | 'readCounts'>,
+  node: Pick<RaftNode<never, unknown>, 'status$' | 'trace$' | 'callCounts'>,
   { period = 1_000, scheduler }: MetricsOptions = {},
 ): Observable<Metrics> {
   if (!(period > 0 && period < 2 ** 31))
     throw new ConfigError('period', period, 'a time in ms above 0')
   return new Observable((subscriber) => {
     const meter = new Meter()
-    const earlierReads = node.readCounts()
+    const earlierCalls = node.callCounts()
     const clock = scheduler ?? monotonicScheduler
     const emit = (): void => {
       const status = latestStatus(node)
       if (status === undefined) return
-      const reads = readsSince(node.readCounts(), earlierReads)
-      subscriber.next(meter.read(status, reads, asyncScheduler.now(), clock.now()))
+      const calls = callsSince(node.callCounts(), earlierCalls)
+      subscriber.next(meter.read(status, calls, asyncScheduler.now(), clock.now()))
     }
     subscriber.add(
       node.trace$.subscribe({
@@ -64,11 +64,14 @@ export function metrics(
   })
 }
 
-const readsSince = (now: ReadCounts, earlier: ReadCounts): ReadCounts => ({
-  linearizable: now.linearizable - earlier.linearizable,
-  within: now.within - earlier.within,
-  atLeast: now.atLeast - earlier.atLeast,
-  stale: now.stale - earlier.stale,
+const callsSince = ({ reads, overloaded }: CallCounts, earlier: CallCounts): CallCounts => ({
+  reads: {
+    linearizable: reads.linearizable - earlier.reads.linearizable,
+    within: reads.within - earlier.reads.within,
+    atLeast: reads.atLeast - earlier.reads.atLeast,
+    stale: reads.stale - earlier.reads.stale,
+  },
+  overloaded: overloaded - earlier.overloaded,
 })
 
 /** `undefined` if the node has stopped. */

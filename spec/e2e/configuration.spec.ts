@@ -128,6 +128,6 @@ describe('a cluster from one configuration file', { timeout: 90_000 }, () => {
     const last = logOf(removed).at(-1)!
     expect(last).toMatchObject({ level: 'error', server: 'a', event: 'failed' })
     expect(last.message).toContain('the cluster has removed a')
-    expect(last.term).toBeGreaterThan(0)
+    expect(logOf(d).at(-1)!.term).toBeGreaterThan(0)
   })
 })

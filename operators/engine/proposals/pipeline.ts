@@ -69,6 +69,8 @@ export class Pipeline<C, R> {
   /** The results of all entries up to here have arrived, or are lost. */
   #settledIndex: Index = 0
   #hasOverloaded = false
+  /** Commands that failed with `Overloaded` before the reducer saw them. */
+  overloaded = 0
   #stopped: Stopped | undefined
 
   constructor(private readonly options: PipelineOptions<C>) {
@@ -161,6 +163,7 @@ export class Pipeline<C, R> {
 
   #overload(): Overloaded {
     this.#hasOverloaded = true
+    this.overloaded++
     const count = this.#nextSequence - this.#firstOutstanding
     return new Overloaded(`${count} commands of ${this.#bytes} bytes wait: try again later`)
   }

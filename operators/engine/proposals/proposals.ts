@@ -51,6 +51,8 @@ interface SentBatch<R> {
  */
 export class Proposals<C, R> {
   readonly logged = new LoggedProposals<R>()
+  /** Commands that failed with `Overloaded` before the reducer saw them. */
+  overloaded = 0
   readonly #builder = new BatchBuilder()
   /** The observers of the open batch, one for each command in `#builder`. */
   #observers: SubmitObserver<R>[] = []
@@ -99,7 +101,7 @@ export class Proposals<C, R> {
    * Opens a session. Its index and term are its id, so `queued` reports the id and `applied` that the session is open.
    */
   openSession(limits: SessionLimits, observer: SubmitObserver<Session>): void {
-    if (this.#refusal !== undefined) return observer.failed(this.#refusal)
+    if (this.#refusal !== undefined) return this.#refuse(observer, this.#refusal)
     if (!this.#prepareBatch('request', 0, observer)) return
     this.#builder.addWithHeader(NO_COMMAND, (bytes, at) => writeSessionLimits(bytes, at, limits))
     this.#addObserver(observer as SubmitObserver<unknown>)
@@ -107,7 +109,7 @@ export class Proposals<C, R> {
 
   /** Proposes an upgrade of the state machine, in a batch of its own. Its result is the version in force. */
   upgrade(version: number, observer: SubmitObserver<number>): void {
-    if (this.#refusal !== undefined) return observer.failed(this.#refusal)
+    if (this.#refusal !== undefined) return this.#refuse(observer, this.#refusal)
     if (!this.#prepareBatch('noop', 0, observer)) return
     this.#builder.add(encodeUpgrade(version))
     this.#addObserver(observer as SubmitObserver<unknown>)
@@ -194,7 +196,7 @@ export class Proposals<C, R> {
   /** Returns `undefined` if the command is refused; its observer knows why. */
   #encode(command: C, observer: SubmitObserver<R>, encoded?: Uint8Array): Uint8Array | undefined {
     if (this.#refusal !== undefined) {
-      observer.failed(this.#refusal)
+      this.#refuse(observer, this.#refusal)
       return undefined
     }
     const { maxCommandBytes } = this.limits
@@ -223,8 +225,13 @@ export class Proposals<C, R> {
     this.#sendBatch()
     this.#kind = kind
     if (this.#refusal === undefined) return true
-    observer.failed(this.#refusal)
+    this.#refuse(observer, this.#refusal)
     return false
+  }
+
+  #refuse(observer: Pick<SubmitObserver<R>, 'failed'>, error: Stopped | Overloaded): void {
+    if (error instanceof Overloaded) this.overloaded++
+    observer.failed(error)
   }
 
   #addObserver(observer: SubmitObserver<R>): void {

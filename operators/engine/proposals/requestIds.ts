@@ -29,6 +29,8 @@ export interface RequestIdLease {
  * session is committed if they are, and it costs no round trip.
  */
 export class RequestIds {
+  /** Commands that failed with `Overloaded` before the reducer saw them. */
+  overloaded = 0
   #session: NodeSession | undefined
 
   constructor(
@@ -42,6 +44,7 @@ export class RequestIds {
   allocate(owner: SequenceOwner): RequestIdLease | Overloaded {
     const session = this.#currentSession()
     if (!session.tryReserve(this.limits.results)) {
+      this.overloaded++
       return new Overloaded(`${this.limits.results} proposals wait already: try again later`)
     }
     const sequence = session.next++

@@ -130,22 +130,25 @@ describe('the metrics of a node', () => {
     expect(c!.snapshots).toMatchObject({ taken: 0, installed: 1 })
   })
 
-  it('count the commands that a node refuses before they reach its log', () => {
-    let refused = 0
-    const { a } = after(
-      100,
-      ({ a }, scheduler) => {
-        timer(50, scheduler).subscribe(() => {
-          for (let i = 0; i < 30; i++) {
-            a!.submit(1, { applied: () => undefined, failed: () => refused++ })
-          }
-        })
-      },
-      { maxOpenProposals: 10 },
-    )
-    expect(refused).toBe(20)
-    expect(a!.proposals.overloaded).toBe(refused)
-  })
+  it.each([false, true])(
+    'count the commands that a node refuses at once (ordered: %s)',
+    (ordered) => {
+      let refused = 0
+      const { a } = after(
+        100,
+        ({ a }, scheduler) => {
+          timer(50, scheduler).subscribe(() => {
+            for (let i = 0; i < 2_000; i++) {
+              a!.submit(1, { applied: () => undefined, failed: () => refused++ }, { ordered })
+            }
+          })
+        },
+        { maxUncommittedBytes: 1024, maxAppendBytes: 1024, maxCommandBytes: 1024 },
+      )
+      expect(refused).toBeGreaterThan(1_000)
+      expect(a!.proposals.overloaded).toBe(refused)
+    },
+  )
 
   it('have cumulative buckets in seconds and escaped labels for Prometheus', () => {
     const { a, b } = withCrash(300)
