@@ -76,7 +76,7 @@ export const durability: readonly Mutant[] = [
     defect: 'A follower acknowledges entries that its disk does not hold yet.',
     file: 'lib/follower.ts',
     find: "return sendAfterSave(committing, from, { type: 'appended', term, match })",
-    replace: "return send(committing, from, { type: 'appended', term, match })",
+    replace: "return reply(committing, from, { type: 'appended', term, match })",
   },
   {
     name: 'acknowledges-repeats-at-once',
@@ -103,10 +103,10 @@ export const durability: readonly Mutant[] = [
     file: step,
     find: 'send(sent, to, message),',
     replace: `send(
-            said,
+            sent,
             to,
             message.type === 'appended'
-              ? { ...message, term: said.state.term, match: said.state.log.lastIndex }
+              ? { ...message, term: sent.state.term, match: sent.state.log.lastIndex }
               : message,
           ),`,
   },

@@ -75,7 +75,7 @@ export const elections: readonly Mutant[] = [
     find: 'if (message.term < term) return replyWithTerm(turn, from, message)',
     replace: `if (message.term < term) {
     return message.type === 'vote' && !message.pre
-      ? election.voted(turn, from, message)
+      ? election.countVote(turn, from, message)
       : replyWithTerm(turn, from, message)
   }`,
     setting: electionStorm,

@@ -3,6 +3,7 @@ import { transform } from 'esbuild'
 import { describe, expect, test } from 'vitest'
 import { plant, type Mutant } from './mutant.ts'
 import { mutants } from './table.ts'
+import { trial } from './trial.ts'
 
 const compiled = async (source: string): Promise<string> =>
   (await transform(source, { loader: 'ts' })).code
@@ -43,6 +44,13 @@ describe('planting', () => {
 
   test('replaces the text as it stands', () => {
     expect(plant(mutant, 'let n = n + 1;')).toBe("let n = n + '$&';")
+  })
+
+  test('counts a replacement with an unknown name as missed, though it crashes the engine', async () => {
+    const stale = { ...mutants[0]!, replace: `renamed(); ${mutants[0]!.replace}` }
+    const options = { mutants, seeds: 1, nodes: 3, seconds: 1, limit: 20, workers: 1, json: false }
+    const { missed } = await trial(stale, options)
+    expect(missed).toBe("its replacement is stale: Cannot find name 'renamed'.")
   })
 
   test.each(['let n = n + 2;', 'let n = n + 1 + n + 1;'])(

@@ -3,6 +3,7 @@ import { hunting } from './child.ts'
 import type { Catch, Hunt } from './hunt.ts'
 import type { Mutant } from './mutant.ts'
 import type { Options } from './options.ts'
+import { unknownNames } from './unknownNames.ts'
 
 /** The result for one mutant. */
 export interface Verdict {
@@ -30,6 +31,8 @@ export async function trial(mutant: Mutant, options: Options): Promise<Verdict> 
   const look = async (planted: Mutant | undefined, seeds: readonly number[]) =>
     hunting(await bundle(planted), huntFor(mutant, options, seeds), options.limit)
   try {
+    const [unknown] = unknownNames(mutant)
+    if (unknown !== undefined) return verdict({ missed: `its replacement is stale: ${unknown}` })
     const caught = await look(
       mutant,
       Array.from({ length: options.seeds }, (_, i) => i + 1),
