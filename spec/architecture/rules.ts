@@ -142,7 +142,6 @@ function mayImport(path: string, { from, typeOnly }: Import): boolean {
       return (isClient(path) ? CLIENT_VALUES : ADAPTER_VALUES).includes(target)
     case 'testing':
       if (target === undefined) return isRx(from)
-      if (target === 'operators/crc32.ts') return true
       return ['lib', 'operators', 'testing'].includes(folder!) || isMemoryAdapter(target)
     case 'kv':
     case 'examples':

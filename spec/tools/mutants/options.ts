@@ -59,7 +59,7 @@ export function parse(args: readonly string[]): Options | string {
 }
 
 const describe = ({ name, known, defect }: Mutant): string =>
-  `${name}: ${defect} (${known.join(', ')})`
+  `${name}: ${defect}${known.length === 0 ? '' : ` (${known.join(', ')})`}`
 
 function named(name: string): Mutant {
   const mutant = mutants.find((mutant) => mutant.name === name)

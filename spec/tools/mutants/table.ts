@@ -1,4 +1,5 @@
 import { durability } from './durability.ts'
+import { durableMachines } from './durableMachines.ts'
 import { elections } from './elections.ts'
 import { fingerprints } from './fingerprints.ts'
 import { forwarding } from './forwarding.ts'
@@ -24,4 +25,5 @@ export const mutants: readonly Mutant[] = [
   ...witnesses,
   ...fingerprints,
   ...identity,
+  ...durableMachines,
 ]

@@ -6,9 +6,9 @@ export const databases = {
   durable: true,
   nodes: 3,
   seconds: 1,
-  engine: { electionTimeout: [50, 100], heartbeat: 25, maxAppendBytes: 1024 },
-  faults: { every: 200, longest: 300, early: 0 },
-  workload: { clients: 6, think: 20 },
+  engine: { electionTimeout: [80, 130], heartbeat: 40, snapshotEntries: 6, maxAppendBytes: 1024 },
+  faults: { every: 300, longest: 300, early: 0 },
+  workload: { clients: 4, think: 70, streams: 500 },
   administration: { changes: 500, transfers: 1_000 },
 } as const satisfies Setting
 

@@ -18,14 +18,14 @@ import {
 /** The highest probability of a fault during a call. Rare calls have more, so that each is hit in many runs. */
 const FAULT_RATES: Partial<Record<Call, number>> = {
   open: 0.05,
-  apply: 0.005,
-  upgrade: 0.1,
-  commit: 0.015,
+  apply: 0.01,
+  upgrade: 0.05,
+  commit: 0.04,
   sync: 0.05,
   snapshot: 0.05,
   read: 0.02,
-  stage: 0.03,
-  restore: 0.4,
+  stage: 0.1,
+  restore: 0.6,
 }
 
 /** The longest time that a server is down after such a fault, and between two upgrades. */

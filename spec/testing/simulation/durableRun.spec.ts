@@ -1,0 +1,25 @@
+import { describe, expect, it } from 'vitest'
+import { simulate } from '../../../testing/simulation/simulate.ts'
+import { durableOptions } from '../../tools/sim/durable.ts'
+
+const run = (seed: number) => simulate({ ...durableOptions, nodes: 3, seed, duration: 1_000 })
+
+describe('a simulation of durable machines', () => {
+  it('finds every database equal to the commands applied once, after power cuts and lost transactions', () => {
+    const reports = Array.from({ length: 20 }, (_, i) => run(i + 1))
+    expect(reports.flatMap(({ violations }) => violations)).toEqual([])
+    expect(reports.flatMap(({ faults }) => Object.keys(faults))).toEqual(
+      expect.arrayContaining([
+        'powerCut:commit',
+        'powerCut:sync',
+        'powerCut:restore',
+        'loseTransactions',
+        'failDatabase',
+      ]),
+    )
+  })
+
+  it('is the same for the same seed', () => {
+    expect(run(3).hash).toBe(run(3).hash)
+  })
+})
