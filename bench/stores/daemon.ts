@@ -1,4 +1,4 @@
-import { spawn, type ChildProcess } from 'node:child_process'
+import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync } from 'node:fs'
 
@@ -10,9 +10,18 @@ export class Daemon {
     private readonly command: string,
     private readonly args: readonly string[],
     /** File for its output. */
-    private readonly log: string,
+    readonly log: string,
+    private readonly options: SpawnOptions = {},
   ) {
     this.#child = this.#spawn()
+  }
+
+  get hasExited(): boolean {
+    return this.#child.exitCode !== null || this.#child.signalCode !== null
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.#child.kill(signal)
   }
 
   restart(): void {
@@ -21,7 +30,7 @@ export class Daemon {
 
   async end(signal: NodeJS.Signals): Promise<void> {
     const child = this.#child
-    if (child.exitCode !== null || child.signalCode !== null) return
+    if (this.hasExited) return
     const exited = once(child, 'exit')
     child.kill(signal)
     await exited
@@ -29,7 +38,10 @@ export class Daemon {
 
   #spawn(): ChildProcess {
     const output = openSync(this.log, 'a')
-    const child = spawn(this.command, this.args, { stdio: ['ignore', output, output] })
+    const child = spawn(this.command, this.args, {
+      ...this.options,
+      stdio: ['ignore', output, output],
+    })
     closeSync(output)
     // The program must not outlive this process.
     const end = (): void => void child.kill('SIGKILL')

@@ -7,6 +7,7 @@ import { failover } from './failover.ts'
 import { flat } from './flat.ts'
 import { http } from './http.ts'
 import { idle } from './idle.ts'
+import { jobs } from './jobs.ts'
 import { lib } from './lib.ts'
 import { logAppend } from './logAppend.ts'
 import { memory } from './memory.ts'
@@ -80,4 +81,5 @@ export const suites: readonly Suite[] = [
   snapshot,
   flat,
   soak,
+  jobs,
 ]

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Cleanup } from './cleanup.ts'
 import { probe } from './capabilities.ts'
+import { runJobs } from './jobs/run.ts'
 import { parse, USAGE, type Options } from './options.ts'
 import { line, report } from './report.ts'
 import { emptyTally, sum, type Tally } from './tally.ts'
@@ -51,6 +52,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
 try {
   const options = parse(process.argv.slice(2))
   if (options === undefined) console.log(USAGE)
+  else if (options.jobs) process.exitCode = exitCodes[await runJobs(options.jobs, options)]
   else if (!existsSync(CLI)) throw new Error('dist/kv/cli.js is missing: npm run build')
   else process.exitCode = exitCodes[await nemesis(options)]
 } catch (error) {

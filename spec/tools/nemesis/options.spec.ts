@@ -35,6 +35,8 @@ describe('the command line of the nemesis', () => {
     [['--seed', '-1'], '--seed'],
     [['--seed', '1.5'], '--seed is "1.5"'],
     [['--only', 'kill,flood'], '--only names "flood"'],
+    [['--jobs', '--count', 'many'], '--count is "many"'],
+    [['--count', '500'], 'come with --jobs'],
     [['--unknown'], '--unknown'],
   ])('the options %j are refused', (args, reason) => expect(() => parse(args)).toThrow(reason))
 })

@@ -11,6 +11,8 @@ Real servers under real faults: kill, pause, cut, one-way cut, packet loss, cloc
   --only KIND[,…] inject only these faults: ${kinds.join(', ')}
   --loopback      run servers on 127.0.0.1, without the faults that need root
   --json          print the result as one line of JSON
+  --jobs          test rxraft/coordination instead: kill servers and workers of a queue (needs no root)
+  --count N       with --jobs: number of jobs (default 100000)
   --help          print this text
 
 Needs root. On Debian, install: apt-get update && apt-get install -y \\
@@ -22,6 +24,8 @@ export interface Options {
   /** Cluster sizes, tested one after the other. */
   readonly sizes: readonly number[]
   readonly seed: number
+  /** The number of jobs, in a test of jobs. */
+  readonly jobs: number | undefined
   readonly only: readonly Kind[]
   readonly loopback: boolean
   readonly json: boolean
@@ -34,6 +38,8 @@ export function parse(args: readonly string[]): Options | undefined {
     options: {
       minutes: { type: 'string', default: '5' },
       nodes: { type: 'string' },
+      jobs: { type: 'boolean', default: false },
+      count: { type: 'string' },
       seed: { type: 'string', default: '1' },
       only: { type: 'string' },
       loopback: { type: 'boolean', default: false },
@@ -45,6 +51,7 @@ export function parse(args: readonly string[]): Options | undefined {
   return {
     minutes: minutesOf(values.minutes),
     sizes: sizesOf(values.nodes),
+    jobs: jobsOf(values.jobs, values.count),
     seed: seedOf(values.seed),
     only: values.only?.split(',').map(kindOf) ?? kinds,
     loopback: values.loopback,
@@ -62,6 +69,13 @@ function sizesOf(text: string | undefined): readonly number[] {
   if (text === undefined) return [3, 5]
   if (text === '3' || text === '5') return [Number(text)]
   throw new Error(`--nodes is "${text}": it should be 3 or 5`)
+}
+
+function jobsOf(isWanted: boolean, text: string | undefined): number | undefined {
+  if (text === undefined) return isWanted ? 100_000 : undefined
+  const count = Number(text)
+  if (isWanted && Number.isInteger(count) && count >= 100 && count <= 10_000_000) return count
+  throw new Error(`--count is "${text}": it should be from 100 to 10000000, and come with --jobs`)
 }
 
 function seedOf(text: string): number {

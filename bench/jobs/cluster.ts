@@ -1,0 +1,57 @@
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { freePorts } from '../harness/ports.ts'
+import { Daemon } from '../stores/daemon.ts'
+import { waitFor } from '../stores/poll.ts'
+import { bundle } from './bundle.ts'
+
+export interface ServerConfig {
+  readonly id: string
+  readonly peers: Readonly<Record<string, string>>
+  readonly clients: Readonly<Record<string, string>>
+  readonly directory: string
+  readonly options: {
+    snapshotEntries?: number
+    snapshotTailBytes?: number
+    fingerprintEntries?: number
+  }
+}
+
+export interface JobCluster {
+  /** The addresses for clients, with commas between them. */
+  readonly address: string
+  readonly servers: readonly Daemon[]
+  /** Returns the server that was elected last. */
+  leader(): Promise<Daemon>
+  stop(): Promise<unknown>
+}
+
+/** Starts processes that serve `rxraft/coordination`, and waits for a leader. */
+export async function startCluster(
+  directory: string,
+  { size = 3, nodeArgs = [] as readonly string[] } = {},
+  options: ServerConfig['options'] = {},
+): Promise<JobCluster> {
+  const script = await bundle(new URL('server.ts', import.meta.url), directory)
+  const ids = [...'abcde'].slice(0, size)
+  const addresses = async () =>
+    Object.fromEntries((await freePorts(size)).map((port, i) => [ids[i]!, `127.0.0.1:${port}`]))
+  const [peers, clients] = [await addresses(), await addresses()]
+  const servers = ids.map((id) => {
+    const config = JSON.stringify({ id, peers, clients, directory, options } satisfies ServerConfig)
+    return new Daemon(process.execPath, [...nodeArgs, script, config], join(directory, `${id}.log`))
+  })
+  const leader = () =>
+    waitFor(
+      'leader',
+      async () => servers[ids.indexOf(await readFile(join(directory, 'leader'), 'utf8'))],
+    )
+  const stop = () => Promise.all(servers.map((server) => server.end('SIGTERM')))
+  try {
+    await leader()
+  } catch (error) {
+    await stop()
+    throw error
+  }
+  return { address: Object.values(clients).join(), servers, leader, stop }
+}
