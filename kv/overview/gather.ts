@@ -2,11 +2,11 @@ import {
   catchError,
   concat,
   defer,
-  distinct,
   distinctUntilChanged,
   EMPTY,
+  endWith,
   filter,
-  from,
+  finalize,
   map,
   merge,
   mergeMap,
@@ -14,6 +14,7 @@ import {
   repeat,
   share,
   takeUntil,
+  takeWhile,
   tap,
   type Observable,
 } from 'rxjs'
@@ -22,7 +23,14 @@ import type { CredentialSource } from '../access/credentials.ts'
 import { listedMembers, type MemberInfo } from '../http/memberList.ts'
 import type { StoreNode } from '../store/types.ts'
 import { reportsFrom } from './gather/reportsFrom.ts'
-import { foldMessage, NOTHING_KNOWN, shiftReport, wholeReport, type Message } from './overview.ts'
+import {
+  foldMessage,
+  NOTHING_KNOWN,
+  shiftReport,
+  wholeReport,
+  type Message,
+  type Overview,
+} from './overview.ts'
 import type { Report } from './report.ts'
 
 /** Milliseconds before a server that does not answer is asked again. */
@@ -42,31 +50,57 @@ export interface GatherOptions {
 export function gather({ node, own$, credentials }: GatherOptions): Observable<Message> {
   const { id, members$ } = node
   let overview = NOTHING_KNOWN
-  const others$ = members$.pipe(
-    mergeMap(listedMembers),
-    filter((member) => member.id !== id),
-    distinct(({ id: other, http }) => `${other} ${http}`),
-    mergeMap((member) => messagesOf(member, credentials).pipe(takeUntil(leaves(member, members$)))),
-  )
-  const message$ = merge(own$.pipe(map(toMessage(id))), others$).pipe(
+  const others$ = defer(() => {
+    const asked = new Set<string>()
+    return members$.pipe(
+      mergeMap(listedMembers),
+      mergeMap((member) => {
+        const key = `${member.id} ${member.http}`
+        if (member.id === id || asked.has(key)) return EMPTY
+        asked.add(key)
+        return messagesOf(member, credentials).pipe(
+          takeUntil(leaves(member, members$)),
+          finalize(() => asked.delete(key)),
+        )
+      }),
+    )
+  })
+  const message$ = merge(own$.pipe(map(toMessage(id)), endWith(undefined)), others$).pipe(
+    takeWhile((message) => message !== undefined),
+    filter((message) => !repeatsCommits(message, overview)),
     tap({
-      subscribe: () => (overview = { ...NOTHING_KNOWN, by: id }),
       next: (message) => (overview = foldMessage(overview, { message, at: Date.now() })),
+      finalize: () => (overview = NOTHING_KNOWN),
     }),
     share(),
   )
-  return defer(() => {
-    const known$ = from(Object.entries(overview.servers)).pipe(
-      mergeMap(([server, history]): Message[] => [
-        { type: 'report', from: server, report: wholeReport(history) },
-        ...(history.lostAt === undefined
-          ? []
-          : [{ type: 'lost', server, at: history.lostAt } as const]),
-      ]),
-    )
-    return merge(of<Message>({ type: 'hello', by: id, at: Date.now() }), known$, message$)
-  })
+  return defer(() => merge(replay(overview, id), message$))
 }
+
+/** The messages that tell a new subscriber what is known. */
+const replay = ({ servers, commits }: Overview, by: NodeId): Message[] => [
+  { type: 'hello', by, at: Date.now() },
+  ...Object.entries(servers).flatMap(([server, history]): Message[] => {
+    const { at, lostAt } = history
+    const report =
+      server === by ? { ...wholeReport(history, Date.now()), commits } : wholeReport(history)
+    return [
+      ...(at === 0 ? [] : [toMessage(server)(report)]),
+      ...(lostAt === undefined
+        ? []
+        : [{ type: 'lost', server, at: at === 0 ? Date.now() : lostAt } as const]),
+    ]
+  }),
+]
+
+/** All servers report the same commits, in reports of their own. The first one is enough. */
+function repeatsCommits(message: Message, { commits }: Overview): boolean {
+  if (message.type !== 'report' || message.report.since !== undefined) return false
+  return (message.report.commits?.at(-1)?.index ?? Infinity) <= (commits.at(-1)?.index ?? 0)
+}
+
+/** Keeps the seconds of all servers aligned. Less than a second may be the delay of a report. */
+const wholeSeconds = (ms: number): number => Math.trunc(ms / 1_000) * 1_000
 
 const toMessage =
   (server: NodeId) =>
@@ -88,7 +122,7 @@ export function messagesOf(
   return defer(() => {
     let ahead: number | undefined
     return report$.pipe(
-      map((report) => shiftReport(report, (ahead ??= Date.now() - report.at))),
+      map((report) => shiftReport(report, (ahead ??= wholeSeconds(Date.now() - report.at)))),
       map(toMessage(id)),
     )
   }).pipe(

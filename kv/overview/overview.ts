@@ -25,6 +25,8 @@ export interface Overview {
   /** When the last message came, on the clock of whoever looks. */
   readonly receivedAt: Time
   readonly servers: Readonly<Record<NodeId, ServerHistory>>
+  /** The commits that any server has reported, each once, oldest first. */
+  readonly commits: readonly Commits[]
 }
 
 /** What is known about one server. */
@@ -35,6 +37,8 @@ export interface ServerHistory {
   readonly since: Time
   /** Since when it does not answer. `undefined` if it answers. */
   readonly lostAt: Time | undefined
+  /** When it did not answer before, oldest first. */
+  readonly absences: readonly Absence[]
   readonly facts: Partial<Facts>
   readonly roles: readonly RoleSince[]
   readonly commits: readonly Commits[]
@@ -42,13 +46,30 @@ export interface ServerHistory {
   readonly campaign: Campaign | undefined
 }
 
-export const NOTHING_KNOWN: Overview = { by: '', clockOffset: 0, receivedAt: 0, servers: {} }
+export interface Absence {
+  readonly from: Time
+  readonly to: Time
+}
+
+export const NOTHING_KNOWN: Overview = {
+  by: '',
+  clockOffset: 0,
+  receivedAt: 0,
+  servers: {},
+  commits: [],
+}
 
 /** Milliseconds of which servers and viewers remember everything. */
-export const MEMORY = 900_000
+const MEMORY = 900_000
 
-/** Number of events that are remembered for longer. */
-export const MAX_EVENTS = 100
+/** Number of events of each type that are remembered for longer. */
+const MAX_EVENTS = 30
+
+/** Milliseconds between two reports. */
+export const REPORT_INTERVAL = 1_000
+
+export const historyOf = ({ servers }: Overview, id: NodeId): ServerHistory =>
+  Object.hasOwn(servers, id) ? servers[id]! : NO_HISTORY
 
 /** The overview after a message. */
 export function foldMessage(overview: Overview, { message, at }: Received): Overview {
@@ -57,18 +78,40 @@ export function foldMessage(overview: Overview, { message, at }: Received): Over
     case 'hello':
       return { ...received, by: message.by, clockOffset: message.at - at }
     case 'report': {
-      const before = overview.servers[message.from] ?? NO_HISTORY
-      const after = withServer(received, message.from, foldReport(before, message.report))
-      // The message that was fastest shows best what the other clock says.
-      const clockOffset = Math.max(overview.clockOffset, message.report.at - at)
+      const { commits: more = [], ...report } = message.report
+      const before = historyOf(overview, message.from)
+      const history = foldReport(before, report)
+      // A new cluster at the same address counts its entries from 1 again.
+      const { identity = history.facts.identity } = before.facts
+      const known = identity === history.facts.identity ? overview.commits : []
+      const commits = dropOld(mergeCommits(known, more), report.at - MEMORY)
+      const after = withServer({ ...received, commits }, message.from, history)
+      // Small differences are delays of the message, and would make the picture shake.
+      const hasDrifted = Math.abs(report.at - at - overview.clockOffset) > REPORT_INTERVAL
+      const clockOffset = Math.max(hasDrifted ? -Infinity : overview.clockOffset, report.at - at)
       return message.from === overview.by ? { ...after, clockOffset } : after
     }
     case 'lost': {
-      const before = overview.servers[message.server] ?? NO_HISTORY
-      const lostAt = before.lostAt ?? message.at
+      const before = historyOf(overview, message.server)
+      const lostAt = before.lostAt ?? Math.min(message.at, before.at + REPORT_INTERVAL)
       return withServer(received, message.server, { ...before, lostAt, campaign: undefined })
     }
   }
+}
+
+/** Counts each entry once, at the time when the first server applied it. */
+function mergeCommits(known: readonly Commits[], more: readonly Commits[]): readonly Commits[] {
+  if (more.length === 0) return known
+  const merged: Commits[] = []
+  for (const next of [...known, ...more].sort((a, b) => a.at - b.at)) {
+    const count = next.index - (merged.at(-1)?.index ?? 0)
+    if (count >= next.count) merged.push(next)
+    else if (count > 0) {
+      const bytes = Math.round((next.bytes * count) / next.count)
+      merged.push({ ...next, count, bytes, ...(next.keys && { keys: next.keys.slice(-count) }) })
+    }
+  }
+  return merged
 }
 
 const withServer = (overview: Overview, id: NodeId, history: ServerHistory): Overview => ({
@@ -80,6 +123,7 @@ export const NO_HISTORY: ServerHistory = {
   at: 0,
   since: 0,
   lostAt: undefined,
+  absences: [],
   facts: {},
   roles: [],
   commits: [],
@@ -89,20 +133,24 @@ export const NO_HISTORY: ServerHistory = {
 
 /** What is known about a server after one more report. Servers remember their own past with it. */
 export function foldReport(before: ServerHistory, report: Report): ServerHistory {
-  const { at, since = Infinity, facts, campaign } = report
-  // A first report repeats what the server has reported earlier.
+  const { at, since, facts, campaign } = report
+  const isRestart = since !== undefined && since > before.at && facts?.startedAt !== undefined
+  // A first report repeats what the same incarnation has reported earlier.
+  const repeatsFrom =
+    since === undefined || since > before.at ? Infinity : Math.min(since, before.since)
   const join = <T extends Timed>(known: readonly T[], more: readonly T[] | undefined) =>
-    since === Infinity
-      ? [...known, ...(more ?? [])]
-      : [...known.filter(isBefore(since)), ...(more ?? [])]
+    more === undefined ? known : [...known.filter(isBefore(repeatsFrom)), ...more]
+  const wasAbsent = before.at > 0 && (isRestart || before.lostAt !== undefined)
+  const absence = { from: before.lostAt ?? before.at, to: isRestart ? since : at }
   return {
     at,
-    since: report.since ?? before.since,
+    since: since ?? before.since,
     lostAt: undefined,
+    absences: wasAbsent ? [...before.absences, absence].slice(-MAX_EVENTS) : before.absences,
     facts: { ...before.facts, ...facts },
     roles: dropOldRoles(join(before.roles, report.roles), at - MEMORY),
     commits: dropOld(join(before.commits, report.commits), at - MEMORY),
-    events: join(before.events, report.events).slice(-MAX_EVENTS),
+    events: report.events ? dropOldEvents(join(before.events, report.events)) : before.events,
     campaign: campaign === undefined ? before.campaign : (campaign ?? undefined),
   }
 }
@@ -118,6 +166,10 @@ const isBefore =
 
 const dropOld = <T extends Timed>(all: readonly T[], from: Time): readonly T[] =>
   all.length > 0 && all[0]!.at < from ? all.filter(({ at }) => at >= from) : all
+
+/** Counts by type, so that many snapshots do not push out an election. */
+const dropOldEvents = (all: readonly ServerEvent[]): readonly ServerEvent[] =>
+  all.filter(({ type }, i) => all.slice(i).filter((it) => it.type === type).length <= MAX_EVENTS)
 
 /** Keeps the role that the server had at this time, too. */
 const dropOldRoles = (all: readonly RoleSince[], from: Time): readonly RoleSince[] =>

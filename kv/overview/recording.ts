@@ -1,45 +1,45 @@
 import {
   asapScheduler,
-  asyncScheduler,
   audit,
+  asyncScheduler,
+  catchError,
   combineLatest,
   concat,
   defer,
   distinctUntilChanged,
-  exhaustMap,
+  EMPTY,
   filter,
-  last,
+  ignoreElements,
   map,
   merge,
+  NEVER,
   of,
   scheduled,
   share,
   Subject,
+  take,
   takeUntil,
   tap,
-  timer,
+  endWith,
   type Observable,
-  type SchedulerLike,
   type Subscription,
 } from 'rxjs'
 import type { Trace } from 'rxraft'
+import { VERSION } from '../cli/version.ts'
 import type { StoreNode } from '../store/types.ts'
 import { foldReport, NO_HISTORY, wholeReport, type ServerHistory } from './overview.ts'
 import { commitsBySecond } from './recording/commits.ts'
 import { elections } from './recording/elections.ts'
+import { eventsBetween, noticeEvents } from './recording/events.ts'
+import { watchFacts, type FactSources } from './recording/facts.ts'
+import { watchSizes } from './recording/sizes.ts'
 import type { Facts, Report, RoleSince } from './report.ts'
-
-/** Milliseconds between two reports. */
-const INTERVAL = 1_000
 
 const MINUTE = 60_000
 
-export interface RecordingOptions {
-  readonly node: Pick<StoreNode, 'role$' | 'leader$' | 'trace$'>
-  /** Finds out what this server knows now. Called once a second. */
-  readonly readFacts: () => Promise<Partial<Facts>>
-  /** Default: the clock and the timers of the process. */
-  readonly scheduler?: SchedulerLike
+export interface RecordingOptions extends FactSources {
+  /** Emits when an operator stops this server. */
+  readonly stop$?: Observable<unknown> | undefined
 }
 
 /** What a report adds to the ones before it. */
@@ -50,61 +50,79 @@ type Change = Omit<Report, 'at' | 'since'>
  * events.
  */
 export class Recording {
-  readonly #scheduler: SchedulerLike
   readonly #changes$ = new Subject<Report>()
-  #history: ServerHistory
+  #history: ServerHistory = { ...NO_HISTORY, since: Date.now() }
 
-  constructor(private readonly options: RecordingOptions) {
-    this.#scheduler = options.scheduler ?? asyncScheduler
-    this.#history = { ...NO_HISTORY, since: this.#scheduler.now() }
-  }
+  constructor(private readonly options: RecordingOptions) {}
 
-  /** Emits everything that this server remembers, and then what changes. Completes with the node. */
-  readonly reports$: Observable<Report> = defer(() =>
-    concat(of(wholeReport(this.#history, this.#scheduler.now())), this.#changes$),
+  /** Counting keys and files takes time, so it runs only while somebody looks. */
+  readonly #measuring$ = defer(() => watchSizes(this.options)).pipe(
+    map((facts) => changedIn(this.#history.facts, facts)),
+    filter((facts) => Object.keys(facts).length > 0),
+    tap((facts) => this.#add({ facts })),
+    ignoreElements(),
+    takeUntil(this.#changes$.pipe(ignoreElements(), endWith(undefined))),
+    share(),
   )
 
-  /** Records until the node stops. */
+  /** Emits everything that this server remembers, and then what changes. Completes when it stops. */
+  readonly reports$: Observable<Report> = defer(() =>
+    concat(of(wholeReport(this.#history, Date.now())), merge(this.#changes$, this.#measuring$)),
+  )
+
+  /** Records until it is unsubscribed. */
   start(): Subscription {
-    const { node, readFacts } = this.options
-    const now = (): number => this.#scheduler.now()
+    const { node, cluster, data, stop$ = NEVER } = this.options
+    const { since: at } = this.#history
+    this.#add({
+      facts: { cluster, data, version: VERSION, startedAt: at },
+      events: [{ type: 'started', at, version: VERSION }],
+    })
     const step$ = node.trace$.pipe(
       filter(isStep),
       map(({ step }) => step),
       share(),
     )
-    const changes$ = merge(
-      rolesOf(node, now).pipe(map((role): Change => ({ roles: [role] }))),
-      step$.pipe(elections(now)),
+    const notice$ = node.trace$.pipe(
+      filter((trace) => trace.type === 'notice'),
+      share(),
+    )
+    return merge(
+      rolesOf(node).pipe(map((role): Change => ({ roles: [role] }))),
+      step$.pipe(elections(Date.now)),
       step$.pipe(
-        commitsBySecond(() => this.#commitsInMinute(), this.#scheduler),
+        commitsBySecond(() => this.#commitsInMinute(), asyncScheduler),
         map((commits): Change => ({ commits: [commits] })),
       ),
-      this.#facts(readFacts).pipe(takeUntil(node.trace$.pipe(last(undefined, undefined)))),
+      watchFacts(this.options, step$, notice$).pipe(map((facts) => this.#changeTo(facts))),
+      noticeEvents(notice$).pipe(map((event): Change => ({ events: [event] }))),
+      stop$.pipe(
+        take(1),
+        map((): Change => ({ events: [{ type: 'stopped', at: Date.now() }] })),
+      ),
     )
-    return changes$
       .pipe(
-        map((change): Report => ({ at: now(), ...change })),
-        tap((report) => (this.#history = foldReport(this.#history, report))),
+        // The server reports the failure of its node itself.
+        catchError(() => EMPTY),
+        tap({ finalize: () => this.#changes$.complete() }),
       )
-      .subscribe({
-        next: (report) => this.#changes$.next(report),
-        error: () => this.#changes$.complete(),
-        complete: () => this.#changes$.complete(),
-      })
+      .subscribe((change) => this.#add(change))
   }
 
-  /** Emits once a second what has changed, and nothing else. */
-  #facts(readFacts: () => Promise<Partial<Facts>>): Observable<Change> {
-    const now = this.#scheduler.now()
-    return timer(INTERVAL - (now % INTERVAL), INTERVAL, this.#scheduler).pipe(
-      exhaustMap(readFacts),
-      map((facts) => ({ facts: changedIn(this.#history.facts, facts) })),
-    )
+  #add(change: Change): void {
+    const report = { at: Date.now(), ...change }
+    this.#history = foldReport(this.#history, report)
+    this.#changes$.next(report)
+  }
+
+  #changeTo(facts: Partial<Facts>): Change {
+    const before = this.#history.facts
+    const events = eventsBetween(before, facts, Date.now())
+    return { facts: changedIn(before, facts), ...(events.length > 0 && { events }) }
   }
 
   #commitsInMinute(): number {
-    const from = this.#scheduler.now() - MINUTE
+    const from = Date.now() - MINUTE
     let count = 0
     for (let i = this.#history.commits.length - 1; i >= 0; i--) {
       const commits = this.#history.commits[i]!
@@ -118,15 +136,12 @@ export class Recording {
 const isStep = (trace: Trace): trace is Extract<Trace, { type: 'step' }> => trace.type === 'step'
 
 /** Emits when the role, the term or the leader changes. */
-const rolesOf = (
-  { role$, leader$ }: Pick<StoreNode, 'role$' | 'leader$'>,
-  now: () => number,
-): Observable<RoleSince> =>
+const rolesOf = ({ role$, leader$ }: Pick<StoreNode, 'role$' | 'leader$'>): Observable<RoleSince> =>
   combineLatest([role$, leader$]).pipe(
     // Both change in the same turn.
     audit(() => scheduled([undefined], asapScheduler)),
     map(([{ role, term }, leader]): RoleSince => ({
-      at: now(),
+      at: Date.now(),
       role: role === 'precandidate' ? 'candidate' : role,
       term,
       leader: leader?.id,

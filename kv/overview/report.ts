@@ -24,16 +24,22 @@ export interface Report {
 /** What a server knows now. A server of an earlier version does not report all of it. */
 export interface Facts {
   readonly cluster: string
+  /** Tells the cluster from an earlier one with the same name. */
+  readonly identity: string
   readonly version: string
   readonly startedAt: Time
   readonly members: readonly MemberInfo[]
-  readonly commitIndex: Index
+  /** The old voters, during a membership change. */
+  readonly outgoing: readonly NodeId[]
+  /** Whether it has applied all that was committed before its start. */
+  readonly isCaughtUp: boolean
+  readonly whyNoLeader: string | null
   readonly appliedIndex: Index
   /** Number of keys. */
   readonly keys: number
   /** Median time of a disk write, in ms. */
   readonly diskWrite: number
-  readonly isDiskFull: boolean
+  readonly full: Shortage | null
   /** Bytes that are used where the log is, and how many there may be. */
   readonly disk: Usage
   readonly memory: Usage
@@ -44,13 +50,17 @@ export interface Facts {
   /** How late timers run, in ms. */
   readonly eventLoopDelay: number
   readonly snapshotAt: Time
-  /** A snapshot that this server copies from the leader, because it lacks too much of the log. */
-  readonly copying: Usage | null
+  readonly snapshotBytes: number
+  /** How many snapshots it has taken since its start, and in how many ms altogether. */
+  readonly snapshots: { readonly count: number; readonly took: number }
   /** How long writes take. Only the leader knows it. */
   readonly write: WriteTimes | null
-  /** What the leader knows about the other servers. */
+  /** What this server knows about the other servers. */
   readonly peers: readonly PeerFacts[]
 }
+
+/** What a server has run out of: its disk, or what one of two options allows. */
+export type Shortage = 'disk' | '--max-disk' | '--max-memory'
 
 export interface Usage {
   readonly used: number
@@ -59,22 +69,24 @@ export interface Usage {
 
 export interface PeerFacts {
   readonly id: NodeId
-  /** Milliseconds since its last message. */
-  readonly lastContact: number
-  /** The last entry that it has. */
-  readonly reached: Index
+  /** Whether it answers on the port for peers. */
+  readonly isAnswering: boolean
+  /** The age in ms of the first entry that it lacks, or 0 if it is in step. Only the leader knows it. */
+  readonly behind?: number
+  /** Bytes of the leader's snapshot that it has copied, and in how many ms. */
+  readonly copied?: { readonly bytes: number; readonly took: number }
 }
 
-/** Medians in ms, each from the moment that the step before it ends. */
+/** Medians in ms. */
 export interface WriteTimes {
   readonly queue: number
-  /** Until the leader's disk has the entry. */
+  /** One write of the leader's disk. */
   readonly disk: number
-  /** Until the other servers have it. */
+  /** From the proposal until each other server has the entry. */
   readonly peers: Readonly<Record<NodeId, number>>
   /** From the proposal until a quorum has the entry. */
   readonly commit: number
-  /** Until the entry is applied and the client has its answer. */
+  /** From the commit until the entry is applied. */
   readonly apply: number
   /** 99 of 100 writes take less in all. */
   readonly slow: number
@@ -121,11 +133,19 @@ export type ServerEvent = { readonly at: Time } & (
     }
   | { readonly type: 'started'; readonly version: string }
   | { readonly type: 'snapshot'; readonly took: number }
-  | { readonly type: 'diskFull' | 'diskSpace' }
+  | { readonly type: 'stopped' }
+  /** `null`: it has space again. */
+  | { readonly type: 'full'; readonly full: Shortage | null }
+  /** Any other notice of the storage or the transport. */
+  | { readonly type: 'notice'; readonly code: string; readonly message: string }
   /** Contact with another server has ended, or began. */
   | { readonly type: 'peerLost' | 'peerFound'; readonly peer: NodeId }
   /** The leader sees that another server is more than a second behind, or no longer. */
   | { readonly type: 'peerBehind' | 'peerInStep'; readonly peer: NodeId }
-  | { readonly type: 'joined'; readonly peer: NodeId; readonly role: MemberInfo['role'] }
+  | {
+      readonly type: 'joined' | 'changed'
+      readonly peer: NodeId
+      readonly role: MemberInfo['role']
+    }
   | { readonly type: 'removed'; readonly peer: NodeId }
 )

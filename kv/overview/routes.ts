@@ -1,5 +1,14 @@
 import type { ServerResponse } from 'node:http'
-import { fromEvent, interval, map, merge, takeUntil, type Observable } from 'rxjs'
+import {
+  endWith,
+  fromEvent,
+  interval,
+  map,
+  merge,
+  takeUntil,
+  takeWhile,
+  type Observable,
+} from 'rxjs'
 import { EVENT_STREAM, refuse } from '../http/replies.ts'
 import type { RequestContext } from '../http/requestContext.ts'
 import type { ApiServices } from '../http/service.ts'
@@ -42,14 +51,22 @@ const withoutKeys = (report: Report): Report =>
 
 /** Streams values as server-sent events until the client disconnects. */
 function stream(response: ServerResponse, value$: Observable<object>): void {
-  response.writeHead(200, EVENT_STREAM)
+  // A server that stops must not get the next request on this connection.
+  response.writeHead(200, { ...EVENT_STREAM, connection: 'close' })
   if (response.req.method === 'HEAD') return void response.end()
   const event$ = value$.pipe(map((value) => `data: ${JSON.stringify(value)}\n\n`))
   const alive$ = interval(KEEP_ALIVE_INTERVAL).pipe(map(() => ':\n\n'))
-  merge(event$, alive$)
-    .pipe(takeUntil(fromEvent(response, 'close')))
-    .subscribe((text) => {
-      response.write(text)
-      if (response.writableLength > MAX_UNREAD) response.destroy()
+  merge(event$.pipe(endWith(undefined)), alive$)
+    .pipe(
+      takeWhile((text) => text !== undefined),
+      takeUntil(fromEvent(response, 'close')),
+    )
+    .subscribe({
+      next: (text) => {
+        response.write(text)
+        if (response.writableLength > MAX_UNREAD) response.destroy()
+      },
+      error: () => response.destroy(),
+      complete: () => response.end(),
     })
 }

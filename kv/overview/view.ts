@@ -13,6 +13,8 @@ export interface ClusterView {
   readonly at: Time
   /** The server that gathers the view. */
   readonly servedBy: NodeId
+  /** No server answers: this is the cluster as it was last seen. */
+  readonly isStale: boolean
   readonly health: Health
   /** `undefined` while no server leads. */
   readonly leader: { readonly id: NodeId; readonly term: Term; readonly since: Time } | undefined
@@ -163,6 +165,7 @@ export interface WriteView {
 }
 
 export interface ElectionView {
+  readonly at: Time
   readonly term: Term
   readonly candidate: NodeId
   /** Such as `c asks for votes in term 13`. */
@@ -185,5 +188,7 @@ export interface RemediesView {
 
 export interface EventView {
   readonly at: Time
+  /** Stays the same between versions, such as `leads` or the code of a notice. */
+  readonly name: string
   readonly text: Sentence
 }

@@ -1,47 +1,51 @@
-import type { Overview } from './overview.ts'
+import { historyOf, type Overview } from './overview.ts'
 import { commitsViewOf, writeViewOf } from './view/commits.ts'
+import { electionOf } from './view/election.ts'
 import { changesOfLeader, eventsOf } from './view/events.ts'
 import { formatBytes, formatCount } from './view/format.ts'
 import { healthOf, unreachable } from './view/health.ts'
 import { situationOf, type Situation } from './view/members.ts'
+import { outageOf } from './view/outages.ts'
 import { serverViewOf } from './view/servers.ts'
 import type { ClusterView } from './view.ts'
 
 /** Milliseconds without a message after which no server counts as answering. */
-const REPORT_TIMEOUT = 2_000
+const REPORT_TIMEOUT = 2_500
 
 /** The cluster at this moment, as everybody sees it. `now` is on the clock of whoever looks. */
 export function viewOf(overview: Overview, now: number): ClusterView {
   const isSilent = now - overview.receivedAt > REPORT_TIMEOUT
   const at = (isSilent ? overview.receivedAt : now) + overview.clockOffset
   const situation = situationOf(overview, at)
-  const { members, leader, by } = situation
-  const health = healthOf(situation)
+  const { members, leader } = situation
+  const outage = outageOf(situation)
+  const health = healthOf(situation, outage)
+  const election = electionOf(situation)
   return {
-    cluster: members.find(({ id }) => id === by)?.history.facts.cluster ?? '',
+    cluster: historyOf(overview, overview.by).facts.cluster ?? 'rxraft',
     at,
-    servedBy: by,
+    servedBy: overview.by,
+    isStale: isSilent,
     health: isSilent ? unreachable(health, overview.receivedAt) : health,
     leader,
     servers: members.map((member) => serverViewOf(member, situation)),
     commits: commitsViewOf(situation),
     changesOfLeader: changesOfLeader(situation),
     write: writeViewOf(situation),
-    election: undefined,
-    remedies: undefined,
-    events: eventsOf(situation),
+    election,
+    remedies: isSilent ? undefined : outage?.remedies,
+    events: eventsOf(situation, election),
     totals: totalsOf(situation),
   }
 }
 
 /** Such as `41,208 keys` and `rxraft 0.2.0`. */
-function totalsOf({ members, leader, by }: Situation): readonly string[] {
-  const id = leader?.id ?? by
-  const { keys, commitIndex, stored, version } =
-    members.find((member) => member.id === id)?.history.facts ?? {}
+function totalsOf({ members, source, lastLeader }: Situation): readonly string[] {
+  const { appliedIndex, stored, version } = source.facts
+  const keys = members.find(({ id }) => id === lastLeader?.id)?.history.facts.keys
   return [
     ...(keys === undefined ? [] : [`${formatCount(keys)} ${keys === 1 ? 'key' : 'keys'}`]),
-    ...(commitIndex === undefined ? [] : [`log entry ${formatCount(commitIndex)}`]),
+    ...(appliedIndex === undefined ? [] : [`log entry ${formatCount(appliedIndex)}`]),
     ...(stored === undefined ? [] : [`${formatBytes(stored)} on each disk`]),
     ...(version === undefined ? [] : [`rxraft ${version}`]),
   ]

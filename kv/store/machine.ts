@@ -11,7 +11,7 @@ import {
 import { decodeSortable } from './sortableNumber.ts'
 import { snapshotPieces, withPiece, type Piece } from './snapshot.ts'
 import type { Store } from './state.ts'
-import { ascend, find, get, type Tree } from './tree.ts'
+import { ascend, find, get, sizeOf, type Tree } from './tree.ts'
 import type {
   Command,
   Condition,
@@ -148,6 +148,8 @@ function query(state: Store, storeQuery: Query): QueryResult {
       const [first] = ascend(deadlines)
       return { items: [], more: false, index, now, next: first && decodeSortable(first.key) }
     }
+    case 'count':
+      return { items: [], more: false, index, now, count: sizeOf(entries) }
     case 'get': {
       const entry = get(entries, storeQuery.key)
       const items = entry === undefined ? [] : [{ key: storeQuery.key, ...entry }]

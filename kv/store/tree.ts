@@ -68,6 +68,10 @@ export function find<V>(tree: Tree<V>, key: string): TreePath<V> {
 
 export const get = <V>(tree: Tree<V>, key: string): V | undefined => find(tree, key).value
 
+/** Counts the keys. Visits each leaf, but no key. */
+export const sizeOf = <V>(tree: Tree<V>): number =>
+  tree?.children?.reduce((sum, child) => sum + sizeOf(child), 0) ?? tree?.keys.length ?? 0
+
 export const set = <V>(tree: Tree<V>, key: string, value: V): Tree<V> =>
   setAt(find(tree, key), value)
 

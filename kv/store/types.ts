@@ -55,7 +55,7 @@ export type Result =
 export type Query =
   | { readonly type: 'get'; readonly key: string }
   | List
-  | { readonly type: 'clock' }
+  | { readonly type: 'clock' | 'count' }
   | { readonly type: 'backup' }
 
 /** Lists keys with a prefix, ordered by their UTF-8 bytes. */
@@ -89,6 +89,8 @@ export interface QueryResult {
   readonly next?: number | undefined
   /** Answer to `backup`: the whole state, as the pieces of a snapshot. */
   readonly pieces?: Iterable<unknown>
+  /** Answer to `count`: the number of keys. */
+  readonly count?: number
 }
 
 export type StoreNode = RaftNode<Command, Result, Query, QueryResult>

@@ -11,7 +11,7 @@ import type { Facts, Report, RoleSince } from '../report.ts'
 const TIMEOUT = 1_000
 
 /** Path of a server's own reports. */
-export const OWN_REPORTS = '/overview/own'
+const OWN_REPORTS = '/overview/own'
 
 /**
  * The reports of the server at this address. Errors once it does not answer. A server of an earlier
@@ -51,10 +51,10 @@ export const eventsFrom = (
     return () => abort.abort()
   })
 
-/** Asks a server of an earlier version once a second. */
+/** Asks a server of an earlier version twice a second, to notice its failure in time. */
 function reportsByStatus(server: string, credentials: CredentialSource): Observable<Report> {
   let role: RoleSince | undefined
-  return timer(0, 1_000).pipe(
+  return timer(0, 500).pipe(
     exhaustMap(async () => {
       const response = await send(server, { method: 'GET', path: '/status' }, TIMEOUT, credentials)
       if (response.status !== 200) throw new HttpError(response)
@@ -85,12 +85,11 @@ const roleOf = ({ role, term, leader }: StatusBody, at: number): RoleSince => ({
 })
 
 function factsOf(status: StatusBody): Partial<Facts> {
-  const { cluster, version, members, commitIndex, appliedIndex, disk } = status
+  const { cluster, version, members, appliedIndex, disk } = status
   return {
     ...(cluster !== undefined && { cluster }),
     ...(version !== undefined && { version }),
     members,
-    commitIndex,
     appliedIndex,
     ...(disk && { disk: { used: disk.size - disk.free, limit: disk.size } }),
   }

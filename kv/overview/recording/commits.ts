@@ -15,6 +15,9 @@ import type { Commits } from '../report.ts'
 /** Number of commits in a minute up to which each one is reported at once, with its key. */
 const FEW = 60
 
+/** Characters of a key that fit beside its marble. Keys differ most at their end. */
+const MAX_KEY_LENGTH = 24
+
 /** Milliseconds in which commits count as one report. */
 const AT_ONCE = 50
 const SECOND = 1_000
@@ -28,8 +31,14 @@ export const commitsBySecond = (
   scheduler: SchedulerLike,
 ): OperatorFunction<Step, Commits> => {
   let pending: Commits | undefined
+  let wasCaughtUp = false
   return pipe(
-    filter(({ applied }) => applied.length > 0),
+    // After a restart, a server applies old entries again.
+    filter(({ applied, state }) => {
+      const isNew = wasCaughtUp
+      wasCaughtUp = state.catchUp === 'done'
+      return isNew && applied.length > 0
+    }),
     tap(({ applied }) => {
       for (const batch of applied) pending = sumOf(pending, batch, scheduler.now())
     }),
@@ -56,9 +65,11 @@ function sumOf(
   const first = applied[0]
   if (first === undefined || (applied.length === 1 && first.command[0] === 'time')) return sum
   const count = applied.length + (sum?.count ?? 0)
-  const keys = count <= FEW ? [...(sum?.keys ?? []), ...applied.flatMap(keyOf)] : undefined
+  const keys =
+    count <= FEW ? [...(sum?.keys ?? []), ...applied.flatMap(keyOf).map(shorten)] : undefined
   return {
-    at,
+    // A timer that is late must not move the whole sum into the next second.
+    at: sum === undefined ? at : Math.min(at, sum.at - (sum.at % SECOND) + SECOND - 1),
     index: applied.at(-1)!.index,
     term: batch.term,
     count,
@@ -78,3 +89,6 @@ function keyOf({ command }: Applied<Command, Result>): string[] {
       return []
   }
 }
+
+const shorten = (key: string): string =>
+  key.length > MAX_KEY_LENGTH ? `…${key.slice(1 - MAX_KEY_LENGTH)}` : key

@@ -1,10 +1,10 @@
-import { filter, map, pipe, scan, type OperatorFunction } from 'rxjs'
+import { distinctUntilChanged, filter, map, pipe, scan, type OperatorFunction } from 'rxjs'
 import type { NodeId, Step } from 'rxraft'
 import type { Campaign, Report, ServerEvent } from '../report.ts'
 
 interface Tracked {
   readonly campaign: Campaign | undefined
-  /** The leader that reported this server to campaign. */
+  /** The leader that told this server to campaign. */
   readonly from: NodeId | undefined
   readonly isLeader: boolean
   readonly change: Pick<Report, 'campaign' | 'events'> | undefined
@@ -17,6 +17,9 @@ export const elections = (
   now: () => number,
 ): OperatorFunction<Step, Pick<Report, 'campaign' | 'events'>> =>
   pipe(
+    distinctUntilChanged(
+      (a, b) => a.state.role.type === b.state.role.type && !('votes' in b.state.role),
+    ),
     scan((tracked: Tracked, step: Step) => afterStep(tracked, step, now), IDLE),
     map(({ change }) => change),
     filter((change) => change !== undefined),
@@ -52,9 +55,7 @@ function afterStep(tracked: Tracked, step: Step, now: () => number): Tracked {
       return { ...IDLE, isLeader: true, change: { events: [event], campaign: null } }
     }
     case 'follower':
-      return tracked.campaign === undefined
-        ? unchanged({ ...IDLE, from: transferrerIn(events) })
-        : { ...IDLE, change: { campaign: null } }
+      return tracked.campaign === undefined ? IDLE : { ...IDLE, change: { campaign: null } }
   }
 }
 

@@ -1,42 +1,132 @@
-import { statfs } from 'node:fs/promises'
-import { getHeapStatistics } from 'node:v8'
-import { VERSION } from '../../cli/version.ts'
+import {
+  asapScheduler,
+  auditTime,
+  combineLatest,
+  defer,
+  distinctUntilChanged,
+  filter,
+  map,
+  repeat,
+  scan,
+  startWith,
+  tap,
+  timer,
+  withLatestFrom,
+  type Observable,
+} from 'rxjs'
+import type { NodeId, Notice, Step } from 'rxraft'
+import { isGood, type Metrics } from 'rxraft/metrics'
 import { currentStatus } from '../../http/currentStatus.ts'
 import { listedMembers } from '../../http/memberList.ts'
+import type { Limits } from '../../limits/limits.ts'
+import { whyLeaderless } from '../../monitoring/whyLeaderless.ts'
 import type { StoreNode } from '../../store/types.ts'
-import type { Facts, Usage } from '../report.ts'
+import { REPORT_INTERVAL } from '../overview.ts'
+import type { Facts, PeerFacts, Shortage } from '../report.ts'
+import { isContactNotice } from './events.ts'
+import { NO_TIMINGS, timingsAfter } from './timings.ts'
 
 export interface FactSources {
-  readonly node: Pick<StoreNode, 'status$'>
+  readonly node: StoreNode
+  readonly metrics$: Observable<Metrics>
+  readonly limits: Pick<Limits, 'usage'>
   readonly cluster: string
-  /** Directory of the log, if there is one. */
-  readonly data?: string | undefined
+  /** Directory of the log. */
+  readonly data: string
 }
 
-/** Returns a function that finds out what this server knows now. */
-export function factsReader({ node, cluster, data }: FactSources): () => Promise<Partial<Facts>> {
-  const startedAt = Date.now()
-  return async () => {
-    const { members, commitIndex, appliedIndex } = currentStatus(node)
-    const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics()
+/** A follower without a message for this many ms, or for the longest election timeout, does not answer. */
+const CONTACT_TIMEOUT = 1_000
+
+/** Emits at each full second. All servers report together, and the page draws once. */
+export const eachSecond = (): Observable<unknown> =>
+  defer(() => timer(REPORT_INTERVAL + 2 - (Date.now() % REPORT_INTERVAL))).pipe(
+    repeat(),
+    startWith(0),
+  )
+
+/** Emits what this server knows: once a second, and at once if the headline may change. */
+export function watchFacts(
+  { node, metrics$, limits }: FactSources,
+  step$: Observable<Step>,
+  notice$: Observable<Notice>,
+): Observable<Partial<Facts>> {
+  let step: Step
+  const peers = new Peers()
+  const changed$ = step$.pipe(
+    tap((next) => (step = next)),
+    distinctUntilChanged(isAlike),
+  )
+  const contact$ = notice$.pipe(
+    filter(isContactNotice),
+    tap((notice) => peers.onNotice(notice)),
+    startWith(undefined),
+  )
+  return combineLatest([changed$, contact$, eachSecond()]).pipe(
+    auditTime(0, asapScheduler),
+    withLatestFrom(metrics$.pipe(scan(timingsAfter, NO_TIMINGS), startWith(NO_TIMINGS))),
+    map(([, { facts, latest }]) => {
+      const status = currentStatus(node)
+      const { members, appliedIndex, isCaughtUp, identity } = status
+      const listed = listedMembers(members)
+      return {
+        ...facts,
+        ...(identity.isConfirmed && { identity: identity.id! }),
+        members: listed,
+        outgoing: members.outgoing,
+        appliedIndex,
+        isCaughtUp,
+        whyNoLeader: whyLeaderless(status, (id) => peers.connected.has(id)) ?? null,
+        full: shortageOf(step, limits),
+        peers: listed.flatMap(({ id }) => (id === node.id ? [] : peers.factsOf(id, step, latest))),
+      }
+    }),
+  )
+}
+
+const isAlike = ({ state: a }: Step, { state: b }: Step): boolean =>
+  a.members === b.members &&
+  a.role.type === b.role.type &&
+  a.disk === b.disk &&
+  a.isFull === b.isFull &&
+  a.catchUp === b.catchUp
+
+function shortageOf({ state }: Step, limits: FactSources['limits']): Shortage | null {
+  if (state.disk.isFull) return 'disk'
+  const { memory, disk } = limits.usage()
+  if (disk?.isFull) return '--max-disk'
+  return memory.isFull ? '--max-memory' : null
+}
+
+/** What this server knows about the others. */
+class Peers {
+  readonly connected = new Set<NodeId>()
+  /** When each server last had nothing of a snapshot. */
+  readonly #copiesSince = new Map<NodeId, number>()
+
+  onNotice({ code, peer }: Notice): void {
+    if (code === 'peer-connected') this.connected.add(peer!)
+    else this.connected.delete(peer!)
+  }
+
+  factsOf(id: NodeId, { at, state }: Step, metrics: Metrics | undefined): PeerFacts {
+    const { role, config, log } = state
+    const isConnected = this.connected.has(id)
+    const progress = role.type === 'leader' ? role.progress.find((it) => it.id === id) : undefined
+    if (progress === undefined) return { id, isAnswering: isConnected }
+    const bytes = progress.snapshotSend?.offset ?? 0
+    if (bytes === 0) this.#copiesSince.set(id, at)
+    const took = Math.round(at - (this.#copiesSince.get(id) ?? at))
+    const behind = Math.round(metrics?.peers.find((it) => it.id === id)?.behind ?? 0)
+    // The metrics are up to a second old.
+    const isInStep =
+      progress.match >= log.lastIndex || isGood({ isAnswering: true, behind, isFull: false })
+    const timeout = Math.max(CONTACT_TIMEOUT, config.electionTimeoutMax)
     return {
-      cluster,
-      version: VERSION,
-      startedAt,
-      members: listedMembers(members),
-      commitIndex,
-      appliedIndex,
-      memory: { used: rounded(used), limit },
-      ...(data !== undefined && { data, disk: await diskUsage(data) }),
+      id,
+      isAnswering: isConnected && at - progress.contact <= timeout,
+      behind: isInStep ? 0 : behind,
+      ...(bytes > 0 && { copied: { bytes, took } }),
     }
   }
-}
-
-/** Small changes are not worth a report. */
-const rounded = (bytes: number): number => Math.round(bytes / 1e7) * 1e7
-
-async function diskUsage(directory: string): Promise<Usage> {
-  const { bsize, bavail, blocks } = await statfs(directory)
-  const limit = bsize * blocks
-  return { used: limit - Math.floor((bsize * bavail) / 1e7) * 1e7, limit }
 }

@@ -5,37 +5,37 @@ import type { Situation } from './members.ts'
 
 const MINUTE = 60_000
 
-/** Milliseconds of which the headline shows the mean. */
-const RATE_WINDOW = 5_000
+/** Number of whole seconds of which the headline shows the mean. */
+const RATE_SECONDS = 3
+
+/** Milliseconds that the report of a second may take. */
+const REPORT_DELAY = 300
 
 export function commitsViewOf({ commits, now, leader }: Situation): CommitsView {
   const inMinute = commits.filter(({ at }) => at > now - MINUTE)
   const count = sum(inMinute, 'count')
-  const isSlow = count < 60 && inMinute.every(({ keys }) => keys !== undefined)
-  const last = commits.at(-1)?.at
+  const last = commits.at(-1)
+  const age = last && formatDuration(now - last.at)
   const seconds = secondsOf(commits)
-  const single = isSlow
-    ? inMinute.flatMap(({ at, term, keys = [] }) => keys.map((key) => ({ at, term, key })))
-    : undefined
-  if (leader === undefined) {
-    const since = last === undefined ? 'none yet' : `none for ${formatDuration(now - last)}`
-    return { seconds, single, headline: '0 a second', detail: since }
-  }
-  if (isSlow) {
-    const detail =
-      last === undefined ? 'none yet' : `the last one ${formatDuration(now - last)} ago`
+  if (count < 60) {
+    const single = inMinute.flatMap(({ at, term, count: length, keys }) =>
+      Array.from({ length }, (_, i) => ({ at, term, key: keys?.[i] ?? '' })),
+    )
+    const detail = age === undefined ? 'none lately' : `the last one ${age} ago`
     return { seconds, single, headline: `${count} in the last minute`, detail }
   }
-  const recent = inMinute.filter(({ at }) => at > now - RATE_WINDOW)
-  const duration = Math.max(1, RATE_WINDOW / 1_000)
+  const end = Math.floor((now - REPORT_DELAY) / 1_000) * 1_000
+  const recent = leader
+    ? inMinute.filter(({ at }) => at < end && at >= end - RATE_SECONDS * 1_000)
+    : []
   return {
     seconds,
-    single,
-    headline: `${formatCount(sum(recent, 'count') / duration)} a second`,
+    single: undefined,
+    headline: `${formatCount(Math.ceil(sum(recent, 'count') / RATE_SECONDS))} a second`,
     detail:
-      recent.length === 0 && last !== undefined
-        ? `none for ${formatDuration(now - last)}`
-        : `${formatBytes(sum(recent, 'bytes') / duration)} a second`,
+      recent.length === 0
+        ? `none for ${age}`
+        : `${formatBytes(sum(recent, 'bytes') / RATE_SECONDS)} a second`,
   }
 }
 
@@ -59,37 +59,37 @@ function secondsOf(commits: readonly Commits[]): CommitsView['seconds'] {
 }
 
 /** How long a write takes. The leader measures it. */
-export function writeViewOf({ leader, members, majority }: Situation): WriteView | undefined {
-  const leading = members.find(({ id }) => id === leader?.id)
+export function writeViewOf({ leader, voters, majority }: Situation): WriteView | undefined {
+  const leading = voters.find(({ id }) => id === leader?.id)
   const write = leading?.history.facts.write
   if (leading === undefined || !write) return undefined
   const { queue, disk, peers, commit, apply, slow } = write
-  const step = (name: string, from: number, to: number, isNeeded = true) => ({
+  const step = (name: string, from: number, to: number) => ({
     name,
     from,
     to,
-    isNeeded,
+    isNeeded: true,
     text: formatMillis(to - from),
   })
-  const others = members.filter(
-    ({ id, role, isAnswering }) =>
-      id !== leading.id && role !== 'learner' && isAnswering && peers[id] !== undefined,
-  )
-  // The commit waits for the fastest ones, besides the leader.
-  const needed = others
-    .toSorted((a, b) => peers[a.id]! - peers[b.id]!)
-    .slice(0, majority - 1)
-    .map(({ id }) => id)
+  const acked = new Map(Object.entries(peers))
+  const copies = [
+    step(`${possessive(leading.id)} disk`, queue, queue + disk),
+    ...voters.flatMap(({ id, isAnswering, isBehind, behind }) => {
+      const ms = isBehind ? behind : acked.get(id)
+      return isAnswering && ms !== undefined
+        ? [step(`${id} has it`, queue, Math.max(queue, ms))]
+        : []
+    }),
+  ]
+  // The commit waits for the fastest majority.
+  const needed = [...copies].sort((a, b) => a.to - b.to).slice(0, majority)
   return {
     headline: `A write takes ${formatMillis(commit + apply)}`,
     detail: `Half of them take less. 99 of 100 take less than ${formatMillis(slow)}.`,
     committedAfter: commit,
     steps: [
       step('waits', 0, queue),
-      step(`${possessive(leading.id)} disk`, queue, queue + disk),
-      ...others.map(({ id }) =>
-        step(`${id} has it`, queue, queue + peers[id]!, needed.includes(id)),
-      ),
+      ...copies.map((copy) => ({ ...copy, isNeeded: needed.includes(copy) })),
       step('applied, answered', commit, commit + apply),
     ],
   }

@@ -1,52 +1,145 @@
 import type { NodeId } from 'rxraft'
-import type { EventView, LeaderChangeView } from '../view.ts'
-import type { ServerEvent } from '../report.ts'
+import type { ServerEvent, Time } from '../report.ts'
+import type { ElectionView, EventView, LeaderChangeView, Sentence } from '../view.ts'
 import { formatList, formatTaken, possessive } from './format.ts'
-import type { Situation } from './members.ts'
-
-type Reported = ServerEvent & { readonly by: NodeId }
+import { hasSlowDisk } from './health.ts'
+import type { MemberState, Situation } from './members.ts'
 
 /** Milliseconds in which several servers report the same thing, or start together. */
 const TOGETHER = 3_000
 
+const isNear = (a: Time, b: Time): boolean => Math.abs(a - b) < TOGETHER
+
 /** What happened, newest first. */
-export function eventsOf(situation: Situation): readonly EventView[] {
-  const reported = situation.members
-    .flatMap(({ id, history }) => history.events.map((event): Reported => ({ ...event, by: id })))
-    .sort((a, b) => b.at - a.at)
-  return reported.flatMap((event, i) => {
-    const text = textOf(event, reported.slice(0, i), reported.slice(i + 1))
-    return text === undefined ? [] : [{ at: event.at, text }]
-  })
+export function eventsOf(
+  situation: Situation,
+  election: ElectionView | undefined,
+): readonly EventView[] {
+  const all = situation.members.flatMap((member) => [
+    ...absencesOf(member, situation),
+    ...member.history.events.flatMap((event): EventView[] => {
+      const text =
+        'peer' in event
+          ? aboutPeer(event, member, situation)
+          : aboutItself(event, member, situation)
+      return text
+        ? [{ at: event.at, name: event.type === 'notice' ? event.code : event.type, text }]
+        : []
+    }),
+  ])
+  if (election !== undefined) {
+    const { at, candidate, term } = election
+    all.push({
+      at,
+      name: 'campaigns',
+      text: [{ strong: `${candidate} asks for votes` }, `, for term ${term}`],
+    })
+  }
+  const lastAt = new Map<string, Time>()
+  const isFirst = ({ at, text }: EventView): boolean => {
+    const key = JSON.stringify(text)
+    const isRepeated = isNear(at, lastAt.get(key) ?? -Infinity)
+    if (!isRepeated) lastAt.set(key, at)
+    return !isRepeated
+  }
+  return all
+    .sort((a, b) => a.at - b.at)
+    .filter(isFirst)
+    .reverse()
 }
 
-function textOf(event: Reported, later: readonly Reported[], earlier: readonly Reported[]) {
-  const { by } = event
+const isAbsent = ({ absences }: MemberState, at: Time, margin = 0): boolean =>
+  absences.some(({ from, to }) => from - margin <= at && at < to + margin)
+
+const startsNear = ({ history }: MemberState, at: Time): boolean =>
+  history.events.some((event) => event.type === 'started' && isNear(event.at, at))
+
+const absencesOf = (member: MemberState, { voters, majority }: Situation): EventView[] =>
+  member.absences.flatMap(({ from, to, wasStopped }) => {
+    const { id } = member
+    const left = voters.filter((voter) => !isAbsent(voter, from)).length
+    const cost = left === majority - 1 && voters.includes(member) ? ': no majority is left' : ''
+    const what = wasStopped ? `${id} was stopped` : { strong: `${id} stopped answering` }
+    const begin = { at: from, name: wasStopped ? 'stopped' : 'lost', text: [what, cost] }
+    if (to === Infinity || startsNear(member, to)) return [begin]
+    return [begin, { at: to, name: 'found', text: [`${id} answers again`] }]
+  })
+
+type PeerEvent = Extract<ServerEvent, { peer: NodeId }>
+
+function aboutItself(
+  event: Exclude<ServerEvent, PeerEvent>,
+  { id, history, absences }: MemberState,
+  { members }: Situation,
+): Sentence | undefined {
   switch (event.type) {
     case 'leads': {
-      const how =
-        event.from === undefined
-          ? event.votes.length === 0
-            ? ''
-            : `: ${formatList(event.votes)} voted for it`
-          : `: ${event.from} handed over`
-      return [{ strong: `${by} leads in term ${event.term}` }, how]
+      const { term, from, votes } = event
+      const voted = votes.length === 0 ? '' : `: ${formatList(votes)} voted for it`
+      return [{ strong: `${id} leads in term ${term}` }, from ? `: ${from} handed over` : voted]
     }
     case 'started': {
-      const isTogether = (other: Reported): boolean =>
-        other.type === 'started' && Math.abs(other.at - event.at) < TOGETHER
-      if (later.some(isTogether)) return undefined
-      const all = [by, ...earlier.filter(isTogether).map((other) => other.by)].sort()
-      return [`${formatList([...new Set(all)])} ${all.length === 1 ? 'was' : 'were'} started`]
+      const all = members.filter((it) => startsNear(it, event.at)).map((it) => it.id)
+      const isAlone = all.length === 1 || absences.some(({ from }) => from < event.at)
+      return [
+        isAlone
+          ? `${id} was started, as version ${event.version}`
+          : `${formatList(all)} were started`,
+      ]
     }
     case 'snapshot':
-      return [`${by} took a snapshot, in ${formatTaken(event.took)}`]
-    case 'diskFull':
-      return [{ strong: `${possessive(by)} disk is full` }]
-    case 'diskSpace':
-      return [`${possessive(by)} disk has room again`]
-    default:
+      // Under load there are so many that they would hide everything else.
+      if (event !== history.events.findLast(({ type }) => type === 'snapshot')) return undefined
+      return [`${id} took a snapshot, in ${formatTaken(event.took)}`]
+    case 'full':
+      if (event.full === null) return [`${id} has room again`]
+      return [
+        {
+          strong:
+            event.full === 'disk'
+              ? `${possessive(id)} disk is full`
+              : `${id} has reached ${event.full}`,
+        },
+      ]
+    case 'notice':
+      return [`${id}: ${event.message}`]
+    case 'stopped':
       return undefined
+  }
+}
+
+function aboutPeer(
+  event: PeerEvent,
+  by: MemberState,
+  { members }: Situation,
+): Sentence | undefined {
+  const { peer, at } = event
+  const other = members.find(({ id }) => id === peer)
+  switch (event.type) {
+    case 'peerLost':
+    case 'peerFound': {
+      const lost = by.history.events.findLast(
+        (it) => it.type === 'peerLost' && it.peer === peer && it.at <= at,
+      )
+      if (!lost || !other || [by, other].some((it) => isAbsent(it, lost.at, TOGETHER)))
+        return undefined
+      const both = formatList([by.id, peer].sort())
+      return [event === lost ? { strong: `${both} lost contact` } : `${both} have contact again`]
+    }
+    case 'peerBehind':
+      if (other?.copying) return undefined
+      return [
+        { strong: `${peer} falls behind` },
+        other && hasSlowDisk(other) ? ': its disk is slow' : '',
+      ]
+    case 'peerInStep':
+      return [`${peer} is in step again`]
+    case 'joined':
+      return [{ strong: `${peer} joined` }, `, as a ${event.role}`]
+    case 'changed':
+      return [`${peer} became a ${event.role}`]
+    case 'removed':
+      return [{ strong: `${peer} was removed` }]
   }
 }
 

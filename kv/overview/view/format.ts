@@ -9,19 +9,20 @@ export const formatCount = (count: number): string =>
 export function formatDuration(ms: number): string {
   if (ms < 950) return `${Math.max(0.1, ms / 1_000).toFixed(1)} s`
   if (ms < 59_500) return `${Math.round(ms / 1_000)} s`
-  const [unit, size] = UNITS.find(([, size]) => ms >= size)!
-  const count = Math.floor(ms / size)
+  const [unit, size] = UNITS.find(([, size]) => ms >= size) ?? UNITS[2]
+  const count = Math.max(1, Math.floor(ms / size))
   return count === 1 ? `1 ${unit}` : `${count} ${unit}s`
 }
 
 const UNITS = [
   ['day', 86_400_000],
   ['hour', 3_600_000],
-  ['minute', 59_500],
+  ['minute', 60_000],
 ] as const
 
 /** Measured times, such as `1.9 ms`, `240 ms` or `14 s`. */
 export function formatMillis(ms: number): string {
+  if (ms < 0.095) return `${ms.toFixed(2)} ms`
   if (ms < 9.95) return `${ms.toFixed(1)} ms`
   return ms < 1_000 ? `${Math.round(ms)} ms` : formatSeconds(ms)
 }

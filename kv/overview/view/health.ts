@@ -1,3 +1,4 @@
+import { spareServers as countSpare } from 'rxraft/metrics'
 import type { Health, MarbleView, QuorumView, Sentence } from '../view.ts'
 import {
   capitalize,
@@ -8,14 +9,12 @@ import {
   possessive,
 } from './format.ts'
 import type { MemberState, Situation } from './members.ts'
-
-/** Milliseconds without a leader after which something is wrong. */
-const ELECTION_LIMIT = 5_000
+import type { Outage } from './outages.ts'
 
 /** Headline, sentence and marbles: the first state that holds. */
-export function healthOf(situation: Situation): Health {
-  const { voters, majority, leader, leaderlessSince, now } = situation
-  const spareServers = spareServersOf(voters)
+export function healthOf(situation: Situation, outage: Outage | undefined): Health {
+  const { voters, majority, leader, members, source } = situation
+  const spareServers = outage ? 0 : spareServersOf(members, source.facts.outgoing)
   const state = (
     level: Health['level'],
     headline: string,
@@ -29,41 +28,14 @@ export function healthOf(situation: Situation): Health {
     quorum: quorumOf(situation, caption),
   })
 
-  const answering = voters.filter(({ isAnswering }) => isAnswering)
-  if (answering.length < majority) {
-    const missing = majority - answering.length
-    return state(
-      'outage',
-      'No majority. Writes are refused.',
-      noMajority(situation, answering),
-      `${formatWord(missing)} more ${missing === 1 ? 'is' : 'are'} needed`,
-    )
-  }
-  const needed = majority - voters.filter(({ isFull }) => !isFull).length
-  if (needed > 0) {
-    const servers = needed === 1 ? 'one server' : `${formatWord(needed)} servers`
-    return state(
-      'outage',
-      'Disks full. Writes are refused.',
-      [
-        { strong: `Make room on ${servers},` },
-        ' and writes go on by themselves. Reads still work.',
-      ],
-      `${formatWord(needed)} ${needed === 1 ? 'needs' : 'need'} room`,
-    )
+  if (outage !== undefined) {
+    return state('outage', `${outage.cause}. Writes are refused.`, outage.detail, outage.caption)
   }
   if (leader === undefined) {
-    return now - (leaderlessSince ?? now) >= ELECTION_LIMIT
-      ? state(
-          'outage',
-          'No leader. Writes are refused.',
-          [{ strong: 'No server can win:' }, ' see what happened.'],
-          '',
-        )
-      : state('warning', 'Electing a leader.', electing(situation), allNeeded(majority))
+    return state('warning', 'Electing a leader.', electing(situation), allNeeded(majority))
   }
   if (voters.length === 1) {
-    return state('fine', 'Healthy. This is the only server.', leading(situation), '')
+    return state('fine', 'Healthy. This is the only server.', attention(situation), '')
   }
   return spareServers === 0
     ? state('warning', 'Working. No server to spare.', attention(situation), allNeeded(majority))
@@ -88,11 +60,14 @@ export const unreachable = (last: Health | undefined, at: number): Health => ({
 })
 
 /** How many more servers may fail before writes stop. */
-export function spareServersOf(voters: readonly Pick<MemberState, 'isGood' | 'role'>[]): number {
-  const good = voters.filter(({ isGood }) => isGood)
-  const full = good.filter(({ role }) => role !== 'witness')
-  const majority = Math.floor(voters.length / 2) + 1
-  return Math.max(0, Math.min(good.length - majority, full.length - 1))
+export function spareServersOf(
+  members: readonly Pick<MemberState, 'id' | 'isGood' | 'role'>[],
+  outgoing: readonly string[] = [],
+): number {
+  const witnesses = ids(members.filter(({ role }) => role === 'witness'))
+  const voters = [...ids(members.filter(({ role }) => role === 'voter')), ...witnesses]
+  const good = ids(members.filter(({ isGood }) => isGood))
+  return countSpare({ voters, outgoing, witnesses }, (id) => good.includes(id))
 }
 
 function quorumOf({ voters, majority, leader }: Situation, caption: string): QuorumView {
@@ -117,29 +92,9 @@ const rank = ({ isLeader, isGood, isWitness }: MarbleView): number =>
   (isLeader ? 0 : 4) + (isGood ? 0 : 2) + (isWitness ? 1 : 0)
 
 const allNeeded = (majority: number): string =>
-  majority === 2 ? 'both are needed' : `all ${formatWord(majority)} are needed`
+  ['', 'both are needed'][majority - 1] ?? `all ${formatWord(majority)} are needed`
 
-const ids = (servers: readonly MemberState[]): string[] => servers.map(({ id }) => id)
-
-function noMajority({ voters, majority }: Situation, answering: readonly MemberState[]): Sentence {
-  const silent = ids(voters.filter(({ isAnswering }) => !isAnswering))
-  const names = formatList(ids(answering))
-  const who =
-    answering.length === 0
-      ? 'No voter answers'
-      : `Only ${names} ${answering.length === 1 ? 'answers' : 'answer'}`
-  return [
-    `${who}, and ${majority} of ${voters.length} must agree. `,
-    { strong: `Start ${someOf(silent, majority - answering.length)} again.` },
-    ' Stale reads still work.',
-  ]
-}
-
-/** Such as `b or c`, `b and c`, or `two of b, c and d`. */
-export function someOf(names: readonly string[], count: number): string {
-  if (count === 1) return formatList(names, 'or')
-  return count === names.length ? formatList(names) : `${formatWord(count)} of ${formatList(names)}`
-}
+const ids = (servers: readonly Pick<MemberState, 'id'>[]): string[] => servers.map(({ id }) => id)
 
 function electing({ lastLeader, members, now, leaderlessSince = now }: Situation): Sentence {
   const ago = ` ${formatDuration(now - leaderlessSince)} ago. `
@@ -150,27 +105,31 @@ function electing({ lastLeader, members, now, leaderlessSince = now }: Situation
   return [{ strong: `${last.id} ${what}` }, ago + rest]
 }
 
-const leading = ({ leader, now }: Situation): Sentence =>
-  leader === undefined
-    ? []
-    : [
-        { strong: `${leader.id} has led` },
-        ` for ${formatDuration(now - leader.since)}, in term ${leader.term}.`,
-      ]
+function leading({ leader, members, now }: Situation): Sentence {
+  const { id, term, since } = leader!
+  // A server of an earlier version does not say since when.
+  return members.some((it) => it.id === id && it.history.facts.startedAt !== undefined)
+    ? [{ strong: `${id} has led` }, ` for ${formatDuration(now - since)}, in term ${term}.`]
+    : [{ strong: `${id} leads` }, ` in term ${term}.`]
+}
 
 /** What needs attention, who leads, and what to do. */
 function attention(situation: Situation): Sentence {
-  const { voters, now } = situation
+  const { voters, members, now } = situation
   const down = voters.filter(({ isAnswering }) => !isAnswering)
-  const others = voters.filter(({ isAnswering, isGood }) => isAnswering && !isGood)
+  const others = members.filter(
+    (it) => it.copying ?? (it.isAnswering && !it.isGood && voters.includes(it)),
+  )
+  const them = down.length === 1 ? 'it' : 'them'
   const parts = [
-    ...down.map(({ id, lostAt = now }): Sentence => [
-      { strong: `${id} has been down` },
-      ` for ${formatDuration(now - lostAt)}.`,
-    ]),
+    ...down.map(({ id, lostAt }): Sentence =>
+      lostAt === undefined
+        ? [{ strong: `${id} does not answer.` }]
+        : [{ strong: `${id} has been down` }, ` for ${formatDuration(now - lostAt)}.`],
+    ),
     ...others.map(lagging),
     ...(others.length === 0 ? [leading(situation)] : []),
-    ...(down.length === 0 ? [] : [[`Start ${formatList(ids(down))} again, or replace it.`]]),
+    ...(down.length === 0 ? [] : [[`Start ${formatList(ids(down))} again, or replace ${them}.`]]),
     ...(voters.length === 2 && down.length + others.length === 0 ? [[ADD_THIRD]] : []),
   ]
   return parts.flatMap((part, i) => (i === 0 ? part : [' ', ...part]))
@@ -178,14 +137,20 @@ function attention(situation: Situation): Sentence {
 
 const ADD_THIRD = 'Add a third server, and any one may fail.'
 
-function lagging({ id, isFull, behind, history }: MemberState): Sentence {
-  if (isFull) return [{ strong: `${possessive(id)} disk is full.` }, ' Make room on it.']
-  const isSlow = (history.facts.diskWrite ?? 0) >= SLOW_DISK
+function lagging(member: MemberState): Sentence {
+  const { id, full, isCutOff, copying, behind } = member
+  if (full) return [{ strong: `${possessive(id)} disk is full.` }, ' Make room on it.']
+  if (isCutOff) return [{ strong: `${id} has no contact` }, ' with the leader.']
+  if (copying)
+    return [{ strong: `${id} is joining` }, `, and ready in about ${formatDuration(copying.left)}.`]
   return [
     { strong: `${id} is ${formatDuration(behind)} behind` },
-    isSlow ? ', because its disk is slow.' : '.',
+    hasSlowDisk(member) ? ', because its disk is slow.' : '.',
   ]
 }
 
 /** Milliseconds of a median disk write from which on a disk is slow. */
-export const SLOW_DISK = 100
+const SLOW_DISK = 100
+
+export const hasSlowDisk = ({ history }: MemberState): boolean =>
+  (history.facts.diskWrite ?? 0) >= SLOW_DISK

@@ -1,17 +1,28 @@
 import type { NodeId, Term } from 'rxraft'
+import { isGood } from 'rxraft/metrics'
 import type { MemberInfo } from '../../http/memberList.ts'
-import { NO_HISTORY, type Overview, type ServerHistory } from '../overview.ts'
-import type { Commits, RoleSince, Time } from '../report.ts'
+import {
+  historyOf,
+  NO_HISTORY,
+  REPORT_INTERVAL,
+  type Overview,
+  type ServerHistory,
+} from '../overview.ts'
+import type { Commits, Shortage, Time } from '../report.ts'
+import { pastOf, type Past } from './past.ts'
 
 /** The cluster at one moment, as all sentences and lines of the view need it. */
 export interface Situation {
   readonly now: Time
-  readonly by: NodeId
+  /** The leader if it reports, or else the server that gathers. */
+  readonly source: ServerHistory
   /** All members, in the order of their ids. */
   readonly members: readonly MemberState[]
   readonly voters: readonly MemberState[]
   /** How many voters must agree. */
   readonly majority: number
+  /** Whether that many answer. */
+  readonly hasMajority: boolean
   readonly leader: { readonly id: NodeId; readonly term: Term; readonly since: Time } | undefined
   /** The server that led last, and until when. */
   readonly lastLeader: { readonly id: NodeId; readonly until: Time } | undefined
@@ -22,125 +33,123 @@ export interface Situation {
 }
 
 /** One member at one moment. */
-export interface MemberState extends MemberInfo {
+export interface MemberState extends MemberInfo, Past {
   readonly history: ServerHistory
+  /** Whether its reports arrive. */
+  readonly isReporting: boolean
+  /** It reports, or at least answers its peers. */
   readonly isAnswering: boolean
-  /** Since when it does not answer. */
+  /** It reports, but the leader does not hear it. */
+  readonly isCutOff: boolean
+  /** Since when it does not answer, if any server knows that. */
   readonly lostAt: Time | undefined
-  readonly present: RoleSince | undefined
-  /** How old the newest entry is that it has applied, in ms. */
+  /** The age of the first entry that it lacks, in ms. */
   readonly behind: number
-  readonly isFull: boolean
+  readonly isBehind: boolean
+  readonly full: Shortage | undefined
+  /** The leader's snapshot, while it copies that. `left` is in ms. */
+  readonly copying:
+    { readonly bytes: number; readonly of: number; readonly left: number } | undefined
   /** It answers, is in step, and has room on its disk. */
   readonly isGood: boolean
 }
 
-/** Milliseconds that a server may be behind and still count as in step. */
-const IN_STEP = 1_000
+/** Milliseconds in which peers may not have noticed that a server has failed. */
+const PEERS_NOTICE = 4_000
 
-/** Milliseconds without a report after which a server counts as silent. Reports come once a second. */
-const REPORT_TIMEOUT = 2_500
+const isReporting = ({ at, lostAt }: ServerHistory): boolean => at > 0 && lostAt === undefined
 
 export function situationOf(overview: Overview, now: Time): Situation {
-  const { by, servers } = overview
-  const histories = Object.entries(servers)
-  const isAnswering = (history: ServerHistory): boolean =>
-    history.lostAt === undefined && now - history.at < REPORT_TIMEOUT
-  const answering = histories.filter(([, history]) => isAnswering(history))
-  const leader = leaderAmong(answering)
-  const source = servers[leader?.id ?? ''] ?? newestOf(answering.length > 0 ? answering : histories)
-  const commits = commitsOf(source, histories)
-  const members = (source.facts.members ?? []).map((member): MemberState => {
-    const history = servers[member.id] ?? NO_HISTORY
-    const answers = isAnswering(history)
-    const behind = member.id === leader?.id ? 0 : behindBy(history, commits)
-    const isFull = history.facts.isDiskFull === true
-    return {
-      ...member,
-      history,
-      isAnswering: answers,
-      lostAt: answers ? undefined : (history.lostAt ?? history.at),
-      present: history.roles.at(-1),
-      behind,
-      isFull,
-      isGood: answers && behind <= IN_STEP && !isFull,
-    }
-  })
+  const own = historyOf(overview, overview.by)
+  // The last report of a removed server stays in the overview.
+  const ids = [overview.by, ...(own.facts.members ?? []).map(({ id }) => id)]
+  const [named] = ids
+    .map((id) => historyOf(overview, id))
+    .flatMap((history) => (isReporting(history) ? history.roles.slice(-1) : []))
+    .filter(({ leader }) => leader !== undefined)
+    .sort((a, b) => b.term - a.term || a.at - b.at)
+  const leading = named === undefined ? NO_HISTORY : historyOf(overview, named.leader!)
+  const source = isReporting(leading) && leading.facts.members ? leading : own
+  const members = (source.facts.members ?? []).map((it) => memberStateOf(it, overview, source, now))
   const voters = members.filter(({ role }) => role === 'voter' || role === 'witness')
-  const lastLeader = lastLeaderAmong(histories)
-  const startedAt = Math.min(now, ...histories.map(([, { roles }]) => roles[0]?.at ?? now))
+  const majority = Math.floor(voters.length / 2) + 1
+  const hasMajority = voters.filter(({ isAnswering }) => isAnswering).length >= majority
+  const leads = members.some(
+    ({ id, isAnswering, isReporting, roles }) =>
+      id === named?.leader && isAnswering && (!isReporting || roles.at(-1)?.role === 'leader'),
+  )
+  const leader =
+    named && leads ? { id: named.leader!, term: named.term, since: named.at } : undefined
+  const lastLeader = lastLeaderAmong(members, now)
   return {
     now,
-    by,
+    source,
     members,
     voters,
-    majority: Math.floor(voters.length / 2) + 1,
+    majority,
+    hasMajority,
     leader,
     lastLeader,
-    leaderlessSince: leader === undefined ? (lastLeader?.until ?? startedAt) : undefined,
-    commits,
+    leaderlessSince: leader ? undefined : (lastLeader?.until ?? own.roles[0]?.at ?? now),
+    commits: overview.commits,
   }
 }
 
-type Histories = readonly (readonly [NodeId, ServerHistory])[]
-
-/** The leader of the highest term, if all others know it or a lower term. */
-function leaderAmong(answering: Histories): Situation['leader'] {
-  let found: Situation['leader']
-  for (const [id, { roles }] of answering) {
-    const present = roles.at(-1)
-    if (present?.role === 'leader' && present.term >= (found?.term ?? 0))
-      found = { id, term: present.term, since: present.at }
+function memberStateOf(
+  member: MemberInfo,
+  overview: Overview,
+  source: ServerHistory,
+  now: Time,
+): MemberState {
+  const history = historyOf(overview, member.id)
+  const peer = source.facts.peers?.find(({ id }) => id === member.id)
+  const reports = isReporting(history)
+  // Only the leader hears a server all the time. The others see no more than a connection.
+  const isHeard =
+    peer?.isAnswering === true &&
+    (history.at === 0 || (peer.behind !== undefined && now - history.at > PEERS_NOTICE))
+  const isAnswering = reports || isHeard
+  const isCutOff = reports && peer?.behind !== undefined && !peer.isAnswering
+  const { roles, absences } = pastOf(member.id, history, Object.values(overview.servers))
+  const behind = peer?.behind ?? (reports ? behindBy(history, overview.commits) : 0)
+  const full = (reports && history.facts.full) || undefined
+  const { bytes = 0, took = 0 } = peer?.copied ?? {}
+  const of = Math.max(bytes, source.facts.snapshotBytes ?? 0)
+  return {
+    ...member,
+    history,
+    roles,
+    absences: absences.filter(({ to }) => !isAnswering || to < Infinity),
+    isReporting: reports,
+    isAnswering,
+    isCutOff,
+    lostAt: isAnswering ? undefined : absences.find(({ to }) => to === Infinity)?.from,
+    behind,
+    isBehind: isAnswering && !isGood({ isAnswering, behind, isFull: false }),
+    full,
+    copying:
+      isAnswering && bytes > 0 ? { bytes, of, left: (took * (of - bytes)) / bytes } : undefined,
+    isGood: isGood({ isAnswering: isAnswering && !isCutOff, behind, isFull: full !== undefined }),
   }
-  const isOutdated = answering.some(
-    ([, { roles }]) =>
-      roles.at(-1)?.leader !== undefined && roles.at(-1)!.term > (found?.term ?? 0),
-  )
-  return isOutdated ? undefined : found
 }
 
-function lastLeaderAmong(histories: Histories): Situation['lastLeader'] {
-  let found: Situation['lastLeader']
-  for (const [id, { roles, lostAt, at }] of histories) {
+function lastLeaderAmong(members: readonly MemberState[], now: Time): Situation['lastLeader'] {
+  const ends = members.flatMap(({ id, roles, absences }) => {
     const last = roles.findLastIndex(({ role }) => role === 'leader')
-    if (last < 0) continue
-    const until = roles[last + 1]?.at ?? lostAt ?? at
-    if (until > (found?.until ?? 0)) found = { id, until }
-  }
-  return found
+    if (last < 0) return []
+    const until = roles[last + 1]?.at ?? now
+    return [
+      {
+        id,
+        until: absences.find(({ from, to }) => from < until && to > until - 1_000)?.from ?? until,
+      },
+    ]
+  })
+  return ends.sort((a, b) => b.until - a.until)[0]
 }
 
-const newestOf = (histories: Histories): ServerHistory =>
-  histories
-    .map(([, history]) => history)
-    .reduce(
-      (best, it) => ((it.facts.commitIndex ?? 0) > (best.facts.commitIndex ?? -1) ? it : best),
-      NO_HISTORY,
-    )
-
-/** The commits that one server has applied, and before its start those of the others. */
-function commitsOf(source: ServerHistory, histories: Histories): readonly Commits[] {
-  let { commits } = source
-  for (const [, other] of histories) {
-    const first = commits[0]?.index ?? Infinity
-    const earlier = other.commits.filter(({ index, count }) => index <= first - count)
-    if (earlier.length > 0 && other !== source) commits = [...earlier, ...commits]
-  }
-  return commits
-}
-
-/** How long ago the leader applied the first entry that this server lacks, when it last reported. */
+/** An estimate for when no leader says it. The applied index may be a second older than the report. */
 function behindBy({ at, facts }: ServerHistory, commits: readonly Commits[]): number {
-  const next = appliedAt((facts.appliedIndex ?? 0) + 1, commits)
-  return next === undefined ? 0 : Math.max(0, at - next)
-}
-
-/** When the leader applied an entry. `undefined` if there is no commit from there on. */
-export function appliedAt(index: number, commits: readonly Commits[]): Time | undefined {
-  const found = commits.findLastIndex((it) => it.index < index) + 1
-  const batch = commits[found]
-  if (batch === undefined) return undefined
-  const begin = Math.max(commits[found - 1]?.at ?? 0, batch.at - 1_000)
-  const share = Math.max(0, 1 - (batch.index - index) / batch.count)
-  return begin + share * (batch.at - begin)
+  const lacking = commits.find(({ index }) => index > (facts.appliedIndex ?? Infinity))
+  return lacking === undefined ? 0 : Math.max(0, at - lacking.at - REPORT_INTERVAL)
 }

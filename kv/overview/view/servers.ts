@@ -1,25 +1,15 @@
-import type { CellView, LineView, ServerView } from '../view.ts'
-import type { RoleSince, Time, Usage } from '../report.ts'
-import {
-  formatBytes,
-  formatClock,
-  formatCount,
-  formatDuration,
-  formatMillis,
-  formatShareOf,
-} from './format.ts'
-import { SLOW_DISK } from './health.ts'
-import { appliedAt, type MemberState, type Situation } from './members.ts'
-
-/** Milliseconds without an answer after which a server counts as down. */
-const DOWN = 1_000
+import type { CellView, ServerView } from '../view.ts'
+import type { Usage } from '../report.ts'
+import { formatBytes, formatCount, formatDuration, formatMillis, formatShareOf } from './format.ts'
+import { hasSlowDisk } from './health.ts'
+import { DOWN, lineOf } from './lines.ts'
+import type { MemberState, Situation } from './members.ts'
 
 /** Share of the disk from which on an operator should make room. */
 const NEARLY_FULL = 0.9
 
 export function serverViewOf(member: MemberState, situation: Situation): ServerView {
-  const { id, role: kind, isAnswering, isFull, history, http } = member
-  const { facts } = history
+  const { id, role: kind, copying, http } = member
   const state = stateOf(member, situation)
   return {
     id,
@@ -28,18 +18,9 @@ export function serverViewOf(member: MemberState, situation: Situation): ServerV
     label: labelOf(kind, state),
     line: lineOf(member, situation),
     behind: behindCell(member, situation),
-    diskWrite: !isAnswering
-      ? BLANK
-      : isFull
-        ? fine('refused')
-        : facts.diskWrite === undefined
-          ? BLANK
-          : {
-              text: formatMillis(facts.diskWrite),
-              level: facts.diskWrite >= SLOW_DISK ? 'warning' : 'fine',
-            },
-    diskUsed: isAnswering ? diskCell(facts.disk, isFull) : undefined,
-    joining: facts.copying && isAnswering ? joiningOf(facts.copying) : undefined,
+    diskWrite: diskWriteCell(member),
+    diskUsed: diskCell(member),
+    joining: copying && joiningOf(copying.bytes, copying.of),
     facts: factsOf(member, situation),
     http,
   }
@@ -49,15 +30,14 @@ const fine = (text: string): CellView => ({ text, level: 'fine' })
 const BLANK = fine('')
 
 function stateOf(
-  { id, isAnswering, present, history }: MemberState,
-  { leader, members }: Situation,
-) {
+  { id, isAnswering, isCutOff, copying, history }: MemberState,
+  { leader, hasMajority }: Situation,
+): ServerView['state'] {
   if (!isAnswering) return 'silent'
-  if (history.facts.copying) return 'joins'
+  if (copying) return 'joins'
   if (id === leader?.id) return 'leads'
-  if (present?.role === 'candidate') return 'campaigns'
-  const followed = members.find((member) => member.id === present?.leader)
-  return followed?.isAnswering ? 'follows' : 'leaderless'
+  if (leader !== undefined) return isCutOff ? 'leaderless' : 'follows'
+  return hasMajority && history.roles.at(-1)?.role === 'candidate' ? 'campaigns' : 'leaderless'
 }
 
 function labelOf(kind: ServerView['kind'], state: ServerView['state']): string {
@@ -76,7 +56,7 @@ const LABELS = {
 } as const
 
 function behindCell(member: MemberState, { leader, voters, now }: Situation): CellView {
-  const { id, isAnswering, lostAt = now, behind, isGood, isFull, role } = member
+  const { id, isAnswering, lostAt = now, behind, isBehind, isCutOff, copying, role } = member
   if (!isAnswering) {
     const text = now - lostAt < DOWN ? 'no answer' : `down, ${formatDuration(now - lostAt)}`
     return { text, level: 'outage' }
@@ -84,20 +64,30 @@ function behindCell(member: MemberState, { leader, voters, now }: Situation): Ce
   if (id === leader?.id) return BLANK
   if (leader === undefined && voters.filter((voter) => voter.isAnswering).length === 1)
     return fine(voters.length === 1 ? '' : 'alone')
-  if (isGood || (isFull && behind <= 1_000)) return fine('in step')
+  if (isCutOff) return { text: 'no contact', level: 'warning' }
+  if (copying) return fine(`${formatDuration(copying.left)} left`)
+  if (!isBehind) return fine('in step')
   return { text: formatDuration(behind), level: role === 'learner' ? 'fine' : 'warning' }
 }
 
-function diskCell(disk: Usage | undefined, isFull: boolean): ServerView['diskUsed'] {
-  if (isFull) return { text: 'full', level: 'outage', share: 1 }
-  if (disk === undefined || disk.limit === 0) return undefined
+function diskWriteCell(member: MemberState): CellView {
+  const { diskWrite } = member.history.facts
+  if (member.full) return fine('refused')
+  if (!member.isReporting || diskWrite === undefined) return BLANK
+  return { text: formatMillis(diskWrite), level: hasSlowDisk(member) ? 'warning' : 'fine' }
+}
+
+function diskCell({ history, full, isReporting }: MemberState): ServerView['diskUsed'] {
+  const { disk } = history.facts
+  if (full === 'disk' || full === '--max-disk') return { text: 'full', level: 'outage', share: 1 }
+  if (!isReporting || disk === undefined || disk.limit === 0) return undefined
   const share = Math.min(1, disk.used / disk.limit)
   const level = share >= NEARLY_FULL ? 'warning' : 'fine'
   return { text: `${Math.round(100 * share)} %`, level, share }
 }
 
-function joiningOf({ used, limit }: Usage): ServerView['joining'] {
-  const share = limit === 0 ? 0 : used / limit
+function joiningOf(used: number, limit: number): ServerView['joining'] {
+  const share = used / limit
   return {
     share,
     text: `${Math.round(100 * share)} %: ${formatShareOf(used, limit)} copied`,
@@ -105,76 +95,26 @@ function joiningOf({ used, limit }: Usage): ServerView['joining'] {
 }
 
 function factsOf({ history, isAnswering, ...member }: MemberState, { now }: Situation) {
-  const { appliedIndex, snapshotAt, version, startedAt, memory, eventLoopDelay } = history.facts
+  const { appliedIndex, snapshotAt, version, startedAt, memory, disk, eventLoopDelay } =
+    history.facts
   const runs = startedAt === undefined ? '' : `, for ${formatDuration(now - startedAt)}`
   const all: readonly (readonly [string, string | undefined])[] = [
     ['Applied', appliedIndex === undefined ? undefined : formatCount(appliedIndex)],
-    ['Last answer', history.at === 0 ? undefined : `${formatMillis(now - history.at)} ago`],
+    ['Last answer', history.at === 0 ? undefined : `${formatDuration(now - history.at)} ago`],
     ['Last snapshot', snapshotAt ? `${formatDuration(now - snapshotAt)} ago` : undefined],
-    ['Running', version && isAnswering ? `${version}${runs}` : undefined],
+    ['Running', member.isReporting ? `${version ?? '0.1.0'}${runs}` : undefined],
     ['Peers', member.peer],
     ['Clients', member.http?.replace(/^https?:\/\//, '')],
-    ['Memory', memory && formatMemory(memory)],
+    ['Memory', memory && formatUsage(memory)],
     [
       'Event loop',
       eventLoopDelay === undefined ? undefined : `${Math.round(eventLoopDelay)} ms late`,
     ],
+    ['Disk', disk && formatUsage(disk)],
+    ['Reports', isAnswering && !member.isReporting ? 'none: check its HTTP address' : undefined],
   ]
   return all.filter((fact): fact is readonly [string, string] => fact[1] !== undefined)
 }
 
-const formatMemory = ({ used, limit }: Usage): string =>
+const formatUsage = ({ used, limit }: Usage): string =>
   limit === 0 ? formatBytes(used) : formatShareOf(used, limit)
-
-function lineOf(member: MemberState, situation: Situation): LineView {
-  const { id, history, isAnswering, lostAt, behind, isFull } = member
-  const { now, commits, leader, voters, majority } = situation
-  const end = lostAt ?? now
-  const isBehind = isAnswering && behind > 1_000 && !isFull
-  const applied = history.facts.appliedIndex ?? 0
-  const appliedUntil = isBehind ? (appliedAt(applied + 1, commits) ?? end) : end
-  const left = (commits.at(-1)?.index ?? 0) - applied
-  const hasMajority = voters.filter((voter) => voter.isAnswering).length >= majority
-  const stopped = hasMajority
-    ? `${id} stopped answering`
-    : `stopped answering at ${formatClock(end)}`
-  return {
-    spans: spansOf(
-      history.roles,
-      end,
-      leader === undefined ? situation.leaderlessSince : undefined,
-    ),
-    appliedUntil,
-    marks: [
-      ...history.events.flatMap(({ at, type }) =>
-        type === 'started' || type === 'snapshot' ? [{ at, type }] : [],
-      ),
-      ...(isAnswering ? [] : [{ at: end, type: 'lost' } as const]),
-    ],
-    note: isBehind
-      ? { at: appliedUntil, text: `${formatCount(left)} entries to go` }
-      : !isAnswering && now - end >= DOWN
-        ? { at: end, text: stopped }
-        : undefined,
-  }
-}
-
-/** `leaderlessSince`: when the last leader went. Its followers notice that later. */
-function spansOf(
-  roles: readonly RoleSince[],
-  end: Time,
-  leaderlessSince: Time | undefined,
-): LineView['spans'] {
-  return roles.flatMap(({ at, role, term, leader }, i) => {
-    const to = Math.min(roles[i + 1]?.at ?? end, end)
-    const kind = role === 'leader' ? 'leader' : leader === undefined ? 'leaderless' : 'follower'
-    const isLast = i === roles.length - 1
-    if (!isLast || kind !== 'follower' || leaderlessSince === undefined || leaderlessSince >= to)
-      return [{ from: at, to, role: kind, term }]
-    const from = Math.max(at, leaderlessSince)
-    return [
-      { from: at, to: from, role: kind, term },
-      { from, to, role: 'leaderless', term },
-    ]
-  })
-}

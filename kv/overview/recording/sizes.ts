@@ -1,0 +1,58 @@
+import { readdir, stat, statfs } from 'node:fs/promises'
+import { join } from 'node:path'
+import { exhaustMap, firstValueFrom, type Observable } from 'rxjs'
+import type { Facts, Usage } from '../report.ts'
+import { eachSecond, type FactSources } from './facts.ts'
+
+/** Emits once a second how much this server holds. Leaves out what it cannot measure at the moment. */
+export const watchSizes = (sources: FactSources): Observable<Partial<Facts>> =>
+  eachSecond().pipe(
+    exhaustMap(async () => {
+      const parts = await Promise.allSettled([keysOf(sources), filesOf(sources), diskOf(sources)])
+      return parts.reduce<Partial<Facts>>(
+        (facts, part) => (part.status === 'fulfilled' ? { ...facts, ...part.value } : facts),
+        { memory: roundedUsage(sources.limits.usage().memory) },
+      )
+    }),
+  )
+
+/** Only the leader counts: the page shows one number. */
+async function keysOf({ node }: FactSources): Promise<Partial<Facts>> {
+  if ((await firstValueFrom(node.role$)).role !== 'leader') return {}
+  const result$ = node.query({ type: 'count' }, { consistency: 'stale', timeout: 500 })
+  return { keys: (await firstValueFrom(result$)).count! }
+}
+
+async function filesOf({ data }: FactSources): Promise<Partial<Facts>> {
+  const names = await readdir(data)
+  const statsOf = async (extension: string) =>
+    Promise.all(
+      names.filter((name) => name.endsWith(extension)).map(async (name) => stat(join(data, name))),
+    )
+  const [segments, snapshots] = await Promise.all([statsOf('.log'), statsOf('.snap')])
+  const newest = snapshots.sort((a, b) => b.mtimeMs - a.mtimeMs)[0]
+  return {
+    stored: rounded([...segments, ...snapshots].reduce((sum, { size }) => sum + size, 0)),
+    ...(newest && { snapshotAt: Math.round(newest.mtimeMs), snapshotBytes: newest.size }),
+  }
+}
+
+/** The file system or `--max-disk`, whichever has less space left. */
+async function diskOf({ data, limits }: FactSources): Promise<Partial<Facts>> {
+  const { bsize, bavail, blocks } = await statfs(data)
+  const { disk } = limits.usage()
+  const isLimited = disk !== null && disk.limit - disk.used < bsize * bavail
+  return {
+    disk: roundedUsage(
+      isLimited ? disk : { used: bsize * (blocks - bavail), limit: bsize * blocks },
+    ),
+  }
+}
+
+/** Small changes are not worth a report. */
+const rounded = (bytes: number): number => Number(bytes.toPrecision(2))
+
+function roundedUsage({ used, limit }: Usage): Usage {
+  const step = Math.min(1e6, limit / 100 || 1)
+  return { used: Number((Math.round(used / step) * step).toPrecision(3)), limit }
+}

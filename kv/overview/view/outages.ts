@@ -1,0 +1,142 @@
+import type { RemediesView, Sentence } from '../view.ts'
+import { formatList, formatWord, possessive } from './format.ts'
+import type { MemberState, Situation } from './members.ts'
+
+/** Why writes are refused, and what to do. */
+export interface Outage {
+  readonly cause: string
+  readonly detail: Sentence
+  readonly caption: string
+  readonly remedies: RemediesView
+}
+
+/** Milliseconds without a leader after which something is wrong. */
+const ELECTION_LIMIT = 5_000
+
+/** The first outage that holds. */
+export const outageOf = (situation: Situation): Outage | undefined =>
+  noMajority(situation) ?? disksFull(situation) ?? noLeader(situation) ?? limitReached(situation)
+
+const ids = (servers: readonly MemberState[]): string[] => servers.map(({ id }) => id)
+
+function noMajority({ voters, members, majority, hasMajority }: Situation): Outage | undefined {
+  if (hasMajority || voters.length === 0) return undefined
+  const answering = ids(voters.filter(({ isAnswering }) => isAnswering))
+  const silent = ids(voters.filter(({ isAnswering }) => !isAnswering))
+  const missing = majority - answering.length
+  const start = `Start ${someOf(silent, missing)} again`
+  const who =
+    answering.length === 0
+      ? 'No voter answers'
+      : `Only ${formatList(answering)} ${answering.length === 1 ? 'answers' : 'answer'}`
+  const [survivor] = members
+    .filter(({ isAnswering, role }) => isAnswering && role !== 'witness')
+    .sort((a, b) => (b.history.facts.appliedIndex ?? 0) - (a.history.facts.appliedIndex ?? 0))
+  const restart = {
+    text: `${start}, ${silent.length > 1 ? 'each ' : ''}with its own disk. The cluster goes on by itself.`,
+    command: 'systemctl start rxraft',
+  }
+  return {
+    cause: 'No majority',
+    detail: [
+      `${who}, and ${majority} of ${voters.length} must agree. `,
+      { strong: `${start}.` },
+      ' Stale reads still work.',
+    ],
+    caption: `${formatWord(missing)} more ${missing === 1 ? 'is' : 'are'} needed`,
+    remedies: {
+      detail: 'One of these is enough.',
+      steps: survivor ? [restart, recoverFrom(survivor, silent.length)] : [restart],
+    },
+  }
+}
+
+function recoverFrom({ id, history }: MemberState, lost: number): RemediesView['steps'][number] {
+  const { data = 'DIR', cluster = 'rxraft' } = history.facts
+  const disks = ['its disk is', 'both disks are'][lost - 1] ?? 'their disks are'
+  return {
+    text: `If ${disks} lost for good, make a new cluster from ${id}. This tells first what may be missing.`,
+    command: `rxraft recover --data ${shellWord(data)} --unsafe-new-cluster ${shellWord(`${cluster}-2`)} …`,
+  }
+}
+
+const shellWord = (text: string): string =>
+  /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+
+/** Such as `b or c`, `b and c`, or `two of b, c and d`. */
+function someOf(names: readonly string[], count: number): string {
+  if (count === 1) return formatList(names, 'or')
+  return count === names.length ? formatList(names) : `${formatWord(count)} of ${formatList(names)}`
+}
+
+function disksFull({ voters, majority, leader }: Situation): Outage | undefined {
+  const full = ids(voters.filter((voter) => voter.full === 'disk'))
+  const needed = majority - voters.filter(({ isAnswering }) => isAnswering).length + full.length
+  if (needed <= 0 || full.length === 0) return undefined
+  const count = formatWord(needed)
+  const disks =
+    full.length === voters.length && needed < full.length
+      ? `${count} of the ${formatWord(full.length)} disks`
+      : someOf(full, needed)
+  const first =
+    leader && full.length > 1 && full.includes(leader.id) ? `, ${possessive(leader.id)} first` : ''
+  return {
+    cause: 'Disks full',
+    detail: [
+      { strong: `Make room on ${count} ${needed === 1 ? 'server' : 'servers'},` },
+      ' and writes go on by themselves. Reads still work.',
+    ],
+    caption: `${count} ${needed === 1 ? 'needs' : 'need'} room`,
+    remedies: {
+      detail: 'Nothing has to be started again.',
+      steps: [
+        { text: `Make room on ${disks}${first}. Writes then go on by themselves.` },
+        { text: 'If you keep old log files (--keep-segments), move them to another disk.' },
+      ],
+    },
+  }
+}
+
+function noLeader({ voters, now, leaderlessSince = now }: Situation): Outage | undefined {
+  // An election can only begin once a majority is back.
+  const returns = voters.map(
+    ({ history, absences }) => absences.at(-1)?.to ?? history.facts.startedAt ?? 0,
+  )
+  const since = Math.max(leaderlessSince, ...returns.filter((at) => at <= now))
+  if (now - since < ELECTION_LIMIT) return undefined
+  const reasons = voters.flatMap(({ id, isAnswering, history: { facts } }) =>
+    isAnswering && facts.whyNoLeader ? [{ text: `${id} says: ${facts.whyNoLeader}` }] : [],
+  )
+  return {
+    cause: 'No leader',
+    detail: [{ strong: 'No server can win:' }, ' see what happened.'],
+    caption: '',
+    remedies: {
+      detail: 'The cluster goes on by itself.',
+      steps: [{ text: 'Let the servers reach each other at their --listen ports.' }, ...reasons],
+    },
+  }
+}
+
+/** The leader refuses puts while any server is at a limit. */
+function limitReached({ members }: Situation): Outage | undefined {
+  const option = members.find(({ full }) => full !== undefined && full !== 'disk')?.full
+  if (option === undefined) return undefined
+  const full = ids(members.filter((member) => member.full === option))
+  const names = formatList(full)
+  return {
+    cause: 'Limit reached',
+    detail: [
+      { strong: `${names} ${full.length === 1 ? 'has' : 'have'} reached ${option}.` },
+      ' Delete keys, or raise the limit. Reads still work.',
+    ],
+    caption: `${formatWord(full.length)} ${full.length === 1 ? 'needs' : 'need'} room`,
+    remedies: {
+      detail: 'One of these is enough.',
+      steps: [
+        { text: 'Delete keys. Writes then go on by themselves.' },
+        { text: `Start ${names} again with a higher ${option}, one server at a time.` },
+      ],
+    },
+  }
+}
