@@ -23,7 +23,11 @@ export async function pageFiles(): Promise<Files> {
     jsx: 'automatic',
     jsxImportSource: 'preact',
     loader: { '.woff2': 'file' },
-    // Ignore the paths of tsconfig.json. The page uses only types of this project.
+    // The build of RxJS with classes is smaller.
+    conditions: ['es2015'],
+    charset: 'utf8',
+    alias: { 'rxraft/metrics': './operators/metrics/spareServers.ts' },
+    // Ignore the paths of tsconfig.json. The page uses nothing else of the library.
     tsconfigRaw: {},
   })
   const contents = new Map<string, string | Uint8Array>(
@@ -49,6 +53,7 @@ function documentOf(names: readonly string[]): string {
 ${linksTo('.woff2', (path) => `<link rel="preload" href="${path}" as="font" type="font/woff2" crossorigin>`)}
 ${linksTo('.css', (path) => `<link rel="stylesheet" href="${path}">`)}
 ${linksTo('.js', (path) => `<script type="module" src="${path}"></script>`)}
+<noscript>The dashboard needs JavaScript.</noscript>
 <div id="page"></div>
 `
 }

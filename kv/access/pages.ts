@@ -5,6 +5,8 @@ import { isIP } from 'node:net'
 export interface PageRules {
   /** Allowed origins, besides pages from this server. */
   readonly origins: readonly string[]
+  /** Whether another member has served the page. Its dashboard turns here when it fails. */
+  readonly isMemberPage?: (origin: string) => boolean
   /**
    * Whether a host name belongs to this server. Not called for names that only a private network
    * can have.
@@ -27,6 +29,7 @@ export function pageFault({ headers, isNear }: PageRequest, rules: PageRules): s
   const { origin, host = '' } = headers
   const site = headers['sec-fetch-site']
   if (origin !== undefined && rules.origins.includes(origin)) return undefined
+  if (origin !== undefined && rules.isMemberPage?.(origin)) return undefined
   // Pages cannot set this header. It is right even if a proxy has changed `Host`.
   if (site === 'same-origin') return undefined
   if (site === 'cross-site') return 'it comes from a page of another web site'

@@ -1,5 +1,6 @@
 import { STATUS_CODES, type IncomingMessage, type Server } from 'node:http'
 import type { Duplex } from 'node:stream'
+import { shareWithPage } from '../access/memberPages.ts'
 import { Admission } from './admission.ts'
 import { connectionEvent, httpServer } from './httpServer.ts'
 import { problem, send } from './replies.ts'
@@ -16,6 +17,9 @@ export function createApiServer(service: ApiServices): Server {
   server.on('request', (request, response) => {
     const refusal = request.url === HEALTH ? undefined : admission.refusalOf(request.socket)
     if (refusal !== undefined) return send(response, refusal)
+    const { origin } = request.headers
+    if (origin !== undefined && service.isMemberPage?.(origin) && shareWithPage(request, response))
+      return
     respond(service, request, response)
       .then((reply) => reply && send(response, reply))
       .catch(() => response.destroy())

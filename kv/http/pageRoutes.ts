@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { extname } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { memberAddressesOf } from '../addresses.ts'
+import { originsOf } from '../access/memberPages.ts'
 import { currentStatus } from './currentStatus.ts'
 import { refuse, type HttpReply } from './replies.ts'
 import type { ApiServices } from './service.ts'
@@ -31,7 +31,7 @@ const files = new Map<string, Uint8Array>()
 export function page({ node }: ApiServices, { request }: RequestContext): HttpReply {
   return reply(request, 'index.html', {
     'content-type': 'text/html; charset=utf-8',
-    'content-security-policy': policyFor(originsOf(node)),
+    'content-security-policy': policyFor(originsOf(currentStatus(node).members).filter(fitsPolicy)),
     'referrer-policy': 'no-referrer',
     'x-content-type-options': 'nosniff',
   })
@@ -39,6 +39,7 @@ export function page({ node }: ApiServices, { request }: RequestContext): HttpRe
 
 /** Responds with a file of the dashboard. */
 export function pageFile(_service: ApiServices, { request, rest }: RequestContext): HttpReply {
+  if (rest === '') return { status: 308, headers: { location: `..${PAGE_PATH}` }, body: '' }
   return reply(request, rest, {
     'content-type': TYPES.get(extname(rest)) ?? 'application/octet-stream',
     'cache-control': FOREVER,
@@ -98,11 +99,5 @@ const policyFor = (origins: readonly string[]): string =>
     "frame-ancestors 'none'",
   ].join('; ')
 
-/** HTTP origins of the members. */
-function originsOf(node: ApiServices['node']): string[] {
-  const { members } = currentStatus(node)
-  return Object.keys(members.addresses).flatMap((id) => {
-    const http = memberAddressesOf(members, id)?.http
-    return http === undefined || !URL.canParse(http) ? [] : [new URL(http).origin]
-  })
-}
+/** A policy cannot name other hosts, such as IPv6 addresses. */
+const fitsPolicy = (origin: string): boolean => /^https?:\/\/[a-z\d.-]+(:\d+)?$/.test(origin)

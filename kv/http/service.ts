@@ -46,6 +46,8 @@ export interface ApiServices {
   readonly changes: ChangeBuffer
   /** The last 15 minutes of this server, and of all servers. Default: `/overview` is unknown. */
   readonly overview?: OverviewStreams
+  /** Whether a member serves the pages of this origin. They may read responses. */
+  readonly isMemberPage?: (origin: string) => boolean
   readonly clock: Pick<LogClock, 'now'>
   /** Memory and disk space. Default: no limits. */
   readonly limits?: Pick<Limits, 'usage' | 'refusal'>

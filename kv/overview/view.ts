@@ -141,7 +141,7 @@ export interface LeaderChangeView {
   readonly at: Time
   readonly term: Term
   readonly leader: NodeId
-  /** Servers that voted for the leader. Empty after a transfer. */
+  /** Servers that voted for the leader. */
   readonly voters: readonly NodeId[]
   /** Such as `c leads in term 13, elected in 231 ms`. */
   readonly text: string

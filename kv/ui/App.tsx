@@ -1,6 +1,7 @@
 import type { ClusterView } from '../overview/view.ts'
 import { AddServer } from './acts/AddServer.tsx'
 import { ServerActs } from './acts/ServerActs.tsx'
+import { Announcer } from './Announcer.tsx'
 import { ClusterPage } from './cluster/ClusterPage.tsx'
 import type { ClusterConnection } from './connection/connect.ts'
 import { Refused } from './connection/refused.ts'
@@ -38,6 +39,7 @@ export function App({ connection, view, visitor = LOOKING }: AppProps) {
   return (
     <>
       <TopBar route={route} view={view} visitor={visitor} signOut={signOut} />
+      <Announcer health={view.health} />
       {route === 'keys' ? (
         <KeysPage {...props} />
       ) : (

@@ -31,7 +31,7 @@ export function TopBar({ route, view, visitor, signOut }: TopBarProps) {
         {link('cluster', 'Cluster')}
         {link('keys', 'Keys')}
       </nav>
-      {view && visitor && (
+      {view?.isStale === false && visitor && (
         <span class="second">
           Served by {view.servedBy}. {RIGHTS[visitor.role]}
         </span>

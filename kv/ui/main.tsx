@@ -1,6 +1,6 @@
 import { render } from 'preact'
-import { auditTime, map, startWith, switchMap, timer } from 'rxjs'
-import { NOTHING_KNOWN } from '../overview/overview.ts'
+import { auditTime, filter, map, startWith, switchMap, timer } from 'rxjs'
+import { historyOf, NOTHING_KNOWN } from '../overview/overview.ts'
 import type { ClusterView } from '../overview/view.ts'
 import { viewOf } from '../overview/viewOf.ts'
 import { App } from './App.tsx'
@@ -38,6 +38,7 @@ connection.visitor$.subscribe((next) => {
 })
 connection.overview$
   .pipe(
+    filter((overview) => historyOf(overview, overview.by).facts.members !== undefined),
     auditTime(TOGETHER),
     startWith(NOTHING_KNOWN),
     switchMap((overview) =>
@@ -52,4 +53,11 @@ connection.overview$
   })
 document.addEventListener('visibilitychange', draw)
 addEventListener('hashchange', draw)
+addEventListener('resize', draw)
+addEventListener('keydown', (event) => {
+  const isTyping = (event.target as Element).closest('input, textarea, dialog') !== null
+  if (event.key !== '/' || isTyping || location.hash.startsWith('#keys')) return
+  event.preventDefault()
+  location.hash = 'keys'
+})
 draw()

@@ -20,7 +20,7 @@ export function showInTab(view: ClusterView): void {
   }
   document.documentElement.style.setProperty(
     '--accent',
-    leader ? termColors(view)(leader.term) : '',
+    leader && !view.isStale ? termColors(view)(leader.term) : '',
   )
 }
 

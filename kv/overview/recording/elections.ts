@@ -49,7 +49,7 @@ function afterStep(tracked: Tracked, step: Step, now: () => number): Tracked {
         at,
         term,
         took: at - (campaign?.at ?? at),
-        votes: from === undefined ? votesOf(campaign, events, config.id) : [],
+        votes: votesOf(campaign, events, config.id),
         ...(from !== undefined && { from }),
       }
       return { ...IDLE, isLeader: true, change: { events: [event], campaign: null } }

@@ -1,27 +1,34 @@
-import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { ClusterView, ServerView } from '../../overview/view.ts'
+import { Band } from './Band.tsx'
+import { Events } from './Events.tsx'
+import { Legend } from './Legend.tsx'
+import { Stream, type StreamProps } from './Stream.tsx'
+import { Why } from './Why.tsx'
 
-interface ClusterPageProps {
-  readonly view: ClusterView
-  readonly actsOn: (server: ServerView) => ComponentChildren
-  readonly addServer: ComponentChildren
-}
-
-export function ClusterPage({ view, actsOn, addServer }: ClusterPageProps) {
-  const [opened, open] = useState('')
+export function ClusterPage(props: StreamProps) {
+  const { view } = props
+  const [hasLegend, setLegend] = useState(false)
   return (
-    <main class="content">
-      <h1>{view.health.headline}</h1>
-      {view.servers.map((server) => (
-        <div key={server.id}>
-          <button onClick={() => open(server.id)} aria-expanded={opened === server.id}>
-            Details of {server.id}
-          </button>
-          {opened === server.id && actsOn(server)}
+    <main class={view.isStale ? 'cluster stale' : 'cluster'}>
+      <Band health={view.health} />
+      {view.servers.length > 0 && (
+        <div class="content">
+          <Stream {...props} />
+          <div class="panels">
+            <Why view={view} />
+            <Events view={view} />
+          </div>
+          <footer>
+            {view.totals.map((total) => (
+              <small>{total}</small>
+            ))}
+            <button class="link" aria-expanded={hasLegend} onClick={() => setLegend(!hasLegend)}>
+              How to read this page
+            </button>
+          </footer>
+          {hasLegend && <Legend />}
         </div>
-      ))}
-      {addServer}
+      )}
     </main>
   )
 }
