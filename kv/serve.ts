@@ -7,6 +7,7 @@ import { tcp } from 'rxraft/transport/tcp'
 import type { Credentials } from './access/credentials.ts'
 import { credentialsOf, createHttpSecurity, type HttpSecurity } from './access/httpSecurity.ts'
 import { createGuard } from './access/guard.ts'
+import { memberPages } from './access/memberPages.ts'
 import { pageRules } from './access/ownNames.ts'
 import { revokeRequests } from './access/revocation.ts'
 import {
@@ -112,7 +113,10 @@ function run(options: ServeOptions, peers: Peers): Observable<LogLine> {
     const complete = (): void => subscriber.complete()
     const security = createHttpSecurity(options, next)
     const { credentials } = security
-    const overview = createOverview(node, options, credentials)
+    const overview = createOverview(
+      { ...options, node, limits, metrics$: monitor.metrics$ },
+      credentials,
+    )
     subscriber.add(overview.start())
     const server = createApi(
       { node, monitor, contacts, changes, clock, overview, limits },
@@ -163,7 +167,8 @@ function createApi(
 ): Server {
   const { node } = parts
   const { cluster, data, http, maxValueBytes, maxDescriptors } = options
-  const guard = createGuard(identify, pageRules(node, options))
+  const isMemberPage = memberPages(node)
+  const guard = createGuard(identify, { ...pageRules(node, options), isMemberPage })
   const mayConnect = clientDescriptors({
     report: (message) => report(logLine('accept-failed', message)),
     ...(maxDescriptors !== undefined && { maxDescriptors }),
@@ -175,6 +180,7 @@ function createApi(
     cluster,
     data,
     guard,
+    isMemberPage,
     maxValueBytes,
     mayConnect,
     place: ownAddresses(options),

@@ -13,7 +13,7 @@ interface TopBarProps {
 
 const RIGHTS: Readonly<Record<Visitor['role'], string>> = {
   admin: 'You are an admin.',
-  write: 'You may change keys.',
+  write: 'You may look, not change.',
   read: 'You may look, not change.',
 }
 

@@ -13,7 +13,16 @@ import type { Facts, ServerEvent, Time } from '../report.ts'
 const CONTACT_CODES = ['peer-connected', 'peer-disconnected', 'bad-frame']
 
 /** Notices that are routine, or that other events already tell. */
-const SILENT_CODES = ['listening', 'peer-unreachable']
+const SILENT_CODES = [
+  'listening',
+  'peer-unreachable',
+  'no-space',
+  'space-again',
+  'leader-known',
+  'cluster-bootstrapped',
+  'cluster-identified',
+  'cluster-joined',
+]
 
 /** Milliseconds in which a notice with the same code is not recorded again. */
 const REPEAT_INTERVAL = 60_000

@@ -33,7 +33,11 @@ function withVoters(voters: readonly MarbleView[]): Afterwards {
   const majority = Math.floor(voters.length / 2) + 1
   const isComplete = sorted[majority - 1]?.isGood ?? false
   const spareServers = spareServersOf(
-    voters.map(({ isGood, isWitness }) => ({ isGood, role: isWitness ? 'witness' : 'voter' })),
+    voters.map(({ id, isGood, isWitness }) => ({
+      id,
+      isGood,
+      role: isWitness ? 'witness' : 'voter',
+    })),
   )
   const count = formatWord(spareServers)
   const spare = spareServers > 1 ? `are ${count} servers` : `is ${count} server`

@@ -16,11 +16,11 @@ export function CommitsLane({
   const { election } = view
   const asking = election && (
     <text
-      class="change"
+      class="new-leader"
       x={scale.width + 8}
       y="-45"
       text-anchor="end"
-      color={scale.colorOf(election.term)}
+      style={{ color: scale.colorOf(election.term) }}
     >
       {election.text}
     </text>
@@ -42,7 +42,7 @@ function bars({ bars: all, x, width, colorOf }: Scale) {
         key={at}
         class="drops"
         d={`M${x(at)} ${-half}V${half}`}
-        color={colorOf(term)}
+        style={{ color: colorOf(term) }}
         stroke-width={width < 700 ? 7 : 8.2}
       />
     )
@@ -58,7 +58,7 @@ function marbles({ bars: all, x, width, colorOf }: Scale) {
     const row = takenUntil.findIndex((end) => end < middle - half)
     if (row >= 0) takenUntil[row] = middle + half + 12
     return (
-      <g key={`${at} ${key}`} class="drops" color={colorOf(term)}>
+      <g key={`${at} ${key}`} class="drops" style={{ color: colorOf(term) }}>
         <path d={`M${x(at)} 0h0`} stroke-width="18" />
         {row >= 0 && (
           <text class="commit-key" x={middle} y={row === 0 ? 30 : -18}>
@@ -82,11 +82,11 @@ function changes({ changesOfLeader, election }: ClusterView, { x, start, width, 
       const fits = left + widthOf(text) < takenFrom
       if (fits) takenFrom = left
       return (
-        <g color={colorOf(term)}>
+        <g style={{ color: colorOf(term) }}>
           <path class="votes" d={`M${x(at)}-39V50`} />
           {fits && (
             <text
-              class="change"
+              class="new-leader"
               x={x(at) + (isFlipped ? -8 : 8)}
               y="-43"
               text-anchor={isFlipped ? 'end' : 'start'}

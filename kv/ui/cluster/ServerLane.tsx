@@ -63,7 +63,7 @@ function span(
   // Begin outside at a whole dot, so that a dotted line does not jump at each view.
   const left = from > start ? x(from) : (((from - start) / period) * width) % DOT_DISTANCE
   return (
-    <g key={from} class={now - from < GLIDE ? 'spreads' : ''} color={colorOf(term)}>
+    <g key={from} class={now - from < GLIDE ? 'spreads' : ''} style={{ color: colorOf(term) }}>
       {line(kind, left, x(until < now ? until : now + GLIDE))}
       {dots(dot, xs.slice(0, -1))}
       <g key={own.at(-1)?.at} class="drops">
@@ -98,7 +98,7 @@ function votes({ view: { changesOfLeader, servers }, server, scale }: ServerLane
       const last = servers.findLastIndex(({ id }) => id === leader || voters.includes(id))
       const x = scale.x(at)
       return (
-        <g color={scale.colorOf(term)}>
+        <g style={{ color: scale.colorOf(term) }}>
           {row <= last && (
             <path class="votes" d={`M${x} ${-HALF_ROW}V${row < last ? HALF_ROW : 0}`} />
           )}
@@ -119,7 +119,14 @@ function asking({ view: { election, servers }, server, scale }: ServerLaneProps)
   ]
   if (election === undefined || row < first || row > last) return undefined
   const d = `M${scale.width} ${row > first ? -HALF_ROW : 0}V${row < last ? HALF_ROW : 0}`
-  return <path class="votes" d={d} stroke-dasharray="3 5" color={scale.colorOf(election.term)} />
+  return (
+    <path
+      class="votes"
+      d={d}
+      stroke-dasharray="3 5"
+      style={{ color: scale.colorOf(election.term) }}
+    />
+  )
 }
 
 /** Stands right of the line's end, or left of it and above if it would leave the stream. */

@@ -12,7 +12,7 @@ const MARKS = {
 } as const
 
 export const mark = (type: keyof typeof MARKS, x: number, color?: string) => (
-  <path class={`mark-${type}`} d={`M${x} 0${MARKS[type]}`} color={color} />
+  <path class={`mark-${type}`} d={`M${x} 0${MARKS[type]}`} style={{ color }} />
 )
 
 export type LineKind = 'leader' | 'follower' | 'leaderless' | 'witness' | 'learner' | 'lacking'
@@ -32,7 +32,7 @@ export const dots = (kind: 'hole' | 'second' | 'single', xs: readonly number[]) 
 const RADII = { leader: 10, follower: 6.5, voter: 5, witness: 6.5, candidate: 8 } as const
 
 export const head = (kind: keyof typeof RADII, x: number, color?: string) => (
-  <circle class={`head-${kind}`} cx={x} r={RADII[kind]} color={color} />
+  <circle class={`head-${kind}`} cx={x} r={RADII[kind]} style={{ color }} />
 )
 
 /** How much of a snapshot a server has copied. */

@@ -62,7 +62,7 @@ describe('the first sentence about a cluster', () => {
   })
 
   it('disks full', () => {
-    const story = new Story().led('b', 12, 3 * DAY, { isDiskFull: true })
+    const story = new Story().led('b', 12, 3 * DAY, { full: 'disk' })
     expect(bandOf(story.view())).toEqual([
       'outage',
       'Disks full. Writes are refused.',

@@ -46,7 +46,7 @@ export class Story {
       const role = id === leader ? 'leader' : 'follower'
       this.report(id, {
         since: at,
-        facts: { cluster: 'shop', members: this.ids, commitIndex: 7, appliedIndex: 7, ...more },
+        facts: { cluster: 'shop', members: this.ids, startedAt: at, appliedIndex: 7, ...more },
         roles: [{ at, role, term, leader }],
       })
     }

@@ -1,0 +1,18 @@
+// Runs `rxraft serve` on a disk that is full or slow while the file DATA.full or DATA.slow exists.
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import { argv } from 'node:process'
+import { setTimeout } from 'node:timers'
+
+const data = argv[argv.indexOf('--data') + 1]
+const { write } = fs
+
+fs.write = (...args) => {
+  if (fs.existsSync(`${data}.full`)) {
+    setTimeout(args.at(-1), 0, Object.assign(new Error('no space left'), { code: 'ENOSPC' }))
+  } else if (fs.existsSync(`${data}.slow`)) setTimeout(write, 2_500, ...args)
+  else write(...args)
+}
+syncBuiltinESMExports()
+
+await import(import.meta.resolve('../../../dist/kv/cli.js'))
