@@ -76,6 +76,7 @@ export class Recording {
     const { since: at } = this.#history
     this.#add({
       facts: { cluster, data, version: VERSION, startedAt: at },
+      roles: [{ at, role: 'follower', term: 0, leader: undefined }],
       events: [{ type: 'started', at, version: VERSION }],
     })
     const step$ = node.trace$.pipe(

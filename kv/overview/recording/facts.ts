@@ -51,11 +51,13 @@ export function watchFacts(
   step$: Observable<Step>,
   notice$: Observable<Notice>,
 ): Observable<Partial<Facts>> {
-  let step: Step
+  // There is no step while the server loads its log.
+  let step: Step | undefined
   const peers = new Peers()
   const changed$ = step$.pipe(
     tap((next) => (step = next)),
     distinctUntilChanged(isAlike),
+    startWith(undefined),
   )
   const contact$ = notice$.pipe(
     filter(isContactNotice),
@@ -78,7 +80,9 @@ export function watchFacts(
         isCaughtUp,
         whyNoLeader: whyLeaderless(status, (id) => peers.connected.has(id)) ?? null,
         full: shortageOf(step, limits),
-        peers: listed.flatMap(({ id }) => (id === node.id ? [] : peers.factsOf(id, step, latest))),
+        peers: listed.flatMap(({ id }) =>
+          id === node.id || !step ? [] : peers.factsOf(id, step, latest),
+        ),
       }
     }),
   )
@@ -91,8 +95,8 @@ const isAlike = ({ state: a }: Step, { state: b }: Step): boolean =>
   a.isFull === b.isFull &&
   a.catchUp === b.catchUp
 
-function shortageOf({ state }: Step, limits: FactSources['limits']): Shortage | null {
-  if (state.disk.isFull) return 'disk'
+function shortageOf(step: Step | undefined, limits: FactSources['limits']): Shortage | null {
+  if (step?.state.disk.isFull) return 'disk'
   const { memory, disk } = limits.usage()
   if (disk?.isFull) return '--max-disk'
   return memory.isFull ? '--max-memory' : null
@@ -103,6 +107,7 @@ class Peers {
   readonly connected = new Set<NodeId>()
   /** When each server last had nothing of a snapshot. */
   readonly #copiesSince = new Map<NodeId, number>()
+  #leading = { term: 0, since: 0 }
 
   onNotice({ code, peer }: Notice): void {
     if (code === 'peer-connected') this.connected.add(peer!)
@@ -110,7 +115,7 @@ class Peers {
   }
 
   factsOf(id: NodeId, { at, state }: Step, metrics: Metrics | undefined): PeerFacts {
-    const { role, config, log } = state
+    const { role, config, commitIndex, term } = state
     const isConnected = this.connected.has(id)
     const progress = role.type === 'leader' ? role.progress.find((it) => it.id === id) : undefined
     if (progress === undefined) return { id, isAnswering: isConnected }
@@ -118,9 +123,13 @@ class Peers {
     if (bytes === 0) this.#copiesSince.set(id, at)
     const took = Math.round(at - (this.#copiesSince.get(id) ?? at))
     const behind = Math.round(metrics?.peers.find((it) => it.id === id)?.behind ?? 0)
-    // The metrics are up to a second old.
+    if (this.#leading.term !== term) this.#leading = { term, since: at }
+    // A new leader does not know yet what the others have, and its metrics are up to a second old.
+    const isNewLeader = at - this.#leading.since < 2 * REPORT_INTERVAL
     const isInStep =
-      progress.match >= log.lastIndex || isGood({ isAnswering: true, behind, isFull: false })
+      isNewLeader ||
+      progress.match >= commitIndex ||
+      isGood({ isAnswering: true, behind, isFull: false })
     const timeout = Math.max(CONTACT_TIMEOUT, config.electionTimeoutMax)
     return {
       id,

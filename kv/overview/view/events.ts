@@ -8,6 +8,9 @@ import type { MemberState, Situation } from './members.ts'
 /** Milliseconds in which several servers report the same thing, or start together. */
 const TOGETHER = 3_000
 
+/** Events that several servers report. */
+const SHARED = ['started', 'peerLost', 'peerFound', 'joined', 'changed', 'removed']
+
 const isNear = (a: Time, b: Time): boolean => Math.abs(a - b) < TOGETHER
 
 /** What happened, newest first. */
@@ -36,7 +39,8 @@ export function eventsOf(
     })
   }
   const lastAt = new Map<string, Time>()
-  const isFirst = ({ at, text }: EventView): boolean => {
+  const isFirst = ({ at, name, text }: EventView): boolean => {
+    if (!SHARED.includes(name)) return true
     const key = JSON.stringify(text)
     const isRepeated = isNear(at, lastAt.get(key) ?? -Infinity)
     if (!isRepeated) lastAt.set(key, at)

@@ -56,7 +56,7 @@ function marbles({ bars: all, x, width, colorOf }: Scale) {
     const half = (key.length * CHARACTER_WIDTH) / 2
     const middle = Math.min(x(at), width + 4 - half)
     const row = takenUntil.findIndex((end) => end < middle - half)
-    if (row >= 0) takenUntil[row] = middle + half + 12
+    if (row >= 0) takenUntil[row] = middle + half + 8
     return (
       <g key={`${at} ${key}`} class="drops" style={{ color: colorOf(term) }}>
         <path d={`M${x(at)} 0h0`} stroke-width="18" />

@@ -1,5 +1,5 @@
 import type { ClusterView, LineView, ServerView } from '../../overview/view.ts'
-import { GLIDE, type Scale } from './scale.ts'
+import { GLIDE, isPhone, type Scale } from './scale.ts'
 import { copyBar, dots, head, Lane, line, mark, widthOf } from './shapes.tsx'
 
 export interface ServerLaneProps {
@@ -57,7 +57,9 @@ function span(
     role === 'follower' && (server.kind === 'witness' || server.kind === 'learner')
       ? server.kind
       : role
-  const own = bars.filter(({ at }) => at >= from && at <= until)
+  // A dot that stands still would stay half hidden by the marble at the end.
+  const last = scale.isMoving || step === 0 ? Infinity : width - 8
+  const own = bars.filter(({ at }) => at >= from && at <= until && x(at) < last)
   const xs = kind === 'leader' || kind === 'follower' ? own.map(({ at }) => x(at)) : []
   const dot = kind === 'leader' ? 'hole' : step === 0 ? 'single' : 'second'
   // Begin outside at a whole dot, so that a dotted line does not jump at each view.
@@ -135,6 +137,8 @@ function note({ server, scale }: ServerLaneProps, end: number) {
   if (text === undefined) return undefined
   const isFlipped = end + 18 + widthOf(text) > scale.width
   const y = isFlipped || server.state !== 'silent' ? -10 : 4.5
+  // On a phone, the name of the server stands above its line.
+  if (y < 0 && isPhone()) return undefined
   return (
     <text x={end + (isFlipped ? -14 : 18)} y={y} text-anchor={isFlipped ? 'end' : 'start'}>
       {text}

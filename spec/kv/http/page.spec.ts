@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest'
+import { pageFiles } from '../../../build/page.ts'
+import { cluster } from '../cluster.ts'
+
+it('the whole dashboard has at most 60 kB, compressed', async () => {
+  const files = [...(await pageFiles()).values()]
+  expect(files.reduce((sum, { length }) => sum + length, 0)).toBeLessThanOrEqual(60_000)
+})
+
+it('the dashboard may run only its own script, and connect only to members', async () => {
+  const { places, leader } = await cluster('ab')
+  await leader()
+  const origins = Object.values(places).map((place) => place.split(' ')[1]!)
+  const { headers } = await fetch(`${origins[0]}/ui`, { method: 'HEAD' })
+  expect(headers.get('content-security-policy')!.split('; ')).toEqual(
+    expect.arrayContaining([
+      "default-src 'none'",
+      "script-src 'self'",
+      "style-src 'self'",
+      `connect-src 'self' ${origins.join(' ')}`,
+    ]),
+  )
+})

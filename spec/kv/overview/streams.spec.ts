@@ -1,0 +1,89 @@
+import { asyncScheduler, BehaviorSubject, NEVER, of, startWith, Subject } from 'rxjs'
+import type { Members, Step } from 'rxraft'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { memberPages } from '../../../kv/access/memberPages.ts'
+import { gather } from '../../../kv/overview/gather.ts'
+import type { Message } from '../../../kv/overview/overview.ts'
+import { commitsBySecond } from '../../../kv/overview/recording/commits.ts'
+import type { Commits, Report } from '../../../kv/overview/report.ts'
+import { watchOverview } from '../../../kv/overview/watchOverview.ts'
+import { NOON } from './story.ts'
+
+beforeEach(() => void vi.useFakeTimers({ now: NOON }))
+afterEach(() => void vi.useRealTimers())
+
+const configuration = (addresses: Members['addresses']): Members => ({
+  index: 1,
+  voters: Object.keys(addresses),
+  learners: [],
+  outgoing: [],
+  witnesses: [],
+  addresses,
+})
+
+function recordCommits() {
+  const step$ = new Subject<Step>()
+  const recorded: Commits[] = []
+  step$
+    .pipe(commitsBySecond(() => 0, asyncScheduler))
+    .subscribe((commits) => recorded.push(commits))
+  let index = 0
+  const apply = (length: number, catchUp = 'done'): void => {
+    const results = Array.from({ length }, () => ({
+      index: ++index,
+      command: ['put', `k${index}`],
+    }))
+    const applied = [{ batch: { term: 1, bytes: new Uint8Array(length) }, results }]
+    step$.next({ applied, state: { catchUp } } as unknown as Step)
+  }
+  return { recorded, apply }
+}
+
+it('a restarted server does not report its old entries as new commits', () => {
+  const { recorded, apply } = recordCommits()
+  apply(500, 'unheard')
+  apply(500)
+  apply(1)
+  vi.advanceTimersByTime(50)
+  expect(recorded).toMatchObject([{ count: 1, keys: ['k1001'] }])
+})
+
+it('the commits of a second stay in it when the timer is late', () => {
+  const { recorded, apply } = recordCommits()
+  apply(0)
+  apply(100)
+  vi.setSystemTime(NOON + 1_003)
+  apply(1)
+  vi.runAllTimers()
+  expect(recorded).toEqual([{ at: NOON + 999, count: 101, bytes: 101, index: 101, term: 1 }])
+})
+
+it('a viewer turns to the next server within a second when its own one hangs', () => {
+  const gatherers: string[] = []
+  const open = (by: string) => NEVER.pipe(startWith<Message>({ type: 'hello', by, at: NOON }))
+  const watching = watchOverview(['a', 'b'], open).subscribe(({ by }) => gatherers.push(by))
+  vi.advanceTimersByTime(1_000)
+  watching.unsubscribe()
+  expect(gatherers).toEqual(['a', 'b'])
+})
+
+it('a viewer gets nothing that was gathered for one who has left', () => {
+  const own$ = new BehaviorSubject<Report>({ at: NOON, facts: { keys: 1 } })
+  const node = { id: 'a', members$: of(configuration({})) }
+  const message$ = gather({ node, own$, credentials: {} })
+  message$.subscribe().unsubscribe()
+  own$.next({ at: NOON, facts: { keys: 2 } })
+  const messages: Message[] = []
+  message$.subscribe((message) => messages.push(message)).unsubscribe()
+  expect(messages).toMatchObject([{ type: 'hello' }, { report: { facts: { keys: 2 } } }])
+})
+
+it('only pages of members are trusted, and those of a removed one for 15 more minutes', () => {
+  const members$ = new BehaviorSubject(configuration({ a: 'a:7001 http://a:8001' }))
+  const isMemberPage = memberPages({ members$ })
+  members$.next(configuration({ b: 'b:7001 http://b:8001' }))
+  const origins = ['http://a:8001', 'http://b:8001', 'http://b:8002', 'null']
+  expect(origins.filter(isMemberPage)).toEqual(['http://a:8001', 'http://b:8001'])
+  vi.advanceTimersByTime(15 * 60_000)
+  expect(origins.filter(isMemberPage)).toEqual(['http://b:8001'])
+})
