@@ -19,6 +19,7 @@ export const USAGE = `npm run bench -- [SUITE…] [options]
   --servers N[,N…]  sizes of the clusters of \`http\` (default 3,5,7)
   --clients N[,N…]  numbers of clients of \`client\` and \`etcd\` (default 1,16,64,256,1000)
   --bytes N[,N…]  sizes of the values that these clients write (default 64,4096)
+  --megabytes N[,N…]  sizes of the large databases of \`machine\` (default 100,2000)
   --entries N     number of commands of \`flat\` (default 10000000)
   --json FILE     also write the results to this file
   --dir DIR       working directory, on a real disk (default data/bench)
@@ -49,6 +50,7 @@ export function parse(args: string[]): Options | undefined {
       servers: { type: 'string' },
       clients: { type: 'string' },
       bytes: { type: 'string' },
+      megabytes: { type: 'string' },
       entries: { type: 'string', default: '10000000' },
       json: { type: 'string' },
       dir: { type: 'string', default: 'data/bench' },
@@ -73,6 +75,7 @@ export function parse(args: string[]): Options | undefined {
       values.clients ?? (values.quick ? '1,256' : '1,16,64,256,1000'),
     ),
     bytes: wholeNumbers('--bytes', values.bytes ?? (values.quick ? '64' : '64,4096')),
+    megabytes: wholeNumbers('--megabytes', values.megabytes ?? (values.quick ? '20' : '100,2000')),
     entries: wholeNumber('--entries', values.entries),
     command: commandOf(tokens),
     json: values.json,

@@ -33,6 +33,8 @@ export interface Effort {
   readonly clients: readonly number[]
   /** Sizes of the values that clients write. */
   readonly bytes: readonly number[]
+  /** Sizes of the large databases of `machine`. */
+  readonly megabytes: readonly number[]
   /** Number of commands of `flat`. */
   readonly entries: number
 }

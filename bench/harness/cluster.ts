@@ -69,7 +69,7 @@ export class Cluster {
     readonly ids: readonly string[],
     private readonly members: WorkerConfig['members'],
     /** The leader comes first. */
-    private readonly servers: readonly Server[],
+    private readonly servers: Server[],
     private readonly launch: (config: Pick<WorkerConfig, 'id' | 'members'>) => Server,
   ) {}
 
@@ -121,6 +121,13 @@ export class Cluster {
   /** Lets a follower run for this share of the time only, until the returned function is called. */
   slowDownFollower(share: number): () => void {
     return this.servers[1]!.slow(share)
+  }
+
+  /** Ends a follower with `kill -9`, and starts it again on the same disk. */
+  async restartFollower(): Promise<Server> {
+    const follower = (this.servers[1] = await this.servers[1]!.relaunch())
+    await follower.call('start')
+    return follower
   }
 
   /** Counts the timers and handles that keep each process alive, the leader's first. */

@@ -30,12 +30,15 @@ export interface Server extends Pick<Caller<Worker>, 'call'> {
   slow(share: number): () => void
   /** Stops the process, and resolves when it has exited. */
   stop(): Promise<void>
+  /** Ends the process with `kill -9`, and launches another one in its place. */
+  relaunch(): Promise<Server>
 }
 
 const BUILT = fileURLToPath(new URL('../tsconfig.built.json', import.meta.url))
 const SOURCES = fileURLToPath(new URL('../../tsconfig.json', import.meta.url))
 
-export function launch(subject: Subject, config: WorkerConfig, { profiles }: Environment): Server {
+export function launch(subject: Subject, config: WorkerConfig, environment: Environment): Server {
+  const { profiles } = environment
   const script = fileURLToPath(new URL(`../subjects/${subject.script}`, import.meta.url))
   // Every thread writes a profile into this folder. That of the main thread has a 0 before its last number.
   const folder = profiles === undefined ? undefined : join(profiles, `${subject.name}-${config.id}`)
@@ -51,6 +54,11 @@ export function launch(subject: Subject, config: WorkerConfig, { profiles }: Env
     call: (name, ...args) => caller.call(name, ...args),
     slow: (share) => slow(child, share),
     stop: () => end(child),
+    relaunch: async () => {
+      child.kill('SIGKILL')
+      await once(child, 'exit')
+      return launch(subject, config, environment)
+    },
   }
 }
 

@@ -10,6 +10,7 @@ import { idle } from './idle.ts'
 import { jobs } from './jobs.ts'
 import { lib } from './lib.ts'
 import { logAppend } from './logAppend.ts'
+import { machine } from './machine.ts'
 import { memory } from './memory.ts'
 import { metrics } from './metrics.ts'
 import { restart } from './restart.ts'
@@ -79,6 +80,7 @@ export const suites: readonly Suite[] = [
   logAppend,
   slowFollower,
   snapshot,
+  machine,
   flat,
   soak,
   jobs,

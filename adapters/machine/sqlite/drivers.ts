@@ -6,6 +6,7 @@ import type { DriverName, SqlValue } from './types.ts'
 
 /** The part of a SQLite library that the machine uses. */
 export interface Driver {
+  readonly name: DriverName
   /** What another thread passes to `require` to load the same library. */
   readonly module: string
   connect(path: string): Connection
@@ -103,7 +104,7 @@ function builtinDriver(): Driver {
       },
     }
   }
-  return { module: 'node:sqlite', connect }
+  return { name: 'node:sqlite', module: 'node:sqlite', connect }
 }
 
 function packageDriver(name: DriverName): Driver {
@@ -126,7 +127,7 @@ function packageDriver(name: DriverName): Driver {
       },
     }
   }
-  return { module: load.resolve(name), connect }
+  return { name, module: load.resolve(name), connect }
 }
 
 const RESULT_CODES: Readonly<Record<number, string>> = {

@@ -1,4 +1,4 @@
-import { firstValueFrom, timer } from 'rxjs'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { resultCodeOf, type Driver } from './drivers.ts'
 import { DatabaseInUse } from './errors.ts'
 
@@ -20,7 +20,7 @@ export async function lock(path: string, driver: Driver): Promise<() => void> {
       connection.close()
       if (resultCodeOf(error) !== 'BUSY') throw error
     }
-    await firstValueFrom(timer(RETRY_MS))
+    await sleep(RETRY_MS)
   }
   throw new DatabaseInUse(
     `another node has ${path} open: stop it, or give each node a file of its own`,

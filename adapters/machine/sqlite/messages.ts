@@ -28,6 +28,25 @@ export function pack(result: DurableResult<unknown>): Packed {
   return [error, error instanceof Error ? { ...error, stack: error.stack } : {}]
 }
 
+/** A result without a copy, such as a symbol, becomes `undefined`. Throwing would stop every server at its entry. */
+export function encodeResults(results: readonly DurableResult<unknown>[]): Uint8Array {
+  const packed = results.map(pack)
+  return (
+    tryEncode(packed) ??
+    encode(packed.map((parts) => parts.map((part, i) => (tryEncode(part) ? part : BLANK[i]))))
+  )
+}
+
+const BLANK: Packed = [undefined, {}]
+
+function tryEncode(value: unknown): Uint8Array | undefined {
+  try {
+    return encode(value)
+  } catch {
+    return undefined
+  }
+}
+
 export function unpack<R>([value, fields]: Packed): DurableResult<R> {
   if (fields === undefined) return { ok: true, result: value as R }
   if (value instanceof Error) {

@@ -46,7 +46,8 @@ export function threadMachine<C, R, Q, A>(
         throw error
       }
     },
-    apply: async (entries) => (await call(thread, 'apply', entries)).map(unpack<R>),
+    apply: async (entries) =>
+      (decode(await call(thread, 'apply', entries)) as Packed[]).map(unpack<R>),
     upgrade: (version) => call(thread, 'upgrade', version),
     rehearse: (from, to) => call(thread, 'rehearse', from, to),
     commit: (rows) => call(thread, 'commit', rows),

@@ -8,7 +8,7 @@ import type {
   DurableWrite,
 } from '../../../operators/durableMachine.ts'
 import { localMachine } from './machine.ts'
-import { decode, encode, pack, type WorkerData } from './messages.ts'
+import { decode, encode, encodeResults, pack, type WorkerData } from './messages.ts'
 import type { SqliteOptions } from './types.ts'
 
 type AnyMachine = DurableMachine<unknown, unknown, unknown, unknown>
@@ -38,7 +38,7 @@ const methods = {
     return { rows, version: machine.version ?? 0, hasFingerprint: 'fingerprint' in machine }
   },
   apply: async (entries: readonly DurableEntry<unknown>[]) =>
-    (await machine.apply(entries)).map(pack),
+    encodeResults(await machine.apply(entries)),
   upgrade: (version: number) => machine.upgrade?.(version),
   rehearse: (from: number, to: number) => machine.rehearse?.(from, to),
   commit: (rows: readonly DurableWrite[]) => machine.commit(rows),
