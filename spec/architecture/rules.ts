@@ -65,6 +65,8 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   // These files turn given times into dates.
   'operators/coordination/client/schedule.ts': ['Date'],
   'operators/coordination/client/timetable.ts': ['Date'],
+  // Waits for a real file, also in worker threads, which do not load RxJS.
+  'adapters/machine/sqlite/lock.ts': ['setTimeout'],
   // These files copy and encode dates, and read no clock.
   'operators/engine/machine/copyState.ts': ['Date'],
   'operators/codec/dates.ts': ['Date'],

@@ -1,5 +1,5 @@
 import { execFile, spawn } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -55,6 +55,13 @@ describe('the packed package', () => {
   it('the package works with import, with require and with both', async () => {
     writeFileSync(join(app, 'both.js'), BOTH)
     expect(await node(app, 'both.js')).toBe('import 6\nrequire 6\nNotLeader true\n')
+  })
+
+  it('SQLite asks for a driver, and with one runs in a worker thread by import and by require', async () => {
+    for (const [name, text] of Object.entries(SQLITE)) writeFileSync(join(app, name), text)
+    await expect(node(app, 'sum.cjs')).rejects.toThrow('install better-sqlite3 or libsql')
+    symlinkSync(resolve('node_modules/libsql'), join(app, 'node_modules/libsql'), 'junction')
+    expect(await node(app, 'sqlite.js')).toBe('{ sum: 3, isMainThread: false }\n'.repeat(2))
   })
 
   it('the program of the package needs nothing else', { timeout: 60_000 }, async () => {
@@ -128,6 +135,27 @@ for (const path of Object.keys(require('rxraft/package.json').exports)) {
   }
 }
 `
+
+const SUM = `{
+  driver: 'libsql',
+  apply: (db, n) => ({ ...db.get('select 1 + ? as sum', n), isMainThread: process.getBuiltinModule('worker_threads').isMainThread }),
+}`
+
+const SQLITE = {
+  'sum.js': `import { sqlite } from 'rxraft/machine/sqlite'; export default sqlite('import.db', ${SUM})`,
+  'sum.cjs': `exports.machine = require('rxraft/machine/sqlite').sqlite('require.db', ${SUM})`,
+  'sqlite.js': `
+import { createRequire } from 'node:module'
+import { raft } from 'rxraft'
+import { sqlite } from 'rxraft/machine/sqlite'
+const required = createRequire(import.meta.url)('rxraft/machine/sqlite').sqlite
+for (const [create, module] of [[sqlite, 'sum.js'], [required, 'sum.cjs']]) {
+  const node = raft({ id: 'a', machine: create(new URL(module, import.meta.url)), log: false })
+  const running = node.connect()
+  console.log(await node.apply(2))
+  running.unsubscribe()
+}`,
+}
 
 const TYPES = `
 import { raft, type RaftNode } from 'rxraft'

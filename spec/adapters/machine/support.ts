@@ -79,3 +79,10 @@ export async function stageAll(
     await target.stage(await snapshot.read(at, Math.min(chunkBytes, snapshot.size - at)), at)
   }
 }
+
+export const NOTES = new URL('./notes.js', import.meta.url)
+
+export const SAMPLES = {
+  commands: ['a', 'a', Uint8Array.of(1)],
+  queries: ['select * from note order by id'],
+}

@@ -10,6 +10,7 @@ import { probe } from './capabilities.ts'
 import { runJobs } from './jobs/run.ts'
 import { parse, USAGE, type Options } from './options.ts'
 import { line, report } from './report.ts'
+import { sqliteNemesis } from './sqlite/run.ts'
 import { emptyTally, sum, type Tally } from './tally.ts'
 import { runTest } from './testRun.ts'
 import { exitCodes, verdictOf, worst, type Evidence, type Verdict } from './verdict.ts'
@@ -54,6 +55,7 @@ try {
   if (options === undefined) console.log(USAGE)
   else if (options.jobs) process.exitCode = exitCodes[await runJobs(options.jobs, options)]
   else if (!existsSync(CLI)) throw new Error('dist/kv/cli.js is missing: npm run build')
+  else if (options.sqlite) process.exitCode = exitCodes[await sqliteNemesis(options)]
   else process.exitCode = exitCodes[await nemesis(options)]
 } catch (error) {
   console.error(error instanceof Error ? error.message : error)

@@ -9,6 +9,7 @@ describe('the command line of the nemesis', () => {
       sizes: [3, 5],
       seed: 1,
       only: kinds,
+      sqlite: false,
       loopback: false,
       json: false,
     })
@@ -21,6 +22,7 @@ describe('the command line of the nemesis', () => {
       sizes: [5],
       seed: 7,
       only: ['kill', 'cut'],
+      sqlite: false,
       loopback: false,
       json: true,
     })

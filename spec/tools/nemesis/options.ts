@@ -9,6 +9,7 @@ Real servers under real faults: kill, pause, cut, one-way cut, packet loss, cloc
   --nodes 3|5     number of servers (default: half of the time 3, then 5)
   --seed N        seed of the schedule and of the clients (default 1)
   --only KIND[,…] inject only these faults: ${kinds.join(', ')}
+  --sqlite        test SQLite machines under kill -9 instead of the store; needs no root
   --loopback      run servers on 127.0.0.1, without the faults that need root
   --json          print the result as one line of JSON
   --jobs          test rxraft/coordination instead: kill servers and workers of a queue (needs no root)
@@ -27,6 +28,7 @@ export interface Options {
   /** The number of jobs, in a test of jobs. */
   readonly jobs: number | undefined
   readonly only: readonly Kind[]
+  readonly sqlite: boolean
   readonly loopback: boolean
   readonly json: boolean
 }
@@ -42,6 +44,7 @@ export function parse(args: readonly string[]): Options | undefined {
       count: { type: 'string' },
       seed: { type: 'string', default: '1' },
       only: { type: 'string' },
+      sqlite: { type: 'boolean', default: false },
       loopback: { type: 'boolean', default: false },
       json: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
@@ -54,6 +57,7 @@ export function parse(args: readonly string[]): Options | undefined {
     jobs: jobsOf(values.jobs, values.count),
     seed: seedOf(values.seed),
     only: values.only?.split(',').map(kindOf) ?? kinds,
+    sqlite: values.sqlite,
     loopback: values.loopback,
     json: values.json,
   }
