@@ -44,7 +44,7 @@ const ids = ['a', 'b', 'c']
 const ports = (process.env.PORTS ?? '7821,7822,7823').split(',')
 const peers = Object.fromEntries(ids.map((id, i) => [id, `127.0.0.1:${ports[i]}`]))
 
-/** One server: moves money without end, and sends an audit after every 50 transfers. */
+/** One server: moves money without end, and sends an audit after every 20 transfers. */
 async function serve(id: string, data: string): Promise<never> {
   const node = raft({
     id,
@@ -58,7 +58,7 @@ async function serve(id: string, data: string): Promise<never> {
   process.on('disconnect', () => process.exit())
   await node.ready()
   for (;;) {
-    for (let i = 0; i < 50; i++) {
+    for (let i = 0; i < 20; i++) {
       const transfer = { from: randomInt(4), to: randomInt(4), cents: randomInt(1, 1000) }
       await node.apply(transfer, { timeout: Infinity }).catch((error: unknown) => {
         if (!isRaftError(error) || error.code !== 'command-failed') throw error

@@ -8,6 +8,8 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { ConfigError } from 'rxraft'
 import { ConstraintViolated, DatabaseInUse, sqlite, SqlError } from 'rxraft/machine/sqlite'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -181,6 +183,20 @@ describe.each(drivers)('a database with %s', (driver) => {
     const restored = target.machine.restore()
     while ((await target.ids())[0] === 9) await new Promise(setImmediate)
     await restored
+  })
+
+  it('keeps its new WAL when the connections from before a restore are garbage collected', async () => {
+    const { machine, path, transact } = await withRow(1)
+    const snapshot = await machine.snapshot()
+    await stageAll(snapshot, machine)
+    await snapshot.close()
+    await machine.restore()
+    await transact(insert(2))
+    setFlagsFromString('--expose-gc')
+    runInNewContext('gc()')
+    await new Promise(setImmediate)
+    await transact(insert(3))
+    expect(await (await opened(driver, crashImage(path))).ids()).toEqual([1, 2, 3])
   })
 
   it('stays as it is if the staged bytes are no whole snapshot', async () => {

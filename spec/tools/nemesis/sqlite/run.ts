@@ -14,7 +14,7 @@ import { Workload } from './workload.ts'
 const CLIENTS = 48
 
 /** More commands than the log of a server keeps. */
-const LONG_ABSENCE = 1200
+const LONG_ABSENCE = 500
 
 /** `npm run nemesis -- --sqlite`: kills servers with SQLite machines, and compares their databases with the results. */
 export async function sqliteNemesis({ minutes, sizes, seed, json }: Options): Promise<Verdict> {
@@ -91,7 +91,7 @@ async function injectFaults(
     i++
   ) {
     await until('all servers', () => fleet.ready.size === fleet.ids.length)
-    await progress(random() * 1000)
+    await progress(random() * 300)
     await faults[i % faults.length]!()
   }
 }

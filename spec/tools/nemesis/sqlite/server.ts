@@ -26,8 +26,8 @@ const node = raft({
   transport: tcp({ id, cluster: 'nemesis', listen: peers[id]!, peers }),
   forward: true,
   // With a short log, a server that was down needs a copy of the database.
-  snapshotEntries: 500,
-  snapshotTailBytes: 16 * 1024,
+  snapshotEntries: 200,
+  snapshotTailBytes: 4096,
   fingerprintEntries: 64,
   proposeTimeout: 1000,
   log: false,
