@@ -5,6 +5,7 @@ import { message, msgpack, Undecodable, type Codec } from '../../../operators/co
 import { Deadlines } from '../../../operators/engine/deadlines.ts'
 import type { Consistency } from '../../../operators/engine/node.ts'
 import { monotonicScheduler } from '../../../operators/engine/monotonic.ts'
+import type { DurableMachine } from '../../../operators/durableMachine.ts'
 import type { Machine } from '../../../operators/machine.ts'
 import type { TcpOptions } from '../../transport/tcp/settings.ts'
 import { RequestRouter } from './requestRouter.ts'
@@ -56,7 +57,7 @@ export interface ConnectOptions<
    */
   readonly WebSocket?: WebSocketConstructor
   /** The cluster's state machine. Only its types are used. Default: everything is `unknown`. */
-  readonly machine?: Machine<S, C, R, Q, A>
+  readonly machine?: Machine<S, C, R, Q, A> | DurableMachine<C, R, Q, A>
   /** Encodes commands, as on the servers. Default: `msgpack()`. */
   readonly codec?: Codec<C>
   /**

@@ -17,7 +17,7 @@ import { messageOf } from '../../../lib/messageOf.ts'
 import type { RequestHeader } from '../../../lib/sessions.ts'
 import type { DiskEvent, DiskRequest, ReadChunk } from '../../../lib/storage.ts'
 import type { SnapshotChunk, Step } from '../../../lib/turn.ts'
-import type { Position } from '../../../lib/types.ts'
+import type { Millis, Position } from '../../../lib/types.ts'
 import type { Storage } from '../../adapterTypes.ts'
 import type { Codec } from '../../codec.ts'
 import type { DurableMachine } from '../../durableMachine.ts'
@@ -34,6 +34,9 @@ import { Database } from './database.ts'
 import { Queries } from './queries.ts'
 import { Receivers } from './receivers.ts'
 import { runTask, TaskRunner, wait, type Task } from './tasks.ts'
+
+/** Transactions of an asynchronous machine follow each other without a pause for this long. */
+const MAX_BUSY_MS = 20
 
 /** Machines that a stopped node has yet to close. The next node of `raft$` opens the same one. */
 const closing = new WeakMap<object, Promise<void>>()
@@ -62,6 +65,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   #applied: Position = { index: 0, term: 0 }
   /** Leaves the event loop to others between two transactions. */
   #pause: Subscription | undefined
+  #busySince: Millis | undefined
   /** Finishes this server's snapshot, unless a follower still needs the log. */
   #tryCompact: (() => void) | undefined
   #failure: ErrorOptions | undefined
@@ -196,14 +200,17 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   *#applyNext(): Task {
     const { scheduler } = this.settings
     const step = this.#step
+    const busySince = (this.#busySince ??= scheduler.now())
     const batches = yield* this.#database.applyNext(step.state.log)
     const { batch } = batches.at(-1)!
     const index = lastIndexOf(batch)
     this.#applied = { index, term: batch.term }
     this.#events.next({ type: 'applied', at: scheduler.now(), index, batches })
-    // A step during the transaction shows that the machine does not block the node.
-    if (this.#database.backlog.first === undefined || step !== this.#step || this.#events.closed)
-      return
+    const hasMore = this.#database.backlog.first !== undefined && !this.#events.closed
+    // Steps during a transaction suggest a machine that does not block. But they can be microtasks, so it pauses too.
+    if (hasMore && step !== this.#step && scheduler.now() - busySince < MAX_BUSY_MS) return
+    this.#busySince = undefined
+    if (!hasMore) return
     this.#pause = scheduler.schedule(() => {
       this.#pause = undefined
       this.#runner.wake()
