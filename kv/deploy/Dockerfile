@@ -8,7 +8,8 @@ ARG BASE=docker.io/library/node:22-alpine
 FROM ${BASE} AS build
 WORKDIR /source
 COPY . .
-RUN npm ci --no-audit --no-fund && mkdir /package && npm pack --pack-destination /package
+# `npm pack` builds, by the script `prepare` or `prepack`.
+RUN npm ci --ignore-scripts --no-audit --no-fund && mkdir /package && npm pack --pack-destination /package
 RUN npm install --prefix /app --omit=dev --no-audit --no-fund /package/*.tgz
 
 FROM ${BASE}
