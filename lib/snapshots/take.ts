@@ -1,6 +1,7 @@
 import type { Event } from '../events.ts'
 import { bytesAfter, compact, read, tailStart, termAt } from '../log.ts'
 import { configurationAt, dropSuperseded, replaceAfter } from '../membership/configurations.ts'
+import { initialMembersIn } from '../naming.ts'
 import type { State } from '../state.ts'
 import type { ChunkRefused, ChunkWritten } from '../storage.ts'
 import { answer, patchTurn, requestDisk, update, type Turn } from '../turn.ts'
@@ -113,7 +114,8 @@ function membersAt(
   const known = configurationAt(configurations, index)
   if (known.index <= index) return known
   const entries = read(log, (latest?.index ?? 0) + 1, index)
-  return replaceAfter([latest?.members ?? cluster.initialMembers], Infinity, entries).at(-1)!
+  const first = latest?.members ?? initialMembersIn(entries) ?? cluster.initialMembers
+  return replaceAfter([first], Infinity, entries).at(-1)!
 }
 
 /** The disk has written a chunk of this server's own snapshot. */

@@ -29,8 +29,10 @@ export function runRecoveryPhase(context: SimulationContext): readonly string[] 
     },
     () => expectStableLeader(context),
   ]
-  // The later stages test the protocol alone, and would take most of a short run with durable machines.
-  for (const stage of cluster.options.durable === undefined ? stages : stages.slice(0, 1)) {
+  // The stages in between test the protocol alone, and would take most of a short run with durable machines.
+  for (const stage of cluster.options.durable === undefined
+    ? stages
+    : [stages[0]!, stages.at(-1)!]) {
     const missing = stage()
     if (missing.length > 0 || recorder.violations.length > 0) return missing
   }

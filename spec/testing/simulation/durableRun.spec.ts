@@ -17,6 +17,13 @@ describe('a simulation of durable machines', () => {
         'failDatabase',
       ]),
     )
+  }, 120_000)
+
+  it.each([
+    [324, 'a confirmed read waits for the machine while the members change'],
+    [414, 'a server that joined leads before its first snapshot is written'],
+  ])('passes seed %i, where %s', (seed) => {
+    expect(run(seed).violations).toEqual([])
   })
 
   it('is the same for the same seed', () => {

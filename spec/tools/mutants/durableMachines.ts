@@ -40,17 +40,17 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
   },
   {
     name: 'results-not-stored',
-    defect: 'After a restart, a repeated request gets no result.',
+    defect: 'After a restart, a repeated request gets an empty result.',
     file: 'operators/engine/durable/journal.ts',
     find: 'result: values[next++]',
-    replace: 'result: undefined',
+    replace: 'result: {}',
   },
   {
     name: 'placeholder-as-result',
-    defect: 'Sessions keep the placeholder of a result.',
+    defect: 'Sessions keep an empty placeholder instead of the result.',
     file: 'operators/engine/durable/pendingCommands.ts',
     find: 'fill(entryResults[result.index - batch.index]!, result)',
-    replace: 'void result',
+    replace: 'fill(entryResults[result.index - batch.index]!, { ok: true, result: {} })',
   },
   {
     name: 'journal-outlives-checkpoint',

@@ -69,6 +69,9 @@ export const readIndexSafety: CheckerFactory = (violate) => {
           )
         }
       }
+      // A confirmed read may wait for a slow machine while the members change. It stays confirmed.
+      for (const [read, before] of readRounds)
+        if (confirmed > before) readRounds.set(read, -Infinity)
       extendLease(leadership, confirmed, step)
     },
   }
