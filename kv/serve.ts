@@ -17,6 +17,7 @@ import {
   type Member,
   type MemberAddresses,
 } from './addresses.ts'
+import { CoordinationGate } from './coordination/gate.ts'
 import { LogClock } from './store/clock.ts'
 import { filterFingerprints } from './store/fingerprints.ts'
 import { commandCodec } from './store/codec.ts'
@@ -79,8 +80,9 @@ export function checkOptions(options: ServeOptions): void {
     transport: createTransport(options, options.members),
   })
   const security = createHttpSecurity(options, () => undefined)
+  const gate = new CoordinationGate()
   try {
-    serveStoreClients(node, new ChangeBuffer(node), new Server(), options, security)
+    serveStoreClients(node, new ChangeBuffer(node), new Server(), { ...options, gate }, security)
   } catch (error) {
     throw error instanceof ConfigError ? forClients(error) : error
   }
@@ -96,13 +98,15 @@ const toPeers = (found: readonly MemberInfo[]): Peers =>
 function run(options: ServeOptions, peers: Peers): Observable<LogLine> {
   return new Observable((subscriber) => {
     const limits = new Limits(options)
+    const gate = new CoordinationGate()
     const node = raft({
       ...limits.sizes.node,
       full$: limits.full$,
       ...nodeOptions(options),
       storage: file(options.data, { ...limits.sizes.file, ...fileOptions(options) }),
-      transport: createTransport(options, peers),
+      transport: gate.guard(createTransport(options, peers)),
     })
+    subscriber.add(gate.start(node))
     const changes = new ChangeBuffer(node, limits.sizes.changes)
     const clock = new LogClock(node)
     const contacts = new Contacts(node)
@@ -139,7 +143,7 @@ function run(options: ServeOptions, peers: Peers): Observable<LogLine> {
     }
     subscriber.add(publishOwnAddresses(node, own, peers, credentials).subscribe({ next, error }))
     subscriber.add(
-      serveStoreClients(node, changes, server, { ...options, limits }, security).subscribe({
+      serveStoreClients(node, changes, server, { ...options, limits, gate }, security).subscribe({
         next,
         error,
       }),

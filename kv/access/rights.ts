@@ -52,7 +52,15 @@ export function needOf(method: string, { path, params }: Target): Need | undefin
   if (path.startsWith('/kv/')) {
     return { role: isRead ? 'read' : 'write', keys: keyOf(path.slice('/kv/'.length)) }
   }
+  if (path === '/jobs' || path === '/jobs/retry') {
+    return { role: isRead ? 'read' : 'write', keys: params.get('queue') ?? '' }
+  }
   if (!isRead) return { role: 'admin' }
+  if (path === '/coordination') {
+    // Without a prefix, the response has only the names that the client may read.
+    const keys = params.get('prefix')
+    return { role: 'read', ...(keys && { keys }) }
+  }
   if (path === '/kv' || path === '/watch') return { role: 'read', keys: params.get('prefix') ?? '' }
   return { role: READABLE.includes(path) ? 'read' : 'admin' }
 }

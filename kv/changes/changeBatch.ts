@@ -98,7 +98,8 @@ function changeBy({ index: version, command }: Commit<Command>): Change {
     case 'delete':
       return { type: 'delete', key: write[1], version }
     case 'time':
-      throw new TypeError('time has passed without an account of it')
+    case 'coordination':
+      throw new TypeError(`a command of the type ${write[0]} is no write`)
   }
 }
 

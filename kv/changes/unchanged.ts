@@ -41,6 +41,8 @@ function mayChange(command: Command, prefix: string): boolean {
       return command[1].startsWith(prefix)
     case 'once':
       return mayChange(command[3], prefix)
+    case 'coordination':
+      return false
     case 'time':
       // The log does not say which keys expired.
       return true

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { commandsIn, msgpack, type Position } from 'rxraft'
 import { readEntries, type StoredBatch } from 'rxraft/storage/file'
 import { listedMembers } from '../http/memberList.ts'
-import { encodeValue } from '../http/values.ts'
+import { encodeValue, plain } from '../http/values.ts'
 import type { Ttl } from '../store/types.ts'
 import { integerOption } from './cliClient.ts'
 import type { Io } from './io.ts'
@@ -87,15 +87,3 @@ function formatEntry({ index, term, type, ...fields }: Entry): string {
 }
 
 const toJson = (value: unknown): string => printableJson(JSON.stringify(plain(value)))
-
-/** Replaces what commands can contain and JSON cannot. */
-function plain(value: unknown, parents: readonly unknown[] = []): unknown {
-  if (typeof value === 'bigint' || value instanceof RegExp || value instanceof Error)
-    return String(value)
-  if (typeof value !== 'object' || value === null || value instanceof Date) return value
-  if (value instanceof Uint8Array) return encodeValue(value)
-  if (parents.includes(value)) return '[circular]'
-  const inner = (item: unknown): unknown => plain(item, [...parents, value])
-  if (Symbol.iterator in value) return Array.from(value as Iterable<unknown>, inner)
-  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, inner(item)]))
-}

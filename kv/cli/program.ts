@@ -4,6 +4,7 @@ import { addClientCommands } from './clientCommands.ts'
 import { addClusterCommands } from './clusterCommands.ts'
 import { addConfigCommand } from './configCommand.ts'
 import { addDebugCommand } from './debugCommand.ts'
+import { addCoordinationCommands } from './coordinationCommands.ts'
 import { addDemoCommand } from './demoCommand.ts'
 import { reportError } from './reportError.ts'
 import { addInspectCommand } from './inspectCommand.ts'
@@ -40,6 +41,7 @@ export async function run(args: readonly string[], io: Io, file: string): Promis
   addClientCommands(program, io, exit)
   addStatusCommand(program, io, exit)
   addTopCommand(program, io)
+  addCoordinationCommands(program, io)
   addClusterCommands(program, io, exit)
   addDebugCommand(program, io)
   addDemoCommand(program, io, file)

@@ -1,5 +1,7 @@
 import type { Command } from 'commander'
 import { clusterStatus, formatCluster, type ServerStatus } from '../httpClient/clusterStatus.ts'
+import type { LimitUsage } from '../limits/limits.ts'
+import { formatShareOf } from '../overview/view/format.ts'
 import { unreachable } from '../overview/view/health.ts'
 import type { Health } from '../overview/view.ts'
 import { clientCommand, print, type ClientCommandOptions } from './cliClient.ts'
@@ -65,5 +67,14 @@ function formatServer({ server, status, error }: ServerStatus): string {
   const doubt = status.isCaughtUp === false ? '; does not know yet what is committed' : ''
   const indexes = `applied ${appliedIndex}, committed ${commitIndex}, last ${lastIndex}`
   const why = status.whyNoLeader ? `; ${status.whyNoLeader}` : ''
-  return `${server}  ${id} ${role} in term ${term}: ${indexes}${doubt}${why}${formatCluster(status)}`
+  return `${server}  ${id} ${role} in term ${term}: ${indexes}${doubt}${why}${formatCluster(status)}${formatLimits(status.limits)}`
+}
+
+function formatLimits(limits: LimitUsage | undefined): string {
+  const parts = (['memory', 'disk'] as const).flatMap((name) => {
+    const usage = limits?.[name]
+    if (!usage) return []
+    return [`${name} ${formatShareOf(usage.used, usage.limit)}${usage.isFull ? ' (full)' : ''}`]
+  })
+  return parts.length === 0 ? '' : `; ${parts.join(', ')}`
 }

@@ -9,7 +9,7 @@ import { MAX_KEY_BYTES } from '../store/keys.ts'
 import type { Command, Query, Result, StoreNode } from '../store/types.ts'
 import { currentIndex } from '../http/currentStatus.ts'
 
-type ClientService = Required<
+export type ClientService = Required<
   Pick<
     ServeClientsOptions<Command, Query, Result>,
     'addressOf' | 'checkCommand' | 'checkCommits' | 'checkQuestion' | 'results' | 'watch'
@@ -36,7 +36,7 @@ export const clientService = (
   addressOf: (id: NodeId, members: Members) => memberAddressesOf(members, id)?.clients,
   checkCommand: (command, from) =>
     findCommandFault(command, maxValueBytes) ??
-    lackOf(from, { role: 'write', keys: String(command[1]) }) ??
+    lackOf(from, { role: 'write', keys: command[1] as string }) ??
     (command[0] === 'put' ? limits?.refusal() : undefined),
   checkQuestion: (query, from) =>
     checkQuestion(query) ?? lackOf(from, { role: 'read', keys: keysOf(query) }),
@@ -100,8 +100,8 @@ function checkQuestion(query: unknown): string | undefined {
 
 /** Common prefix of the keys that a query reads. */
 const keysOf = (query: Query): string => {
-  if (query.type === 'get') return query.key
-  return query.type === 'list' ? query.prefix : ''
+  if ('type' in query && query.type === 'get') return query.key
+  return 'prefix' in query ? query.prefix : ''
 }
 
 const isCount = (value: unknown): value is number =>

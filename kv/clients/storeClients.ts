@@ -4,6 +4,8 @@ import type { Members, NodeId, Notice } from 'rxraft'
 import { serveClients } from 'rxraft/client/server'
 import { serveWebSockets } from 'rxraft/client/websocket'
 import { WebSocketServer } from 'ws'
+import { withCoordination } from '../coordination/clientChecks.ts'
+import type { CoordinationGate } from '../coordination/gate.ts'
 import { refusalMessage, missingRightBy } from '../access/clientRights.ts'
 import type { HttpSecurity } from '../access/httpSecurity.ts'
 import { ADMIN, createGuard, isLocal, type Guard } from '../access/guard.ts'
@@ -29,7 +31,7 @@ type StoreClientsOptions = Pick<
   | 'origins'
   | 'tls'
 > &
-  Pick<ApiServices, 'limits'>
+  Pick<ApiServices, 'limits'> & { readonly gate: CoordinationGate }
 
 /**
  * Serves clients of `rxraft/kv`: over TCP if the options name a port, and over WebSockets on the
@@ -48,9 +50,12 @@ export function serveStoreClients(
   const guard = createGuard(identify, pageRules(node, options))
   const isGuarded = secret !== undefined || entrance.access.warning === undefined
   const { checkRequest, end$ } = admission(guard, isGuarded, entrance.changed$)
+  const { gate, limits } = options
+  const lackOf = missingRightBy(identify)
+  const keys = clientService(node, changes, maxValueBytes, lackOf, limits)
   const port = {
     cluster,
-    ...clientService(node, changes, maxValueBytes, missingRightBy(identify), options.limits),
+    ...withCoordination(keys, { node, gate, lackOf, limits }),
     ...(options.maxDescriptors !== undefined && { maxDescriptors: options.maxDescriptors }),
   }
   const web$ = serveWebSockets(node, {

@@ -59,7 +59,7 @@ function isNear(a: string, b: string, edits: number): boolean {
 }
 
 /** Reads a parameter that has a few possible values. The first one is the default. */
-function choiceParam<T extends string>(
+export function choiceParam<T extends string>(
   params: URLSearchParams,
   name: string,
   choices: readonly [T, ...T[]],

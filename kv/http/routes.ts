@@ -1,5 +1,6 @@
 import { debugConfig, debugLog, debugTrace } from '../monitoring/debugRoutes.ts'
 import { scrape } from '../monitoring/metricsRoute.ts'
+import { listCoordination, listJobs, removeJob, retryJob } from '../coordination/routes.ts'
 import { clusterOverview, ownReports } from '../overview/routes.ts'
 import { backup } from './backupRoute.ts'
 import { listKeys, put, read, remove } from './keyRoutes.ts'
@@ -17,6 +18,9 @@ type Route = ReadonlyMap<string, Handler>
 const routes = new Map<string, Route>([
   ['/kv', route({ GET: listKeys })],
   ['/watch', route({ GET: watchKeys })],
+  ['/coordination', route({ GET: listCoordination })],
+  ['/jobs', route({ GET: listJobs, DELETE: removeJob })],
+  ['/jobs/retry', route({ POST: retryJob })],
   ['/members', route({ GET: listMembers, POST: changeMembers })],
   ['/transfer', route({ POST: transfer })],
   ['/snapshot', route({ POST: takeSnapshot })],

@@ -12,3 +12,15 @@ export function encodeValue(value: Uint8Array): Encoded {
   const { buffer, byteOffset, byteLength } = value
   return { value: Buffer.from(buffer, byteOffset, byteLength).toString(encoding), encoding }
 }
+
+/** Replaces what commands can contain and JSON cannot. */
+export function plain(value: unknown, parents: readonly unknown[] = []): unknown {
+  if (typeof value === 'bigint' || value instanceof RegExp || value instanceof Error)
+    return String(value)
+  if (typeof value !== 'object' || value === null || value instanceof Date) return value
+  if (value instanceof Uint8Array) return encodeValue(value)
+  if (parents.includes(value)) return '[circular]'
+  const inner = (item: unknown): unknown => plain(item, [...parents, value])
+  if (Symbol.iterator in value) return Array.from(value as Iterable<unknown>, inner)
+  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, inner(item)]))
+}

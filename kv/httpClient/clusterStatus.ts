@@ -1,6 +1,7 @@
 import { messageOf } from 'rxraft'
 import type { Credentials } from '../access/credentials.ts'
 import type { MemberAddresses } from '../addresses.ts'
+import type { LimitUsage } from '../limits/limits.ts'
 import { shortIdentity } from '../membership/identities.ts'
 import { jsonIn, HttpError, send } from './httpRequest.ts'
 import type { MemberInfo } from '../http/memberList.ts'
@@ -32,6 +33,7 @@ export interface StatusBody {
   readonly version?: string
   /** Bytes where the log is. `null` if the server does not know them. */
   readonly disk?: { readonly free: number; readonly size: number } | null
+  readonly limits?: LimitUsage
 }
 
 /** Status of a server, or the error of the request. */

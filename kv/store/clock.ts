@@ -67,6 +67,7 @@ function timeIn(command: Command): number | undefined {
     case 'once':
       return timeIn(command[3])
     case 'delete':
+    case 'coordination':
       return undefined
   }
 }

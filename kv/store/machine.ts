@@ -1,5 +1,7 @@
 import type { ApplyContext, Index, Machine } from 'rxraft'
-import { recordOf, NO_RECORDS, addRecord, type IdempotencyRecords } from './idempotencyRecords.ts'
+import type { CoordinationCommand } from 'rxraft/coordination'
+import { coordinationMachine, isForCoordination } from './coordination.ts'
+import { recordOf, NO_RECORDS, addRecord } from './idempotencyRecords.ts'
 import { compareKeys } from './keys.ts'
 import {
   EMPTY_KEYSPACE,
@@ -30,7 +32,7 @@ export const MAX_EXPIRED = 1_000
 
 /** The key-value store as a state machine. */
 export const store: Machine<Store, Command, Result, Query, QueryResult> = {
-  initial: { ...EMPTY_KEYSPACE, now: 0, index: 0, answers: NO_RECORDS },
+  initial: { ...EMPTY_KEYSPACE, now: 0, index: 0, answers: NO_RECORDS, coordination: undefined },
   apply,
   query,
   snapshot: snapshotPieces,
@@ -38,24 +40,35 @@ export const store: Machine<Store, Command, Result, Query, QueryResult> = {
   restore: (state, piece) => withPiece(state, piece as Piece),
 }
 
-function apply(
-  state: Store,
-  command: Command,
-  { index, term, run }: ApplyContext,
-): readonly [Store, Result] {
+function apply(state: Store, command: Command, context: ApplyContext): readonly [Store, Result] {
+  const { index, term, run } = context
+  if (command[0] === 'coordination') return applyCoordination(state, command[1], context)
   if (command[0] === 'time') return advanceClock(state, command[1], index)
   if (command[0] !== 'once') return write(state, command, index, run)
   const [, name, digest, writeCommand] = command
   const known = recordOf(state.answers, name)
   if (known !== undefined) {
-    const unchanged = toStore(state, state.now, index, state.answers)
+    const unchanged = toStore(state, state.now, index, state)
     return known.digest === digest
       ? [unchanged, { ...known.outcome, first: known.at }]
       : [unchanged, { ok: false, reason: 'reused', version: 0 }]
   }
   const [next, outcome] = write(state, writeCommand, index, run)
   const answers = addRecord(state.answers, name, { digest, outcome, at: { index, term } })
-  return [toStore(next, next.now, index, answers), outcome]
+  return [toStore(next, next.now, index, { answers, coordination: next.coordination }), outcome]
+}
+
+function applyCoordination(
+  state: Store,
+  command: CoordinationCommand,
+  context: ApplyContext,
+): readonly [Store, Result] {
+  const { now, answers, coordination: before = coordinationMachine.initial } = state
+  const [coordination, result] = coordinationMachine.apply(before, command, context)
+  return [
+    toStore(state, now, context.index, { answers, coordination }),
+    result as unknown as Result,
+  ]
 }
 
 /** Names each field: an object spread would double the time to apply an entry. */
@@ -63,15 +76,16 @@ const toStore = (
   { entries, deadlines, hash }: Keyspace,
   now: number,
   index: Index,
-  answers: IdempotencyRecords,
-): Store => ({ entries, deadlines, hash, now, index, answers })
+  { answers, coordination }: Pick<Store, 'answers' | 'coordination'>,
+): Store => ({ entries, deadlines, hash, now, index, answers, coordination })
 
 /**
- * Fingerprint of the keys and the time. It leaves out idempotency records, which may differ after
+ * Fingerprint of keys, time and coordination. It leaves out idempotency records, which may differ after
  * an upgrade from version 0.1.0.
  */
-function fingerprint({ hash, now }: Store): string {
-  return [hash >>> 0, now].map((part) => part.toString(16)).join('.')
+function fingerprint({ hash, now, coordination }: Store): string {
+  const ofKeys = [hash >>> 0, now].map((part) => part.toString(16)).join('.')
+  return coordination ? `${ofKeys}.${coordinationMachine.fingerprint(coordination)}` : ofKeys
 }
 
 /** Sets the time and deletes the keys that are due. The time never goes back. */
@@ -79,7 +93,7 @@ function advanceClock(state: Store, at: number, index: Index): readonly [Store, 
   const now = Math.max(state.now, at)
   const expired = expiredKeys(state, now, MAX_EXPIRED)
   const contents = expired.reduce<Keyspace>((rest, key) => withoutEntry(rest, key), state)
-  return [toStore(contents, now, index, state.answers), { ok: true, version: index, expired }]
+  return [toStore(contents, now, index, state), { ok: true, version: index, expired }]
 }
 
 function write(
@@ -112,14 +126,11 @@ function write(
 }
 
 const written = (
-  { answers }: Store,
+  state: Store,
   contents: Keyspace,
   now: number,
   index: Index,
-): readonly [Store, Outcome] => [
-  toStore(contents, now, index, answers),
-  { ok: true, version: index },
-]
+): readonly [Store, Outcome] => [toStore(contents, now, index, state), { ok: true, version: index }]
 
 const failed = (
   state: Store,
@@ -127,7 +138,7 @@ const failed = (
   current: Entry | undefined,
   index: Index,
 ): readonly [Store, Outcome] => [
-  toStore(state, state.now, index, state.answers),
+  toStore(state, state.now, index, state),
   { ok: false, reason, version: current?.version ?? 0 },
 ]
 
@@ -142,11 +153,19 @@ function holds(condition: Condition, current: Entry | undefined): boolean {
 const copy = (value: Uint8Array): Uint8Array => new Uint8Array(value)
 
 function query(state: Store, storeQuery: Query): QueryResult {
-  const { entries, deadlines, index, now } = state
+  const { entries, deadlines, index, now, coordination } = state
+  if (isForCoordination(storeQuery)) {
+    const result: unknown = coordinationMachine.query(
+      coordination ?? coordinationMachine.initial,
+      storeQuery[1],
+    )
+    return result as QueryResult
+  }
   switch (storeQuery.type) {
     case 'clock': {
       const [first] = ascend(deadlines)
-      return { items: [], more: false, index, now, next: first && decodeSortable(first.key) }
+      const next = first && decodeSortable(first.key)
+      return { items: [], more: false, index, now, next, hasCoordination: coordination && true }
     }
     case 'count':
       return { items: [], more: false, index, now, count: sizeOf(entries) }

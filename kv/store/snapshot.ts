@@ -6,15 +6,21 @@ import {
   type IdempotencyRecord,
   type IdempotencyRecords,
 } from './idempotencyRecords.ts'
+import { coordinationMachine } from './coordination.ts'
 import { withEntryAt, type Keyspace, type Entry, type Version } from './keyspace.ts'
 import type { Store } from './state.ts'
 import { ascend, find } from './tree.ts'
 
 /**
  * A piece of a snapshot. The first one has the index and the time, then come the keys in order,
- * then the idempotency records, the oldest first.
+ * then the idempotency records, the oldest first, then coordination.
  */
-export type Piece = Head | readonly Row[] | { readonly answers: readonly RecordRow[] }
+export type Piece =
+  | Head
+  | readonly Row[]
+  | { readonly answers: readonly RecordRow[] }
+  /** `null` begins coordination, whose state may have no pieces. */
+  | { readonly coordination: unknown }
 
 /** Version 0.1.0 wrote a number: only the index. */
 type Head = Index | { readonly index: Index; readonly now: number }
@@ -30,10 +36,19 @@ const KEYS = 256
 const BYTES = 64 * 1024
 
 /** Yields the store in pieces. The store is immutable, so commands can be applied meanwhile. */
-export function* snapshotPieces({ entries, index, now, answers }: Store): Generator<Piece, void> {
+export function* snapshotPieces({
+  entries,
+  index,
+  now,
+  answers,
+  coordination,
+}: Store): Generator<Piece, void> {
   yield { index, now }
   yield* piecesOfEntries(entries)
   yield* piecesOfRecords(answers)
+  if (coordination === undefined) return
+  yield { coordination: null }
+  for (const piece of coordinationMachine.snapshot(coordination)) yield { coordination: piece }
 }
 
 function* piecesOfEntries(entries: Store['entries']): Generator<Piece, void> {
@@ -72,6 +87,13 @@ export function withPiece(store: Store, piece: Piece): Store {
   if (typeof piece === 'number') return { ...store, index: piece }
   if ('answers' in piece) {
     return { ...store, answers: piece.answers.reduce(withRecord, store.answers) }
+  }
+  if ('coordination' in piece) {
+    const coordination =
+      piece.coordination === null
+        ? coordinationMachine.initial
+        : coordinationMachine.restore(store.coordination!, piece.coordination)
+    return { ...store, coordination }
   }
   if ('index' in piece) return { ...store, ...piece }
   return { ...store, ...piece.reduce<Keyspace>(withRow, store) }

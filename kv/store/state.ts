@@ -1,4 +1,5 @@
 import type { Index } from 'rxraft'
+import type { CoordinationState } from 'rxraft/coordination'
 import type { IdempotencyRecords } from './idempotencyRecords.ts'
 import type { Keyspace } from './keyspace.ts'
 
@@ -8,4 +9,6 @@ export interface Store extends Keyspace {
   /** Index of the last applied command. */
   readonly index: Index
   readonly answers: IdempotencyRecords
+  /** `undefined` before its first command, so that servers of version 0.1.0 can read the snapshots. */
+  readonly coordination: CoordinationState | undefined
 }

@@ -1,4 +1,6 @@
 import type { Index, Position, RaftNode } from 'rxraft'
+import type { CoordinationCommand, CoordinationQuery } from 'rxraft/coordination'
+import type { ForCoordination } from './coordination.ts'
 import type { Entry, Version } from './keyspace.ts'
 
 export type { Entry, Version } from './keyspace.ts'
@@ -12,7 +14,7 @@ export type Condition = null | 'absent' | 'present' | Version
  * Commands are tuples that begin with their type. The log stores them, so their form must never
  * change.
  */
-export type Command = Write | IdempotentWrite | Time
+export type Command = Write | IdempotentWrite | Time | ForCoordination<CoordinationCommand>
 
 export type Write =
   | readonly ['put', key: string, value: Uint8Array, condition: Condition, ttl?: Ttl]
@@ -38,7 +40,7 @@ export type Outcome =
   | { readonly ok: true; readonly version: Version }
   | { readonly ok: false; readonly reason: 'condition' | 'not-found'; readonly version: Version }
 
-/** Result of a command. */
+/** Result of a command. Those of coordination have their own type, without `ok`: they change no key. */
 export type Result =
   /** `first`: entry that applied the same request before. It was not applied again. */
   | (Outcome & { readonly first?: Position; readonly expired?: undefined })
@@ -57,6 +59,7 @@ export type Query =
   | List
   | { readonly type: 'clock' | 'count' }
   | { readonly type: 'backup' }
+  | ForCoordination<CoordinationQuery>
 
 /** Lists keys with a prefix, ordered by their UTF-8 bytes. */
 export interface List {
@@ -87,6 +90,8 @@ export interface QueryResult {
   readonly now: number
   /** Answer to `clock`: when the next key expires. `undefined` if no key has a TTL. */
   readonly next?: number | undefined
+  /** Answer to `clock`: set once a command of coordination was applied. */
+  readonly hasCoordination?: true | undefined
   /** Answer to `backup`: the whole state, as the pieces of a snapshot. */
   readonly pieces?: Iterable<unknown>
   /** Answer to `count`: the number of keys. */

@@ -5,15 +5,17 @@ import { Announcer } from './Announcer.tsx'
 import { ClusterPage } from './cluster/ClusterPage.tsx'
 import type { ClusterConnection } from './connection/connect.ts'
 import { Refused } from './connection/refused.ts'
+import { JobsPage } from './jobs/JobsPage.tsx'
 import { KeysPage } from './keys/KeysPage.tsx'
 import { SignIn } from './SignIn.tsx'
 import { TopBar } from './TopBar.tsx'
 import type { Visitor } from './types.ts'
 
 /** The page that the address names. What follows `#keys/` belongs to the keys page. */
-export type Route = 'cluster' | 'keys'
+export type Route = 'cluster' | 'keys' | 'jobs'
 
-const routeOf = (hash: string): Route => (/^#keys(\/|$)/.test(hash) ? 'keys' : 'cluster')
+const routeOf = (hash: string): Route =>
+  /^#keys(\/|$)/.test(hash) ? 'keys' : hash === '#jobs' ? 'jobs' : 'cluster'
 
 interface AppProps {
   readonly connection: ClusterConnection
@@ -42,6 +44,8 @@ export function App({ connection, view, visitor = LOOKING }: AppProps) {
       <Announcer health={view.health} />
       {route === 'keys' ? (
         <KeysPage {...props} />
+      ) : route === 'jobs' ? (
+        <JobsPage {...props} />
       ) : (
         <ClusterPage
           view={view}

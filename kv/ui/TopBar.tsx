@@ -30,6 +30,7 @@ export function TopBar({ route, view, visitor, signOut }: TopBarProps) {
       <nav>
         {link('cluster', 'Cluster')}
         {link('keys', 'Keys')}
+        {link('jobs', 'Jobs')}
       </nav>
       {view?.isStale === false && visitor && (
         <span class="second">

@@ -1,12 +1,17 @@
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { connect } from 'rxraft/client'
+import { coordinate } from 'rxraft/coordination'
+import { NEVER, throwError } from 'rxjs'
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { WebSocket } from 'ws'
 import type { StatusBody } from '../../kv/httpClient/clusterStatus.ts'
 import { rxraft } from '../kv/rxraft.ts'
+import { duringTest } from '../support/duringTest.ts'
 import { eventually } from '../support/eventually.ts'
 import { lacksBrowser, openRow, shows, useBrowser } from './browser/dashboard.ts'
 import { Servers } from './servers.ts'
-import { writeFileSync } from 'node:fs'
 
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).last()
 
@@ -108,13 +113,57 @@ describe.skipIf(lacksBrowser)('acts in the dashboard', { timeout: 90_000 }, () =
     await shows(page, 'No key begins with this.')
   })
 
+  it('the jobs page shows queues, schedules and locks, and an admin retries and removes a job', async () => {
+    const address = `${httpOf('a').replace('http', 'ws')}/clients`
+    const client = connect({
+      cluster: 'rxraft',
+      servers: [address],
+      token: tokens.admin,
+      WebSocket,
+    })
+    onTestFinished(() => client.close())
+    const shop = coordinate(client, { label: 'web-1', sessionTimeout: 60_000 })
+    const mails = shop.queue('public/mails')
+    await mails.addAll([
+      { value: '<i>one</i>', attempts: 1 },
+      { value: 'two', attempts: 1 },
+    ])
+    duringTest(
+      mails.work(({ attempt }) =>
+        attempt === 1 ? throwError(() => new Error('no route')) : NEVER,
+      ),
+    )
+    duringTest(shop.lock('invoice').hold(() => NEVER))
+    duringTest(shop.schedule('report', '0 3 29 2 *'))
+
+    const page = await open('#jobs')
+    await shows(page, '2 failed.')
+    await page.getByRole('row', { name: /^invoice web-1 / }).waitFor()
+    await page.getByRole('row', { name: /^report .* never in \d+ / }).waitFor()
+    await button(page, 'public/mails').click()
+    await shows(page, '<i>one</i>')
+    await button(page, 'Retry').click()
+    await answer(page, 'Retry job 2')
+    await button(page, 'Running').click()
+    await page.getByRole('row', { name: /^2 running 2 "two" web-1/ }).waitFor()
+    await button(page, 'Remove').click()
+    await answer(page, 'Remove job 2')
+    expect(await mails.counts()).toMatchObject({ running: 0, failed: 1 })
+  })
+
   it('a visitor who may only look sees the keys of the token, and no acts', async () => {
     const page = await open('#keys', tokens.reader)
-    const acts = page.getByRole('button', { name: /Write|Change|Delete|Remove|Add|lead|snapshot/ })
+    const acts = page.getByRole('button', {
+      name: /Write|Change|Delete|Retry|Remove|Add|lead|snapshot/,
+    })
     await button(page, 'public/a').click()
     expect(await acts.count()).toBe(0)
     await field(page, 'Keys that begin with').fill('cart/')
     await shows(page, 'but you have "read" for keys that begin with "public/"')
+    await page.getByRole('link', { name: 'Jobs' }).click()
+    await button(page, 'public/mails').click()
+    await shows(page, 'no route')
+    expect(await acts.count()).toBe(0)
     await page.getByRole('link', { name: 'Cluster' }).click()
     await openRow(page, 'a')
     expect(await acts.count()).toBe(0)

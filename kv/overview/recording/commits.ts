@@ -85,6 +85,8 @@ function keyOf({ command }: Applied<Command, Result>): string[] {
     case 'put':
     case 'delete':
       return [command[1]]
+    case 'coordination':
+      return 'name' in command[1] ? [String(command[1].name)] : []
     case 'time':
       return []
   }

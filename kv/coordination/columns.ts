@@ -1,0 +1,68 @@
+import type { JobInfo, LockInfo, QueueInfo, ScheduleInfo } from 'rxraft/coordination'
+import { capitalize, formatCount, formatDuration } from '../overview/view/format.ts'
+
+// The tables of the command line and the dashboard, so that both agree in every word.
+
+export const JOB_STATES = ['waiting', 'delayed', 'running', 'failed', 'done'] as const
+
+/** The jobs that an operator sees first. */
+export const SHOWN_STATES = ['running', 'failed'] as const
+
+/** Body of `GET /jobs`. */
+export interface JobList {
+  readonly jobs: readonly JobInfo[]
+  readonly more: boolean
+}
+
+export type Column<T> = readonly [heading: string, cell: (row: T, now: number) => string]
+
+export const QUEUE_COLUMNS: readonly Column<QueueInfo>[] = [
+  ['Queue', ({ name, isPaused }) => (isPaused ? `${name} (paused)` : name)],
+  ...JOB_STATES.map((state): Column<QueueInfo> => [
+    capitalize(state),
+    (queue) => formatCount(state === 'done' ? queue.completed : queue[state]),
+  ]),
+]
+
+export const SCHEDULE_COLUMNS: readonly Column<ScheduleInfo>[] = [
+  ['Schedule', ({ name }) => name],
+  ['When', ({ expression, timeZone }) => `${expression} ${timeZone}`],
+  ['Last firing', ({ last }, now) => (last ? `${formatDuration(now - last)} ago` : 'never')],
+  ['Next firing', ({ next }, now) => (next ? formatWait(next - now) : 'never')],
+]
+
+/** Milliseconds after its time from which a firing probably has no subscriber. */
+const OVERDUE = 5_000
+
+function formatWait(ms: number): string {
+  if (ms > 0) return `in ${formatDuration(ms)}`
+  return -ms < OVERDUE ? 'now' : `overdue by ${formatDuration(-ms)}`
+}
+
+export const LOCK_COLUMNS: readonly Column<LockInfo>[] = [
+  ['Lock', ({ name, kind }) => (kind === 'leader' ? `${name} (leader)` : name)],
+  ['Held by', ({ holder }) => holder],
+  ['Fence', ({ fence }) => String(fence)],
+  ['Waiting', ({ waiting }) => formatCount(waiting)],
+]
+
+export const JOB_COLUMNS: readonly Column<JobInfo>[] = [
+  ['Job', ({ id }) => String(id)],
+  ['State', ({ state }) => state],
+  ['Attempt', ({ attempt }) => String(attempt)],
+  ['Value', ({ value }) => shortJson(value)],
+  [
+    'Worker or error',
+    ({ holder, progress, error = '' }) =>
+      holder === undefined
+        ? error
+        : holder + (progress === undefined ? '' : `, at ${shortJson(progress)}`),
+  ],
+]
+
+const MAX_VALUE_LENGTH = 48
+
+function shortJson(value: unknown): string {
+  const text = value === undefined ? '' : JSON.stringify(value)
+  return text.length > MAX_VALUE_LENGTH ? `${text.slice(0, MAX_VALUE_LENGTH - 1)}…` : text
+}

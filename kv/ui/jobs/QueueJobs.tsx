@@ -1,0 +1,99 @@
+import { useState } from 'preact/hooks'
+import type { JobInfo, JobState, QueueInfo } from 'rxraft/coordination'
+import { JOB_COLUMNS, JOB_STATES, type JobList } from '../../coordination/columns.ts'
+import { capitalize } from '../../overview/view/format.ts'
+import { Question } from '../acts/Question.tsx'
+import { post, requestJson } from '../acts/requests.ts'
+import type { Connection, PageProps } from '../types.ts'
+import { cellsOf, Table } from './Table.tsx'
+import { usePolled } from './usePolled.ts'
+
+interface Asked {
+  readonly verb: 'retry' | 'remove'
+  readonly job: JobInfo
+}
+
+/** The jobs of a queue in one state: at first the failed ones, or else the running ones. */
+export function QueueJobs({
+  queue: { name: queue, failed },
+  connection,
+  visitor,
+}: PageProps & { readonly queue: QueueInfo }) {
+  const [state, setState] = useState<JobState>(failed > 0 ? 'failed' : 'running')
+  const [asked, ask] = useState<Asked | undefined>(undefined)
+  const { value } = usePolled<JobList>(connection, '/jobs', { queue, state })
+  const button = (verb: Asked['verb'], job: JobInfo) =>
+    visitor.role === 'admin' && (
+      <button class="button" onClick={() => ask({ verb, job })}>
+        {capitalize(verb)}
+      </button>
+    )
+  return (
+    <tr class="card">
+      <td>
+        <div class="buttons">
+          {JOB_STATES.map((it) => (
+            <button class="tab" aria-pressed={it === state} onClick={() => setState(it)}>
+              {capitalize(it)}
+            </button>
+          ))}
+        </div>
+        <Table class="job-rows" columns={JOB_COLUMNS}>
+          {value?.jobs.map((job) => (
+            <tr key={job.id}>
+              {cellsOf(JOB_COLUMNS, job)}
+              <td class="buttons">
+                {job.state === 'failed' && button('retry', job)}
+                {button('remove', job)}
+              </td>
+            </tr>
+          ))}
+        </Table>
+        <small>
+          {value?.more
+            ? 'There are more: see rxraft jobs list.'
+            : value?.jobs.length === 0 && `No ${state} jobs.`}
+        </small>
+        {asked && (
+          <JobQuestion {...{ ...asked, queue, connection }} onClose={() => ask(undefined)} />
+        )}
+      </td>
+    </tr>
+  )
+}
+
+function JobQuestion({
+  verb,
+  job,
+  queue,
+  connection,
+  onClose,
+}: Asked & {
+  readonly queue: string
+  readonly connection: Connection
+  readonly onClose: () => void
+}) {
+  const id = String(job.id)
+  const params = new URLSearchParams({ queue, id })
+  const yes = `${capitalize(verb)} job ${id}`
+  const shared = { headline: `${yes}?`, command: ['jobs', verb, queue, id], yes, onClose }
+  return verb === 'retry' ? (
+    <Question
+      {...shared}
+      cost={[{ strong: 'A worker runs it again.' }, ' What earlier attempts did is not undone.']}
+      no="Not now"
+      act={() => post(connection, `/jobs/retry?${params}`, {})}
+    />
+  ) : (
+    <Question
+      {...shared}
+      cost={[
+        { strong: 'Its value is lost.' },
+        ' If a worker runs it, the worker is asked to stop.',
+      ]}
+      no={`Keep job ${id}`}
+      isDangerous
+      act={() => requestJson(connection, `/jobs?${params}`, { method: 'DELETE' })}
+    />
+  )
+}

@@ -1,0 +1,38 @@
+import { useMemo } from 'preact/hooks'
+import { defer, repeat } from 'rxjs'
+import { reasonOf, requestJson } from '../acts/requests.ts'
+import type { Connection } from '../types.ts'
+import { useObservable } from '../useObservable.ts'
+
+/** Milliseconds between two reads, and for one of them. */
+const [INTERVAL, TIMEOUT] = [1_000, 5_000]
+
+interface Polled<T> {
+  readonly value?: T
+  /** Why the value is missing or old. */
+  readonly failure?: string
+}
+
+/** Reads once a second while the tab is visible. The reads are stale, so they work without a majority. */
+export function usePolled<T>(
+  connection: Connection,
+  path: string,
+  params: Record<string, string> = {},
+): Polled<T> {
+  const url = `${path}?${new URLSearchParams({ ...params, consistency: 'stale' })}`
+  const polled$ = useMemo(() => {
+    let last: Polled<T> = {}
+    const read = async (): Promise<Polled<T>> => {
+      if (document.hidden) return last
+      try {
+        return (last = {
+          value: await requestJson<T>(connection, url, { signal: AbortSignal.timeout(TIMEOUT) }),
+        })
+      } catch (error) {
+        return { ...last, failure: reasonOf(error) }
+      }
+    }
+    return defer(read).pipe(repeat({ delay: INTERVAL }))
+  }, [connection, url])
+  return useObservable(polled$, {})
+}

@@ -1,0 +1,208 @@
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { connect } from 'rxraft/client'
+import { coordinate } from 'rxraft/coordination'
+import { firstValueFrom, lastValueFrom, NEVER, of, ReplaySubject, take, toArray } from 'rxjs'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { WebSocket } from 'ws'
+import { freePorts } from '../../bench/harness/ports.ts'
+import { AccessFile } from '../../kv/access/accessFile.ts'
+import { toSecurityOptions } from '../../kv/cli/serveSecurity.ts'
+import { connect as connectStore } from '../../kv/connect.ts'
+import { serve } from '../../kv/serve.ts'
+import type { ServeOptions } from '../../kv/serveOptions.ts'
+import { temporaryDirectories } from '../adapters/storage/directories.ts'
+import { duringTest } from '../support/duringTest.ts'
+import { eventually } from '../support/eventually.ts'
+import { rxraft } from './rxraft.ts'
+import { ask } from './support.ts'
+
+const newPath = temporaryDirectories()
+
+function temporary(): string {
+  const directory = newPath()
+  mkdirSync(directory, { recursive: true })
+  return directory
+}
+
+/** Runs `rxraft serve` as a cluster of one, until the test ends. */
+async function served(data = temporary(), more: Partial<ServeOptions> = {}) {
+  const host = '127.0.0.1'
+  const [peer, http, clients] = (await freePorts(3)) as [number, number, number]
+  const url = `http://${host}:${http}`
+  const stop$ = new ReplaySubject<void>()
+  const stopped = lastValueFrom(
+    serve({
+      ...{ id: 'a', cluster: 'rxraft', data, maxValueBytes: 1024 * 1024, stop$ },
+      members: [{ id: 'a', peer: `${host}:${peer}`, http: url }],
+      listen: `${host}:${peer}`,
+      http: { host, port: http },
+      clients: { host, port: clients },
+      ...more,
+    }),
+  )
+  const stop = async (): Promise<void> => {
+    stop$.next()
+    await stopped
+  }
+  onTestFinished(stop)
+  await eventually(async () => (await ask(url, '/readyz').catch(() => undefined))?.status === 200)
+  const servers = [`${host}:${clients}`]
+  const open = (token?: string) => {
+    const web = token && { servers: [`ws://${host}:${http}/clients`], token, WebSocket }
+    const client = connect<unknown, unknown, unknown, unknown, unknown>({
+      cluster: 'rxraft',
+      servers,
+      ...web,
+    })
+    onTestFinished(() => client.close())
+    return { client, shop: coordinate(client, { label: 'web-1', sessionTimeout: 30_000 }) }
+  }
+  const cli = (...args: string[]) => rxraft(...args, '--servers', url)
+  return { servers, open, cli }
+}
+
+const fail = (message: string): never => {
+  throw new Error(message)
+}
+
+describe('coordination through rxraft serve', () => {
+  it('a client has queues, locks, leaders, limits, shared values and schedules, which watches of keys do not see', async () => {
+    const { open, cli, servers } = await served()
+    const { shop } = open()
+    await cli('put', 'before', '1')
+    const firing = firstValueFrom(shop.schedule('often', '* * * * * *'))
+    const doubles = shop.queue<number, number>('doubles')
+    duringTest(doubles.work(({ value }) => of(2 * value)))
+    expect(await doubles.result(await doubles.add(21, { delay: 20 }))).toBe(42)
+    expect(await firstValueFrom(shop.lock('door').hold(() => of('held')))).toBe('held')
+    expect(await firstValueFrom(shop.leader('boss').run(() => of('leads')))).toBe('leads')
+    expect(await shop.limit('login', { per: 60_000, max: 2 })).toMatchObject({ left: 1 })
+    await shop.shared('count', 1).update((count) => count + 1)
+    expect(await firstValueFrom(open().shop.shared('count', 1).value$)).toBe(2)
+    expect((await firing).fence).toBeGreaterThan(0)
+    await cli('put', 'after', '2')
+
+    const store = connectStore({ servers })
+    onTestFinished(() => store.close())
+    const changes = await firstValueFrom(store.watch('', 1).pipe(take(2), toArray()))
+    expect(changes.map(({ key }) => key)).toEqual(['before', 'after'])
+  })
+
+  it('the command line lists queues, jobs, schedules and locks, and retries and removes jobs', async () => {
+    const { open, cli } = await served()
+    const { shop } = open()
+    const prints = (text: RegExp, ...args: string[]) =>
+      eventually(async () => text.test((await cli(...args)).out), String(text))
+    const mails = shop.queue('shop/mails & more')
+    const jobs = (verb: string, ...args: string[]) =>
+      cli('jobs', verb, 'shop/mails & more', ...args)
+    await mails.addAll([{ value: { n: 1n }, attempts: 1 }, { value: 'slow' }, { value: undefined }])
+    duringTest(mails.work(({ id }) => (id === 1 ? fail('no \x1b[2Jroute') : NEVER)))
+    duringTest(shop.lock('invoice').hold(() => NEVER))
+    duringTest(shop.schedule('report', '0 3 29 2 *', { timeZone: 'Europe/Berlin' }))
+
+    await prints(/^shop\/mails & more +1 +0 +1 +1 +0$/m, 'queues')
+    await prints(/^invoice +web-1 +\d+ +0$/m, 'locks')
+    await prints(/^report +0 3 29 2 \* Europe\/Berlin +never +in \d+ /m, 'schedules')
+    expect((await cli('locks', '--prefix=shop/', '--json')).out).toBe('[]\n')
+    const { out } = await jobs('list')
+    expect(out).toMatch(/^2 +running +1 +"slow" +web-1$/m)
+    expect(out).toMatch(/^1 +failed +1 +\{"n":"1"\} .*no \\x1b\[2Jroute/m)
+
+    expect((await jobs('retry', '2')).err).toContain('only failed jobs can be retried')
+    expect((await jobs('retry', 'two')).code).toBe(2)
+    expect((await jobs('retry', '1')).out).toBe('job 1 waits again\n')
+    expect((await jobs('list', '--state=waiting', '--limit=1')).err).toContain('there are more')
+    expect((await jobs('remove', '1', '3')).out).toBe('job 1 is removed\njob 3 is removed\n')
+    expect((await jobs('remove', '3')).err).toContain('has no job 3')
+    expect(await mails.counts()).toMatchObject({ waiting: 0, running: 1, failed: 0 })
+  })
+
+  it('the role and the prefix of a token limit what it may do with which names', async () => {
+    const directory = temporary()
+    const file = join(directory, 'access')
+    const create = async (...flags: string[]) =>
+      (await rxraft('token', 'create', `--access-file=${file}`, ...flags)).out.trim()
+    const writer = await create('--role=write', '--prefix=shop/')
+    const reader = await create('--role=read')
+    const { open, cli } = await served(
+      temporary(),
+      toSecurityOptions({ accessFile: new AccessFile(file) }, fail),
+    )
+    await open().shop.queue('bank/mails').add('secret')
+
+    const { shop } = open(writer)
+    await shop.queue('shop/mails').add('mine')
+    await lastValueFrom(shop.lock('shop/door').hold(() => of('held')))
+    await firstValueFrom(shop.schedule('shop/often', '* * * * * *').run(() => of('ran')))
+    const foreign = shop.queue('bank/mails')
+    const { client, shop: looking } = open(reader)
+    for (const call of [
+      () => foreign.add('theirs'),
+      () => foreign.get(1),
+      () => firstValueFrom(foreign.work(() => of(1))),
+      () =>
+        firstValueFrom(
+          open(writer).client.watch(['coordination', { type: 'shared', name: 'bank/x' }]),
+        ),
+      () => shop.overview(),
+      () => looking.queue('shop/mails').remove(1),
+    ]) {
+      await expect(call()).rejects.toThrow('this requires')
+    }
+    const tick = { type: 'tick', now: 1, ticks: 0, timers: 0, term: 1 }
+    const propose = (command: unknown) => firstValueFrom(client.propose(['coordination', command]))
+    await expect(propose(tick)).rejects.toThrow('only servers set the time')
+    await expect(propose(null)).rejects.toThrow('an object')
+
+    const using = (token: string, ...args: string[]) => {
+      writeFileSync(join(directory, 'token'), token)
+      return cli(...args, `--token-file=${join(directory, 'token')}`)
+    }
+    expect((await using(writer, 'queues')).out).toMatch(/^Queue.*\n(shop\/.*\n)+$/)
+    expect((await using(writer, 'queues', '--prefix=bank')).err).toContain('this requires')
+    expect((await using(writer, 'jobs', 'list', 'bank/mails')).err).toContain('this requires')
+    expect((await using(reader, 'jobs', 'remove', 'shop/mails', '1')).err).toContain(
+      'this requires',
+    )
+    expect((await using(reader, 'jobs', 'retry', 'shop/mails', '1')).err).toContain('this requires')
+    expect((await using(writer, 'jobs', 'remove', 'shop/mails', '1')).code).toBe(0)
+  })
+
+  it('a backup contains jobs and shared values, and the restored cluster keeps their time and raises fences', async () => {
+    const first = await served()
+    const { shop } = first.open()
+    const fenceOf = (it: typeof shop) =>
+      lastValueFrom(it.lock('door').hold(({ fence }) => of(fence)))
+    const [file, data] = [join(temporary(), 'backup'), temporary()]
+    await shop.shared('flag', 'old').update(() => 'new')
+    await shop.queue('mails').add('hello', { delay: 500 })
+    expect((await first.cli('backup', file)).code).toBe(0)
+    const fence = await fenceOf(shop)
+    expect((await rxraft('restore', file, '--data', data, '--id', 'a')).code).toBe(0)
+
+    const restored = (await served(data)).open().shop
+    await eventually(async () => (await restored.queue('mails').counts()).waiting === 1)
+    expect(await restored.queue('mails').get(1)).toMatchObject({ value: 'hello' })
+    expect(await firstValueFrom(restored.shared('flag', 'old').value$)).toBe('new')
+    expect(await fenceOf(restored)).toBeGreaterThan(fence)
+  })
+
+  it('a server at its limit refuses new jobs, and lets workers finish the others', async () => {
+    const { open, cli } = await served(temporary(), { maxDisk: 4_000_000 })
+    const mails = open().shop.queue('mails')
+    const refusal = await eventually(() =>
+      mails.add(new Uint8Array(200_000)).then(
+        () => undefined,
+        (error: unknown) => error,
+      ),
+    )
+    expect(refusal).toMatchObject({ kind: 'over-limit', outcome: 'none' })
+    expect((await cli('status')).out).toMatch(/; memory .*, disk .* of 4\.0 MB/)
+    expect(await firstValueFrom(mails.work(() => of('sent')))).toMatchObject({
+      id: 1,
+      state: 'done',
+    })
+  })
+})
