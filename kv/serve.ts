@@ -3,7 +3,7 @@ import { concat, defer, EMPTY, map, NEVER, Observable, of, switchMap, take, take
 import { ConfigError, raft, type Envelope, type Transport } from 'rxraft'
 import { file, type FileOptions } from 'rxraft/storage/file'
 import { clientDescriptors } from 'rxraft/client/server'
-import { tcp } from 'rxraft/transport/tcp'
+import { tcp, type TcpOptions } from 'rxraft/transport/tcp'
 import type { Credentials } from './access/credentials.ts'
 import { credentialsOf, createHttpSecurity, type HttpSecurity } from './access/httpSecurity.ts'
 import { createGuard } from './access/guard.ts'
@@ -104,7 +104,7 @@ function run(options: ServeOptions, peers: Peers): Observable<LogLine> {
       full$: limits.full$,
       ...nodeOptions(options),
       storage: file(options.data, { ...limits.sizes.file, ...fileOptions(options) }),
-      transport: gate.guard(createTransport(options, peers)),
+      transport: gate.guard(createTransport(options, peers, limits.sizes.tcp)),
     })
     subscriber.add(gate.start(node))
     const changes = new ChangeBuffer(node, limits.sizes.changes)
@@ -262,9 +262,14 @@ const fileOptions = ({ id, cluster, segmentSize, keepSegments }: ServeOptions): 
 })
 
 /** Creates the TCP transport. It gets the peer addresses only, and no client addresses. */
-function createTransport(options: ServeOptions, peers: Peers): Transport {
+function createTransport(
+  options: ServeOptions,
+  peers: Peers,
+  sizes: Partial<TcpOptions> = {},
+): Transport {
   const { id, cluster, listen, secret, tls } = options
   const transport = tcp({
+    ...sizes,
     id,
     cluster,
     listen,

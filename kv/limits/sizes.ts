@@ -8,8 +8,10 @@ export interface Sizes {
     readonly snapshotEntries?: number
     readonly snapshotBytes?: number
     readonly snapshotTailBytes?: number
+    readonly slabBytes?: number
     readonly maxUncommittedBytes?: number
   }
+  readonly tcp: { readonly slabBytes?: number }
   readonly file: { readonly segmentSize?: number }
   readonly changes: { readonly changes?: number; readonly bytes?: number }
 }
@@ -18,8 +20,12 @@ export interface Sizes {
 export function sizesWithin({ heap, total }: Memory, maxDisk = Infinity): Sizes {
   const memory = Math.min(heap, total)
   const space = Math.min(total, maxDisk)
+  // A server holds one slab for each peer, and two for its own proposals.
+  const slabs = below('slabBytes', total / 32, 64 * MIB)
   return {
+    tcp: slabs,
     node: {
+      ...slabs,
       // An entry in a batch of its own takes about 250 bytes of the heap.
       ...below('snapshotEntries', memory / 800, 1_000_000),
       ...below('snapshotBytes', space / 8, 64 * MIB),

@@ -26,6 +26,7 @@ const ranges = {
   sessionEntries: [1, Number.MAX_SAFE_INTEGER],
   fingerprintEntries: [1, Number.MAX_SAFE_INTEGER],
   snapshotEntries: [1, Number.MAX_SAFE_INTEGER],
+  slabBytes: [2 ** 16, 2 ** 30],
   snapshotBytes: [1, Number.MAX_SAFE_INTEGER],
   snapshotTailBytes: [0, Number.MAX_SAFE_INTEGER],
 } as const

@@ -116,6 +116,8 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    * acknowledging. From 1 KiB to 4 GiB. Default: 64 MiB.
    */
   readonly maxUncommittedBytes?: number
+  /** The most memory that is allocated at once for proposals, 64 KiB to 1 GiB. Default: 64 MiB. */
+  readonly slabBytes?: number
   /** Takes a snapshot after this many applied entries, 1 or more. Default: 1,000,000. */
   readonly snapshotEntries?: number
   /** Takes a snapshot after this many bytes of applied entries, 1 or more. Default: 64 MiB; 4 MiB for a durable machine. */

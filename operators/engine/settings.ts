@@ -105,6 +105,7 @@ const defaults = {
   maxInflightMessages: 256,
   maxInflightBytes: 16 * MIB,
   maxUncommittedBytes: 64 * MIB,
+  slabBytes: 64 * MIB,
   snapshotEntries: 1_000_000,
   snapshotBytes: 64 * MIB,
   snapshotTailBytes: 16 * MIB,

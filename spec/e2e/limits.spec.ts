@@ -101,3 +101,18 @@ test(
     await whenPutGets(small, 200)
   },
 )
+
+test(
+  'servers with few keys stay within --max-memory, however much is written',
+  { timeout: 120_000 },
+  async () => {
+    const options = { founders: ['a', 'b'], args: ['--max-memory', '64MB'] }
+    const both = options.founders.map((id) => servers.start(id, options))
+    const leader = await servers.leader()
+    const value = new Uint8Array(1_000_000)
+    for (let i = 0; i < 80; i++)
+      await eventually(async () => (await put(leader, 'key', value)).status === 200)
+    for (const server of both)
+      await eventually(async () => (await limitsOf(server)).memory.used < 64e6)
+  },
+)

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { concatMap, defer, map, of, tap, type Observable, type SchedulerLike } from 'rxjs'
+import { Arena } from '../../../lib/arena.ts'
 import type { Connection } from '../../net/connection.ts'
 import { quote, type ConnectionFailure } from '../../net/failure.ts'
 import { frame } from '../../net/frame.ts'
@@ -49,6 +50,7 @@ export interface LocalIdentity {
   readonly security: Security
   /** Milliseconds for the whole handshake. */
   readonly helloTimeout: number
+  readonly slabBytes: number
   readonly scheduler: SchedulerLike
 }
 
@@ -60,7 +62,7 @@ export function clientHandshake<P extends HandshakePeer>(
   peer: P,
   self: LocalIdentity,
 ): Observable<PeerConnection<P>> {
-  return runHandshake(socket, self, (connection) =>
+  return withPeer(socket, self, (connection) =>
     defer(() => {
       const proven = self.security.authenticatedId(socket)
       return sendAndReceive(connection, 'hello', helloTo(peer.id, self)).pipe(
@@ -84,7 +86,7 @@ export function serverHandshake<P extends HandshakePeer>(
   findPeer: (id: string) => P,
   self: LocalIdentity,
 ): Observable<PeerConnection<P>> {
-  return runHandshake(socket, self, (connection) =>
+  return withPeer(socket, self, (connection) =>
     defer(() => {
       const proven = self.security.authenticatedId(socket)
       return connection.next$.pipe(
@@ -151,3 +153,9 @@ function checkHello(hello: Hello, proven: string | undefined, self: LocalIdentit
 
 const wrongServer = (expected: string, actual: string): ConnectionFailure =>
   refusal(`dialled as ${quote(expected)}, but it is ${quote(actual)}`)
+
+const withPeer = <T>(
+  socket: Socket,
+  self: LocalIdentity,
+  exchange: (connection: Connection) => Observable<T>,
+): Observable<T> => runHandshake(socket, self, exchange, new Arena(self.slabBytes))

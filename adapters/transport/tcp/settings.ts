@@ -65,6 +65,8 @@ export interface TcpOptions {
    * never the newest. For a disconnected peer the limit is 64 KiB. Default: 64 MiB.
    */
   readonly maxQueueBytes?: number
+  /** The most memory that is allocated at once for the entries of a peer, 64 KiB to 1 GiB. Default: 64 MiB. */
+  readonly slabBytes?: number
   /** Milliseconds to connect, TLS handshake included. Default: 2,000. */
   readonly connectTimeout?: number
   /** Milliseconds for the hello exchange on a new connection. Default: 1,000. */
@@ -101,6 +103,7 @@ export interface Settings extends ConnectionLimits {
   readonly locate: (text: string) => Address
   readonly security: Security
   readonly maxQueueBytes: number
+  readonly slabBytes: number
   readonly newIncarnation: () => string
 }
 
@@ -136,6 +139,7 @@ export function resolveSettings(options: TcpOptions): Settings {
         ),
     ),
     maxQueueBytes: checkBytes('maxQueueBytes', maxQueueBytes),
+    slabBytes: checkBytes('slabBytes', options.slabBytes ?? 64 * 1024 * 1024),
     newIncarnation: () => withFeatures(incarnation ?? randomUUID()),
   }
 }

@@ -5,7 +5,11 @@ import { SESSION_HEADER_BYTES } from '../../../lib/sessions.ts'
 
 /** Packs commands into the bytes of a batch, with one copy of each command. */
 export class BatchBuilder {
-  readonly #arena = new Arena()
+  readonly #arena: Arena
+
+  constructor(slabBytes?: number) {
+    this.#arena = new Arena(slabBytes)
+  }
 
   /** Bytes of the open batch. */
   get size(): number {

@@ -40,7 +40,7 @@ const NO_LEADER = { term: -1, leader: undefined }
  */
 export class Pipeline<C, R> {
   /** The commands of the open batch, and an observer for each. */
-  readonly #builder = new BatchBuilder()
+  readonly #builder: BatchBuilder
   #observers: SubmitObserver<R>[] = []
   readonly #turnEnd: TurnEnd
   /** Batches that are in no log yet, in the order of their commands. */
@@ -74,6 +74,7 @@ export class Pipeline<C, R> {
   #stopped: Stopped | undefined
 
   constructor(private readonly options: PipelineOptions<C>) {
+    this.#builder = new BatchBuilder(options.limits.slabBytes)
     this.#ticket = options.firstTicket
     this.#turnEnd = new TurnEnd(() => this.#sendNext(), options.turnScheduler)
   }

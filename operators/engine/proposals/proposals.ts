@@ -31,6 +31,7 @@ export interface ProposalLimits {
   readonly maxCommandBytes: number
   readonly maxAppendBytes: number
   readonly maxUncommittedBytes: number
+  readonly slabBytes?: number
 }
 
 /** What the reducer can answer to a proposal. */
@@ -53,7 +54,7 @@ export class Proposals<C, R> {
   readonly logged = new LoggedProposals<R>()
   /** Commands that failed with `Overloaded` before the reducer saw them. */
   overloaded = 0
-  readonly #builder = new BatchBuilder()
+  readonly #builder: BatchBuilder
   /** The observers of the open batch, one for each command in `#builder`. */
   #observers: SubmitObserver<R>[] = []
   #kind: EntryKind = 'command'
@@ -72,6 +73,7 @@ export class Proposals<C, R> {
     turnScheduler: SchedulerLike,
     firstTicket = 0,
   ) {
+    this.#builder = new BatchBuilder(limits.slabBytes)
     this.#ticket = firstTicket
     this.#window = new CongestionWindow(limits.maxUncommittedBytes, limits.maxAppendBytes)
     this.#turnEnd = new TurnEnd(() => this.#sendBatch(), turnScheduler)

@@ -1,13 +1,13 @@
 import { firstValueFrom, from, lastValueFrom, mergeMap, toArray } from 'rxjs'
 import { expect, it } from 'vitest'
-import { CommandFailed, CommandTooLarge } from '../../../lib/errors.ts'
+import { CommandFailed, CommandTooLarge, RaftError } from '../../../lib/errors.ts'
 import {
   ClientClosed,
   ServerError,
   InvalidRequest,
 } from '../../../adapters/client/protocol/errors.ts'
 import type { Codec } from '../../../operators/codec.ts'
-import { TestCluster } from './harness.ts'
+import { TestCluster, Wire } from './harness.ts'
 
 it('a command is applied, and its result is emitted', async () => {
   const sites = await TestCluster.open()
@@ -119,4 +119,22 @@ it('a query errors with what the state machine throws', async () => {
   const answer = firstValueFrom(client.query('count'))
   await expect(answer).rejects.toBeInstanceOf(ServerError)
   await expect(answer).rejects.toThrow('the state machine has no query function')
+})
+
+it('a refusal by checkCommand leaves the outcome unknown if an earlier attempt got no answer', async () => {
+  class Closed extends RaftError {
+    readonly code = 'closed-today'
+  }
+  let attempts = 0
+  const checkCommand = () => (attempts++ === 0 ? void wire.cut() : new Closed('come back tomorrow'))
+  const sites = await TestCluster.open('a', { checkCommand })
+  await sites.leader()
+  const wire: Wire = await Wire.to(sites.addresses[0]!)
+  const client = sites.client({ servers: [wire.address] })
+  for (const outcome of ['unknown', 'none']) {
+    await expect(firstValueFrom(client.propose(1))).rejects.toMatchObject({
+      kind: 'closed-today',
+      outcome,
+    })
+  }
 })
