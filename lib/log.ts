@@ -158,6 +158,12 @@ export function tailStart(log: Log, index: Index, bytes: number): Index {
   return log.base.index
 }
 
+/** The number of batches with entries after `index`. */
+export function batchesAfter(log: Log, index: Index): number {
+  if (index >= log.lastIndex) return 0
+  return index <= log.base.index ? log.length : log.length - positionOf(log, index + 1)
+}
+
 /** The position of the batch that contains `index`. -1 for compacted entries. */
 function positionOf(log: Log, index: Index): number {
   const newest = log.length - 1

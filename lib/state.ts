@@ -77,6 +77,8 @@ export interface DiskState {
 export interface SnapshotState {
   /** The newest complete snapshot on disk. */
   readonly latest: SnapshotMeta | undefined
+  /** Its size. After a start it is 0 until the state machine has restored it. */
+  readonly latestBytes: number
   /** This server's own next snapshot, while it is written. */
   readonly writing: SnapshotWrite | undefined
   /** The leader's snapshot, while it arrives. */
@@ -347,6 +349,7 @@ export const initialState = (config: ProtocolConfig): State => ({
   },
   snapshots: {
     latest: undefined,
+    latestBytes: 0,
     writing: undefined,
     receiving: undefined,
     restoring: undefined,

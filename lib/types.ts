@@ -130,6 +130,8 @@ export interface ProtocolConfig {
   readonly snapshotEntries: number
   /** Take a snapshot after this many bytes of applied entries. */
   readonly snapshotBytes: number
+  /** Also wait until the log is larger than the last snapshot (thesis §5.1.2). Default: false. */
+  readonly isSnapshotProportional?: boolean
   /** Bytes of entries before a snapshot that stay in the log, for followers that are a little behind. */
   readonly snapshotTailBytes: number
   /**

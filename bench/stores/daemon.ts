@@ -24,6 +24,10 @@ export class Daemon {
     this.#child.kill(signal)
   }
 
+  get pid(): number {
+    return this.#child.pid!
+  }
+
   restart(): void {
     this.#child = this.#spawn()
   }

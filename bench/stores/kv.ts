@@ -13,6 +13,7 @@ const STATUS_REQUEST = { method: 'GET', path: '/status', body: '' }
 interface Kv extends Store {
   /** Ports for clients of `rxraft/kv`, one for each server. */
   readonly clients: readonly number[]
+  pids(): readonly number[]
 }
 
 /** Starts `size` servers by `rxraft serve` with default settings. */
@@ -38,6 +39,7 @@ export async function kv(size: number, directory: string): Promise<Kv> {
     name: 'rxraft',
     addresses,
     clients,
+    pids: () => servers.map(({ pid }) => pid),
     put: (key, value) => ({ method: 'PUT', path: `/kv/${key}`, body: value }),
     leader: () => waitFor('leader that all servers know', () => agreedLeader(addresses, ids)),
     kill: (server) => servers[server]!.end('SIGKILL'),

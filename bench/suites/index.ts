@@ -1,3 +1,4 @@
+import { churn } from './churn.ts'
 import { client } from './client.ts'
 import { codec } from './codec.ts'
 import { engineSuite } from './compareEngines.ts'
@@ -5,6 +6,7 @@ import { storeSuite } from './compareStores.ts'
 import { election } from './election.ts'
 import { failover } from './failover.ts'
 import { flat } from './flat.ts'
+import { growth } from './growth.ts'
 import { http } from './http.ts'
 import { idle } from './idle.ts'
 import { jobs } from './jobs.ts'
@@ -84,4 +86,6 @@ export const suites: readonly Suite[] = [
   flat,
   soak,
   jobs,
+  churn,
+  growth,
 ]

@@ -62,7 +62,7 @@ export class Limits {
     private readonly options: LimitOptions & { readonly id: NodeId; readonly data: string },
   ) {
     this.#memory = memoryLimits(options.maxMemory)
-    this.sizes = sizesWithin(this.#memory, options.maxDisk)
+    this.sizes = sizesWithin(this.#memory, options.maxDisk, options.maxMemory)
     const memory = usageOf(0, this.#memory.total, false)
     this.#usage$ = new BehaviorSubject<LimitUsage>({ memory, disk: null })
     this.full$ = this.#usage$.pipe(

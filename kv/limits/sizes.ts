@@ -17,7 +17,11 @@ export interface Sizes {
 }
 
 /** Shrinks what a server keeps besides its keys. Under a small limit, that alone would fill it for good. */
-export function sizesWithin({ heap, total }: Memory, maxDisk = Infinity): Sizes {
+export function sizesWithin(
+  { heap, total }: Memory,
+  maxDisk = Infinity,
+  maxMemory = Infinity,
+): Sizes {
   const memory = Math.min(heap, total)
   const space = Math.min(total, maxDisk)
   // A server holds one slab for each peer, and two for its own proposals.
@@ -28,6 +32,8 @@ export function sizesWithin({ heap, total }: Memory, maxDisk = Infinity): Sizes 
       ...slabs,
       // An entry in a batch of its own takes about 250 bytes of the heap.
       ...below('snapshotEntries', memory / 800, 1_000_000),
+      // By default the log grows with the state, and would take more than half of a limit.
+      ...(Math.min(maxDisk, maxMemory) < Infinity && { snapshotBytes: 64 * MIB }),
       ...below('snapshotBytes', space / 8, 64 * MIB),
       ...below('snapshotTailBytes', Math.min(memory, space) / 48, 16 * MIB),
       ...below('maxUncommittedBytes', space / 8, 64 * MIB),

@@ -148,7 +148,7 @@ export function continueRestoring(turn: Turn, index: Index, isLast: boolean): Tu
   if (restoring?.meta.index !== index) return turn
   return isLast
     ? update(turn, {
-        snapshots: { restoring: undefined },
+        snapshots: { restoring: undefined, latestBytes: restoring.end },
         applyingIndex: index,
         appliedIndex: Math.max(turn.state.appliedIndex, index),
       })

@@ -1,11 +1,12 @@
 import type { Event } from '../events.ts'
-import { bytesAfter, compact, read, tailStart, termAt } from '../log.ts'
+import { compact, read, tailStart, termAt } from '../log.ts'
 import { configurationAt, dropSuperseded, replaceAfter } from '../membership/configurations.ts'
 import { initialMembersIn } from '../naming.ts'
 import type { State } from '../state.ts'
 import type { ChunkRefused, ChunkWritten } from '../storage.ts'
 import { answer, patchTurn, requestDisk, update, type Turn } from '../turn.ts'
 import type { Index, Members, Millis, SnapshotMeta } from '../types.ts'
+import { isLogLong } from './threshold.ts'
 
 /**
  * A server takes snapshots of its own state (§7). The state machine gives one chunk at a time, and the disk writes it. Then
@@ -50,7 +51,7 @@ function writeEmptySnapshot(turn: Turn): Turn {
 }
 
 function isDue({ state, at }: Turn): boolean {
-  const { config, log, appliedIndex, snapshots } = state
+  const { appliedIndex, snapshots } = state
   if (snapshots.writing !== undefined || snapshots.restoring !== undefined) return false
   if (isDiskBusy(state) || isReceiving(state)) return false
   const covered = snapshots.latest?.index ?? 0
@@ -58,12 +59,7 @@ function isDue({ state, at }: Turn): boolean {
   // A request is tried at once: an operator may have freed some space.
   const isPaused = at < snapshots.retryAt && !isRequested
   if (appliedIndex <= covered || isPaused || isSending(state, at)) return false
-  const isEnough =
-    isRequested ||
-    appliedIndex - covered >= config.snapshotEntries ||
-    // The first condition needs no search in the log.
-    (bytesAfter(log, log.base.index) >= config.snapshotBytes &&
-      bytesAfter(log, covered) - bytesAfter(log, appliedIndex) >= config.snapshotBytes)
+  const isEnough = isRequested || isLogLong(state)
   // A new server knows no members until it has applied a configuration.
   return isEnough && configurationAt(state.configurations, appliedIndex).voters.length > 0
 }
@@ -147,11 +143,12 @@ export function completeSnapshot(turn: Turn, meta: SnapshotMeta): Turn {
 }
 
 /** A snapshot is on disk: it ends all others, and answers the callers who waited for it. */
-export const setLatestSnapshot = (turn: Turn, latest: SnapshotMeta): Turn =>
-  answerWaiting(
-    update(turn, { snapshots: { latest, writing: undefined, receiving: undefined } }),
-    latest.index,
-  )
+export function setLatestSnapshot(turn: Turn, latest: SnapshotMeta): Turn {
+  const { writing, receiving } = turn.state.snapshots
+  const latestBytes = (writing ?? receiving)?.end ?? 0
+  const snapshots = { latest, latestBytes, writing: undefined, receiving: undefined }
+  return answerWaiting(update(turn, { snapshots }), latest.index)
+}
 
 /** Callers who want entries after `index` wait for the next snapshot. */
 function answerWaiting(turn: Turn, index: Index): Turn {

@@ -118,7 +118,10 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   readonly maxUncommittedBytes?: number
   /** The most memory that is allocated at once for proposals, 64 KiB to 1 GiB. Default: 64 MiB. */
   readonly slabBytes?: number
-  /** Takes a snapshot after this many applied entries, 1 or more. Default: 1,000,000. */
+  /**
+   * Takes a snapshot after this many applied entries, 1 or more. Default: 1,000,000. Without this option and
+   * `snapshotBytes`, a reducer's snapshot also waits until the log is larger than the last one.
+   */
   readonly snapshotEntries?: number
   /** Takes a snapshot after this many bytes of applied entries, 1 or more. Default: 64 MiB; 4 MiB for a durable machine. */
   readonly snapshotBytes?: number

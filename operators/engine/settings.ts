@@ -47,9 +47,15 @@ export function resolveSettings<S, C, R, Q, A>(
   }
   checkOptions(filled)
   checkAdapters(given)
+  const isSnapshotProportional =
+    (given.snapshotEntries ?? given.snapshotBytes) === undefined && !isDurable(given.machine)
   return {
     ...filled,
-    protocol: { ...protocolConfig(filled), machineVersion: filled.machine.version },
+    protocol: {
+      ...protocolConfig(filled),
+      isSnapshotProportional,
+      machineVersion: filled.machine.version,
+    },
   }
 }
 

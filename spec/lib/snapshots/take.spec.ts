@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { isLogLong } from '../../../lib/snapshots/threshold.ts'
 import { initialState } from '../../../lib/state.ts'
 import { reduce } from '../../../lib/step.ts'
 import { batchOf, logOf, termsIn } from '../harness/entries.ts'
@@ -365,4 +366,47 @@ it('regardless of snapshot messages from other servers', () => {
   expect(messagesOf(server.receive('b', { type: 'installed', term: 1, index: 3, end: 4 }))).toEqual(
     [],
   )
+})
+
+describe('snapshots in proportion to the state', () => {
+  const proportional = { isSnapshotProportional: true, snapshotBytes: 1, snapshotEntries: 100 }
+  /** Memory of one entry in a batch of its own. */
+  const ENTRY = logOf([1])[0]!.bytes.length + 256
+
+  function afterSnapshotOf(bytes: number, options: Options): Server {
+    const server = ready(1, options)
+    server.take(captured({ index: 1, term: 1 }, 0, bytes, true))
+    server.work()
+    return server
+  }
+
+  function entriesUntilNext(server: Server): number {
+    let count = 1
+    while (grow(server).capture === undefined && count < 1_000) count++
+    return count
+  }
+
+  it('the next snapshot waits until the log is as large as the last one', () => {
+    expect(entriesUntilNext(afterSnapshotOf(12 * ENTRY, proportional))).toBe(12)
+    expect(entriesUntilNext(afterSnapshotOf(12 * ENTRY, { snapshotBytes: 1 }))).toBe(1)
+  })
+
+  it('the servers of a cluster wait for logs of different sizes', () => {
+    const server = afterSnapshotOf(12 * ENTRY, proportional)
+    const dueAt = (id: string): boolean =>
+      isLogLong({ ...server.state, config: { ...server.state.config, id } })
+    const due = Array.from(
+      { length: 17 },
+      () => grow(server) && ['a', 'b', 'c'].filter(dueAt).join(''),
+    )
+    expect([...new Set(due)]).toEqual(['', 'a', 'ab', 'abc'])
+  })
+
+  it('small batches count with the memory that they take', () => {
+    expect(entriesUntilNext(ready(1, { ...proportional, snapshotBytes: 5 * ENTRY }))).toBe(4)
+  })
+
+  it('no state is so large that the log gets more than snapshotEntries batches', () => {
+    expect(entriesUntilNext(afterSnapshotOf(500 * ENTRY, proportional))).toBe(100)
+  })
 })

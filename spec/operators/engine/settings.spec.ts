@@ -44,6 +44,7 @@ describe('options', () => {
       maxUncommittedBytes: 2 ** 26,
       snapshotEntries: 1_000_000,
       snapshotBytes: 2 ** 26,
+      isSnapshotProportional: true,
       snapshotTailBytes: 2 ** 24,
     })
     expect(rest).toMatchObject({ heartbeat: 50, proposeTimeout: 5000, queryTimeout: 5000 })
@@ -62,6 +63,12 @@ describe('options', () => {
     expect(timeoutOf(sizes)).toEqual([950, 1_900, 19_000])
     expect(timeoutOf({ ...sizes, electionTimeout: [200, 400] })).toEqual([200, 400, 4_000])
     expect(timeoutOf({ ...sizes, diskStall: 500 })).toEqual([150, 300, 500])
+  })
+
+  it.each(['snapshotEntries', 'snapshotBytes'])('%s holds however large the state is', (option) => {
+    expect(resolveSettings({ ...alone, [option]: 2 ** 26 }).protocol.isSnapshotProportional).toBe(
+      false,
+    )
   })
 
   it('initial members are sorted, so that they are the same on every server', () => {

@@ -1,0 +1,34 @@
+import { batchesAfter, bytesAfter } from '../log.ts'
+import { serversOf } from '../members.ts'
+import type { State } from '../state.ts'
+import type { Index } from '../types.ts'
+
+/** Memory of a batch besides its bytes. Clients that write one at a time make batches that are smaller than this. */
+const BATCH_BYTES = 256
+
+/** Has the server applied enough since its last snapshot for the next one? */
+export const isLogLong = (state: State): boolean =>
+  // The whole log needs no search, and is short in most turns.
+  isLong(state, state.log.base.index, state.log.lastIndex) &&
+  isLong(state, state.snapshots.latest?.index ?? 0, state.appliedIndex)
+
+function isLong(state: State, after: Index, through: Index): boolean {
+  const { log, config, snapshots } = state
+  const isMany = through - after >= config.snapshotEntries
+  const bytes = bytesAfter(log, after) - bytesAfter(log, through)
+  if (config.isSnapshotProportional !== true) return isMany || bytes >= config.snapshotBytes
+  const batches = batchesAfter(log, after) - batchesAfter(log, through)
+  // Batches are on the heap, which may be much smaller than a state of buffers.
+  if (batches >= config.snapshotEntries) return true
+  const memory = bytes + BATCH_BYTES * batches
+  return (
+    (isMany || memory >= config.snapshotBytes) && memory >= snapshots.latestBytes * spread(state)
+  )
+}
+
+/** From 1 to 1.5, and different on each server, so that they seldom write large snapshots at the same time. */
+function spread({ members, config }: State): number {
+  const servers = serversOf(members)
+  const rank = servers.indexOf(config.id)
+  return rank < 0 ? 1 : 1 + rank / (2 * servers.length)
+}
