@@ -60,7 +60,9 @@ class Servers {
         snapshotTailBytes: 0,
         log: false,
       })
-      node.status$.subscribe({ error: ({ name }: Error) => this.failures.push(`${id}: ${name}`) })
+      node.status$.subscribe({
+        error: (error: unknown) => this.failures.push(`${id}: ${(error as Error).name}`),
+      })
       this.#nodes.set(id, node)
       this.#running.set(id, node.connect())
     }
@@ -157,7 +159,7 @@ it('a new cluster has all parts at their highest version', () => {
 it.each([
   ['a version without a place', {}],
   ['an upgrade before the part', { since: { till: 2 }, upgrades: { till: [1] } }],
-  ['a misspelled part', { since: { til: 1 } as object, upgrades: { till: [1] } }],
+  ['a misspelled part', { since: { till: 0, til: 1 }, upgrades: { till: [1] } }],
 ])('combine refuses %s', (_, options) => {
   expect(() => combine({ till: cents }, options)).toThrow(ConfigError)
 })
