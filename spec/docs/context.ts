@@ -6,6 +6,7 @@ export const CONTEXT = `
 import type * as rxjs from 'rxjs'
 import type { RaftNode } from 'rxraft'
 import type { Client, connect as connectTo } from 'rxraft/client'
+import type { Coordinator } from 'rxraft/coordination'
 import type * as operators from 'rxraft/operators'
 
 declare global {
@@ -14,6 +15,7 @@ declare global {
   const other: typeof node
   const running: ReturnType<typeof node.connect>
   const client: Client<unknown, unknown, unknown, unknown>
+  const shop: Coordinator
   const command: unknown
   const question: unknown
   const connect: typeof connectTo

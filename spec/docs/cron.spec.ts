@@ -1,59 +1,52 @@
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { freePorts } from '../../bench/harness/ports.ts'
+import { eventually } from '../support/eventually.ts'
 import { blocksOf } from './blocks.ts'
 import { folderWith, remove, start } from './run.ts'
 
-/** Interval of the jobs in ms. In the README it is a second. */
-const EVERY = 200
-
-interface Job {
-  readonly at: number
-  readonly server: string
-}
-
 it(
-  "the README's cron job runs once each time, also when its server is killed",
-  { timeout: 60_000 },
+  "the README's Express app misses and doubles no firing when the instance that fires is killed",
+  { timeout: 120_000 },
   async () => {
-    const { code } = blocksOf('README.md').find(({ marks }) => marks.includes('cron.mjs'))!
-    const ports = await freePorts(3)
-    const program = ['7701', '7702', '7703'].reduce(
-      (text, port, i) => text.replace(port, String(ports[i])),
-      code.replace('EVERY = 1_000', `EVERY = ${EVERY}`),
+    const { code } = blocksOf('README.md').find(({ marks }) => marks.includes('app.mjs'))!
+    const ports = (await freePorts(6)).map(String)
+    const folder = folderWith(
+      code
+        .replace("'* * * * *'", "'* * * * * *'")
+        .replace(/770(\d)/g, (_, n) => ports[2 + Number(n)]!),
     )
-    const folder = folderWith(program)
-    const servers = ['a', 'b', 'c'].map((id) => ({ id, child: start(folder, id) }))
-    const jobs: Job[] = []
-    /** Waits for this many more jobs, without those of the server `except`. */
-    const newJobs = (count: number, except?: string): Promise<void> =>
-      new Promise((resolve) => {
-        const from = jobs.length
-        const timer = setInterval(() => {
-          if (jobs.slice(from).filter(({ server }) => server !== except).length < count) return
-          clearInterval(timer)
-          resolve()
-        }, 5)
-      })
-    for (const { child } of servers) {
-      createInterface(child.stdout).on('line', (line) => {
-        const [at, server] = line.split(' fired by ')
-        jobs.push({ at: Date.parse(at!), server: server! })
-      })
-    }
-    try {
-      await newJobs(3)
-      const { server } = jobs.at(-1)!
-      servers.find(({ id }) => id === server)!.child.kill('SIGKILL')
-      await newJobs(5, server)
-      const times = jobs.map(({ at }) => at).sort((a, b) => a - b)
-      expect(times).toEqual(times.map((_, i) => times[0]! + i * EVERY))
-    } finally {
-      for (const { child } of servers) {
-        if (child.signalCode === null && child.kill('SIGKILL')) await once(child, 'exit')
-      }
+    const children = ['a', 'b', 'c'].map((id, i) => start(folder, id, ports[i]!))
+    const exits = children.map((child) => once(child, 'exit'))
+    onTestFinished(async () => {
+      for (const child of children) child.kill('SIGKILL')
+      await Promise.all(exits)
       remove(folder)
+    })
+    const times: number[] = []
+    let isKillDue = false
+    for (const child of children) {
+      createInterface(child.stdout).on('line', (line) => {
+        const due = Date.parse(line.split(' ')[0]!)
+        times.push(due)
+        // A process that is behind may be taking the next firing already, which would die with it.
+        if (isKillDue && Date.now() - due < 500) isKillDue = !child.kill('SIGKILL')
+      })
     }
+    for (const port of ports.slice(0, 3)) {
+      const ask = () =>
+        fetch(`http://127.0.0.1:${port}`).then((response) => response.text(), String)
+      await eventually(async () => (await ask()).includes('"report"'), 'the app', {
+        within: 60_000,
+      })
+    }
+    const first = times.length
+    isKillDue = true
+    await Promise.race(exits)
+    const beforeKill = times.length
+    await eventually(() => times.length >= beforeKill + 2)
+    const sorted = times.toSorted((a, b) => a - b).slice(first)
+    expect(sorted).toEqual(sorted.map((_, i) => sorted[0]! + 1000 * i))
   },
 )

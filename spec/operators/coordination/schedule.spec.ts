@@ -99,6 +99,12 @@ describe('a schedule', () => {
       '2026-10-25T00:00Z',
       ['10-25T00:30', '10-25T01:30'],
     ],
+    [
+      'an hourly schedule keeps its pace in spring',
+      '30 * * * *',
+      '2027-03-28T00:00Z',
+      ['03-28T00:30', '03-28T01:30'],
+    ],
   ])('in Berlin, %s', (_, expression, from, expected) => {
     const timetable = new Timetable(expression, { timeZone: 'Europe/Berlin' })
     const first = timetable.next(Date.parse(from))!

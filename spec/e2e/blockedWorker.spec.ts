@@ -1,0 +1,40 @@
+import { once } from 'node:events'
+import { combine, raft } from 'rxraft'
+import { serveClients } from 'rxraft/client/server'
+import { coordinate, coordination, serveCoordination } from 'rxraft/coordination'
+import { expect, it, onTestFinished } from 'vitest'
+import { freePorts } from '../../bench/harness/ports.ts'
+import { folderWith, remove, start } from '../docs/run.ts'
+
+const WORKER = `
+import { take } from 'rxjs'
+import { connect } from 'rxraft/client'
+import { coordinate } from 'rxraft/coordination'
+
+const client = connect({ cluster: 'shop', servers: [process.argv[2]] })
+coordinate(client, { sessionTimeout: 100 })
+  .queue('q')
+  .work(({ attempt }) => (Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 800), attempt))
+  .pipe(take(1))
+  .subscribe({ complete: () => client.close() })
+`
+
+it('a worker that blocks beyond its session loses the job, finishes it later, and ends by itself', async () => {
+  const [port] = await freePorts(1)
+  const listen = `127.0.0.1:${port}`
+  const node = raft({ id: 'a', machine: combine(coordination) })
+  const running = node.connect()
+  serveClients(node, { cluster: 'shop', listen, ...serveCoordination(node) }).subscribe()
+  const folder = folderWith(WORKER)
+  const worker = start(folder, listen)
+  const exit = once(worker, 'exit')
+  onTestFinished(async () => {
+    running.unsubscribe()
+    worker.kill('SIGKILL')
+    await exit
+    remove(folder)
+  })
+  const queue = coordinate(node).queue('q')
+  expect(await queue.result(await queue.add('heavy'))).toBeGreaterThan(1)
+  expect(await exit).toEqual([0, null])
+}, 60_000)
