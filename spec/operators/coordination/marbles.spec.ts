@@ -5,13 +5,13 @@ import { coordinate, coordination, type Coordinator } from 'rxraft/coordination'
 import { cluster, expectStream } from 'rxraft/testing'
 import { describe, it } from 'vitest'
 
-/** A single server commits within the frame, so the diagrams show the operators alone. */
+/** A single server leads after 2 ms and commits at once, so the diagrams show the operators alone. */
 const draw = (test: (shop: Coordinator, helpers: RunHelpers) => void) => (): void =>
   new TestScheduler(() => undefined).run((helpers) => {
     const servers = cluster(1, {
       machine: combine(coordination),
-      heartbeat: 50,
-      electionTimeout: [150, 300],
+      heartbeat: 1,
+      electionTimeout: [2, 3],
     })
     servers.connect(timer(2100))
     test(coordinate(servers.node('a')), helpers)
@@ -22,8 +22,8 @@ describe('in marble diagrams', () => {
     'holders of a lock take turns',
     draw((shop, { cold }) => {
       const held$ = shop.lock('x').hold(() => cold('-x-y|'))
-      expectStream(held$).toBe('-x-y------')
-      expectStream(held$).toBe('-----x-y--')
+      expectStream(held$).toBe('---x-y------')
+      expectStream(held$).toBe('-------x-y--')
     }),
   )
 
@@ -31,9 +31,9 @@ describe('in marble diagrams', () => {
     'the next leader starts when the first unsubscribes',
     draw((shop, { cold }) => {
       const second$ = shop.leader('x').run(() => cold('-x-x-x'))
-      const first$ = second$.pipe(takeUntil(timer(4)))
-      expectStream(first$).toBe(' -x-x--------')
-      expectStream(second$).toBe('-----x-x-x--')
+      const first$ = second$.pipe(takeUntil(timer(6)))
+      expectStream(first$).toBe(' ---x-x--------')
+      expectStream(second$).toBe('-------x-x-x--')
     }),
   )
 
@@ -43,7 +43,7 @@ describe('in marble diagrams', () => {
       const queue = shop.queue('q')
       void queue.addAll([{ value: 'a', key: 'k' }, { value: 'b', key: 'k' }, { value: 'c' }])
       const done$ = queue.work(() => cold('-----|'), { concurrency: 3 })
-      expectStream(done$.pipe(map(({ value }) => value))).toBe('-----(ac)-b--')
+      expectStream(done$.pipe(map(({ value }) => value))).toBe('-------(ac)-b--')
     }),
   )
 
