@@ -73,6 +73,8 @@ export interface PeerFacts {
   readonly isAnswering: boolean
   /** The age in ms of the first entry that it lacks, or 0 if it is in step. Only the leader knows it. */
   readonly behind?: number
+  /** How many committed entries it lacks, while it is behind. */
+  readonly lag?: number
   /** Bytes of the leader's snapshot that it has copied, and in how many ms. */
   readonly copied?: { readonly bytes: number; readonly took: number }
 }

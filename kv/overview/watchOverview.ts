@@ -18,13 +18,13 @@ const MAX_START = 4
 export function watchOverview(
   servers: readonly string[],
   open: OpenOverview,
-  now: () => number = Date.now,
+  othersIn = addressesIn,
 ): Observable<Overview> {
   return defer(() => {
     let overview = NOTHING_KNOWN
     let attempt = 0
     let failures = 0
-    const all = () => [...new Set([...servers, ...addressesIn(overview)])]
+    const all = () => [...new Set([...servers, ...othersIn(overview)])]
     return defer(() => open(all()[attempt++ % all().length]!)).pipe(
       // Each round in which all servers fail gives them longer: the network may be slow.
       failWhenSilent(() => Math.min(MAX_START, 1 + Math.floor(failures / all().length))),
@@ -32,11 +32,12 @@ export function watchOverview(
       retry({ delay: () => (++failures % all().length === 0 ? timer(PAUSE) : [0]) }),
       map((message) => {
         failures = 0
-        return (overview = foldMessage(overview, { message, at: now() }))
+        return (overview = foldMessage(overview, { message, at: Date.now() }))
       }),
     )
   })
 }
 
-const addressesIn = ({ servers, by }: Overview): readonly string[] =>
+/** HTTP addresses of the members. */
+export const addressesIn = ({ servers, by }: Overview): readonly string[] =>
   (servers[by]?.facts.members ?? []).flatMap(({ http }) => (http === undefined ? [] : [http]))

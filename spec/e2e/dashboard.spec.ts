@@ -10,8 +10,8 @@ import { rxraft, Servers, type Server } from './servers.ts'
 
 const program = fileURLToPath(new URL('browser/faultyDisk.js', import.meta.url))
 
-/** Small log files are created faster. */
-const args = ['--segment', '65536']
+/** Small log files are created faster. The timeout avoids elections on a busy machine. */
+const args = ['--segment', '1048576', '--election-timeout', '500-1000']
 
 const HEALTHY = 'Healthy. One server to spare.'
 
@@ -33,7 +33,7 @@ const put = async ({ http }: Server, key: string, init: RequestInit = {}): Promi
 describe.skipIf(lacksBrowser)('the dashboard', { timeout: 180_000 }, () => {
   const open = useBrowser()
 
-  it('follows a cluster through full disks and the loss of each server, its own first', async () => {
+  it('follows a cluster through failing disks and the loss of each server, its own first', async () => {
     const servers = await createServers()
     const all = servers.ids.map((id) => servers.start(id, { args, program }))
     const first = await servers.leader()
@@ -48,6 +48,12 @@ describe.skipIf(lacksBrowser)('the dashboard', { timeout: 180_000 }, () => {
     await shows(page, all[0]!.http.replace('http://', ''))
     await page.keyboard.press('Escape')
     await page.getByText('Last answer').waitFor({ state: 'detached' })
+
+    writeFileSync(`${last.data}.stalled`, '')
+    void put(first, 'late')
+    await shows(page, /^\d+ entr(y|ies) to go/)
+    rmSync(`${last.data}.stalled`)
+    await shows(page, `${last.id} is in step again`)
 
     for (const { data } of all) writeFileSync(`${data}.full`, '')
     void put(first, 'more')

@@ -134,7 +134,7 @@ class Peers {
     return {
       id,
       isAnswering: isConnected && at - progress.contact <= timeout,
-      behind: isInStep ? 0 : behind,
+      ...(isInStep ? { behind: 0 } : { behind, lag: commitIndex - progress.match }),
       ...(bytes > 0 && { copied: { bytes, took } }),
     }
   }

@@ -43,6 +43,7 @@ export function formatBytes(bytes: number): string {
 /** Such as `0.9 of 1.4 GB`. */
 export function formatShareOf(part: number, whole: number): string {
   const [unit, size] = SIZES.find(([, size]) => whole >= 0.9995 * size) ?? (['bytes', 1] as const)
+  if (part < size / 2) return `${formatBytes(part)} of ${formatBytes(whole)}`
   return `${formatScaled(part / size, size > 1)} of ${formatScaled(whole / size, size > 1)} ${unit}`
 }
 

@@ -27,10 +27,10 @@ export function lineOf(member: MemberState, situation: Situation): LineView {
   }
 }
 
-function noteOf(member: MemberState, { now, commits, hasMajority }: Situation): string | undefined {
-  const { id, role, history, absences, lostAt, isBehind } = member
+function noteOf(member: MemberState, { now, source, hasMajority }: Situation): string | undefined {
+  const { id, role, absences, lostAt, isBehind } = member
   if (isBehind && role !== 'learner') {
-    const left = (commits.at(-1)?.index ?? 0) - (history.facts.appliedIndex ?? Infinity)
+    const left = source.facts.peers?.find((peer) => peer.id === id)?.lag ?? 0
     return left > 0 ? `${formatCount(left)} ${left === 1 ? 'entry' : 'entries'} to go` : undefined
   }
   if (lostAt === undefined || now - lostAt < DOWN) return undefined

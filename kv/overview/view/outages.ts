@@ -1,5 +1,5 @@
 import type { RemediesView, Sentence } from '../view.ts'
-import { formatList, formatWord, possessive } from './format.ts'
+import { capitalize, formatList, formatWord, possessive } from './format.ts'
 import type { MemberState, Situation } from './members.ts'
 
 /** Why writes are refused, and what to do. */
@@ -97,23 +97,23 @@ function disksFull({ voters, majority, leader }: Situation): Outage | undefined 
   }
 }
 
-function noLeader({ voters, now, leaderlessSince = now }: Situation): Outage | undefined {
+function noLeader({ voters, source, now, leaderlessSince = now }: Situation): Outage | undefined {
   // An election can only begin once a majority is back.
   const returns = voters.map(
     ({ history, absences }) => absences.at(-1)?.to ?? history.facts.startedAt ?? 0,
   )
   const since = Math.max(leaderlessSince, ...returns.filter((at) => at <= now))
   if (now - since < ELECTION_LIMIT) return undefined
-  const reasons = voters.flatMap(({ id, isAnswering, history: { facts } }) =>
-    isAnswering && facts.whyNoLeader ? [{ text: `${id} says: ${facts.whyNoLeader}` }] : [],
-  )
   return {
     cause: 'No leader',
     detail: [{ strong: 'No server can win:' }, ' see what happened.'],
     caption: '',
     remedies: {
-      detail: 'The cluster goes on by itself.',
-      steps: [{ text: 'Let the servers reach each other at their --listen ports.' }, ...reasons],
+      detail: `${capitalize(source.facts.whyNoLeader ?? 'no leader')}.`,
+      steps: [
+        { text: 'Let the servers reach each other at their --listen ports.' },
+        { text: 'If disks or the network are slow, raise --election-timeout.' },
+      ],
     },
   }
 }

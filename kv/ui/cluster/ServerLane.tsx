@@ -125,7 +125,7 @@ function asking({ view: { election, servers }, server, scale }: ServerLaneProps)
     <path
       class="votes"
       d={d}
-      stroke-dasharray="3 5"
+      stroke-dasharray="3 4"
       style={{ color: scale.colorOf(election.term) }}
     />
   )

@@ -15,7 +15,7 @@ import {
 } from 'rxjs'
 import type { ServerSentEvent } from '../../httpClient/sse.ts'
 import type { Message, Overview } from '../../overview/overview.ts'
-import { watchOverview, type OpenOverview } from '../../overview/watchOverview.ts'
+import { addressesIn, watchOverview, type OpenOverview } from '../../overview/watchOverview.ts'
 import type { Connection, Visitor } from '../types.ts'
 import { openEvents } from './openEvents.ts'
 import { Refused, refusedBy } from './refused.ts'
@@ -70,12 +70,19 @@ export function connect(): ClusterConnection {
     return (await response.json()) as Visitor
   }).pipe(retry({ delay: PAUSE }))
 
+  // The content security policy names only the members at the time of loading.
+  let allowed: readonly string[] = []
   // Do not repeat a wrong token: the server would make this host wait.
   const refused$ = refusal$.pipe(filter(Boolean))
   return {
     request,
     events: (path) => resumedEvents(path, server$, request),
-    overview$: token$.pipe(switchMap(() => watchOverview([own], open).pipe(takeUntil(refused$)))),
+    overview$: token$.pipe(
+      switchMap(() => watchOverview([own], open, () => allowed).pipe(takeUntil(refused$))),
+      tap((overview) => {
+        if (allowed.length === 0) allowed = addressesIn(overview)
+      }),
+    ),
     visitor$: refusal$.pipe(switchMap((refusal) => (refusal === undefined ? rights$ : [refusal]))),
     signIn: (token) => {
       sessionStorage.setItem(TOKEN, token)

@@ -1,4 +1,4 @@
-// Runs `rxraft serve` on a disk that is full or slow while the file DATA.full or DATA.slow exists.
+// Runs `rxraft serve` on a disk that is full or stalled while the file DATA.full or DATA.stalled exists.
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { argv } from 'node:process'
@@ -10,7 +10,7 @@ const { write } = fs
 fs.write = (...args) => {
   if (fs.existsSync(`${data}.full`)) {
     setTimeout(args.at(-1), 0, Object.assign(new Error('no space left'), { code: 'ENOSPC' }))
-  } else if (fs.existsSync(`${data}.slow`)) setTimeout(write, 2_500, ...args)
+  } else if (fs.existsSync(`${data}.stalled`)) setTimeout(fs.write, 50, ...args)
   else write(...args)
 }
 syncBuiltinESMExports()
