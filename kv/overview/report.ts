@@ -139,7 +139,12 @@ export type ServerEvent = { readonly at: Time } & (
   /** `null`: it has space again. */
   | { readonly type: 'full'; readonly full: Shortage | null }
   /** Any other notice of the storage or the transport. */
-  | { readonly type: 'notice'; readonly code: string; readonly message: string }
+  | {
+      readonly type: 'notice'
+      readonly code: string
+      readonly message: string
+      readonly about: NodeId | undefined
+    }
   /** Contact with another server has ended, or began. */
   | { readonly type: 'peerLost' | 'peerFound'; readonly peer: NodeId }
   /** The leader sees that another server is more than a second behind, or no longer. */

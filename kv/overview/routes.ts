@@ -39,7 +39,7 @@ export function clusterOverview(service: ApiServices, context: RequestContext): 
   stream(context.response, overview.all$.pipe(map(shown)))
 }
 
-const NO_OVERVIEW = () => refuse(404, 'no-overview', 'this server keeps no overview')
+const NO_OVERVIEW = () => refuse(404, 'unknown-path', 'this server keeps no overview')
 
 /** A client that may only read some keys does not see the names of the others. */
 const mayListKeys = ({ right }: RequestContext): boolean => (right?.prefix ?? '') === ''

@@ -25,7 +25,7 @@ interface AppProps {
 
 const LOOKING: Visitor = { role: 'read' }
 
-export function App({ connection, view, visitor = LOOKING }: AppProps) {
+export function App({ connection, view, visitor }: AppProps) {
   const route = routeOf(location.hash)
   if (visitor instanceof Refused) {
     return (
@@ -37,7 +37,7 @@ export function App({ connection, view, visitor = LOOKING }: AppProps) {
   }
   const signOut = connection.hasToken() ? () => connection.signIn('') : undefined
   if (view === undefined) return <TopBar route={route} />
-  const props = { view, connection, visitor }
+  const props = { view, connection, visitor: visitor ?? LOOKING }
   return (
     <>
       <TopBar route={route} view={view} visitor={visitor} signOut={signOut} />

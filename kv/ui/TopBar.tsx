@@ -6,7 +6,7 @@ interface TopBarProps {
   readonly route: Route
   /** `undefined` before a server has answered. */
   readonly view?: ClusterView
-  readonly visitor?: Visitor
+  readonly visitor?: Visitor | undefined
   /** `undefined` without a token. */
   readonly signOut?: (() => void) | undefined
 }

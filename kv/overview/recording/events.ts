@@ -42,7 +42,13 @@ export const noticeEvents = (notice$: Observable<Notice>): Observable<ServerEven
         distinctUntilChanged((a, b) => a.message === b.message),
       ),
     ),
-    map(({ code, message }) => ({ type: 'notice', at: Date.now(), code, message })),
+    map(({ code, message, peer: about }) => ({
+      type: 'notice',
+      at: Date.now(),
+      code,
+      message,
+      about,
+    })),
   )
 
 type Known = Partial<Facts>

@@ -11,7 +11,7 @@ const RATE_SECONDS = 3
 /** Milliseconds that the report of a second may take. */
 const REPORT_DELAY = 300
 
-export function commitsViewOf({ commits, now, leader }: Situation): CommitsView {
+export function commitsViewOf({ commits, now, leader, source }: Situation): CommitsView {
   const inMinute = commits.filter(({ at }) => at > now - MINUTE)
   const count = sum(inMinute, 'count')
   const last = commits.at(-1)
@@ -24,7 +24,9 @@ export function commitsViewOf({ commits, now, leader }: Situation): CommitsView 
     const detail = age === undefined ? 'none lately' : `the last one ${age} ago`
     return { seconds, single, headline: `${count} in the last minute`, detail }
   }
-  const end = Math.floor((now - REPORT_DELAY) / 1_000) * 1_000
+  // Leave out a second whose report is still on its way.
+  const reported = Math.max(source.at - REPORT_DELAY, Math.min(now, last!.at + 1_000))
+  const end = Math.floor(reported / 1_000) * 1_000
   const recent = leader
     ? inMinute.filter(({ at }) => at < end && at >= end - RATE_SECONDS * 1_000)
     : []

@@ -9,7 +9,7 @@ import type { MemberState, Situation } from './members.ts'
 const TOGETHER = 3_000
 
 /** Events that several servers report. */
-const SHARED = ['started', 'peerLost', 'peerFound', 'joined', 'changed', 'removed']
+const SHARED = ['peerLost', 'peerFound', 'joined', 'changed', 'removed']
 
 const isNear = (a: Time, b: Time): boolean => Math.abs(a - b) < TOGETHER
 
@@ -30,6 +30,7 @@ export function eventsOf(
         : []
     }),
   ])
+  all.push(...startsOf(situation))
   if (election !== undefined) {
     const { at, candidate, term } = election
     all.push({
@@ -69,11 +70,30 @@ const absencesOf = (member: MemberState, { voters, majority }: Situation): Event
     return [begin, { at: to, name: 'found', text: [`${id} answers again`] }]
   })
 
+/** Servers that start together share one line. */
+function startsOf({ members }: Situation): EventView[] {
+  const starts = members
+    .flatMap(({ id, history }) =>
+      history.events.flatMap((it) => (it.type === 'started' ? [{ ...it, id }] : [])),
+    )
+    .sort((a, b) => a.at - b.at)
+  const groups: { at: Time; version: string; ids: NodeId[] }[] = []
+  for (const { at, version, id } of starts) {
+    const last = groups.at(-1)
+    if (last && isNear(last.at, at) && !last.ids.includes(id)) last.ids.push(id)
+    else groups.push({ at, version, ids: [id] })
+  }
+  return groups.map(({ at, version, ids }) => {
+    const what = ids.length === 1 ? `was started, as version ${version}` : 'were started'
+    return { at, name: 'started', text: [`${formatList(ids.sort())} ${what}`] }
+  })
+}
+
 type PeerEvent = Extract<ServerEvent, { peer: NodeId }>
 
 function aboutItself(
   event: Exclude<ServerEvent, PeerEvent>,
-  { id, history, absences }: MemberState,
+  { id, history }: MemberState,
   { members }: Situation,
 ): Sentence | undefined {
   switch (event.type) {
@@ -81,15 +101,6 @@ function aboutItself(
       const { term, from, votes } = event
       const voted = votes.length === 0 ? '' : `: ${formatList(votes)} voted for it`
       return [{ strong: `${id} leads in term ${term}` }, from ? `: ${from} handed over` : voted]
-    }
-    case 'started': {
-      const all = members.filter((it) => startsNear(it, event.at)).map((it) => it.id)
-      const isAlone = all.length === 1 || absences.some(({ from }) => from < event.at)
-      return [
-        isAlone
-          ? `${id} was started, as version ${event.version}`
-          : `${formatList(all)} were started`,
-      ]
     }
     case 'snapshot':
       // Under load there are so many that they would hide everything else.
@@ -106,7 +117,10 @@ function aboutItself(
         },
       ]
     case 'notice':
+      // Each server fails to connect to one that is down.
+      if (members.some((it) => it.id === event.about && isAbsent(it, event.at))) return undefined
       return [`${id}: ${event.message}`]
+    case 'started':
     case 'stopped':
       return undefined
   }

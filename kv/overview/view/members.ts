@@ -105,10 +105,10 @@ function memberStateOf(
   const peer = source.facts.peers?.find(({ id }) => id === member.id)
   const reports = isReporting(history)
   // Only the leader hears a server all the time. The others see no more than a connection.
-  const isHeard =
+  const answersPeers =
     peer?.isAnswering === true &&
     (history.at === 0 || (peer.behind !== undefined && now - history.at > PEERS_NOTICE))
-  const isAnswering = reports || isHeard
+  const isAnswering = reports || answersPeers
   const isCutOff = reports && peer?.behind !== undefined && !peer.isAnswering
   const { roles, absences } = pastOf(member.id, history, Object.values(overview.servers))
   const behind = peer?.behind ?? (reports ? behindBy(history, overview.commits) : 0)

@@ -29,8 +29,8 @@ export function pastOf(id: NodeId, own: ServerHistory, all: readonly ServerHisto
     return start === undefined || isKnown ? [] : [{ from, to: Math.min(to, start) }]
   })
   const hasRunBefore = seen.length > 0 || (at > 0 && facts.startedAt === undefined)
-  const isHeard = at === 0 && other?.facts.peers?.some((it) => it.id === id && it.isAnswering)
-  const borrowed = (hasRunBefore || isHeard ? (other?.roles ?? []) : [])
+  const answersPeers = at === 0 && other?.facts.peers?.some((it) => it.id === id && it.isAnswering)
+  const borrowed = (hasRunBefore || answersPeers ? (other?.roles ?? []) : [])
     .filter((role) => role.at < ownSince)
     .map((role): RoleSince => ({ ...role, role: role.leader === id ? 'leader' : 'follower' }))
   const open = at > 0 && lostAt !== undefined ? [{ from: lostAt, to: Infinity }] : []

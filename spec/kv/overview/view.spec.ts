@@ -134,6 +134,15 @@ describe('the view of a cluster', () => {
     ])
   })
 
+  it('names each start once', () => {
+    const story = healthy()
+    for (const id of 'abc')
+      story
+        .wait(2_000)
+        .report(id, { events: [{ type: 'started', at: story.now, version: '0.2.0' }] })
+    expect(eventsOf(story)).toEqual(['c was started, as version 0.2.0', 'a and b were started'])
+  })
+
   it('says that writes are refused when one server is at its limit of memory', () => {
     const { health } = healthy()
       .report('c', { facts: { full: '--max-memory' } })
