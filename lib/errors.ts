@@ -57,7 +57,7 @@ export class Overtaken extends RaftError {
 
   constructor(readonly index: Index) {
     super(
-      `a snapshot replaced the log at index ${index}, where the command was: it may have taken effect`,
+      `a snapshot replaced the log at index ${index}, or this server became a witness: the command may have taken effect`,
     )
   }
 }

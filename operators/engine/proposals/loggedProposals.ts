@@ -6,7 +6,7 @@ import type { Index, Term } from '../../../lib/types.ts'
 import type { SubmitObserver } from '../node.ts'
 import { callSafely } from '../report.ts'
 import { CommitNotifier, notifyCommits, type LoggedBatch } from './commitNotifier.ts'
-import { entryResultsOf, notifyFailure, notifyResult } from './notifyObservers.ts'
+import { entryResultsOf, lacksResults, notifyFailure, notifyResult } from './notifyObservers.ts'
 
 /**
  * Commands in the leader's log, until this server has applied them or knows that they are lost. Results find their
@@ -51,7 +51,7 @@ export class LoggedProposals<R> {
     const last = lastIndexOf(batch)
     this.#settledIndex = Math.max(this.#settledIndex, last)
     if (this.#batches.length === 0) return
-    if (applied.isCovered === true) this.onSnapshotRestored(last)
+    if (lacksResults(applied)) this.onSnapshotRestored(last)
     const results = entryResultsOf(applied)
     for (let head = this.#batches[0]; head !== undefined; head = this.#batches[0]) {
       // Terms never fall along the log. So an applied entry of a later term proves that commands of an earlier term are

@@ -7,6 +7,10 @@ import type { CommandResult } from '../machine/sessions.ts'
 import type { SubmitObserver } from '../node.ts'
 import { callSafely, reportUnhandledError } from '../report.ts'
 
+/** Whether the commands took effect without this server: its database had them already, or it is a witness. */
+export const lacksResults = ({ isCovered, batch }: AppliedBatch): boolean =>
+  isCovered === true || batch.kind === 'withheld'
+
 /** The result of each entry of a batch. Only requests can have one from an earlier entry. */
 export const entryResultsOf = (
   applied: AppliedBatch,

@@ -10,6 +10,7 @@ import {
   type RaftError,
 } from '../../../lib/errors.ts'
 import { acceptsProposals } from '../../../lib/leader.ts'
+import { isStateless } from '../../../lib/membership/witnesses.ts'
 import {
   SessionExpired,
   writeRequest,
@@ -24,7 +25,7 @@ import { Fifo } from '../../fifo.ts'
 import type { SubmitObserver } from '../node.ts'
 import { TurnEnd } from '../turnEnd.ts'
 import { BatchBuilder } from './batchBuilder.ts'
-import { entryResultsOf, notifyFailure, notifyResult } from './notifyObservers.ts'
+import { entryResultsOf, lacksResults, notifyFailure, notifyResult } from './notifyObservers.ts'
 import { createOpeningBatch, isSameSession, PendingBatch, UNKNOWN_SESSION } from './pendingBatch.ts'
 import type { PipelineOptions } from './pipelineOptions.ts'
 
@@ -296,6 +297,8 @@ export class Pipeline<C, R> {
     this.#refusedBy = undefined
     this.#closeBatch()
     for (const batch of this.#waiting) batch.mayBeOutdated = true
+    // A witness has no sessions, so it cannot tell whether its own was opened.
+    if (isStateless(state)) return
     if (this.#waiting[0]?.opensSession === true) this.#checkOpeningBatch(this.#waiting)
   }
 
@@ -323,7 +326,7 @@ export class Pipeline<C, R> {
       const from = first.index + first.nextResult
       // As in `LoggedProposals`: an applied entry of another term proves that the command is lost (§5.3).
       if (first.term >= batch.term && from > last) return
-      if (applied.isCovered === true && from <= last) return this.#onSnapshotRestored(last)
+      if (lacksResults(applied) && from <= last) return this.#onSnapshotRestored(last)
       if (first.term !== batch.term) return this.#requeue(this.#clearLogged())
       if (results[from - batch.index] === undefined && this.#hasExpired(first)) {
         return this.#replaceSession()
