@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { clusterStatus, formatCluster, type ServerStatus } from '../httpClient/clusterStatus.ts'
 import type { LimitUsage } from '../limits/limits.ts'
-import { formatShareOf } from '../overview/view/format.ts'
+import { formatBytes } from '../overview/view/format.ts'
 import { unreachable } from '../overview/view/health.ts'
 import type { Health } from '../overview/view.ts'
 import { clientCommand, print, type ClientCommandOptions } from './cliClient.ts'
@@ -74,7 +74,9 @@ function formatLimits(limits: LimitUsage | undefined): string {
   const parts = (['memory', 'disk'] as const).flatMap((name) => {
     const usage = limits?.[name]
     if (!usage) return []
-    return [`${name} ${formatShareOf(usage.used, usage.limit)}${usage.isFull ? ' (full)' : ''}`]
+    return [
+      `${name} ${formatBytes(usage.used)} of ${formatBytes(usage.limit)}${usage.isFull ? ' (full)' : ''}`,
+    ]
   })
   return parts.length === 0 ? '' : `; ${parts.join(', ')}`
 }

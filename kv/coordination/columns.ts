@@ -1,5 +1,5 @@
 import type { JobInfo, LockInfo, QueueInfo, ScheduleInfo } from 'rxraft/coordination'
-import { capitalize, formatCount, formatDuration } from '../overview/view/format.ts'
+import { capitalize, formatClock, formatCount, formatDuration } from '../overview/view/format.ts'
 
 // The tables of the command line and the dashboard, so that both agree in every word.
 
@@ -28,7 +28,10 @@ export const SCHEDULE_COLUMNS: readonly Column<ScheduleInfo>[] = [
   ['Schedule', ({ name }) => name],
   ['When', ({ expression, timeZone }) => `${expression} ${timeZone}`],
   ['Last firing', ({ last }, now) => (last ? `${formatDuration(now - last)} ago` : 'never')],
-  ['Next firing', ({ next }, now) => (next ? formatWait(next - now) : 'never')],
+  [
+    'Next firing',
+    ({ next }, now) => (next ? `${formatWait(next - now)}, at ${formatClock(next)}` : 'never'),
+  ],
 ]
 
 /** Milliseconds after its time from which a firing probably has no subscriber. */

@@ -36,7 +36,7 @@ function Add({ view, connection, onClose }: PageProps & { readonly onClose: () =
   const peer = typed.peer.trim() || 'HOST:PORT'
   const http = typed.http.trim() || 'http://HOST:PORT'
   const flags = kind === 'voter' ? [] : [`--${kind}`]
-  const after = withVoter(view, typed.id.trim(), kind === 'witness')
+  const after = withVoter(view, typed.id.trim() || '?', kind === 'witness')
   const contact = known.find((server) => server.id === view.servedBy)?.http ?? location.origin
   const own = [
     '--id',

@@ -64,15 +64,17 @@ export function Question(props: QuestionProps) {
         )}
         <div class="answers">
           <code>{formatCommand(command)}</code>
-          <button type="button" class="button" onClick={close}>
-            {isRunning ? 'Close' : no}
-          </button>
-          <button
-            class={isDangerous ? 'button danger' : 'button primary'}
-            disabled={isRunning || !isReady}
-          >
-            {yes}
-          </button>
+          <div class="buttons">
+            <button type="button" class="button" onClick={close}>
+              {isRunning ? 'Close' : no}
+            </button>
+            <button
+              class={isDangerous ? 'button danger' : 'button primary'}
+              disabled={isRunning || !isReady}
+            >
+              {yes}
+            </button>
+          </div>
         </div>
       </form>
     </dialog>

@@ -13,8 +13,8 @@ const TICKS = ['1 min ago', '45 s', '30 s', '15 s', 'now']
 
 const MAX_LISTED = 8
 
-/** Most characters of a label, and the milliseconds that one character covers on a phone. */
-const LABEL = { length: 12, character: 1_400 } as const
+/** Most characters of a label, its pixels for each one, and the most pixels of the line. */
+const LABEL = { length: 12, character: 9, line: 760 } as const
 
 /** The changes of the last minute, as marbles on a line. */
 export function ChangeStream(props: ChangesProps) {
@@ -55,10 +55,11 @@ const positionOf = (at: number, now: number): string => `${99 * (1 - (now - at) 
 /** Labels alternate between above and below. A label without space is left out. */
 function Marbles({ newest, prefix, now }: ChangesProps) {
   const freeFrom = [0, 0]
+  const msPerPixel = MINUTE / Math.min(innerWidth, LABEL.line)
   return newest.map((change, i) => {
     const name = [...printable(change.key.slice(prefix.length))]
     const label = name.length > LABEL.length ? ['…', ...name.slice(1 - LABEL.length)] : name
-    const half = (label.length * LABEL.character) / 2
+    const half = (label.length * LABEL.character * msPerPixel) / 2
     const hasSpace = change.at - half >= freeFrom[i % 2]!
     if (hasSpace) freeFrom[i % 2] = change.at + half
     const isAtEnd = label.length > 4 && change.at + half > now

@@ -59,7 +59,10 @@ export const watchKeys = (
 /** A stale read also works without a majority, and the watch brings what it lacks. */
 async function list(connection: Connection, prefix: string, after: string): Promise<Listing> {
   const path = `/kv?${new URLSearchParams({ prefix, after })}&limit=${PAGE_SIZE}&consistency=stale`
-  const { items, more, index } = await requestJson<ListResponse>(connection, path)
+  // The index of a list is that of the last write, and the log after it may be compacted.
+  const { appliedIndex } = await requestJson<{ appliedIndex: number }>(connection, '/status')
+  const { items, more, index: written } = await requestJson<ListResponse>(connection, path)
+  const index = Math.max(appliedIndex, written)
   const until = more ? items.at(-1)?.key : undefined
   return { prefix, after, until, index, items: items.map((item) => ({ ...item, at: Date.now() })) }
 }
