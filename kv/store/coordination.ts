@@ -3,7 +3,7 @@ import { coordination } from 'rxraft/coordination'
 // The store contains the machine of `rxraft/coordination`, and takes its commands and queries as
 // `combine` would. With `combine` itself, each put would copy one more object.
 
-export const coordinationMachine = coordination.coordination
+export const coordinationMachine: typeof coordination.coordination = coordination.coordination
 
 export type ForCoordination<T> = readonly ['coordination', T]
 
