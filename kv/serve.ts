@@ -82,7 +82,13 @@ export function checkOptions(options: ServeOptions): void {
   const security = createHttpSecurity(options, () => undefined)
   const gate = new CoordinationGate()
   try {
-    serveStoreClients(node, new ChangeBuffer(node), new Server(), { ...options, gate }, security)
+    void serveStoreClients(
+      node,
+      new ChangeBuffer(node),
+      new Server(),
+      { ...options, gate },
+      security,
+    )
   } catch (error) {
     throw error instanceof ConfigError ? forClients(error) : error
   }

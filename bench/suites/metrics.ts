@@ -18,8 +18,11 @@ export const metrics: Suite = {
     const cluster = await start({ name: 'metrics', script: 'metrics.ts', mode: '' }, environment)
     try {
       const found: Result[] = []
-      for (const load of effort.outstanding) found.push(...(await costAt(cluster, load, effort)))
-      print(formatResults(found))
+      for (const load of effort.outstanding) {
+        const cost = await costAt(cluster, load, effort)
+        print(formatResults(cost))
+        found.push(...cost)
+      }
       return found
     } finally {
       await cluster.stop()

@@ -1,4 +1,4 @@
-import { concatMap, Subject, take, timer, VirtualTimeScheduler } from 'rxjs'
+import { concatMap, mergeMap, Subject, take, timer, VirtualTimeScheduler } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { latency } from '../../../adapters/transport/memory.ts'
 import {
@@ -87,9 +87,12 @@ describe('the metrics of a node', () => {
         { within: 9 },
         { atLeast: 1 },
       ] as const
-      timer(50, scheduler).subscribe(() => {
-        for (const consistency of kinds) b!.query('total', { consistency }).subscribe()
-      })
+      timer(50, scheduler)
+        .pipe(
+          mergeMap(() => kinds),
+          mergeMap((consistency) => b!.query('total', { consistency })),
+        )
+        .subscribe()
     })
     expect(b!.reads).toEqual({ linearizable: 2, stale: 1, within: 1, atLeast: 1 })
     expect(a!.reads.linearizable).toBe(0)
