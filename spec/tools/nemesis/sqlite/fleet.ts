@@ -1,5 +1,4 @@
 import { fork, type ChildProcess } from 'node:child_process'
-import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { Caller } from '../../../../bench/harness/calls.ts'
 import type { Functions } from './server.ts'
@@ -52,6 +51,7 @@ export class Fleet {
     const children = ids.flatMap((id) => this.#children.get(id) ?? [])
     for (const child of children) child.kill('SIGKILL')
     this.counts.kills += children.length
-    await Promise.all(children.map((child) => once(child, 'exit')))
+    // `events.once` would reject at the error of a call that is sent meanwhile.
+    await Promise.all(children.map((child) => new Promise((done) => child.once('exit', done))))
   }
 }
