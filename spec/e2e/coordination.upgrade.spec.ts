@@ -24,7 +24,6 @@ it('coordination waits until no member runs the first release, and then ignores 
     )
   await put('old')
   expect((await cli('a', 'queues')).err).toContain('the server runs version 0.1')
-  await Promise.all(servers.ids.map((id) => servers.stop(id, 'SIGTERM')))
 
   const client = connect({
     cluster: 'rxraft',
@@ -36,6 +35,9 @@ it('coordination waits until no member runs the first release, and then ignores 
   const add = (value: string) => mails.add(value, { once: value }).then(() => 'added', String)
   const addSays = (value: string, text: string) =>
     eventually(async () => (await add(value)).includes(text), text)
+  await addSays('refused', '0.2 or later on every member')
+
+  await Promise.all(servers.ids.map((id) => servers.stop(id, 'SIGTERM')))
   for (const id of 'ab') servers.start(id)
   await has('a', 'old')
   await addSays('refused', 'has not heard from c: start or remove c')

@@ -4,7 +4,7 @@ import { shellWord } from '../../cli/printable.ts'
 import type { Sentence } from '../../overview/view.ts'
 import { Words } from '../Words.tsx'
 
-export interface QuestionProps {
+interface QuestionProps {
   readonly headline: string
   /** What the act costs. */
   readonly cost: Sentence

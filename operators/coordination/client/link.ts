@@ -105,7 +105,7 @@ export class Link {
   query<T extends QueryType>(query: Query<T> & { type: T }): Observable<QueryResult<T>> {
     return defer(() => {
       checkQuery(query)
-      return this.target.query([PART, query], { timeout: this.timeout })
+      return this.target.query([PART, query], { timeout: this.timeout }).pipe(explainOldServer)
     }) as Observable<QueryResult<T>>
   }
 
@@ -164,7 +164,10 @@ export class Link {
   #propose(command: Command, ms: number): Observable<unknown> {
     const { target, scheduler } = this
     if (!('submit' in target)) {
-      return target.propose([PART, command], { timeout: ms }).pipe(map(({ result }) => result))
+      return target.propose([PART, command], { timeout: ms }).pipe(
+        map(({ result }) => result),
+        explainOldServer,
+      )
     }
     const fail = () => throwError(() => new Timeout(ms, 'unknown'))
     return submitTo(target, command).pipe(
@@ -179,7 +182,10 @@ export class Link {
     const changes$ =
       'submit' in target
         ? serverOf(target).changes(topic)
-        : target.watch([PART, topic]).pipe(map(({ item }) => item))
+        : target.watch([PART, topic]).pipe(
+            map(({ item }) => item),
+            explainOldServer,
+          )
     const ended$ = changes$.pipe(
       tap((change) => {
         if (change === null) observers.notifyAll(null)
@@ -211,3 +217,11 @@ const explainWatchError = (error: unknown): unknown =>
         'serveCoordination(node).watch on every server',
       )
     : error
+
+/** How `rxraft serve` of version 0.1.0 refuses commands, queries and topics of coordination. */
+const KEYS_ONLY = /a key should be a text|should be 'get' or 'list'|a prefix should be a string/
+
+const explainOldServer = catchError<unknown, never>((error: unknown) => {
+  if (!isRaftError(error) || !KEYS_ONLY.test(error.message)) throw error
+  throw new ConfigError('the version of rxraft serve', '0.1', '0.2 or later on every member')
+})
