@@ -85,13 +85,12 @@ export const members: readonly Mutant[] = [
     setting: restlessMembers,
   },
   {
-    name: 'snapshot-of-nobody',
+    name: 'snapshot-with-members-of-options',
     known: ['F40'],
-    defect:
-      'A server that joined takes a snapshot of a time of which it does not know the members.',
+    defect: 'A snapshot has the members of the options, which are none on a server that joined.',
     file: 'lib/snapshots/take.ts',
-    find: 'isEnough && configurationAt(state.configurations, appliedIndex).voters.length > 0',
-    replace: 'isEnough',
+    find: 'members: membersAt(turn.state, index)',
+    replace: 'members: turn.state.config.members',
     setting: restlessMembers,
   },
   {
