@@ -15,7 +15,7 @@ import type { CoordinationNode } from './server/node.ts'
 export interface CoordinateOptions {
   /** Names this process as a holder of locks and jobs. Default: the id of the node, or `HOST:PID`. */
   readonly label?: string
-  /** Milliseconds without a sign of life after which the cluster frees what this process holds. Default: 500. */
+  /** Milliseconds without a sign of life after which the cluster frees what this process holds. Default: 400. */
   readonly sessionTimeout?: number
   /**
    * Milliseconds without an answer of the cluster after which this process aborts what it holds. Default: 3,000, or a
@@ -79,7 +79,7 @@ export function coordinate(
   checkOptions(options, 'options')
   const {
     label = labelOf(target),
-    sessionTimeout = 500,
+    sessionTimeout = 400,
     offlineTimeout,
     timeout = 10_000,
   } = options

@@ -159,10 +159,11 @@ function reportResult({ id, fence }: Pick<Report, 'id' | 'fence'>, result: unkno
   }
 }
 
+const isData = (error: unknown): boolean => typeof error === 'object' && !(error instanceof Error)
+
 function describeError(error: unknown): string {
   try {
-    const isData = typeof error === 'object' && !(error instanceof Error)
-    const text = isData ? JSON.stringify(error) : String(error)
+    const text = isData(error) ? JSON.stringify(error) : String(error)
     return text.slice(0, MAX_ERROR_LENGTH).replace(LONE_SURROGATE, '\ufffd')
   } catch {
     return 'an error that cannot be shown as text'

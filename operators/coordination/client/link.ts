@@ -145,8 +145,8 @@ export class Link {
   untilStopped<T>(): MonoTypeOperatorFunction<T> {
     return (source) =>
       source.pipe(
-        takeUntil(this.stopped$),
         catchError((error: unknown) => (isStop(error) ? EMPTY : throwError(() => error))),
+        takeUntil(this.stopped$),
       )
   }
 

@@ -35,7 +35,7 @@ export interface Firing {
 }
 
 export type RunOptions = Pick<JobOptions, 'attempts' | 'backoff'> &
-  Pick<WorkOptions, 'timeout' | 'until' | 'keep' | 'signal'>
+  Pick<WorkOptions, 'timeout' | 'until$' | 'keep' | 'signal'>
 
 /**
  * Emits each firing to one of its subscribers in the cluster, and never again. Cold.
@@ -64,14 +64,17 @@ export function createSchedule(
 ): Schedule {
   const { link, name } = context
   const timetable = new Timetable(expression, options)
-  const run: Schedule['run'] = (handle, { attempts, backoff, ...workOptions } = {}) => {
+  function run<R>(
+    handle: (firing: Firing & Job<Date>) => Work<R>,
+    { attempts, backoff, ...workOptions }: RunOptions = {},
+  ): Observable<AttemptResult<Date, R>> {
     const queue = `${name}:firings`
     const jobOf = (due: Date): NewJob => ({ value: encodeValue(due), key: name, attempts, backoff })
     check.callable(handle, 'work')
     check.job(jobOf(new Date(0)), 'options')
     const added$ = firings(link, name, timetable, { queue, jobOf }).pipe(ignoreElements())
-    const run = (job: Job<Date>) => handle({ ...job, due: job.value })
-    return work({ ...context, name: queue }, run, { keep: 100, ...workOptions }).pipe(
+    const runJob = (job: Job<Date>) => handle({ ...job, due: job.value })
+    return work({ ...context, name: queue }, runJob, { keep: 100, ...workOptions }).pipe(
       // Never emits: this adds the jobs for as long as the worker runs.
       takeUntil(added$),
       takeUntil(whenAborted(options.signal)),
@@ -130,5 +133,5 @@ export function firings(
         takeWhile((firing) => firing !== undefined),
       ),
     )
-  }).pipe(takeUntil(closed$), link.untilStopped())
+  }).pipe(link.untilStopped(), takeUntil(closed$))
 }

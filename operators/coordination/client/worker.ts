@@ -15,7 +15,7 @@ export interface WorkOptions extends AbortOptions {
   /** Milliseconds after which an attempt is aborted and counts as an error. Default: no limit. */
   readonly timeout?: number
   /** When this emits, the worker takes no more jobs, finishes those that run, and completes. Default: never. */
-  readonly until?: ObservableInput<unknown>
+  readonly until$?: ObservableInput<unknown>
   /** How many done jobs the queue keeps, with their results. Default: 10,000. */
   readonly keep?: number
   /** Milliseconds for which the queue remembers the `once` of a done job. Default: a day. */
@@ -97,7 +97,7 @@ class Worker<T, R> implements AttemptOwner<T, R> {
       this.#requestCommand()
     }
     subscriber.add(() => this.#close())
-    subscriber.add(from(this.options.until ?? NEVER).subscribe({ next: drain, error }))
+    subscriber.add(from(this.options.until$ ?? NEVER).subscribe({ next: drain, error }))
     subscriber.add(
       link
         .changes({ type: 'queue', name })

@@ -32,7 +32,7 @@ describe('a lock', () => {
 
   it('stays with a living holder, and unsubscribing aborts the work and releases it', () => {
     const { starts, first, pass } = contest('b')
-    pass(15_000)
+    pass(9000)
     expect(starts.map(({ signal }) => signal.aborted)).toEqual([false])
     first.stop()
     pass(20)
@@ -140,16 +140,16 @@ describe('a lock', () => {
   it('forgets a caller that died while it waited', async () => {
     const { a, crash, pass, settle } = contest('b')
     crash('c')
-    pass(11_000)
+    pass(9000)
     expect((await settle(a.overview())).locks).toMatchObject([{ holder: 'b', waiting: 0 }])
   })
 
-  it('costs about 20 entries a second, however many a process holds', () => {
+  it('costs two entries in 80 ms, however many a process holds', () => {
     const { b, servers, pass } = createWorld()
     for (let i = 0; i < 50; i++) record(b.lock(`x${i}`).hold(() => NEVER))
     pass(500)
     const commits = record(servers.node('a').commits$)
-    pass(1000)
+    pass(800)
     expect(commits.values).toHaveLength(20)
   })
 })

@@ -190,10 +190,10 @@ describe('a queue', () => {
     expect(await settle(a.add('x', { once: 'x' }))).toBe(2)
   })
 
-  it('lets a worker finish its running jobs after `until`', async () => {
+  it('lets a worker finish its running jobs after `until$`', async () => {
     const { a, after, pass, settle } = setUp()
     await settle(a.addAll(numbered(5)))
-    const worker = record(a.work(() => after(100), { concurrency: 2, until: after(50) }))
+    const worker = record(a.work(() => after(100), { concurrency: 2, until$: after(50) }))
     pass(150)
     expect(worker.isComplete).toBe(true)
     expect(await settle(a.counts())).toMatchObject({ done: 2, running: 0, waiting: 3 })

@@ -47,12 +47,12 @@ describe('a schedule', () => {
     ['all', [2, 3, 4, 5, 6]],
   ] as const)('with missed: %s, emits %s after four missed firings', (missed, expected) => {
     const { a, pass } = createWorld()
-    const schedule$ = a.schedule('x', EACH_SECOND, { missed, missedAfter: 200 })
-    const before = record(schedule$)
+    const schedule = a.schedule('x', EACH_SECOND, { missed, missedAfter: 200 })
+    const before = record(schedule)
     pass(1000)
     before.stop()
     pass(4000)
-    const { values } = record(schedule$)
+    const { values } = record(schedule)
     pass(1000)
     expect(secondsOf(values)).toEqual(expected)
   })
