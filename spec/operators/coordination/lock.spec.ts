@@ -71,6 +71,18 @@ describe('a lock', () => {
     expect(starts.map(({ signal }) => signal.aborted)).toEqual([false])
   })
 
+  it('stays with a holder that reaches the new leader only after its first tick', () => {
+    const { starts, servers, isolate, heal, pass } = contest('b')
+    isolate('a', 'b', 'c')
+    pass(1000)
+    isolate('b')
+    servers.node('c').commits$.subscribe((commit) => {
+      if (commit.ok && commit.result.clock !== undefined) heal()
+    })
+    pass(2500)
+    expect(starts.map(({ signal }) => signal.aborted)).toEqual([false])
+  })
+
   it('overlaps with a holder that is cut off, which aborts within offlineTimeout', () => {
     const { starts, first, isolate, pass } = contest('b')
     isolate('b')
