@@ -35,9 +35,12 @@ function parseOrExplain(path: string, text: string, format: 'JSON' | 'TOML'): Va
   } catch (error) {
     const { lineNumber = 1, line = lineNumber } = error as { line?: number; lineNumber?: number }
     const fault = messageOf(error).replace(/\.?( \(\d+:\d+\))?$/, '')
+    const hint = text.split('\n')[line - 1]?.includes('\u00a0')
+      ? ' (the line has a no-break space)'
+      : ''
     throw new SettingError(
       `${path}:${line}`,
-      `${fault}: expected ${format}, such as ${EXAMPLES[format]}`,
+      `${fault}${hint}: expected ${format}, such as ${EXAMPLES[format]}`,
     )
   }
 }

@@ -120,6 +120,7 @@ describe('rxraft config check', () => {
     ['heartbeat = 100', "6: option '--election-timeout' is invalid"],
     ['heartbeat = [1]', '6: "heartbeat" has a list: expected <ms>'],
     ['cluster = ""', '6: "cluster" has an empty value'],
+    ['heartbeat\u00a0= 9', '6: Unexpected character (the line has a no-break space)'],
     ['cluster = shop', '6: Unexpected character: expected TOML'],
     ['existing = "maybe"', `6: option '--existing' is invalid: "maybe" should be true or false`],
     ['log-level = "loud"', "6: option '--log-level' is invalid: Allowed choices"],
