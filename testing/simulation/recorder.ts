@@ -153,6 +153,13 @@ export class SimulationRecorder implements ClusterObserver, FaultObserver {
     return this.#servers.get(id)?.appliedIndex ?? 0
   }
 
+  /** Whether a member is a candidate. */
+  get isElecting(): boolean {
+    return [...this.#servers].some(
+      ([id, { role }]) => role === 'candidate' && this.membership.isMember(id),
+    )
+  }
+
   leader(): NodeId | undefined {
     const leaders = [...this.#servers].filter(([, { role }]) => role === 'leader')
     return leaders.sort(([, one], [, other]) => other.term - one.term)[0]?.[0]

@@ -119,7 +119,7 @@ function expectStableLeader({ cluster, recorder }: SimulationContext): readonly 
   for (let i = 0; i < STABLE_ATTEMPTS; i++) {
     const { elections } = recorder
     cluster.clock.runUntil(cluster.clock.now() + STABLE_MS)
-    if (recorder.elections === elections) return []
+    if (recorder.elections === elections && !recorder.isElecting) return []
   }
   return ['the leader changed without a reason']
 }

@@ -22,6 +22,7 @@ describe('a simulation of durable machines', () => {
   it.each([
     [324, 'a confirmed read waits for the machine while the members change'],
     [414, 'a server that joined leads before its first snapshot is written'],
+    [4122, 'a transfer by priority begins in the last millisecond'],
   ])('passes seed %i, where %s', (seed) => {
     expect(run(seed).violations).toEqual([])
   })
