@@ -51,6 +51,7 @@ describe('docs/reference/options.md', () => {
   /** The headings under which the page lists the options of each interface. */
   const HEADINGS: Readonly<Record<string, string>> = {
     RaftOptions: '`raft()`',
+    DurableRaftOptions: '`raft()`',
     ApplyOptions: 'Methods of a node',
     ProposeOptions: 'Methods of a node',
     SubmitOptions: 'Methods of a node',
