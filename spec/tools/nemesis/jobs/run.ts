@@ -16,7 +16,11 @@ import { Producer, retrying } from './producer.ts'
 const WORKERS = 3
 const MAX_JOBS_PER_FAULT = 10_000
 /** Restarted servers often need a snapshot of the leader. */
-const SERVER_OPTIONS = { snapshotEntries: 2_000, snapshotTailBytes: 65_536, fingerprintEntries: 64 }
+const SERVER_OPTIONS = {
+  snapshotEntries: 20_000,
+  snapshotTailBytes: 65_536,
+  fingerprintEntries: 64,
+}
 
 /** Runs `count` jobs while servers and workers die, and checks what the producer and the workers saw. */
 export async function runJobs(count: number, { seed, sizes, json }: Options): Promise<Verdict> {
