@@ -67,7 +67,8 @@ export class Core<C, R> {
   ) {
     const { protocol, scheduler, turnScheduler, random, codec } = settings
     // Tickets begin at random: an answer to an earlier incarnation of this server must not match a call of this one.
-    const ticket = Math.floor(random() * 2 ** 48)
+    // The time keeps them apart in tests, whose random numbers may be constant.
+    const ticket = Math.floor(random() * 2 ** 48 + Math.abs(scheduler.now()) * 2 ** 10) % 2 ** 48
     this.#state$ = new BehaviorSubject(initialState(protocol))
     this.deadlines = new Deadlines(scheduler)
     this.proposals = new Proposals(
