@@ -1,5 +1,6 @@
 import { build, type BuildOptions, type OutputFile } from 'esbuild'
 import { BROWSER, LIBRARY, PROGRAM, WORKERS } from './entries.ts'
+import { notePackages } from './licences.ts'
 
 /** Contents of the files in `dist`, by path. */
 export type Files = ReadonlyMap<string, string | Uint8Array>
@@ -10,6 +11,7 @@ const common = {
   target: 'node20',
   outdir: 'dist',
   write: false,
+  plugins: [notePackages],
   // The command line and the store's client import the published package, as an application does.
   external: ['rxjs', 'rxraft', 'rxraft/*'],
   // Ignore the paths of tsconfig.json: they lead from `rxraft` to the sources.

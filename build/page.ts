@@ -3,6 +3,7 @@ import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 import { PAGE } from './entries.ts'
 import type { Files } from './javascript.ts'
+import { notePackages } from './licences.ts'
 
 /**
  * Builds the dashboard: one script, one style sheet and two fonts, with all packages that they need. Each
@@ -16,6 +17,7 @@ export async function pageFiles(): Promise<Files> {
     outdir: 'dist/kv/ui',
     bundle: true,
     write: false,
+    plugins: [notePackages],
     minify: true,
     format: 'esm',
     target: ['es2022', 'chrome111', 'firefox113', 'safari16.4'],

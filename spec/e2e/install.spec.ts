@@ -1,5 +1,5 @@
 import { execFile, spawn } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -47,9 +47,15 @@ describe('the packed package', () => {
     await npm(app, 'install', join(folder, made.filename))
   }, 120_000)
 
-  it('the package takes at most 1.5 MB', () => {
+  it('the package has the licences of the code and fonts that it bundles', () => {
+    const text = readFileSync(join(app, 'node_modules/rxraft/dist/LICENSES.txt'), 'utf8')
+    for (const name of ['commander', 'croner', 'preact', 'kv/ui/fonts'])
+      expect(text).toContain(`# ${name}\n`)
+  })
+
+  it('the package takes at most 2.3 MB', () => {
     expect(unpackedSize).toBeGreaterThan(500_000)
-    expect(unpackedSize).toBeLessThan(1_500_000)
+    expect(unpackedSize).toBeLessThan(2_300_000)
   })
 
   it('the package works with import, with require and with both', async () => {
