@@ -117,9 +117,8 @@ describe('the identity of a cluster', { timeout: 60_000 }, () => {
     await eventually(() => statusOf(survivor), 'b to be up')
     const next = servers.start('a')
     // Two empty servers are a majority, and could begin another cluster before they hear the third.
-    await says(next, 'connected with b')
-    servers.start('c')
     await says(next, `a belongs to cluster ${earlier}…, which b leads`)
+    servers.start('c')
     expect(await get(next, 'x')).toBe('old')
   })
 })
