@@ -112,7 +112,7 @@ async function ask<T>(
 ): Promise<T> {
   try {
     return jsonIn<T>(
-      await request({ method, path: `${path}?${new URLSearchParams(params)}` }, flags),
+      await request({ method, path: `${path}?${new URLSearchParams(params).toString()}` }, flags),
     )
   } catch (cause) {
     if (!(cause instanceof HttpError && cause.code === 'unknown-path')) throw cause

@@ -30,7 +30,7 @@ async function served(data = temporary(), more: Partial<ServeOptions> = {}) {
   const host = '127.0.0.1'
   const [peer, http, clients] = (await freePorts(3)) as [number, number, number]
   const url = `http://${host}:${http}`
-  const stop$ = new ReplaySubject<void>()
+  const stop$ = new ReplaySubject<void>(1)
   const stopped = lastValueFrom(
     serve({
       ...{ id: 'a', cluster: 'rxraft', data, maxValueBytes: 1024 * 1024, stop$ },

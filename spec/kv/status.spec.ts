@@ -12,6 +12,8 @@ describe('the status of a server', () => {
     const index = (await put('x', 'x')).json.index as number
     expect((await ask('/status')).json).toEqual({
       cluster: 'rxraft',
+      full: [],
+      machineVersion: 0,
       identity: aText,
       unidentified: [],
       id: 'a',

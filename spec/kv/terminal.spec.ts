@@ -36,7 +36,7 @@ describe('untrusted data in a terminal', () => {
     const places = [`--listen=${peer}`, `--http=${http}`, `--member=${id}=${peer},http://${http}`]
     // This server fails at once, because its directory is a file.
     const { err } = await rxraft('serve', `--id=${id}`, '--data=package.json', ...places)
-    expect(err).toMatch(/^\S+ a\\x1b\[2J: \w/)
+    expect(err).toMatch(/^\S+ info +term=0 event=\S+ a\\x1b\[2J: \w/)
     expect(err).not.toContain('\u001b')
   })
 

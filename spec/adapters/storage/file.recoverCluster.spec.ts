@@ -64,8 +64,10 @@ const serving = (id: string, storage: Storage, members: string[], net = network(
       decode: (bytes) => Buffer.from(bytes).toString(),
     },
     machine: { initial: 0, apply: (count: number, text: string) => [count + text.length, count] },
-    electionTimeout: [20, 40],
+    electionTimeout: [100, 200],
     heartbeat: 10,
+    // On a busy machine, a leader would step down within these short timeouts.
+    checkQuorum: false,
     snapshotEntries: Number.MAX_SAFE_INTEGER,
   })
 

@@ -122,7 +122,7 @@ describe('a server of an earlier version', () => {
     const { call } = await alone()
     const b = await call('a UUID')
     const hello = decodeHello((await b.received('welcome')).head)
-    const incarnation = expect.stringMatching(/^[0-9a-f-]{36}\+parts\+identity$/) as string
+    const incarnation = expect.stringMatching(/^[0-9a-f-]{36}\+parts\+identity\+full$/) as string
     expect(hello).toEqual({ cluster: 'spec', from: 'a', to: 'b', incarnation })
   })
 })
