@@ -115,10 +115,11 @@ describe('the identity of a cluster', { timeout: 60_000 }, () => {
     for (const id of ['a', 'c']) rmSync(directory(id), { recursive: true, force: true })
     const survivor = servers.start('b')
     await eventually(() => statusOf(survivor), 'b to be up')
-    const next = servers.start('a')
-    // Two empty servers are a majority, and could begin another cluster before they hear the third.
+    // Two empty servers are a majority: if they campaigned first, they could begin another cluster.
+    const args = ['--election-timeout=60000-90000']
+    const next = servers.start('a', { args })
+    servers.start('c', { args })
     await says(next, `a belongs to cluster ${earlier}…, which b leads`)
-    servers.start('c')
     expect(await get(next, 'x')).toBe('old')
   })
 })
