@@ -17,6 +17,18 @@ const shared = [
   'tools/{explore,knownBugs,mutants}',
 ].map((folder) => `spec/${folder}/**/*.spec.ts`)
 
+/** What changes globals, or measures its own process: each of these specs gets a new one. */
+const apart = [
+  'adapters/client/client.webSocket.{hostile,security}',
+  'adapters/core',
+  'adapters/machine/files',
+  'adapters/storage/file.{inspection,platforms}',
+  'adapters/transport/{frame,parts,tcp.bounds}',
+  'bench/{handWrittenLoop,ports}',
+  'fuzz/{frames,segments}',
+  'kv/{access/secured,churn,cli/configuration,http/admission,overview/streams,terminal}',
+].map((files) => `spec/${files}.spec.ts`)
+
 /** What takes longer than the rest together, and runs with `npm run test:all`. */
 const slow = [
   'adapters/client/client.{bounds,order}.spec.ts',
@@ -65,12 +77,14 @@ export default defineConfig({
       {
         extends: true,
         test: {
-          name: 'apart',
+          name: 'io',
           include: ['spec/**/*.spec.ts'],
-          exclude: [...shared, ...slow],
+          exclude: [...shared, ...apart, ...slow],
+          isolate: false,
           retry,
         },
       },
+      { extends: true, test: { name: 'apart', include: apart, retry } },
       { extends: true, test: { name: 'slow', include: slow, retry } },
     ],
     // Vitest leaves one core idle by default, which is half of a small machine.
