@@ -36,7 +36,7 @@ export const entriesOf = <C>({
 export const stateCodec = structuredCodec()
 
 /** Copies a value as a snapshot does. */
-export const copyOf = (value: unknown): unknown => stateCodec.decode(stateCodec.encode(value))
+const copyOf = (value: unknown): unknown => stateCodec.decode(stateCodec.encode(value))
 
 /** Errors are compared as text, because their stacks differ. */
 export const comparable = (results: readonly DurableResult<unknown>[]): unknown[] =>
