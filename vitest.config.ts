@@ -26,7 +26,7 @@ const apart = [
   'adapters/transport/{frame,parts,tcp.bounds}',
   'bench/{handWrittenLoop,ports}',
   'fuzz/{frames,segments}',
-  'kv/{access/secured,churn,cli/configuration,http/admission,overview/streams,terminal}',
+  'kv/{access/secured,churn,cli/configuration,http/admission,overview/elections,overview/streams,terminal}',
 ].map((files) => `spec/${files}.spec.ts`)
 
 /** What takes longer than the rest together, and runs with `npm run test:all`. */

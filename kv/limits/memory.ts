@@ -56,7 +56,7 @@ export const watchMemory = (limits: Memory): Observable<Usage> =>
       const start = performance.now()
       await collectGarbage()
       // V8 frees buffers in the background, and surely has by the end of the next collection.
-      if (!isFull && compare(measure(), limits, false).isFull) await collectGarbage()
+      if (compare(measure(), limits, isFull).isFull) await collectGarbage()
       isFull = compare(measure(), limits, isFull).isFull
       const took = performance.now() - start
       collectAt = performance.now() + (isFull ? Math.max(1_000, 10 * took) : 2 * took)

@@ -18,7 +18,9 @@ export const elections = (
 ): OperatorFunction<Step, Pick<Report, 'campaign' | 'events'>> =>
   pipe(
     distinctUntilChanged(
-      (a, b) => a.state.role.type === b.state.role.type && !('votes' in b.state.role),
+      (a, b) => a.type === b.type && !('votes' in b),
+      // A whole step would keep its log in memory after a compaction.
+      (step: Step) => step.state.role,
     ),
     scan((tracked: Tracked, step: Step) => afterStep(tracked, step, now), IDLE),
     map(({ change }) => change),

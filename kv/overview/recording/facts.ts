@@ -3,7 +3,6 @@ import {
   auditTime,
   combineLatest,
   defer,
-  distinctUntilChanged,
   filter,
   map,
   repeat,
@@ -55,8 +54,13 @@ export function watchFacts(
   let step: Step | undefined
   const peers = new Peers()
   const changed$ = step$.pipe(
-    tap((next) => (step = next)),
-    distinctUntilChanged(isAlike),
+    // Keep only the latest step: an earlier one would keep its log in memory after a compaction.
+    map((next) => {
+      const hasChanged = step === undefined || !isAlike(step, next)
+      step = next
+      return hasChanged
+    }),
+    filter(Boolean),
     startWith(undefined),
   )
   const contact$ = notice$.pipe(

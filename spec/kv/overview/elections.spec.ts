@@ -1,0 +1,26 @@
+import { setImmediate } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { Subject } from 'rxjs'
+import { expect, it } from 'vitest'
+import { elections } from '../../../kv/overview/recording/elections.ts'
+import type { Step } from '../../../lib/turn.ts'
+import { stepWith } from '../../operators/support.ts'
+
+setFlagsFromString('--expose-gc')
+const collectGarbage = runInNewContext('gc') as () => void
+
+it('recording elections keeps no step, whose log would outlive a compaction', async () => {
+  const step$ = new Subject<Step>()
+  const recording = step$.pipe(elections(() => 0)).subscribe()
+  const step = new WeakRef(stepWith({}))
+  const emit = (): void => step$.next(step.deref()!)
+  emit()
+  const isKept = async (): Promise<boolean> => {
+    await setImmediate()
+    collectGarbage()
+    return step.deref() !== undefined
+  }
+  await expect.poll(isKept, { timeout: 5_000 }).toBe(false)
+  recording.unsubscribe()
+})
