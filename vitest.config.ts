@@ -37,9 +37,10 @@ const slow = [
   'docs/{cron,readme}.spec.ts',
   'e2e/**/*.spec.ts',
   'fuzz/snapshots.spec.ts',
+  'identity/walks.spec.ts',
   'kv/members.spec.ts',
   'lib/schedules.spec.ts',
-  'testing/simulation/simulate.spec.ts',
+  'testing/simulation/{runProfile,simulate}.spec.ts',
   'tools/{availability,sim}/**/*.spec.ts',
 ].map((files) => `spec/${files}`)
 
