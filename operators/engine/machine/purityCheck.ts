@@ -42,24 +42,18 @@ function warnIfImpure<S, C, R>(
   const isFirst = detectFirstOfRun()
   let isOver = false
   let runs = 0
-  /** Returns the comparison to make after the command, if a check is due. */
-  const beginCheck = (state: S, command: C, index: number): (() => void) | undefined => {
-    if (isOver || (++runs > FIRST_RUNS && runs % 100 !== 0)) return undefined
+  return (state, command, context) => {
+    const isDue = !isOver && isFirst(context) && (++runs <= FIRST_RUNS || runs % 100 === 0)
+    if (!isDue) return reduce(state, command, context)
     const before = encodeForComparison([state, command], isSmall)
     isOver = before === undefined
-    return () => {
-      if (isOver || isSame(before, encodeForComparison([state, command]))) return
-      isOver = true
-      warn(new ImpureReducer('mutates', index, command))
-    }
-  }
-  // This runs for every command: with a single call of the reducer, V8 can inline it.
-  return (state, command, context) => {
-    const compare = isFirst(context) ? beginCheck(state, command, context.index) : undefined
     try {
       return reduce(state, command, context)
     } finally {
-      compare?.()
+      if (!isOver && !isSame(before, encodeForComparison([state, command]))) {
+        isOver = true
+        warn(new ImpureReducer('mutates', context.index, command))
+      }
     }
   }
 }
