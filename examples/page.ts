@@ -55,7 +55,7 @@ const server = createServer(({ url }, response) => {
 const node = raft({ id: 'a', machine: counter })
 const serving = serveWebSockets(node, { cluster: 'page', server, WebSocketServer }).subscribe()
 const running = node.connect()
-console.log('open http://127.0.0.1:7821 in two windows')
+server.once('listening', () => console.log('open http://127.0.0.1:7821 in two windows'))
 
 merge(fromEvent(process, 'SIGINT'), fromEvent(process, 'SIGTERM'))
   .pipe(take(1))
