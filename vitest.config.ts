@@ -91,6 +91,8 @@ export default defineConfig({
     // Vitest leaves one core idle by default, which is half of a small machine.
     maxWorkers: '100%',
     testTimeout: 30_000,
+    // Hooks delete thousands of files, which takes long on a disk that discards freed blocks.
+    hookTimeout: 120_000,
     reporters: process.env.CI ? ['default', ['json', { outputFile: results }]] : ['default'],
   },
 })
