@@ -55,7 +55,7 @@ export function propose(turn: Turn, proposal: ProposeEvent): Turn {
   if (role.type !== 'leader') return forwardProposal(turn, proposal)
   if (isBootstrapping(turn.state)) return deferProposal(turn, role, proposal)
   const [appended, result] = appendProposal(turn, role, proposal)
-  return answer(appended, { ...result, ticket })
+  return answer(appended, { ticket, ...result })
 }
 
 /** A new cluster accepts no commands before its identity is confirmed (`identity.ts`). */

@@ -80,10 +80,12 @@ export class Input {
   name(size: number): string {
     const at = this.skip(size)
     const bytes = this.#bytes
-    const place = (size * 31 + (bytes[at]! << 5) + bytes[at + size - 1]!) & 1023
+    const place = placeOf(bytes, at, size)
     const known = NAMES[place]!
     if (known.length === size && isAt(known, bytes, at)) return known
     const text = readText(bytes, at, at + size, false)
+    // `isAt` compares characters with bytes, which is right only for ASCII.
+    if (text.length !== size) return text
     // JavaScript engines find a field fastest by a text that is already the key of an object.
     return (NAMES[place] = Object.keys({ [text]: 0 })[0]!)
   }
@@ -98,6 +100,12 @@ export class Input {
 }
 
 const NOTHING = new Uint8Array(0)
+
+/** Hashes the length and three bytes of a name to a place in `NAMES`. */
+function placeOf(bytes: Uint8Array, at: number, size: number): number {
+  const sample = (bytes[at]! << 16) | (bytes[at + (size >> 1)]! << 8) | bytes[at + size - 1]!
+  return Math.imul((size << 24) | sample, 0x9e3779b1) >>> 22
+}
 
 function isAt(text: string, bytes: Uint8Array, at: number): boolean {
   for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== bytes[at + i]) return false

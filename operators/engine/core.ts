@@ -7,7 +7,7 @@ import {
   Stopped,
   TransferFailed,
 } from '../../lib/errors.ts'
-import type { Event } from '../../lib/events.ts'
+import type { Event, ProposeEvent } from '../../lib/events.ts'
 import type { Session } from '../../lib/sessions.ts'
 import { initialState, leaderOf, type State } from '../../lib/state.ts'
 import type { Answer, Step } from '../../lib/turn.ts'
@@ -75,7 +75,7 @@ export class Core<C, R> {
       codec,
       settings,
       (event) => {
-        if (!this.#emit({ ...event, at: scheduler.now() })) this.#onNotStarted(event.ticket)
+        if (!this.#emitProposal(event)) this.#onNotStarted(event.ticket)
       },
       turnScheduler,
       ticket,
@@ -117,8 +117,12 @@ export class Core<C, R> {
       mayBeOpen,
       firstTicket,
       isForwarded,
-      emit: (event) => this.#emit({ ...event, at: scheduler.now() }),
+      emit: (event) => this.#emitProposal(event),
     })
+  }
+
+  #emitProposal(event: Omit<ProposeEvent, 'at'>): boolean {
+    return this.#emit(Object.assign(event, { at: this.settings.scheduler.now() }))
   }
 
   #onNotStarted(ticket: number): void {

@@ -21,7 +21,12 @@ const ROWS_PER_PIECE = 64
 function compareKeys(a: Key, b: Key): number {
   const length = Math.min(a.length, b.length)
   for (let i = 0; i < length; i++) {
-    if (a[i] !== b[i]) return a[i]! < b[i]! ? -1 : 1
+    const x = a[i]!
+    const y = b[i]!
+    // A comparison that sees only one type is much faster.
+    if (typeof x === 'number' && typeof y === 'number') {
+      if (x !== y) return x < y ? -1 : 1
+    } else if (x !== y) return x < y ? -1 : 1
   }
   return a.length - b.length
 }

@@ -1,6 +1,7 @@
 import { map, Observable, type OperatorFunction, type SchedulerLike } from 'rxjs'
 import type { Event } from '../../../lib/events.ts'
 import type { Envelope } from '../../../lib/messages.ts'
+import type { State } from '../../../lib/state.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Transport } from '../../adapterTypes.ts'
 import { monotonicScheduler } from '../monotonic.ts'
@@ -33,21 +34,19 @@ export function deliver(
     )
 }
 
+/** Adds the receiver's address and this server's identity. An object spread would cost more than encoding the message. */
+function addressed({ from, to, message }: Envelope, { members, config, cluster }: State): Envelope {
+  const envelope: { -readonly [K in keyof Envelope]: Envelope[K] } = { from, to, message }
+  if (Object.hasOwn(members.addresses, to)) envelope.address = members.addresses[to]!
+  if (config.identitySeed !== undefined) envelope.identity = cluster.identityOnDisk
+  return envelope
+}
+
 const outbound: OperatorFunction<Step, Envelope> = (steps) =>
   new Observable((subscriber) =>
     steps.subscribe({
       next: ({ send, state }) => {
-        const { addresses } = state.members
-        const isIdentified = state.config.identitySeed !== undefined
-        for (const envelope of send) {
-          const { to } = envelope
-          const address = Object.hasOwn(addresses, to) ? addresses[to] : undefined
-          subscriber.next({
-            ...envelope,
-            ...(address !== undefined && { address }),
-            ...(isIdentified && { identity: state.cluster.identityOnDisk }),
-          })
-        }
+        for (const envelope of send) subscriber.next(addressed(envelope, state))
       },
       error: (error: unknown) => subscriber.error(error),
       complete: () => subscriber.complete(),

@@ -1,7 +1,8 @@
 import { map, Observable, type OperatorFunction, type SchedulerLike } from 'rxjs'
 import type { Event } from '../../../lib/events.ts'
-import type { DiskRequest } from '../../../lib/storage.ts'
+import type { DiskEvent, DiskRequest } from '../../../lib/storage.ts'
 import type { Step } from '../../../lib/turn.ts'
+import type { Millis } from '../../../lib/types.ts'
 import type { Storage } from '../../adapterTypes.ts'
 import { monotonicScheduler } from '../monotonic.ts'
 
@@ -25,9 +26,15 @@ export function persist(
     steps.pipe(
       requests,
       storage,
-      map((event) => ({ ...event, at: scheduler.now() })),
+      map((event) => stamp(event, scheduler.now())),
     )
 }
+
+/** Names the fields of the frequent event: V8 gives each `{ ...event, at }` a new shape, which slows all its readers. */
+const stamp = (event: DiskEvent, at: Millis): Event =>
+  event.type === 'saved'
+    ? { type: 'saved', sequence: event.sequence, term: event.term, at }
+    : { ...event, at }
 
 const requests: OperatorFunction<Step, DiskRequest> = (steps) =>
   new Observable((subscriber) =>

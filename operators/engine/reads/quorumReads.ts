@@ -60,7 +60,7 @@ export class QuorumReads {
       observer.fail(refusal)
       return () => undefined
     }
-    const read: PendingRead = { ...observer, isCancelled: false }
+    const read: PendingRead = { ready: observer.ready, fail: observer.fail, isCancelled: false }
     this.#enqueue([read])
     return () => {
       read.isCancelled = true
