@@ -34,7 +34,7 @@ export interface DurableSnapshot {
  * A transaction is any number of calls of `apply` and `upgrade`, and then one of `commit`. After a crash the database
  * must be as some `commit` left it, and no older than the last `sync`.
  *
- * The node waits for each call before it makes the next. Only `query`, a pending `sync`, and the `read` of a snapshot
+ * The node waits for each call before it makes the next. Only `query`, a pending `sync`, and the methods of a snapshot
  * overlap with transactions. An error of any method but `query` and `rehearse` stops the node with `MachineFailed`.
  */
 export interface DurableMachine<C, R, Q = never, A = never> {
@@ -43,6 +43,11 @@ export interface DurableMachine<C, R, Q = never, A = never> {
    * cluster upgrades to it with its first entry, a running one with `node.upgrade()`. Default: 0.
    */
   readonly version?: number
+  /**
+   * Milliseconds for which a transaction stays open for further commands. Results do not wait for its commit, because
+   * the log has their commands. A query ends the delay. Default: 0, so a result follows its commit.
+   */
+  readonly commitDelay?: number
   /**
    * Opens or creates the database, and returns all rows in any order. Must refuse a database that is open already. If
    * it fails, the node does not call `close`.

@@ -99,6 +99,9 @@ function checkMachine({ machine }: UncheckedOptions): void {
   const isVersion = Number.isSafeInteger(version) && Number(version) >= 0
   assertOption('machine.version', version, isVersion, 'a whole number, 0 or more')
   if (!isDurable(machine)) return
+  const { commitDelay = 0 } = parts
+  const isDelay = typeof commitDelay === 'number' && commitDelay >= 0 && commitDelay <= 60_000
+  assertOption('machine.commitDelay', commitDelay, isDelay, 'milliseconds from 0 to 60000')
   for (const name of ['commit', 'sync', 'snapshot', 'stage', 'restore', 'close']) {
     assertOption(
       `machine.${name}`,

@@ -108,7 +108,7 @@ export class Core<C, R> {
 
   #createPipeline(firstTicket: number, isForwarded: boolean): Pipeline<C, R> {
     const { settings, mayBeOpen } = this
-    const { codec, turnScheduler, scheduler } = settings
+    const { codec, turnScheduler } = settings
     return new Pipeline({
       codec,
       limits: settings,

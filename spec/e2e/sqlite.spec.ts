@@ -89,7 +89,7 @@ const node = raft({ id: 'a', machine, storage: file(path + '.log', { segmentByte
 node.status$.subscribe({ error: (error) => console.log(String(error)) })
 const running = node.connect()
 await node.ready()
-if (writes) await node.apply(22e6).catch(() => {})
+if (writes) await node.apply(22e6).then(() => firstValueFrom(node.query())).catch(() => {})
 else console.log(await firstValueFrom(node.query()))
 running.unsubscribe()
 `

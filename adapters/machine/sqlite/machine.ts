@@ -55,6 +55,7 @@ export function localMachine<C, R, Q, A>(
 
   return {
     version: options.migrations?.length ?? 0,
+    commitDelay: options.commitDelay ?? 20,
     open: () => open().catch((cause: unknown) => Promise.reject(openingError(given, cause))),
     apply: (entries) => current().write((writer) => writer.apply(entries)),
     upgrade: (version) => current().write((writer) => writer.upgrade(version)),

@@ -33,11 +33,11 @@ export function threadMachine<C, R, Q, A>(
         new Worker(source, { eval: true, workerData, argv: process.argv.slice(2) }),
       )
       try {
-        const { rows, version, hasFingerprint } = await call(started, 'open')
+        const { rows, version, commitDelay, hasFingerprint } = await call(started, 'open')
         thread = started
         Object.assign(
           machine,
-          { version },
+          { version, commitDelay },
           hasFingerprint && { fingerprint: () => call(thread, 'fingerprint') },
         )
         return rows

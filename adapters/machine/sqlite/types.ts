@@ -39,6 +39,11 @@ export interface SqliteOptions<C, R, Q = never, A = never> {
   query?(db: ReadonlyDatabase, query: Q): A
   /** Returns a short, cheap value that differs for different data: see `Machine.fingerprint`. */
   fingerprint?(db: ReadonlyDatabase): number | string
+  /**
+   * Milliseconds for which commands share a transaction. Queries never lag, but other programs that read the file do.
+   * Default: 20.
+   */
+  readonly commitDelay?: number
   /** Default: the first that is present of `node:sqlite`, `better-sqlite3` and `libsql`. */
   readonly driver?: DriverName
 }

@@ -35,7 +35,8 @@ const methods = {
   open: async () => {
     machine = await load(workerData as WorkerData)
     const rows = await machine.open()
-    return { rows, version: machine.version ?? 0, hasFingerprint: 'fingerprint' in machine }
+    const { version = 0, commitDelay = 0 } = machine
+    return { rows, version, commitDelay, hasFingerprint: 'fingerprint' in machine }
   },
   apply: async (entries: readonly DurableEntry<unknown>[]) =>
     encodeResults(await machine.apply(entries)),

@@ -49,6 +49,14 @@ export class Database<C> {
     return this.journal.position.index
   }
 
+  get hasOpenTransaction(): boolean {
+    return this.#transactions.isOpen
+  }
+
+  commit(): Task {
+    return this.#transactions.commit(this.journal)
+  }
+
   *open(): Task {
     const rows = yield* this.#call('open its database', () => this.machine.open())
     this.#isOpen = true

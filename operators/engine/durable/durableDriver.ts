@@ -65,6 +65,9 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   #applied: Position = { index: 0, term: 0 }
   /** Leaves the event loop to others between two transactions. */
   #pause: Subscription | undefined
+  /** Runs during the machine's `commitDelay`. */
+  #commitTimer: Subscription | undefined
+  #isCommitDue = false
   #busySince: Millis | undefined
   /** Finishes this server's snapshot, unless a follower still needs the log. */
   #tryCompact: (() => void) | undefined
@@ -122,7 +125,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     return this.#database.journal.version
   }
 
-  /** Hides the results of an open transaction. */
+  /** Hides the placeholders of commands that are being applied. */
   find(request: RequestHeader): CommandResult | undefined {
     const result = this.deduplicator().find(request)
     return result !== undefined && result.index <= this.#applied.index ? result : undefined
@@ -130,6 +133,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
 
   query(query: Q, observer: Observer<A>): void {
     this.#queries.submit(query, observer)
+    if (this.#database.hasOpenTransaction) this.#runner.wake()
   }
 
   rehearse(version: number, done: () => void, fail: (error: unknown) => void): void {
@@ -189,12 +193,42 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
 
   #nextTask(): Task | undefined {
     const { backlog, source } = this.#database
+    if (this.#needsCommit()) return this.#commit()
     if (this.#tasks.length > 0 || this.#stopped !== undefined) return this.#tasks.shift()
     if (source.isOpen && !this.#receivers.areReading(this.#step)) return source.close()
     if (backlog.first !== undefined)
       return this.#pause === undefined ? this.#applyNext() : undefined
     const chunk = this.#chunks.shift()
     return chunk && this.#restore(chunk)
+  }
+
+  /** Only further commands can join an open transaction. After a failure it may have half of a call's effects. */
+  #needsCommit(): boolean {
+    if (!this.#database.hasOpenTransaction || this.#failure !== undefined) return false
+    const hasOtherWork = this.#tasks.length + this.#chunks.length > 0
+    return this.#isCommitDue || this.#queries.areWaiting || hasOtherWork
+  }
+
+  *#commit(): Task {
+    yield* this.#database.commit()
+    this.#onCommitted()
+  }
+
+  /** Queries see only committed transactions, so they wait from the first result on that has none. */
+  #delayCommit(): void {
+    if (this.#stopped !== undefined) return
+    this.#queries.pause()
+    this.#commitTimer ??= this.settings.scheduler.schedule(() => {
+      this.#isCommitDue = true
+      this.#runner.wake()
+    }, this.machine.commitDelay)
+  }
+
+  #onCommitted(): void {
+    this.#commitTimer?.unsubscribe()
+    this.#commitTimer = undefined
+    this.#isCommitDue = false
+    this.#queries.resume()
   }
 
   *#applyNext(): Task {
@@ -205,6 +239,8 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     const { batch } = batches.at(-1)!
     const index = lastIndexOf(batch)
     this.#applied = { index, term: batch.term }
+    if (this.#database.hasOpenTransaction) this.#delayCommit()
+    else this.#onCommitted()
     this.#events.next({ type: 'applied', at: scheduler.now(), index, batches })
     const hasMore = this.#database.backlog.first !== undefined && !this.#events.closed
     // Steps during a transaction suggest a machine that does not block. But they can be microtasks, so it pauses too.
@@ -289,6 +325,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   #stop(): void {
     this.#stopped = new Stopped('none', this.#failure)
     this.#pause?.unsubscribe()
+    this.#commitTimer?.unsubscribe()
     closing.set(this.machine, this.released)
     this.#queries.stop(this.#stopped)
     this.#enqueue(this.#close())

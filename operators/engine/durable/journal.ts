@@ -47,7 +47,7 @@ const codec = structuredCodec()
  * checkpoint replaces them all. It has only the results that a session can still ask for.
  */
 export class Journal {
-  /** The last entry of the last committed transaction. */
+  /** The last entry that the database has applied. Its transaction may still be open. */
   position: Position = { index: 0, term: 0 }
   deduplicator = new RequestDeduplicator()
   #cluster: string | undefined

@@ -4,7 +4,7 @@ import { isPromise } from './tasks.ts'
 
 /** Gives queries to a durable machine while its database is open. */
 export class Queries<Q, A> {
-  /** Queries that wait while the database is opened or replaced. `undefined` at other times. */
+  /** Queries that wait while the database is opened or replaced, or for a commit. `undefined` at other times. */
   #waiting: (readonly [Q, Observer<A>])[] | undefined
   readonly #running = new Set<Observer<A>>()
 
@@ -13,6 +13,10 @@ export class Queries<Q, A> {
     /** The error of new queries, while the node does not run. */
     private refusal: Error | undefined,
   ) {}
+
+  get areWaiting(): boolean {
+    return this.#waiting !== undefined && this.#waiting.length > 0
+  }
 
   submit(query: Q, observer: Observer<A>): void {
     if (this.refusal !== undefined) return observer.error(this.refusal)

@@ -1,7 +1,7 @@
 import { lastIndexOf, type Batch } from '../../../lib/batch.ts'
 import { MachineFailed } from '../../../lib/errors.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
-import type { Index, Millis } from '../../../lib/types.ts'
+import type { Index, Millis, Position } from '../../../lib/types.ts'
 import { versionIn } from '../../../lib/upgrades.ts'
 import { rangeDecoder, type Codec } from '../../codec.ts'
 import type { DurableEntry, DurableMachine, DurableResult } from '../../durableMachine.ts'
@@ -13,8 +13,9 @@ import type { Journal } from './journal.ts'
 import { PendingCommands } from './pendingCommands.ts'
 import { callMachine, isPromise, type Task } from './tasks.ts'
 
-/** A transaction takes no more entries after this time, or after this many bytes. */
+/** Applying pauses after this time. */
 const MAX_MS = 6
+/** A transaction ends after this many bytes. */
 const MAX_BYTES = 1024 * 1024
 
 /**
@@ -24,10 +25,17 @@ const MAX_BYTES = 1024 * 1024
 const SYNCHRONOUS = { min: 1, max: 128, ms: 3 }
 const ASYNCHRONOUS = { min: 16, max: 4096, ms: 50 }
 
+interface OpenTransaction {
+  readonly first: Index
+  last: Position
+  bytes: number
+}
+
 /** Applies committed entries to a durable machine, in transactions that fit their time and bytes. */
 export class Transactions<C> {
   readonly #decode: Required<Codec<C>>['decodeWithin']
   #entriesPerCall = 4
+  #open: OpenTransaction | undefined
 
   constructor(
     private readonly machine: DurableMachine<C, unknown, never, unknown>,
@@ -37,21 +45,29 @@ export class Transactions<C> {
     this.#decode = rangeDecoder(settings.codec)
   }
 
-  /** Commits the first entries of the backlog together with the journal's rows, and returns their results. */
+  /** Whether applied entries wait for `commit`. */
+  get isOpen(): boolean {
+    return this.#open !== undefined
+  }
+
+  /** Applies the first entries of the backlog, and returns their results. Commits them, unless the machine lets that wait. */
   *run(journal: Journal): Task<AppliedBatch[]> {
     const { machine, backlog, settings } = this
     const first = backlog.first!.index
     const interval = machine.fingerprint === undefined ? Infinity : settings.fingerprintEntries
     const fingerprintAt = fingerprintIndexAfter(first - 1, interval)
-    const applied = hasCommands(backlog.first)
-      ? yield* this.#applyCommands(journal, fingerprintAt)
+    const areCommands = hasCommands(backlog.first)
+    if (!areCommands) yield* this.commit(journal)
+    const open = (this.#open ??= { first, last: journal.position, bytes: 0 })
+    const applied = areCommands
+      ? yield* this.#applyCommands(journal, open, fingerprintAt)
       : [yield* this.#applyOther(journal, backlog.shift())]
     const last = applied.at(-1)!
     const index = lastIndexOf(last.batch)
-    const position = { index, term: last.batch.term }
-    const rows = journal.finish(position)
-    yield* callMachine(`commit entries ${first} to ${index}`, first, () => machine.commit(rows))
-    journal.position = position
+    open.last = { index, term: last.batch.term }
+    const canWait = areCommands && open.bytes < MAX_BYTES && index !== fingerprintAt
+    if (!canWait || !machine.commitDelay) yield* this.commit(journal)
+    journal.position = open.last
     if (index !== fingerprintAt) return applied
     const value = yield* callMachine(`take a fingerprint after entry ${index}`, index + 1, () =>
       machine.fingerprint!(),
@@ -59,23 +75,34 @@ export class Transactions<C> {
     return [...applied.slice(0, -1), { ...last, fingerprints: [toFingerprint(index, value)] }]
   }
 
-  *#applyCommands(journal: Journal, lastIndex: Index): Task<AppliedBatch[]> {
+  /** Commits the open transaction, if there is one, together with the journal's rows. */
+  *commit(journal: Journal): Task {
+    if (this.#open === undefined) return
+    const { machine } = this
+    const { first, last } = this.#open
+    this.#open = undefined
+    const rows = journal.finish(last)
+    yield* callMachine(`commit entries ${first} to ${last.index}`, first, () =>
+      machine.commit(rows),
+    )
+  }
+
+  *#applyCommands(journal: Journal, open: OpenTransaction, lastIndex: Index): Task<AppliedBatch[]> {
     const { backlog } = this
     const { scheduler } = this.settings
     const deadline = scheduler.now() + MAX_MS
     const applied: AppliedBatch[] = []
-    let bytesLeft = MAX_BYTES
     const hasMore = (to: Index): boolean =>
-      bytesLeft > 0 && hasCommands(backlog.first) && backlog.first!.index <= to
+      open.bytes < MAX_BYTES && hasCommands(backlog.first) && backlog.first!.index <= to
     do {
       const pending = new PendingCommands(journal, this.#decode)
       const to = Math.min(lastIndex, backlog.first!.index + this.#entriesPerCall - 1)
       while (hasMore(to)) {
-        const batch = backlog.shift(to - backlog.first!.index + 1, bytesLeft)
-        bytesLeft -= batch.bytes.length
+        const batch = backlog.shift(to - backlog.first!.index + 1, MAX_BYTES - open.bytes)
+        open.bytes += batch.bytes.length
         pending.add(batch)
       }
-      const results = yield* this.#callApply(pending.entries, journal.position.index + 1)
+      const results = yield* this.#callApply(pending.entries, open.first)
       applied.push(...pending.finish(results))
     } while (hasMore(lastIndex) && scheduler.now() < deadline)
     return applied

@@ -13,9 +13,23 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     name: 'position-apart-from-effects',
     defect: 'Effects and position are two transactions.',
     file: 'operators/engine/durable/transactions.ts',
-    find: 'const rows = journal.finish(position)',
+    find: 'const rows = journal.finish(last)',
     replace:
-      "const rows = journal.finish(position); yield* callMachine('commit', first, () => machine.commit([]))",
+      "const rows = journal.finish(last); yield* callMachine('commit', first, () => machine.commit([]))",
+  },
+  {
+    name: 'query-before-commit',
+    defect: 'A query misses commands whose transaction is still open.',
+    file: 'operators/engine/durable/durableDriver.ts',
+    find: 'this.#queries.pause()\n    this.#commitTimer',
+    replace: 'this.#commitTimer',
+  },
+  {
+    name: 'syncs-before-commit',
+    defect: 'A sync or a snapshot leaves out the open transaction.',
+    file: 'operators/engine/durable/durableDriver.ts',
+    find: ' || hasOtherWork',
+    replace: '',
   },
   {
     name: 'log-decides-position',

@@ -39,6 +39,7 @@ export class DurableRun {
   /** The longest half of a call, in ms. 0 for a synchronous machine. */
   readonly #latency: Millis
   readonly #faultRate: number
+  readonly #commitDelay: Millis
   #version = 1
 
   constructor(
@@ -50,6 +51,7 @@ export class DurableRun {
     const chance = (this.#chance = new Prng(seed, 'databases'))
     this.#latency = chance.is(0.3) ? 0 : 0.1 * 40 ** chance.next()
     this.#faultRate = chance.next()
+    this.#commitDelay = chance.pick([0, 2, 20])
   }
 
   /** Returns the machine of a server that starts. Its database may have lost what was not synced. */
@@ -61,7 +63,10 @@ export class DurableRun {
     if (database.losePower(keep) > 0) this.countEffect('loseTransactions')
     if (database.data.lastCommand > server.disk.image.lastIndex)
       this.countEffect('logBehindDatabase')
-    const machine = database.machine(this.#perform(cluster, server))
+    const machine = {
+      ...database.machine(this.#perform(cluster, server)),
+      commitDelay: this.#commitDelay,
+    }
     return Object.defineProperty(machine, 'version', { get: () => this.#version })
   }
 
@@ -108,9 +113,10 @@ export class DurableRun {
       for (const batch of committed) this.#reference.add(batch)
       const hasChanged = applied.length > 0 || events.some(({ type }) => type === 'pieceRestored')
       if (!hasChanged || state.disk.hasWithheldEntries) return
+      const { data, latest } = this.#databases.get(seen.id)!
       const differences = [
         ...applied.map((batch) => this.#reference.compareResults(batch)),
-        this.#reference.compareData(this.#databases.get(seen.id)!.data, state.appliedIndex),
+        this.#reference.compareData(this.#commitDelay > 0 ? latest : data, state.appliedIndex),
       ]
       for (const difference of differences)
         if (difference !== undefined) violate(`${seen.id} ${difference}`)

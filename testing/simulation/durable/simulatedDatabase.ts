@@ -55,7 +55,7 @@ interface Image {
 }
 
 /** A method of the machine, or `read` of its snapshot. */
-export type Call = Exclude<keyof DurableStore, 'version' | 'rehearse'> | 'read'
+export type Call = Exclude<keyof DurableStore, 'version' | 'commitDelay' | 'rehearse'> | 'read'
 
 /** Decides when a call has its effect, when it returns, and whether it fails. */
 export type Perform = <T>(call: Call, effect: () => T) => Awaitable<T>
@@ -73,6 +73,11 @@ export class SimulatedDatabase {
   /** The store after the last commit. */
   get data(): CountedStore {
     return this.#image.data
+  }
+
+  /** The store with the effects of the open transaction. */
+  get latest(): CountedStore {
+    return this.#transaction ?? this.data
   }
 
   get #image(): Image {
@@ -95,7 +100,7 @@ export class SimulatedDatabase {
       apply: (entries) => perform('apply', () => entries.map((entry) => this.#apply(entry))),
       upgrade: (version) =>
         perform('upgrade', () => {
-          this.#transaction = afterUpgrade(this.#transaction ?? this.data, version)
+          this.#transaction = afterUpgrade(this.latest, version)
         }),
       commit: (rows) => perform('commit', () => this.#commit(rows)),
       sync: () => {
@@ -122,7 +127,7 @@ export class SimulatedDatabase {
   }
 
   #apply(entry: DurableEntry<Command>): DurableResult<Written> {
-    const [data, result] = afterCommand(this.#transaction ?? this.data, entry)
+    const [data, result] = afterCommand(this.latest, entry)
     this.#transaction = data
     return { ok: true, result }
   }
@@ -133,7 +138,7 @@ export class SimulatedDatabase {
       if (value === undefined) rows.delete(key)
       else rows.set(key, value)
     }
-    this.#images.push({ data: this.#transaction ?? this.data, rows })
+    this.#images.push({ data: this.latest, rows })
     this.#transaction = undefined
   }
 
