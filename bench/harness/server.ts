@@ -1,6 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Caller } from './calls.ts'
 import type { WorkerConfig, Worker } from './worker.ts'
@@ -8,7 +8,7 @@ import type { WorkerConfig, Worker } from './worker.ts'
 /** What is measured: a script that runs as several processes. */
 export interface Subject {
   readonly name: string
-  /** Path below `bench/subjects/`. */
+  /** Path below `bench/subjects/`, or the absolute path of a bundle. */
   readonly script: string
   readonly mode: string
   /** Number of processes. Default: 3. */
@@ -34,17 +34,19 @@ export interface Server extends Pick<Caller<Worker>, 'call'> {
   relaunch(): Promise<Server>
 }
 
+const SUBJECTS = fileURLToPath(new URL('../subjects', import.meta.url))
 const BUILT = fileURLToPath(new URL('../tsconfig.built.json', import.meta.url))
 const SOURCES = fileURLToPath(new URL('../../tsconfig.json', import.meta.url))
 
 export function launch(subject: Subject, config: WorkerConfig, environment: Environment): Server {
   const { profiles } = environment
-  const script = fileURLToPath(new URL(`../subjects/${subject.script}`, import.meta.url))
+  const script = resolve(SUBJECTS, subject.script)
+  const loader = script.endsWith('.ts') ? ['--import', 'tsx'] : []
   // Every thread writes a profile into this folder. That of the main thread has a 0 before its last number.
   const folder = profiles === undefined ? undefined : join(profiles, `${subject.name}-${config.id}`)
   const profiling = folder === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${folder}`]
   const child = fork(script, [JSON.stringify(config)], {
-    execArgv: ['--expose-gc', '--import', 'tsx', ...profiling],
+    execArgv: ['--expose-gc', ...loader, ...profiling],
     // Measure the published package: the name `rxraft` resolves to the build, not to the sources.
     env: { ...process.env, TSX_TSCONFIG_PATH: subject.fromSources ? SOURCES : BUILT },
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],

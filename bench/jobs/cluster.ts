@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { freePorts } from '../harness/ports.ts'
 import { Daemon } from '../stores/daemon.ts'
 import { waitFor } from '../stores/poll.ts'
-import { bundle } from './bundle.ts'
+import { bundle } from '../harness/bundle.ts'
 
 export interface ServerConfig {
   readonly id: string

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { loadDriver } from '../../adapters/machine/sqlite/drivers.ts'
+import { bundle } from '../harness/bundle.ts'
 import { start, type Cluster, type Outcome } from '../harness/cluster.ts'
 import type { Environment } from '../harness/server.ts'
 import { formatResults } from '../report/format.ts'
@@ -8,6 +9,8 @@ import type { Effort, Suite } from '../suite.ts'
 
 /** An open loop: a stall shows in the latency of each command that it delays. */
 const LOAD = { perSecond: 2_000 }
+
+const SUBJECT = new URL('../subjects/database.ts', import.meta.url)
 
 export const machine: Suite = {
   name: 'machine',
@@ -32,31 +35,42 @@ export const machine: Suite = {
   },
 }
 
-async function withCluster<T>(
-  mode: string,
+async function withLargeCluster<T>(
   environment: Environment,
   work: (cluster: Cluster) => Promise<T>,
 ): Promise<T> {
-  const cluster = await start({ name: mode, script: 'database.ts', mode }, environment)
+  // A restart must not measure the TypeScript loader.
+  const script = await bundle(SUBJECT, environment.directory)
+  const cluster = await start({ name: 'large', script, mode: 'large' }, environment)
   return work(cluster).finally(() => cluster.stop())
 }
 
-async function measureInserts(effort: Effort, environment: Environment): Promise<Result[]> {
+/** Keeps all clusters running, so that each run compares compiled code within the same seconds. */
+async function measureInTurns(effort: Effort, environment: Environment) {
+  const clusters = new Map<string, Cluster>()
   const measured: { mode: string; outstanding: number; outcome: Outcome }[] = []
-  for (let run = 0; run < effort.runs; run++) {
+  try {
     for (const mode of ['reducer', 'sqlite', 'worker']) {
-      await withCluster(mode, environment, async (cluster) => {
-        await cluster.measure({ outstanding: 64 }, effort.warmup)
-        for (const outstanding of effort.outstanding) {
-          measured.push({
-            mode,
-            outstanding,
-            outcome: await cluster.measure({ outstanding }, effort.seconds),
-          })
-        }
-      })
+      const cluster = await start({ name: mode, script: 'database.ts', mode }, environment)
+      clusters.set(mode, cluster)
+      await cluster.measure({ outstanding: 16 }, effort.warmup)
     }
+    for (const outstanding of effort.outstanding) {
+      for (let run = 0; run < effort.runs; run++) {
+        for (const [mode, cluster] of clusters) {
+          const outcome = await cluster.measure({ outstanding }, effort.seconds)
+          measured.push({ mode, outstanding, outcome })
+        }
+      }
+    }
+    return measured
+  } finally {
+    for (const cluster of clusters.values()) await cluster.stop()
   }
+}
+
+async function measureInserts(effort: Effort, environment: Environment): Promise<Result[]> {
+  const measured = await measureInTurns(effort, environment)
   const results = effort.outstanding.flatMap((outstanding) => {
     const caseOf = (mode: string) => ({
       name: `${mode}, ${outstanding} outstanding`,
@@ -84,7 +98,7 @@ const measureLarge = (
   effort: Effort,
   environment: Environment,
 ): Promise<LargeRun> =>
-  withCluster('large', environment, async (cluster) => {
+  withLargeCluster(environment, async (cluster) => {
     for (let i = 0; i < megabytes; i++) await cluster.runOnLeader('addMegabyte')
     await cluster.runOnAll('answer')
     const added = await cluster.add('d')
@@ -119,7 +133,7 @@ function reportLarge(
   const of = (key: keyof LargeRun): number[] => runs.map((run) => run[key])
   const quantities: Omit<Quantity, 'suite' | 'case'>[] = [
     { metric: 'start to answer', unit: 's', values: of('answer'), aim: { atMost: 1 } },
-    // Includes the start of Node.js and of the TypeScript loader.
+    // Includes the start of Node.js.
     { metric: 'kill to answer', unit: 's', values: of('processAnswer'), aim: { atMost: 1 } },
     {
       metric: 'rss leader',
