@@ -35,6 +35,8 @@ export interface FileSystem {
   /** Fills `bytes` from `position` on. Resolves with the number of bytes read: fewer at the end of the file. */
   readFull(fd: number, bytes: Uint8Array, position: number): Promise<number>
   size(path: string): Promise<number>
+  /** Bytes that the file system of `path` has left. */
+  freeSpace(path: string): Promise<number>
   open(path: string, flags: number): Promise<number>
   /** Creates or replaces a file with at least `size` zeros, durably. Writes use `directFlag`. */
   preallocate(path: string, size: number, directFlag: number): Promise<void>
@@ -63,6 +65,7 @@ export const nodeFileSystem: FileSystem = {
   read,
   readFull,
   size: async (path) => (await fs.promises.stat(path)).size,
+  freeSpace: (path) => fs.promises.statfs(path).then(({ bavail, bsize }) => bavail * bsize),
   open: (path, flags) =>
     new Promise((resolve, reject) =>
       fs.open(path, flags, (error, fd) => (error === null ? resolve(fd) : reject(error))),

@@ -19,6 +19,7 @@ import {
   encodeHeader,
   discardPrepared,
   prepareSegment,
+  prepareSparseSegment,
   rewriteHeader,
   SEGMENT_HEADER,
   segmentName,
@@ -37,6 +38,9 @@ export interface LogWriterObserver {
 
 /** Limits the bytes of one write, so that a long queue is acknowledged step by step. */
 const WRITE_BYTES = 4 << 20
+
+/** From this average size of records on, writing zeros in advance costs more than it saves. */
+const LARGE_RECORD_BYTES = 128 * 1024
 
 const hasSkips = ({ batches }: Save): boolean => batches.some(({ kind }) => kind === 'skip')
 
@@ -270,7 +274,9 @@ export class LogWriter {
 
   /** Continues in a new segment. The current one is durable, because no write is in flight. */
   async #startNextSegment(size: number): Promise<void> {
-    const { logId, cluster } = this.#header
+    const { logId, cluster, firstSequence } = this.#header
+    const recordBytes = this.#end / (this.#sequence + 1 - firstSequence)
+    const prepare = recordBytes >= LARGE_RECORD_BYTES ? prepareSparseSegment : prepareSegment
     const number = this.#header.number + 1
     const directFlag = await this.#segmentFor(size)
     const header = { number, logId, firstSequence: this.#sequence + 1, cluster }
@@ -287,7 +293,7 @@ export class LogWriter {
     this.#end = content.length
     this.#buffer.start(content)
     this.#savedBallot = undefined
-    this.#nextSegment = this.#preallocateNext()
+    this.#nextSegment = this.#preallocateNext(this.segmentSize, prepare)
     await this.files.close(previousFd)
   }
 
@@ -303,17 +309,17 @@ export class LogWriter {
   }
 
   /** Preallocates the next segment while this one is in use. Errors surface when the segment is needed. */
-  #preallocateNext(size = this.segmentSize): Promise<number> {
+  #preallocateNext(size = this.segmentSize, prepare = prepareSegment): Promise<number> {
     const number = this.#header.number + 1
-    const nextSegment = this.#space.wait(() => this.#preallocate(number, size))
+    const nextSegment = this.#space.wait(() => this.#preallocate(number, size, prepare))
     nextSegment.catch(() => undefined)
     return nextSegment
   }
 
   /** Preallocates a segment. On failure it frees the space that was taken. */
-  async #preallocate(number: number, size: number): Promise<number> {
+  async #preallocate(number: number, size: number, prepare = prepareSegment): Promise<number> {
     try {
-      return await prepareSegment(this.files, this.#directory, number, size)
+      return await prepare(this.files, this.#directory, number, size)
     } catch (error) {
       await discardPrepared(this.files, this.#directory, number)
       throw error

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { CorruptLog, UnknownFormat } from '../../../../lib/errors.ts'
 import { appendAll } from './append.ts'
-import { BLOCK, allocAligned } from '../alignedBuffer.ts'
+import { BLOCK, alignUp, allocAligned } from '../alignedBuffer.ts'
 import { syncDirectory, type FileSystem } from '../filesystem.ts'
 import { readU64, writeU64 } from '../../../../lib/integers.ts'
 
@@ -136,6 +136,28 @@ export async function prepareSegment(
   }
   await files.preallocate(draft, size, 0)
   return 0
+}
+
+/** A sparse segment reserves no space, so the disk must have room for this many. */
+const SPARE_SEGMENTS = 256
+
+/**
+ * Like {@link prepareSegment}, but leaves a hole, which reads as zeros too. Each append then costs a change of the file
+ * system's metadata, but no byte is written twice.
+ */
+export async function prepareSparseSegment(
+  files: FileSystem,
+  directory: string,
+  number: number,
+  size: number,
+): Promise<number> {
+  const hasRoom = (await files.freeSpace(directory).catch(() => 0)) >= SPARE_SEGMENTS * size
+  const directFlag = hasRoom ? await prepareSegment(files, directory, number, BLOCK) : 0
+  // After a crash during a cached write, some file systems show old data in place of a hole.
+  if (directFlag === 0) return prepareSegment(files, directory, number, size)
+  const fd = await files.open(draftPath(directory, number), constants.O_RDWR)
+  await files.truncate(fd, alignUp(size)).finally(() => files.close(fd))
+  return directFlag
 }
 
 /** Deletes a preallocated segment that is not needed. Opening the log would delete it, too. */
