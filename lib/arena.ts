@@ -27,7 +27,9 @@ export class Arena {
     if (this.end + size <= this.bytes.length) return
     const open = this.bytes.subarray(this.#start, this.end)
     const wanted = Math.min(this.largest, Math.max(SMALLEST, this.#total))
-    this.bytes = new Uint8Array(Math.max(wanted, open.length + size))
+    // The rest of an array would not fit another part of this size.
+    const isAlone = open.length === 0 && 2 * size > wanted
+    this.bytes = new Uint8Array(isAlone ? size : Math.max(wanted, open.length + size))
     this.bytes.set(open)
     this.#total += this.bytes.length
     this.#start = 0

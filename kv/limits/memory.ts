@@ -2,6 +2,7 @@ import { totalmem } from 'node:os'
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'
 import { measureMemory } from 'node:vm'
 import { Observable } from 'rxjs'
+import { allowHeapGrowth } from './heapGrowth.ts'
 import { delayAfter, usageOf, type Usage } from './usage.ts'
 
 /** Bytes of JavaScript's heap, and of the heap together with buffers. Large values are in buffers. */
@@ -63,6 +64,7 @@ export const watchMemory = (limits: Memory): Observable<Usage> =>
     }
     const check = (): void => {
       const used = measure()
+      allowHeapGrowth(used.heap, Math.min(limits.heap, limits.total))
       const usage = compare(used, limits, isFull)
       isFull = usage.isFull && (isFull || used.heap >= (CRITICAL / SHARE) * limits.heap)
       if (usage.isFull && performance.now() >= collectAt) {
