@@ -16,8 +16,12 @@ interface Kv extends Store {
   pids(): readonly number[]
 }
 
-/** Starts `size` servers by `rxraft serve` with default settings. */
-export async function kv(size: number, directory: string): Promise<Kv> {
+/** Starts `size` servers by `rxraft serve` with default settings, except for `flags`. */
+export async function kv(
+  size: number,
+  directory: string,
+  flags: readonly string[] = [],
+): Promise<Kv> {
   const home = mkdtempSync(join(directory, 'kv-'))
   const ids = Array.from({ length: size }, (_, i) => `s${i + 1}`)
   const ports = await freePorts(3 * size)
@@ -29,7 +33,7 @@ export async function kv(size: number, directory: string): Promise<Kv> {
     return ['--member', `${id}=${peers[i]},http://${addresses[i]},${at}`]
   })
   const servers = ids.map((id, i) => {
-    const args = ['serve', '--id', id, '--data', join(home, id)]
+    const args = ['serve', '--id', id, '--data', join(home, id), ...flags]
     const places = ['--listen', peers[i]!, '--http', addresses[i]!]
     const open = ['--clients', `127.0.0.1:${clients[i]}`]
     const log = join(home, `${id}.log`)

@@ -10,6 +10,7 @@ import { growth } from './growth.ts'
 import { http } from './http.ts'
 import { idle } from './idle.ts'
 import { jobs } from './jobs.ts'
+import { largeValues } from './largeValues.ts'
 import { lib } from './lib.ts'
 import { logAppend } from './logAppend.ts'
 import { machine } from './machine.ts'
@@ -40,7 +41,7 @@ export const suites: readonly Suite[] = [
     about: 'the engine, compared with the same reducer in a hand-written loop without RxJS',
     subject: { name: 'rxjs', script: 'engine.ts', mode: 'submit', fromSources: true },
     baseline: { name: 'plain', script: 'handWrittenLoop.ts', mode: '', fromSources: true },
-    targets: () => ({ throughput: 0.9 }),
+    targets: () => ({ throughput: 0.95 }),
   }),
   memory,
   engineSuite({
@@ -88,4 +89,5 @@ export const suites: readonly Suite[] = [
   jobs,
   churn,
   growth,
+  largeValues,
 ]

@@ -115,6 +115,8 @@ const measureLarge = (
       const copy = (performance.now() - began) / 1000
       await cluster.runOnLeader('change', { remove: ['d'] })
       const rss = (await cluster.memory())[0]!.rss / 1e6
+      // The new server is still deleting its copy, on the disk that all servers share.
+      await added.stop()
       const killed = performance.now()
       const follower = await cluster.restartFollower()
       const answer = (await follower.call('act', 'answer')) as number
