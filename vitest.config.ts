@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
+import { constantImports } from './spec/tools/constantImports.ts'
 
 /** What runs in virtual time, without processes, files or globals of its own: those specs share what one has loaded. */
 const shared = [
@@ -53,6 +54,7 @@ const results = `coverage/${(process.env.npm_lifecycle_event ?? 'test').replace(
 const retry = process.env.CI ? 1 : 0
 
 export default defineConfig({
+  plugins: [constantImports],
   resolve: {
     alias: [
       { find: /^rxraft$/, replacement: here('operators/engine/index.ts') },
