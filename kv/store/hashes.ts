@@ -4,12 +4,27 @@ import { crc32 } from 'node:zlib'
 export function hashOf(...parts: readonly (string | Uint8Array | number)[]): number {
   let hash = parts.length
   for (const part of parts) {
-    if (typeof part === 'number') hash = finalize32(finalize32(hash, part | 0), part / 2 ** 32)
+    if (typeof part === 'number') hash = withInteger(hash, part)
     else if (typeof part === 'string') hash = finalize32(hash, ofText(part))
     else hash = finalize32(hash, ofBytes(part))
   }
   return finalize32(hash, hash >>> 16)
 }
+
+/** The same as `hashOf(key, value, version, expires)`, without its array and its checks of types. */
+export function hashOfEntry(
+  key: string,
+  value: Uint8Array,
+  version: number,
+  expires: number,
+): number {
+  const ofContent = finalize32(finalize32(4, ofText(key)), ofBytes(value))
+  const hash = withInteger(withInteger(ofContent, version), expires)
+  return finalize32(hash, hash >>> 16)
+}
+
+const withInteger = (hash: number, integer: number): number =>
+  finalize32(finalize32(hash, integer | 0), (integer / 2 ** 32) | 0)
 
 function ofText(text: string): number {
   let hash = text.length
@@ -24,7 +39,8 @@ function ofBytes(bytes: Uint8Array): number {
   const { length } = bytes
   if (length > FEW) return crc32(bytes)
   // Two independent hashes, which the CPU computes in parallel.
-  let [even, odd] = [length, ~length]
+  let even = length
+  let odd = ~length
   let i = 0
   for (; i + 8 <= length; i += 8) {
     even = mix32(even, wordAt(bytes, i))

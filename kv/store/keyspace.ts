@@ -1,5 +1,5 @@
 import type { Index } from 'rxraft'
-import { hashOf } from './hashes.ts'
+import { hashOfEntry } from './hashes.ts'
 import { encodeSortable, decodeSortable } from './sortableNumber.ts'
 import { ascend, get, remove, set, setAt, type Owner, type TreePath, type Tree } from './tree.ts'
 
@@ -41,7 +41,7 @@ export function withEntryAt(
   const { key, value: before } = path
   const { value, version, expires } = entry
   const deadlines = withoutDeadline(contents, key, before)
-  const hash = hashOf(key, value, version, expires ?? 0)
+  const hash = hashOfEntry(key, value, version, expires ?? 0)
   return {
     entries: setAt(path, { value, version, expires, hash }, owner),
     deadlines: expires === undefined ? deadlines : set(deadlines, deadline(expires, key), key),

@@ -247,13 +247,9 @@ function replaced<T>(items: readonly T[], at: number, item: T): readonly T[] {
 }
 
 function inserted<T>(items: readonly T[], at: number, item: T): readonly T[] {
-  const copy = items.slice()
-  copy.splice(at, 0, item)
-  return copy
+  return items.toSpliced(at, 0, item)
 }
 
 function without<T>(items: readonly T[], at: number): readonly T[] {
-  const copy = items.slice()
-  copy.splice(at, 1)
-  return copy
+  return items.toSpliced(at, 1)
 }

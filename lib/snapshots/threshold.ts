@@ -1,5 +1,4 @@
 import { batchesAfter, bytesAfter } from '../log.ts'
-import { serversOf } from '../members.ts'
 import type { State } from '../state.ts'
 import type { Index } from '../types.ts'
 
@@ -26,9 +25,9 @@ function isLong(state: State, after: Index, through: Index): boolean {
   )
 }
 
-/** From 1 to 1.5, and different on each server, so that they seldom write large snapshots at the same time. */
+/** From 1 to 1.5, and different on each voter, so that they seldom write large snapshots at the same time. */
 function spread({ members, config }: State): number {
-  const servers = serversOf(members)
-  const rank = servers.indexOf(config.id)
-  return rank < 0 ? 1 : 1 + rank / (2 * servers.length)
+  const { voters } = members
+  const rank = voters.indexOf(config.id)
+  return rank < 0 ? 1 : 1 + rank / (2 * voters.length)
 }

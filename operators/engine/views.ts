@@ -1,11 +1,18 @@
-import { distinctUntilChanged, filter, map, Observable, pipe, type OperatorFunction } from 'rxjs'
-import type { Notice } from '../../lib/storage.ts'
+import {
+  concatAll,
+  distinctUntilChanged,
+  filter,
+  map,
+  Observable,
+  pipe,
+  type OperatorFunction,
+} from 'rxjs'
+import type { Event } from '../../lib/events.ts'
 import { silentServers } from '../../lib/identity.ts'
 import { fullServers, leaderOf, type State } from '../../lib/state.ts'
 import type { Step } from '../../lib/turn.ts'
 import type { Index, Members, NodeId } from '../../lib/types.ts'
 import type { Applied, Leader, RoleStatus, Status, Trace } from './node.ts'
-import type { Event } from '../../lib/events.ts'
 
 // The streams of a node, as operators on its states or steps.
 
@@ -75,35 +82,34 @@ export const commits =
       }),
     )
 
-export const restored: OperatorFunction<Step, Index> = (steps) =>
-  flatten(steps, ({ restore }) => (restore?.isLast === true ? [restore.mark.index] : []))
+export const restored: OperatorFunction<Step, Index> = pipe(
+  filter(({ restore }) => restore?.isLast === true),
+  map(({ restore }) => restore!.mark.index),
+)
 
 /** `restored` for a durable machine: its database covers a snapshot, and often entries after it. */
-export const covered: OperatorFunction<Step, Index> = (steps) =>
-  flatten(steps, ({ events }) =>
-    events.flatMap((event) => {
-      if (event.type === 'pieceRestored') return event.isLast ? [event.index] : []
-      return event.type === 'applied' && event.batches[0]?.isCovered === true ? [event.index] : []
-    }),
-  )
+export const covered: OperatorFunction<Step, Index> = pipe(
+  map(({ events }) => events.filter(isCovering)),
+  filter((events) => events.length > 0),
+  concatAll(),
+  map(({ index }) => index),
+)
+
+const isCovering = (
+  event: Event,
+): event is Extract<Event, { type: 'pieceRestored' | 'applied' }> =>
+  event.type === 'pieceRestored'
+    ? event.isLast
+    : event.type === 'applied' && event.batches[0]?.isCovered === true
 
 export const trace: OperatorFunction<Step, Trace> = (steps) =>
-  flatten(steps, (step) => {
-    const own: Trace = { type: 'step', step }
-    return step.events.some(isNotice) ? [...step.events.filter(isNotice), own] : [own]
-  })
-
-const isNotice = (event: Event): event is Extract<Event, Notice> => event.type === 'notice'
-
-/** `concatMap` for arrays, without an inner Observable for each. */
-function flatten<T, U>(source: Observable<T>, expand: (value: T) => readonly U[]): Observable<U> {
-  return new Observable((subscriber) =>
-    source.subscribe({
-      next: (value) => {
-        for (const item of expand(value)) subscriber.next(item)
+  new Observable((subscriber) =>
+    steps.subscribe({
+      next: (step) => {
+        for (const event of step.events) if (event.type === 'notice') subscriber.next(event)
+        subscriber.next({ type: 'step', step })
       },
       error: (error: unknown) => subscriber.error(error),
       complete: () => subscriber.complete(),
     }),
   )
-}

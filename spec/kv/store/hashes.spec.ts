@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { hashOf } from '../../../kv/store/hashes.ts'
+import { hashOf, hashOfEntry } from '../../../kv/store/hashes.ts'
 
 it('hashes differ for values that differ in one bit or in their length', () => {
   const bytes = fc.oneof(
@@ -38,4 +38,9 @@ it('hashes of a hundred thousand values hardly ever collide, whichever part diff
 it('a hash depends on the order of its parts', () => {
   expect(hashOf('a', 'b')).not.toBe(hashOf('b', 'a'))
   expect(hashOf('ab', '')).not.toBe(hashOf('a', 'b'))
+})
+
+it('the hash of an entry never changes, because servers of different versions compare it', () => {
+  const entry = ['key', Uint8Array.of(1, 2, 3), 2 ** 40 + 7, 2 ** 33 + 1] as const
+  expect([hashOfEntry(...entry), hashOf(...entry)]).toEqual([1082393761, 1082393761])
 })

@@ -113,3 +113,12 @@ function ifPossible<T>(run: () => T): T | undefined {
     return undefined
   }
 }
+
+it('a name of a field is not mistaken for a recent one whose characters equal its bytes', () => {
+  const names = msgpack<object>()
+  for (let code = 0x80; code < 0x4000; code++) {
+    const name = String.fromCharCode(code)
+    const value = { [Buffer.from(name).toString('latin1')]: 1, [name]: 2 }
+    expect(Object.keys(names.decode(names.encode(value)))[1]).toBe(name)
+  }
+})
