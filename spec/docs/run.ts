@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -19,7 +19,7 @@ const TIMEOUT = 25_000
 const TSX = pathToFileURL(resolve('node_modules/tsx/dist/loader.mjs')).href
 
 /**
- * Runs TypeScript in a new process and an empty folder, where `rxraft` resolves to the sources of this
+ * Runs TypeScript in a new process and an empty folder, where `rxraft` resolves to the build of this
  * project. A thrown error, an unhandled rejection or an open handle makes it fail.
  */
 export async function run(code: string, timeout = TIMEOUT): Promise<Run> {
@@ -32,15 +32,15 @@ export async function run(code: string, timeout = TIMEOUT): Promise<Run> {
 }
 
 /**
- * Creates a folder that contains only this code, and where `rxraft` resolves to the sources of this
+ * Creates a folder that contains only this code, and where `rxraft` resolves to the build of this
  * project.
  */
 export function folderWith(code: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'rxraft-docs-'))
   symlinkSync(resolve('node_modules'), join(folder, 'node_modules'), 'junction')
-  writeFileSync(join(folder, 'package.json'), JSON.stringify({ type: 'module' }))
-  const tsconfig = { extends: resolve('tsconfig.json'), include: ['*.ts'] }
-  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(tsconfig))
+  // A package can import itself by its name.
+  copyFileSync('package.json', join(folder, 'package.json'))
+  symlinkSync(resolve('dist'), join(folder, 'dist'), 'junction')
   writeFileSync(join(folder, 'block.ts'), code)
   return folder
 }

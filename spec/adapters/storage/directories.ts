@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect } from 'vitest'
@@ -12,7 +13,8 @@ import { lockDirectory } from '../../../adapters/storage/file/lock.ts'
 export function temporaryDirectories(): () => string {
   const root = mkdtempSync(join(tmpdir(), 'rxraft-storage-'))
   let count = 0
-  afterAll(() => rmSync(root, { recursive: true, force: true }))
+  // A storage that has just stopped may still create a file, so each attempt lists the directory again.
+  afterAll(() => rm(root, { recursive: true, force: true, maxRetries: 5 }))
   return () => join(root, String(++count), 'log')
 }
 

@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { beforeAll, describe, expect, it } from 'vitest'
@@ -328,6 +328,5 @@ describe('versions', () => {
     const path = directoryWith(files)
     renameSync(path, `${path}-moved`)
     expect(entriesOf((await reopen(open(`${path}-moved`))).batches)).toEqual(logAfter(saves))
-    rmSync(`${path}-moved`, { recursive: true })
   })
 })

@@ -3,14 +3,15 @@ import { once } from 'node:events'
 import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { file } from '../../../adapters/storage/file.ts'
+import { bundle } from '../../../bench/harness/bundle.ts'
 import { DirectoryLocked } from '../../../lib/errors.ts'
 import { temporaryDirectories } from './directories.ts'
 import { batch, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
+const script = await bundle(new URL('lockHolderProcess.ts', import.meta.url), directory())
 const children: ChildProcess[] = []
 afterEach(() => {
   for (const child of children.splice(0)) child.kill('SIGKILL')
@@ -18,8 +19,7 @@ afterEach(() => {
 
 /** A second process that uses the directory. `lines` has its output. */
 function holder(path: string, then: 'stay' | 'leave' | 'save', before: string[] = []) {
-  const script = fileURLToPath(new URL('lockHolderProcess.ts', import.meta.url))
-  const [command, ...args] = [...before, process.execPath, '--import', 'tsx', script, path, then]
+  const [command, ...args] = [...before, process.execPath, script, path, then]
   const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'] })
   children.push(child)
   const exited = once(child, 'exit')
