@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto'
+import { readFileSync } from 'node:fs'
 import { Agent, request } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { firstValueFrom } from 'rxjs'
 import { connect } from 'rxraft/kv'
 import { formatResults } from '../report/format.ts'
 import { summarize } from '../report/report.ts'
-import { httpCall } from '../stores/httpCall.ts'
 import { kv } from '../stores/kv.ts'
 import type { Suite } from '../suite.ts'
 
@@ -14,12 +14,12 @@ const PUTS = 10
 const VALUE = 'x'.repeat(64)
 
 /** The bound of docs/operate/limits.md, in MB. */
-const BOUND = 450
+const BOUND = 600
 
 export const churn: Suite = {
   name: 'churn',
   about:
-    'memory of a server for an hour, while clients, watches, TTLs and idempotency keys come and go',
+    'memory of a server for an hour, while clients, watches, TTLs and idempotency keys come and go; needs Linux',
   onlyNamed: true,
   run: async ({ isQuick }, { directory }, print) => {
     const store = await kv(1, directory)
@@ -31,10 +31,12 @@ export const churn: Suite = {
       const visits = Array.from({ length: VISITORS }, async () => {
         while (!isOver) await visit(address, store.clients[0]!, agent)
       })
-      const sampled = sample(address, isQuick ? 5 : 300, print).finally(() => (isOver = true))
-      const [lows] = await Promise.all([sampled, ...visits])
-      const named = { suite: 'churn', case: 'server', metric: 'memory', unit: 'MB' }
-      const found = [summarize({ ...named, values: [Math.max(...lows)], aim: { atMost: BOUND } })]
+      const sampled = sample(store.pids()[0]!, isQuick ? 5 : 300, print).finally(
+        () => (isOver = true),
+      )
+      const [peak] = await Promise.all([sampled, ...visits])
+      const named = { suite: 'churn', case: 'server', metric: 'peak rss', unit: 'MB' }
+      const found = [summarize({ ...named, values: [peak], aim: { atMost: BOUND } })]
       print(formatResults(found))
       return found
     } finally {
@@ -44,25 +46,17 @@ export const churn: Suite = {
   },
 }
 
-/** Returns the least memory in each of twelve periods, in MB. The rest is garbage. */
-async function sample(address: string, seconds: number, print: (text: string) => void) {
-  const lows: number[] = []
-  while (lows.length < 12) {
-    let [low, entries] = [Infinity, 0]
-    for (let second = 0; second < seconds; second++) {
-      await sleep(1_000)
-      const { body } = await httpCall(address, { method: 'GET', path: '/status', body: '' })
-      const status = JSON.parse(body) as {
-        appliedIndex: number
-        limits: { memory: { used: number } }
-      }
-      low = Math.min(low, status.limits.memory.used / 1e6)
-      entries = status.appliedIndex
-    }
-    lows.push(low)
-    print(`${Math.round(low)} MB after ${entries} entries`)
+/** Prints the resident memory after each of twelve periods, and returns its peak, in MB. */
+async function sample(pid: number, seconds: number, print: (text: string) => void) {
+  const read = (field: string): number => {
+    const status = readFileSync(`/proc/${pid}/status`, 'utf8')
+    return Math.round((Number(new RegExp(`${field}:\\s*(\\d+)`).exec(status)![1]) * 1024) / 1e6)
   }
-  return lows
+  for (let period = 1; period <= 12; period++) {
+    await sleep(seconds * 1000)
+    print(`${read('VmRSS')} MB after ${period * seconds} s`)
+  }
+  return read('VmHWM')
 }
 
 /** One client opens a session, watches and writes, then leaves no key behind. */
