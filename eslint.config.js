@@ -53,6 +53,7 @@ export default tseslint.config(
     files: [
       'lib/**/*.ts',
       'operators/**/*.ts',
+      'coordination/**/*.ts',
       'adapters/**/*.ts',
       'kv/**/*.ts',
       'testing/**/*.ts',

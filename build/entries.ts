@@ -3,7 +3,7 @@ export const LIBRARY: Readonly<Record<string, string>> = {
   index: 'operators/engine/index.ts',
   core: 'adapters/core.ts',
   operators: 'operators/index.ts',
-  coordination: 'operators/coordination/index.ts',
+  coordination: 'coordination/index.ts',
   metrics: 'operators/metrics/index.ts',
   'storage/memory': 'adapters/storage/memory.ts',
   'storage/file': 'adapters/storage/file.ts',

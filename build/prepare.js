@@ -4,7 +4,7 @@ import { execFileSync, execSync } from 'node:child_process'
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { unlinkGlobal } from './unlinkGlobal.js'
 
-const SOURCES = ['build', 'lib', 'operators', 'adapters', 'kv', 'testing']
+const SOURCES = ['build', 'lib', 'operators', 'adapters', 'coordination', 'kv', 'testing']
 
 // Standard output belongs to `npm pack --json`: print to standard error.
 const stdio = ['ignore', process.stderr, process.stderr]

@@ -1,7 +1,7 @@
 import { ConfigError } from '../../lib/errors.ts'
 import { copyState } from '../engine/machine/copyState.ts'
 import { reducerOf, type Reducer } from '../engine/machine/reducer.ts'
-import { fnv1a } from '../fnv1a.ts'
+import { fnv1a } from '../../lib/fnv1a.ts'
 import type { Machine } from '../machine.ts'
 import { piecesOf, restorePiece } from './snapshots.ts'
 import type { Combined, CombineOptions, Part, Parts, States } from './types.ts'

@@ -18,7 +18,17 @@ interface Source {
   readonly features: readonly string[]
 }
 
-const FOLDERS = ['lib', 'operators', 'adapters', 'testing', 'kv', 'examples', 'bench', 'spec']
+const FOLDERS = [
+  'lib',
+  'operators',
+  'adapters',
+  'coordination',
+  'testing',
+  'kv',
+  'examples',
+  'bench',
+  'spec',
+]
 
 const PUBLIC =
   /^rxraft(\/(core|operators|coordination|metrics|testing|client|client\/server|client\/websocket|kv|machine\/sqlite|storage\/[a-z]+|transport\/[a-z]+))?$/
@@ -32,8 +42,8 @@ const ADAPTER_VALUES = [
 /** Values that the client shares with the engine, so that both use the same names, limits and encoding. */
 const CLIENT_VALUES = [
   ...ADAPTER_VALUES,
-  ...['lib/sessions.ts', 'operators/codec.ts', 'operators/fifo.ts'],
-  'operators/sequenceMap.ts',
+  ...['lib/sessions.ts', 'operators/codec.ts', 'lib/fifo.ts'],
+  'lib/sequenceMap.ts',
   ...['operators/engine/deadlines.ts', 'operators/engine/monotonic.ts'],
 ]
 
@@ -61,10 +71,10 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   // Laws wait for real disks and sockets.
   'testing/laws/eventually.ts': ['performance', 'setTimeout'],
   'testing/laws/storage/storageLaws.ts': ['performance'],
-  'operators/coordination/client/link.ts': ['performance'],
+  'coordination/client/link.ts': ['performance'],
   // These files turn given times into dates.
-  'operators/coordination/client/schedule.ts': ['Date'],
-  'operators/coordination/client/timetable.ts': ['Date'],
+  'coordination/client/schedule.ts': ['Date'],
+  'coordination/client/timetable.ts': ['Date'],
   // Waits for a real file, also in worker threads, which do not load RxJS.
   'adapters/machine/sqlite/lock.ts': ['setTimeout'],
   // These files copy and encode dates, and read no clock.
@@ -114,6 +124,7 @@ function forbiddenGlobals(path: string): readonly string[] {
       return IMPURE
     case 'operators':
     case 'adapters':
+    case 'coordination':
     case 'testing':
       return CLOCK_AND_CHANCE.filter((name) => !EXCEPTIONS[path]?.includes(name))
     default:
@@ -124,11 +135,6 @@ function forbiddenGlobals(path: string): readonly string[] {
 function mayImport(path: string, { from, typeOnly }: Import): boolean {
   const target = from.startsWith('.') ? posix.join(posix.dirname(path), from) : undefined
   const folder = target === undefined ? undefined : folderOf(target)
-  // Coordination stands on the public package, as an application does.
-  if (isCoordination(path)) {
-    if (target !== undefined) return isCoordination(target)
-    return isRx(from) || PUBLIC.test(from) || ['croner', 'sorted-btree'].includes(from)
-  }
   switch (folderOf(path)) {
     case 'lib':
       return folder === 'lib' && from.endsWith('.ts')
@@ -145,6 +151,7 @@ function mayImport(path: string, { from, typeOnly }: Import): boolean {
     case 'testing':
       if (target === undefined) return isRx(from)
       return ['lib', 'operators', 'testing'].includes(folder!) || isMemoryAdapter(target)
+    case 'coordination':
     case 'kv':
     case 'examples':
       if (target !== undefined) return folder === folderOf(path)
@@ -156,7 +163,6 @@ function mayImport(path: string, { from, typeOnly }: Import): boolean {
 
 const folderOf = (path: string): string => path.split('/')[0]!
 const isRx = (from: string): boolean => from === 'rxjs' || from === 'rxjs/testing'
-const isCoordination = (path: string): boolean => path.startsWith('operators/coordination/')
 const isClient = (path: string): boolean => /^adapters\/client[./]/.test(path)
 const isMemoryAdapter = (path: string): boolean => /^adapters\/[a-z]+\/memory\.ts$/.test(path)
 

@@ -3,7 +3,8 @@ import { expect, it } from 'vitest'
 import { documents } from './blocks.ts'
 
 /** Paths of sources and folders in the repository. */
-const PATH = /^(?:[\w./-]+\.ts|(?:lib|operators|adapters|kv|testing|spec|bench)\/[\w./-]*)$/
+const PATH =
+  /^(?:[\w./-]+\.ts|(?:lib|operators|adapters|coordination|kv|testing|spec|bench)\/[\w./-]*)$/
 
 /** `docs/internals/architecture.md` leaves out the second folder. */
 const FOLDERS = ['', 'operators/engine/']

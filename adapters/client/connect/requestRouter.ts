@@ -1,7 +1,7 @@
 import { interval, Subscription } from 'rxjs'
 import { Overloaded, Timeout, type RaftError } from '../../../lib/errors.ts'
 import type { Deadlines } from '../../../operators/engine/deadlines.ts'
-import { Fifo } from '../../../operators/fifo.ts'
+import { Fifo } from '../../../lib/fifo.ts'
 import type { ConnectionFailure } from '../../net/failure.ts'
 import { MAX_MISSED_PINGS } from '../../net/keepAlive.ts'
 import { REQUEST } from '../protocol/codes.ts'

@@ -1,5 +1,5 @@
 import type { Index, Term } from '../../../lib/types.ts'
-import { SequenceMap } from '../../../operators/sequenceMap.ts'
+import { SequenceMap } from '../../../lib/sequenceMap.ts'
 import type { SessionHeader } from './serverConnection.ts'
 
 /**

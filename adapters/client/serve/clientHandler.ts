@@ -4,7 +4,7 @@ import { messageOf, NotLeader, Overloaded, RaftError } from '../../../lib/errors
 import type { Index, Members, NodeId, Term } from '../../../lib/types.ts'
 import { message, type Codec } from '../../../operators/codec.ts'
 import type { Consistency, Leader, RaftNode } from '../../../operators/engine/node.ts'
-import { SequenceMap } from '../../../operators/sequenceMap.ts'
+import { SequenceMap } from '../../../lib/sequenceMap.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { frame, type Frame, malformed, type Malformed } from '../../net/frame.ts'

@@ -1,6 +1,6 @@
 import { LENGTH_BYTES, type Batch } from '../../../lib/batch.ts'
 import { readU32 } from '../../../lib/integers.ts'
-import { Fifo } from '../../fifo.ts'
+import { Fifo } from '../../../lib/fifo.ts'
 
 /** Committed entries that wait for a transaction. */
 export class Backlog {

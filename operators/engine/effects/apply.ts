@@ -2,7 +2,7 @@ import { Observable, type OperatorFunction, type SchedulerLike, type Subscriptio
 import { lastIndexOf, type Batch } from '../../../lib/batch.ts'
 import type { Event, AppliedBatch } from '../../../lib/events.ts'
 import type { Step } from '../../../lib/turn.ts'
-import { Fifo } from '../../fifo.ts'
+import { Fifo } from '../../../lib/fifo.ts'
 import { monotonicScheduler } from '../monotonic.ts'
 
 /** Applying pauses after this time, so that heartbeats and messages get their turn. */

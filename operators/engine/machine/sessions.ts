@@ -1,7 +1,7 @@
 import type { RequestHeader, Session, SessionLimits } from '../../../lib/sessions.ts'
 import type { Index, Term } from '../../../lib/types.ts'
 import { structuredCodec } from '../../codec.ts'
-import { SequenceMap } from '../../sequenceMap.ts'
+import { SequenceMap } from '../../../lib/sequenceMap.ts'
 
 /** The result of a command, with the index and term of the entry that was applied. */
 export type CommandResult = { readonly index: Index; readonly term: Term } & (

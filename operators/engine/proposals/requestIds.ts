@@ -1,6 +1,6 @@
 import { NotLeader, Overloaded, RaftError, Stopped } from '../../../lib/errors.ts'
 import type { RequestHeader, Session, SessionLimits } from '../../../lib/sessions.ts'
-import { SequenceMap } from '../../sequenceMap.ts'
+import { SequenceMap } from '../../../lib/sequenceMap.ts'
 import type { SubmitObserver } from '../node.ts'
 
 /** A proposal that uses a request id. */

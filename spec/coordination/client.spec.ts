@@ -4,8 +4,8 @@ import { connect } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
 import { coordinate, coordination, serveCoordination } from 'rxraft/coordination'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { freePorts } from '../../../bench/harness/ports.ts'
-import { eventually } from '../../support/eventually.ts'
+import { freePorts } from '../../bench/harness/ports.ts'
+import { eventually } from '../support/eventually.ts'
 import { record } from './world.ts'
 
 const counter = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }

@@ -1,7 +1,7 @@
 import { merge } from 'rxjs'
 import type { Firing, Job } from 'rxraft/coordination'
 import { describe, expect, it } from 'vitest'
-import { Timetable } from '../../../operators/coordination/client/timetable.ts'
+import { Timetable } from '../../coordination/client/timetable.ts'
 import { createWorld, record } from './world.ts'
 
 const EACH_SECOND = '* * * * * *'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { SequenceMap } from '../../operators/sequenceMap.ts'
+import { SequenceMap } from '../../lib/sequenceMap.ts'
 
 type Move =
   | readonly ['set', number, string | undefined]

@@ -14,9 +14,9 @@ import { sqlite } from 'rxraft/machine/sqlite'
 import { memory } from 'rxraft/storage/memory'
 import { seeded } from 'rxraft/testing'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
-import { applyCommand } from '../../../operators/coordination/machine/apply.ts'
-import { createTables, type Table } from '../../../operators/coordination/machine/tables.ts'
-import { countersOf } from '../../../operators/coordination/machine/transaction.ts'
+import { applyCommand } from '../../coordination/machine/apply.ts'
+import { createTables, type Table } from '../../coordination/machine/tables.ts'
+import { countersOf } from '../../coordination/machine/transaction.ts'
 import { record } from './world.ts'
 
 const machine = coordination.coordination
