@@ -51,9 +51,6 @@ const here = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 /** `coverage/test.json` of `npm test`, `coverage/test-all.json` of `npm run test:all`. */
 const results = `coverage/${(process.env.npm_lifecycle_event ?? 'test').replace(':', '-')}.json`
 
-/** Real processes, disks and sockets share a machine: what fails there has to fail twice, and is shown both times. */
-const retry = process.env.CI ? 1 : 0
-
 export default defineConfig({
   plugins: [constantImports],
   resolve: {
@@ -85,11 +82,10 @@ export default defineConfig({
           include: ['spec/**/*.spec.ts'],
           exclude: [...shared, ...apart, ...slow],
           isolate: false,
-          retry,
         },
       },
-      { extends: true, test: { name: 'apart', include: apart, retry } },
-      { extends: true, test: { name: 'slow', include: slow, retry } },
+      { extends: true, test: { name: 'apart', include: apart } },
+      { extends: true, test: { name: 'slow', include: slow } },
     ],
     // Vitest leaves one core idle by default, which is half of a small machine.
     maxWorkers: '100%',
