@@ -1,15 +1,15 @@
 import { execFileSync } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { existsSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 
-/**
- * Commit of the first release. Programs and data of that release must work with every later
- * version.
- */
-const RELEASED = '96c7f8b'
+/** Programs and data of these releases must work with every later version. */
+const COMMITS = { '0.1': '96c7f8b', '0.2': '5dce99f' } as const
+
+export type Release = keyof typeof COMMITS
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
@@ -18,45 +18,56 @@ const REQUIRE =
   "import { createRequire as createOwn } from 'node:module'; const require = createOwn(import.meta.url);"
 
 /**
- * Builds a module of the first release, such as `kv/cli.ts`, from the git history. Resolves with a
- * file without dependencies. All specs share the file, and the first one builds it.
+ * Bundles a module with a release from the git history, and resolves with the file. The module is one
+ * of that release, such as `kv/cli.ts`, or the absolute path of a program that imports `rxraft`.
  */
-export async function released(module: string): Promise<string> {
-  const built = join(tmpdir(), `rxraft-${RELEASED}-${module.replace(/\W/g, '-')}.mjs`)
-  if (existsSync(built)) return built
-  const directory = mkdtempSync(join(tmpdir(), 'rxraft-released-'))
-  try {
-    checkOut(directory)
-    const outfile = join(directory, 'built.mjs')
-    await build({
-      absWorkingDir: directory,
-      entryPoints: [module],
-      outfile,
-      bundle: true,
-      platform: 'node',
-      format: 'esm',
-      target: 'node20',
-      banner: { js: REQUIRE },
-      nodePaths: [join(root, 'node_modules')],
-    })
-    // Rename atomically, since another spec may build the same file.
-    renameSync(outfile, built)
-  } finally {
-    rmSync(directory, { recursive: true, force: true })
-  }
+export async function released(module: string, release: Release = '0.1'): Promise<string> {
+  const sources = sourcesOf(release)
+  const outfile = join(sources, `${randomUUID()}.mjs`)
+  await build({
+    absWorkingDir: sources,
+    tsconfig: 'tsconfig.json',
+    entryPoints: [module],
+    outfile,
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    target: 'node20',
+    banner: { js: REQUIRE },
+    nodePaths: [join(root, 'node_modules')],
+  })
+  // Rename atomically, since another spec may run the same file.
+  const built = join(sources, `${module.replace(/\W/g, '-')}.mjs`)
+  renameSync(outfile, built)
   return built
 }
 
-function checkOut(directory: string): void {
+/** All specs share one directory for each release, and the first one fills it. */
+function sourcesOf(release: Release): string {
+  const sources = join(tmpdir(), `rxraft-release-${COMMITS[release]}`)
+  if (existsSync(sources)) return sources
+  const directory = mkdtempSync(`${sources}-`)
+  try {
+    checkOut(release, directory)
+    renameSync(directory, sources)
+  } catch (error) {
+    rmSync(directory, { recursive: true, force: true })
+    if (!existsSync(sources)) throw error
+  }
+  return sources
+}
+
+function checkOut(release: Release, directory: string): void {
+  const commit = COMMITS[release]
   const git = (...args: readonly string[]): Buffer =>
     execFileSync('git', args, { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] })
   try {
-    git('cat-file', '-e', `${RELEASED}^{commit}`)
+    git('cat-file', '-e', `${commit}^{commit}`)
   } catch (cause) {
-    const problem = `the git history of ${root} lacks commit ${RELEASED}, the first release`
+    const problem = `the git history of ${root} lacks commit ${commit}, version ${release}`
     throw new Error(`${problem}: run 'git fetch --unshallow' in a clone`, { cause })
   }
   const archive = 'source.tar'
-  git('archive', '--format=tar', `--output=${join(directory, archive)}`, RELEASED)
+  git('archive', '--format=tar', `--output=${join(directory, archive)}`, commit)
   execFileSync('tar', ['-xf', archive], { cwd: directory })
 }

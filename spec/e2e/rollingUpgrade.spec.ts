@@ -7,7 +7,7 @@ import { request } from '../../kv/cli/cliClient.ts'
 import { jsonIn } from '../../kv/httpClient/httpRequest.ts'
 import { exported, rxraft } from '../kv/rxraft.ts'
 import { eventually } from '../support/eventually.ts'
-import { released } from './released.ts'
+import { released, type Release } from './released.ts'
 import { Servers, statusOf, whenReady } from './servers.ts'
 
 /** Creates a key, and resolves with its version. A write that was applied twice fails its condition. */
@@ -21,8 +21,8 @@ const overHttp =
     return jsonIn<{ index: number }>(await request(put, { servers, retryFor: 30_000 })).index
   }
 
-async function withReleasedClient(servers: readonly string[]): Promise<Create> {
-  const { href } = pathToFileURL(await released('kv/connect.ts'))
+async function withReleasedClient(release: Release, servers: readonly string[]): Promise<Create> {
+  const { href } = pathToFileURL(await released('kv/connect.ts', release))
   const store = ((await import(href)) as { connect: typeof connect }).connect({
     servers,
     timeout: 30_000,
@@ -57,21 +57,21 @@ function startLoad(clients: readonly Create[]) {
   return { versions, failures, whenAllWrote, stop }
 }
 
-test(
-  'no write with retries fails while three servers of the first release are upgraded one by one',
+test.each(['0.1', '0.2'] as const)(
+  'no write with retries fails while three servers of version %s are upgraded one by one',
   { timeout: 180_000 },
-  async () => {
-    const program = await released('kv/cli.ts')
+  async (release) => {
+    const program = await released('kv/cli.ts', release)
     const servers = await Servers.create()
     onTestFinished(() => servers.close())
     const ports = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
     const argsOf = (id: string) => ['--clients', ports['abc'.indexOf(id)]!]
     const urls = servers.ids.map((id) => servers.start(id, { program, args: argsOf(id) }).http)
     const leader = await servers.leader()
-    expect((await rxraft('backup', '-', '--servers', leader.http)).err).toContain(
-      "use 'rxraft export'",
-    )
-    const old = await withReleasedClient(ports)
+    const backup = await rxraft('backup', '-', '--servers', leader.http)
+    if (release === '0.1') expect(backup.err).toContain("use 'rxraft export'")
+    else expect(backup.code, backup.err).toBe(0)
+    const old = await withReleasedClient(release, ports)
     const load = startLoad(urls.flatMap((url) => [overHttp([url, ...urls]), old, old]))
 
     // The leader goes first, which is the worse order: both versions may have to lead the other.
