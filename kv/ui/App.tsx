@@ -7,15 +7,10 @@ import type { ClusterConnection } from './connection/connect.ts'
 import { Refused } from './connection/refused.ts'
 import { JobsPage } from './jobs/JobsPage.tsx'
 import { KeysPage } from './keys/KeysPage.tsx'
+import { routeOf } from './route.ts'
 import { SignIn } from './SignIn.tsx'
 import { TopBar } from './TopBar.tsx'
 import type { Visitor } from './types.ts'
-
-/** The page that the address names. What follows `#keys/` belongs to the keys page. */
-export type Route = 'cluster' | 'keys' | 'jobs'
-
-const routeOf = (hash: string): Route =>
-  /^#keys(\/|$)/.test(hash) ? 'keys' : hash === '#jobs' ? 'jobs' : 'cluster'
 
 interface AppProps {
   readonly connection: ClusterConnection

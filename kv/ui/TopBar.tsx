@@ -1,5 +1,5 @@
 import type { ClusterView } from '../overview/view.ts'
-import type { Route } from './App.tsx'
+import type { Route } from './route.ts'
 import type { Visitor } from './types.ts'
 
 interface TopBarProps {
