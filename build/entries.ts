@@ -27,7 +27,6 @@ export const WORKERS: Readonly<Record<string, string>> = {
 /** Browsers get these sources in place of the entry point before the slash. */
 export const BROWSER: Readonly<Record<string, string>> = {
   'client/browser': 'adapters/client/browser.ts',
-  'kv/browser': 'kv/connect.ts',
 }
 
 export const PROGRAM: Readonly<Record<string, string>> = { 'kv/cli': 'kv/cli.ts' }

@@ -1,17 +1,23 @@
+// Runs tsup with `tsup.config.ts`, and adds the dashboard. `--no-dts` leaves out the declarations.
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { declarationFiles } from './declarations.ts'
-import { browserFiles, libraryFiles, programFiles } from './javascript.ts'
+import { posix } from 'node:path'
+import { build } from 'tsup'
+import { LIBRARY } from './entries.ts'
 import { licences } from './licences.ts'
 import { pageFiles } from './page.ts'
 
-const parts = [libraryFiles(), browserFiles(), programFiles(), pageFiles(), declarationFiles()]
-const files = (await Promise.all(parts)).flatMap((some) => [...some])
-files.push(['LICENSES.txt', licences()])
+const hasTypes = !process.argv.includes('--no-dts')
 
 rmSync('dist', { recursive: true, force: true })
-for (const [path, text] of files) {
-  const file = join('dist', path)
-  mkdirSync(dirname(file), { recursive: true })
-  writeFileSync(file, text)
+await build({ silent: true, ...(!hasTypes && { dts: false }) })
+
+mkdirSync('dist/kv/ui')
+for (const [path, bytes] of await pageFiles()) writeFileSync(`dist/${path}`, bytes)
+writeFileSync('dist/LICENSES.txt', licences())
+
+// These files lead `import` to the CommonJS copy. They come last: `prepare.js` takes them for a whole build.
+for (const name of Object.keys(LIBRARY)) {
+  const text = `export * from './${posix.basename(name)}.cjs'\n`
+  writeFileSync(`dist/${name}.js`, text)
+  if (hasTypes) writeFileSync(`dist/${name}.d.ts`, text)
 }

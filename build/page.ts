@@ -2,14 +2,13 @@ import { basename } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 import { PAGE } from './entries.ts'
-import type { Files } from './javascript.ts'
 import { notePackages } from './licences.ts'
 
 /**
  * Builds the dashboard: one script, one style sheet and two fonts, with all packages that they need. Each
  * name contains a hash of the content. Servers send the files as they are, compressed.
  */
-export async function pageFiles(): Promise<Files> {
+export async function pageFiles(): Promise<ReadonlyMap<string, Uint8Array>> {
   const { outputFiles } = await build({
     entryPoints: PAGE,
     entryNames: '[name]-[hash]',

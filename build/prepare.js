@@ -5,12 +5,13 @@ import { existsSync, readdirSync, statSync } from 'node:fs'
 import { unlinkGlobal } from './unlinkGlobal.js'
 
 const SOURCES = ['build', 'lib', 'operators', 'adapters', 'coordination', 'kv', 'testing']
+const SETTINGS = ['package.json', 'tsconfig.json', 'tsup.config.ts']
 
 // Standard output belongs to `npm pack --json`: print to standard error.
 const stdio = ['ignore', process.stderr, process.stderr]
 
 if (!isBuilt()) {
-  if (!existsSync('node_modules/rollup-plugin-dts')) {
+  if (!existsSync('node_modules/tsup')) {
     execSync('npm install --ignore-scripts --no-global --no-dry-run', { stdio })
   }
   execFileSync(process.execPath, ['--import', 'tsx', 'build/index.ts'], { stdio })
@@ -18,13 +19,12 @@ if (!isBuilt()) {
 unlinkGlobal()
 
 function isBuilt() {
-  if (!existsSync('dist/index.js')) return false
-  const builtAt = changedAt('dist/index.js')
-  return SOURCES.every((folder) =>
-    ['', ...readdirSync(folder, { recursive: true })].every(
-      (file) => changedAt(`${folder}/${file}`) < builtAt,
-    ),
+  if (!existsSync('dist/index.d.ts')) return false
+  const builtAt = changedAt('dist/index.d.ts')
+  const sources = SOURCES.flatMap((folder) =>
+    ['', ...readdirSync(folder, { recursive: true })].map((file) => `${folder}/${file}`),
   )
+  return [...SETTINGS, ...sources].every((path) => changedAt(path) < builtAt)
 }
 
 function changedAt(path) {

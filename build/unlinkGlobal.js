@@ -1,4 +1,4 @@
-import { cpSync, existsSync, lstatSync, realpathSync, unlinkSync } from 'node:fs'
+import { cpSync, existsSync, lstatSync, readFileSync, realpathSync, unlinkSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 
 /**
@@ -16,11 +16,17 @@ export function unlinkGlobal(clone = process.cwd(), env = process.env) {
     if (!lstatSync(folder).isSymbolicLink() || realpathSync(folder) !== realpathSync(clone))
       continue
     unlinkSync(folder)
-    for (const name of ['rxjs', 'tslib']) {
-      const installed = join(clone, 'node_modules', name)
-      if (existsSync(installed)) {
-        cpSync(installed, join(folder, 'node_modules', name), { recursive: true })
-      }
+    for (const path of productionPackages(clone)) {
+      cpSync(join(clone, path), join(folder, path), { recursive: true, verbatimSymlinks: true })
     }
   }
+}
+
+/** The folders of the dependencies, and of RxJS: the lock file lists this peer as a tool for development. */
+function productionPackages(clone) {
+  const { packages } = JSON.parse(readFileSync(join(clone, 'package-lock.json'), 'utf8'))
+  const paths = Object.keys(packages).filter((path) => path !== '' && !packages[path].dev)
+  return [...paths, 'node_modules/rxjs', 'node_modules/tslib'].filter((path) =>
+    existsSync(join(clone, path)),
+  )
 }

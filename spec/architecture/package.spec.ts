@@ -7,22 +7,12 @@ import { describe, expect, it } from 'vitest'
 import { BROWSER, LIBRARY, PROGRAM } from '../../build/entries.ts'
 import vitest from '../../vitest.config.ts'
 
-interface Formats {
-  readonly import: { readonly types: string; readonly default: string }
-  readonly require: { readonly types: string; readonly default: string }
-}
-
-interface Conditions extends Formats {
-  /** The files for browsers. */
-  readonly browser?: Formats
-}
-
 interface Manifest {
   readonly types: string
-  readonly exports: Readonly<Record<string, Conditions | string>>
+  readonly exports: Readonly<Record<string, unknown>>
   readonly typesVersions: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>>
   readonly bin: Readonly<Record<string, string>>
-  readonly dependencies?: Readonly<Record<string, string>>
+  readonly dependencies: Readonly<Record<string, string>>
   readonly peerDependencies: Readonly<Record<string, string>>
   readonly peerDependenciesMeta: Readonly<Record<string, { readonly optional: boolean }>>
 }
@@ -34,17 +24,11 @@ const entryPoints = Object.keys(manifest.exports)
   .filter((key) => key !== './package.json')
   .map((key) => ({ key, name: key.replace('.', 'rxraft'), entry: key.slice(2) || 'index' }))
 
-const formatsOf = (entry: string, types = entry): Formats => ({
-  import: { types: `./dist/${types}.d.ts`, default: `./dist/${entry}.js` },
+const formatsOf = (entry: string, types = entry, imported = entry) => ({
+  module: `./dist/esm/${entry}.js`,
+  import: { types: `./dist/${types}.d.ts`, default: `./dist/${imported}.js` },
   require: { types: `./dist/${types}.d.cts`, default: `./dist/${entry}.cjs` },
 })
-
-/** Browsers get ES modules without Node.js. Only the client also has a CommonJS module for browsers. */
-const inBrowser = (entry: string): Formats | undefined => {
-  if (!(`${entry}/browser` in BROWSER)) return undefined
-  const { import: module, require } = formatsOf(`${entry}/browser`, entry)
-  return { import: module, require: entry === 'client' ? require : formatsOf(entry).require }
-}
 
 describe('the package', () => {
   it('exports exactly the entry points that the build creates', () => {
@@ -52,11 +36,13 @@ describe('the package', () => {
   })
 
   it.each(entryPoints)('names the files of $name', ({ key, entry }) => {
-    const browser = inBrowser(entry)
-    expect(manifest.exports[key]).toEqual({
-      ...(browser !== undefined && { browser }),
+    const browser = `${entry}/browser`
+    const conditions = {
+      ...(browser in BROWSER && { browser: formatsOf(browser, entry, `esm/${browser}`) }),
       ...formatsOf(entry),
-    })
+    }
+    // The first condition that matches wins, so their order counts.
+    expect(JSON.stringify(manifest.exports[key])).toBe(JSON.stringify(conditions))
   })
 
   it.each(entryPoints)('builds $name from a file that exists', ({ entry }) => {
@@ -105,18 +91,16 @@ describe('the package', () => {
     rmSync(cwd, { recursive: true })
   })
 
-  it('depends only on the packages that it imports', () => {
-    expect(manifest.dependencies).toBeUndefined()
-    expect(Object.keys(manifest.peerDependencies)).toEqual([
-      'better-sqlite3',
-      'libsql',
-      'rxjs',
-      'ws',
-    ])
+  it('pins msgpackr, which writes the stored bytes, and lets users update the other libraries', () => {
+    const pinned = Object.entries(manifest.dependencies).filter(([, range]) => /^\d/.test(range))
+    expect(pinned.map(([name]) => name)).toEqual(['msgpackr'])
+  })
+
+  it('leaves RxJS and the SQLite drivers to the application', () => {
+    expect(Object.keys(manifest.peerDependencies)).toEqual(['better-sqlite3', 'libsql', 'rxjs'])
     expect(manifest.peerDependenciesMeta).toEqual({
       'better-sqlite3': { optional: true },
       libsql: { optional: true },
-      ws: { optional: true },
     })
   })
 })

@@ -49,13 +49,12 @@ describe('the packed package', () => {
 
   it('the package has the licences of the code and fonts that it bundles', () => {
     const text = readFileSync(join(app, 'node_modules/rxraft/dist/LICENSES.txt'), 'utf8')
-    for (const name of ['commander', 'croner', 'preact', 'kv/ui/fonts'])
-      expect(text).toContain(`# ${name}\n`)
+    for (const name of ['rxjs', 'preact', 'kv/ui/fonts']) expect(text).toContain(`# ${name}\n`)
   })
 
-  it('the package takes at most 2.3 MB', () => {
+  it('the package takes at most 4 MB', () => {
     expect(unpackedSize).toBeGreaterThan(500_000)
-    expect(unpackedSize).toBeLessThan(2_300_000)
+    expect(unpackedSize).toBeLessThan(4_000_000)
   })
 
   it('the package works with import, with require and with both', async () => {

@@ -31,7 +31,8 @@ function parseOrExplain(path: string, text: string, format: 'JSON' | 'TOML'): Va
     if (format === 'JSON') {
       return fromJson(parse(text, { mode: 'jsonc', allowTrailingCommas: true }).body)
     }
-    return { type: 'table', line: 1, fields: parseTOML(text).body[0].body.map(tomlField) }
+    const [table] = parseTOML(text, { tomlVersion: '1.1' }).body
+    return { type: 'table', line: 1, fields: table.body.map(tomlField) }
   } catch (error) {
     const { lineNumber = 1, line = lineNumber } = error as { line?: number; lineNumber?: number }
     const fault = messageOf(error).replace(/\.?( \(\d+:\d+\))?$/, '')
