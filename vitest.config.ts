@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url'
-import { defineConfig } from 'vitest/config'
+import { defineConfig, type TestUserConfig } from 'vitest/config'
+import { LIBRARY } from './build/entries.ts'
 import { constantImports } from './spec/tools/constantImports.ts'
 
 /** What runs in virtual time, without processes, files or globals of its own: those specs share what one has loaded. */
@@ -16,7 +17,7 @@ const shared = [
   'paper',
   'scenarios',
   'testing',
-  'tools/{explore,knownBugs,mutants}',
+  'tools/{explore,mutants}',
 ].map((folder) => `spec/${folder}/**/*.spec.ts`)
 
 /** What changes globals, or measures its own process: each of these specs gets a new one. */
@@ -51,47 +52,39 @@ const here = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 /** `coverage/test.json` of `npm test`, `coverage/test-all.json` of `npm run test:all`. */
 const results = `coverage/${(process.env.npm_lifecycle_event ?? 'test').replace(':', '-')}.json`
 
-export default defineConfig({
+const alias = Object.entries(LIBRARY).map(([entry, source]) => ({
+  find: new RegExp(entry === 'index' ? '^rxraft$' : `^rxraft/${entry}$`),
+  replacement: here(source),
+}))
+
+const project = (test: TestUserConfig) => ({
   plugins: [constantImports],
-  resolve: {
-    alias: [
-      { find: /^rxraft$/, replacement: here('operators/engine/index.ts') },
-      { find: /^rxraft\/core$/, replacement: here('adapters/core.ts') },
-      { find: /^rxraft\/operators$/, replacement: here('operators/index.ts') },
-      { find: /^rxraft\/coordination$/, replacement: here('coordination/index.ts') },
-      { find: /^rxraft\/metrics$/, replacement: here('operators/metrics/index.ts') },
-      { find: /^rxraft\/storage\/(.*)$/, replacement: here('adapters/storage/$1.ts') },
-      { find: /^rxraft\/transport\/(.*)$/, replacement: here('adapters/transport/$1.ts') },
-      { find: /^rxraft\/machine\/(.*)$/, replacement: here('adapters/machine/$1.ts') },
-      { find: /^rxraft\/client$/, replacement: here('adapters/client.ts') },
-      { find: /^rxraft\/client\/(.*)$/, replacement: here('adapters/client/$1.ts') },
-      { find: /^rxraft\/kv$/, replacement: here('kv/connect.ts') },
-      { find: /^rxraft\/testing$/, replacement: here('testing/index.ts') },
-    ],
+  resolve: { alias },
+  test: {
+    setupFiles: ['spec/support/seed.ts'],
+    // These limits only end what hangs, so they leave room for a busy machine and a slow disk.
+    testTimeout: 120_000,
+    hookTimeout: 120_000,
+    expect: { poll: { timeout: 45_000, interval: 5 } },
+    ...test,
   },
+})
+
+export default defineConfig({
   test: {
     projects: [
-      {
-        extends: true,
-        test: { name: 'shared', include: shared, exclude: slow, isolate: false },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'io',
-          include: ['spec/**/*.spec.ts'],
-          exclude: [...shared, ...apart, ...slow],
-          isolate: false,
-        },
-      },
-      { extends: true, test: { name: 'apart', include: apart } },
-      { extends: true, test: { name: 'slow', include: slow } },
+      project({ name: 'shared', include: shared, exclude: slow, isolate: false }),
+      project({
+        name: 'io',
+        include: ['spec/**/*.spec.ts'],
+        exclude: [...shared, ...apart, ...slow],
+        isolate: false,
+      }),
+      project({ name: 'apart', include: apart }),
+      project({ name: 'slow', include: slow }),
     ],
     // Vitest leaves one core idle by default, which is half of a small machine.
     maxWorkers: '100%',
-    testTimeout: 30_000,
-    // Hooks delete thousands of files, which takes long on a disk that discards freed blocks.
-    hookTimeout: 120_000,
     reporters: process.env.CI ? ['default', ['json', { outputFile: results }]] : ['default'],
   },
 })

@@ -5,7 +5,6 @@ import { join, resolve } from 'node:path'
 import ts from 'typescript'
 import { describe, expect, it } from 'vitest'
 import { BROWSER, LIBRARY, PROGRAM } from '../../build/entries.ts'
-import vitest from '../../vitest.config.ts'
 
 interface Manifest {
   readonly types: string
@@ -67,19 +66,6 @@ describe('the package', () => {
     expect(ts.sys.resolvePath(found!.resolvedFileName)).toBe(ts.sys.resolvePath(LIBRARY[entry]!))
   })
 
-  it.each(entryPoints)(
-    'resolves $name to the same source in vitest.config.ts',
-    ({ name, entry }) => {
-      const aliases = (vitest as AliasConfig).resolve.alias
-      const matching = aliases.filter(({ find }) => find.test(name))
-      expect(matching).toHaveLength(1)
-      const [{ find, replacement }] = matching as [Alias]
-      expect(ts.sys.resolvePath(name.replace(find, replacement))).toBe(
-        ts.sys.resolvePath(LIBRARY[entry]!),
-      )
-    },
-  )
-
   it('cannot be published before npm can follow the links of its README', () => {
     const cwd = mkdtempSync(join(tmpdir(), 'rxraft-publish-'))
     const publish = (fields: object) => {
@@ -104,12 +90,3 @@ describe('the package', () => {
     })
   })
 })
-
-interface Alias {
-  readonly find: RegExp
-  readonly replacement: string
-}
-
-interface AliasConfig {
-  readonly resolve: { readonly alias: readonly Alias[] }
-}

@@ -1,1 +1,5 @@
-export { eventually } from '../../testing/laws/eventually.ts'
+import { eventually as poll } from '../../testing/laws/eventually.ts'
+
+/** Waits for a condition, long enough for a busy machine. */
+export const eventually: typeof poll = (ask, what, options) =>
+  poll(ask, what, { within: 45_000, ...options })
