@@ -1,22 +1,23 @@
-import { map, scan, type OperatorFunction } from 'rxjs'
+import { map, merge, scan, type OperatorFunction } from 'rxjs'
 import type { Event } from '../../lib/events.ts'
 import { initialState } from '../../lib/state.ts'
 import { reduce } from '../../lib/step.ts'
 import { startTurn, finish, type Step } from '../../lib/turn.ts'
 import { isDeferrable } from '../../lib/leader.ts'
 import type { MachineDriver } from './machine/driver.ts'
+import { bufferTurn } from './bufferTurn.ts'
 import { deliver } from './effects/deliver.ts'
 import { electionTimer } from './effects/electionTimer.ts'
 import { heartbeats } from './effects/heartbeats.ts'
 import { identityNotices } from './notices/identityNotices.ts'
-import { loop } from './loop.ts'
+import { feedBack } from './loop.ts'
 import type { EngineSettings } from './settings.ts'
 import { persist } from './effects/persist.ts'
 import { quorumTimer } from './effects/quorumTimer.ts'
 
 /**
- * The engine of a node. Calls go in as events, and the reducer turns the events of each turn into a step. Effects carry
- * out the step, and their results come back as events.
+ * The engine of a node. Timers, inbound messages and calls, such as proposals, merge into one stream of events. The
+ * reducer turns the events of each turn into a step. Effects carry out the step, and their results are new events.
  */
 export function engine(
   {
@@ -31,21 +32,24 @@ export function engine(
   }: EngineSettings,
   { storage, apply, snapshots }: MachineDriver<never, unknown>,
 ): OperatorFunction<Event, Step> {
-  const state = initialState(protocol)
-  return loop<Event, Step>(
-    scan((step: Step, events) => reduce(step.state, events), finish(startTurn(state), [])),
-    [
-      persist(storage, scheduler), // what is on disk
-      deliver(transport, scheduler), // messages of the peers
-      apply, // results of committed commands
-      snapshots, // chunks of the state machine's state
-      electionTimer(electionTimeout, random, heartbeat, scheduler), // no leader for too long
-      heartbeats(heartbeat, scheduler), // time for a heartbeat
-      quorumTimer(scheduler), // a leader without a quorum
-      () => full$.pipe(map((isFull) => ({ type: 'full', isFull, at: scheduler.now() }))), // space
-      identityNotices(scheduler), // notices about the cluster's identity
-    ],
-    (event, step) => isDeferrable(step.state, event),
-    turnScheduler,
-  )
+  const first = finish(startTurn(initialState(protocol)), [])
+  return feedBack<Event, Step>((calls$, steps$, latest) => {
+    const disk$ = steps$.pipe(persist(storage, scheduler))
+    const inbound$ = steps$.pipe(deliver(transport, scheduler))
+    const machine$ = merge(steps$.pipe(apply), steps$.pipe(snapshots))
+    const timers$ = merge(
+      steps$.pipe(electionTimer(electionTimeout, random, heartbeat, scheduler)),
+      steps$.pipe(heartbeats(heartbeat, scheduler)),
+      steps$.pipe(quorumTimer(scheduler)),
+    )
+    const space$ = full$.pipe(
+      map((isFull): Event => ({ type: 'full', isFull, at: scheduler.now() })),
+    )
+    const notices$ = steps$.pipe(identityNotices(scheduler))
+
+    return merge(disk$, inbound$, machine$, timers$, space$, notices$, calls$).pipe(
+      bufferTurn((event) => isDeferrable((latest() ?? first).state, event), turnScheduler),
+      scan((step, events) => reduce(step.state, events), first),
+    )
+  })
 }

@@ -1,12 +1,13 @@
 import {
   asapScheduler,
+  merge,
   Observable,
   Subject,
   tap,
   type OperatorFunction,
   type SchedulerLike,
 } from 'rxjs'
-import { TurnEnd } from './turnEnd.ts'
+import { bufferTurn } from './bufferTurn.ts'
 
 /**
  * A feedback loop of RxJS operators. `reducer` turns events into steps, and each feedback turns steps back into events.
@@ -32,39 +33,29 @@ export function loop<E, S>(
   canWait: (event: E, latest: S) => boolean = () => false,
   scheduler: SchedulerLike = asapScheduler,
 ): OperatorFunction<E, S> {
+  return feedBack<E, S>((source$, steps$, latest) =>
+    merge(...feedbacks.map((feedback) => feedback(steps$)), source$).pipe(
+      bufferTurn((event) => latest() !== undefined && canWait(event, latest()!), scheduler),
+      reducer,
+    ),
+  )
+}
+
+/** Closes a circle: the stream that `define` returns is also its `steps$`. Completes with the source. */
+export function feedBack<E, S>(
+  define: (
+    source$: Observable<E>,
+    steps$: Observable<S>,
+    latest: () => S | undefined,
+  ) => Observable<S>,
+): OperatorFunction<E, S> {
   return (source) =>
     new Observable<S>((subscriber) => {
-      const batches$ = new Subject<readonly E[]>()
       const steps$ = new Subject<S>()
-      let queue: E[] = []
       let latest: S | undefined
-      // False until all feedbacks are subscribed, and during a flush, whose loop finds new events by itself.
-      let isReady = false
-
-      const flush = (): void => {
-        isReady = false
-        while (queue.length > 0 && !subscriber.closed) {
-          const batch = queue
-          queue = []
-          batches$.next(batch)
-        }
-        isReady = true
-      }
-      const turnEnd = new TurnEnd(flush, scheduler)
-      const enqueue = (event: E): void => {
-        queue.push(event)
-        if (!isReady || (latest !== undefined && canWait(event, latest))) return
-        turnEnd.request()
-      }
-      const observer = { next: enqueue, error: (cause: unknown): void => subscriber.error(cause) }
-
-      subscriber.add(() => turnEnd.cancel())
-      for (const feedback of feedbacks) subscriber.add(feedback(steps$).subscribe(observer))
-      subscriber.add(steps$.subscribe(subscriber))
-      const reduced$ = reducer(batches$).pipe(tap((step) => (latest = step)))
-      subscriber.add(reduced$.subscribe(steps$))
-      subscriber.add(source.subscribe({ ...observer, complete: () => subscriber.complete() }))
-      isReady = true
-      turnEnd.request()
+      const source$ = source.pipe(tap({ complete: () => subscriber.complete() }))
+      return define(source$, steps$, () => latest)
+        .pipe(tap((step) => steps$.next((latest = step))))
+        .subscribe(subscriber)
     })
 }

@@ -1,23 +1,17 @@
-import { concat, ignoreElements, Observable, of, type OperatorFunction } from 'rxjs'
+import { concat, ignoreElements, of } from 'rxjs'
 import type { DiskEvent, DiskRequest, Loaded } from '../../lib/storage.ts'
 import type { Storage, Transport } from '../adapterTypes.ts'
+import { emitEach } from './emitEach.ts'
 
 const nothing: Loaded = { type: 'restored', term: 0, vote: undefined, batches: [] }
 
 /** The disk of a node that has none: it promises at once and remembers nothing. */
 export const noStorage: Storage = (requests) => concat(of(nothing), requests.pipe(answers))
 
-const answers: OperatorFunction<DiskRequest, DiskEvent> = (requests) =>
-  new Observable((subscriber) =>
-    requests.subscribe({
-      next: (request) => {
-        const fact = answerTo(request)
-        if (fact !== undefined) subscriber.next(fact)
-      },
-      error: (error: unknown) => subscriber.error(error),
-      complete: () => subscriber.complete(),
-    }),
-  )
+const answers = emitEach<DiskRequest, DiskEvent>((request, output) => {
+  const event = answerTo(request)
+  if (event !== undefined) output.next(event)
+})
 
 function answerTo(request: DiskRequest): DiskEvent | undefined {
   switch (request.type) {

@@ -1,9 +1,10 @@
-import { map, Observable, type OperatorFunction, type SchedulerLike } from 'rxjs'
+import { map, type OperatorFunction, type SchedulerLike } from 'rxjs'
 import type { Event } from '../../../lib/events.ts'
 import type { Envelope } from '../../../lib/messages.ts'
 import type { State } from '../../../lib/state.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Transport } from '../../adapterTypes.ts'
+import { emitEach } from '../emitEach.ts'
 import { monotonicScheduler } from '../monotonic.ts'
 
 /**
@@ -42,13 +43,6 @@ function addressed({ from, to, message }: Envelope, { members, config, cluster }
   return envelope
 }
 
-const outbound: OperatorFunction<Step, Envelope> = (steps) =>
-  new Observable((subscriber) =>
-    steps.subscribe({
-      next: ({ send, state }) => {
-        for (const envelope of send) subscriber.next(addressed(envelope, state))
-      },
-      error: (error: unknown) => subscriber.error(error),
-      complete: () => subscriber.complete(),
-    }),
-  )
+const outbound = emitEach<Step, Envelope>(({ send, state }, output) => {
+  for (const envelope of send) output.next(addressed(envelope, state))
+})

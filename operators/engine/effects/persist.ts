@@ -1,9 +1,10 @@
-import { map, Observable, type OperatorFunction, type SchedulerLike } from 'rxjs'
+import { map, type OperatorFunction, type SchedulerLike } from 'rxjs'
 import type { Event } from '../../../lib/events.ts'
 import type { DiskEvent, DiskRequest } from '../../../lib/storage.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Millis } from '../../../lib/types.ts'
 import type { Storage } from '../../adapterTypes.ts'
+import { emitEach } from '../emitEach.ts'
 import { monotonicScheduler } from '../monotonic.ts'
 
 /**
@@ -36,14 +37,7 @@ const stamp = (event: DiskEvent, at: Millis): Event =>
     ? { type: 'saved', sequence: event.sequence, term: event.term, at }
     : { ...event, at }
 
-const requests: OperatorFunction<Step, DiskRequest> = (steps) =>
-  new Observable((subscriber) =>
-    steps.subscribe({
-      next: ({ save, disk }) => {
-        if (save !== undefined) subscriber.next(save)
-        for (const request of disk) subscriber.next(request)
-      },
-      error: (error: unknown) => subscriber.error(error),
-      complete: () => subscriber.complete(),
-    }),
-  )
+const requests = emitEach<Step, DiskRequest>(({ save, disk }, output) => {
+  if (save !== undefined) output.next(save)
+  for (const request of disk) output.next(request)
+})
