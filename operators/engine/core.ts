@@ -7,7 +7,7 @@ import {
   Stopped,
   TransferFailed,
 } from '../../lib/errors.ts'
-import type { Event, ProposeEvent } from '../../lib/events.ts'
+import type { Event } from '../../lib/events.ts'
 import type { Session } from '../../lib/sessions.ts'
 import { initialState, leaderOf, type State } from '../../lib/state.ts'
 import type { Answer, Step } from '../../lib/turn.ts'
@@ -17,7 +17,7 @@ import { AdminCalls } from './adminCalls.ts'
 import { Deadlines } from './deadlines.ts'
 import { NodeSubscription } from './nodeSubscription.ts'
 import type { NodeLog } from './notices/nodeLog.ts'
-import { Pipeline } from './proposals/pipeline.ts'
+import { Ordering } from './proposals/ordering.ts'
 import { Proposals } from './proposals/proposals.ts'
 import { IndexReads } from './reads/indexReads.ts'
 import { QuorumReads } from './reads/quorumReads.ts'
@@ -41,12 +41,11 @@ export class Core<C, R> {
   readonly #state$: BehaviorSubject<State>
   readonly #drain$ = new Subject<void>()
   readonly deadlines: Deadlines
-  /** Commands of `propose`, and of `submit` without `ordered`. */
   readonly proposals: Proposals<C, R>
-  /** Commands of `submit` with `ordered`. */
-  readonly submitPipeline: Pipeline<C, R>
-  #applyPipeline: Pipeline<C, R> | undefined
-  readonly #applyTicket: number
+  /** Keeps the order of `submit` with `ordered`. */
+  readonly ordered: Ordering<C, R>
+  /** Keeps the order of `apply`, whose commands a follower always forwards. */
+  readonly forwarded: Ordering<C, R>
   readonly quorumReads: QuorumReads
   readonly indexReads: IndexReads
   readonly #querySemaphore: Semaphore
@@ -54,15 +53,13 @@ export class Core<C, R> {
   readonly changes: AdminCalls<MembershipChange, Index>
   readonly transfers: AdminCalls<NodeId | undefined, NodeId>
   #subscription: NodeSubscription | undefined
-  /** Set when the node has stopped, with the error if it failed. */
-  #ended: { readonly cause: unknown } | undefined
   #isDelivering = false
   #afterDelivery: (() => void) | undefined
 
   constructor(
     private readonly settings: EngineSettings & { readonly codec: Codec<C> },
     private readonly engine: OperatorFunction<Event, Step>,
-    private readonly mayBeOpen: (session: Session) => boolean,
+    mayBeOpen: (session: Session) => boolean,
     private readonly log?: NodeLog,
   ) {
     const { protocol, scheduler, turnScheduler, random, codec } = settings
@@ -75,14 +72,16 @@ export class Core<C, R> {
       codec,
       settings,
       (event) => {
-        if (!this.#emitProposal(event)) this.#onNotStarted(event.ticket)
+        if (this.#emit(Object.assign(event, { at: scheduler.now() }))) return
+        const { message } = new NotConnected(protocol.id)
+        this.proposals.onNotStarted(event.ticket, new NotLeader(undefined, message))
       },
       turnScheduler,
       ticket,
     )
-    // These tickets are above all others: proposals and the two pipelines find their answers by ticket alone.
-    this.submitPipeline = this.#createPipeline(ticket + 2 ** 49, false)
-    this.#applyTicket = ticket + 2 ** 50
+    const ordering = { sessionLimits: sessionLimits(settings), mayBeOpen, turnScheduler }
+    this.ordered = new Ordering(this.proposals, { ...ordering, isForwarded: false })
+    this.forwarded = new Ordering(this.proposals, { ...ordering, isForwarded: true })
     this.#querySemaphore = new Semaphore(settings.maxOpenQueries)
     this.indexReads = new IndexReads(this.#querySemaphore)
     this.quorumReads = new QuorumReads(
@@ -104,30 +103,6 @@ export class Core<C, R> {
     this.transfers = new AdminCalls((ticket, to) =>
       this.#emitAdminEvent({ type: 'transferWanted', ticket, to }),
     )
-  }
-
-  #createPipeline(firstTicket: number, isForwarded: boolean): Pipeline<C, R> {
-    const { settings, mayBeOpen } = this
-    const { codec, turnScheduler } = settings
-    return new Pipeline({
-      codec,
-      limits: settings,
-      sessionLimits: sessionLimits(settings),
-      turnScheduler,
-      mayBeOpen,
-      firstTicket,
-      isForwarded,
-      emit: (event) => this.#emitProposal(event),
-    })
-  }
-
-  #emitProposal(event: Omit<ProposeEvent, 'at'>): boolean {
-    return this.#emit(Object.assign(event, { at: this.settings.scheduler.now() }))
-  }
-
-  #onNotStarted(ticket: number): void {
-    const { message } = new NotConnected(this.state.config.id)
-    this.proposals.onNotStarted(ticket, new NotLeader(undefined, message))
   }
 
   /** Returns an error if the node is not started. */
@@ -167,20 +142,11 @@ export class Core<C, R> {
 
   /** Commands that failed with `Overloaded` before the reducer saw them. */
   get overloaded(): number {
-    const { proposals, submitPipeline } = this
-    return proposals.overloaded + submitPipeline.overloaded + (this.#applyPipeline?.overloaded ?? 0)
+    return this.proposals.overloaded + this.ordered.overloaded + this.forwarded.overloaded
   }
 
   get isStarted(): boolean {
     return this.#subscription !== undefined
-  }
-
-  /** Commands of `apply`. The first call creates the pipeline, because each pipeline opens a session. */
-  get applyPipeline(): Pipeline<C, R> {
-    if (this.#applyPipeline !== undefined) return this.#applyPipeline
-    this.#applyPipeline = this.#createPipeline(this.#applyTicket, true)
-    if (this.#ended !== undefined) this.#applyPipeline.stop(this.#ended.cause)
-    return this.#applyPipeline
   }
 
   connect(released?: Promise<void>): NodeSubscription {
@@ -217,18 +183,15 @@ export class Core<C, R> {
     this.#steps$.next(step)
     this.proposals.logged.notifyCommitted(step.state)
     for (const batch of step.applied) this.proposals.logged.onApplied(batch)
-    this.submitPipeline.onStep(step)
-    this.#applyPipeline?.onStep(step)
+    this.ordered.onStep(step)
+    this.forwarded.onStep(step)
     if (leaderOf(step.state) !== undefined) this.quorumReads.retry()
     this.#notifyDrain(step)
     this.#isDelivering = false
     this.#afterDelivery?.()
   }
 
-  /**
-   * Gives each answer to the calls that wait for it. The pipelines find theirs in `Pipeline.onStep`, after the streams
-   * have the new state.
-   */
+  /** Gives each answer to the calls that wait for it. */
   #onAnswer(answer: Answer): void {
     switch (answer.type) {
       case 'readable':
@@ -264,9 +227,8 @@ export class Core<C, R> {
   #notifyDrain(step: Step): void {
     // Call `tryDrain` in every step: it also updates the congestion window.
     const haveProposalsDrained = this.proposals.tryDrain(step)
-    const havePipelinesDrained =
-      this.submitPipeline.tryDrain() || this.#applyPipeline?.tryDrain() === true
-    if (this.#querySemaphore.tryDrain() || haveProposalsDrained || havePipelinesDrained) {
+    const haveOrderingsDrained = this.ordered.tryDrain() || this.forwarded.tryDrain()
+    if (this.#querySemaphore.tryDrain() || haveProposalsDrained || haveOrderingsDrained) {
       this.#drain$.next()
     }
   }
@@ -284,8 +246,8 @@ export class Core<C, R> {
   get #calls(): readonly { readonly isAwaited: boolean; stop(cause?: unknown): void }[] {
     return [
       this.proposals,
-      this.submitPipeline,
-      ...(this.#applyPipeline === undefined ? [] : [this.#applyPipeline]),
+      this.ordered,
+      this.forwarded,
       this.quorumReads,
       this.indexReads,
       this.snapshots,
@@ -303,7 +265,6 @@ export class Core<C, R> {
       this.#afterDelivery ??= () => this.#end(endStream, cause)
       return
     }
-    this.#ended ??= { cause }
     for (const calls of this.#calls) calls.stop(cause)
     this.deadlines.stop()
     this.log?.stop()

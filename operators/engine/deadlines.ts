@@ -1,5 +1,6 @@
 import type { SchedulerLike, Subscription, Unsubscribable } from 'rxjs'
 import { ConfigError } from '../../lib/errors.ts'
+import { Fifo } from '../../lib/fifo.ts'
 import type { Millis } from '../../lib/types.ts'
 
 /** The longest delay of `setTimeout`. */
@@ -56,9 +57,7 @@ export class Deadlines {
 
 /** Deadlines of one length, in the order in which they expire. `all` contains the queue while it has open deadlines. */
 class TimeoutQueue {
-  #waiting: Deadline[] = []
-  /** Deadlines before this position are over. */
-  #head = 0
+  #waiting = new Fifo<Deadline>()
   /** Deadlines that are neither expired nor cancelled. */
   #open = 0
   #timer: Subscription | undefined
@@ -70,7 +69,7 @@ class TimeoutQueue {
   ) {}
 
   get size(): number {
-    return this.#waiting.length - this.#head
+    return this.#waiting.length
   }
 
   add(observer: DeadlineObserver): Deadline {
@@ -94,7 +93,7 @@ class TimeoutQueue {
   }
 
   #arm(): void {
-    const { at } = this.#waiting[this.#head]!
+    const { at } = this.#waiting.first!
     const delay = Math.max(0, Math.ceil(at - this.scheduler.now()))
     this.#timer = this.scheduler.schedule(() => this.#ring(), delay)
   }
@@ -102,8 +101,8 @@ class TimeoutQueue {
   #ring(): void {
     const now = this.scheduler.now()
     const past: Deadline[] = []
-    for (; (this.#waiting[this.#head]?.at ?? Infinity) <= now; this.#head++) {
-      const deadline = this.#waiting[this.#head]!
+    while ((this.#waiting.first?.at ?? Infinity) <= now) {
+      const deadline = this.#waiting.shift()!
       if (deadline.dequeue()) past.push(deadline)
     }
     this.#open -= past.length
@@ -113,20 +112,14 @@ class TimeoutQueue {
     for (const deadline of past) deadline.expire()
   }
 
-  /** Removes deadlines that are over from the front. Copies the rest only if that frees half of the array. */
   #dropPast(): void {
-    const waiting = this.#waiting
-    while (this.#head < waiting.length && waiting[this.#head]!.isOver) this.#head++
-    if (this.#head * 2 < waiting.length || this.#head < 64) return
-    this.#waiting = waiting.slice(this.#head)
-    this.#head = 0
+    while (this.#waiting.first?.isOver === true) this.#waiting.shift()
   }
 
   /** Removes cancelled deadlines behind an open one, once most of them are. */
   #dropCancelled(): void {
     if (this.size <= 2 * this.#open + 1024) return
-    this.#waiting = this.#waiting.filter(({ isOver }) => !isOver)
-    this.#head = 0
+    this.#waiting = new Fifo([...this.#waiting].filter(({ isOver }) => !isOver))
   }
 }
 

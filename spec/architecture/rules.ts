@@ -36,14 +36,15 @@ const PUBLIC =
 /** The only values that adapters may import from lib and operators. Types are always allowed. */
 const ADAPTER_VALUES = [
   ...['lib/errors.ts', 'lib/batch.ts', 'lib/arena.ts', 'lib/members.ts', 'lib/integers.ts'],
+  'lib/fifo.ts',
   'operators/crc32.ts',
 ]
 
 /** Values that the client shares with the engine, so that both use the same names, limits and encoding. */
 const CLIENT_VALUES = [
   ...ADAPTER_VALUES,
-  ...['lib/sessions.ts', 'operators/codec.ts', 'lib/fifo.ts'],
-  'lib/sequenceMap.ts',
+  ...['lib/sessions.ts', 'operators/codec.ts'],
+  ...['lib/sequenceMap.ts', 'lib/sessionWindow.ts'],
   ...['operators/engine/deadlines.ts', 'operators/engine/monotonic.ts'],
 ]
 

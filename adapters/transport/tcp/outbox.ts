@@ -1,6 +1,6 @@
 import type { Envelope, Message } from '../../../lib/messages.ts'
 import { bodyLength } from '../codec.ts'
-import { Queue } from './queue.ts'
+import { Fifo } from '../../../lib/fifo.ts'
 
 /** Bytes that a message counts besides its entries: about its head, its envelope and its place here. */
 const MESSAGE_BYTES = 64
@@ -13,8 +13,8 @@ interface Bulk {
 
 /** Messages that wait to be sent, limited in bytes. If there are too many, the oldest are dropped. */
 export class Outbox {
-  readonly #bulk = new Queue<Bulk>()
-  readonly #small = new Queue<Envelope>()
+  #bulk = new Fifo<Bulk>()
+  #small = new Fifo<Envelope>()
   /** Small messages that were ever added and removed. */
   #smallIn = 0
   #smallOut = 0
@@ -55,7 +55,7 @@ export class Outbox {
 
   /** Removes and returns the oldest message. */
   shift(): Envelope | undefined {
-    const { head } = this.#bulk
+    const { first: head } = this.#bulk
     if (head === undefined || head.smallBefore > this.#smallOut) return this.shiftSmall()
     this.#bulk.shift()
     this.#bytes -= sizeOf(head.envelope)
@@ -72,8 +72,8 @@ export class Outbox {
   }
 
   clear(): void {
-    this.#bulk.clear()
-    this.#small.clear()
+    this.#bulk = new Fifo()
+    this.#small = new Fifo()
     this.#smallOut = this.#smallIn
     this.#bytes = 0
   }

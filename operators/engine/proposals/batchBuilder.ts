@@ -1,7 +1,13 @@
 import { Arena } from '../../../lib/arena.ts'
 import { LENGTH_BYTES } from '../../../lib/batch.ts'
 import { writeU32 } from '../../../lib/integers.ts'
-import { SESSION_HEADER_BYTES } from '../../../lib/sessions.ts'
+import {
+  SESSION_HEADER_BYTES,
+  writeRequest,
+  writeSessionLimits,
+  type RequestHeader,
+  type SessionLimits,
+} from '../../../lib/sessions.ts'
 
 /** Packs commands into the bytes of a batch, with one copy of each command. */
 export class BatchBuilder {
@@ -24,13 +30,14 @@ export class BatchBuilder {
     arena.add(payload)
   }
 
-  /** Adds a command behind a session header, which `writeHeader` writes. */
-  addWithHeader(payload: Uint8Array, writeHeader: (bytes: Uint8Array, at: number) => void): void {
+  /** Adds a command behind its request id, or the limits that open a session. */
+  addRequest(header: RequestHeader | SessionLimits, payload: Uint8Array): void {
     const arena = this.#arena
     const length = SESSION_HEADER_BYTES + payload.length
     arena.reserve(LENGTH_BYTES + length)
     writeU32(arena.bytes, arena.end, length)
-    writeHeader(arena.bytes, arena.end + LENGTH_BYTES)
+    if ('session' in header) writeRequest(arena.bytes, arena.end + LENGTH_BYTES, header)
+    else writeSessionLimits(arena.bytes, arena.end + LENGTH_BYTES, header)
     arena.end += LENGTH_BYTES + SESSION_HEADER_BYTES
     arena.add(payload)
   }

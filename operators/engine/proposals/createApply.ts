@@ -7,13 +7,13 @@ import { AbortSignals, checkSignal } from '../abortSignals.ts'
 import type { Deadlines, DeadlineObserver } from '../deadlines.ts'
 import { failUnlessStarted, type StartState } from '../failUnlessStarted.ts'
 import type { RaftNode, SubmitObserver } from '../node.ts'
-import { TurnEnd } from '../turnEnd.ts'
-import type { Pipeline } from './pipeline.ts'
+import type { OrderedCommand } from './orderedCommand.ts'
+import type { Ordering } from './ordering.ts'
 
 /** The parts of a node that `apply` needs. */
 interface ApplyContext<C, R> extends StartState {
   readonly deadlines: Deadlines
-  readonly applyPipeline: Pick<Pipeline<C, R>, 'submit' | 'cancel'>
+  readonly forwarded: Pick<Ordering<C, R>, 'submit'>
 }
 
 /** Creates `node.apply`. */
@@ -22,21 +22,16 @@ export const createApply = <C, R>(
   defaultTimeout: Millis,
   turnScheduler: SchedulerLike,
 ): RaftNode<C, R>['apply'] => {
-  const cancelledCalls = new CancelledCalls(context, turnScheduler)
   const signals = new AbortSignals()
   return (command, { signal, timeout = defaultTimeout } = {}) =>
     new Promise<R>((resolve, reject) => {
       checkSignal(signal)
-      const call = new ApplyCall<R>(
-        resolve,
-        (error) => reject(explainNotLeader(error, context.state)),
-        cancelledCalls,
-      )
+      const call = new ApplyCall<R>(resolve, reject, context)
       call.startTimeout(context.deadlines, timeout)
       if (signal !== undefined) call.cancelOnAbort(signals, signal)
       failUnlessStarted(context, turnScheduler, (error) => call.cancel(error))
       try {
-        context.applyPipeline.submit(command, call)
+        call.command = context.forwarded.submit(command, call)
       } catch (error) {
         call.failed(error as Error)
       }
@@ -50,6 +45,7 @@ const explainNotLeader = (error: Error, state: State): Error =>
 /** A call of `apply`, until its promise is settled. */
 class ApplyCall<R> implements SubmitObserver<R>, DeadlineObserver {
   closed = false
+  command: OrderedCommand<R> | undefined
   #timeout: Millis = Infinity
   #deadline: Unsubscribable | undefined
   #removeAbortListener: (() => void) | undefined
@@ -57,7 +53,7 @@ class ApplyCall<R> implements SubmitObserver<R>, DeadlineObserver {
   constructor(
     private readonly resolve: (result: R) => void,
     private readonly reject: (error: Error) => void,
-    private readonly cancelledCalls: CancelledCalls<R>,
+    private readonly node: StartState,
   ) {}
 
   startTimeout(deadlines: Deadlines, timeout: Millis): void {
@@ -72,7 +68,7 @@ class ApplyCall<R> implements SubmitObserver<R>, DeadlineObserver {
   /** Rejects the promise, and drops the command unless it may be in a log. */
   cancel(error: Error): void {
     this.failed(error)
-    this.cancelledCalls.add(this)
+    this.command?.cancel()
   }
 
   applied(result: R): void {
@@ -82,49 +78,18 @@ class ApplyCall<R> implements SubmitObserver<R>, DeadlineObserver {
 
   failed(error: Error): void {
     this.#end()
-    this.reject(error)
+    this.reject(explainNotLeader(error, this.node.state))
   }
 
-  /** The promise rejects in `onTimeout`, when it is known whether the command was dropped. */
   onDeadline(): void {
-    this.closed = true
-    this.cancelledCalls.add(this)
-  }
-
-  onTimeout(isDropped: boolean, reason: string | undefined): void {
-    this.failed(new Timeout(this.#timeout, isDropped ? 'none' : 'unknown', reason))
+    const outcome = this.command?.cancel() === true ? 'none' : 'unknown'
+    const reason = leaderOf(this.node.state) === undefined ? 'no leader is known' : undefined
+    this.failed(new Timeout(this.#timeout, outcome, reason))
   }
 
   #end(): void {
     this.closed = true
     this.#deadline?.unsubscribe()
     this.#removeAbortListener?.()
-  }
-}
-
-/** Drops the commands of cancelled calls, once a turn: the pipeline looks at all its batches each time. */
-class CancelledCalls<R> {
-  #calls = new Set<ApplyCall<R>>()
-  readonly #turnEnd: TurnEnd
-
-  constructor(
-    private readonly context: ApplyContext<never, R>,
-    turnScheduler: SchedulerLike,
-  ) {
-    this.#turnEnd = new TurnEnd(() => this.#drop(), turnScheduler)
-  }
-
-  add(call: ApplyCall<R>): void {
-    this.#calls.add(call)
-    this.#turnEnd.request()
-  }
-
-  #drop(): void {
-    const calls = this.#calls
-    this.#calls = new Set()
-    const dropped = this.context.applyPipeline.cancel(calls)
-    const hasLeader = leaderOf(this.context.state) !== undefined
-    const reason = hasLeader ? undefined : 'no leader is known'
-    for (const call of calls) call.onTimeout(dropped.has(call), reason)
   }
 }

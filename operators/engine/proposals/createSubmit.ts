@@ -3,14 +3,14 @@ import type { CommandResult } from '../machine/sessions.ts'
 import type { RaftNode } from '../node.ts'
 import { validateRequestId } from './createPropose.ts'
 import { notifyCommit, notifyResult } from './notifyObservers.ts'
-import type { Pipeline } from './pipeline.ts'
+import type { Ordering } from './ordering.ts'
 import type { Proposals } from './proposals.ts'
 
 /** Creates `node.submit`. If this server has applied the request already, the observer gets the result at once. */
 export const createSubmit =
   <C, R>(
     proposals: Pick<Proposals<C, R>, 'submit' | 'request'>,
-    pipelines: Readonly<Record<'submitPipeline' | 'applyPipeline', Pick<Pipeline<C, R>, 'submit'>>>,
+    orderings: Readonly<Record<'ordered' | 'forwarded', Pick<Ordering<C, R>, 'submit'>>>,
     find: (request: RequestHeader) => CommandResult | undefined,
   ): RaftNode<C, R>['submit'] =>
   (command, observer, options) => {
@@ -21,8 +21,8 @@ export const createSubmit =
       notifyCommit(observer, known.index, known.term)
       notifyResult(observer, known, known.index)
     } else if (ordered === true) {
-      const pipeline = forward === true ? pipelines.applyPipeline : pipelines.submitPipeline
-      pipeline.submit(command, observer, encoded, request)
+      const ordering = forward === true ? orderings.forwarded : orderings.ordered
+      ordering.submit(command, observer, encoded, request)
     } else if (request === undefined) proposals.submit(command, observer, encoded)
     else proposals.request(command, request, observer, encoded)
   }

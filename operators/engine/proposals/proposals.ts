@@ -10,13 +10,7 @@ import {
 } from '../../../lib/errors.ts'
 import type { ProposeEvent } from '../../../lib/events.ts'
 import { acceptsProposals } from '../../../lib/leader.ts'
-import {
-  writeRequest,
-  writeSessionLimits,
-  type RequestHeader,
-  type Session,
-  type SessionLimits,
-} from '../../../lib/sessions.ts'
+import type { RequestHeader, Session, SessionLimits } from '../../../lib/sessions.ts'
 import type { Answer, Step } from '../../../lib/turn.ts'
 import { encodeUpgrade } from '../../../lib/upgrades.ts'
 import type { Codec } from '../../codec.ts'
@@ -40,15 +34,25 @@ export type ProposalAnswer = Extract<
   { readonly type: 'accepted' | 'notLeader' | 'unanswered' | 'overloaded' | 'noSpace' }
 >
 
+/** A command with its request id, or the limits of a session to open. It observes its own attempt. */
+export interface EncodedRequest<R> extends SubmitObserver<R> {
+  readonly request: RequestHeader | SessionLimits
+  readonly payload: Uint8Array
+}
+
+/** In which term a batch may enter the log, and whether a follower forwards it. */
+type Conditions = Pick<ProposeEvent, 'within' | 'isForwarded'>
+
 /** A batch that waits for the answer of the reducer. */
 interface SentBatch<R> {
   readonly observers: readonly SubmitObserver<R>[]
+  /** Its share of the congestion window. */
   readonly bytes: number
 }
 
 /**
- * Packs the commands of one turn into a batch, proposes it with one event, and passes it to `logged` once the leader
- * has it in its log. While too much waits, commands fail at once, before they are encoded.
+ * The one route into the log. Packs the commands of one turn into a batch, proposes it with one event, and passes it to
+ * `logged` once the leader has it in its log. While too much waits, commands fail at once, before they are encoded.
  */
 export class Proposals<C, R> {
   readonly logged = new LoggedProposals<R>()
@@ -68,7 +72,7 @@ export class Proposals<C, R> {
 
   constructor(
     private readonly codec: Codec<C>,
-    private readonly limits: ProposalLimits,
+    readonly limits: ProposalLimits,
     private readonly emit: (event: Omit<ProposeEvent, 'at'>) => void,
     turnScheduler: SchedulerLike,
     firstTicket = 0,
@@ -95,8 +99,23 @@ export class Proposals<C, R> {
   ): void {
     const payload = this.#encode(command, observer, encoded)
     if (payload === undefined || !this.#prepareBatch('request', payload.length, observer)) return
-    this.#builder.addWithHeader(payload, (bytes, at) => writeRequest(bytes, at, request))
+    this.#builder.addRequest(request, payload)
     this.#addObserver(observer)
+  }
+
+  /** Proposes requests at once, as one batch. The caller bounds them, so they bypass the congestion window. */
+  requestAll(requests: readonly EncodedRequest<R>[], conditions: Conditions): void {
+    while (this.#observers.length > 0) this.#sendBatch()
+    if (this.#refusal instanceof Stopped) return notifyFailures(requests, this.#refusal)
+    for (const { request, payload } of requests) this.#builder.addRequest(request, payload)
+    this.#send('request', { observers: requests, bytes: 0 }, conditions)
+  }
+
+  /** Throws the error of the codec. */
+  encode(command: C, payload = this.codec.encode(command)): Uint8Array | CommandTooLarge {
+    const { maxCommandBytes } = this.limits
+    if (payload.length <= maxCommandBytes) return payload
+    return new CommandTooLarge(payload.length, maxCommandBytes)
   }
 
   /**
@@ -105,7 +124,7 @@ export class Proposals<C, R> {
   openSession(limits: SessionLimits, observer: SubmitObserver<Session>): void {
     if (this.#refusal !== undefined) return this.#refuse(observer, this.#refusal)
     if (!this.#prepareBatch('request', 0, observer)) return
-    this.#builder.addWithHeader(NO_COMMAND, (bytes, at) => writeSessionLimits(bytes, at, limits))
+    this.#builder.addRequest(limits, NO_COMMAND)
     this.#addObserver(observer as SubmitObserver<unknown>)
   }
 
@@ -124,8 +143,7 @@ export class Proposals<C, R> {
   }
 
   onAnswer(answer: ProposalAnswer): void {
-    const batch = this.#removeSent(answer.ticket)
-    const { observers, bytes } = batch
+    const { observers, bytes } = this.#removeSent(answer.ticket)
     switch (answer.type) {
       case 'accepted':
         this.#window.onAccepted(bytes)
@@ -135,7 +153,9 @@ export class Proposals<C, R> {
       case 'notLeader':
         return notifyFailures(observers, new NotLeader(answer.leader))
       case 'overloaded':
-        return this.#onOverloaded(observers)
+        if (bytes === 0) return notifyFailures(observers, new Overloaded('the leader is busy'))
+        this.#window.onOverloaded()
+        return notifyFailures(observers, this.#refuseNewCommands())
       case 'noSpace':
         return notifyFailures(observers, new NoSpace())
     }
@@ -180,12 +200,6 @@ export class Proposals<C, R> {
     return batch
   }
 
-  #onOverloaded(observers: readonly SubmitObserver<R>[]): void {
-    if (observers.length === 0) return
-    this.#window.onOverloaded()
-    notifyFailures(observers, this.#refuseNewCommands())
-  }
-
   /** Makes new commands fail at once, until `tryDrain` returns true. */
   #refuseNewCommands(): Stopped | Overloaded {
     const { maxUncommittedBytes } = this.limits
@@ -201,11 +215,10 @@ export class Proposals<C, R> {
       this.#refuse(observer, this.#refusal)
       return undefined
     }
-    const { maxCommandBytes } = this.limits
     try {
-      const payload = encoded ?? this.codec.encode(command)
-      if (payload.length <= maxCommandBytes) return payload
-      observer.failed(new CommandTooLarge(payload.length, maxCommandBytes))
+      const payload = this.encode(command, encoded)
+      if (!(payload instanceof CommandTooLarge)) return payload
+      observer.failed(payload)
     } catch (error) {
       observer.failed(error as Error)
     }
@@ -243,16 +256,21 @@ export class Proposals<C, R> {
 
   #sendBatch(): void {
     if (this.#observers.length === 0) return
-    const ticket = this.#ticket++
-    const observers = this.#observers
+    const batch = { observers: this.#observers, bytes: this.#builder.size }
     this.#observers = []
-    const bytes = this.#builder.finish()
-    this.#sent.set(ticket, { observers, bytes: bytes.length })
-    this.#window.onSent(bytes.length)
+    this.#window.onSent(batch.bytes)
     if (this.#window.isFull) this.#refuseNewCommands()
-    this.emit({ type: 'proposed', ticket, kind: this.#kind, count: observers.length, bytes })
+    this.#send(this.#kind, batch)
+  }
+
+  #send(kind: EntryKind, batch: SentBatch<R>, { within, isForwarded }: Conditions = {}): void {
+    const ticket = this.#ticket++
+    const count = batch.observers.length
+    const bytes = this.#builder.finish()
+    this.#sent.set(ticket, batch)
+    this.emit({ type: 'proposed', ticket, kind, count, bytes, within, isForwarded })
   }
 }
 
-const NO_COMMAND = new Uint8Array(0)
+export const NO_COMMAND = new Uint8Array(0)
 const NO_BATCH: SentBatch<never> = { observers: [], bytes: 0 }

@@ -1,13 +1,7 @@
 import { NotLeader, Overloaded, RaftError, Stopped } from '../../../lib/errors.ts'
 import type { RequestHeader, Session, SessionLimits } from '../../../lib/sessions.ts'
-import { SequenceMap } from '../../../lib/sequenceMap.ts'
+import { SessionWindow, type SequenceOwner } from '../../../lib/sessionWindow.ts'
 import type { SubmitObserver } from '../node.ts'
-
-/** A proposal that uses a request id. */
-export interface SequenceOwner {
-  /** Asks the proposal to do without its request id from now on. Returns false if an attempt is under way. */
-  readonly abandon: () => boolean
-}
 
 /** A request id in use. */
 export interface RequestIdLease {
@@ -43,26 +37,25 @@ export class RequestIds {
 
   allocate(owner: SequenceOwner): RequestIdLease | Overloaded {
     const session = this.#currentSession()
-    if (!session.tryReserve(this.limits.results)) {
+    const sequence = session.allocate(owner)
+    if (sequence < 0) {
       this.overloaded++
       return new Overloaded(`${this.limits.results} proposals wait already: try again later`)
     }
-    const sequence = session.next++
-    session.owners.set(sequence, owner)
     return {
       use: (propose, fail) =>
         session.whenOpened(
-          (id) => propose({ session: id, sequence, lowest: session.firstOutstanding }),
+          (id) => propose({ session: id, sequence, lowest: session.lowest }),
           fail,
         ),
-      release: () => session.owners.remove(sequence),
+      release: () => session.release(sequence),
       onSessionExpired: () => this.#forgetSession(session),
     }
   }
 
   #currentSession(): NodeSession {
     if (this.#session !== undefined) return this.#session
-    const session = new NodeSession()
+    const session = new NodeSession(this.limits.results)
     this.#session = session
     this.openSession(this.limits, {
       queued: (index, term) => session.onOpened({ index, term }),
@@ -90,31 +83,10 @@ function asWithoutEffect(error: Error): Error {
 
 type OpeningObserver = readonly [opened: (session: Session) => void, fail: (error: Error) => void]
 
-class NodeSession {
-  /** The number of the next command. */
-  next = 0
-  /** The proposals that use a number of this session. */
-  readonly owners = new SequenceMap<SequenceOwner>()
+class NodeSession extends SessionWindow {
   #id: Session | undefined
   #error: Error | undefined
   #waiting: OpeningObserver[] = []
-
-  get firstOutstanding(): number {
-    return this.owners.lowest ?? this.next
-  }
-
-  /**
-   * Makes sure that at most `size` numbers are outstanding, because the cluster remembers as many results. Takes
-   * numbers from proposals that are not being attempted; returns false if the oldest is.
-   */
-  tryReserve(size: number): boolean {
-    while (this.next - this.firstOutstanding >= size) {
-      const oldest = this.firstOutstanding
-      if (this.owners.get(oldest)?.abandon() !== true) return false
-      this.owners.remove(oldest)
-    }
-    return true
-  }
 
   whenOpened(...observer: OpeningObserver): void {
     const [opened, fail] = observer

@@ -86,7 +86,7 @@ export class RetryableProposal<C, R> {
   }
 
   /** Implements `SequenceOwner`: later attempts fail, because the cluster forgets the result. */
-  abandon(): boolean {
+  expire(): boolean {
     if (this.#attemptsWithoutSession > 0 || this.#pendingAttempts > 0) return false
     this.#replay = (observer) => observer.failed(new SessionExpired(this.#sessionIndex, 'unknown'))
     return true

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest'
 import { noop, unpack, type Batch } from '../../../../lib/batch.ts'
 import type { ProposeEvent, AppliedBatch } from '../../../../lib/events.ts'
 import { RequestReader } from '../../../../lib/sessions.ts'
-import type { Answer } from '../../../../lib/turn.ts'
+import type { Answer, Step } from '../../../../lib/turn.ts'
 import { msgpack } from '../../../../operators/codec.ts'
-import type { SubmitObserver } from '../../../../operators/engine/node.ts'
-import { Pipeline } from '../../../../operators/engine/proposals/pipeline.ts'
+import { Ordering } from '../../../../operators/engine/proposals/ordering.ts'
+import { Proposals, type ProposalAnswer } from '../../../../operators/engine/proposals/proposals.ts'
 import { leaderRole, stateWith, stepWith } from '../../support.ts'
 
 const codec = msgpack<string>()
@@ -15,24 +15,32 @@ const session = { sessions: 3, results: 100, entries: 1000 }
 
 const leading = (term: number) => stateWith({ role: leaderRole({}), term })
 
-/** A pipeline with the events that it emits, and the notifications of its observers. */
-function createPipeline(results = 100) {
+/** An ordering with the events that it emits, and the notifications of its observers. */
+function createOrdering(results = 100, mayBeOpen = false) {
   const turns = new VirtualTimeScheduler()
   const proposed: Omit<ProposeEvent, 'at'>[] = []
   const notified: string[] = []
   const cancelled = new Set<string>()
-  const pipeline = new Pipeline<string, string>({
+  const proposals = new Proposals<string, string>(
     codec,
     limits,
+    (event) => proposed.push(event),
+    turns,
+  )
+  const ordering = new Ordering(proposals, {
     sessionLimits: { ...session, results },
     turnScheduler: turns,
-    firstTicket: 1,
-    mayBeOpen: () => false,
-    emit: (event) => proposed.push(event) > 0,
+    mayBeOpen: () => mayBeOpen,
+    isForwarded: false,
   })
+  const onStep = (step: Step): void => {
+    for (const item of step.answers) proposals.onAnswer(item as ProposalAnswer)
+    for (const batch of step.applied) proposals.logged.onApplied(batch)
+    ordering.onStep(step)
+  }
   const submit = (...words: string[]): void => {
     for (const word of words) {
-      pipeline.submit(word, {
+      ordering.submit(word, {
         applied: (result, index) => notified.push(`${word} → ${result} ${index}`),
         failed: (error) => notified.push(`${word} ${error.name}`),
         get closed() {
@@ -44,7 +52,7 @@ function createPipeline(results = 100) {
   }
   const answer = (item: Omit<Answer, 'ticket'>, term = 1): void => {
     const answers = [{ ...item, ticket: proposed.at(-1)!.ticket } as Answer]
-    pipeline.onStep(stepWith({ answers, state: leading(term) }))
+    onStep(stepWith({ answers, state: leading(term) }))
   }
   const accept = (index: number, term = 1): void =>
     answer({ type: 'accepted', index, term } as never, term)
@@ -57,7 +65,7 @@ function createPipeline(results = 100) {
       return isOpen ? { index: index + i, term, ok: true, result } : undefined
     })
     const applied = { batch, results: [], entryResults: answers } as AppliedBatch
-    pipeline.onStep(stepWith({ applied: [applied], state: leading(term) }))
+    onStep(stepWith({ applied: [applied], state: leading(term) }))
   }
   /** The latest proposed batch: its words, each with the index of its session. */
   const latest = (): string => {
@@ -79,20 +87,33 @@ function createPipeline(results = 100) {
     apply(2)
     notified.splice(0)
   }
-  return { pipeline, proposed, notified, cancelled, submit, answer, accept, apply, latest, open }
+  return {
+    ordering,
+    proposals,
+    onStep,
+    proposed,
+    notified,
+    cancelled,
+    submit,
+    answer,
+    accept,
+    apply,
+    latest,
+    open,
+  }
 }
 
-describe('a pipeline', () => {
-  it('a pipeline opens a session before its first commands', () => {
-    const { submit, accept, latest } = createPipeline()
+describe('an ordering', () => {
+  it('an ordering opens a session before its first commands', () => {
+    const { submit, accept, latest } = createOrdering()
     submit('x', 'y')
     expect(latest()).toBe('session')
     accept(4)
     expect(latest()).toBe('x@4 y@4 in 1')
   })
 
-  it('a pipeline sends one batch at a time, and packs later commands together', () => {
-    const { proposed, submit, accept, latest, open } = createPipeline()
+  it('an ordering sends one batch at a time, and packs later commands together', () => {
+    const { proposed, submit, accept, latest, open } = createOrdering()
     open()
     const before = proposed.length
     submit('x')
@@ -103,52 +124,54 @@ describe('a pipeline', () => {
     expect(latest()).toBe('y@1 z@1 in 1')
   })
 
-  it('no batch of a pipeline overtakes a refused one [bug 52]', () => {
-    const { submit, answer, accept, latest, open } = createPipeline()
+  it('no batch of an ordering overtakes a refused one [bug 52]', () => {
+    const { submit, answer, accept, latest, open } = createOrdering()
     open()
     submit('x')
     submit('y')
     answer({ type: 'overloaded' })
-    expect(latest()).toBe('x@1')
+    expect(latest()).toBe('x@1 y@1')
+    submit('z')
     accept(3)
-    expect(latest()).toBe('y@1 in 1')
+    expect(latest()).toBe('z@1 in 1')
   })
 
-  it('a pipeline proposes superseded batches again, in their order', () => {
-    const { pipeline, submit, accept, latest, open } = createPipeline()
+  it('an ordering proposes superseded batches again, in their order', () => {
+    const { onStep, submit, accept, latest, open } = createOrdering()
     open()
     submit('x')
     accept(3)
     submit('y')
     accept(4)
     const applied = [{ batch: noop(3, 2), results: [] }]
-    pipeline.onStep(stepWith({ applied, state: leading(2) }))
-    expect(latest()).toBe('x@1')
+    onStep(stepWith({ applied, state: leading(2) }))
+    expect(latest()).toBe('x@1 y@1')
+    submit('z')
     accept(4, 2)
-    expect(latest()).toBe('y@1 in 2')
+    expect(latest()).toBe('z@1 in 2')
   })
 
-  it('a pipeline waits for the results of an earlier term before it proposes to another leader', () => {
-    const { pipeline, submit, answer, accept, apply, latest, proposed, open } = createPipeline()
+  it('an ordering waits for the results of an earlier term before it proposes to another leader', () => {
+    const { onStep, submit, answer, accept, apply, latest, proposed, open } = createOrdering()
     open()
     submit('x')
     accept(3)
     const { count, bytes } = proposed.at(-1)!
     submit('y')
     answer({ type: 'notLeader', leader: undefined } as never, 2)
-    pipeline.onStep(stepWith({ state: leading(2) }))
+    onStep(stepWith({ state: leading(2) }))
     expect(latest()).toBe('y@1 in 1')
     const batch: Batch = { index: 3, term: 1, kind: 'request', count, bytes }
     const answers = [{ index: 3, term: 1, ok: true, result: 'X' }]
     const applied = [{ batch, results: [], entryResults: answers } as AppliedBatch]
-    pipeline.onStep(stepWith({ applied, state: leading(2) }))
+    onStep(stepWith({ applied, state: leading(2) }))
     expect(latest()).toBe('y@1')
     accept(5, 2)
     apply(5, 2)
   })
 
-  it('a pipeline opens another session when its own has expired and no command can have taken effect', () => {
-    const { submit, accept, apply, latest, open } = createPipeline()
+  it('an ordering opens another session when its own has expired and no command can have taken effect', () => {
+    const { submit, accept, apply, latest, open } = createOrdering()
     open()
     submit('x')
     accept(3)
@@ -159,7 +182,7 @@ describe('a pipeline', () => {
   })
 
   it('a command that may have been applied in an expired session fails with SessionExpired', () => {
-    const { notified, submit, answer, accept, apply, open } = createPipeline()
+    const { notified, submit, answer, accept, apply, open } = createOrdering()
     open()
     submit('x')
     answer({ type: 'unanswered' }, 2)
@@ -168,8 +191,42 @@ describe('a pipeline', () => {
     expect(notified).toEqual(['x SessionExpired'])
   })
 
-  it('a pipeline does not propose cancelled commands again', () => {
-    const { cancelled, submit, answer, latest, open } = createPipeline()
+  it('an unanswered command gets a new id if the entry of its session was superseded', () => {
+    const { onStep, notified, submit, answer, accept, latest } = createOrdering()
+    submit('x')
+    accept(1)
+    answer({ type: 'unanswered' }, 2)
+    onStep(stepWith({ applied: [{ batch: noop(1, 2), results: [] }], state: leading(2) }))
+    expect(latest()).toBe('session')
+    accept(2, 2)
+    expect([latest(), notified]).toEqual(['x@2 in 2', []])
+  })
+
+  it.each([
+    [true, 'x@1'],
+    [false, 'session'],
+  ])('after a snapshot that may know the session (%s), the next batch is %s', (isKnown, next) => {
+    const { proposals, onStep, submit, accept, latest } = createOrdering(100, isKnown)
+    submit('x')
+    accept(1)
+    accept(2)
+    proposals.logged.onSnapshotRestored(5)
+    onStep(stepWith({ state: leading(2) }))
+    expect(latest()).toBe(next)
+  })
+
+  it('a command that waits keeps its bytes when the caller reuses them', () => {
+    const { ordering, submit, latest, open } = createOrdering()
+    open()
+    const bytes = codec.encode('x').slice()
+    ordering.submit('x', { applied: () => undefined, failed: () => undefined }, bytes)
+    bytes.set(codec.encode('y'))
+    submit()
+    expect(latest()).toBe('x@1')
+  })
+
+  it('an ordering does not propose cancelled commands again', () => {
+    const { cancelled, submit, answer, latest, open } = createOrdering()
     open()
     submit('x', 'y')
     cancelled.add('x')
@@ -177,46 +234,42 @@ describe('a pipeline', () => {
     expect(latest()).toBe('y@1')
   })
 
-  it('a pipeline refuses commands while too much waits, and reports once when it accepts them again', () => {
-    const { pipeline, notified, submit, accept, apply, open } = createPipeline()
+  it('an ordering refuses commands while too much waits, and reports once when it accepts them again', () => {
+    const { ordering, notified, submit, accept, apply, open } = createOrdering()
     open()
     const long = 'x'.repeat(90)
     submit(...Array.from({ length: 5 }, () => long))
     expect(notified).toEqual([`${long} Overloaded`])
-    expect(pipeline.tryDrain()).toBe(false)
+    expect(ordering.tryDrain()).toBe(false)
     accept(3)
     apply(3)
-    expect([pipeline.tryDrain(), pipeline.tryDrain()]).toEqual([true, false])
+    expect([ordering.tryDrain(), ordering.tryDrain()]).toEqual([true, false])
   })
 
-  it('all commands of a pipeline fail when the node stops', () => {
-    const { pipeline, notified, submit, accept, open } = createPipeline()
+  it('all commands of an ordering fail when the node stops', () => {
+    const { ordering, proposals, notified, submit, accept, open } = createOrdering()
     open()
     submit('x')
     accept(3)
     submit('y')
     submit('z')
-    pipeline.stop()
+    proposals.stop()
+    ordering.stop()
     submit('late')
     expect(notified).toEqual(['x Stopped', 'y Stopped', 'z Stopped', 'late Stopped'])
   })
 
-  it('a pipeline drops cancelled commands that are in no log, and accepts others in their place', () => {
-    const { pipeline, proposed, notified, open, submit } = createPipeline(4)
+  it('an ordering drops cancelled commands that are in no log, and accepts others in their place', () => {
+    const { ordering, onStep, proposed, notified, open, submit } = createOrdering(4)
     open()
-    const closed = new Set<SubmitObserver<string>>()
-    const wait = (): void => {
-      const observer = { closed: true, applied: () => undefined, failed: () => undefined }
-      closed.add(observer)
-      pipeline.submit('x', observer)
-    }
-    for (let i = 0; i < 4; i++) wait()
+    const observer = { applied: () => undefined, failed: () => undefined }
+    const commands = Array.from({ length: 4 }, () => ordering.submit('x', observer)!)
     submit('too many')
     const { ticket } = proposed.at(-1)!
-    pipeline.onStep(stepWith({ answers: [{ type: 'notLeader', ticket, leader: undefined }] }))
+    onStep(stepWith({ answers: [{ type: 'notLeader', ticket, leader: undefined }] }))
     expect(notified).toEqual(['too many Overloaded'])
     const before = proposed.length
-    expect(pipeline.cancel(closed)).toEqual(closed)
+    expect(commands.map((command) => command.cancel())).toEqual([true, true, true, true])
     expect(proposed).toHaveLength(before)
     submit('last')
     expect(notified).toHaveLength(1)
