@@ -1,3 +1,4 @@
+import { isInstance } from '../../lib/values.ts'
 import { ARRAY_BUFFER, BINARY, DATA_VIEW } from './format.ts'
 
 /**
@@ -5,17 +6,16 @@ import { ARRAY_BUFFER, BINARY, DATA_VIEW } from './format.ts'
  * an unknown class.
  */
 export function kindOfBinary(value: ArrayBufferView | ArrayBuffer): number {
-  if (value instanceof ArrayBuffer) return ARRAY_BUFFER
-  if (value instanceof DataView) return DATA_VIEW
-  return BINARY.findIndex((kind) => value instanceof kind)
+  if (!ArrayBuffer.isView(value)) return ARRAY_BUFFER
+  const kind = BINARY.findIndex((type) => isInstance<object>(value, type))
+  return kind < 0 && isInstance(value, DataView) ? DATA_VIEW : kind
 }
 
 /** Returns the bytes of a binary value, with little-endian numbers. */
 export function encodeBinary(value: ArrayBufferView | ArrayBuffer, kind: number): Uint8Array {
-  const bytes =
-    value instanceof ArrayBuffer
-      ? new Uint8Array(value)
-      : new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
+  const bytes = ArrayBuffer.isView(value)
+    ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
+    : new Uint8Array(value, 0, value.byteLength)
   return toLittleEndian(bytes, kind)
 }
 

@@ -1,4 +1,4 @@
-import { readU32, writeU32 } from './numbers.ts'
+import { readUnsigned, u32 } from './heads.ts'
 
 const U32 = 2 ** 32
 
@@ -11,36 +11,26 @@ const U32 = 2 ** 32
  *
  * One byte stands for an invalid date.
  */
-export function encodeDate(date: Date): Uint8Array {
+export function encodeDate(date: Date): number[] {
   const time = date.getTime()
-  if (Number.isNaN(time)) return Uint8Array.of(0xff)
+  if (Number.isNaN(time)) return [0xff]
   const seconds = Math.floor(time / 1000)
   const nanoseconds = (time - 1000 * seconds) * 1_000_000
   const isShort = seconds >= 0 && seconds < U32
-  if (isShort && nanoseconds === 0) return words(seconds)
-  if (isShort) return words(nanoseconds * 4, seconds)
-  return words(nanoseconds, Math.floor(seconds / U32), seconds)
-}
-
-function words(...numbers: readonly number[]): Uint8Array {
-  const bytes = new Uint8Array(4 * numbers.length)
-  numbers.forEach((number, i) => writeU32(bytes, 4 * i, number))
-  return bytes
+  if (isShort && nanoseconds === 0) return u32(seconds)
+  if (isShort) return [...u32(nanoseconds * 4), ...u32(seconds)]
+  return [nanoseconds, Math.floor(seconds / U32), seconds].flatMap(u32)
 }
 
 export function decodeDate(bytes: Uint8Array): Date {
-  const [first, second, third] = [0, 4, 8].map((at) => readU32(bytes, at)) as [
-    number,
-    number,
-    number,
-  ]
+  const word = (i: number): number => readUnsigned(bytes, 4 * i, 4)
   switch (bytes.length) {
     case 4:
-      return new Date(1000 * first)
+      return new Date(1000 * word(0))
     case 8:
-      return new Date(1000 * ((first & 3) * U32 + second) + (first >>> 2) / 1_000_000)
+      return new Date(1000 * ((word(0) & 3) * U32 + word(1)) + (word(0) >>> 2) / 1_000_000)
     case 12:
-      return new Date(1000 * ((second | 0) * U32 + third) + first / 1_000_000)
+      return new Date(1000 * ((word(1) | 0) * U32 + word(2)) + word(0) / 1_000_000)
     default:
       return new Date(NaN)
   }

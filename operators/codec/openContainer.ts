@@ -1,3 +1,4 @@
+import { isInstance } from '../../lib/values.ts'
 import { NotReplicable } from './errors.ts'
 import { MAX_DEPTH } from './format.ts'
 
@@ -52,7 +53,7 @@ function formatStep({ container, keys, parts, nextPart }: OpenContainer): string
   const key = keys?.[nextPart - 1]
   if (key !== undefined)
     return /^[\p{L}_$][\p{L}\d_$]*$/u.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`
-  if (!(container instanceof Map)) return `[${nextPart - 1}]`
+  if (!isInstance(container, Map)) return `[${nextPart - 1}]`
   // `parts` has keys and values in turns.
   const position = Math.ceil(nextPart / 2) - 1
   if (nextPart % 2 === 1) return `.keys[${position}]`

@@ -12,7 +12,8 @@ it.each(['adapters/client/browser.ts', 'kv/connect.ts', 'operators/metrics/index
       format: 'esm',
       platform: 'browser',
       tsconfigRaw: {},
-      external: ['rxjs', 'rxraft/*'],
+      // msgpackr uses `Buffer` only where it exists.
+      external: ['rxjs', 'msgpackr/*', 'rxraft/*'],
     })
     const { text } = outputFiles[0]!
     expect(text).not.toMatch(/\bBuffer\b|\brequire\(|\bprocess\.(?!getBuiltinModule)/)

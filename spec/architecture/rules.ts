@@ -36,8 +36,7 @@ const PUBLIC =
 /** The only values that adapters may import from lib and operators. Types are always allowed. */
 const ADAPTER_VALUES = [
   ...['lib/errors.ts', 'lib/batch.ts', 'lib/arena.ts', 'lib/members.ts', 'lib/integers.ts'],
-  'lib/fifo.ts',
-  'operators/crc32.ts',
+  ...['lib/fifo.ts', 'lib/values.ts', 'operators/crc32.ts'],
 ]
 
 /** Values that the client shares with the engine, so that both use the same names, limits and encoding. */
@@ -82,7 +81,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'operators/engine/machine/copyState.ts': ['Date'],
   'operators/codec/dates.ts': ['Date'],
   'adapters/net/security/renewal.ts': ['Date'],
-  'operators/codec/writer.ts': ['Date'],
+  'operators/codec/leaves.ts': ['Date'],
 }
 
 /** Lists exceptions that no file needs any more. */
@@ -140,6 +139,8 @@ function mayImport(path: string, { from, typeOnly }: Import): boolean {
     case 'lib':
       return folder === 'lib' && from.endsWith('.ts')
     case 'operators':
+      if (path === 'operators/codec/msgpackr.ts' && from.startsWith('msgpackr'))
+        return typeOnly || from === 'msgpackr/index-no-eval'
       if (target === undefined) return isRx(from)
       return folder === 'lib' || folder === 'operators'
     case 'adapters':

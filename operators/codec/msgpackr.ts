@@ -1,0 +1,61 @@
+// The only import of msgpackr. Its table of extensions is global, and the application may change it. So no value that
+// goes through this file depends on that table, except for `Raw`, which the application cannot reach.
+import type * as Msgpackr from 'msgpackr'
+// @ts-expect-error This entry has no types. It never loads the addon, which reads some texts differently.
+import library from 'msgpackr/index-no-eval'
+import type { Purpose } from './format.ts'
+
+const { addExtension, Packr, Unpackr, RESET_BUFFER_MODE } = library as typeof Msgpackr
+
+/** Appends a value to the bytes that msgpackr is writing. */
+export type Append = (value: unknown) => void
+
+/** A form that msgpackr lacks. It copies `head` and `data` as they are, then packs what `rest` appends. */
+export class Raw {
+  constructor(
+    readonly head: readonly number[],
+    readonly data?: Uint8Array,
+    readonly rest?: (append: Append) => void,
+  ) {}
+}
+// An extension of the application for `Object` must not match.
+Object.setPrototypeOf(Raw.prototype, null)
+
+type Allocate = (size: number) => { readonly target: Uint8Array; readonly position: number }
+
+/** msgpackr does not document the last two arguments, so its version is pinned. */
+function packRaw({ head, data, rest }: Raw, allocate: Allocate, append: Append): void {
+  const { target, position } = allocate(head.length + (data?.length ?? 0))
+  for (let i = 0; i < head.length; i++) target[position + i] = head[i]!
+  if (data !== undefined) target.set(data, position + head.length)
+  rest?.(append)
+}
+
+// No byte names this type, so it takes none away from the application.
+addExtension({ Class: Raw, type: 0x100, pack: packRaw as never })
+
+const commands = new Packr({ useRecords: false, variableMapSize: true })
+const trees = new Packr()
+const graphs = new Packr({ structuredClone: true })
+
+/** msgpackr never shrinks its memory, so it gets new memory after a larger value. */
+const LARGE_BYTES = 2 * 1024 * 1024
+
+/**
+ * Returns a view that is valid until the next call. The memory around it is not zeroed. With `hasRepeats`, an object
+ * that occurs again becomes a pointer.
+ */
+export function pack(value: unknown, purpose: Purpose, hasRepeats: boolean): Uint8Array {
+  const packr = purpose !== 'state' ? commands : hasRepeats ? graphs : trees
+  const bytes = packr.pack(value, RESET_BUFFER_MODE)
+  if (bytes.length > LARGE_BYTES) packr.useBuffer(Uint8Array.prototype.slice.call(bytes, 0, 8192))
+  return bytes
+}
+
+// Version 0.1.0 read 64 bits in a command as a number, so its logs must replay that way.
+const ofCommands = new Unpackr({ useRecords: false, int64AsType: 'number' })
+const ofStates = new Unpackr({ mapsAsObjects: false, copyBuffers: true })
+
+/** msgpackr adds a field to `bytes`, and returns binary values of the same class: pass a plain view of your own. */
+export const unpack = (bytes: Uint8Array, start: number, end: number, purpose: Purpose): unknown =>
+  (purpose === 'state' ? ofStates : ofCommands).unpack(bytes, { start, end })
