@@ -14,24 +14,29 @@ type Tuning<S, R> = Partial<
 >
 
 /** Options as a user would choose them: files with fsync, and TCP on loopback. */
-export function optionsOf<S, R>(
-  { id, members, joins, directory }: WorkerConfig,
-  machine: Machine<S, Uint8Array, R>,
-  tuning: Tuning<S, R> = {},
-): RaftOptions<S, Uint8Array, R> {
+export function serverOptionsOf({ id, members, joins, directory }: WorkerConfig) {
   const peers = Object.fromEntries(members.map((member) => [member.id, `127.0.0.1:${member.port}`]))
   return {
     id,
     members: joins ? [] : members.map((member) => member.id),
-    machine,
-    codec: bytes,
     // A short stall of this machine must not cause an election.
-    electionTimeout: [1_000, 2_000],
+    electionTimeout: [1_000, 2_000] as const,
     storage: file(join(directory, id)),
     transport: tcp({ id, cluster: 'bench', listen: peers[id]!, peers }),
-    ...tuning,
   }
 }
+
+/** These options, for a machine whose commands are bytes. */
+export const optionsOf = <S, R>(
+  config: WorkerConfig,
+  machine: Machine<S, Uint8Array, R>,
+  tuning: Tuning<S, R> = {},
+): RaftOptions<S, Uint8Array, R> => ({
+  ...serverOptionsOf(config),
+  machine,
+  codec: bytes,
+  ...tuning,
+})
 
 /** Starts a server with these options. */
 export function run<S, R>(
@@ -46,7 +51,10 @@ export function run<S, R>(
 }
 
 /** Waits for a leader, and says whether it is this node. */
-export async function leads({ id, leader$ }: RaftNode<Uint8Array, unknown>): Promise<boolean> {
+export async function leads({
+  id,
+  leader$,
+}: Pick<RaftNode<unknown, unknown>, 'id' | 'leader$'>): Promise<boolean> {
   const leader = await firstValueFrom(leader$.pipe(filter((it) => it !== undefined)))
   return leader.id === id
 }

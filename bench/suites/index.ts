@@ -51,6 +51,13 @@ export const suites: readonly Suite[] = [
     subject: { name: 'engine', script: 'engine.ts', mode: 'propose' },
   }),
   engineSuite({
+    name: 'objects',
+    about: 'objects as commands, with the default codec, compared with commands that are bytes',
+    notQuick: true,
+    subject: { name: 'objects', script: 'objects.ts', mode: '' },
+    baseline: { name: 'bytes', script: 'engine.ts', mode: 'submit' },
+  }),
+  engineSuite({
     name: 'ceiling',
     about:
       'replication without a protocol, compared with one disk and wire, and with writes that block the process',
