@@ -76,7 +76,10 @@ export const name = text(1, 1024)
 export const count = whole(0, Number.MAX_SAFE_INTEGER)
 export const sessionTimeout = whole(10, 3_600_000)
 const positive = whole(1, Number.MAX_SAFE_INTEGER)
-const bytes = expecting('bytes', (value) => value instanceof Uint8Array)
+const bytes = expecting(
+  'bytes',
+  (value) => Object.prototype.toString.call(value) === '[object Uint8Array]',
+)
 const flag = oneOf(true, false)
 const kind = oneOf('lock', 'leader')
 const session = fields({ id: name, label: name, timeout: sessionTimeout })

@@ -1,3 +1,5 @@
+import { isInstance } from './values.ts'
+
 /** Did a command that failed take effect? */
 export type Outcome =
   /** No, and it never will. */
@@ -23,7 +25,7 @@ export abstract class RaftError extends Error {
  */
 export function isRaftError(error: unknown): error is RaftError {
   if (error instanceof RaftError) return true
-  return error instanceof Error && 'code' in error && 'outcome' in error && 'retryable' in error
+  return isInstance(error, Error) && 'code' in error && 'outcome' in error && 'retryable' in error
 }
 
 /** The code of an error, if it is one of rxraft. */

@@ -32,15 +32,17 @@ export function sqlite<C, R, Q, A>(
   path: string | URL,
   options?: SqliteOptions<C, R, Q, A> | URL,
 ): DurableMachine<C, R, Q, A> {
-  if (path instanceof URL && options === undefined) return inThread(path, undefined)
+  if (isUrl(path) && options === undefined) return inThread(path, undefined)
   if (typeof path !== 'string' || path === '' || path === ':memory:') {
     throw new ConfigError('path', path, "the path of a file, such as './data/a/bank.db'")
   }
   const file = resolve(path)
-  return options instanceof URL
-    ? inThread(options, file)
-    : inTurn(file, localMachine(file, options!))
+  return isUrl(options) ? inThread(options, file) : inTurn(file, localMachine(file, options!))
 }
+
+/** With jsdom, the global `URL` is not that of Node.js. */
+const isUrl = (value: unknown): value is URL =>
+  Object.prototype.toString.call(value) === '[object URL]'
 
 function inThread<C, R, Q, A>({ href }: URL, path: string | undefined): DurableMachine<C, R, Q, A> {
   const program = new URL(`./sqlite/worker${extname(import.meta.url)}`, import.meta.url)

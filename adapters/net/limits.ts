@@ -1,5 +1,6 @@
 import { asyncScheduler, type SchedulerLike } from 'rxjs'
 import { ConfigError } from '../../lib/errors.ts'
+import { isInstance } from '../../lib/values.ts'
 
 /** Sizes and timeouts of connections. `TcpOptions` explains them. */
 export interface ConnectionLimits {
@@ -57,8 +58,8 @@ const SECRET_BYTES = 16
 /** Copies the secret, so that nobody can change it later. Throws `ConfigError`. */
 export function checkSecret(secret: string | Uint8Array): Uint8Array<ArrayBuffer> {
   const bytes = typeof secret === 'string' ? new TextEncoder().encode(secret) : secret
-  if (bytes instanceof Uint8Array && bytes.length >= SECRET_BYTES) return Uint8Array.from(bytes)
+  if (isInstance(bytes, Uint8Array) && bytes.length >= SECRET_BYTES) return Uint8Array.from(bytes)
   // Do not show the value: errors end in logs.
-  const shown = bytes instanceof Uint8Array ? `${bytes.length} bytes long` : typeof secret
+  const shown = isInstance(bytes, Uint8Array) ? `${bytes.length} bytes long` : typeof secret
   throw new ConfigError('secret', shown, `at least ${SECRET_BYTES} random bytes, better 32`)
 }

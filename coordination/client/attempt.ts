@@ -159,7 +159,11 @@ function reportResult({ id, fence }: Pick<Report, 'id' | 'fence'>, result: unkno
   }
 }
 
-const isData = (error: unknown): boolean => typeof error === 'object' && !(error instanceof Error)
+/** Under jest, the errors of Node.js come from another realm, where `instanceof` fails. */
+const isData = (error: unknown): boolean =>
+  typeof error === 'object' &&
+  !(error instanceof Error) &&
+  !/ (Error|DOMException)]/.test(Object.prototype.toString.call(error))
 
 function describeError(error: unknown): string {
   try {

@@ -2,6 +2,7 @@ import type { Envelope } from '../../lib/messages.ts'
 import type { Step } from '../../lib/turn.ts'
 import type { Millis, NodeId } from '../../lib/types.ts'
 import { MachineFailed, StorageError } from '../../lib/errors.ts'
+import { isInstance } from '../../lib/values.ts'
 import type {
   Checker,
   CheckerFactory,
@@ -222,4 +223,4 @@ function stateDuringRestore(
 }
 
 export const messageOf = (error: unknown): string =>
-  error instanceof Error ? `${error.name}: ${error.message}` : 'a value that is no Error'
+  isInstance(error, Error) ? `${error.name}: ${error.message}` : 'a value that is no Error'

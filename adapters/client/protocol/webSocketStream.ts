@@ -1,5 +1,6 @@
 import { interval, Subscription, timer, type SchedulerLike } from 'rxjs'
 import { messageOf } from '../../../lib/errors.ts'
+import { isInstance } from '../../../lib/values.ts'
 import type { SocketLike } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 
@@ -110,8 +111,8 @@ export class WebSocketStream implements SocketLike {
   }
 
   #onMessage(data: unknown): void {
-    if (data instanceof ArrayBuffer) this.#emit('data', new Uint8Array(data))
-    else if (data instanceof Uint8Array) this.#emit('data', data)
+    if (isInstance(data, ArrayBuffer)) this.#emit('data', new Uint8Array(data))
+    else if (isInstance(data, Uint8Array)) this.#emit('data', data)
     else
       this.#emit(
         'error',

@@ -1,4 +1,5 @@
 import { RaftError, StorageError } from '../../../lib/errors.ts'
+import { isInstance } from '../../../lib/values.ts'
 
 /** SQLite or rxraft refused a statement. Every server refuses it, and the node continues. */
 export class SqlError extends RaftError {
@@ -16,4 +17,4 @@ export class DatabaseInUse extends StorageError {
 }
 
 export const messageOf = (error: unknown): string =>
-  error instanceof Error ? error.message : String(error)
+  isInstance(error, Error) ? error.message : String(error)

@@ -1,3 +1,4 @@
+import { isInstance } from '../../../lib/values.ts'
 import { resultCodeOf, type Connection, type Statement } from './drivers.ts'
 import { ConstraintViolated, messageOf, SqlError } from './errors.ts'
 import { parse, split, type Parsed, type Purpose } from './parse.ts'
@@ -35,7 +36,7 @@ export class Guard {
     this.#isLent = true
     try {
       const result = use(this.#db, x, y)
-      if (!(result instanceof Promise)) return result
+      if (!isInstance(result, Promise)) return result
       // The function fails at its next statement, which must not end the process.
       result.catch(() => {})
       throw new SqlError(`a ${this.purpose} returned a promise: remove "async" from its function`)

@@ -1,5 +1,6 @@
 // Messages between the node's thread and the worker thread.
 import { ConfigError, StorageError } from '../../../lib/errors.ts'
+import { isInstance } from '../../../lib/values.ts'
 import { structuredCodec } from '../../../operators/codec.ts'
 import type { DurableResult } from '../../../operators/durableMachine.ts'
 import { Unsupported } from '../../runtime.ts'
@@ -25,7 +26,7 @@ const ERRORS = [ConfigError, StorageError, Unsupported, ConstraintViolated, Data
 export function pack(result: DurableResult<unknown>): Packed {
   if (result.ok) return [result.result]
   const { error } = result
-  return [error, error instanceof Error ? { ...error, stack: error.stack } : {}]
+  return [error, isInstance(error, Error) ? { ...error, stack: error.stack } : {}]
 }
 
 /** A result without a copy, such as a symbol, becomes `undefined`. Throwing would stop every server at its entry. */
@@ -49,7 +50,7 @@ function tryEncode(value: unknown): Uint8Array | undefined {
 
 export function unpack<R>([value, fields]: Packed): DurableResult<R> {
   if (fields === undefined) return { ok: true, result: value as R }
-  if (value instanceof Error) {
+  if (isInstance(value, Error)) {
     const known = ERRORS.find(({ name }) => name === value.name)
     if (known !== undefined) Object.setPrototypeOf(value, known.prototype)
     Object.assign(value, fields)

@@ -1,3 +1,4 @@
+import { isInstance } from '../../../lib/values.ts'
 import { refuse, wellFormed, type Parsed, type Slot } from './parse.ts'
 import { CLOCK_REMEDY } from './rules.ts'
 import type { SqlRow, SqlValue } from './types.ts'
@@ -39,7 +40,7 @@ function toSql(value: unknown): SqlValue | undefined {
     case 'bigint':
       return BigInt.asIntN(64, value) === value ? value : undefined
     default:
-      if (value instanceof Uint8Array) return value.length === 0 ? EMPTY_BLOB : value
+      if (isInstance(value, Uint8Array)) return value.length === 0 ? EMPTY_BLOB : value
       return value === null ? null : undefined
   }
 }
@@ -64,7 +65,7 @@ const nameOf = ({ key }: Slot): string =>
   `parameter ${typeof key === 'number' ? key + 1 : `"${key}"`}`
 
 const textOf = (value: SqlValue): string =>
-  value instanceof Uint8Array ? new TextDecoder().decode(value) : String(value)
+  isInstance(value, Uint8Array) ? new TextDecoder().decode(value) : String(value)
 
 export function toRow(columns: readonly string[], values: readonly SqlValue[]): SqlRow {
   // Assigning this name would change the prototype.

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { connect, createServer } from 'node:net'
 import { createSecureContext } from 'node:tls'
 import { ConfigError, messageOf } from '../../../lib/errors.ts'
+import { isInstance } from '../../../lib/values.ts'
 import { isLoopback, type Address } from '../address.ts'
 import { checkSecret } from '../limits.ts'
 import { certifiedId } from './certificates.ts'
@@ -77,7 +78,7 @@ export function checkCertificates(tls: Certificates, cluster: string, id: string
 export function certifiedName(tls: Certificates, cluster: string): string | undefined {
   for (const part of ['ca', 'cert', 'key'] as const) {
     const given: unknown = tls?.[part]
-    if (typeof given === 'string' || given instanceof Uint8Array) continue
+    if (typeof given === 'string' || isInstance(given, Uint8Array)) continue
     throw new ConfigError(`tls.${part}`, typeof given, 'PEM text, as a string or bytes')
   }
   try {

@@ -1,6 +1,7 @@
 import { Observable, type Subscriber } from 'rxjs'
 import { DirectoryLocked, RaftError, StorageError } from '../../../lib/errors.ts'
 import type { DiskEvent, DiskRequest, ReadChunk } from '../../../lib/storage.ts'
+import { isInstance } from '../../../lib/values.ts'
 import type { Storage } from '../../../operators/adapterTypes.ts'
 import type { Awaitable } from '../../../operators/durableMachine.ts'
 import type { KeyValueStore } from './keyValueStore.ts'
@@ -42,7 +43,7 @@ export function storageOn(open: () => Awaitable<KeyValueStore>): Storage {
 function asStorageError(cause: unknown): RaftError {
   if (cause instanceof RaftError) return cause
   // abstract-level gives the reason, such as a held lock, only in the cause of its error.
-  const reason = cause instanceof Error && cause.cause instanceof Error ? cause.cause : cause
+  const reason = isInstance(cause, Error) && isInstance(cause.cause, Error) ? cause.cause : cause
   return new StorageError(`the database of the log failed: ${String(reason)}`, { cause })
 }
 

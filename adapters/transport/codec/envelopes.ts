@@ -2,6 +2,7 @@ import { isPacked, pack, unpack } from '../../../lib/batch.ts'
 import { InvariantError } from '../../../lib/errors.ts'
 import { readU32, writeU32 } from '../../../lib/integers.ts'
 import type { Envelope, Message } from '../../../lib/messages.ts'
+import { isInstance } from '../../../lib/values.ts'
 import { crc32 } from '../../../operators/crc32.ts'
 import { malformed, type Malformed } from '../../net/frame.ts'
 import { decodeText } from '../../net/hello.ts'
@@ -61,7 +62,7 @@ export function decodeEnvelope(input: Uint8Array | ArrayBuffer): Envelope | Malf
 }
 
 function viewOf(input: unknown): Uint8Array | undefined {
-  if (input instanceof ArrayBuffer) return new Uint8Array(input)
+  if (isInstance(input, ArrayBuffer)) return new Uint8Array(input)
   if (!ArrayBuffer.isView(input)) return undefined
   return new Uint8Array(input.buffer, input.byteOffset, input.byteLength)
 }

@@ -1,3 +1,5 @@
+import { isExactly, isInstance, isPlainObject, prototypeOf } from '../../../lib/values.ts'
+
 /**
  * Copies the initial state of a machine, because `apply` may change it in place. Copies plain objects, arrays, maps,
  * sets, dates and binary values at any depth. Returns functions, objects of classes, and values that are frozen
@@ -16,36 +18,27 @@ function copy(value: unknown, copies: Copies): unknown {
 }
 
 function copyObject(value: object, copies: Copies): object {
-  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return copyBinary(value)
-  switch (prototypeOf(value)) {
-    case null:
-    case Object.prototype:
-    case Array.prototype:
-      return copyProperties(value, copies)
-    case Date.prototype:
-      return new Date((value as Date).getTime())
-    case Map.prototype: {
-      const map = new Map()
-      copies.set(value, map)
-      for (const [key, item] of value as Map<unknown, unknown>) {
-        map.set(copy(key, copies), copy(item, copies))
-      }
-      return map
+  if (ArrayBuffer.isView(value) || isInstance(value, ArrayBuffer)) return copyBinary(value)
+  if (isPlainObject(value) || isExactly(value, Array)) return copyProperties(value, copies)
+  if (isExactly(value, Date)) return new Date((value as Date).getTime())
+  if (isExactly(value, Map)) {
+    const map = new Map()
+    copies.set(value, map)
+    for (const [key, item] of value as Map<unknown, unknown>) {
+      map.set(copy(key, copies), copy(item, copies))
     }
-    case Set.prototype: {
-      const set = new Set()
-      copies.set(value, set)
-      for (const item of value as Set<unknown>) set.add(copy(item, copies))
-      return set
-    }
-    default:
-      return value
+    return map
   }
+  if (!isExactly(value, Set)) return value
+  const set = new Set()
+  copies.set(value, set)
+  for (const item of value as Set<unknown>) set.add(copy(item, copies))
+  return set
 }
 
 function copyBinary(value: ArrayBufferView | ArrayBuffer): object {
-  if (value instanceof ArrayBuffer) return value.slice(0)
-  if (value instanceof DataView) return structuredClone(value)
+  if (isInstance(value, ArrayBuffer)) return value.slice(0)
+  if (isInstance(value, DataView)) return structuredClone(value)
   // `Buffer` has a `slice` of its own, which shares memory. This one copies, and keeps the class.
   return Uint8Array.prototype.slice.call(value)
 }
@@ -70,5 +63,3 @@ function copyProperties(value: object, copies: Copies): object {
 }
 
 type Property = PropertyDescriptor & { value?: unknown }
-
-const prototypeOf = (value: object) => Object.getPrototypeOf(value) as object | null

@@ -1,3 +1,5 @@
+import { isInstance, isPlainObject } from '../../../lib/values.ts'
+
 /**
  * Freezes plain objects and arrays at any depth, also in maps and sets. Binary values cannot be frozen, and objects of
  * classes could break.
@@ -16,12 +18,11 @@ export function freeze(value: unknown): void {
 
 /** Returns `undefined` for a value that must not be frozen. Ignores keys of maps, which are hardly ever objects. */
 function partsOf(value: object): Iterable<unknown> | undefined {
-  if (value instanceof Map || value instanceof Set) return (value as Set<unknown>).values()
-  const prototype: unknown = Object.getPrototypeOf(value)
-  const isPlain = prototype === Object.prototype || prototype === null || Array.isArray(value)
-  return isPlain ? Object.values<unknown>(value as Record<string, unknown>) : undefined
+  if (Array.isArray(value) || isPlainObject(value))
+    return Object.values<unknown>(value as Record<string, unknown>)
+  return isInstance(value, Map) || isInstance(value, Set) ? value.values() : undefined
 }
 
 /** Whether the error comes from changing a frozen object. The text depends on the JavaScript engine. */
 export const isFrozenError = (error: unknown): boolean =>
-  error instanceof TypeError && /read.?only|not extensible|delete property/i.test(error.message)
+  isInstance(error, TypeError) && /read.?only|not extensible|delete property/i.test(error.message)

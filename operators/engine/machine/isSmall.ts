@@ -1,3 +1,5 @@
+import { isInstance } from '../../../lib/values.ts'
+
 /** Encoding a value of about this many bytes takes no noticeable time. */
 const LARGEST = 64 * 1024
 
@@ -9,7 +11,7 @@ export function isSmall(value: unknown): boolean {
     size += sizeOf(part)
     if (size > LARGEST) return false
     if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part)) continue
-    const isCollection = part instanceof Map || part instanceof Set
+    const isCollection = isInstance(part, Map) || isInstance(part, Set)
     for (const inner of isCollection ? part.values() : Object.values(part)) {
       if (parts.push(inner) * 8 > LARGEST) return false
     }

@@ -1,3 +1,4 @@
+import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { ConstraintViolated, SqlError, type Database, type SqlValue } from 'rxraft/machine/sqlite'
 import { describe, expect, it } from 'vitest'
@@ -32,6 +33,12 @@ describe.each(drivers)('a command with %s', (driver) => {
   }
 
   const insert = (id: number) => (db: Database) => db.run('insert into t values (?, 0)', id)
+
+  it('bytes of another realm are a blob, and its promises are refused', () => {
+    const bytes = runInNewContext('Uint8Array.of(1)') as Uint8Array
+    expect(resultOf((db) => db.get('select hex(?) as it', bytes))).toEqual({ it: '01' })
+    expectRefusal(runInNewContext('async () => {}') as Command, 'returned a promise')
+  })
 
   it.each<[SqlValue, string]>([
     [null, 'null'],

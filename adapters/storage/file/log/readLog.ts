@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { lastIndexOf, type Batch } from '../../../../lib/batch.ts'
 import { CorruptLog, InvariantError } from '../../../../lib/errors.ts'
 import type { Index } from '../../../../lib/types.ts'
+import { isInstance } from '../../../../lib/values.ts'
 import { applySave, emptyLogState, truncateAndAppend, type LogState } from '../../log.ts'
 import { classifyTail } from './tornWrites.ts'
 import type { FileSystem } from '../filesystem.ts'
@@ -192,7 +193,7 @@ class LogReader implements LoadedLog {
     try {
       this.#applyContent(decodeBody(record.body))
     } catch (error) {
-      if (error instanceof InvariantError || error instanceof RangeError) {
+      if (error instanceof InvariantError || isInstance(error, RangeError)) {
         throw corrupt(path, offset, error.message)
       }
       throw error
