@@ -61,6 +61,8 @@ export type Event =
       readonly offset: number
       readonly bytes: Uint8Array
       readonly isLast: boolean
+      /** With the last chunk: a consumer still needs the entries after this one. */
+      readonly keepAfter?: Index
     })
   /** The state machine has restored a chunk of the snapshot that ends with the entry at `index`. */
   | {

@@ -1,5 +1,5 @@
 import { RaftError } from './errors.ts'
-import { termAt } from './log.ts'
+import { findConflictByTerm, termAt } from './log.ts'
 import type { ReadIndex, ReadIndexReply } from './messages.ts'
 import { reachedByQuorum } from './quorum.ts'
 import { patchLeader, progressOf, type LeaderRead, type LeaderState, type State } from './state.ts'
@@ -140,7 +140,9 @@ export function noteCaughtUp(turn: Turn): Turn {
   if (goal === 'unheard' || appliedIndex < goal.index) return turn
   // A new leader may name a commit index that is too low. But its first entry comes after all committed ones (§8).
   const isCaughtUp = (termAt(log, appliedIndex) ?? 0) >= goal.term
-  return isCaughtUp ? update(turn, { catchUp: 'done' }) : turn
+  if (!isCaughtUp) return turn
+  const lastReplayed = Math.max(goal.index, findConflictByTerm(log, appliedIndex, goal.term - 1))
+  return update(turn, { catchUp: 'done', lastReplayed })
 }
 
 /** Runs at the end of every turn: answers confirmed reads whose index is applied. */

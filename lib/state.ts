@@ -46,6 +46,8 @@ export interface State extends Ballot {
    * its restart. `unheard` until a leader names its commit index; `done` from then on.
    */
   readonly catchUp: 'unheard' | Position | 'done'
+  /** This server may have applied the entries up to here before its start. `Infinity` until it has caught up. */
+  readonly lastReplayed: Index
   readonly forwarding: Forwarding
   readonly fingerprints: Fingerprints
   /** The application says that this server is short of memory or of disk space. */
@@ -134,6 +136,8 @@ export interface SnapshotWrite {
   readonly end: number
   /** The disk was given all chunks, and may have written them. */
   readonly isWhole: boolean
+  /** The log keeps the entries after this one, however short its tail is. */
+  readonly keepAfter?: Index | undefined
 }
 
 /** A caller who waits for a snapshot that covers `index`. */
@@ -335,6 +339,7 @@ export const initialState = (config: ProtocolConfig): State => ({
   pendingSaves: [],
   confirmedReads: [],
   catchUp: 'unheard',
+  lastReplayed: Infinity,
   forwarding: NO_FORWARDING,
   fingerprints: NO_FINGERPRINTS,
   isFull: false,
@@ -394,6 +399,7 @@ export const patchState = (state: State, change: Change): State => ({
   pendingSaves: change.pendingSaves ?? state.pendingSaves,
   confirmedReads: change.confirmedReads ?? state.confirmedReads,
   catchUp: change.catchUp ?? state.catchUp,
+  lastReplayed: change.lastReplayed ?? state.lastReplayed,
   forwarding: change.forwarding ?? state.forwarding,
   fingerprints: change.fingerprints ?? state.fingerprints,
   isFull: change.isFull ?? state.isFull,

@@ -88,11 +88,12 @@ const isSending = ({ role, config }: State, at: Millis): boolean =>
 export function writeCaptured(turn: Turn, chunk: Extract<Event, { type: 'captured' }>): Turn {
   const { snapshots } = turn.state
   const { writing } = snapshots
-  const { index, term, offset, bytes, isLast } = chunk
+  const { index, term, offset, bytes, isLast, keepAfter } = chunk
   if (writing === undefined || offset !== writing.end) return turn
   const meta = writing.meta ?? { index, term, members: membersAt(turn.state, index) }
   const end = offset + bytes.length
-  return requestDisk(update(turn, { snapshots: { writing: { meta, end, isWhole: isLast } } }), {
+  const continued = { meta, end, isWhole: isLast, keepAfter }
+  return requestDisk(update(turn, { snapshots: { writing: continued } }), {
     type: 'writeChunk',
     mark: meta,
     offset,
@@ -136,7 +137,7 @@ export function postponeSnapshot(turn: Turn, { index }: ChunkRefused): Turn {
 export function completeSnapshot(turn: Turn, meta: SnapshotMeta): Turn {
   const { state } = turn
   const kept = tailStart(state.log, meta.index, state.config.snapshotTailBytes)
-  const log = compact(state.log, kept)
+  const log = compact(state.log, Math.min(kept, state.snapshots.writing?.keepAfter ?? kept))
   const configurations = dropSuperseded(state.configurations, meta.index)
   const compacted = update(setLatestSnapshot(turn, meta), { log, configurations })
   return requestDisk(compacted, { type: 'forget', before: log.base.index + 1 })

@@ -24,7 +24,7 @@ import type { DurableMachine } from '../../durableMachine.ts'
 import { Fifo } from '../../../lib/fifo.ts'
 import { snapshots, type Capture } from '../effects/snapshots.ts'
 import type { RequestDeduplicator } from '../machine/deduplication.ts'
-import type { MachineDriver } from '../machine/driver.ts'
+import type { MachineDriver, View } from '../machine/driver.ts'
 import { MARKER } from '../machine/marker.ts'
 import type { CommandResult } from '../machine/sessions.ts'
 import { callSafely } from '../report.ts'
@@ -83,7 +83,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     this.snapshots = snapshots(
       {
         capture: () => this.#capture(),
-        forget: (before) => this.deduplicator().skipped.compact(before),
+        forget: (before) => this.deduplicator().compact(before),
       },
       settings.scheduler,
     )
@@ -134,6 +134,10 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   query(query: Q, observer: Observer<A>): void {
     this.#queries.submit(query, observer)
     if (this.#database.hasOpenTransaction) this.#runner.wake()
+  }
+
+  view(of: { readonly query?: Q }, observer: Pick<Observer<View>, 'next' | 'error'>): void {
+    this.#enqueue(this.#queries.view(of, this.#database, observer))
   }
 
   rehearse(version: number, done: () => void, fail: (error: unknown) => void): void {

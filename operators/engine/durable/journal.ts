@@ -1,7 +1,9 @@
 import { WrongDatabase } from '../../../lib/errors.ts'
+import type { AppliedBatch } from '../../../lib/events.ts'
 import type { Index, Position, Term } from '../../../lib/types.ts'
 import { structuredCodec } from '../../codec.ts'
 import type { DurableRow, DurableWrite } from '../../durableMachine.ts'
+import { ConsumerPositions, type ConsumerPositionsPiece } from '../machine/consumerPositions.ts'
 import {
   DeduplicatorReader,
   RequestDeduplicator,
@@ -17,8 +19,14 @@ interface Checkpoint extends Position {
   readonly sessions: readonly unknown[]
 }
 
-/** The row of a transaction: its last entry, and its requests. */
-type TransactionRow = readonly [index: Index, term: Term, requests: readonly Requests[]]
+/** The row of a transaction: its last entry, and its requests. Version 0.2 writes and reads no more than these. */
+type TransactionRow = readonly [
+  index: Index,
+  term: Term,
+  requests: readonly Requests[],
+  failed?: readonly Index[],
+  consumers?: ConsumerPositionsPiece | undefined,
+]
 
 /** `values` has the result or error of each request that was applied, and `failed` the indexes of the errors. */
 type Requests = readonly [
@@ -54,6 +62,8 @@ export class Journal {
   #version = 0
   /** The requests of the open transaction. */
   #requests: Requests[] = []
+  /** Its entries that failed, with a request id or without. */
+  #failed: Index[] = []
   /** Rows after the checkpoint, and their size. */
   #rows = 0
   #bytes = 0
@@ -114,13 +124,22 @@ export class Journal {
     this.#bytes += batch.count * REQUEST_BYTES
   }
 
+  /** Call it for each applied batch of any kind, in order. */
+  record(applied: AppliedBatch): void {
+    for (const index of this.deduplicator.record(applied)) this.#failed.push(index)
+  }
+
   /** Returns the rows of the open transaction, which ends with the entry at `position`. */
   finish(position: Position): DurableWrite[] {
     const requests = this.#requests
     this.#requests = []
+    const failed = this.#failed.splice(0)
+    const consumers = this.deduplicator.consumers.piece()
     const isDue =
       this.#needsCheckpoint || this.#bytes > Math.max(this.minBytes, this.#checkpointBytes)
-    const row = isDue ? undefined : tryEncode([position.index, position.term, requests])
+    const row = isDue
+      ? undefined
+      : tryEncode([position.index, position.term, requests, failed, consumers])
     if (row === undefined) return this.#checkpoint(position)
     this.#bytes += ROW_BYTES + row.length
     return [[keyOf(this.#rows++), row]]
@@ -159,8 +178,16 @@ export class Journal {
   }
 
   #replay(row: Uint8Array): void {
-    const [index, term, requests] = codec.decode(row) as TransactionRow
+    const [index, term, requests, failed, consumers] = codec.decode(row) as TransactionRow
     for (const batch of requests) this.#replayRequests(batch)
+    const { deduplicator } = this
+    if (failed === undefined) {
+      deduplicator.failed.compact(index + 1)
+      deduplicator.consumers.addCommands(index)
+    } else {
+      deduplicator.failed.add(this.position.index + 1, failed)
+      deduplicator.consumers = new ConsumerPositions(consumers)
+    }
     this.position = { index, term }
     this.#rows++
     this.#bytes += ROW_BYTES + row.length

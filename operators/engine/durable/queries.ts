@@ -1,6 +1,7 @@
 import type { Observer } from 'rxjs'
-import type { DurableMachine } from '../../durableMachine.ts'
-import { isPromise } from './tasks.ts'
+import type { Awaitable, DurableMachine } from '../../durableMachine.ts'
+import type { View } from '../machine/driver.ts'
+import { isPromise, wait, type Task } from './tasks.ts'
 
 /** Gives queries to a durable machine while its database is open. */
 export class Queries<Q, A> {
@@ -31,15 +32,33 @@ export class Queries<Q, A> {
       observer.error(error)
     }
     try {
-      if (this.machine.query === undefined)
-        throw new TypeError('the state machine has no query function')
-      const result = this.machine.query(query)
+      const result = this.#ask(query)
       if (!isPromise(result)) return emit(result)
       this.#running.add(observer)
       result.then(emit, fail)
     } catch (error) {
       fail(error)
     }
+  }
+
+  /** Runs between two transactions, so that the result belongs to one index. */
+  *view(
+    of: { readonly query?: Q },
+    database: Pick<View, 'index'>,
+    observer: Pick<Observer<View>, 'next' | 'error'>,
+  ): Task {
+    if (this.refusal !== undefined) return observer.error(this.refusal)
+    try {
+      const state = 'query' in of ? yield* wait(this.#ask(of.query)) : undefined
+      observer.next({ index: database.index, state })
+    } catch (error) {
+      observer.error(error)
+    }
+  }
+
+  #ask(query: Q): Awaitable<A> {
+    if (this.machine.query !== undefined) return this.machine.query(query)
+    throw new TypeError('the state machine has no query function')
   }
 
   /** Accepts queries, which wait for `resume`. */

@@ -5,6 +5,7 @@ import type { Index, Millis, Position } from '../../../lib/types.ts'
 import { versionIn } from '../../../lib/upgrades.ts'
 import { rangeDecoder, type Codec } from '../../codec.ts'
 import type { DurableEntry, DurableMachine, DurableResult } from '../../durableMachine.ts'
+import { appliedWithoutCommand } from '../machine/consumerPositions.ts'
 import { fingerprintIndexAfter, toFingerprint } from '../machine/fingerprints.ts'
 import { appliedUpgrade, checkVersion } from '../machine/versions.ts'
 import type { EngineSettings } from '../settings.ts'
@@ -62,6 +63,7 @@ export class Transactions<C> {
     const applied = areCommands
       ? yield* this.#applyCommands(journal, open, fingerprintAt)
       : [yield* this.#applyOther(journal, backlog.shift())]
+    for (const batch of applied) journal.record(batch)
     const last = applied.at(-1)!
     const index = lastIndexOf(last.batch)
     open.last = { index, term: last.batch.term }
@@ -138,7 +140,7 @@ export class Transactions<C> {
   *#applyOther(journal: Journal, batch: Batch): Task<AppliedBatch> {
     if (batch.kind === 'skip') journal.skip(batch.count)
     const version = versionIn(batch)
-    if (version === undefined) return { batch, results: [] }
+    if (version === undefined) return appliedWithoutCommand(batch)
     checkVersion(this.machine, version, batch.index)
     for (let next = journal.version + 1; next <= version; next++) {
       const action = `upgrade to version ${next} at entry ${batch.index}`

@@ -13,6 +13,7 @@ import {
   type Apply,
 } from './deduplication.ts'
 import { undecodable } from '../commandsIn.ts'
+import { appliedWithoutCommand } from './consumerPositions.ts'
 import { copyState } from './copyState.ts'
 import { ChunkEncoder, ChunkDecoder, type SnapshotPieces } from './chunks.ts'
 import { fingerprintIndexAfter, toFingerprint } from './fingerprints.ts'
@@ -25,6 +26,8 @@ import type { Capture, Snapshots } from '../effects/snapshots.ts'
 export interface Application<Q, A> extends Required<Snapshots> {
   /** The version in force. */
   readonly version: number
+  /** The present state, and the last entry in it. */
+  readonly view: { readonly index: Index; readonly state: unknown }
   /**
    * Applies the commands of a committed batch in order. A command that throws changes nothing. Returns no results for a
    * batch that a restored snapshot covers already.
@@ -81,9 +84,19 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     return this.#deduplicator
   }
 
+  get view(): Application<Q, A>['view'] {
+    return { index: this.#position.index, state: this.#state }
+  }
+
   readonly apply = (batch: Batch): AppliedBatch => {
+    if (lastIndexOf(batch) <= this.#position.index) return { batch, results: [] }
+    const applied = this.#applyNew(batch)
+    this.#deduplicator.record(applied)
+    return applied
+  }
+
+  #applyNew(batch: Batch): AppliedBatch {
     const last = lastIndexOf(batch)
-    if (last <= this.#position.index) return { batch, results: [] }
     if (batch.kind === 'skip') return this.#skip(batch)
     return last < this.#nextFingerprintAt ? this.#applyAll(batch) : this.#applyInParts(batch)
   }
@@ -113,7 +126,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     const { machine } = this
     this.#isWitness ||= batch.kind === 'withheld'
     const version = versionIn(batch)
-    if (version === undefined || this.#isWitness) return { batch, results: [] }
+    if (version === undefined || this.#isWitness) return appliedWithoutCommand(batch)
     checkVersion(machine, version, batch.index)
     for (let next = this.version + 1; next <= version; next++) {
       try {
@@ -214,7 +227,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     return this.machine.restore === undefined ? (piece as S) : this.machine.restore(state, piece)
   }
 
-  readonly forget = (before: Index): void => this.#deduplicator.skipped.compact(before)
+  readonly forget = (before: Index): void => this.#deduplicator.compact(before)
 }
 
 /** Joins the results of the parts of a batch. */

@@ -9,6 +9,8 @@ import {
 import type { AppliedBatch } from '../../../lib/events.ts'
 import type { Index, Term } from '../../../lib/types.ts'
 import type { Applied } from '../node.ts'
+import { ConsumerPositions, type ConsumerPositionsPiece } from './consumerPositions.ts'
+import { FailedEntries, UNKNOWN_FAILURES, type FailedEntriesPiece } from './failedEntries.ts'
 import { SkippedEntries, type SkippedEntriesPiece } from './skippedEntries.ts'
 import { SessionReader, Sessions, type CommandResult } from './sessions.ts'
 
@@ -30,7 +32,17 @@ export type Apply<C, R> = (
   term: Term,
 ) => Applied<C, R>
 
-/** The part of the replicated state that applies each request once: sessions with the results of their requests. */
+/** The first piece of a snapshot. Earlier versions ignore the fields that they do not know. */
+interface FirstPiece extends SkippedEntriesPiece {
+  readonly version?: number
+  readonly failed?: FailedEntriesPiece
+  readonly consumers?: ConsumerPositionsPiece
+}
+
+/**
+ * The engine's part of the replicated state: sessions, which apply each request once, and what readers of the log need
+ * to know about its entries.
+ */
 export class RequestDeduplicator {
   readonly #reader = new RequestReader()
 
@@ -38,6 +50,8 @@ export class RequestDeduplicator {
     private readonly sessions = new Sessions(),
     /** Entries without an applied command. */
     readonly skipped = new SkippedEntries(),
+    readonly failed = new FailedEntries(),
+    public consumers = new ConsumerPositions(),
   ) {}
 
   get sessionCount(): number {
@@ -59,6 +73,21 @@ export class RequestDeduplicator {
     return { batch, results, entryResults }
   }
 
+  /** Call it for each applied batch of any kind, in order. Returns the entries that failed. */
+  record({ batch, results }: AppliedBatch): readonly Index[] {
+    const failed: Index[] = []
+    for (const { ok, index } of results as readonly CommandResult[]) if (!ok) failed.push(index)
+    this.failed.add(batch.index, failed)
+    this.consumers.apply(batch)
+    return failed
+  }
+
+  /** Forgets entries before this index, as the log does. */
+  compact(before: Index): void {
+    this.skipped.compact(before)
+    this.failed.compact(before)
+  }
+
   /** Entries that a recovered cluster skips must not age the sessions. */
   skip(count: number): void {
     this.sessions.skip(count)
@@ -75,10 +104,16 @@ export class RequestDeduplicator {
 
   /** Returns the present content, as pieces of a snapshot. The first piece also carries the machine's version. */
   pieces(version = 0): Iterable<unknown> {
-    const repeats = { ...this.skipped.piece(), ...(version > 0 && { version }) }
+    const consumers = this.consumers.piece()
+    const first: FirstPiece = {
+      ...this.skipped.piece(),
+      ...(version > 0 && { version }),
+      failed: this.failed.piece(),
+      ...(consumers && { consumers }),
+    }
     const sessions = this.sessions.pieces()
     return (function* () {
-      yield repeats
+      yield first
       yield* sessions
     })()
   }
@@ -116,7 +151,7 @@ export class DeduplicatorReader {
   /** The version of the machine that took the snapshot. */
   version = 0
   readonly #sessions = new SessionReader()
-  #repeats: SkippedEntries | undefined
+  #first: FirstPiece | undefined
 
   /** Whether all pieces were added. */
   get isDone(): boolean {
@@ -124,13 +159,17 @@ export class DeduplicatorReader {
   }
 
   get deduplicator(): RequestDeduplicator {
-    return new RequestDeduplicator(this.#sessions.sessions, this.#repeats)
+    return new RequestDeduplicator(
+      this.#sessions.sessions,
+      new SkippedEntries(this.#first),
+      new FailedEntries(this.#first?.failed ?? UNKNOWN_FAILURES),
+      new ConsumerPositions(this.#first?.consumers),
+    )
   }
 
   add(piece: unknown): void {
-    if (this.#repeats !== undefined) return this.#sessions.add(piece)
-    const first = piece as SkippedEntriesPiece & { readonly version?: number }
-    this.#repeats = new SkippedEntries(first)
-    this.version = first.version ?? 0
+    if (this.#first !== undefined) return this.#sessions.add(piece)
+    this.#first = piece as FirstPiece
+    this.version = this.#first.version ?? 0
   }
 }

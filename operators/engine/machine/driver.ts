@@ -13,6 +13,12 @@ import type { RequestDeduplicator } from './deduplication.ts'
 import { createPurityCheck } from './purityCheck.ts'
 import type { CommandResult } from './sessions.ts'
 
+/** The state, or the result of a query, after exactly the entry at `index`. */
+export interface View {
+  readonly index: Index
+  readonly state: unknown
+}
+
 /** Connects a node with its state machine, which is a reducer or a durable machine. */
 export interface MachineDriver<Q, A> {
   /** The storage as the engine uses it. */
@@ -32,6 +38,8 @@ export interface MachineDriver<Q, A> {
   find(request: RequestHeader): CommandResult | undefined
   /** Emits the result of a query, at once or later. May also throw its error. */
   query(query: Q, observer: Observer<A>): void
+  /** Like `query`, with its index. Without a query it emits the whole state, which a durable machine lacks. */
+  view(of: { readonly query?: Q }, observer: Pick<Observer<View>, 'next' | 'error'>): void
   /** Tries an upgrade without an effect, if the machine can. */
   rehearse(version: number, done: () => void, fail: (error: unknown) => void): void
 }
@@ -57,6 +65,10 @@ export function reducerDriver<S, C, R, Q, A>(
     query: (query, observer) => {
       observer.next(application.query(query))
       observer.complete()
+    },
+    view: (of, observer) => {
+      const { index, state } = application.view
+      observer.next({ index, state: 'query' in of ? application.query(of.query) : state })
     },
     rehearse: (_version, done) => done(),
   }

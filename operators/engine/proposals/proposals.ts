@@ -130,9 +130,14 @@ export class Proposals<C, R> {
 
   /** Proposes an upgrade of the state machine, in a batch of its own. Its result is the version in force. */
   upgrade(version: number, observer: SubmitObserver<number>): void {
+    this.note(encodeUpgrade(version), observer)
+  }
+
+  /** Proposes an empty entry with a payload for the engine, in a batch of its own. */
+  note<T>(payload: Uint8Array, observer: SubmitObserver<T>): void {
     if (this.#refusal !== undefined) return this.#refuse(observer, this.#refusal)
     if (!this.#prepareBatch('noop', 0, observer)) return
-    this.#builder.add(encodeUpgrade(version))
+    this.#builder.add(payload)
     this.#addObserver(observer as SubmitObserver<unknown>)
     this.#sendBatch()
   }

@@ -6,7 +6,8 @@ export type Renaming = ReadonlyMap<NodeId, NodeId>
 
 /**
  * Encodes a value as text, with the servers renamed. It includes every field, also those that the engine
- * may get later, except `config`, which never changes. Equal texts mean equal behaviour.
+ * may get later, except `config`, which never changes, and `lastReplayed`, which no rule reads.
+ * Equal texts mean equal behaviour.
  */
 export function encode(value: unknown, names: Renaming): string {
   if (typeof value === 'string') return names.get(value) ?? value
@@ -26,7 +27,7 @@ const encodeMap = (map: ReadonlyMap<unknown, unknown>, names: Renaming): string 
 
 const encodeRecord = (record: Readonly<Record<string, unknown>>, names: Renaming): string =>
   `(${Object.keys(record)
-    .filter((key) => key !== 'config')
+    .filter((key) => key !== 'config' && key !== 'lastReplayed')
     .sort()
     .map((key) => `${key}=${encode(record[key], names)}`)
     .join()})`

@@ -12,8 +12,8 @@ export const snapshots: readonly Mutant[] = [
     known: ['bug 27', 'F7'],
     defect: 'The log is shortened once the snapshot is given to the disk, not once it is durable.',
     file: snapshot,
-    find: 'return requestDisk(update(turn, { snapshots: { writing: { meta, end, isWhole: isLast } } }), {',
-    replace: `const given = update(turn, { snapshots: { writing: { meta, end, isWhole: isLast } } })
+    find: 'return requestDisk(update(turn, { snapshots: { writing: continued } }), {',
+    replace: `const given = update(turn, { snapshots: { writing: continued } })
   return requestDisk(isLast ? completeSnapshot(given, meta) : given, {`,
   },
   {
