@@ -9,7 +9,7 @@ const banned = [
 ]
 
 export default tseslint.config(
-  { ignores: ['dist/', 'data/', 'coverage/'] },
+  { ignores: ['dist/', 'data/', 'coverage/', 'docs/api/'] },
   eslint.configs.recommended,
   {
     files: ['**/*.{ts,tsx}'],

@@ -24,7 +24,7 @@ export interface Batch {
   readonly index: Index
   readonly term: Term
   readonly kind: EntryKind
-  /** Number of entries, at least 1. For kind `skip` it can be {@link MAX_COUNT}, so never loop over it. */
+  /** Number of entries, at least 1. For kind `skip` it can be 2³² − 1, so never loop over it. */
   readonly count: number
   readonly bytes: Uint8Array
 }
@@ -35,6 +35,7 @@ export const MAX_COUNT = 2 ** 32 - 1
 /** Bytes of the length before each payload. */
 export const LENGTH_BYTES = 4
 
+/** The index of the last entry of a batch. */
 export const lastIndexOf = (batch: Batch): Index => batch.index + batch.count - 1
 
 /** The empty entry that a new leader commits first (§8). */

@@ -17,6 +17,7 @@ export interface LogState {
   snapshot: Position | undefined
 }
 
+/** The state of a storage that has saved nothing. */
 export const emptyLogState = (): LogState => ({
   term: 0,
   vote: undefined,
