@@ -7,10 +7,12 @@ import { blocksOf } from './blocks.ts'
 import { folderWith, remove, start } from './run.ts'
 
 it(
-  "the README's Express app misses and doubles no firing when the instance that fires is killed",
+  "the guide's Express app misses and doubles no firing when the instance that fires is killed",
   { timeout: 120_000 },
   async () => {
-    const { code } = blocksOf('README.md').find(({ marks }) => marks.includes('app.mjs'))!
+    const { code } = blocksOf('docs/guide/getting-started.md').find(({ marks }) =>
+      marks.includes('app.mjs'),
+    )!
     const ports = (await freePorts(6)).map(String)
     const folder = folderWith(
       code
