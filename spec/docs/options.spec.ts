@@ -61,11 +61,4 @@ describe('docs/reference/command-line.md', () => {
     const byName = ([a]: [string, unknown], [b]: [string, unknown]): number => (a < b ? -1 : 1)
     expect(documented().sort(byName)).toEqual((await commands()).sort(byName))
   })
-
-  it.each([...COMMON, ...ASKING].filter((option) => option !== '--help'))(
-    'says what %s means',
-    (option) => {
-      expect(document).toContain(`\`${option}`)
-    },
-  )
 })

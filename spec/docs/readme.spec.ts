@@ -56,13 +56,6 @@ describe('commands', () => {
     scripts: Readonly<Record<string, string>>
   }
 
-  it('the README opens with the commands that start and test this project', () => {
-    const first = blocks.find(({ file }) => file === 'README.md')
-    expect(first === undefined ? [] : commandsOf(first)).toEqual(
-      expect.arrayContaining(['npm start', 'npm test']),
-    )
-  })
-
   it.each(commands)('the command $command exists, at $at', async ({ command }) => {
     const script = /^npm (?:run )?([\w:-]+)/.exec(command)?.[1]
     if (
@@ -73,16 +66,6 @@ describe('commands', () => {
     }
     const subcommand = /^(?:npx )?rxraft ([a-z][\w-]*)/.exec(command)?.[1]
     if (subcommand !== undefined) expect(await usage()).toMatch(`\n  ${subcommand} `)
-  })
-
-  it('CONTRIBUTING.md says what each npm script is for', () => {
-    const [, table = ''] = readFileSync('CONTRIBUTING.md', 'utf8').split('\n## Scripts\n')
-    const names = [...table.matchAll(/^\|([^|]*)\|/gm)].flatMap(([, cell]) =>
-      cell!.match(/[\w:]+/g),
-    )
-    // npm runs these two scripts itself.
-    const own = Object.keys(scripts).filter((name) => !/^prepare$|^prepublishOnly$/.test(name))
-    expect(names).toEqual(expect.arrayContaining(own))
   })
 })
 

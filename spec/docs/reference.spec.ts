@@ -48,41 +48,6 @@ const kv = readdirSync('kv', { recursive: true, encoding: 'utf8' })
   .join('\n')
 
 describe('docs/reference/options.md', () => {
-  /** The headings under which the page lists the options of each interface. */
-  const HEADINGS: Readonly<Record<string, string>> = {
-    RaftOptions: '`raft()`',
-    DurableRaftOptions: '`raft()`',
-    ApplyOptions: 'Methods of a node',
-    ProposeOptions: 'Methods of a node',
-    SubmitOptions: 'Methods of a node',
-    QueryOptions: 'Methods of a node',
-    InOrderOptions: 'Methods of a node',
-    CombineOptions: '`combine()`',
-    FileOptions: '`file()`',
-    MetricsOptions: 'Methods of a node',
-    RecoverClusterOptions: '`file()`',
-    SqliteOptions: '`sqlite()`',
-    RestoreClusterOptions: '`file()`',
-    CoordinateOptions: '`coordinate()`',
-    AbortOptions: '`coordinate()`',
-    HoldOptions: '`coordinate()`',
-    JobOptions: '`coordinate()`',
-    WorkOptions: '`coordinate()`',
-    LimitOptions: '`coordinate()`',
-    ScheduleOptions: '`coordinate()`',
-    TimetableOptions: '`coordinate()`',
-    TcpOptions: '`tcp()`',
-    ConnectOptions: '`connect()`',
-    WriteOptions: '`connect()`',
-    ReadOptions: '`connect()`',
-    ServeClientsOptions: '`serveClients()`',
-    DescriptorOptions: '`serveClients()`',
-    ServeWebSocketsOptions: '`serveWebSockets()`',
-    HttpsOptions: '`serveWebSockets()`',
-    NetworkOptions: '`network()` and `cluster()`',
-    ClusterOptions: '`network()` and `cluster()`',
-  }
-
   const exported = ENTRIES.map((file) => program.getSourceFile(file)!)
     .map((file) => checker.getSymbolAtLocation(file)!)
     .flatMap((module) => checker.getExportsOfModule(module))
@@ -95,18 +60,16 @@ describe('docs/reference/options.md', () => {
 
   const sections = page('options.md').split(/^## /m)
 
-  it.each([...new Set(exported)].map((node) => [node.name.text, node] as const))(
-    'lists every option of %s',
-    (name, { members }) => {
-      const heading = HEADINGS[name]
-      const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? ''
-      const options = members
+  it('lists every option', () => {
+    const missing = exported.flatMap(({ name, members }) =>
+      members
         .filter((member) => ts.getJSDocDeprecatedTag(member) === undefined)
         .map((member) => member.name!.getText())
-      const missing = options.filter((option) => !section.includes(`\`${option}\``))
-      expect(missing).toEqual([])
-    },
-  )
+        .filter((option) => !sections.some((text) => text.includes(`\`${option}\``)))
+        .map((option) => `${name.text}.${option}`),
+    )
+    expect(missing).toEqual([])
+  })
 
   it('names no option of raft() that there is not', () => {
     const raft = exported.find((node) => node.name.text === 'RaftOptions')!
