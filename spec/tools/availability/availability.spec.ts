@@ -80,25 +80,18 @@ describe('the page on availability', () => {
     expect(ranges.map(cellsOf)).toEqual([
       ['150–155', '287', '1,224', '2,143', '150', '199', '1,200', '20', '20', '20'],
       ['150–300', '287', '1,224', '2,143', '150', '199', '1,200', '20', '20', '20'],
-      ['150–155', '287, 1,224', '150, 199', '40, 40'],
-      ['150–300', '287, 1,224', '150, 199', '40, 40'],
     ])
     expect(lines.join(' ')).toContain('1,000 trials for each')
   })
 
   it('has a title for each column', () => {
-    const [first, second] = lines.filter((line) => line.startsWith('| timeouts'))
+    const [first] = lines.filter((line) => line.startsWith('| timeouts'))
     expect(cellsOf(first!)).toHaveLength(10)
-    expect(cellsOf(second!)).toEqual(['timeouts', 'thesis', fiveWrites.meaning, 'of a test'])
   })
 
   it('opens with the default timeouts', () => {
     expect(lines.join(' ')).toContain('new one within 20 ms (median)')
     expect(lines.join(' ')).toContain('timeouts of 150 to 300 ms')
-  })
-
-  it('says how many elections succeeded with the first vote', () => {
-    expect(lines.join(' ')).toContain('Here it is 93 %')
   })
 })
 

@@ -9,7 +9,7 @@ export interface Interpretation extends Latencies {
 const ethernet = [0.1, 0.3] as const
 
 /**
- * The interpretation that the first table uses: the program of the thesis writes five times before a server
+ * The interpretation that the page uses: the program of the thesis writes five times before a server
  * hears from the new leader.
  */
 export const fiveWrites: Interpretation = {

@@ -1,5 +1,5 @@
 import type { Millis } from '../../../lib/types.ts'
-import { fiveWrites, type Interpretation } from './interpretations.ts'
+import type { Interpretation } from './interpretations.ts'
 import { statisticsOf, type Statistics } from './statistics.ts'
 import type { Range } from './trial.ts'
 
@@ -43,29 +43,8 @@ ${table(
 As in the thesis, the leader crashes at a random moment between two heartbeats. These come at half the shortest timeout. Each server's log is shorter than
 the one before, so two of the four survivors cannot be elected. The clock stops when a server hears the new leader.
 
-The wider ranges take some milliseconds less than in the thesis. This engine saves twice until a new leader is heard, and the program of the thesis five times.
-
-## What the thesis leaves open
-
-Servers split the vote when their timers fire before a vote request arrives. So for a narrow range everything depends on how long a request takes. The
-thesis gives only "a broadcast time (network round trip plus disk write) of roughly 15 ms". Five readings, plain protocol, median and 99th percentile:
-
-${table(
-  ['timeouts', 'thesis', fiveWrites.meaning, ...rows[0]!.others.map(([r]) => r.meaning)],
-  rows.map(({ timeouts, thesis, plain, others }) => [
-    timeouts.join('–'),
-    pair(thesis),
-    ...[plain, ...others.map(([, sorted]) => sorted)].map((sorted) => pair(statisticsOf(sorted))),
-  ]),
-)}
-
-The first table uses the first reading, for three reasons:
-
-- The servers had gigabit Ethernet, whose round trip takes a fraction of a millisecond. Nearly all of the 15 ms must be writes.
-- LogCabin, the program of the thesis, wrote five times from a timeout to the new leader's first heartbeat (source of April 2013).
-- With 150–155 ms, 29 % of the elections in the thesis end with the first vote. Here it is ${share(rows)}.
-
-The thesis does not say how much the writes vary. The first reading takes half as much more or less, because that comes closest to its curves. Only the narrowest range depends on it.
+The network takes 0.1 to 0.3 ms each way, and a write to disk 1.5 to 4.5 ms. The thesis gives only their sum, so these times were chosen to fit its curves.
+Slower disks or networks split more votes, most of all with a narrow range of timeouts. The command above prints such cases too.
 `
 
 /** Says what users can expect with default timeouts. */
@@ -80,15 +59,6 @@ const triple = (who: string): string[] => [`${who} median`, 'p99', 'max']
 const count = (value: number): string => Math.round(value).toLocaleString('en')
 
 const cells = ({ median, p99, max }: Statistics): string[] => [median, p99, max].map(count)
-
-const pair = ({ median, p99 }: Statistics): string => `${count(median)}, ${count(p99)}`
-
-/** Returns the share of trials that needed only one vote: a second timeout comes 150 ms later. */
-function share(rows: readonly Row[]): string {
-  const { plain, timeouts } = rows[0]!
-  const isFirst = (ms: Millis): boolean => ms < 1.25 * timeouts[1]
-  return `${Math.round((100 * plain.filter(isFirst).length) / plain.length)} %`
-}
 
 /** Formats a table as Prettier does. */
 function table(head: readonly string[], body: readonly (readonly string[])[]): string {
