@@ -60,7 +60,8 @@ export function acceptConnections(
       if (socket.destroyed) return
       subscriber.next({ socket, host: hostOf(socket), release: limiter.releaseFor(socket) })
     })
-    server.listen(address)
+    // Workers of a `node:cluster`, as under pm2, must not share the port of one server.
+    server.listen({ ...address, exclusive: who === 'peers' })
     subscriber.add(() => server.close())
     subscriber.add(() => limiter.clear())
   })

@@ -19,6 +19,7 @@ export type {
   Verification,
 } from './file/inspection.ts'
 export { readEntries, type StoredBatch } from './file/readEntries.ts'
+export { waitForDirectory } from './file/waitForDirectory.ts'
 export { recoverCluster, type RecoverClusterOptions, type RecoverClusterResult }
 
 /** Options of {@link file}. */

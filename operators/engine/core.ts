@@ -149,12 +149,27 @@ export class Core<C, R> {
     return this.#subscription !== undefined
   }
 
+  get isStopped(): boolean {
+    return this.#subscription?.closed === true
+  }
+
+  /** Whether a caller waits for a result. */
+  get isAwaited(): boolean {
+    return this.#calls.some((calls) => calls.isAwaited)
+  }
+
+  /** Stops the node for good, even if it was never started. */
+  disconnect(): void {
+    this.#subscription ??= new NodeSubscription(() => this.#end((stream$) => stream$.complete()))
+    this.#subscription.unsubscribe()
+  }
+
   connect(released?: Promise<void>): NodeSubscription {
     if (this.#subscription !== undefined) {
       if (this.#subscription.closed) this.log?.onRestart()
       return this.#subscription
     }
-    this.log?.onStart()
+    this.log?.onStart(this.state)
     const subscription = new NodeSubscription(
       () => this.#end((stream$) => stream$.complete()),
       released,
@@ -236,8 +251,8 @@ export class Core<C, R> {
   /** Errors all streams and calls. If none has an observer, RxJS reports the error as unhandled. */
   #fail(cause: unknown): void {
     const streams = [this.#steps$, this.#state$, this.#drain$]
-    const hasObserver =
-      streams.some((stream$) => stream$.observed) || this.#calls.some((calls) => calls.isAwaited)
+    const hasObserver = streams.some((stream$) => stream$.observed) || this.isAwaited
+    this.log?.onFailed(cause)
     this.#end((stream$) => stream$.error(cause), cause)
     if (!hasObserver) reportUnhandledError(cause)
   }

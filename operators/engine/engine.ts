@@ -9,6 +9,7 @@ import { bufferTurn } from './bufferTurn.ts'
 import { deliver } from './effects/deliver.ts'
 import { electionTimer } from './effects/electionTimer.ts'
 import { heartbeats } from './effects/heartbeats.ts'
+import { noticeEnd } from './notices/adapterEnd.ts'
 import { identityNotices } from './notices/identityNotices.ts'
 import { feedBack } from './loop.ts'
 import type { EngineSettings } from './settings.ts'
@@ -34,8 +35,8 @@ export function engine(
 ): OperatorFunction<Event, Step> {
   const first = finish(startTurn(initialState(protocol)), [])
   return feedBack<Event, Step>((calls$, steps$, latest) => {
-    const disk$ = steps$.pipe(persist(storage, scheduler))
-    const inbound$ = steps$.pipe(deliver(transport, scheduler))
+    const disk$ = steps$.pipe(persist(storage, scheduler), noticeEnd('storage', scheduler))
+    const inbound$ = steps$.pipe(deliver(transport, scheduler), noticeEnd('transport', scheduler))
     const machine$ = merge(steps$.pipe(apply), steps$.pipe(snapshots))
     const timers$ = merge(
       steps$.pipe(electionTimer(electionTimeout, random, heartbeat, scheduler)),

@@ -62,6 +62,7 @@ export type {
   RoleStatus,
   SubmitObserver,
   Status,
+  StopOptions,
   SubmitOptions,
   Trace,
 } from './node.ts'

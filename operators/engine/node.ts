@@ -155,6 +155,14 @@ export interface ApplyOptions {
   readonly timeout?: number
 }
 
+/** Options of `node.stop`. */
+export interface StopOptions {
+  /** Milliseconds for the whole stop. The calls under way get half of them. Default: 5,000. */
+  readonly timeout?: number
+  /** Takes a snapshot, so that the next start replays no log. Default: `false`. */
+  readonly snapshot?: boolean
+}
+
 /** Identifies a command over all attempts to propose it. Plain data: you can store it and send it. */
 export interface RequestId {
   /** From `node.session()`, of any server. */
@@ -355,4 +363,12 @@ export interface RaftNode<C, R, Q = never, A = never> {
    * so at the end of the block. A stopped node cannot start again: create another one with `raft()`.
    */
   connect(): Subscription & AsyncDisposable
+  /**
+   * Stops the node in order: finishes the calls under way, transfers the leadership, and releases port, database and
+   * directory. New commands and queries fail with `Stopped`, without effect.
+   *
+   * Resolves within `timeout`, even without a majority: the notice `stop-cut-short` then says what is left undone.
+   * A second call waits for the first.
+   */
+  stop(options?: StopOptions): Promise<void>
 }

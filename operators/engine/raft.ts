@@ -2,6 +2,7 @@ import { Observable } from 'rxjs'
 import type { RequestHeader } from '../../lib/sessions.ts'
 import type { DurableMachine } from '../durableMachine.ts'
 import { isDurable } from './checks.ts'
+import { closableStorage } from './closableStorage.ts'
 import { Core } from './core.ts'
 import { createReady } from './createReady.ts'
 import { DurableDriver } from './durable/durableDriver.ts'
@@ -21,6 +22,7 @@ import { RequestIds } from './proposals/requestIds.ts'
 import { createQuery } from './reads/createQuery.ts'
 import { resolveSettings, sessionLimits } from './settings.ts'
 import { commits, leader, members, role, status, trace } from './views.ts'
+import { withStop } from './withStop.ts'
 
 /**
  * Creates a server of a cluster. It does nothing until `connect()`.
@@ -48,7 +50,10 @@ export function raft<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C
 type Options<S, C, R, Q, A> = RaftOptions<S, C, R, Q, A> | DurableRaftOptions<C, R, Q, A>
 
 function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A> {
-  const settings = resolveSettings(options as RaftOptions<S, C, R, Q, A>)
+  const given = resolveSettings(options as RaftOptions<S, C, R, Q, A>)
+  const storage = closableStorage(given.storage)
+  const settings = { ...given, storage: storage.storage }
+  const log = nodeLog(settings)
   const { protocol, codec, scheduler, turnScheduler, proposeTimeout, queryTimeout } = settings
   const driver: MachineDriver<Q, A> = isDurable(options.machine)
     ? new DurableDriver(options.machine as DurableMachine<C, R, Q, A>, settings)
@@ -58,7 +63,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     settings,
     engine(settings, driver),
     (session) => driver.deduplicator().mayBeOpen(session, limits),
-    nodeLog(settings),
+    log,
   )
   const { proposals, deadlines, state$, steps$, drain$ } = core
   const find = (request: RequestHeader) => driver.find(request)
@@ -71,7 +76,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     deadlines,
     scheduler,
   }
-  return {
+  const node: Omit<RaftNode<C, R, Q, A>, 'stop'> = {
     id: protocol.id,
     leader$: state$.pipe(leader),
     role$: state$.pipe(role),
@@ -108,6 +113,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
       history(core.state, codec, from, limit, driver.deduplicator().skipped),
     connect: () => core.connect(driver.released),
   }
+  return withStop(node, { core, driver, storage, log })
 }
 
 /**

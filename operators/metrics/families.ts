@@ -52,6 +52,7 @@ const counters = ({
   proposals,
   reads,
   applied,
+  failedCommands,
   saved,
   snapshots,
 }: Metrics): Family[] => [
@@ -62,6 +63,7 @@ const counters = ({
   counter('applied_entries', 'Commands applied.', applied.entries),
   counter('applied_batches', 'Batches of commands applied.', applied.batches),
   counter('applied_bytes', 'Bytes of commands applied.', applied.bytes),
+  counter('failed_commands', 'Commands for which apply threw.', failedCommands),
   counter('saved_entries', 'Entries given to the disk.', saved.entries),
   counter('saved_batches', 'Batches given to the disk.', saved.batches),
   counter('saved_bytes', 'Bytes of entries given to the disk.', saved.bytes),

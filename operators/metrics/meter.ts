@@ -29,6 +29,7 @@ export class Meter {
   /** Numbers of commands on their way into a log, by ticket. */
   readonly #proposed = new Map<number, number>()
   readonly #applied = new VolumeCounter()
+  #failedCommands = 0
   readonly #saved = new VolumeCounter()
   readonly #queueTime = new Recorder()
   readonly #saveTime = new Recorder()
@@ -54,7 +55,10 @@ export class Meter {
     for (const event of events) this.#onEvent(event, before)
     for (const answer of answers) this.#onAnswer(answer)
     if (save !== undefined) for (const batch of save.batches) this.#saved.add(batch)
-    for (const { batch } of applied) if (hasCommands(batch)) this.#applied.add(batch)
+    for (const { batch, results } of applied) {
+      if (hasCommands(batch)) this.#applied.add(batch)
+      for (const { ok } of results as readonly { ok: boolean }[]) if (!ok) this.#failedCommands++
+    }
     const last = committed.at(-1)
     if (last !== undefined) {
       const lastIndex = last.index + last.count - 1
@@ -162,6 +166,7 @@ export class Meter {
       elections: { ...this.#elections },
       proposals: { ...this.#proposals, overloaded: this.#proposals.overloaded + overloaded },
       applied: this.#applied.volume,
+      failedCommands: this.#failedCommands,
       saved: this.#saved.volume,
       queueTime: this.#queueTime.histogram,
       saveTime: this.#saveTime.histogram,

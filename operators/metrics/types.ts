@@ -24,6 +24,8 @@ export interface Metrics {
   readonly proposals: Readonly<Record<ProposalOutcome, number>>
   /** Commands that this server's state machine has applied. */
   readonly applied: Volume
+  /** Commands for which `apply` threw on this server. */
+  readonly failedCommands: number
   /** Entries that this server has given to its disk. */
   readonly saved: Volume
   /** For each command: from the proposal until the leader gives it to its disk and to the followers. */

@@ -30,7 +30,10 @@ export function fileStorage(
           complete: () => storageRun.onRequestsComplete(),
         }),
       )
-      storageRun.run().catch((error: unknown) => storageRun.onError(error))
+      storageRun.run().then(
+        () => subscriber.complete(),
+        (error: unknown) => storageRun.onError(error),
+      )
     })
 }
 
@@ -41,6 +44,7 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
   #writer: LogWriter | undefined
   #snapshots: SnapshotStore | undefined
   #isFinished = false
+  #close = (): void => {}
   readonly #files: FileSystem
 
   constructor(
@@ -59,11 +63,11 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
   async run(): Promise<void> {
     const { directory, subscriber } = this
     const files = this.#files
-    const unsubscribed = new Promise<void>((resolve) => subscriber.add(resolve))
+    const unsubscribed = new Promise<void>((resolve) => subscriber.add((this.#close = resolve)))
     await makeDirectory(files, directory)
     const release = await lockDirectory(
       directory,
-      () => subscriber.closed,
+      () => subscriber.closed || (this.#isFinished && this.#writer !== undefined),
       () => this.onError(new DirectoryLocked(directory)),
     )
     try {
@@ -99,7 +103,7 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
     else snapshots.push(request)
   }
 
-  /** Completes as soon as all requests are answered. */
+  /** Completes when all requests are answered, and the directory is free. */
   onRequestsComplete(): void {
     this.#isFinished = true
     this.#completeWhenIdle()
@@ -145,7 +149,7 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
 
   #completeWhenIdle(): void {
     const isIdle = this.#writer?.isIdle === true && this.#snapshots?.isIdle === true
-    if (this.#isFinished && isIdle) this.subscriber.complete()
+    if (this.#isFinished && isIdle) this.#close()
   }
 }
 

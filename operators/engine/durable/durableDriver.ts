@@ -140,6 +140,10 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     this.#enqueue(this.#queries.view(of, this.#database, observer))
   }
 
+  hasQueries(): boolean {
+    return this.#queries.areOpen
+  }
+
   rehearse(version: number, done: () => void, fail: (error: unknown) => void): void {
     this.#enqueue(this.#rehearse(version, done, fail))
   }

@@ -19,6 +19,10 @@ export class Queries<Q, A> {
     return this.#waiting !== undefined && this.#waiting.length > 0
   }
 
+  get areOpen(): boolean {
+    return this.areWaiting || this.#running.size > 0
+  }
+
   submit(query: Q, observer: Observer<A>): void {
     if (this.refusal !== undefined) return observer.error(this.refusal)
     if (this.#waiting !== undefined) return void this.#waiting.push([query, observer])

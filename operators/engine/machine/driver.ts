@@ -40,6 +40,8 @@ export interface MachineDriver<Q, A> {
   query(query: Q, observer: Observer<A>): void
   /** Like `query`, with its index. Without a query it emits the whole state, which a durable machine lacks. */
   view(of: { readonly query?: Q }, observer: Pick<Observer<View>, 'next' | 'error'>): void
+  /** Whether the machine has yet to answer a query. */
+  hasQueries?(): boolean
   /** Tries an upgrade without an effect, if the machine can. */
   rehearse(version: number, done: () => void, fail: (error: unknown) => void): void
 }

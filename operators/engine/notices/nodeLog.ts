@@ -1,9 +1,13 @@
 import type { SchedulerLike, Subscription } from 'rxjs'
-import { NotConnected } from '../../../lib/errors.ts'
+import { messageOf, NotConnected } from '../../../lib/errors.ts'
+import type { State } from '../../../lib/state.ts'
 import type { Notice } from '../../../lib/storage.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { NodeId } from '../../../lib/types.ts'
+import { failureWatch } from './failureWatch.ts'
+import { HangWatch } from './hangWatch.ts'
 import { LeaderWatch } from './leaderWatch.ts'
+import { stallWatch } from './stallWatch.ts'
 import { callSafely } from '../report.ts'
 
 /** A node that is used but not started after this time was probably forgotten. */
@@ -27,20 +31,29 @@ export const nodeLog = ({
   readonly log: NodeLogOptions['log'] | false
 }): NodeLog | undefined => (log === false ? undefined : new NodeLog({ ...options, log }))
 
-/** Passes notices to the option `log`, and adds those about missing events: no leader, or no start. */
+/** Passes notices to the option `log`, and adds those that no event brings: about failures, stalls and silence. */
 export class NodeLog {
   readonly #leaders: LeaderWatch
+  readonly #hangs: HangWatch
+  readonly #watchStalls = stallWatch((message) => this.#write('event-loop-stalled', message))
+  readonly #watchFailures = failureWatch((message, cause) =>
+    this.#write('command-failed', message, { cause }),
+  )
   #reminder: Subscription | undefined
 
   constructor(private readonly options: NodeLogOptions) {
     const { electionTimeout, scheduler } = options
     const timeout = Math.max(MIN_LEADERLESS_MS, 10 * electionTimeout[1])
     this.#leaders = new LeaderWatch((notice) => this.#pass(notice), timeout, scheduler)
+    this.#hangs = new HangWatch((code, message) => this.#write(code, message), timeout, scheduler)
   }
 
   onStep(step: Step): void {
     for (const event of step.events) if (event.type === 'notice') this.#pass(event)
     this.#leaders.onStep(step)
+    this.#hangs.onState(step.state)
+    this.#watchStalls(step)
+    this.#watchFailures(step)
   }
 
   /** A caller uses a node that is not started. */
@@ -50,8 +63,17 @@ export class NodeLog {
     this.#reminder ??= scheduler.schedule(remind, START_REMINDER_MS)
   }
 
-  onStart(): void {
+  onStart(state: State): void {
     this.#reminder?.unsubscribe()
+    this.#hangs.onState(state)
+  }
+
+  onFailed(cause: unknown): void {
+    this.#write('node-failed', `the node has failed and stopped: ${messageOf(cause)}`, { cause })
+  }
+
+  onStopCutShort(task: string, reason: string): void {
+    this.#write('stop-cut-short', `the node stops, but could not ${task}: ${reason}`)
   }
 
   /** A caller starts a node that has stopped. */
@@ -63,10 +85,11 @@ export class NodeLog {
 
   stop(): void {
     this.#leaders.stop()
+    this.#hangs.stop()
   }
 
-  #write(code: string, message: string): void {
-    this.#pass({ type: 'notice', source: 'engine', code, message })
+  #write(code: string, message: string, more?: Pick<Notice, 'cause'>): void {
+    this.#pass({ type: 'notice', source: 'engine', code, message, ...more })
   }
 
   #pass(notice: Notice): void {

@@ -16,6 +16,17 @@ const WARNINGS: ReadonlySet<string> = new Set([
   'stopped',
 ])
 
+/** Warnings that are news each time. Their sources limit their rate, and no peer can cause them. */
+const INCIDENTS: ReadonlySet<string> = new Set([
+  'adapter-ended',
+  'command-failed',
+  'event-loop-stalled',
+  'machine-stalled',
+  'node-failed',
+  'stop-cut-short',
+  'storage-stalled',
+])
+
 /** The notice on the left ends the problem on the right, which is then reported again when it returns. */
 const ENDED_PROBLEM: Readonly<Record<string, string>> = {
   'descriptor-again': 'no-descriptor',
@@ -27,13 +38,14 @@ const ENDED_PROBLEM: Readonly<Record<string, string>> = {
 /** Unknown peers can connect under any name. So they must not fill the memory, nor the disk with a log. */
 const MAX_WARNINGS = 100
 
-/** A log that writes only warnings, each once, to `stderr`. */
+/** A log that writes only warnings, each problem once, to `stderr`. */
 export function warnings(
   id: NodeId,
   write: (line: string) => void = (line) => console.warn(line),
 ): (notice: Notice) => void {
   const written = new Set<string>()
   return ({ code, peer = '', message }) => {
+    if (INCIDENTS.has(code)) return write(`rxraft ${id}: ${message}`)
     const ended = ENDED_PROBLEM[code]
     if (ended !== undefined) written.delete(`${ended} ${peer}`)
     // Warn again when a certificate expires sooner than the last warning said.

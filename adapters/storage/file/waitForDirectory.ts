@@ -1,0 +1,32 @@
+import { existsSync } from 'node:fs'
+import { defer, firstValueFrom, retry, throwError, timer } from 'rxjs'
+import { ConfigError, DirectoryLocked } from '../../../lib/errors.ts'
+import { checkLocks } from '../../runtime.ts'
+import { lockDirectory } from './lock.ts'
+
+const RETRY_MS = 20
+
+/**
+ * Resolves when no node uses the directory. A process that replaces another calls it before `node.connect()`:
+ * `node.stop()` releases the directory last, so the old node's port and database are free too.
+ *
+ * Rejects with `DirectoryLocked` after `timeout` ms (default 30,000), and with `ConfigError`.
+ */
+export async function waitForDirectory(
+  directory: string,
+  { timeout = 30_000 }: { readonly timeout?: number } = {},
+): Promise<void> {
+  checkLocks()
+  if (typeof directory !== 'string' || directory === '') {
+    throw new ConfigError('directory', directory, 'a path')
+  }
+  if (!(timeout >= 0)) throw new ConfigError('timeout', timeout, '0 or more milliseconds')
+  if (!existsSync(directory)) return
+  let isLate = false
+  const deadline = timer(Math.min(timeout, 2 ** 31 - 1)).subscribe(() => (isLate = true))
+  const delay = (error: unknown) =>
+    error instanceof DirectoryLocked && !isLate ? timer(RETRY_MS) : throwError(() => error)
+  const lock$ = defer(() => lockDirectory(directory, () => false)).pipe(retry({ delay }))
+  const release = await firstValueFrom(lock$).finally(() => deadline.unsubscribe())
+  await release()
+}
