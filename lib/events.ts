@@ -64,6 +64,8 @@ export type Event =
       /** With the last chunk: a consumer still needs the entries after this one. */
       readonly keepAfter?: Index
     })
+  /** The state machine gives no snapshot of its present state. */
+  | { readonly type: 'captureRefused'; readonly at: Millis; readonly error: Error }
   /** The state machine has restored a chunk of the snapshot that ends with the entry at `index`. */
   | {
       readonly type: 'pieceRestored'

@@ -76,3 +76,19 @@ export class DatabaseBehind extends RaftError {
 export class WrongDatabase extends RaftError {
   readonly code = 'wrong-database'
 }
+
+/** A snapshot could not bring the state back, so the node takes none and keeps its log. */
+export class UnrestorableState extends RaftError {
+  readonly code = 'unrestorable-state'
+
+  constructor(
+    /** Where the object is, such as `state.carts[0]`. */
+    readonly path: string,
+    className: string,
+  ) {
+    super(
+      `${path} is an object of the class ${className}, whose methods a snapshot loses. This server takes no snapshot, ` +
+        'so its log grows: give the machine `snapshot` and `restore`, or keep plain data in the state',
+    )
+  }
+}

@@ -112,6 +112,8 @@ function handle(turn: Turn, event: Event): Turn {
       return handleApplied(turn, event.index, event.batches)
     case 'captured':
       return snapshots.writeCaptured(turn, event)
+    case 'captureRefused':
+      return snapshots.abandonSnapshot(turn, event.error)
     case 'pieceRestored':
       return receiving.continueRestoring(turn, event.index, event.isLast)
     // For the operator alone

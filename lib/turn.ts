@@ -84,7 +84,7 @@ export type Answer =
   /** A snapshot on disk covers all entries up to `index`. */
   | { readonly type: 'snapshotTaken'; readonly ticket: number; readonly index: Index }
   /** The disk has no space for a snapshot. */
-  | { readonly type: 'snapshotRefused'; readonly ticket: number }
+  | { readonly type: 'snapshotRefused'; readonly ticket: number; readonly error?: Error }
 
 /** The decisions of a turn so far. Its events add to them one after another, and {@link finish} makes a step of them. */
 export interface Turn {

@@ -16,6 +16,9 @@ import { isLogLong } from './threshold.ts'
 /** After the disk refused a snapshot, the next one waits for this many of the longest election timeouts. */
 const SNAPSHOT_RETRY_TIMEOUTS = 10
 
+/** After the machine refused, each attempt searches the state again and writes a notice. */
+const CAPTURE_RETRY_MS = 60_000
+
 /** A caller asks for a snapshot of the present state. */
 export function requestSnapshot(turn: Turn, ticket: number): Turn {
   const { snapshots, appliedIndex } = turn.state
@@ -122,13 +125,18 @@ export function continueWriting(turn: Turn, { index, end, isLast }: ChunkWritten
   return isLast ? completeSnapshot(turn, writing.meta) : patchTurn(turn, { capture: 'next' })
 }
 
-/** The disk has no space for this server's own snapshot. All callers get that answer, and the next one starts later. */
-export function postponeSnapshot(turn: Turn, { index }: ChunkRefused): Turn {
+/** The disk has no space for this server's own snapshot. */
+export const postponeSnapshot = (turn: Turn, { index }: ChunkRefused): Turn =>
+  turn.state.snapshots.writing?.meta?.index === index ? abandonSnapshot(turn) : turn
+
+/** All callers get the refusal of the disk, or the `error` of the machine. The next snapshot starts later. */
+export function abandonSnapshot(turn: Turn, error?: Error): Turn {
   const { snapshots, config } = turn.state
-  if (snapshots.writing?.meta?.index !== index) return turn
-  const retryAt = turn.at + SNAPSHOT_RETRY_TIMEOUTS * config.electionTimeoutMax
+  const pause = error ? CAPTURE_RETRY_MS : SNAPSHOT_RETRY_TIMEOUTS * config.electionTimeoutMax
+  const retryAt = turn.at + pause
   return snapshots.waiting.reduce(
-    (answered, { ticket }) => answer(answered, { type: 'snapshotRefused', ticket }),
+    (answered, { ticket }) =>
+      answer(answered, { type: 'snapshotRefused', ticket, ...(error && { error }) }),
     update(turn, { snapshots: { writing: undefined, retryAt, waiting: [] } }),
   )
 }

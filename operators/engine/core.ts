@@ -221,7 +221,7 @@ export class Core<C, R> {
       case 'snapshotTaken':
         return this.snapshots.onDone(answer.ticket, answer.index)
       case 'snapshotRefused':
-        return this.snapshots.onRefused(answer.ticket, new NoSpace())
+        return this.snapshots.onRefused(answer.ticket, answer.error ?? new NoSpace())
       case 'changed':
         return this.changes.onDone(answer.ticket, answer.index)
       case 'unchanged':

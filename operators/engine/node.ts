@@ -327,7 +327,7 @@ export interface RaftNode<C, R, Q = never, A = never> {
    * Takes a snapshot of the applied state, and emits the last index that it covers once it is on disk. Takes none if
    * the latest snapshot covers this state already.
    *
-   * Cold: each subscription asks for a snapshot. Errors with `NoSpace`, `Stopped`.
+   * Cold: each subscription asks for a snapshot. Errors with `NoSpace`, `Stopped`, `UnrestorableState`.
    */
   snapshot(): Observable<Index>
 

@@ -57,7 +57,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
   const { protocol, codec, scheduler, turnScheduler, proposeTimeout, queryTimeout } = settings
   const driver: MachineDriver<Q, A> = isDurable(options.machine)
     ? new DurableDriver(options.machine as DurableMachine<C, R, Q, A>, settings)
-    : reducerDriver(settings)
+    : reducerDriver(settings, options.storage !== undefined)
   const limits = sessionLimits(settings)
   const core = new Core<C, R>(
     settings,

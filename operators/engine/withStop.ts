@@ -70,7 +70,7 @@ export function withStop<C, R, Q, A>(
 
 /** Each phase must end by its share of the time, so that one that hangs leaves time for the others. */
 function stop(
-  node: Pick<RaftNode<never, never>, 'scheduler' | 'transfer' | 'leader$' | 'snapshot'>,
+  node: Pick<RaftNode<never, never>, 'id' | 'scheduler' | 'transfer' | 'leader$' | 'snapshot'>,
   { core, driver, storage, log }: StopContext,
   options: Required<StopOptions>,
 ): Observable<never> {
@@ -116,7 +116,7 @@ function stop(
 
 /** Completes when another server leads: the transfer target may need this server's vote. */
 function transfer(
-  node: Pick<RaftNode<never, never>, 'scheduler' | 'transfer' | 'leader$'>,
+  node: Pick<RaftNode<never, never>, 'id' | 'scheduler' | 'transfer' | 'leader$'>,
   electionTimeout: Millis,
 ): Observable<unknown> {
   // After any other refusal the others elect a leader, unless they stop too.
@@ -125,7 +125,7 @@ function transfer(
       ? timer(POLL_MS, node.scheduler)
       : EMPTY
   const election$ = node.leader$.pipe(
-    takeWhile((leader) => leader === undefined),
+    takeWhile((leader) => leader === undefined || leader.id === node.id),
     takeUntil(timer(electionTimeout, node.scheduler)),
   )
   return node.transfer().pipe(

@@ -1,4 +1,5 @@
 import { Observable, type OperatorFunction, type SchedulerLike, type Subscriber } from 'rxjs'
+import type { RaftError } from '../../../lib/errors.ts'
 import type { Event } from '../../../lib/events.ts'
 import type { SnapshotChunk, Step } from '../../../lib/turn.ts'
 import type { Index, Position } from '../../../lib/types.ts'
@@ -34,15 +35,19 @@ export interface Capture {
  * snapshots  ---c----c--d--     c: captured; d: restored
  * ```
  *
+ * `check` runs at the start and before each capture. Its error becomes a notice, and prevents the snapshot.
+ *
  * Completes with the steps. Errors if the state machine throws, which stops the node.
  */
 export function snapshots(
   machine: Snapshots,
   scheduler: SchedulerLike = monotonicScheduler,
+  check: () => RaftError | undefined = () => undefined,
 ): OperatorFunction<Step, Event> {
   return (steps) =>
     new Observable<Event>((subscriber) => {
-      const streamer = new SnapshotStreamer(machine, scheduler, subscriber)
+      const streamer = new SnapshotStreamer(machine, scheduler, subscriber, check)
+      streamer.findRefusal()
       subscriber.add(() => streamer.stopCapture())
       return steps.subscribe({
         next: (step) => streamer.onStep(step),
@@ -61,7 +66,22 @@ class SnapshotStreamer {
     private readonly machine: Snapshots,
     private readonly scheduler: SchedulerLike,
     private readonly subscriber: Subscriber<Event>,
+    private readonly check: () => RaftError | undefined,
   ) {}
+
+  findRefusal(): RaftError | undefined {
+    const error = this.check()
+    if (error === undefined) return undefined
+    const { code, message } = error
+    this.subscriber.next({
+      type: 'notice',
+      at: this.scheduler.now(),
+      source: 'engine',
+      code,
+      message,
+    })
+    return error
+  }
 
   onStep({ state, disk, restore, capture }: Step): void {
     try {
@@ -92,6 +112,9 @@ class SnapshotStreamer {
 
   #startCapture(): void {
     this.stopCapture()
+    const error = this.findRefusal()
+    if (error)
+      return this.subscriber.next({ type: 'captureRefused', at: this.scheduler.now(), error })
     this.#capture = this.machine.capture()
     this.#offset = 0
   }

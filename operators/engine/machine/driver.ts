@@ -10,8 +10,10 @@ import type { Settings } from '../settings.ts'
 import { restored } from '../views.ts'
 import { createApplication } from './application.ts'
 import type { RequestDeduplicator } from './deduplication.ts'
+import { checkMutations } from './mutationCheck.ts'
 import { createPurityCheck } from './purityCheck.ts'
 import type { CommandResult } from './sessions.ts'
+import { findUnrestorable } from './unrestorable.ts'
 
 /** The state, or the result of a query, after exactly the entry at `index`. */
 export interface View {
@@ -48,6 +50,7 @@ export interface MachineDriver<Q, A> {
 
 export function reducerDriver<S, C, R, Q, A>(
   settings: Settings<S, C, R, Q, A>,
+  keepsSnapshots: boolean,
 ): MachineDriver<Q, A> {
   const { machine, codec, fingerprintEntries, storage, scheduler } = settings
   const application = createApplication(
@@ -58,8 +61,10 @@ export function reducerDriver<S, C, R, Q, A>(
   )
   return {
     storage,
-    apply: apply(application.apply, scheduler),
-    snapshots: snapshots(application, scheduler),
+    apply: apply(checkMutations(application, settings), scheduler),
+    snapshots: snapshots(application, scheduler, () =>
+      keepsSnapshots ? findUnrestorable(machine, application.view.state) : undefined,
+    ),
     restored,
     deduplicator: () => application.deduplicator,
     version: () => application.version,

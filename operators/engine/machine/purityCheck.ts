@@ -10,7 +10,7 @@ import { callSafely } from '../report.ts'
 const codec = structuredCodec()
 
 /** Checks this many runs of commands after a start, and then every hundredth. */
-const FIRST_RUNS = 100
+export const FIRST_RUNS = 100
 
 /** Wraps a reducer so that it throws, warns or does nothing if it is not pure, as the option `strict` says. */
 export function createPurityCheck<S, C, R>({
@@ -24,12 +24,12 @@ export function createPurityCheck<S, C, R>({
   return (reduce) => warnIfImpure(reduce, warn)
 }
 
-interface PurityCheckOptions {
+export interface PurityCheckOptions {
   readonly strict: boolean | undefined
   readonly log: false | ((notice: Notice) => void)
 }
 
-const isInProduction = (): boolean => globalThis.process?.env['NODE_ENV'] === 'production'
+export const isInProduction = (): boolean => globalThis.process?.env['NODE_ENV'] === 'production'
 
 /**
  * Warns once if the reducer changes its state or command in place. Checks only the first command of a run, because
@@ -99,7 +99,7 @@ function detectFirstOfRun(): (context: ApplyContext) => boolean {
 type EncodedValue = Uint8Array | undefined
 
 /** Returns `undefined` for a value that is not `isWanted`, or that cannot be encoded: a getter may throw. */
-function encodeForComparison(
+export function encodeForComparison(
   value: unknown,
   isWanted = (_: unknown): boolean => true,
 ): EncodedValue {
@@ -110,5 +110,5 @@ function encodeForComparison(
   }
 }
 
-const isSame = (a: EncodedValue, b: EncodedValue): boolean =>
+export const isSame = (a: EncodedValue, b: EncodedValue): boolean =>
   a?.length === b?.length && (a?.every((byte, i) => byte === b?.[i]) ?? true)

@@ -23,8 +23,10 @@ const INCIDENTS: ReadonlySet<string> = new Set([
   'event-loop-stalled',
   'machine-stalled',
   'node-failed',
+  'state-changed',
   'stop-cut-short',
   'storage-stalled',
+  'unrestorable-state',
 ])
 
 /** The notice on the left ends the problem on the right, which is then reported again when it returns. */

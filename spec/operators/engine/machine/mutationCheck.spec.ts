@@ -1,0 +1,37 @@
+import { expect, it } from 'vitest'
+import { raft } from 'rxraft'
+
+/** A caller reverses each result. Returns the number of warnings. */
+async function warningsOf({
+  bytes = 0,
+  isCopy = false,
+  strict = undefined as boolean | undefined,
+}) {
+  const codes: string[] = []
+  const node = raft({
+    id: 'a',
+    machine: {
+      initial: { ballast: 'x'.repeat(bytes), items: [0] },
+      apply(state, item: number) {
+        const items = [...state.items, item]
+        return [{ ...state, items }, isCopy ? [...items] : items]
+      },
+    },
+    log: ({ code }) => codes.push(code),
+    ...(strict !== undefined && { strict }),
+  })
+  node.connect()
+  for (const item of [1, 2, 3]) (await node.apply(item)).reverse()
+  await node.stop()
+  return codes.filter((code) => code === 'state-changed').length
+}
+
+it.each([0, 100_000])(
+  'a caller that changes the state of %i bytes through a result gets one warning',
+  async (bytes) => {
+    expect(await warningsOf({ bytes })).toBe(1)
+    expect(await warningsOf({ bytes, strict: true })).toBe(1)
+    expect(await warningsOf({ bytes, isCopy: true })).toBe(0)
+    expect(await warningsOf({ bytes, strict: false })).toBe(0)
+  },
+)
