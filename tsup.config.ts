@@ -1,5 +1,8 @@
+import { dirname } from 'node:path'
 import { defineConfig, type Options } from 'tsup'
 import { BROWSER, LIBRARY, PROGRAM, WORKERS } from './build/entries.ts'
+import { errorNames } from './build/errorNames.ts'
+import { inlineWorker } from './build/inlineWorker.ts'
 
 const common = {
   target: 'node20',
@@ -9,20 +12,31 @@ const common = {
   external: [/^rxraft/],
 } satisfies Options
 
-const library = { ...common, entry: { ...LIBRARY, ...BROWSER, ...WORKERS } } satisfies Options
+// tsup starts another compiler for the declarations whenever the next entry is in another folder.
+const byFolder = Object.fromEntries(
+  Object.entries(LIBRARY).sort(([, a], [, b]) => dirname(a).localeCompare(dirname(b))),
+)
 
 export default defineConfig([
   // Node.js runs this copy for `import` too, so a program has one copy of every class.
   {
-    ...library,
+    ...common,
+    entry: { ...LIBRARY, ...BROWSER, ...WORKERS },
     format: 'cjs',
+    esbuildPlugins: [errorNames],
     // Without this, tsup turns each `?.` into a closure, which is slow.
     treeshake: true,
     // `npm run typecheck` checks the types. tsup sets `baseUrl`, which TypeScript 6 deprecates.
-    dts: { entry: LIBRARY, compilerOptions: { noCheck: true, ignoreDeprecations: '6.0' } },
+    dts: { entry: byFolder, compilerOptions: { noCheck: true, ignoreDeprecations: '6.0' } },
   },
   // Bundlers take this copy, by the condition `module`.
-  { ...library, format: 'esm', outDir: 'dist/esm' },
+  {
+    ...common,
+    entry: { ...LIBRARY, ...BROWSER },
+    format: 'esm',
+    outDir: 'dist/esm',
+    esbuildPlugins: [inlineWorker, errorNames],
+  },
   {
     ...common,
     entry: PROGRAM,

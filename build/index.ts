@@ -1,15 +1,27 @@
 // Runs tsup with `tsup.config.ts`, and adds the dashboard. `--no-dts` leaves out the declarations.
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { posix } from 'node:path'
 import { build } from 'tsup'
 import { LIBRARY } from './entries.ts'
 import { licences } from './licences.ts'
+import { withNameableTypes } from './nameableTypes.ts'
 import { pageFiles } from './page.ts'
 
 const hasTypes = !process.argv.includes('--no-dts')
 
 rmSync('dist', { recursive: true, force: true })
 await build({ silent: true, ...(!hasTypes && { dts: false }) })
+for (const path of readdirSync('dist', { recursive: true, encoding: 'utf8' })) {
+  if (!path.endsWith('.d.cts')) continue
+  writeFileSync(`dist/${path}`, withNameableTypes(readFileSync(`dist/${path}`, 'utf8')))
+}
 
 mkdirSync('dist/kv/ui')
 for (const [path, bytes] of await pageFiles()) writeFileSync(`dist/${path}`, bytes)
@@ -19,5 +31,9 @@ writeFileSync('dist/LICENSES.txt', licences())
 for (const name of Object.keys(LIBRARY)) {
   const text = `export * from './${posix.basename(name)}.cjs'\n`
   writeFileSync(`dist/${name}.js`, text)
-  if (hasTypes) writeFileSync(`dist/${name}.d.ts`, text)
+  if (!hasTypes) continue
+  // TypeScript finds the public name of a shared type, such as `Storage`, only in an entry point that it has read.
+  const main = name === 'index' ? '' : "import 'rxraft'\n"
+  appendFileSync(`dist/${name}.d.cts`, main)
+  writeFileSync(`dist/${name}.d.ts`, text + main)
 }

@@ -2,7 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Plugin } from 'esbuild'
 
-const folders = new Set(['kv/ui/fonts'])
+// The text of `inlineWorker.ts` contains msgpackr.
+const folders = new Set(['kv/ui/fonts', 'node_modules/msgpackr'])
 
 /** Notes each package whose code goes into a bundle. */
 export const notePackages: Plugin = {

@@ -13,7 +13,7 @@ export type {
 } from './checkers/index.ts'
 export { cluster, type Cluster, type Failure } from './cluster.ts'
 export type { ClusterOptions, SizedOptions } from './clusterOptions.ts'
-export type { TestFunction } from './laws/law.ts'
+export type { JestTestFunction, TestFunction } from './laws/law.ts'
 export { machineLaws } from './laws/machine/machineLaws.ts'
 export type { MachineSamples } from './laws/machine/replica.ts'
 export { storageLaws } from './laws/storage/storageLaws.ts'

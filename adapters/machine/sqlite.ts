@@ -1,9 +1,10 @@
-import { extname, resolve } from 'node:path'
+import { resolve } from 'node:path'
 import { ConfigError } from '../../lib/errors.ts'
 import type { DurableMachine } from '../../operators/durableMachine.ts'
 import { localMachine } from './sqlite/machine.ts'
 import { threadMachine } from './sqlite/threadMachine.ts'
 import type { SqliteOptions } from './sqlite/types.ts'
+import { workerSource } from './sqlite/workerSource.ts'
 
 export { ConstraintViolated, DatabaseInUse, SqlError } from './sqlite/errors.ts'
 export type * from './sqlite/types.ts'
@@ -45,8 +46,8 @@ const isUrl = (value: unknown): value is URL =>
   Object.prototype.toString.call(value) === '[object URL]'
 
 function inThread<C, R, Q, A>({ href }: URL, path: string | undefined): DurableMachine<C, R, Q, A> {
-  const program = new URL(`./sqlite/worker${extname(import.meta.url)}`, import.meta.url)
-  return inTurn(path ?? href, threadMachine(program, { url: href, path }))
+  const source = workerSource(import.meta.url)
+  return inTurn(path ?? href, threadMachine(source, { url: href, path }))
 }
 
 const closing = new Map<string, Promise<unknown>>()

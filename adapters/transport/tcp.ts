@@ -15,6 +15,7 @@ import { resolveSettings, type Settings, type TcpOptions } from './tcp/settings.
 export type { TcpOptions } from './tcp/settings.ts'
 export { certifiedId } from '../net/security/certificates.ts'
 export type { Certificates } from '../net/security/credentials.ts'
+export type { CertificateSource } from '../net/security/credentials.ts'
 export { endings, renewals } from '../net/security/renewal.ts'
 export { ListenError } from '../net/failure.ts'
 

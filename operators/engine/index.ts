@@ -31,6 +31,7 @@ export type {
   NodeId,
   MembershipChange,
   Position,
+  ProtocolConfig,
   SavedIdentity,
   Term,
 } from '../../lib/types.ts'

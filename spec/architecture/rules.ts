@@ -77,7 +77,8 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'coordination/client/timetable.ts': ['Date'],
   // Waits for a real file, also in worker threads, which do not load RxJS.
   'adapters/machine/sqlite/lock.ts': ['setTimeout'],
-  // These files copy and encode dates, and read no clock.
+  // These files copy, compare and encode dates, and read no clock.
+  'testing/laws/assertions.ts': ['Date'],
   'operators/engine/machine/copyState.ts': ['Date'],
   'operators/codec/dates.ts': ['Date'],
   'adapters/net/security/renewal.ts': ['Date'],

@@ -1,13 +1,27 @@
 import { execFile, spawn } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
+import { gzipSync } from 'node:zlib'
 import ts from 'typescript'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { freePorts } from '../../bench/harness/ports.ts'
+import { LIBRARY } from '../../build/entries.ts'
+import { freeAddresses } from '../adapters/transport/testPeer.ts'
 import { eventually } from '../support/eventually.ts'
+import { BUNDLERS } from './bundlers.ts'
+import { exportEverything } from './inferredTypes.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'rxraft-install-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
@@ -34,7 +48,37 @@ const node = async (cwd: string, ...args: readonly string[]): Promise<string> =>
 
 const CLI = 'node_modules/rxraft/dist/kv/cli.js'
 
-describe('the packed package', () => {
+const ENTRY_POINTS = Object.keys(LIBRARY).map((name) => `rxraft/${name}`.replace('/index', ''))
+const IMPORTS = ENTRY_POINTS.map((name, i) => `import * as entry${i} from '${name}'\n`).join('')
+
+function addDriver(app: string): void {
+  const driver = join(app, 'node_modules/libsql')
+  mkdirSync(join(app, 'node_modules'), { recursive: true })
+  if (!existsSync(driver)) symlinkSync(resolve('node_modules/libsql'), driver, 'junction')
+}
+
+function compile(file: string, code: string, options: ts.CompilerOptions = {}): ts.Program {
+  writeFileSync(file, code)
+  return ts.createProgram([file], {
+    module: ts.ModuleKind.Node16,
+    target: ts.ScriptTarget.ES2022,
+    lib: ['lib.es2022.d.ts'],
+    strict: true,
+    declaration: true,
+    skipLibCheck: true,
+    ignoreDeprecations: '6.0',
+    types: ['node'],
+    typeRoots: [resolve('node_modules/@types')],
+    ...options,
+  })
+}
+
+function explain({ file, start, messageText }: ts.Diagnostic): string {
+  const line = file?.text.slice(start).split('\n')[0]
+  return `${line}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`
+}
+
+describe('the packed package', { timeout: 240_000 }, () => {
   const app = application('packed')
   let unpackedSize = 0
 
@@ -45,6 +89,7 @@ describe('the packed package', () => {
     const [made] = JSON.parse(packed) as [{ filename: string; unpackedSize: number }]
     unpackedSize = made.unpackedSize
     await npm(app, 'install', join(folder, made.filename))
+    cpSync('spec/e2e/application', app, { recursive: true })
   }, 120_000)
 
   it('the package has the licences of the code and fonts that it bundles', () => {
@@ -57,7 +102,7 @@ describe('the packed package', () => {
     expect(unpackedSize).toBeLessThan(4_000_000)
   })
 
-  it('the package works with import, with require and with both', async () => {
+  it('the package works with import, with require and with both, and loads no addon', async () => {
     writeFileSync(join(app, 'both.js'), BOTH)
     expect(await node(app, 'both.js')).toBe('import 6\nrequire 6\nNotLeader true\n')
   })
@@ -65,7 +110,7 @@ describe('the packed package', () => {
   it('SQLite asks for a driver, and with one runs in a worker thread by import and by require', async () => {
     for (const [name, text] of Object.entries(SQLITE)) writeFileSync(join(app, name), text)
     await expect(node(app, 'sum.cjs')).rejects.toThrow('install better-sqlite3 or libsql')
-    symlinkSync(resolve('node_modules/libsql'), join(app, 'node_modules/libsql'), 'junction')
+    addDriver(app)
     expect(await node(app, 'sqlite.js')).toBe('{ sum: 3, isMainThread: false }\n'.repeat(2))
   })
 
@@ -88,28 +133,107 @@ describe('the packed package', () => {
     'the package has types for `moduleResolution: %s`',
     { timeout: 60_000 },
     (_, module, moduleResolution) => {
-      const file = join(app, 'types.ts')
-      writeFileSync(file, TYPES)
-      const program = ts.createProgram([file], {
-        module,
-        moduleResolution,
-        target: ts.ScriptTarget.ES2022,
-        strict: true,
-        noEmit: true,
-        skipLibCheck: true,
-        ignoreDeprecations: '6.0',
-        types: ['node'],
-        typeRoots: [resolve('node_modules/@types')],
-      })
-      const problems = [...program.getOptionsDiagnostics(), ...program.getSemanticDiagnostics()]
-      expect(
-        problems.map((diagnostic) => ts.flattenDiagnosticMessageText(diagnostic.messageText, ' ')),
-      ).toEqual([])
+      const program = compile(join(app, 'types.ts'), TYPES, { module, moduleResolution })
+      expect(ts.getPreEmitDiagnostics(program).map(explain)).toEqual([])
     },
   )
+
+  it('a project with `declaration: true` can export whatever the package returns', () => {
+    const file = join(app, 'everything.cts')
+    const program = compile(file, IMPORTS, { skipLibCheck: false })
+    const ours = program
+      .getSourceFiles()
+      .filter(({ fileName }) => fileName.includes('/rxraft/dist/'))
+    expect(ours.flatMap((it) => program.getSemanticDiagnostics(it)).map(explain)).toEqual([])
+    const code = exportEverything(program, file)
+    expect(code).toContain('.commits$')
+    expect(compile(file, code).getDeclarationDiagnostics().map(explain)).toEqual([])
+  })
+
+  it('a project with `declaration: true` needs no import of the main entry point', () => {
+    const code = `import { file } from 'rxraft/storage/file'; export const storage = file('data')`
+    for (const name of ['one.mts', 'one.cts']) {
+      expect(ts.getPreEmitDiagnostics(compile(join(app, name), code)).map(explain)).toEqual([])
+    }
+  })
+
+  /** Each bundle runs in a folder from which Node.js finds no rxraft. */
+  const bundleOf = (...entries: string[]) => {
+    const outdir = mkdtempSync(join(folder, 'bundle-'))
+    return {
+      root: app,
+      entries,
+      outdir,
+      platform: 'node',
+      extension: '.mjs',
+      minify: true,
+    } as const
+  }
+
+  it.each([
+    ['esbuild', '.mjs', false],
+    ['esbuild', '.mjs', true],
+    ['esbuild', '.cjs', true],
+    ['Vite', '.mjs', true],
+  ] as const)(
+    'a server bundled by %s as %s (minified: %s) runs jobs and SQLite',
+    async (tool, extension, minify) => {
+      const bundle = { ...bundleOf('server.js', 'notes.js', 'machine.js'), extension, minify }
+      await BUNDLERS[tool](bundle)
+      addDriver(bundle.outdir)
+      expect(
+        (await node(bundle.outdir, `server${extension}`, extension)).trim().split('\n'),
+      ).toEqual([
+        'jobs 1',
+        'local main ConstraintViolated true caught',
+        'options worker ConstraintViolated true caught',
+        'machine worker ConstraintViolated true caught',
+      ])
+    },
+  )
+
+  it('every error keeps its name in a minified bundle', async () => {
+    writeFileSync(join(app, 'names.js'), NAMES)
+    const bundle = bundleOf('names.js')
+    await BUNDLERS.esbuild(bundle)
+    const names = await node(bundle.outdir, 'names.mjs')
+    expect(names).toContain('NotLeader NotLeader')
+    expect(names).toBe(await node(app, 'names.js'))
+  })
+
+  it.each(['esbuild', 'Vite'] as const)(
+    'a page bundled by %s has the client, one RxJS and no engine',
+    async (tool) => {
+      const bundle = { ...bundleOf('page.js'), platform: 'browser' } as const
+      await BUNDLERS[tool](bundle)
+      expect(await node(bundle.outdir, 'page.mjs')).toBe('ConfigError true true\n')
+      const code = readFileSync(join(bundle.outdir, 'page.mjs'), 'utf8')
+      expect(code.match(/@@observable/g)).toHaveLength(1)
+      expect(gzipSync(code).length).toBeLessThan(50_000)
+    },
+  )
+
+  it('the laws, file storage and values of another realm work under jest', async () => {
+    // Not in `devDependencies`: every installation from git would fetch its 300 packages.
+    const tools = application('tools')
+    await npm(tools, 'install', 'jest@30.5.2')
+    addDriver(app)
+    const config = {
+      testRegex: 'jest.cjs$',
+      transform: {},
+      testTimeout: 60_000,
+      cacheDirectory: tools,
+    }
+    const args = [join(tools, 'node_modules/jest/bin/jest.js'), '--config', JSON.stringify(config)]
+    const env = { ...process.env, PEERS: JSON.stringify(await freeAddresses(['a', 'b', 'c'])) }
+    const { stdout } = await execute(process.execPath, [...args, '--json'], { cwd: app, env })
+    expect((JSON.parse(stdout) as { numPassedTests: number }).numPassedTests).toBeGreaterThan(50)
+    const typed = compile(join(app, 'laws.cts'), JEST_TYPES)
+    expect(ts.getPreEmitDiagnostics(typed).map(explain)).toEqual([])
+  })
 })
 
-it('a global installation from git builds the package', { timeout: 180_000 }, async () => {
+it('a global installation from git builds the package', { timeout: 300_000 }, async () => {
   const place = ['--global', '--prefix', join(folder, 'global')]
   await npm(folder, 'install', ...place, `git+${pathToFileURL(resolve('.')).href}`)
   const installed = join((await npm(folder, 'root', ...place)).trim(), 'rxraft')
@@ -139,6 +263,14 @@ for (const path of Object.keys(require('rxraft/package.json').exports)) {
     if (it.prototype instanceof Error && exported[it.name] !== it) console.log(name, 'is called', it.name)
   }
 }
+for (const path in require.cache) if (/msgpackr-extract|[.]node$/.test(path)) console.log('loads', path)
+`
+
+/** Prints the name of each exported error class. */
+const NAMES = `${IMPORTS}
+for (const entry of [${ENTRY_POINTS.map((_, i) => `entry${i}`).join()}])
+  for (const key of Object.keys(entry).sort())
+    if (entry[key].prototype instanceof Error) console.log(key, entry[key].name)
 `
 
 const SUM = `{
@@ -163,7 +295,8 @@ for (const [create, module] of [[sqlite, 'sum.js'], [required, 'sum.cjs']]) {
 }
 
 const TYPES = `
-import { raft, type RaftNode } from 'rxraft'
+import { combine, raft, type RaftNode } from 'rxraft'
+import { coordinate, coordination } from 'rxraft/coordination'
 import { propose } from 'rxraft/operators'
 import { file } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
@@ -177,4 +310,16 @@ export const node: RaftNode<number, string> = raft({
 // @ts-expect-error: the commands are numbers
 node.propose('one')
 export const all = [propose(node), file, tcp, connect, serveClients, simulate]
+export const machine = combine(coordination)
+export class Service {
+  readonly node = raft({ id: 'a', machine })
+  readonly mail = coordinate(this.node).queue<string>('mail')
+}
+`
+
+const JEST_TYPES = `
+import { it } from '../tools/node_modules/@jest/globals'
+import { memory } from 'rxraft/storage/memory'
+import { storageLaws } from 'rxraft/testing'
+storageLaws(it, () => memory())
 `

@@ -1,4 +1,3 @@
-import { createRequire } from 'node:module'
 import { ConfigError } from '../../../lib/errors.ts'
 import { Unsupported } from '../../runtime.ts'
 import { messageOf } from './errors.ts'
@@ -60,7 +59,9 @@ type Package = new (path: string) => NativeDatabase<PackageStatement> & { inTran
 
 export const DRIVER_NAMES: readonly DriverName[] = ['node:sqlite', 'better-sqlite3', 'libsql']
 
-const load = createRequire(import.meta.url)
+/** A bundle in CommonJS has no `import.meta.url`. Bundlers would try to follow an imported `createRequire`. */
+const loader = () =>
+  process.getBuiltinModule('node:module').createRequire(import.meta.url || __filename)
 
 /** Loads the driver of this name, or else the first one that works. */
 export function loadDriver(wanted?: DriverName): Driver {
@@ -84,7 +85,7 @@ export function loadDriver(wanted?: DriverName): Driver {
 }
 
 function builtinDriver(): Driver {
-  const { DatabaseSync, StatementSync } = load('node:sqlite') as Builtin
+  const { DatabaseSync, StatementSync } = loader()('node:sqlite') as Builtin
   if (!('setReturnArrays' in StatementSync.prototype)) throw new Error('too old')
   const connect = (path: string): Connection => {
     const database = new DatabaseSync(path)
@@ -108,6 +109,7 @@ function builtinDriver(): Driver {
 }
 
 function packageDriver(name: DriverName): Driver {
+  const load = loader()
   const Database = load(name) as Package
   const connect = (path: string): Connection => {
     const database = new Database(path)

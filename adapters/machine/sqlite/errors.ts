@@ -1,9 +1,17 @@
-import { RaftError, StorageError } from '../../../lib/errors.ts'
+import { isRaftError, RaftError, StorageError } from '../../../lib/errors.ts'
 import { isInstance } from '../../../lib/values.ts'
 
 /** SQLite or rxraft refused a statement. Every server refuses it, and the node continues. */
 export class SqlError extends RaftError {
   readonly code: string = 'sql'
+
+  /** Accepts the errors of another copy of rxraft: in a bundle, the worker thread and its module each have one. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    if (Function.prototype[Symbol.hasInstance].call(this, value)) return true
+    const code = isRaftError(value) && value.code
+    if (code === 'constraint-violated') return this === SqlError || this === ConstraintViolated
+    return code === 'sql' && this === SqlError
+  }
 }
 
 /** A statement violates a constraint of the schema. */

@@ -21,14 +21,12 @@ async function call<K extends keyof Methods>(
 
 /** The machine in a worker thread, which runs from `open` to `close`. */
 export function threadMachine<C, R, Q, A>(
-  program: URL,
+  source: string,
   workerData: WorkerData,
 ): DurableMachine<C, R, Q, A> {
   let thread: Thread | undefined
   const machine: DurableMachine<C, R, Q, A> = {
     open: async () => {
-      // Importing the program also works under `--input-type`, which a worker inherits and refuses for a file.
-      const source = `import(${JSON.stringify(program.href)})`
       const started: Thread = new Calls(
         new Worker(source, { eval: true, workerData, argv: process.argv.slice(2) }),
       )

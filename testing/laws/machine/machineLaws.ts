@@ -4,7 +4,7 @@ import { isFingerprint } from '../../../lib/fingerprints.ts'
 import type { DurableMachine } from '../../../operators/durableMachine.ts'
 import type { Machine } from '../../../operators/machine.ts'
 import { assertEqual } from '../assertions.ts'
-import { lawsOf, type Law, type TestFunction } from '../law.ts'
+import { lawsOf, type JestTestFunction, type Law, type TestFunction } from '../law.ts'
 import { durableLaws } from './durableLaws.ts'
 import { DurableReplica } from './durableReplica.ts'
 import { ReducerReplica } from './reducerReplica.ts'
@@ -20,7 +20,7 @@ import { comparable, entriesOf, observe, type MachineSamples, type Replica } fro
  * ```
  */
 export function machineLaws<S, C, R, Q, A>(
-  test: TestFunction,
+  test: TestFunction | JestTestFunction,
   machine: Machine<S, C, R, Q, A> | (() => DurableMachine<C, R, Q, A>),
   samples: NoInfer<MachineSamples<C, Q>>,
 ): void {

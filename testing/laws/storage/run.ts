@@ -1,6 +1,7 @@
 import { Subject } from 'rxjs'
 import { lastIndexOf, pack, unpack, type Batch, type EntryKind } from '../../../lib/batch.ts'
 import type { DiskEvent, DiskRequest, Notice, Loaded, Save, Saved } from '../../../lib/storage.ts'
+import { isInstance } from '../../../lib/values.ts'
 import type { Storage } from '../../../operators/adapterTypes.ts'
 
 /** A subscribed storage and its output. */
@@ -150,4 +151,4 @@ export const areConsecutive = (batches: readonly Batch[], first = 1): boolean =>
   batches.every((batch, i) => batch.index === (i === 0 ? first : lastIndexOf(batches[i - 1]!) + 1))
 
 const asError = (error: unknown): Error =>
-  error instanceof Error ? error : new Error('the storage completed too early')
+  isInstance(error, Error) ? error : new Error('the storage completed too early')

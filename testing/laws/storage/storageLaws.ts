@@ -7,7 +7,7 @@ import { identityLaws } from './identity.ts'
 import type { MakeStorage } from './makeStorage.ts'
 import { snapshotLaws } from './snapshots.ts'
 import { assertEqual, assertFields, assertInvariantError } from '../assertions.ts'
-import { forSeeds, lawsOf, type Law, type TestFunction } from '../law.ts'
+import { forSeeds, lawsOf, type JestTestFunction, type Law, type TestFunction } from '../law.ts'
 import type { Prng } from '../../simulation/profile/prng.ts'
 
 /**
@@ -17,7 +17,7 @@ import type { Prng } from '../../simulation/profile/prng.ts'
  * describe('my storage', () => storageLaws(it, () => myStorage(newDirectory())))
  * ```
  */
-export function storageLaws(test: TestFunction, make: MakeStorage): void {
+export function storageLaws(test: TestFunction | JestTestFunction, make: MakeStorage): void {
   const it = lawsOf(test)
   acknowledgementLaws(it, make)
   logLaws(it, make)

@@ -6,7 +6,7 @@ import { bigAppend, sampleMessages } from './messages.ts'
 import { meet, heartbeat, reach, roundsFrom, start, type TestPeer } from './testPeer.ts'
 import { eventually } from '../eventually.ts'
 import { assertEqual } from '../assertions.ts'
-import { lawsOf, type Law, type TestFunction } from '../law.ts'
+import { lawsOf, type JestTestFunction, type Law, type TestFunction } from '../law.ts'
 
 /** Transports of the servers `a`, `b` and `c` on a network of their own. */
 export type Join = (id: NodeId) => Transport
@@ -22,7 +22,10 @@ export type Join = (id: NodeId) => Transport
  * }))
  * ```
  */
-export function transportLaws(test: TestFunction, make: () => Join | Promise<Join>): void {
+export function transportLaws(
+  test: TestFunction | JestTestFunction,
+  make: () => Join | Promise<Join>,
+): void {
   const running: TestPeer[] = []
   const it = lawsOf(test, () => running.splice(0).forEach((peer) => peer.stop()))
   const run = (join: Join, id: NodeId, received?: OnReceived): TestPeer => {
