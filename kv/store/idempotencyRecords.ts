@@ -2,7 +2,7 @@ import type { Position } from 'rxraft'
 import type { Outcome } from './types.ts'
 import { hashOf } from './hashes.ts'
 import { encodeSortable } from './sortableNumber.ts'
-import { ascend, get, remove, set, type Tree } from './tree.ts'
+import { Tree } from './tree.ts'
 
 /** Result of a request with an idempotency key. */
 export interface IdempotencyRecord {
@@ -27,8 +27,8 @@ export interface IdempotencyRecords {
 }
 
 export const NO_RECORDS: IdempotencyRecords = {
-  byKey: undefined,
-  byAge: undefined,
+  byKey: new Tree(),
+  byAge: new Tree(),
   size: 0,
   hash: 0,
 }
@@ -39,7 +39,7 @@ const MAX_RECORDS = 100_000
 export const recordOf = (
   { byKey }: IdempotencyRecords,
   key: string,
-): IdempotencyRecord | undefined => get(byKey, key)
+): IdempotencyRecord | undefined => byKey.get(key)
 
 /** Adds a record, and removes the oldest one if there are too many. */
 export function addRecord(
@@ -50,20 +50,20 @@ export function addRecord(
 ): IdempotencyRecords {
   const { byKey, byAge, size, hash } = answers.size < limit ? answers : withoutOldest(answers)
   return {
-    byKey: set(byKey, key, answered),
-    byAge: set(byAge, encodeSortable(answered.at.index), key),
+    byKey: byKey.with(key, answered),
+    byAge: byAge.with(encodeSortable(answered.at.index), key),
     size: size + 1,
     hash: (hash + hashOfRecord(key, answered)) | 0,
   }
 }
 
 function withoutOldest({ byKey, byAge, size, hash }: IdempotencyRecords): IdempotencyRecords {
-  for (const { key: age, value: key } of ascend(byAge)) {
+  for (const { key: age, value: key } of byAge.ascend()) {
     return {
-      byKey: remove(byKey, key),
-      byAge: remove(byAge, age),
+      byKey: byKey.without(key),
+      byAge: byAge.without(age),
       size: size - 1,
-      hash: (hash - hashOfRecord(key, get(byKey, key)!)) | 0,
+      hash: (hash - hashOfRecord(key, byKey.get(key)!)) | 0,
     }
   }
   return NO_RECORDS
@@ -77,5 +77,5 @@ export function* recordsByAge({
   byKey,
   byAge,
 }: IdempotencyRecords): Generator<readonly [string, IdempotencyRecord], void> {
-  for (const { value: key } of ascend(byAge)) yield [key, get(byKey, key)!]
+  for (const { value: key } of byAge.ascend()) yield [key, byKey.get(key)!]
 }

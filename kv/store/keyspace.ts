@@ -1,7 +1,7 @@
 import type { Index } from 'rxraft'
 import { hashOfEntry } from './hashes.ts'
 import { encodeSortable, decodeSortable } from './sortableNumber.ts'
-import { ascend, get, remove, set, setAt, type Owner, type TreePath, type Tree } from './tree.ts'
+import { Tree } from './tree.ts'
 
 /** Index of the entry that wrote the value. */
 export type Version = Index
@@ -26,25 +26,22 @@ export interface Keyspace {
   readonly hash: number
 }
 
-export const EMPTY_KEYSPACE: Keyspace = { entries: undefined, deadlines: undefined, hash: 0 }
+export const EMPTY_KEYSPACE: Keyspace = { entries: new Tree(), deadlines: new Tree(), hash: 0 }
 
-/**
- * Writes the entry at the path where `find` located its key. With an `owner`, may change nodes in
- * place, as {@link setAt} does.
- */
-export function withEntryAt(
+/** Writes the entry in place of `before`. May change what the same `run` has made: see `ApplyContext`. */
+export function withEntry(
   contents: Keyspace,
-  path: TreePath<Hashed>,
+  key: string,
+  before: Hashed | undefined,
   entry: Entry,
-  owner?: Owner,
+  run?: object,
 ): Keyspace {
-  const { key, value: before } = path
   const { value, version, expires } = entry
   const deadlines = withoutDeadline(contents, key, before)
   const hash = hashOfEntry(key, value, version, expires ?? 0)
   return {
-    entries: setAt(path, { value, version, expires, hash }, owner),
-    deadlines: expires === undefined ? deadlines : set(deadlines, deadline(expires, key), key),
+    entries: contents.entries.with(key, { value, version, expires, hash }, run),
+    deadlines: expires === undefined ? deadlines : deadlines.with(deadline(expires, key), key),
     hash: (contents.hash - (before?.hash ?? 0) + hash) | 0,
   }
 }
@@ -52,10 +49,10 @@ export function withEntryAt(
 export function withoutEntry(
   contents: Keyspace,
   key: string,
-  before = get(contents.entries, key),
+  before = contents.entries.get(key),
 ): Keyspace {
   return {
-    entries: remove(contents.entries, key),
+    entries: contents.entries.without(key),
     deadlines: withoutDeadline(contents, key, before),
     hash: (contents.hash - (before?.hash ?? 0)) | 0,
   }
@@ -66,14 +63,14 @@ const withoutDeadline = (
   key: string,
   before: Entry | undefined,
 ): Keyspace['deadlines'] =>
-  before?.expires === undefined ? deadlines : remove(deadlines, deadline(before.expires, key))
+  before?.expires === undefined ? deadlines : deadlines.without(deadline(before.expires, key))
 
 const deadline = (expires: number, key: string): string => encodeSortable(expires) + key
 
 /** The keys that are due, at most `limit`, ordered by the time at which they expire. */
 export function expiredKeys({ deadlines }: Keyspace, now: number, limit: number): string[] {
   const keys: string[] = []
-  for (const { key: at, value: key } of ascend(deadlines)) {
+  for (const { key: at, value: key } of deadlines.ascend()) {
     if (decodeSortable(at) > now || keys.length === limit) break
     keys.push(key)
   }

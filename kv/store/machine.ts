@@ -3,17 +3,11 @@ import type { CoordinationCommand } from 'rxraft/coordination'
 import { coordinationMachine, isForCoordination } from './coordination.ts'
 import { recordOf, NO_RECORDS, addRecord } from './idempotencyRecords.ts'
 import { compareKeys } from './keys.ts'
-import {
-  EMPTY_KEYSPACE,
-  expiredKeys,
-  withEntryAt,
-  withoutEntry,
-  type Keyspace,
-} from './keyspace.ts'
+import { EMPTY_KEYSPACE, expiredKeys, withEntry, withoutEntry, type Keyspace } from './keyspace.ts'
 import { decodeSortable } from './sortableNumber.ts'
 import { snapshotPieces, withPiece, type Piece } from './snapshot.ts'
 import type { Store } from './state.ts'
-import { ascend, find, get, sizeOf, type Tree } from './tree.ts'
+import type { Tree } from './tree.ts'
 import type {
   Command,
   Condition,
@@ -103,8 +97,7 @@ function write(
   run: ApplyContext['run'],
 ): readonly [Store, Outcome] {
   const [type, key] = command
-  const path = find(state.entries, key)
-  const current = path.value
+  const current = state.entries.get(key)
   switch (type) {
     case 'put': {
       const [, , value, condition, timeToLive] = command
@@ -112,7 +105,7 @@ function write(
       const now = timeToLive === undefined ? state.now : Math.max(state.now, timeToLive.at)
       const expires = timeToLive && now + timeToLive.ttl
       const entry = { value: copy(value), version: index, expires }
-      return written(state, withEntryAt(state, path, entry, run), now, index)
+      return written(state, withEntry(state, key, current, entry, run), now, index)
     }
     case 'delete': {
       const [, , condition] = command
@@ -163,14 +156,14 @@ function query(state: Store, storeQuery: Query): QueryResult {
   }
   switch (storeQuery.type) {
     case 'clock': {
-      const [first] = ascend(deadlines)
+      const [first] = deadlines.ascend()
       const next = first && decodeSortable(first.key)
       return { items: [], more: false, index, now, next, hasCoordination: coordination && true }
     }
     case 'count':
-      return { items: [], more: false, index, now, count: sizeOf(entries) }
+      return { items: [], more: false, index, now, count: entries.size }
     case 'get': {
-      const entry = get(entries, storeQuery.key)
+      const entry = entries.get(storeQuery.key)
       const items = entry === undefined ? [] : [{ key: storeQuery.key, ...entry }]
       return { items, more: false, index, now }
     }
@@ -187,7 +180,7 @@ function list(
 ): Pick<QueryResult, 'items' | 'more'> {
   const items: Item[] = []
   let size = 0
-  for (const { key, value: entry } of ascend(entries, laterKey(prefix, after))) {
+  for (const { key, value: entry } of entries.ascend(laterKey(prefix, after))) {
     if (!key.startsWith(prefix)) break
     if (key === after) continue
     size += entry.value.length

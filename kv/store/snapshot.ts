@@ -7,9 +7,8 @@ import {
   type IdempotencyRecords,
 } from './idempotencyRecords.ts'
 import { coordinationMachine } from './coordination.ts'
-import { withEntryAt, type Keyspace, type Entry, type Version } from './keyspace.ts'
+import { withEntry, type Keyspace, type Entry, type Version } from './keyspace.ts'
 import type { Store } from './state.ts'
-import { ascend, find } from './tree.ts'
 
 /**
  * A piece of a snapshot. The first one has the index and the time, then come the keys in order,
@@ -54,7 +53,7 @@ export function* snapshotPieces({
 function* piecesOfEntries(entries: Store['entries']): Generator<Piece, void> {
   let rows: Row[] = []
   let bytes = 0
-  for (const { key, value: entry } of ascend(entries)) {
+  for (const { key, value: entry } of entries.ascend()) {
     rows.push(rowOf(key, entry))
     bytes += entry.value.length
     if (rows.length < KEYS && bytes < BYTES) continue
@@ -101,9 +100,9 @@ export function withPiece(store: Store, piece: Piece): Store {
 
 /** Keeps the newer of two rows with the same key. */
 function withRow(contents: Keyspace, [key, value, version, expires]: Row): Keyspace {
-  const path = find(contents.entries, key)
-  const isOlder = path.value !== undefined && path.value.version > version
-  return isOlder ? contents : withEntryAt(contents, path, { value, version, expires })
+  const before = contents.entries.get(key)
+  const isOlder = before !== undefined && before.version > version
+  return isOlder ? contents : withEntry(contents, key, before, { value, version, expires })
 }
 
 const withRecord = (known: IdempotencyRecords, [name, answered]: RecordRow): IdempotencyRecords =>

@@ -5,7 +5,6 @@ import type { Store } from '../../../kv/store/state.ts'
 import type { Command, Condition, Write } from '../../../kv/store/types.ts'
 import { recordsByAge } from '../../../kv/store/idempotencyRecords.ts'
 import { snapshotPieces, withPiece, type Piece } from '../../../kv/store/snapshot.ts'
-import { ascend } from '../../../kv/store/tree.ts'
 
 const key = fc.oneof(
   fc.constantFrom('a', 'b', 'c', '__proto__', 'a/1', '\u{1f600}', '\ufffd'),
@@ -59,8 +58,8 @@ const contents = (state: Store) => {
   return {
     index,
     now,
-    deadlines: [...ascend(deadlines)].map(({ key, value }) => [key, value]),
-    entries: [...ascend(entries)].map(({ key, value }) => [key, value]),
+    deadlines: [...deadlines.ascend()].map(({ key, value }) => [key, value]),
+    entries: [...entries.ascend()].map(({ key, value }) => [key, value]),
     answers: [answers.size, ...recordsByAge(answers)],
     fingerprint: machine.fingerprint!(state),
   }
