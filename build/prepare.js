@@ -2,7 +2,7 @@
 // It builds `dist` unless that is newer than the sources.
 import { execFileSync, execSync } from 'node:child_process'
 import { existsSync, readdirSync, statSync } from 'node:fs'
-import { unlinkGlobal } from './unlinkGlobal.js'
+import { copyDependencies, unlinkGlobal } from './unlinkGlobal.js'
 
 const SOURCES = ['build', 'lib', 'operators', 'adapters', 'coordination', 'kv', 'testing']
 const SETTINGS = ['package.json', 'tsconfig.json', 'tsup.config.ts']
@@ -10,13 +10,16 @@ const SETTINGS = ['package.json', 'tsconfig.json', 'tsup.config.ts']
 // Standard output belongs to `npm pack --json`: print to standard error.
 const stdio = ['ignore', process.stderr, process.stderr]
 
+const globalFolder = unlinkGlobal()
 if (!isBuilt()) {
   if (!existsSync('node_modules/tsup')) {
-    execSync('npm install --ignore-scripts --no-global --no-dry-run', { stdio })
+    // npm may have unpacked half a package through the link. `ci` starts afresh.
+    const install = globalFolder === undefined ? 'install' : 'ci'
+    execSync(`npm ${install} --include=dev --ignore-scripts --no-global --no-dry-run`, { stdio })
   }
   execFileSync(process.execPath, ['--import', 'tsx', 'build/index.ts'], { stdio })
 }
-unlinkGlobal()
+if (globalFolder !== undefined) copyDependencies(globalFolder)
 
 function isBuilt() {
   if (!existsSync('dist/index.d.ts')) return false

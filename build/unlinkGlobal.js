@@ -1,11 +1,19 @@
-import { cpSync, existsSync, lstatSync, readFileSync, realpathSync, unlinkSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  unlinkSync,
+} from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 
 /**
  * Makes `npm install --global git+…` work. npm links the global folder of such a package to a temporary
  * clone, unpacks the package through the link, and deletes the clone
- * (https://github.com/npm/cli/issues/6984). This function replaces the link by a folder, with the packages
- * that npm has installed there.
+ * (https://github.com/npm/cli/issues/6984). This function replaces the link by an empty folder, and returns
+ * its path. It returns nothing for other installations.
  */
 export function unlinkGlobal(clone = process.cwd(), env = process.env) {
   const isTemporary = basename(dirname(clone)) === 'tmp' && basename(clone).startsWith('git-clone')
@@ -16,9 +24,15 @@ export function unlinkGlobal(clone = process.cwd(), env = process.env) {
     if (!lstatSync(folder).isSymbolicLink() || realpathSync(folder) !== realpathSync(clone))
       continue
     unlinkSync(folder)
-    for (const path of productionPackages(clone)) {
-      cpSync(join(clone, path), join(folder, path), { recursive: true, verbatimSymlinks: true })
-    }
+    mkdirSync(folder, { recursive: true })
+    return folder
+  }
+}
+
+/** Restores the packages that npm had installed in the global folder before it made the link. */
+export function copyDependencies(folder, clone = process.cwd()) {
+  for (const path of productionPackages(clone)) {
+    cpSync(join(clone, path), join(folder, path), { recursive: true, verbatimSymlinks: true })
   }
 }
 
