@@ -36,40 +36,34 @@ export async function awaitDeadHolder(
   directory: string,
   reach: string,
   isLeaving: () => boolean,
-  { interval, timeout }: LivenessTiming = TIMING,
+  timing: LivenessTiming = TIMING,
+  name = LIVENESS_FILE,
 ): Promise<void> {
-  const path = join(directory, LIVENESS_FILE)
+  const path = join(directory, name)
   const first = await read(path)
   if (first === undefined) return
+  // Compare contents, not times: the clocks of two machines may differ.
+  const isGone = async (): Promise<boolean> => {
+    const now = await read(path)
+    if (now !== undefined && now !== first) throw new DirectoryLocked(directory)
+    return now === undefined
+  }
   if (parseLiveness(first)?.reach !== reach) {
-    // Compare contents, not times: the clocks of two machines may differ.
-    for (const until = performance.now() + timeout; performance.now() < until;) {
-      await sleep(interval / 2)
-      const now = await read(path)
-      if (now === undefined) return
-      if (now !== first || isLeaving()) throw new DirectoryLocked(directory)
+    for (let waited = 0; waited < timing.timeout; waited += timing.interval / 2) {
+      await sleep(timing.interval / 2)
+      if (await isGone()) return
+      if (isLeaving()) throw new DirectoryLocked(directory)
     }
   }
-  await removeDead(directory, path, first)
-}
-
-/**
- * If several servers wait for the same dead holder, only one can rename its file. The others find the
- * winner's file.
- */
-async function removeDead(directory: string, path: string, dead: string): Promise<void> {
-  const aside = `${path}.${randomUUID()}`
+  // Removing takes a lock of the same kind, or a slower server could remove the next holder's file.
+  const claim = `${name}.claim`
+  await awaitDeadHolder(directory, reach, isLeaving, timing, claim)
+  const release = await renewLiveness(directory, reach, () => undefined, timing, claim)
   try {
-    await fs.rename(path, aside)
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return
-    throw error
+    if (!(await isGone())) await fs.rm(path, { force: true })
+  } finally {
+    await release()
   }
-  if ((await read(aside)) !== dead) {
-    await fs.rename(aside, path)
-    throw new DirectoryLocked(directory)
-  }
-  await fs.unlink(aside)
 }
 
 /**
@@ -83,8 +77,9 @@ export async function renewLiveness(
   reach: string,
   lost: () => void,
   { interval }: LivenessTiming = TIMING,
+  name = LIVENESS_FILE,
 ): Promise<Release> {
-  const path = join(directory, LIVENESS_FILE)
+  const path = join(directory, name)
   const holder = randomUUID()
   let beat = 0
   const write = (flag: 'wx' | 'r+'): Promise<void> => {

@@ -1,6 +1,6 @@
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync, promises } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import {
   awaitDeadHolder,
   renewLiveness,
@@ -68,6 +68,27 @@ describe('a directory that several machines share', () => {
     )
     expect(releases).toHaveLength(1)
     await releases[0]!()
+  })
+
+  it("a server that comes second never takes the winner's file away, which would let a third one in", async () => {
+    const path = directory()
+    await left(path, there)
+    const file = join(path, LIVENESS_FILE)
+    const winAfterLastLook = (): boolean => (writeFileSync(file, '{"holder":"winner"}'), false)
+    const spies = (['rename', 'rm', 'unlink'] as const).map((name) => vi.spyOn(promises, name))
+    onTestFinished(() => void vi.restoreAllMocks())
+    const second = awaitDeadHolder(path, here, winAfterLastLook, { interval: 20, timeout: 5 })
+    await expect(second).rejects.toBeInstanceOf(DirectoryLocked)
+    expect(spies.flatMap(({ mock }) => mock.calls.map(([from]) => from))).not.toContain(file)
+    expect(readdirSync(path)).toEqual([LIVENESS_FILE])
+  })
+
+  it('a directory is free even if a server died while it removed the file of a dead holder', async () => {
+    const path = directory()
+    await left(path, there)
+    writeFileSync(join(path, `${LIVENESS_FILE}.claim`), '')
+    await awaitDeadHolder(path, here, stays, shortTiming)
+    expect(readdirSync(path)).toEqual([])
   })
 
   it('a holder learns that it lost the directory while it was suspended', async () => {
