@@ -19,6 +19,9 @@ const PAUSE_MS = 500
 /** Target of the ratio to etcd, at most. */
 const MAX_RATIO = 0.3
 
+/** Target without etcd. */
+const MAX_OUTAGE_MS = 2_000
+
 export const failover: Suite = {
   name: 'failover',
   about: 'time from kill -9 of the leader to the next acknowledged write, with default settings',
@@ -34,11 +37,12 @@ export const failover: Suite = {
       }
       const [ours, theirs] = took
       const measured = { suite: 'failover', metric: 'outage', unit: 'ms' }
+      const aim = { atMost: MAX_OUTAGE_MS }
       const beside = theirs && {
         baseline: { name: 'etcd', values: theirs },
         aim: { atMost: MAX_RATIO },
       }
-      const found = [summarize({ ...measured, case: 'rxraft', values: ours!, ...beside })]
+      const found = [summarize({ ...measured, case: 'rxraft', values: ours!, aim, ...beside })]
       if (theirs) found.push(summarize({ ...measured, case: 'etcd', values: theirs }))
       print(formatResults(found))
       return found

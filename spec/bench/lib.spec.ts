@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { packed, Reducers } from '../../bench/suites/lib/reducers.ts'
 import { allocated, perSecond } from '../../bench/timing.ts'
 
@@ -11,10 +11,11 @@ it('three reducers elect a leader, and commit every proposal on all servers', ()
 })
 
 it('perSecond counts how often a function runs', () => {
-  let times = 0
-  const rate = perSecond(() => times++, 0.02)
-  expect(rate).toBeGreaterThan(times * 40)
-  expect(rate).toBeLessThanOrEqual(times * 50)
+  let now = 0
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now)
+  const rate = perSecond(() => (now += 4), 1)
+  clock.mockRestore()
+  expect(rate).toBe(250)
 })
 
 it('allocated measures the memory that a function allocates, whether it is kept or not', () => {

@@ -13,7 +13,8 @@ test('freePorts returns no port twice, even if nobody listens to the first one y
 
 test('freePorts returns different ports to test processes that run side by side', async () => {
   const given: number[][] = []
-  for (const pool of ['1', '2']) {
+  // The search listens on each port for a moment, so it keeps away from those of running workers.
+  for (const pool of ['0', '15']) {
     vi.stubEnv('VITEST_POOL_ID', pool)
     given.push(await freePorts(850))
   }

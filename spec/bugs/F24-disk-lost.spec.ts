@@ -8,6 +8,9 @@ import { file, inspect, recoverCluster } from '../../adapters/storage/file.ts'
 import { network } from '../../adapters/transport/memory.ts'
 import { DiskLost } from '../../lib/errors.ts'
 import { raft } from '../../operators/engine/raft.ts'
+import { removeDirectory } from '../support/removeDirectory.ts'
+import { steadyTime } from '../support/steadyScheduler.ts'
+import { released } from '../adapters/storage/directories.ts'
 
 const codec = {
   encode: (text: string) => Buffer.from(text),
@@ -34,7 +37,7 @@ class Servers {
       segmentSize: 16 << 10,
       unsafeNoFsync: true,
     })
-    const timing = { electionTimeout: [300, 600] as const, heartbeat: 50 }
+    const timing = { ...steadyTime, electionTimeout: [300, 600] as const, heartbeat: 50 }
     const node = raft({
       id,
       members,
@@ -58,9 +61,9 @@ class Servers {
     this.#running.delete(id)
   }
 
-  close(): void {
+  close(): Promise<void> {
     for (const running of this.#running.values()) running.unsubscribe()
-    rmSync(this.root, { recursive: true, force: true })
+    return removeDirectory(this.root)
   }
 }
 
@@ -80,7 +83,7 @@ const whenApplied = (node: Node, index: number) =>
 const copy = (from: string, to: string): void =>
   cpSync(from, to, { recursive: true, filter: (path) => !path.endsWith('/lock') })
 
-describe('a server with real files', { timeout: 60_000 }, () => {
+describe('a server with real files', () => {
   let servers: Servers
 
   beforeEach(() => {
@@ -104,16 +107,17 @@ describe('a server with real files', { timeout: 60_000 }, () => {
     await write('12345')
     await whenApplied(follower, 6)
     servers.stop(id)
-    // The next start must wait until the directory is free again.
     const path = servers.directory(id)
+    await released(path)
+    copy(path, `${path}.old`)
     const again = servers.start(id, ids)
     await whenApplied(again.node, 6)
-    copy(path, `${path}.old`)
     await write('6789')
     await whenApplied(again.node, 10)
     // The leader receives its last acknowledgement before the next heartbeat.
     await firstValueFrom(again.node.status$.pipe(filter(({ commitIndex }) => commitIndex >= 10)))
     servers.stop(id)
+    await released(path)
     return { id, ids, path, write }
   }
 

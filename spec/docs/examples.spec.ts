@@ -6,7 +6,7 @@ const run = promisify(execFile)
 
 it(
   'the example counter counts on three servers, and its process ends by itself',
-  { timeout: 60_000 },
+  { timeout: 120_000 },
   async () => {
     const { stdout } = await run(process.execPath, ['--import', 'tsx', 'examples/counter.ts'])
     expect(stdout).toMatch(/[abc] leads in term \d+/)

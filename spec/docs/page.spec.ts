@@ -6,7 +6,7 @@ import { WebSocket } from 'ws'
 
 it(
   'all visitors of the example page share one counter, and SIGTERM ends its server',
-  { timeout: 60_000 },
+  { timeout: 120_000 },
   async () => {
     const args = ['--import', 'tsx', 'examples/page.ts']
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })

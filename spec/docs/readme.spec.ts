@@ -40,7 +40,7 @@ describe('examples', () => {
     expect(runnable.filter(({ file }) => file === 'README.md')).not.toEqual([])
   })
 
-  it('examples compile, in the guides the short ones too', { timeout: 60_000 }, () => {
+  it('examples compile, in the guides the short ones too', () => {
     expect(typeErrors([...runnable, ...fragments], CONTEXT)).toEqual([])
   })
 

@@ -14,7 +14,7 @@ export interface Run {
 }
 
 /** Time limit of a block in ms. It also suffices on a busy machine. */
-const TIMEOUT = 25_000
+const TIMEOUT = 90_000
 
 const TSX = pathToFileURL(resolve('node_modules/tsx/dist/loader.mjs')).href
 

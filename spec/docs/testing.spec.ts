@@ -29,7 +29,7 @@ for (const { line, code } of tests) {
   await import(pathToFileURL(file).href)
 }
 
-it('the example of a partition holds, without a test runner', { timeout: 60_000 }, async () => {
+it('the example of a partition holds, without a test runner', async () => {
   const run = promisify(execFile)
   const { stdout } = await run(process.execPath, ['--import', 'tsx', 'examples/partition.ts'])
   expect(stdout).toContain('as it was drawn')

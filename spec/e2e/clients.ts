@@ -17,7 +17,7 @@ export async function put(
     const response = await fetch(`${server.http}/kv/${key}`, {
       method: 'PUT',
       body: value,
-      signal: AbortSignal.timeout(3_000),
+      signal: AbortSignal.timeout(30_000),
     })
     if (response.status !== 200) return undefined
     const { index } = (await response.json()) as { index: number }

@@ -59,7 +59,7 @@ beforeAll(async () => {
 
 afterAll(() => folder.close())
 
-describe('a cluster from one configuration file', { timeout: 90_000 }, () => {
+describe('a cluster from one configuration file', () => {
   it.skipIf(lacksPromtool)(
     'promtool accepts its metrics, and the alerts fire when they should',
     async () => {

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import { authority } from '../adapters/transport/certificates.ts'
 import { freePorts } from '../../bench/harness/ports.ts'
-import { Servers } from './servers.ts'
+import { Servers, DEFAULT_TIMEOUT } from './servers.ts'
 import { eventually } from '../support/eventually.ts'
 
 /** Real servers with a port for clients. */
@@ -34,7 +34,10 @@ function start(id: string, more: readonly string[] = []): void {
     '--member',
     `${servers.memberOf(item)},tcp://${addressOf(item)}`,
   ])
-  servers.start(id, { founders: [], args: [...members, '--clients', addressOf(id), ...more] })
+  servers.start(id, {
+    founders: [],
+    args: [...members, DEFAULT_TIMEOUT, '--clients', addressOf(id), ...more],
+  })
 }
 
 function client(ids: readonly string[], options = {}): StoreClient {
@@ -60,7 +63,7 @@ test.each([
   ['over WebSockets', webAddressOf],
 ])(
   'clients continue %s when the leader is killed, and every write takes effect once',
-  { timeout: 60_000 },
+  { timeout: 120_000 },
   async (_, where) => {
     for (const id of servers.ids) start(id)
     const leader = await servers.leader()
@@ -89,7 +92,7 @@ test.each([
   },
 )
 
-test('clients with the right secret are admitted', { timeout: 60_000 }, async () => {
+test('clients with the right secret are admitted', async () => {
   const file = join(servers.data, 'secret')
   writeFileSync(file, 'a secret that is long enough\n')
   for (const id of servers.ids) start(id, ['--clients-secret-file', file])
@@ -99,7 +102,7 @@ test('clients with the right secret are admitted', { timeout: 60_000 }, async ()
   await expect(firstValueFrom(stranger.get('a'))).rejects.toMatchObject({ code: 'refused' })
 })
 
-test('servers with certificates require one from their clients', { timeout: 60_000 }, async () => {
+test('servers with certificates require one from their clients', async () => {
   const { issue } = authority()
   const kept = (name: string, pem: unknown): string => {
     const file = join(servers.data, name)

@@ -23,7 +23,7 @@ async function answer(page: Page, name: string): Promise<void> {
   await page.locator('dialog').waitFor({ state: 'detached' })
 }
 
-describe.skipIf(lacksBrowser)('acts in the dashboard', { timeout: 90_000 }, () => {
+describe.skipIf(lacksBrowser)('acts in the dashboard', () => {
   const browse = useBrowser()
   const tokens = { admin: '', reader: '' }
   let servers: Servers
@@ -58,7 +58,7 @@ describe.skipIf(lacksBrowser)('acts in the dashboard', { timeout: 90_000 }, () =
     tokens.reader = await create('--role=read', '--prefix=public/')
     const secret = join(servers.data, 'secret')
     writeFileSync(secret, 'long enough for servers')
-    args = [access, `--secret-file=${secret}`, '--election-timeout=600-1000']
+    args = [access, `--secret-file=${secret}`]
     servers.startAll(args)
     await eventually(async () => (await put('public/a', 'for all').catch(() => undefined))?.ok)
   }, 60_000)

@@ -10,8 +10,8 @@ import { rxraft, Servers, type Server } from './servers.ts'
 
 const program = fileURLToPath(new URL('browser/faultyDisk.js', import.meta.url))
 
-/** Small log files are created faster. The timeout avoids elections on a busy machine. */
-const args = ['--segment', '1048576', '--election-timeout', '500-1000']
+/** Small log files are created faster. */
+const args = ['--segment', '1048576']
 
 const HEALTHY = 'Healthy. One server to spare.'
 

@@ -17,7 +17,7 @@ const succeeds = (code: string): Promise<string> => folder.until(() => folder.ru
 
 test(
   'the first commands of the deployment page bootstrap a cluster',
-  { timeout: 60_000 },
+  { timeout: 120_000 },
   async () => {
     const own = (code: string): string =>
       code.replaceAll(/127\.0\.0\.1:([78])00([123])/g, (_, kind, server) => {
@@ -33,7 +33,7 @@ test(
 
 test(
   'the service and the certificates of the operations pages make a cluster with TLS',
-  { timeout: 60_000 },
+  { timeout: 120_000 },
   async () => {
     const own = (code: string): string =>
       code.replaceAll(/10\.0\.0\.([123]):([78])001/g, (_, server, kind) => {

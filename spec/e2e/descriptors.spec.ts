@@ -34,7 +34,7 @@ const watch = ({ http }: Server, watches: ClientRequest[]): Promise<number | 'cl
 
 test(
   'a server reserves file descriptors for its log, and refuses clients beyond the rest',
-  { timeout: 60_000 },
+  { timeout: 120_000 },
   async () => {
     const args = ['--segment', '65536', '--snapshot-entries', '100', '--snapshot-tail', '1']
     const server = servers.start('a', { founders: ['a'], descriptors: 64, args })

@@ -2,7 +2,7 @@ import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { get, put } from './clients.ts'
-import { rxraft, Servers, statusOf, type Server } from './servers.ts'
+import { rxraft, Servers, type Server, whenApplied } from './servers.ts'
 import { eventually } from '../support/eventually.ts'
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `key${i}`)
@@ -13,14 +13,8 @@ async function write(server: Server, value: string): Promise<number> {
   return last
 }
 
-const whenApplied = (server: Server, index: number) =>
-  eventually(
-    async () => (((await statusOf(server))?.appliedIndex ?? 0) >= index ? true : undefined),
-    `${server.id} to have applied ${index}`,
-  )
-
 /** Real processes with TCP and files. */
-describe('a server with a lost or old disk', { timeout: 60_000 }, () => {
+describe('a server with a lost or old disk', () => {
   let servers: Servers
 
   beforeEach(async () => {

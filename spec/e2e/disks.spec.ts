@@ -14,7 +14,7 @@ import { freePorts } from '../../bench/harness/ports.ts'
 import { Servers, statusOf } from './servers.ts'
 import { eventually } from '../support/eventually.ts'
 
-describe('damaged directories', { timeout: 60_000 }, () => {
+describe('damaged directories', () => {
   let servers: Servers
 
   beforeEach(async () => {

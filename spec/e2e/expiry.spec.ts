@@ -34,13 +34,13 @@ async function goneAt({ http }: Server, key: string): Promise<number> {
 
 test(
   'keys expire under a new leader and after a restart, everywhere with the same entry [F27]',
-  { timeout: 60_000 },
+  { timeout: 120_000 },
   async () => {
     servers.startAll()
     const leader = await servers.leader()
+    const put = performance.now()
     await putFor(leader, 'short', 2)
     await putFor(leader, 'long', 3600)
-    const put = performance.now()
     await servers.stop(leader.id, 'SIGKILL')
     const next = await servers.leader()
     await eventually(

@@ -22,7 +22,7 @@ async function ask(server: Server, key: string, value: string): Promise<unknown>
 
 test(
   'an Idempotency-Key survives a killed leader and a restart from snapshots, on every server [F43]',
-  { timeout: 60_000 },
+  { timeout: 120_000 },
   async () => {
     const args = ['--snapshot-entries', '20', '--snapshot-tail', '1']
     servers.startAll(args)

@@ -5,7 +5,7 @@ import { rxraft, Servers, statusOf, type Server } from './servers.ts'
 import { eventually } from '../support/eventually.ts'
 
 /** The errors that docs/operate/recovery.md#a-server-refuses-to-start explains. */
-describe('the identity of a cluster', { timeout: 60_000 }, () => {
+describe('the identity of a cluster', () => {
   let servers: Servers
 
   beforeAll(async () => {

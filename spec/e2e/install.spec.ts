@@ -114,7 +114,7 @@ describe('the packed package', { timeout: 240_000 }, () => {
     expect(await node(app, 'sqlite.js')).toBe('{ sum: 3, isMainThread: false }\n'.repeat(2))
   })
 
-  it('the program of the package needs nothing else', { timeout: 60_000 }, async () => {
+  it('the program of the package needs nothing else', async () => {
     const [peer, http] = await freePorts(2)
     const [listen, web] = [`127.0.0.1:${peer}`, `127.0.0.1:${http}`]
     const place = ['--listen', listen, '--http', web, '--member', `a=${listen},http://${web}`]
@@ -131,7 +131,7 @@ describe('the packed package', { timeout: 240_000 }, () => {
     ['node16', ts.ModuleKind.Node16, ts.ModuleResolutionKind.Node16],
   ])(
     'the package has types for `moduleResolution: %s`',
-    { timeout: 60_000 },
+    { timeout: 120_000 },
     (_, module, moduleResolution) => {
       const program = compile(join(app, 'types.ts'), TYPES, { module, moduleResolution })
       expect(ts.getPreEmitDiagnostics(program).map(explain)).toEqual([])

@@ -63,7 +63,7 @@ describe('level on LevelDB', () => {
     first.stop()
   })
 
-  it('a server keeps every acknowledged command over kill -9', { timeout: 60_000 }, async () => {
+  it('a server keeps every acknowledged command over kill -9', async () => {
     const program = await counter(
       'node',
       `import { ClassicLevel } from 'classic-level'
@@ -90,7 +90,7 @@ describe('level on LevelDB', () => {
   })
 })
 
-describe.skipIf(lacksBrowser)('level on IndexedDB', { timeout: 90_000 }, () => {
+describe.skipIf(lacksBrowser)('level on IndexedDB', () => {
   const browse = useBrowser()
 
   it('a node in a page keeps its state over a reload, and keeps a second tab out', async () => {

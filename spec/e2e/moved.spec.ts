@@ -38,7 +38,7 @@ const settled = (): Promise<number> =>
 
 test(
   'servers that all have new addresses update the configuration, once',
-  { timeout: 60_000 },
+  { timeout: 120_000 },
   async () => {
     servers.startAll()
     await put(await servers.leader(), 'x', 'before')

@@ -1,9 +1,8 @@
-import { forkJoin, lastValueFrom, toArray, take } from 'rxjs'
+import { lastValueFrom, toArray, take } from 'rxjs'
 import { connect, type StoreClient } from 'rxraft/kv'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { freePorts } from '../../bench/harness/ports.ts'
 import { Servers } from './servers.ts'
-import { eventually } from '../support/eventually.ts'
 
 /** Real servers, and a client that has several writes in progress. */
 let servers: Servers
@@ -29,19 +28,13 @@ afterEach(async () => {
 
 test(
   'the writes of a client keep their order, even if the leader is killed',
-  { timeout: 60_000 },
+  { timeout: 120_000 },
   async () => {
     const leader = await servers.leader()
     const values = Array.from({ length: 10_000 }, (_, i) => `${i}`)
-    let written = 0
     const changes = lastValueFrom(store.watch('last', 1).pipe(take(values.length), toArray()))
-    const writing = lastValueFrom(forkJoin(values.map((value) => store.put('last', value))))
-    const counting = store.watch('last', 1).subscribe(() => written++)
-    await eventually(() => written > 0 || undefined, 'some writes')
-    await servers.stop(leader.id, 'SIGKILL')
-    expect(written).toBeLessThan(values.length)
-    await writing
-    counting.unsubscribe()
+    const puts = values.map((value) => lastValueFrom(store.put('last', value)))
+    await Promise.all([...puts, puts[0]!.then(() => servers.stop(leader.id, 'SIGKILL'))])
     const decoder = new TextDecoder()
     const seen = (await changes).map((change) =>
       change.type === 'put' ? decoder.decode(change.value) : change.type,

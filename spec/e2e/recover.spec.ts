@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { requestWithRetry } from '../../kv/httpClient/requestWithRetry.ts'
 import type { MemberInfo } from '../../kv/http/memberList.ts'
-import { rxraft, Servers, statusOf, type Server } from './servers.ts'
+import { rxraft, Servers, statusOf, type Server, whenApplied } from './servers.ts'
 import { eventually } from '../support/eventually.ts'
 
 const NEW = ['--cluster', 'after'] as const
@@ -29,12 +29,6 @@ const whenRoles = (server: Server, roles: readonly string[]) =>
     async () =>
       (await rolesIn(server).catch(() => [])).join() === roles.join() ? true : undefined,
     `${server.id} to have ${roles.join()}`,
-  )
-
-const whenApplied = (server: Server, index: number) =>
-  eventually(
-    async () => (((await statusOf(server))?.appliedIndex ?? 0) >= index ? true : undefined),
-    `${server.id} to have applied ${index}`,
   )
 
 /** Real processes with TCP and files. */

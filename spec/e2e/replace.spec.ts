@@ -40,7 +40,7 @@ class Client {
         const headers = { 'idempotency-key': key }
         const path = `/kv/${key}`
         const ask = { method: 'PUT', path, headers, body: Buffer.from(value) } as const
-        const { status, body } = await requestWithRetry(ask, { servers: order })
+        const { status, body } = await requestWithRetry(ask, { servers: order, retryFor: 45_000 })
         const { index } = JSON.parse(body.toString()) as { index: number }
         if (status === 200) this.written.push({ key, value, index })
         else this.failures.push(`${key}: ${status} ${body.toString()}`)
@@ -193,10 +193,7 @@ describe('member changes under writes', { timeout: 120_000 }, () => {
     servers.startAll()
     const contact = (await servers.leader()).http
     const joined = servers.start('d', { contact })
-    await eventually(
-      async () => (voters(await membersOf(joined)).includes('d') ? true : undefined),
-      'd to vote',
-    )
+    await eventually(() => joined.output().includes('d has joined the cluster'))
     await eventually(
       () => (existsSync(join(joined.data, 'member')) ? true : undefined),
       'd to know that it is in',

@@ -8,7 +8,7 @@ import { jsonIn } from '../../kv/httpClient/httpRequest.ts'
 import { exported, rxraft } from '../kv/rxraft.ts'
 import { eventually } from '../support/eventually.ts'
 import { released, type Release } from './released.ts'
-import { Servers, statusOf, whenReady } from './servers.ts'
+import { Servers, statusOf, whenReady, DEFAULT_TIMEOUT } from './servers.ts'
 
 /** Creates a key, and resolves with its version. A write that was applied twice fails its condition. */
 type Create = (key: string) => Promise<number>
@@ -65,7 +65,7 @@ test.each(['0.1', '0.2'] as const)(
     const servers = await Servers.create()
     onTestFinished(() => servers.close())
     const ports = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
-    const argsOf = (id: string) => ['--clients', ports['abc'.indexOf(id)]!]
+    const argsOf = (id: string) => [DEFAULT_TIMEOUT, '--clients', ports['abc'.indexOf(id)]!]
     const urls = servers.ids.map((id) => servers.start(id, { program, args: argsOf(id) }).http)
     const leader = await servers.leader()
     const backup = await rxraft('backup', '-', '--servers', leader.http)

@@ -5,7 +5,7 @@ import { put } from './clients.ts'
 import { Servers, statusOf } from './servers.ts'
 import { eventually } from '../support/eventually.ts'
 
-describe('servers with a shared secret', { timeout: 60_000 }, () => {
+describe('servers with a shared secret', () => {
   let servers: Servers
 
   beforeEach(async () => {
@@ -33,7 +33,7 @@ describe('servers with a shared secret', { timeout: 60_000 }, () => {
     )
     const { term } = (await statusOf(leader))!
     expect(await put(leader, 'x', '1')).toBeDefined()
-    expect((await statusOf(stranger))!.commitIndex).toBe(0)
+    expect((await eventually(() => statusOf(stranger))).commitIndex).toBe(0)
     expect((await statusOf(leader))!.term).toBe(term)
 
     await servers.stop('c', 'SIGTERM')

@@ -9,6 +9,12 @@ import { eventually } from '../support/eventually.ts'
 
 export const cli = fileURLToPath(new URL('../../dist/kv/cli.js', import.meta.url))
 
+/** A process on a busy machine can stand still for the default timeout, and would lose its leadership. */
+const STEADY_LEADER = '--election-timeout=1000-1500'
+
+/** The program's own timeout, for tests that hold however often the leader changes. */
+export const DEFAULT_TIMEOUT = '--election-timeout=150-300'
+
 export interface Exit {
   readonly code: number | null
   readonly signal: NodeJS.Signals | null
@@ -34,6 +40,8 @@ export interface Status {
   readonly leader?: string
   readonly commitIndex: number
   readonly appliedIndex: number
+  /** Version 0.1 lacks it. */
+  readonly isCaughtUp?: boolean
 }
 
 /**
@@ -98,7 +106,7 @@ export class Servers {
       'sh',
       // prettier-ignore
       ['-c', `${limit}exec "$0" "$@"`, process.execPath, ...(options.nodeFlags ?? []), program, 'serve', '--id', id, '--data', data,
-        '--listen', `127.0.0.1:${listen}`, '--http', `127.0.0.1:${http}`, ...members, ...args],
+        '--listen', `127.0.0.1:${listen}`, '--http', `127.0.0.1:${http}`, ...members, STEADY_LEADER, ...args],
       { stdio: ['ignore', 'pipe', 'pipe'] },
     )
     let output = ''
@@ -144,15 +152,13 @@ export class Servers {
     return server.exited
   }
 
-  /** Waits for a leader with a quorum. */
+  /** Waits until all servers answer, and one leads and has applied what earlier leaders committed. */
   async leader(): Promise<Server> {
     return eventually(async () => {
-      for (const server of this.running.values()) {
-        const status = await statusOf(server)
-        if (status?.role === 'leader' && status.commitIndex > 0) return server
-      }
-      return undefined
-    }, 'a leader')
+      const alive = [...this.running.values()].filter(isAlive)
+      const statuses = await Promise.all(alive.map(statusOf))
+      return !statuses.includes(undefined) && alive.find((_, i) => leads(statuses[i]!))
+    }, 'a leader, and an answer of every server')
   }
 
   async close(): Promise<void> {
@@ -173,6 +179,11 @@ export class Servers {
     return [this.ports[2 * i]!, this.ports[2 * i + 1]!]
   }
 }
+
+const isAlive = ({ process }: Server): boolean => (process.exitCode ?? process.signalCode) === null
+
+const leads = ({ role, commitIndex, isCaughtUp = true }: Status): boolean =>
+  role === 'leader' && commitIndex > 0 && isCaughtUp
 
 /** Runs the program until it exits. */
 export async function rxraft(...args: readonly string[]): Promise<Exit & { output: string }> {
@@ -205,4 +216,10 @@ export const whenReady = ({ id, http }: Pick<Server, 'id' | 'http'>): Promise<un
       ),
     `${id} to be ready`,
     { within: 60_000 },
+  )
+
+export const whenApplied = (server: Server, index: number): Promise<unknown> =>
+  eventually(
+    async () => ((await statusOf(server))?.appliedIndex ?? 0) >= index,
+    `${server.id} to have applied ${index}`,
   )

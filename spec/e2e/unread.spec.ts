@@ -5,7 +5,7 @@ import { put } from './clients.ts'
 import { cli, Servers, type Server } from './servers.ts'
 import { eventually } from '../support/eventually.ts'
 
-describe('a server without a reader', { timeout: 60_000 }, () => {
+describe('a server without a reader', () => {
   let servers: Servers
   let server: Server
 

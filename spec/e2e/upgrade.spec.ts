@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
 import { put, Writer, type Acknowledged } from './clients.ts'
 import { released } from './released.ts'
-import { Servers, statusOf, type Server } from './servers.ts'
+import { Servers, type Server, whenApplied } from './servers.ts'
 import { eventually } from '../support/eventually.ts'
 
 let program: string
@@ -47,12 +47,6 @@ async function expectAll(server: Server, acknowledged: readonly Acknowledged[]):
   })
   expect(wrong, `lost or changed at ${server.id}`).toEqual([])
 }
-
-const whenApplied = (server: Server, index: number): Promise<true> =>
-  eventually(
-    async () => (((await statusOf(server))?.appliedIndex ?? 0) >= index ? true : undefined),
-    `${server.id} to have applied ${index}`,
-  )
 
 /** Identity of the cluster in a directory. `undefined` until it is confirmed. */
 function confirmedIn(directory: string): string | undefined {

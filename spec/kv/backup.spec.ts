@@ -14,6 +14,7 @@ import { BackupReader } from '../../kv/backup/format.ts'
 import { eventually } from '../support/eventually.ts'
 import { exported, jsonLines, rxraft } from './rxraft.ts'
 import { aNumber, containing, leading, listen, stopAll, type Running } from './support.ts'
+import { removeDirectory } from '../support/removeDirectory.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'rxraft-backup-'))
 const newDirectory = (): string => mkdtempSync(join(root, 'test-'))
@@ -41,7 +42,7 @@ beforeAll(async () => {
 })
 afterAll(() => {
   stopAll()
-  rmSync(root, { recursive: true, force: true, maxRetries: 5 })
+  return removeDirectory(root)
 })
 
 describe('rxraft backup and restore', () => {

@@ -1,22 +1,20 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync } from 'node:fs'
 import { Agent } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { expect, it, onTestFinished } from 'vitest'
 import { freePorts } from '../../bench/harness/ports.ts'
 import { visit } from '../../bench/suites/churn.ts'
 import { serve } from '../../kv/serve.ts'
 import { eventually } from '../support/eventually.ts'
+import { collectGarbage } from '../support/memory.ts'
+import { removeDirectory } from '../support/removeDirectory.ts'
 
 it(
   'a server keeps no connection of clients and watchers that have left',
-  { timeout: 90_000 },
+  { timeout: 120_000 },
   async () => {
-    setFlagsFromString('--expose-gc')
-    const collect = runInNewContext('gc') as () => void
     const sockets: WeakRef<object>[] = []
     const track = (event: unknown): void =>
       void sockets.push(new WeakRef((event as { socket: object }).socket))
@@ -38,7 +36,7 @@ it(
     onTestFinished(() => {
       unsubscribe('net.server.socket', track)
       running.unsubscribe()
-      rmSync(data, { recursive: true, force: true, maxRetries: 5 })
+      return removeDirectory(data)
     })
 
     const agent = new Agent({ keepAlive: true })
@@ -47,7 +45,7 @@ it(
 
     expect(sockets.length).toBeGreaterThan(20)
     await eventually(() => {
-      collect()
+      collectGarbage()
       // The server may still refer to the last one on each port.
       return sockets.filter((socket) => socket.deref() !== undefined).length <= 2
     })

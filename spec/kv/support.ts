@@ -26,6 +26,7 @@ import type { Store } from '../../kv/store/state.ts'
 import type { QueryResult, Command, Query, Result, StoreNode } from '../../kv/store/types.ts'
 import type { ApiServices } from '../../kv/http/service.ts'
 import { eventually } from '../support/eventually.ts'
+import { steadyScheduler, steadyTime } from '../support/steadyScheduler.ts'
 
 /** Matchers without the type `any`. */
 export const aText: unknown = expect.any(String)
@@ -93,7 +94,7 @@ export const places = {
   b: '127.0.0.1:7002 http://127.0.0.1:8002',
 }
 
-const quick = { heartbeat: 5, electionTimeout: [10, 20] as const }
+const quick = { ...steadyTime, heartbeat: 5, electionTimeout: [10, 20] as const }
 
 /** Starts the HTTP API with a real node. Default: a cluster of one, in memory. */
 export async function start(
@@ -168,7 +169,7 @@ export const led = (): Options => ({
   transport: fromB((outbound$) =>
     merge(
       outbound$.pipe(ignoreElements()),
-      interval(10).pipe(
+      interval(10, steadyScheduler).pipe(
         map((round): Message => ({ type: 'heartbeat', term: 7, commit: 0, commitTerm: 0, round })),
       ),
     ),

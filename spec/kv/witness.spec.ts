@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, mkdtempSync, rmSync } from 'node:fs'
+import { readdirSync, readFileSync, mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { NEVER, type Subscription } from 'rxjs'
@@ -10,6 +10,7 @@ import { freePorts } from '../../bench/harness/ports.ts'
 import { cluster, type Cluster } from './cluster.ts'
 import { aText, start, stopAll } from './support.ts'
 import { eventually } from '../support/eventually.ts'
+import { removeDirectory } from '../support/removeDirectory.ts'
 
 afterEach(stopAll)
 
@@ -102,7 +103,7 @@ class Servers {
 
   start(id: string): void {
     const { peer, http } = this.members.find((member) => member.id === id)!
-    const times = { electionTimeout: [100, 200], heartbeat: 20 } as const
+    const times = { electionTimeout: [100, 200], heartbeat: 20, diskStall: 30_000 } as const
     const serving$ = serve({
       id,
       cluster: 'test',
@@ -112,6 +113,7 @@ class Servers {
       http: parseAddress(http.replace('http://', '')),
       members: this.members,
       maxValueBytes: 1024,
+      segmentSize: 1 << 20,
       snapshotEntries: 40,
       snapshotTailBytes: 0,
     })
@@ -142,13 +144,13 @@ class Servers {
     return files.map((name) => readFileSync(join(directory, name), 'latin1')).join('')
   }
 
-  end(): void {
+  end(): Promise<void> {
     for (const { id } of this.members) this.stop(id)
-    rmSync(this.data, { recursive: true, force: true })
+    return removeDirectory(this.data)
   }
 }
 
-describe('two servers and a witness, with files and sockets', { timeout: 60_000 }, () => {
+describe('two servers and a witness, with files and sockets', () => {
   let servers: Servers | undefined
   afterEach(() => servers?.end())
 

@@ -5,6 +5,7 @@ import { ConfigError, Overloaded } from '../../../lib/errors.ts'
 import { ping } from '../transport/rawClient.ts'
 import { clientOf, HELLO, TestCluster, connectRaw, Wire, type TestServer } from './harness.ts'
 import { eventually } from '../../support/eventually.ts'
+import { liveBufferBytes } from '../../support/memory.ts'
 
 /** A server that accepts commands and never answers. */
 async function silent(options: { maxInFlight?: number; maxWaiting?: number }) {
@@ -94,11 +95,11 @@ it('a client that sends pings and does not read gets a limited number of pongs',
   await eventually(() => stranger.frames[0])
   stranger.socket.pause()
   const pings = Buffer.concat(Array.from({ length: 10_000 }, () => ping()))
-  const before = process.memoryUsage().arrayBuffers
+  const before = liveBufferBytes()
   for (let i = 0; i < 100; i++) {
     await new Promise((resolve) => stranger.socket.write(pings, resolve))
   }
-  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(12 * 1024 * 1024)
+  expect(liveBufferBytes() - before).toBeLessThan(12 * 1024 * 1024)
 })
 
 it('clients for which there is no file descriptor are refused, which is reported once', async () => {

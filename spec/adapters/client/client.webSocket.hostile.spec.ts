@@ -9,6 +9,7 @@ import { frame } from '../../../adapters/net/frame.ts'
 import { raft } from '../../../operators/engine/index.ts'
 import { clientOf, TestCluster, connectRaw, useWire, type TestServer } from './harness.ts'
 import { eventually } from '../../support/eventually.ts'
+import { liveBufferBytes } from '../../support/memory.ts'
 
 beforeAll(() => useWire('ws'))
 
@@ -128,13 +129,13 @@ describe('a malformed WebSocket message ends its connection and no other', () =>
     socket.ping('here')
     expect(await pong).toBe('here')
     socket.pause()
-    const before = process.memoryUsage().arrayBuffers
+    const before = liveBufferBytes()
     const payload = new Uint8Array(125)
     for (let i = 0; i < 200; i++) {
       for (let j = 0; j < 999; j++) socket.ping(payload)
       await new Promise((resolve) => socket.ping(payload, undefined, resolve))
     }
-    expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(12 * 1024 * 1024)
+    expect(liveBufferBytes() - before).toBeLessThan(12 * 1024 * 1024)
     socket.terminate()
   })
 })

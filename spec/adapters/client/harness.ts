@@ -17,6 +17,7 @@ import {
 } from '../../../operators/engine/index.ts'
 import { RawClient } from '../transport/rawClient.ts'
 import { eventually } from '../../support/eventually.ts'
+import { steadyScheduler, steadyTime } from '../../support/steadyScheduler.ts'
 
 /** A counter that returns its new value in words. It throws for 1000. */
 const counter: Machine<number, number, string, string, number> = {
@@ -75,6 +76,7 @@ export class TestCluster {
         storage: memory(),
         heartbeat: 20,
         electionTimeout: [100, 200],
+        ...steadyTime,
         ...more,
       })
       sites.all.push(await site(node, typeof options === 'function' ? options(id) : options))
@@ -105,14 +107,20 @@ export class TestCluster {
 export function clientOf(
   options: Connect & { servers: readonly string[] },
 ): Client<number, string, string, number> {
-  const client = connect({ cluster: 'shop', machine: counter, WebSocket, ...options })
+  const client = connect({
+    cluster: 'shop',
+    machine: counter,
+    WebSocket,
+    scheduler: steadyScheduler,
+    ...options,
+  })
   onTestFinished(() => client.close())
   return client
 }
 
 async function site(node: Node, options: Options): Promise<TestServer> {
   const notices: Notice[] = []
-  const port = { cluster: 'shop', listen: '127.0.0.1:0', ...options }
+  const port = { cluster: 'shop', listen: '127.0.0.1:0', scheduler: steadyScheduler, ...options }
   const notices$ =
     wireName === 'tcp'
       ? serveClients(node, port)

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { DurableMachine, DurableResult, DurableSnapshot } from 'rxraft'
@@ -11,6 +11,7 @@ import {
 } from 'rxraft/machine/sqlite'
 import { onTestFinished } from 'vitest'
 import { DRIVER_NAMES, loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
+import { removeDirectory } from '../../support/removeDirectory.ts'
 
 function isPresent(name: DriverName): boolean {
   try {
@@ -28,7 +29,7 @@ export const drivers =
 
 export function temporaryPath(): string {
   const directory = mkdtempSync(join(tmpdir(), 'rxraft-sqlite-'))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  onTestFinished(() => removeDirectory(directory))
   return join(directory, 'test.db')
 }
 

@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { beforeAll, expect, vi } from 'vitest'
+import { beforeAll, expect } from 'vitest'
 import { file, inspect, verify } from '../../../adapters/storage/file.ts'
 import { CHUNK_BYTES } from '../../../adapters/storage/file/snapshots/snapshotFile.ts'
 import { CorruptLog } from '../../../lib/errors.ts'
@@ -8,6 +8,7 @@ import type { Save } from '../../../lib/storage.ts'
 import { chunksOf, mark, someBytes, write } from '../../../testing/laws/storage/chunks.ts'
 import { contentOf, expectUnchanged, temporaryDirectories } from './directories.ts'
 import { batch, reopen, run, save } from '../../../testing/laws/storage/run.ts'
+import { eventually } from '../../support/eventually.ts'
 
 export const directory = temporaryDirectories()
 export const open = (path: string) => file(path, { segmentSize: 16 << 10, unsafeNoFsync: true })
@@ -34,7 +35,7 @@ export async function logs() {
   await write(node, chunksOf(mark(20, 9), BYTES))
   const whole = contentOf(path)
   node.save$.next({ type: 'forget', before: 18 })
-  await vi.waitUntil(() => segmentsIn(path).length < 6)
+  await eventually(() => segmentsIn(path).length < 6)
   node.stop()
   await reopen(open(path))
   return { whole, rest: contentOf(path), path }

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto'
 import { mkdtempSync, readdirSync, readFileSync, statSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect } from 'vitest'
 import { lockDirectory } from '../../../adapters/storage/file/lock.ts'
+import { removeDirectory } from '../../support/removeDirectory.ts'
 
 /**
  * Returns a function that creates temporary directories, which are deleted after the spec. Call it at the top
@@ -13,8 +13,7 @@ import { lockDirectory } from '../../../adapters/storage/file/lock.ts'
 export function temporaryDirectories(): () => string {
   const root = mkdtempSync(join(tmpdir(), 'rxraft-storage-'))
   let count = 0
-  // A storage that has just stopped may still create a file, so each attempt lists the directory again.
-  afterAll(() => rm(root, { recursive: true, force: true, maxRetries: 5 }))
+  afterAll(() => removeDirectory(root))
   return () => join(root, String(++count), 'log')
 }
 

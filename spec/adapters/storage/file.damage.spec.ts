@@ -107,7 +107,7 @@ beforeAll(async () => {
   expect([Object.keys(files), offsets.length]).toEqual([[FIRST], saves.length + 1])
 })
 
-describe('a torn tail is cut off', { timeout: 60_000 }, () => {
+describe('a torn tail is cut off', () => {
   it('a torn tail is cut off wherever the file ends within the last record [F14]', async () => {
     const [start, end] = offsets.slice(-2) as [number, number]
     for (let at = start + 1; at < end; at++) await expectCut(whole.subarray(0, at))

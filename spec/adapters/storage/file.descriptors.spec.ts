@@ -3,6 +3,7 @@ import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { temporaryDirectories } from './directories.ts'
 import { faulty } from './faulty.ts'
 import { batch, entriesOf, logAfter, reopen, run, save } from '../../../testing/laws/storage/run.ts'
+import { eventually } from '../../support/eventually.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10
@@ -35,7 +36,7 @@ describe('without a file descriptor for the next segment', () => {
 
       state.isOut = true
       for (const save of saves.slice(1)) node.save$.next(save)
-      while (state.refusals < 3) await new Promise((resolve) => setTimeout(resolve, 10))
+      await eventually(() => state.refusals >= 3)
       expect(node.saved).toHaveLength(1)
       expect(node.notices.map((notice) => notice.code)).toEqual(['no-descriptor'])
 
@@ -55,7 +56,7 @@ describe('without a file descriptor for the next segment', () => {
     const { state, files } = scarce('EMFILE')
     state.isOut = true
     const node = run(fileStorage(files, directory(), SEGMENT))
-    while (state.refusals < 3) await new Promise((resolve) => setTimeout(resolve, 10))
+    await eventually(() => state.refusals >= 3)
     state.isOut = false
     expect((await node.restored()).batches).toEqual([])
     node.stop()

@@ -71,7 +71,7 @@ describe('a disk that is full', () => {
     await node.acknowledged(2)
     disk.isFull = true
     const written = oneByOne(node, saves.slice(2))
-    await expect.poll(() => spaceIn(node), { timeout: 5_000 }).toEqual([true])
+    await expect.poll(() => spaceIn(node)).toEqual([true])
     expect(node.saved.length).toBeLessThan(12)
     disk.isFull = false
     await written
@@ -92,7 +92,7 @@ describe('a disk that is full', () => {
     await oneByOne(node, [first!])
     disk.isFull = true
     node.save$.next(long!)
-    await expect.poll(() => spaceIn(node), { timeout: 5_000 }).toEqual([true])
+    await expect.poll(() => spaceIn(node)).toEqual([true])
     expect(node.saved).toHaveLength(1)
     disk.isFull = false
     await node.acknowledged(2)
@@ -109,7 +109,7 @@ describe('a disk that is full', () => {
     await node.restored()
     disk.isFull = true
     for (const save of appends(12, 3_000)) node.save$.next(save)
-    await expect.poll(() => spaceIn(node), { timeout: 5_000 }).toEqual([true])
+    await expect.poll(() => spaceIn(node)).toEqual([true])
     node.stop()
     const again = await reopen(fileStorage(nodeFileSystem, path, SEGMENT))
     expect(again.batches.length).toBeGreaterThan(0)
@@ -126,7 +126,7 @@ describe('a disk that is full', () => {
 
     disk.isFull = true
     const node = run(fileStorage(files, path, SEGMENT))
-    await expect.poll(() => codesOf(node), { timeout: 5_000 }).toEqual(['no-space'])
+    await expect.poll(() => codesOf(node)).toEqual(['no-space'])
     disk.isFull = false
     expect(entriesOf((await node.restored()).batches)).toEqual(logAfter(saves))
     expect(codesOf(node)).toEqual(['no-space', 'space-again'])
@@ -144,7 +144,7 @@ describe('a disk that is full', () => {
 
     disk.isFull = true
     const node = run(fileStorage(files, path, SEGMENT))
-    await expect.poll(() => codesOf(node), { timeout: 5_000 }).toEqual(['no-space'])
+    await expect.poll(() => codesOf(node)).toEqual(['no-space'])
     expect(brokenIn(path)).toEqual([])
     disk.isFull = false
     await node.restored()
@@ -157,7 +157,7 @@ describe('a disk that is full', () => {
     const path = directory()
     disk.isFull = true
     const node = run(fileStorage(files, path, SEGMENT))
-    await expect.poll(() => codesOf(node), { timeout: 5_000 }).toEqual(['no-space'])
+    await expect.poll(() => codesOf(node)).toEqual(['no-space'])
     node.stop()
     await reopen(fileStorage(nodeFileSystem, path, SEGMENT))
   })

@@ -78,7 +78,7 @@ describe('the file identity', () => {
     node.save$.next(identifying(save(1, 1, 'a', batch(1, 1, ['x'])), drawn))
     const space = () =>
       node.events.flatMap((event) => (event.type === 'space' ? [event.isShort] : []))
-    await expect.poll(space, { timeout: 5_000 }).toEqual([true])
+    await expect.poll(space).toEqual([true])
     expect(node.saved).toEqual([])
     disk.isFull = false
     await node.acknowledged(1)

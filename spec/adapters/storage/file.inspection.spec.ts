@@ -16,6 +16,7 @@ import {
   open,
   segmentsIn,
 } from './compactedLog.ts'
+import { eventually } from '../../support/eventually.ts'
 
 const made = madeOnce()
 
@@ -49,7 +50,7 @@ describe('inspect and verify', () => {
     expect((await inspect(path)).isHeld).toBe(true)
     node.stop()
     await reopen(open(path))
-    await vi.waitUntil(async () => (await inspect(path)).isHeld === false)
+    await eventually(async () => (await inspect(path)).isHeld === false)
   })
 
   it('inspect and verify report a torn tail without cutting it off', async () => {

@@ -49,7 +49,7 @@ function shared(): string {
   return path
 }
 
-describe('a directory belongs to one node', { timeout: 60_000 }, () => {
+describe('a directory belongs to one node', () => {
   it('a second node in the same process is refused [F10]', async () => {
     const path = directory()
     const first = run(file(path))
@@ -170,7 +170,7 @@ describe('a directory belongs to one node', { timeout: 60_000 }, () => {
   )
 })
 
-describe('a process', { timeout: 60_000 }, () => {
+describe('a process', () => {
   it('a process ends by itself after it has unsubscribed', async () => {
     const path = directory()
     const { exited, said } = holder(path, 'leave')

@@ -1,5 +1,5 @@
 import { renameSync } from 'node:fs'
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import type { Save } from '../../../lib/storage.ts'
 import { chunksOf, mark, snapshotIn, write } from '../../../testing/laws/storage/chunks.ts'
@@ -21,10 +21,11 @@ import {
   SNAPSHOT,
   without,
 } from './compactedLog.ts'
+import { eventually } from '../../support/eventually.ts'
 
 const made = madeOnce()
 
-describe('compaction', { timeout: 60_000 }, () => {
+describe('compaction', () => {
   it('compaction deletes whole segments, oldest first, and keeps term and vote', async () => {
     const { path } = await logs()
     const [all, kept] = [Object.keys(made.whole).filter(isSegment), segmentsIn(path)]
@@ -50,11 +51,11 @@ describe('compaction', { timeout: 60_000 }, () => {
     await node.restored()
     await write(node, chunksOf(mark(30, 9), BYTES))
     // Ignore the deletion of the older snapshot.
-    await vi.waitUntil(() => order.includes('remove'))
+    await eventually(() => order.includes('remove'))
     const count = segmentsIn(path).length - 1
     order.length = 0
     node.save$.next({ type: 'forget', before: 31 })
-    await vi.waitUntil(() => order.length >= 3 * count)
+    await eventually(() => order.length >= 3 * count)
     expect(count).toBeGreaterThan(1)
     expect(order).toEqual(Array.from({ length: count }, () => ['remove', 'open', 'sync']).flat())
     node.stop()
@@ -74,11 +75,11 @@ describe('compaction', { timeout: 60_000 }, () => {
     for (const save of saves.slice(1, 9)) await put(save)
     await write(node, chunksOf(mark(9, 9), BYTES))
     node.save$.next({ type: 'forget', before: 10 })
-    await vi.waitUntil(() => segmentsIn(path).length === 1)
+    await eventually(() => segmentsIn(path).length === 1)
     const [newest] = segmentsIn(path)
     // Its entries are compacted already. It is deleted once another segment has term and vote.
     for (const save of saves.slice(9, 16)) await put(save)
-    await vi.waitUntil(() => !segmentsIn(path).includes(newest!))
+    await eventually(() => !segmentsIn(path).includes(newest!))
     node.stop()
     const { batches, vote } = await reopen(open(path))
     expect([vote, batches[0]!.index <= 10, batches.at(-1)!.index]).toEqual(['b', true, 16])
@@ -94,7 +95,7 @@ describe('compaction', { timeout: 60_000 }, () => {
     node.save$.next({ ...save(1, 9, 'b', batch(51, 9, ['x'.repeat(15_000)])), reset })
     node.save$.next(save(2, 9, 'b', batch(52, 9, ['y'.repeat(15_000)])))
     await node.acknowledged(2)
-    await vi.waitUntil(() => !segmentsIn(path).some((name) => before.includes(name)))
+    await eventually(() => !segmentsIn(path).some((name) => before.includes(name)))
     node.stop()
     const { batches, term, vote } = await reopen(open(path))
     expect([term, vote, batches[0]?.index, batches.length]).toEqual([9, 'b', 51, 2])

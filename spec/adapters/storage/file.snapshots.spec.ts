@@ -34,7 +34,7 @@ import {
 
 const made = madeOnce()
 
-describe('a snapshot that is damaged is refused [F18]', { timeout: 60_000 }, () => {
+describe('a snapshot that is damaged is refused [F18]', () => {
   it('a snapshot with a damaged header is refused', async () => {
     for (const at of [0, 7, 8, 11, 12, 16, 23, 24, 28, 31, 32, 60, 2000, 4095]) {
       const files = { ...made.rest, [SNAPSHOT]: flipped(made.rest[SNAPSHOT]!, at) }

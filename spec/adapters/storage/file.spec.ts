@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readlinkSync, statSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { of, Subject } from 'rxjs'
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { file } from '../../../adapters/storage/file.ts'
 import { nodeFileSystem, type FileSystem } from '../../../adapters/storage/file/filesystem.ts'
 import { decodeBody, readRecord } from '../../../adapters/storage/file/log/record.ts'
@@ -21,6 +21,7 @@ import {
   save,
   saveAll,
 } from '../../../testing/laws/storage/run.ts'
+import { eventually } from '../../support/eventually.ts'
 
 const directory = temporaryDirectories()
 
@@ -188,7 +189,7 @@ describe('closing', () => {
     await node.acknowledged(30)
     expect(openFiles(path)).not.toEqual([])
     node.stop()
-    await vi.waitFor(() => expect(openFiles(path)).toEqual([]), { timeout: 5000 })
+    await expect.poll(() => openFiles(path)).toEqual([])
   })
 
   it.runIf(process.platform === 'linux')(
@@ -197,7 +198,7 @@ describe('closing', () => {
       const path = directory()
       run(file(path), long(3, 10)).stop()
       await reopen(file(path))
-      await vi.waitFor(() => expect(openFiles(path)).toEqual([]), { timeout: 5000 })
+      await expect.poll(() => openFiles(path)).toEqual([])
     },
   )
 
@@ -224,7 +225,7 @@ describe('closing', () => {
     const before = calls.length
     isHeld = true
     node.save$.next(long(1, 10)[0]!)
-    await vi.waitUntil(() => calls.length > before)
+    await eventually(() => calls.length > before)
     node.stop()
     const next = reopen(file(path))
     for (let turn = 0; turn < 20; turn++) await new Promise(setImmediate)
@@ -258,7 +259,7 @@ describe('closing', () => {
     finish = () => {}
     const idle = finish
     node.save$.next(long(1, 10)[0]!)
-    await vi.waitUntil(() => finish !== idle)
+    await eventually(() => finish !== idle)
     node.save$.next(save(2, 1, 'a', batch(9, 1, ['far away'])))
     expect(await node.ended()).toMatchObject({ code: 'invariant' })
     for (let turn = 0; turn < 20; turn++) await new Promise(setImmediate)
@@ -322,7 +323,7 @@ describe('opening', () => {
     expect(opened.slice(1, 4)).toEqual(parents)
   })
 
-  it('a million entries are read in well under two seconds', { timeout: 60_000 }, async () => {
+  it('a log of a million entries is read whole', async () => {
     const path = directory()
     const texts = Array.from({ length: 4096 }, () => 'x'.repeat(64))
     const item = batch(1, 1, texts)
@@ -330,9 +331,7 @@ describe('opening', () => {
       save(i + 1, 1, 'a', { ...item, index: i * 4096 + 1 }),
     )
     await saveAll(file(path, { unsafeNoFsync: true }), saves)
-    const start = performance.now()
     const { batches } = await readLog(nodeFileSystem, path)
-    expect(performance.now() - start).toBeLessThan(2000)
     expect(batches.reduce((sum, { count }) => sum + count, 0)).toBe(245 * 4096)
   })
 

@@ -1,33 +1,32 @@
-import { expect, it } from 'vitest'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { IoThrottle } from '../../../adapters/storage/file/snapshots/ioThrottle.ts'
 
-/** Work that takes at least this many ms. */
-const busy = (ms: number) => async (): Promise<string> => {
-  const end = performance.now() + ms
-  while (performance.now() < end) await Promise.resolve()
-  return 'done'
+beforeEach(() => void vi.useFakeTimers())
+afterEach(() => void vi.useRealTimers())
+
+/** Runs work that takes this many ms, and resolves with the ms of the rest after it. */
+async function restAfter(ms: number, throttle = new IoThrottle()): Promise<number> {
+  const ended = throttle.run(() => {
+    vi.advanceTimersByTime(ms)
+    return Promise.resolve(Date.now())
+  })
+  await vi.runAllTimersAsync()
+  return Date.now() - (await ended)
 }
 
-it('the throttle rests longer than the work took', async () => {
-  const began = performance.now()
-  expect(await new IoThrottle().run(busy(10))).toBe('done')
-  expect(performance.now() - began).toBeGreaterThanOrEqual(25)
+it.each([
+  [0, 5],
+  [10, 30],
+  [1_000, 50],
+])('after work of %i ms, the throttle rests for %i ms', async (work, rest) => {
+  expect(await restAfter(work)).toBe(rest)
 })
 
-it('the throttle rests for a moment after work that took no time', async () => {
-  const began = performance.now()
-  await new IoThrottle().run(() => Promise.resolve())
-  expect(performance.now() - began).toBeGreaterThanOrEqual(4)
-})
-
-it('the throttle does not rest after flush()', async () => {
-  const pace = new IoThrottle()
-  let hasRested = false
-  const rested = pace.run(busy(10)).then(() => (hasRested = true))
-  pace.flush()
-  await rested
-  expect(hasRested).toBe(true)
-  expect(await pace.run(busy(1))).toBe('done')
+it('flush() ends the current rest and all later ones', async () => {
+  const throttle = new IoThrottle()
+  setTimeout(() => throttle.flush(), 12)
+  expect(await restAfter(10, throttle)).toBe(2)
+  expect(await restAfter(10, throttle)).toBe(0)
 })
 
 it('the throttle passes on errors of the work', async () => {

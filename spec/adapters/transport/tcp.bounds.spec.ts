@@ -8,6 +8,7 @@ import { meet, heartbeat, roundsFrom, type TestPeer } from './testPeer.ts'
 import { ping, connectRaw, type RawClient } from './rawClient.ts'
 import { decode } from '../../../adapters/transport/codec.ts'
 import { eventually } from '../../support/eventually.ts'
+import { liveBufferBytes } from '../../support/memory.ts'
 
 const { addresses, run, closing } = testServers()
 
@@ -36,13 +37,13 @@ describe('a peer that does not read', () => {
   it('a peer that does not read takes at most maxQueueBytes: the oldest messages are dropped [F3] [F72]', async () => {
     const { a, b } = await slowReader({ maxQueueBytes: 4 * MIB })
     b.socket.pause()
-    const before = process.memoryUsage().arrayBuffers
+    const before = liveBufferBytes()
     for (let i = 1; i <= 300; i++) {
       a.send('b', bigAppend(1, MIB, i))
       // One turn of the event loop for each, so that the socket can send.
       await new Promise((resolve) => setImmediate(resolve))
     }
-    expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(80 * MIB)
+    expect(liveBufferBytes() - before).toBeLessThan(80 * MIB)
     const overflow = await a.noticed('queue-overflow', /over 4194304 bytes wait for b/)
     expect(overflow.peer).toBe('b')
     expect(a.notices.filter(({ code }) => code === 'queue-overflow').length).toBeLessThan(60)
@@ -110,10 +111,10 @@ describe('a disconnected peer', () => {
   it('few messages wait for a disconnected peer, and these are the newest', async () => {
     const peers = await addresses('a', 'b')
     const a = run('a', peers)
-    const before = process.memoryUsage().arrayBuffers
+    const before = liveBufferBytes()
     for (let i = 1; i <= 100; i++) a.send('b', bigAppend(1, MIB, i))
     for (let i = 1; i <= 20_000; i++) a.send('b', heartbeat(i))
-    expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(110 * MIB)
+    expect(liveBufferBytes() - before).toBeLessThan(110 * MIB)
     const heard: Envelope[] = []
     const b = run('b', peers)
     await eventually(() => roundsFrom(b, 'a').at(-1) === 20_000, 'the newest', {

@@ -9,6 +9,7 @@ import { meet, heartbeat, reach, type TestPeer } from './testPeer.ts'
 import { ping, connectRaw, type RawClient } from './rawClient.ts'
 import type { TcpOptions } from '../../../adapters/transport/tcp.ts'
 import { eventually } from '../../support/eventually.ts'
+import { steadyScheduler } from '../../support/steadyScheduler.ts'
 
 const { addresses, run, closing } = testServers()
 
@@ -86,6 +87,7 @@ describe('before the hello', () => {
 
   it('a connection without a hello ends in time, even if a byte arrives now and then [F56]', async () => {
     const { a, at } = await alone({ helloTimeout: 200 })
+    const began = steadyScheduler.now()
     const silent = await come(at)
     const slow = await come(at)
     const hello = frame(
@@ -94,10 +96,9 @@ describe('before the hello', () => {
     )
     let sent = 0
     const drip = setInterval(() => slow.write(hello.subarray(sent, ++sent)), 20)
-    const began = Date.now()
     await Promise.all([silent.closed(), slow.closed()])
     clearInterval(drip)
-    expect(Date.now() - began).toBeGreaterThan(150)
+    expect(steadyScheduler.now() - began).toBeGreaterThanOrEqual(200)
     await a.noticed('peer-refused', /no handshake within 200 ms/)
   })
 

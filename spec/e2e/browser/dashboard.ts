@@ -8,7 +8,7 @@ const executablePath = findChromium()
 export const lacksBrowser = executablePath === undefined && process.env['CI'] === undefined
 
 /** Milliseconds that the page has to show something on a busy machine. */
-const TIMEOUT = 20_000
+const TIMEOUT = 45_000
 
 /**
  * Returns a function that opens a page for the current test, which fails if the page throws or

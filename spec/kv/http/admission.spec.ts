@@ -31,5 +31,5 @@ it('connections that are idle for 5 s are closed if there are too many', async (
   const now = performance.now()
   vi.spyOn(performance, 'now').mockImplementation(() => now + 6_000)
   expect((await ask('/status')).status).toBe(503)
-  await vi.waitUntil(() => !isIdle())
+  await eventually(() => !isIdle())
 })

@@ -1,11 +1,15 @@
 import { createServer, type RequestListener, type Server } from 'node:http'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, beforeEach, vi } from 'vitest'
 import { requestWithRetry } from '../../../kv/httpClient/requestWithRetry.ts'
 import { containing, listen } from '../support.ts'
+import { steadyScheduler } from '../../support/steadyScheduler.ts'
+import { freePort } from '../../../bench/harness/ports.ts'
 
 const servers: Server[] = []
 
+beforeEach(() => void vi.spyOn(performance, 'now').mockImplementation(() => steadyScheduler.now()))
 afterEach(() => {
+  vi.restoreAllMocks()
   for (const server of servers.splice(0)) {
     server.close()
     server.closeAllConnections()
@@ -34,12 +38,7 @@ const redirecting =
     void response.writeHead(307, { location: to() + url }).end()
 
 /** An address on which no server listens. */
-async function nowhere(): Promise<string> {
-  const server = createServer()
-  const url = await listen(server)
-  await new Promise((resolve) => server.close(resolve))
-  return url
-}
+const nowhere = async (): Promise<string> => `http://127.0.0.1:${await freePort()}`
 
 const get = { method: 'GET', path: '/kv/x' } as const
 const put = { method: 'PUT', path: '/kv/x', body: Buffer.from('x') } as const

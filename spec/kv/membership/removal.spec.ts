@@ -1,6 +1,16 @@
 import { mkdirSync } from 'node:fs'
-import { firstValueFrom, lastValueFrom, race, timer } from 'rxjs'
-import { afterEach, describe, expect, it } from 'vitest'
+import { createServer, type Server } from 'node:http'
+import {
+  firstValueFrom,
+  lastValueFrom,
+  fromEvent,
+  merge,
+  skip,
+  takeUntil,
+  toArray,
+  type Observable,
+} from 'rxjs'
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { parseMemberAddresses } from '../../../kv/addresses.ts'
 import { join } from '../../../kv/membership/join.ts'
 import { writeMembershipMarker, wasMember } from '../../../kv/membership/membershipMarker.ts'
@@ -12,7 +22,7 @@ import {
 } from '../../../kv/membership/removal.ts'
 import { temporaryDirectories } from '../../adapters/storage/directories.ts'
 import { cluster } from '../cluster.ts'
-import { alone, start, stopAll } from '../support.ts'
+import { alone, start, stopAll, listen } from '../support.ts'
 
 afterEach(stopAll)
 
@@ -38,6 +48,12 @@ const member = (index: number) => ({
   },
 })
 
+/** Expects no value and no error while a server gets ten requests. */
+async function expectSilence(source$: Observable<unknown>, asked: Server): Promise<void> {
+  const enough$ = fromEvent(asked, 'request').pipe(skip(9))
+  expect(await lastValueFrom(source$.pipe(takeUntil(enough$), toArray()))).toEqual([])
+}
+
 describe('a server that was removed', () => {
   it('a removed server notices it, from its own log or from others [F35]', async () => {
     const servers = await cluster('abc')
@@ -51,14 +67,16 @@ describe('a server that was removed', () => {
   it('a server does not count as removed if it has a leader, or if no one knows', async () => {
     const servers = await cluster('ab', 'c')
     await servers.leader()
+    const broken = createServer(({ socket }) => socket.destroy())
+    const contacts = [await listen(broken)]
+    onTestFinished(() => void broken.close())
     const all = ['a', 'c'].map((id) =>
       watchRemoval(servers.server(id).node, 'rxraft', {
-        contacts: ['http://127.0.0.1:1'],
+        contacts,
         pause: PAUSE,
       }),
     )
-    const over = lastValueFrom(race(...all, timer(20 * PAUSE)))
-    expect(await over).toBe(0)
+    await expectSilence(merge(...all), broken)
   })
 
   it('a server ignores members of another cluster', async () => {
@@ -69,8 +87,7 @@ describe('a server that was removed', () => {
     const contacts = [other.url]
     const asked = (name: string, wasMember = true) =>
       watchRemoval(lonely.node, name, { contacts, wasMember, pause: PAUSE })
-    const over = lastValueFrom(race(asked('shop'), timer(20 * PAUSE)))
-    expect(await over).toBe(0)
+    await expectSilence(asked('shop'), other.server)
     await expect(lastValueFrom(asked('rxraft'))).rejects.toThrow(Removed)
     // A server that never was a member is not "removed": it runs on, since it may still be added.
     const said =

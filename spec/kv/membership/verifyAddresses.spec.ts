@@ -10,7 +10,7 @@ const post = (running: Running, body: object, path = '/members') =>
 
 describe("a change of a member's address", () => {
   it('a member gets a new address only if it answers there, unless the change is forced', async () => {
-    const servers = await cluster('abc', '', { electionTimeout: [1_000, 2_000] })
+    const servers = await cluster('abc')
     const leader = await servers.leader()
     const id = (await servers.follower()).node.id
     const [peer, http] = servers.places[id]!.split(' ') as [string, string]

@@ -1,14 +1,10 @@
 import { setImmediate } from 'node:timers/promises'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { Subject } from 'rxjs'
 import { expect, it } from 'vitest'
 import { elections } from '../../../kv/overview/recording/elections.ts'
 import type { Step } from '../../../lib/turn.ts'
 import { stepWith } from '../../operators/support.ts'
-
-setFlagsFromString('--expose-gc')
-const collectGarbage = runInNewContext('gc') as () => void
+import { collectGarbage } from '../../support/memory.ts'
 
 it('recording elections keeps no step, whose log would outlive a compaction', async () => {
   const step$ = new Subject<Step>()
@@ -21,6 +17,6 @@ it('recording elections keeps no step, whose log would outlive a compaction', as
     collectGarbage()
     return step.deref() !== undefined
   }
-  await expect.poll(isKept, { timeout: 5_000 }).toBe(false)
+  await expect.poll(isKept).toBe(false)
   recording.unsubscribe()
 })

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
@@ -17,6 +17,7 @@ import {
 import { commitsFrom, propose } from '../../../operators/index.ts'
 import { releasedCommands } from './released.ts'
 import { anything } from './values.ts'
+import { removeDirectory } from '../../support/removeDirectory.ts'
 
 /** Keeps what it is given, and gives it back. */
 const keeper: Machine<readonly unknown[], unknown, unknown, 'all', readonly unknown[]> = {
@@ -66,7 +67,7 @@ const stateOf = (node: Started['nodes'][number]) =>
 
 it('any value is the same on each server, after restarts, in snapshots and for clients', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'rxraft-'))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  onTestFinished(() => removeDirectory(directory))
 
   const first = await start(directory)
   const results$ = propose<unknown, unknown>(first.nodes[0]!)(values)
