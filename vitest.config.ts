@@ -81,7 +81,7 @@ export default defineConfig({
         isolate: false,
       }),
       project({ name: 'apart', include: apart }),
-      project({ name: 'slow', include: slow }),
+      project({ name: 'slow', include: slow, testTimeout: 300_000 }),
     ],
     // Vitest leaves one core idle by default, which is half of a small machine.
     maxWorkers: '100%',

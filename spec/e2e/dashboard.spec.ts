@@ -30,7 +30,7 @@ const put = async ({ http }: Server, key: string, init: RequestInit = {}): Promi
     () => 0,
   )
 
-describe.skipIf(lacksBrowser)('the dashboard', { timeout: 180_000 }, () => {
+describe.skipIf(lacksBrowser)('the dashboard', () => {
   const open = useBrowser()
 
   it('follows a cluster through failing disks and the loss of each server, its own first', async () => {

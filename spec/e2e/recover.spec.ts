@@ -32,7 +32,7 @@ const whenRoles = (server: Server, roles: readonly string[]) =>
   )
 
 /** Real processes with TCP and files. */
-describe('rxraft recover', { timeout: 120_000 }, () => {
+describe('rxraft recover', () => {
   let servers: Servers
 
   beforeEach(async () => {

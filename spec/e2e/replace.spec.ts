@@ -96,7 +96,7 @@ async function expectEverything(server: Server, all: readonly Written[]): Promis
 }
 
 /** Real processes with TCP and files. */
-describe('member changes under writes', { timeout: 120_000 }, () => {
+describe('member changes under writes', () => {
   let servers: Servers
 
   beforeEach(async () => {

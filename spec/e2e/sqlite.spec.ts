@@ -39,7 +39,7 @@ describe('SQLite in a worker thread', () => {
   })
 })
 
-describe('SQLite in real processes', { timeout: 180_000 }, () => {
+describe('SQLite in real processes', () => {
   it('has each acknowledged command once after kills of the leader, in a copy, and of all servers', async () => {
     expect(await runSqliteTest(3, 1, 0)).toMatchObject({ verdict: 'clean', problems: [] })
   })

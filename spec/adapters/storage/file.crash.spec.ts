@@ -66,7 +66,7 @@ const fates: ((length: number) => CallOutcome)[] = [
   () => 'fails after',
 ]
 
-describe('a crash', { timeout: 120_000 }, () => {
+describe('a crash', () => {
   it('a crash at any step loses nothing that was acknowledged [F7] [bug 4]', async () => {
     const saves = Array.from({ length: 12 }, (_, i) =>
       save(i + 1, i + 1, 'abc'[i % 3], batch(i + 1, i + 1, [`${i % 10}`.repeat(3000)])),
