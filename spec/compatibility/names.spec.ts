@@ -7,104 +7,55 @@ import { refound, recoverCluster } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
 import { expect, it, onTestFinished } from 'vitest'
 
-/** The values that version 0.1 exported. `released.ts` has the types. */
+/** The values that versions 0.1 and 0.2 exported. `released.ts` has the types. */
 const released = {
-  rxraft: [
-    'ChangeRefused',
-    'CommandFailed',
-    'CommandTooLarge',
-    'Compacted',
-    'ConfigError',
-    'CorruptLog',
-    'DirectoryLocked',
-    'DiskLost',
-    'Diverged',
-    'FormerWitness',
-    'InvariantError',
-    'NoSpace',
-    'NoState',
-    'NotLeader',
-    'Overloaded',
-    'Overtaken',
-    'RaftError',
-    'SessionExpired',
-    'Stopped',
-    'StorageError',
-    'Superseded',
-    'Timeout',
-    'TransferFailed',
-    'Unanswered',
-    'UnknownFormat',
-    'WrongCluster',
-    'bytes',
-    'commandsIn',
-    'msgpack',
-    'raft',
-    'raft$',
-  ],
-  'rxraft/client': [
-    'Closed',
-    'CommandFailed',
-    'CommandTooLarge',
-    'Compacted',
-    'ConfigError',
-    'Failed',
-    'NoSpace',
-    'NotLeader',
-    'Overloaded',
-    'RaftError',
-    'Refused',
-    'Rejected',
-    'SessionExpired',
-    'Timeout',
-    'Unreachable',
-    'bytes',
-    'connect',
-    'msgpack',
-  ],
-  'rxraft/client/server': ['portOf', 'serveClients'],
-  'rxraft/client/websocket': ['serveWebSockets'],
-  'rxraft/kv': ['ConditionFailed', 'connect'],
-  'rxraft/operators': [
-    'alarm',
-    'apply',
-    'commitsFrom',
-    'deliver',
-    'electionTimer',
-    'heartbeats',
-    'loop',
-    'persist',
-    'propose',
-    'query',
-    'quorumTimer',
-    'snapshots',
-    'whileLeader',
-  ],
-  'rxraft/storage/file': ['file', 'inspect', 'refound', 'verify'],
-  'rxraft/storage/memory': ['memory', 'memoryDisk'],
-  'rxraft/testing': [
-    'VirtualClock',
-    'chaos',
-    'chaosSchedule',
-    'checkers',
-    'cluster',
-    'cuts',
-    'expectLeader',
-    'linearizable',
-    'network',
-    'scheduled',
-    'seeded',
-    'shrink',
-    'simulate',
-    'survivable',
-  ],
-  'rxraft/transport/memory': ['cutWhile', 'duplicate', 'latency', 'loss', 'network', 'reorder'],
-  'rxraft/transport/tcp': ['ListenError', 'tcp'],
+  rxraft: `
+    ChangeRefused CommandFailed CommandTooLarge Compacted ConfigError CorruptLog DatabaseBehind
+    DirectoryLocked DiskLost Diverged FormerWitness ImpureReducer InvariantError MachineFailed
+    NoSpace NoState NotCaughtUp NotConnected NotLeader NotReplicable OutsideCluster Overloaded
+    Overtaken RaftError SessionExpired Stopped StorageError Superseded Timeout TransferFailed
+    Unanswered Undecodable UnknownFormat UnknownMembers UnknownVersion UpgradeRefused
+    WrongCluster WrongDatabase WrongServer bytes combine commandsIn isRaftError messageOf
+    msgpack partsOf raft raft$ restoreCluster`,
+  'rxraft/client': `
+    AuthenticationFailed ClientClosed Closed CommandFailed CommandTooLarge Compacted ConfigError
+    Failed InvalidRequest NoSpace NotLeader NotReplicable Overloaded RaftError Refused Rejected
+    ResultLost ServerError SessionExpired Timeout Undecodable Unreachable bytes connect msgpack`,
+  'rxraft/client/server': 'clientDescriptors portOf serveClients',
+  'rxraft/client/websocket': 'serveWebSockets tokenOf',
+  'rxraft/coordination': `
+    ClaimLost JobFailed JobNotFound LockBusy checkCommand checkQuery coordinate coordination
+    namesIn serveCoordination sqliteCoordination`,
+  'rxraft/core': `
+    decodeEnvelope encodeEnvelope initialState lastIndexOf nextTimeout pack reduce slice unpack`,
+  'rxraft/kv': 'ConditionFailed connect',
+  'rxraft/machine/sqlite': 'ConstraintViolated DatabaseInUse SqlError sqlite',
+  'rxraft/metrics': `
+    PROMETHEUS_TYPE histogramSince isGood metrics prometheusText quantile spareServers`,
+  'rxraft/operators': `
+    alarm apply commitsFrom deliver electionTimer heartbeats loop persist propose query
+    quorumTimer snapshots whileLeader`,
+  'rxraft/storage/custom': `
+    appendChunk applySave checkCompaction crc32 dropBefore emptyLogState isComplete isPacked
+    lastIndexOf missingChunk pack slice storageOn truncateAndAppend unpack`,
+  'rxraft/storage/file': 'file inspect readEntries recoverCluster refound verify',
+  'rxraft/storage/level': 'level',
+  'rxraft/storage/memory': 'memory memoryDisk',
+  'rxraft/testing': `
+    VirtualClock chaos chaosSchedule checkers cluster cuts expectLeader expectStream
+    linearizable machineLaws network scheduled seeded shrink simulate storageLaws survivable
+    transportLaws`,
+  'rxraft/transport/memory': 'cutWhile duplicate latency loss network reorder',
+  'rxraft/transport/tcp': 'ListenError certifiedId endings renewals tcp',
+  '../../adapters/client/browser.ts': `
+    AuthenticationFailed ClientClosed Closed CommandFailed CommandTooLarge Compacted ConfigError
+    Failed InvalidRequest NoSpace NotLeader NotReplicable Overloaded RaftError Refused Rejected
+    ResultLost ServerError SessionExpired Timeout Undecodable Unreachable bytes connect msgpack`,
 }
 
-it.each(Object.entries(released))('%s exports every value of version 0.1', async (entry, names) => {
+it.each(Object.entries(released))('%s exports every released value', async (entry, names) => {
   const exported = (await import(entry)) as object
-  expect(names.filter((name) => !(name in exported))).toEqual([])
+  expect(names.match(/\S+/g)!.filter((name) => !(name in exported))).toEqual([])
 })
 
 it('a program with the old names of options, streams and types runs', async () => {
