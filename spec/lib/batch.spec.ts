@@ -113,3 +113,16 @@ describe('slice', () => {
     expect(slice(batch, 1, 99)).toBe(batch)
   })
 })
+
+describe('a batch from the network', () => {
+  it('is invalid if it counts more payloads than its bytes hold', () => {
+    let reads = 0
+    const bytes = new Proxy(new Uint8Array(8), {
+      get(target, key) {
+        if (++reads > 100) throw new Error('it reads on and on')
+        return Reflect.get(target, key) as unknown
+      },
+    })
+    expect(isPacked(bytes, Number.MAX_SAFE_INTEGER)).toBe(false)
+  })
+})

@@ -216,3 +216,13 @@ describe('a heartbeat', () => {
     }
   })
 })
+
+describe('a committed entry', () => {
+  it('is named in the error when an append would replace it', () => {
+    const server = follower({ log: [1, 1, 1] })
+    server.receive('b', append(1, [3, 1], [], 2))
+    expect(server.state.commitIndex).toBe(2)
+    const other = append(2, [1, 1], logOf([2], 2))
+    expect(() => server.receive('c', other)).toThrow('entry 2 is committed and would be replaced')
+  })
+})

@@ -352,3 +352,16 @@ describe('a log that begins behind a snapshot', () => {
     expect(append(log, logOf([2], 6)).lastIndex).toBe(6)
   })
 })
+
+describe('a log', () => {
+  it('names the entry that cannot follow', () => {
+    expect(() => append(emptyLog(), [...logOf([2]), ...logOf([1], 3)])).toThrow(
+      'entry 3@1 cannot follow entry 1@2',
+    )
+  })
+
+  it('is read up to a limit in bytes, the limit included', () => {
+    const batches = [1, 2, 3].map((index) => batchOf(index, 1, ['six...']))
+    expect(read(append(emptyLog(), batches), 1, 3, 20)).toEqual(batches.slice(0, 2))
+  })
+})

@@ -100,3 +100,9 @@ describe('quorum in a leader', () => {
     expect(server.role).toBe('candidate')
   })
 })
+
+describe('an empty set of voters', () => {
+  it('reaches no index', () => {
+    expect(reachedByQuorum(initialConfiguration([]), () => 1)).toBe(-Infinity)
+  })
+})

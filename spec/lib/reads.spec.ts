@@ -366,3 +366,9 @@ describe('a deposed leader', () => {
     expect(server.state.confirmedReads).toEqual([{ ticket: 2, index: 2 }])
   })
 })
+
+describe('a server that has just started', () => {
+  it('has no reads to abandon when it campaigns', () => {
+    expect(follower().take({ type: 'electionTimeout' }).answers).toEqual([])
+  })
+})

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { InvariantError } from '../../lib/errors.ts'
 import type { Message } from '../../lib/messages.ts'
-import { initialState } from '../../lib/state.ts'
+import { initialState, leaderOf } from '../../lib/state.ts'
 import { logOf } from './harness/entries.ts'
 import { append, ask, askAhead, heartbeat, vote, voteAhead } from './harness/messages.ts'
 import {
@@ -271,5 +271,77 @@ describe('the other events', () => {
     const step = server.take({ type: 'electionTimeout' })
     expect(step.at).toBe(4_321)
     expect(step.events).toEqual([{ type: 'electionTimeout', at: 4_321 }])
+  })
+})
+
+describe('a server stops with a clear error at', () => {
+  it('an acknowledgement of nothing, or of another save', () => {
+    const server = follower({ log: [1] })
+    const saved = { type: 'saved', sequence: 2, term: 3 } as const
+    const acknowledged = 'the storage acknowledged save 2 of term 3 instead of '
+    expect(() => server.take(saved)).toThrow(`${acknowledged}nothing`)
+    server.receive('b', append(1, [1, 1], logOf([1], 2)))
+    expect(() => server.take(saved)).toThrow(`${acknowledged}save 1 of term 1`)
+  })
+
+  it('a log that is loaded twice', () => {
+    expect(() => follower().boot()).toThrow('the storage was loaded twice')
+  })
+
+  it('a log whose term is later than the stored term', () => {
+    const text = 'the log ends in term 3, but the saved term is 2'
+    expect(() => follower({ log: [3], term: 2 })).toThrow(text)
+  })
+})
+
+describe('a leader', () => {
+  it('names itself as the leader', () => {
+    expect(leaderOf(leader().state)).toBe('a')
+  })
+
+  it('remembers its last heartbeat, whatever else it does after it', () => {
+    const server = leader()
+    const sentAt = (server.now += 50)
+    server.take({ type: 'heartbeatTimeout' })
+    server.now += 10
+    server.take(proposal(1, 'x'))
+    expect(server.leader.lastHeartbeat).toBe(sentAt)
+  })
+})
+
+describe('an acknowledgement beyond the end of the log', () => {
+  it('is followed if its term is later, because it is about another log', () => {
+    const server = leader({ log: [1] })
+    expect(server.state.term).toBe(2)
+    server.receive('b', { type: 'appended', term: 3, match: 99 })
+    expect(server.state).toMatchObject({ term: 3, invalidMessages: 0, role: { type: 'follower' } })
+  })
+
+  it('is dropped if it is of the current term', () => {
+    const server = leader({ log: [1] })
+    server.receive('b', { type: 'appended', term: 2, match: 99 })
+    expect(server.state).toMatchObject({ term: 2, invalidMessages: 1, role: { type: 'leader' } })
+  })
+})
+
+describe('an election', () => {
+  it('is not postponed by refusing a vote', () => {
+    const server = follower({ log: [1, 1] })
+    const { lastContact } = server.state
+    server.now += 500
+    server.receive('b', ask(2, 1, 1))
+    expect(server.state).toMatchObject({ term: 2, vote: undefined, lastContact })
+  })
+
+  it('is never begun by a leader, however long no peer replies', () => {
+    const server = leader()
+    server.now += 10_000
+    expect(server.take({ type: 'electionTimeout' }).send).toEqual([])
+    expect(server.role).toBe('leader')
+  })
+
+  it('with two winners ends in an error that says so', () => {
+    const server = leader()
+    expect(() => server.receive('b', heartbeat(1))).toThrow('b and a both lead in term 1')
   })
 })
