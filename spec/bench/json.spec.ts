@@ -1,6 +1,7 @@
-import { expect, it } from 'vitest'
+import { expect, it, describe } from 'vitest'
 import { json } from '../../bench/report/json.ts'
 import { summarize } from '../../bench/report/report.ts'
+import { parse } from '../../bench/options.ts'
 
 it('--json writes the machine, the command and every figure, with its fields in a fixed order', () => {
   const result = summarize({
@@ -38,4 +39,21 @@ it('--json writes the machine, the command and every figure, with its fields in 
   expect(Object.keys((JSON.parse(written) as { results: object[] }).results[0]!).join(' ')).toBe(
     names,
   )
+})
+
+describe('the command in a record', () => {
+  it('is the command line without paths of this machine', () => {
+    const typed = [
+      'http',
+      '--runs',
+      '3',
+      '--json',
+      '/a/b.json',
+      '--dir=/c',
+      '--quick',
+      '--profile',
+      'p',
+    ]
+    expect(parse(typed)?.command).toBe('npm run bench -- http --runs 3 --quick')
+  })
 })

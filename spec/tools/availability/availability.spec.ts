@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { scaleOf } from '../../../bench/plots/chart.ts'
-import { distributionOf } from '../../../bench/plots/shares.ts'
+import { distributionOf } from './shares.ts'
 import { dotsOf, linesOf, svg, TIME } from './plot.ts'
 import { fiveWrites, otherInterpretations } from './interpretations.ts'
 import { markdown, type Row } from './report.ts'

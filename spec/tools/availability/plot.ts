@@ -1,6 +1,6 @@
 import type { Axis } from '../../../bench/plots/chart.ts'
 import { svg as drawn } from '../../../bench/plots/page.ts'
-import { sharesOf, type Mark, type Share } from '../../../bench/plots/shares.ts'
+import { sharesOf, type Mark, type Share } from './shares.ts'
 import type { Row } from './report.ts'
 
 const COLOURS = ['#d1242f', '#d9730d', '#2da44e', '#3f7fe8']
@@ -18,8 +18,7 @@ export const svg = (rows: readonly Row[]): string =>
   drawn({
     title: 'How long five servers are without a leader',
     key: rows.map(({ timeouts }, i) => ({ name: `${timeouts.join('–')} ms`, colour: colourOf(i) })),
-    columns: 1,
-    charts: sharesOf(TIME, linesOf(rows), { marks: dotsOf(rows) }),
+    chart: sharesOf(TIME, linesOf(rows), dotsOf(rows)),
     caption: [
       "Dashed: plain. Solid: pre-vote. Dots: the thesis's median, 99th percentile and longest.",
       'npm run sim:availability: virtual time, so the same on every machine.',

@@ -1,6 +1,5 @@
-import { dot, line, ruleX, type Markish } from '@observablehq/plot'
-import { chart, type Axis, type Chart } from './chart.ts'
-import { AIM } from './palette.ts'
+import { dot, line, type Markish } from '@observablehq/plot'
+import { chart, type Axis, type Chart } from '../../../bench/plots/chart.ts'
 
 /** A cumulative distribution. */
 export interface Share {
@@ -20,25 +19,12 @@ export interface Mark {
 /** Largest number of points in a curve: more would not be visible. */
 const POINTS = 200
 
-/**
- * Draws cumulative distributions. Values off the axis are drawn at its ends. Returns no chart without
- * values.
- */
-export function sharesOf(
-  x: Axis,
-  shares: readonly Share[],
-  { marks = [], aims = [] }: { marks?: readonly Mark[]; aims?: readonly number[] } = {},
-): Chart[] {
-  const drawn = shares.filter(({ sorted }) => sorted.length > 0)
-  if (drawn.length === 0) return []
-  return [
-    chart(x, PARTS, [
-      ...drawn.map(lineOf),
-      dot(marks, { x: 'value', y: 'part', fill: 'colour', r: 3.5 }),
-      ruleX(aims, { stroke: AIM, strokeWidth: 2, strokeDasharray: '5 2' }),
-    ]),
-  ]
-}
+/** Draws cumulative distributions. Values off the axis are drawn at its ends. */
+export const sharesOf = (x: Axis, shares: readonly Share[], marks: readonly Mark[]): Chart =>
+  chart(x, PARTS, [
+    ...shares.map(lineOf),
+    dot(marks, { x: 'value', y: 'part', fill: 'colour', r: 3.5 }),
+  ])
 
 const PARTS: Axis = {
   label: 'part of all',
