@@ -1,7 +1,7 @@
 import { renameSync, rmSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { get, put } from './clients.ts'
-import { rxraft, Servers, statusOf, type Server } from './servers.ts'
+import { rxraft, Servers, statusOf, type Server, DEFAULT_TIMEOUT } from './servers.ts'
 import { eventually } from '../support/eventually.ts'
 
 /** The errors that docs/operate/recovery.md#a-server-refuses-to-start explains. */
@@ -101,7 +101,8 @@ describe('the identity of a cluster', () => {
     rmSync(directory('b'), { recursive: true })
     renameSync(directory('earlier'), directory('b'))
 
-    const last = await refused('b', { founders: ['a', 'b', 'c'] })
+    // The others learn of its cluster only if it campaigns within the second before it stops.
+    const last = await refused('b', { args: [DEFAULT_TIMEOUT] })
     expect(last).toContain(`${directory('b')} belongs to cluster ${earlier}…`)
     expect(last).toMatch(new RegExp(`[ac] leads cluster ${present}…, which has b as a member`))
     await says(
