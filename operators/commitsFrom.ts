@@ -1,11 +1,12 @@
-import { Observable, take, tap } from 'rxjs'
+import { EMPTY, filter, Observable, switchMap, take, tap } from 'rxjs'
 import { Compacted } from '../lib/errors.ts'
 import { codeOf } from '../lib/raftError.ts'
 import type { Index } from '../lib/types.ts'
 import type { Commit, RaftNode } from './engine/node.ts'
 
 /**
- * Emits every applied command from `index` on, without a gap: first those in the log, then new ones.
+ * Emits every applied command from `index` on, without a gap: first those in the log, then new ones. Commands
+ * that failed have `ok: false`. It emits the past in one go: `node.follow` reads a long log without blocking.
  *
  * ```
  * applied so far          123
@@ -14,7 +15,7 @@ import type { Commit, RaftNode } from './engine/node.ts'
  * ```
  *
  * Cold. Completes when the node stops, and errors when it fails. Errors with `Compacted` if the log begins after
- * `index`, or if a snapshot that the node restores covers commands that were not emitted yet.
+ * `index`, or if a snapshot that the node restores replaces commands that were not emitted yet.
  */
 export function commitsFrom<C>(
   node: Pick<RaftNode<C, unknown>, 'commits$' | 'restored$' | 'history'> &
@@ -23,11 +24,10 @@ export function commitsFrom<C>(
 ): Observable<Commit<C>> {
   return new Observable((subscriber) => {
     let next = index
-    const emit = ({ index: at, term, command, error }: Commit<C>): void => {
-      if (at < next) return
-      next = at + 1
-      const commit = { index: at, term, command }
-      subscriber.next(codeOf(error) === 'undecodable' ? { ...commit, error } : commit)
+    const emit = (commit: Commit<C>): void => {
+      if (commit.index < next) return
+      next = commit.index + 1
+      subscriber.next(asInHistory(commit))
     }
     const emitHistory = (): void => {
       for (let past = node.history(next); past.length > 0; past = node.history(next)) {
@@ -37,17 +37,20 @@ export function commitsFrom<C>(
         }
       }
     }
-    const onRestored = (through: Index): void => {
-      if (through < next) return
-      // Entries that a durable machine had already are applied by now, and may still be in the log.
-      if (appliedIndexOf(node) < through) throw new Compacted(next, through + 1)
-      emitHistory()
+    // The log may still have the entries that a snapshot covers. They can be read once they count as applied.
+    const afterRestore = (through: Index): Observable<unknown> => {
+      if (through < next) return EMPTY
+      if (node.status$ === undefined) throw new Compacted(next, through + 1)
+      return node.status$.pipe(
+        filter(({ appliedIndex }) => appliedIndex >= through),
+        take(1),
+      )
     }
     emitHistory()
     if (subscriber.closed) return
     subscriber.add(
       node.restored$
-        .pipe(tap(onRestored))
+        .pipe(switchMap(afterRestore), tap(emitHistory))
         .subscribe({ error: (error: unknown) => subscriber.error(error) }),
     )
     subscriber.add(
@@ -60,8 +63,16 @@ export function commitsFrom<C>(
   })
 }
 
-function appliedIndexOf({ status$ }: Partial<Pick<RaftNode<never, unknown>, 'status$'>>): Index {
-  let index = 0
-  status$?.pipe(take(1)).subscribe(({ appliedIndex }) => (index = appliedIndex))
-  return index
+/** The log has neither results nor the errors of `apply`, and new commits look like old ones. */
+function asInHistory<C>({
+  index,
+  term,
+  command,
+  ok,
+  isReplay = false,
+  error,
+}: Commit<C>): Commit<C> {
+  const commit =
+    ok === undefined ? { index, term, command, isReplay } : { index, term, command, ok, isReplay }
+  return codeOf(error) === 'undecodable' ? { ...commit, error } : commit
 }

@@ -15,6 +15,7 @@ import type { Term } from '../lib/types.ts'
  *
  * `work` gets the term as a fencing token. It only grows, so the systems that `work` writes to can refuse an older one.
  * They must: another leader may begin its work a moment before this one is unsubscribed.
+ * To act on each commit, use `node.consume`: work that this operator ends is not continued by the next leader.
  *
  * ```
  * role$                 f---l--------f---l----|

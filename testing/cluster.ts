@@ -36,15 +36,15 @@ export interface Failure {
 }
 
 /** Servers in one process. Every stream completes when the cluster stops. */
-export interface Cluster<C, R, Q = never, A = never> {
+export interface Cluster<C, R, Q = never, A = never, S = unknown> {
   readonly ids: readonly NodeId[]
   /** Returns the current node of a server, or the last one if it is down. Each restart creates a new node. */
-  node(id: NodeId): RaftNode<C, R, Q, A>
+  node(id: NodeId): RaftNode<C, R, Q, A, S>
   /**
    * Subscribes to `look(node)` for the current node and for each later one. Emits nothing while the server is
    * down.
    */
-  watch<T>(id: NodeId, look: (node: RaftNode<C, R, Q, A>) => ObservableInput<T>): Observable<T>
+  watch<T>(id: NodeId, look: (node: RaftNode<C, R, Q, A, S>) => ObservableInput<T>): Observable<T>
   /** The leader that a server knows: replayed, and `undefined` while the server is down. */
   leader$(id: NodeId): Observable<NodeId | undefined>
   /** The servers that lead, in the order of `ids`, replayed. Two can lead for a while, in different terms. */
@@ -96,7 +96,7 @@ export interface Cluster<C, R, Q = never, A = never> {
  */
 export function cluster<S, C, R, Q = never, A = never>(
   options: ClusterOptions<S, C, R, Q, A>,
-): Cluster<C, R, Q, A>
+): Cluster<C, R, Q, A, S>
 /**
  * Creates a cluster of `size` servers with the ids `a`, `b`, `c` and so on.
  *
@@ -121,7 +121,7 @@ export function cluster<S, C, R, Q = never, A = never>(
 export function cluster<S, C, R, Q = never, A = never>(
   size: number,
   options: SizedOptions<S, C, R, Q, A>,
-): Cluster<C, R, Q, A>
+): Cluster<C, R, Q, A, S>
 export function cluster(
   size: number,
   options?: Omit<SizedOptions<unknown, unknown, unknown>, 'machine'>,
@@ -129,7 +129,7 @@ export function cluster(
 export function cluster<S, C, R, Q, A>(
   given: number | ClusterOptions<S, C, R, Q, A>,
   more: Partial<SizedOptions<S, C, R, Q, A>> = {},
-): Cluster<C, R, Q, A> {
+): Cluster<C, R, Q, A, S> {
   const options = typeof given === 'number' ? clusterDefaults(given, more) : given
   const ids = [...options.ids, ...(options.joining ?? [])]
   if (options.ids.length === 0) throw new ConfigError('ids', ids, 'one name at least')
@@ -140,7 +140,7 @@ export function cluster<S, C, R, Q, A>(
     else reportUnhandledError(error)
   }
   const servers = new Map(ids.map((id) => [id, new TestServer(make(id), failed(id))]))
-  const find = (id: NodeId): TestServer<C, R, Q, A> => {
+  const find = (id: NodeId): TestServer<C, R, Q, A, S> => {
     checkId(ids)(id)
     return servers.get(id)!
   }
@@ -169,7 +169,7 @@ export function cluster<S, C, R, Q, A>(
 
 /** Starts the servers. They stop when the subscription ends, or when `until$` emits or completes. */
 function runServers(
-  servers: readonly Pick<TestServer<never, never, never, never>, 'start' | 'stop'>[],
+  servers: readonly Pick<TestServer<never, never, never, never, never>, 'start' | 'stop'>[],
   until$: ObservableInput<unknown>,
 ): Subscription {
   const running = new Subscription(() => servers.forEach((server) => server.stop()))
@@ -182,7 +182,7 @@ function runServers(
 /** Returns, for each server, a function that creates its node. */
 function nodeFactories<S, C, R, Q, A>(
   options: ClusterOptions<S, C, R, Q, A>,
-): (id: NodeId) => () => RaftNode<C, R, Q, A> {
+): (id: NodeId) => () => RaftNode<C, R, Q, A, S> {
   const { storage = () => memory(), seed = 1, joining = [] } = options
   const ids = [...options.ids, ...joining]
   const { random = (id) => seeded(Math.imul(seed, 0x9e3779b1) + ids.indexOf(id)) } = options

@@ -4,20 +4,20 @@ import type { NodeId } from '../lib/types.ts'
 import type { RaftNode } from '../operators/engine/node.ts'
 
 /** A server of a test cluster. Each start creates a new node with the same storage. */
-export class TestServer<C, R, Q, A> {
-  readonly #node$: BehaviorSubject<RaftNode<C, R, Q, A> | undefined>
-  #node: RaftNode<C, R, Q, A>
+export class TestServer<C, R, Q, A, S> {
+  readonly #node$: BehaviorSubject<RaftNode<C, R, Q, A, S> | undefined>
+  #node: RaftNode<C, R, Q, A, S>
   #running: Subscription | undefined
 
   constructor(
-    private readonly make: () => RaftNode<C, R, Q, A>,
+    private readonly make: () => RaftNode<C, R, Q, A, S>,
     private readonly onError: (error: unknown) => void,
   ) {
     this.#node = this.#createNode()
-    this.#node$ = new BehaviorSubject<RaftNode<C, R, Q, A> | undefined>(this.#node)
+    this.#node$ = new BehaviorSubject<RaftNode<C, R, Q, A, S> | undefined>(this.#node)
   }
 
-  get node(): RaftNode<C, R, Q, A> {
+  get node(): RaftNode<C, R, Q, A, S> {
     return this.#node
   }
 
@@ -41,7 +41,7 @@ export class TestServer<C, R, Q, A> {
 
   /** Subscribes to `look(node)` for each node of the server, and to `down` between them. */
   watch<T>(
-    look: (node: RaftNode<C, R, Q, A>) => ObservableInput<T>,
+    look: (node: RaftNode<C, R, Q, A, S>) => ObservableInput<T>,
     down: ObservableInput<T> = EMPTY,
   ): Observable<T> {
     return this.#node$.pipe(switchMap((node) => (node === undefined ? down : look(node))))
@@ -63,7 +63,7 @@ export class TestServer<C, R, Q, A> {
     )
   }
 
-  #createNode(): RaftNode<C, R, Q, A> {
+  #createNode(): RaftNode<C, R, Q, A, S> {
     const node = this.make()
     // Subscribe before anyone else, so that watchers see the server as down and do not get its error.
     node.trace$.subscribe({

@@ -3,7 +3,7 @@ import type { State } from '../state.ts'
 import type { Index } from '../types.ts'
 
 /** Memory of a batch besides its bytes. Clients that write one at a time make batches that are smaller than this. */
-const BATCH_BYTES = 256
+export const BATCH_BYTES = 256
 
 /** Has the server applied enough since its last snapshot for the next one? */
 export const isLogLong = (state: State): boolean =>

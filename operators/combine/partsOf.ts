@@ -1,15 +1,27 @@
 import { filter, map } from 'rxjs'
 import type { RaftNode } from '../engine/node.ts'
-import type { CommandOf, Part, Parts, QueryOf, QueryResultOf, ResultOf } from './types.ts'
+import type { MachineStreams } from '../engine/streams/types.ts'
+import { partStreams } from './partStreams.ts'
+import type {
+  CommandOf,
+  Part,
+  Parts,
+  QueryOf,
+  QueryResultOf,
+  ResultOf,
+  StateOf,
+  States,
+} from './types.ts'
 
 /** The calls of a node for one part of its machine, with the types of that part. */
 export type NodePart<T extends Part> = Pick<
   RaftNode<CommandOf<T>, ResultOf<T>, QueryOf<T>, QueryResultOf<T>>,
   'apply' | 'propose' | 'query' | 'commits$'
->
+> &
+  MachineStreams<StateOf<T>, CommandOf<T>, QueryOf<T>, QueryResultOf<T>>
 
 /**
- * Returns `apply`, `propose`, `query` and `commits$` of a node for each part of its machine. They add and remove the
+ * Returns `apply`, `propose`, `query` and the streams of a node for each part of its machine. They add and remove the
  * name of the part, and have its exact types.
  *
  * ```ts
@@ -27,12 +39,16 @@ export function partsOf<P extends Parts>(
   const partOf = (name: string): NodePart<Part> => {
     const wrap = (value: unknown) => (name === main ? value : [name, value])
     const unwrap = (value: unknown) => (name === main ? value : (value as readonly unknown[])[1])
+    const owns = (command: unknown): boolean => ownerOf(command) === name
+    const stateOf = (states: unknown) =>
+      name in (states as States) ? (states as States)[name] : parts[name]!.initial
     return {
+      ...partStreams(node, { wrap, unwrap, owns, stateOf }),
       apply: (command, options) => node.apply(wrap(command), options),
       propose: (command, options) => node.propose(wrap(command), options),
       query: (query, options) => node.query(wrap(query), options),
       commits$: node.commits$.pipe(
-        filter(({ command }) => ownerOf(command) === name),
+        filter(({ command }) => owns(command)),
         map((commit) => ({ ...commit, command: unwrap(commit.command) })),
       ),
     }

@@ -29,6 +29,7 @@ export interface CombineOptions<P extends Parts, M extends keyof P = never> {
 
 type QueryFunction<T extends Part> = 'query' extends keyof T ? NonNullable<T['query']> : never
 
+export type StateOf<T extends Part> = Parameters<T['apply']>[0]
 export type CommandOf<T extends Part> = Parameters<T['apply']>[1]
 export type ResultOf<T extends Part> = ReturnType<T['apply']>[1]
 export type QueryOf<T extends Part> = Parameters<QueryFunction<T>>[1]

@@ -29,6 +29,7 @@ const ranges = {
   slabBytes: [2 ** 16, 2 ** 30],
   snapshotBytes: [1, Number.MAX_SAFE_INTEGER],
   snapshotTailBytes: [0, Number.MAX_SAFE_INTEGER],
+  maxConsumerLagBytes: [0, Number.MAX_SAFE_INTEGER],
 } as const
 
 /** Throws `ConfigError` for the first invalid option. Expects all defaults to be filled in. */

@@ -13,6 +13,7 @@ import { noticeEnd } from './notices/adapterEnd.ts'
 import { identityNotices } from './notices/identityNotices.ts'
 import { feedBack } from './loop.ts'
 import type { EngineSettings } from './settings.ts'
+import { snapshotsAfterConsumers } from './streams/snapshotsAfterConsumers.ts'
 import { persist } from './effects/persist.ts'
 import { quorumTimer } from './effects/quorumTimer.ts'
 
@@ -21,18 +22,13 @@ import { quorumTimer } from './effects/quorumTimer.ts'
  * reducer turns the events of each turn into a step. Effects carry out the step, and their results are new events.
  */
 export function engine(
-  {
-    protocol,
-    transport,
-    electionTimeout,
-    heartbeat,
-    full$,
-    random,
-    turnScheduler,
-    scheduler,
-  }: EngineSettings,
-  { storage, apply, snapshots }: MachineDriver<never, unknown>,
+  settings: EngineSettings,
+  driver: MachineDriver<never, unknown>,
 ): OperatorFunction<Event, Step> {
+  const { protocol, transport, electionTimeout, heartbeat, full$ } = settings
+  const { random, turnScheduler, scheduler } = settings
+  const { storage, apply } = driver
+  const snapshots = snapshotsAfterConsumers(driver, settings)
   const first = finish(startTurn(initialState(protocol)), [])
   return feedBack<Event, Step>((calls$, steps$, latest) => {
     const disk$ = steps$.pipe(persist(storage, scheduler), noticeEnd('storage', scheduler))

@@ -1,18 +1,16 @@
 import { lastIndexOf } from '../../lib/batch.ts'
 import { Compacted, ConfigError, NoState } from '../../lib/errors.ts'
-import { afterSkipped, read } from '../../lib/log.ts'
+import { afterSkipped, read, type Log } from '../../lib/log.ts'
 import { leaderOf, type State } from '../../lib/state.ts'
 import type { Index } from '../../lib/types.ts'
 import { isStateless } from '../../lib/membership/witnesses.ts'
 import type { Codec } from '../codec.ts'
 import { commandsIn } from './commandsIn.ts'
 import type { Commit } from './node.ts'
+import type { RequestDeduplicator } from './machine/deduplication.ts'
 import { SkippedEntries } from './machine/skippedEntries.ts'
 
-/**
- * Implements `node.history`: returns up to `limit` applied commands from `from` on, and an empty list only if there are
- * no more.
- */
+/** Returns up to `limit` applied commands from `from` on, and an empty list only if there are no more. */
 export function history<C>(
   state: State,
   codec: Codec<C>,
@@ -25,15 +23,10 @@ export function history<C>(
   }
   if (isStateless(state)) throw new NoState(leaderOf(state))
   const { log, appliedIndex } = state
-  const base = Math.max(log.base.index, repeats.base)
-  if (from <= base) throw new Compacted(from, base + 1)
-  const start = afterSkipped(log, from)
-  // A recovered cluster skips indexes. The entry at `from` was in the log of the lost cluster only.
-  if (start > from && from > base + 1 && afterSkipped(log, from - 1) === start) {
-    throw new Compacted(from, start)
-  }
+  const first = firstReadable(log, repeats.base, from)
+  if (first > from) throw new Compacted(from, first)
   const commits: Commit<C>[] = []
-  for (let next = start; next <= appliedIndex && commits.length < limit;) {
+  for (let next = afterSkipped(log, from); next <= appliedIndex && commits.length < limit;) {
     const to = Math.min(appliedIndex, next + limit - commits.length - 1)
     for (const batch of read(log, next, to)) {
       next = lastIndexOf(batch) + 1
@@ -42,4 +35,31 @@ export function history<C>(
     next = afterSkipped(log, next)
   }
   return commits
+}
+
+/** Implements `node.history`. */
+export function markedHistory<C>(
+  state: State,
+  codec: Codec<C>,
+  { skipped, failed }: RequestDeduplicator,
+  from: Index,
+  limit?: number,
+): Commit<C>[] {
+  return history(state, codec, from, limit, skipped).map((commit) => {
+    const { index } = commit
+    const isReplay = index <= state.lastReplayed
+    return Object.assign(
+      commit,
+      index > failed.base ? { ok: !failed.has(index), isReplay } : { isReplay },
+    )
+  })
+}
+
+/** The first index from `from` on at which a reader can begin. The machine knows nothing of entries up to `unknown`. */
+export function firstReadable(log: Log, unknown: Index, from: Index): Index {
+  const first = Math.max(log.base.index, unknown) + 1
+  if (from <= first) return first
+  const start = afterSkipped(log, from)
+  // A recovered cluster skips indexes. The entry at `from` was in the log of the lost cluster only.
+  return start > from && afterSkipped(log, from - 1) === start ? start : from
 }

@@ -69,4 +69,6 @@ export type {
 } from './node.ts'
 export type { DurableRaftOptions, RaftOptions } from './options.ts'
 export { raft, raft$ } from './raft.ts'
+export { ConsumerBehind } from './streams/consumerBehind.ts'
+export type * from './streams/types.ts'
 export { restoreCluster, type RestoreClusterOptions } from './restoreCluster.ts'

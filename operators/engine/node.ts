@@ -13,6 +13,7 @@ import type {
   Term,
 } from '../../lib/types.ts'
 import type { Codec } from '../codec.ts'
+import type { NodeStreams } from './streams/types.ts'
 
 export type RoleName = 'follower' | 'precandidate' | 'candidate' | 'leader'
 
@@ -33,6 +34,13 @@ export interface Commit<C> {
   readonly index: Index
   readonly term: Term
   readonly command: C
+  /**
+   * `false` if the command failed, and changed nothing. A node always sets it, except for entries that version 0.2 put
+   * into a snapshot or a database.
+   */
+  readonly ok?: boolean
+  /** Whether it was committed before this server's start, so that an earlier process may have seen it. A node always sets it. */
+  readonly isReplay?: boolean
   /** Set only if the codec cannot decode the command: `command` is then its bytes, and the state did not change. */
   readonly error?: unknown
 }
@@ -217,10 +225,10 @@ export interface QueryOptions {
 /**
  * A server of the cluster.
  *
- * Its streams are hot and shared. They complete when the node stops, and error only when it fails. Streams marked
+ * Its own streams are hot and shared. They complete when the node stops, and error only when it fails. Streams marked
  * **replayed** emit their latest value to each new subscriber; the others emit from the moment of subscription.
  */
-export interface RaftNode<C, R, Q = never, A = never> {
+export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeStreams<S, C, Q, A> {
   readonly id: NodeId
   /** The leader, or `undefined` while none is known. **Replayed.** */
   readonly leader$: Observable<Leader | undefined>
@@ -229,6 +237,7 @@ export interface RaftNode<C, R, Q = never, A = never> {
   /**
    * Every applied command once, in order. If this server was far behind, it restores a snapshot of the leader instead,
    * and `commits$` skips the commands that the snapshot covers: see `restored$`.
+   * A start emits the log again, with `isReplay`. Use `follow` for a projection, and `consume` for side effects.
    */
   readonly commits$: Observable<Applied<C, R>>
   /**

@@ -131,6 +131,11 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    */
   readonly snapshotTailBytes?: number
   /**
+   * How far a consumer of `consume` may fall behind and still hold back compaction, in bytes of the log, which is in
+   * memory. A batch counts with 256 bytes more. Beyond it the consumer fails with `ConsumerBehind`. Default: 128 MiB.
+   */
+  readonly maxConsumerLagBytes?: number
+  /**
    * Emits whether this server is short of memory or of disk space. The leader's `status$` then names it in `full`, so
    * that your program can refuse what needs more. Default: never.
    */

@@ -7,7 +7,7 @@ import { Core } from './core.ts'
 import { createReady } from './createReady.ts'
 import { DurableDriver } from './durable/durableDriver.ts'
 import { engine } from './engine.ts'
-import { history } from './history.ts'
+import { markedHistory } from './history.ts'
 import { reducerDriver, type MachineDriver } from './machine/driver.ts'
 import type { RaftNode } from './node.ts'
 import { nodeLog } from './notices/nodeLog.ts'
@@ -21,6 +21,7 @@ import { createUpgrade } from './proposals/createUpgrade.ts'
 import { RequestIds } from './proposals/requestIds.ts'
 import { createQuery } from './reads/createQuery.ts'
 import { resolveSettings, sessionLimits } from './settings.ts'
+import { createStreams } from './streams/createStreams.ts'
 import { commits, leader, members, role, status, trace } from './views.ts'
 import { withStop } from './withStop.ts'
 
@@ -37,19 +38,19 @@ import { withStop } from './withStop.ts'
  */
 export function raft<S, C, R, Q = never, A = never>(
   options: RaftOptions<S, C, R, Q, A>,
-): RaftNode<C, R, Q, A>
+): RaftNode<C, R, Q, A, S>
 /** Creates a server whose state machine may be a `DurableMachine`. It does nothing until `connect()`. */
 export function raft<S, C, R, Q = never, A = never>(
   options: Options<S, C, R, Q, A>,
-): RaftNode<C, R, Q, A>
-export function raft<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A> {
+): RaftNode<C, R, Q, A, S>
+export function raft<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A, S> {
   return createNode(options)
 }
 
 /** Reducers have an overload of their own, so that TypeScript infers the parameters and the tuple of their `apply`. */
 type Options<S, C, R, Q, A> = RaftOptions<S, C, R, Q, A> | DurableRaftOptions<C, R, Q, A>
 
-function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A> {
+function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A, S> {
   const given = resolveSettings(options as RaftOptions<S, C, R, Q, A>)
   const storage = closableStorage(given.storage)
   const settings = { ...given, storage: storage.storage }
@@ -76,8 +77,9 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     deadlines,
     scheduler,
   }
-  const node: Omit<RaftNode<C, R, Q, A>, 'stop'> = {
+  const node: Omit<RaftNode<C, R, Q, A, S>, 'stop'> = {
     id: protocol.id,
+    ...createStreams<S, C, Q, A>({ core, driver, settings }),
     leader$: state$.pipe(leader),
     role$: state$.pipe(role),
     members$: state$.pipe(members),
@@ -109,8 +111,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     transfer: (to) => observeCall(core.transfers, to),
     change: (plan) => observeChange(core.changes, state$, plan),
     upgrade: createUpgrade(options.machine, driver, core, proposeTimeout),
-    history: (from, limit) =>
-      history(core.state, codec, from, limit, driver.deduplicator().skipped),
+    history: (from, limit) => markedHistory(core.state, codec, driver.deduplicator(), from, limit),
     connect: () => core.connect(driver.released),
   }
   return withStop(node, { core, driver, storage, log })
@@ -126,14 +127,14 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
  */
 export function raft$<S, C, R, Q = never, A = never>(
   options: RaftOptions<S, C, R, Q, A>,
-): Observable<RaftNode<C, R, Q, A>>
+): Observable<RaftNode<C, R, Q, A, S>>
 /** Creates a node whose state machine may be a `DurableMachine`, as a cold Observable: each subscription starts a new one. */
 export function raft$<S, C, R, Q = never, A = never>(
   options: Options<S, C, R, Q, A>,
-): Observable<RaftNode<C, R, Q, A>>
+): Observable<RaftNode<C, R, Q, A, S>>
 export function raft$<S, C, R, Q, A>(
   options: Options<S, C, R, Q, A>,
-): Observable<RaftNode<C, R, Q, A>> {
+): Observable<RaftNode<C, R, Q, A, S>> {
   return new Observable((subscriber) => {
     const node = createNode(options)
     subscriber.add(

@@ -115,6 +115,7 @@ const defaults = {
   snapshotEntries: 1_000_000,
   snapshotBytes: 64 * MIB,
   snapshotTailBytes: 16 * MIB,
+  maxConsumerLagBytes: 128 * MIB,
   full$: NEVER,
   maxSessions: 10_000,
   maxOpenProposals: 65_536,

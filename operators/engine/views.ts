@@ -1,17 +1,10 @@
-import {
-  concatAll,
-  distinctUntilChanged,
-  filter,
-  map,
-  Observable,
-  pipe,
-  type OperatorFunction,
-} from 'rxjs'
+import { concatAll, distinctUntilChanged, filter, map, pipe, type OperatorFunction } from 'rxjs'
 import type { Event } from '../../lib/events.ts'
 import { silentServers } from '../../lib/identity.ts'
 import { fullServers, leaderOf, type State } from '../../lib/state.ts'
 import type { Step } from '../../lib/turn.ts'
 import type { Index, Members, NodeId } from '../../lib/types.ts'
+import { emitEach } from './emitEach.ts'
 import type { Applied, Leader, RoleStatus, Status, Trace } from './node.ts'
 
 // The streams of a node, as operators on its states or steps.
@@ -67,20 +60,21 @@ const unidentified = (state: State): readonly NodeId[] =>
     ? silentServers(state, state.role).filter((id) => id !== state.config.id)
     : NONE
 
-export const commits =
-  <C, R>(): OperatorFunction<Step, Applied<C, R>> =>
-  (steps) =>
-    new Observable((subscriber) =>
-      steps.subscribe({
-        next: ({ applied }) => {
-          for (const { results } of applied) {
-            for (const outcome of results) subscriber.next(outcome as Applied<C, R>)
-          }
-        },
-        error: (error: unknown) => subscriber.error(error),
-        complete: () => subscriber.complete(),
-      }),
-    )
+export const commits = <C, R>(): OperatorFunction<Step, Applied<C, R>> =>
+  emitEach(({ applied, state: { lastReplayed } }, output) => {
+    for (const { results } of applied) {
+      for (const result of results) output.next(marked(result as Applied<C, R>, lastReplayed))
+    }
+  })
+
+/** Field by field, because this runs for each command and a spread takes longer. */
+function marked<C, R>(applied: Applied<C, R>, lastReplayed: Index): Applied<C, R> {
+  const { index, term, command } = applied
+  const isReplay = index <= lastReplayed
+  return applied.ok
+    ? { index, term, command, ok: true, result: applied.result, isReplay }
+    : { index, term, command, ok: false, error: applied.error, isReplay }
+}
 
 export const restored: OperatorFunction<Step, Index> = pipe(
   filter(({ restore }) => restore?.isLast === true),
@@ -102,14 +96,7 @@ const isCovering = (
     ? event.isLast
     : event.type === 'applied' && event.batches[0]?.isCovered === true
 
-export const trace: OperatorFunction<Step, Trace> = (steps) =>
-  new Observable((subscriber) =>
-    steps.subscribe({
-      next: (step) => {
-        for (const event of step.events) if (event.type === 'notice') subscriber.next(event)
-        subscriber.next({ type: 'step', step })
-      },
-      error: (error: unknown) => subscriber.error(error),
-      complete: () => subscriber.complete(),
-    }),
-  )
+export const trace: OperatorFunction<Step, Trace> = emitEach((step, output) => {
+  for (const event of step.events) if (event.type === 'notice') output.next(event)
+  output.next({ type: 'step', step })
+})

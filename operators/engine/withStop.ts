@@ -39,13 +39,13 @@ interface StopContext {
   readonly log: NodeLog | undefined
 }
 
-type Unstoppable<C, R, Q, A> = Omit<RaftNode<C, R, Q, A>, 'stop'>
+type Unstoppable<C, R, Q, A, S> = Omit<RaftNode<C, R, Q, A, S>, 'stop'>
 
 /** Adds `node.stop`. From its call on, new commands and queries fail without effect, so that those under way can end. */
-export function withStop<C, R, Q, A>(
-  node: Unstoppable<C, R, Q, A>,
+export function withStop<C, R, Q, A, S>(
+  node: Unstoppable<C, R, Q, A, S>,
   context: StopContext,
-): RaftNode<C, R, Q, A> {
+): RaftNode<C, R, Q, A, S> {
   let stopped: Promise<void> | undefined
   const refusal = (): Stopped => new Stopped('none')
   return {

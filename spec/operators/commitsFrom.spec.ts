@@ -15,6 +15,8 @@ const commit = (marble: string): Commit<string> => ({
   index: Number(marble),
   term: 1,
   command: marble,
+  ok: true,
+  isReplay: false,
 })
 const outcome = (marble: string): Applied<string, unknown> => ({
   ...commit(marble),
@@ -106,11 +108,11 @@ describe('commitsFrom', () => {
     })
   })
 
-  it('commitsFrom emits commands without their results', () => {
+  it('commitsFrom marks a failed command, and leaves out its error', () => {
     marbles(({ hot, expectObservable }) => {
       const failed: Applied<string, unknown> = { ...commit('4'), ok: false, error: 'no' }
       const source: Source = { ...node('', hot('')), commits$: hot('-x-|', { x: failed }) }
-      expectObservable(commitsFrom(source, 1)).toBe('-4-|', commits)
+      expectObservable(commitsFrom(source, 1)).toBe('-4-|', { 4: { ...commit('4'), ok: false } })
     })
   })
 

@@ -5,6 +5,8 @@ import type { NodeId } from '../../../lib/types.ts'
 const WARNINGS: ReadonlySet<string> = new Set([
   'accept-failed',
   'certificate',
+  'consumer-behind',
+  'consumer-failed',
   'impure-reducer',
   'machine-failed',
   'no-descriptor',

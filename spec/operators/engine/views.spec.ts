@@ -1,3 +1,4 @@
+import { map } from 'rxjs'
 import { describe, it } from 'vitest'
 import type { Notice } from '../../../lib/storage.ts'
 import { commits, leader, members, role, status, trace } from '../../../operators/engine/views.ts'
@@ -90,7 +91,7 @@ describe('the streams of a node', () => {
     marbles(({ hot, expectObservable }) => {
       const outcomes = (...values: string[]) => ({
         batch: commands(1, 1, ...values),
-        results: values,
+        results: values.map((command) => ({ command })),
       })
       const steps$ = hot('-s-t-u------|', {
         s: stepWith({ applied: [outcomes('a')] }),
@@ -98,7 +99,12 @@ describe('the streams of a node', () => {
         u: stepWith({ applied: [outcomes('b', 'c'), outcomes('d')] }),
       })
       const result = '    -a---(bcd)--|'
-      expectObservable(steps$.pipe(commits())).toBe(result)
+      expectObservable(
+        steps$.pipe(
+          commits(),
+          map(({ command }) => command),
+        ),
+      ).toBe(result)
     })
   })
 

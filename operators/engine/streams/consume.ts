@@ -1,0 +1,160 @@
+import {
+  defer,
+  distinctUntilChanged,
+  EMPTY,
+  map,
+  merge,
+  switchMap,
+  tap,
+  type Observable,
+} from 'rxjs'
+import { ConfigError } from '../../../lib/errors.ts'
+import { messageOf } from '../../../lib/messageOf.ts'
+import type { State } from '../../../lib/state.ts'
+import type { Index, Term } from '../../../lib/types.ts'
+import { callSafely } from '../report.ts'
+import { checkConsume, checkConsumerName } from './checks.ts'
+import { ConsumerBehind } from './consumerBehind.ts'
+import { readPage, resumableAfter } from './pages.ts'
+import { ConsumerPosition } from './positions.ts'
+import { sequence, settled, type Output, type Sequence } from './sequence.ts'
+import { isReadable, Pace, whileRunning, type Source } from './source.ts'
+import type { ConsumeOptions, FollowedCommit, MachineStreams } from './types.ts'
+
+const RETRY_DELAY_MS = 250
+const MAX_RETRY_FACTOR = 64
+
+/** One subscription of `consume`. */
+interface Consumer<C> extends ConsumeOptions {
+  readonly source: Source<C>
+  readonly name: string
+  readonly handle: (commit: FollowedCommit<C>) => unknown
+  /** The last entry that was applied before the subscription. */
+  readonly subscribedAt: Index
+}
+
+/** Creates `node.consume`. */
+export function createConsume<C>(
+  source: Source<C>,
+): MachineStreams<unknown, C, never, never>['consume'] {
+  const subscribed = new Set<string>()
+  return (name, handle, options = {}) => {
+    checkConsumerName(name)
+    checkConsume(handle, options)
+    return defer(() => {
+      if (subscribed.has(name)) {
+        throw new ConfigError(
+          'the name of a consumer',
+          name,
+          'one that has no other subscription on this node',
+        )
+      }
+      subscribed.add(name)
+      const consumer = {
+        ...options,
+        source,
+        name,
+        handle,
+        subscribedAt: source.core.state.appliedIndex,
+      }
+      // An observer may subscribe again as soon as it gets an error, which is before the teardown.
+      const release = (): void => void subscribed.delete(name)
+      return source.core.state$.pipe(
+        map(workingTerm),
+        distinctUntilChanged(),
+        switchMap((term) => (term === undefined ? EMPTY : work(consumer))),
+        whileRunning(source),
+        tap({ error: release, complete: release, unsubscribe: release }),
+      )
+    })
+  }
+}
+
+/** A new leader knows the latest position once it has applied its own first entry. */
+function workingTerm(state: State): Term | undefined {
+  const { role, appliedIndex, term } = state
+  return role.type === 'leader' && appliedIndex >= role.noopIndex && isReadable(state)
+    ? term
+    : undefined
+}
+
+/** The log takes no position during a transfer, so the next leader would repeat the work. */
+const takesPositions = ({ role }: State): boolean =>
+  role.type === 'leader' && role.transfer === undefined
+
+function work<C>(consumer: Consumer<C>): Observable<FollowedCommit<C>> {
+  const position = new ConsumerPosition(consumer.source, consumer.name, startOf(consumer))
+  checkResumable(consumer, position.index)
+  return merge(
+    position.storing$,
+    sequence<FollowedCommit<C>>((output) => handleAll(consumer, position, output)),
+  )
+}
+
+/** The entries up to here need no handling, whatever the position in the log is. */
+function startOf<C>({ source, name, after = 0, subscribedAt }: Consumer<C>): Index {
+  const { appliedIndex, lastReplayed } = source.core.state
+  if (after === 'now') {
+    return (
+      source.driver.deduplicator().consumers.positions.get(name) ??
+      resumableAfter(source, Math.max(subscribedAt, lastReplayed))
+    )
+  }
+  if (after <= appliedIndex) return after
+  throw new ConfigError(
+    'after',
+    after,
+    `an index that the log has reached: at most ${appliedIndex}`,
+  )
+}
+
+function checkResumable<C>({ source, name }: Consumer<C>, position: Index): void {
+  const after = resumableAfter(source, position)
+  if (after > position) throw new ConsumerBehind(name, position, after)
+}
+
+function* handleAll<C>(
+  consumer: Consumer<C>,
+  position: ConsumerPosition<C>,
+  output: Output<FollowedCommit<C>>,
+): Sequence {
+  const pace = new Pace(consumer.source)
+  for (;;) {
+    yield* pace.until((state) => state.appliedIndex > position.index)
+    checkResumable(consumer, position.index)
+    const page = readPage(consumer.source, position.index, consumer.includeFailed === true)
+    for (const commit of page.commits) {
+      if (output.closed) return
+      yield* handleUntilDone(consumer, pace, commit)
+      position.moveTo(commit.index)
+      output.next(commit)
+    }
+    position.moveTo(page.last)
+  }
+}
+
+function* handleUntilDone<C>(
+  consumer: Consumer<C>,
+  pace: Pace,
+  commit: FollowedCommit<C>,
+): Sequence {
+  const { handle, retryDelay = RETRY_DELAY_MS } = consumer
+  for (let factor = 1; ; factor = Math.min(2 * factor, MAX_RETRY_FACTOR)) {
+    yield* pace.until(takesPositions)
+    try {
+      return yield* settled(handle(commit))
+    } catch (cause) {
+      logFailure(consumer, commit.index, cause)
+    }
+    yield* pace.pause(factor * retryDelay)
+  }
+}
+
+function logFailure<C>({ source, name }: Consumer<C>, index: Index, cause: unknown): void {
+  const { log } = source.settings
+  if (log === false) return
+  const message = `the consumer "${name}" failed at entry ${index}, and repeats it until it succeeds: ${messageOf(cause)}`
+  callSafely(() =>
+    log({ type: 'notice', source: 'engine', code: 'consumer-failed', message, cause }),
+  )
+}
