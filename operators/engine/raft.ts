@@ -77,9 +77,10 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     deadlines,
     scheduler,
   }
+  const handlers = { isStopping: false, running: new Set<string>() }
   const node: Omit<RaftNode<C, R, Q, A, S>, 'stop'> = {
     id: protocol.id,
-    ...createStreams<S, C, Q, A>({ core, driver, settings }),
+    ...createStreams<S, C, Q, A>({ core, driver, settings, handlers }),
     leader$: state$.pipe(leader),
     role$: state$.pipe(role),
     members$: state$.pipe(members),
@@ -114,7 +115,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     history: (from, limit) => markedHistory(core.state, codec, driver.deduplicator(), from, limit),
     connect: () => core.connect(driver.released),
   }
-  return withStop(node, { core, driver, storage, log })
+  return withStop(node, { core, driver, storage, log, handlers })
 }
 
 /**

@@ -25,6 +25,7 @@ import { MAX_TIMER_MS } from './deadlines.ts'
 import type { MachineDriver } from './machine/driver.ts'
 import type { RaftNode, StopOptions } from './node.ts'
 import type { NodeLog } from './notices/nodeLog.ts'
+import type { Handlers } from './streams/source.ts'
 
 /** How often a stopping node looks whether its calls have ended. */
 const POLL_MS = 5
@@ -37,6 +38,7 @@ interface StopContext {
   readonly driver: Pick<MachineDriver<never, unknown>, 'released' | 'hasQueries'>
   readonly storage: ClosableStorage
   readonly log: NodeLog | undefined
+  readonly handlers: Handlers
 }
 
 type Unstoppable<C, R, Q, A, S> = Omit<RaftNode<C, R, Q, A, S>, 'stop'>
@@ -60,6 +62,7 @@ export function withStop<C, R, Q, A, S>(
       if (!(timeout > 0 && timeout <= MAX_TIMER_MS)) {
         throw new ConfigError('timeout', timeout, `more than 0 and at most ${MAX_TIMER_MS} ms`)
       }
+      context.handlers.isStopping = true
       stopped ??= lastValueFrom(stop(node, context, { timeout, snapshot }), {
         defaultValue: undefined,
       })
@@ -71,7 +74,7 @@ export function withStop<C, R, Q, A, S>(
 /** Each phase must end by its share of the time, so that one that hangs leaves time for the others. */
 function stop(
   node: Pick<RaftNode<never, never>, 'id' | 'scheduler' | 'transfer' | 'leader$' | 'snapshot'>,
-  { core, driver, storage, log }: StopContext,
+  { core, driver, storage, log, handlers }: StopContext,
   options: Required<StopOptions>,
 ): Observable<never> {
   const { scheduler } = node
@@ -90,7 +93,8 @@ function stop(
     )
   const { isStarted } = core
   const isRunning = (): boolean => isStarted && !core.isStopped
-  const isBusy = (): boolean => isRunning() && (core.isAwaited || driver.hasQueries?.() === true)
+  const isBusy = (): boolean =>
+    isRunning() && (core.isAwaited || handlers.running.size > 0 || driver.hasQueries?.() === true)
   const isLeading = (): boolean =>
     isRunning() && core.state.role.type === 'leader' && otherVoters(core.state).length > 0
   const close$ = defer(() => {

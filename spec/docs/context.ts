@@ -7,7 +7,6 @@ import type * as rxjs from 'rxjs'
 import type { RaftNode } from 'rxraft'
 import type { Client, connect as connectTo } from 'rxraft/client'
 import type { Coordinator } from 'rxraft/coordination'
-import type * as operators from 'rxraft/operators'
 
 declare global {
   const node: RaftNode<unknown, unknown, unknown, unknown>
@@ -34,7 +33,6 @@ declare global {
     readonly hot?: { dispose(callback: () => void): void }
   }
 
-  const { commitsFrom }: typeof operators
   const { catchError, concat, EMPTY, filter, firstValueFrom, lastValueFrom, retry, throwIfEmpty, timeout }: typeof rxjs
 }
 `

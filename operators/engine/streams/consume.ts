@@ -2,6 +2,7 @@ import {
   defer,
   distinctUntilChanged,
   EMPTY,
+  finalize,
   map,
   merge,
   switchMap,
@@ -88,7 +89,7 @@ function work<C>(consumer: Consumer<C>): Observable<FollowedCommit<C>> {
   return merge(
     position.storing$,
     sequence<FollowedCommit<C>>((output) => handleAll(consumer, position, output)),
-  )
+  ).pipe(finalize(() => consumer.source.handlers.running.delete(consumer.name)))
 }
 
 /** The entries up to here need no handling, whatever the position in the log is. */
@@ -138,13 +139,17 @@ function* handleUntilDone<C>(
   pace: Pace,
   commit: FollowedCommit<C>,
 ): Sequence {
-  const { handle, retryDelay = RETRY_DELAY_MS } = consumer
+  const { name, handle, retryDelay = RETRY_DELAY_MS } = consumer
+  const { handlers } = consumer.source
   for (let factor = 1; ; factor = Math.min(2 * factor, MAX_RETRY_FACTOR)) {
-    yield* pace.until(takesPositions)
+    yield* pace.until((state) => takesPositions(state) && !handlers.isStopping)
+    handlers.running.add(name)
     try {
       return yield* settled(handle(commit))
     } catch (cause) {
       logFailure(consumer, commit.index, cause)
+    } finally {
+      handlers.running.delete(name)
     }
     yield* pace.pause(factor * retryDelay)
   }

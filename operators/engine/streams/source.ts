@@ -18,11 +18,20 @@ import type { MachineDriver } from '../machine/driver.ts'
 import type { EngineSettings } from '../settings.ts'
 import type { Sequence } from './sequence.ts'
 
+/** Lets `node.stop` wait for the commits that consumers have in hand. */
+export interface Handlers {
+  /** No handler begins any more. */
+  isStopping: boolean
+  /** The consumers whose handler runs. */
+  readonly running: Set<string>
+}
+
 /** The parts of a node that its streams read. */
 export interface Source<C = unknown> {
   readonly core: Pick<Core<C, unknown>, 'state' | 'state$'> & {
     readonly proposals: Pick<Core<C, unknown>['proposals'], 'note'>
   }
+  readonly handlers: Handlers
   readonly driver: MachineDriver<unknown, unknown>
   readonly settings: EngineSettings & { readonly codec: Codec<C>; readonly machine: object }
 }

@@ -50,6 +50,18 @@ it.each([{}, SHORT_LOG])(
   },
 )
 
+it('a leader that stops finishes the commit in hand, so the next one repeats nothing', () => {
+  const world = bank()
+  let calls = 0
+  const sent = mailer(world, () => (calls++, timer(100, world.clock)))
+  world.write(upTo(5))
+  void world.a.stop()
+  world.pass(200)
+  expect(collect(world.servers.node('b').leader$)).toMatchObject([{ id: 'b' }])
+  world.pass()
+  expect([calls, sent]).toEqual([5, upTo(5)])
+})
+
 it('idle consumers write nothing to the log', () => {
   const { a, write, pass, clock } = bank()
   for (const ms of upTo(3)) collect(a.consume(`every/${ms}`, () => timer(ms, clock)))
