@@ -82,6 +82,8 @@ export interface ConnectOptions<
 export interface Committed<C> {
   readonly index: Index
   readonly command: C
+  /** `false` if the command failed, and changed nothing. Always set, but servers and data of version 0.2 mark no failure. */
+  readonly ok?: boolean
   /** Set only if the codec cannot decode the command: `command` is then its bytes. */
   readonly error?: unknown
 }
@@ -185,7 +187,10 @@ function watchMethods<C>(
 ): Pick<Client<C, never, never, never>, 'commits' | 'watch'> {
   return {
     commits: (from) => {
-      const all = allCommands((bytes) => decodeCommand(codec, bytes))
+      const all = allCommands((bytes, hasFailed) => ({
+        ...decodeCommand(codec, bytes),
+        ok: !hasFailed,
+      }))
       return watchLog(router, all, from).pipe(map(({ index, item }) => ({ index, ...item })))
     },
     watch: (what, from = 0) =>

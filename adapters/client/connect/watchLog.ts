@@ -12,11 +12,12 @@ import type { LogEvent } from '../serve/logTailer.ts'
 export interface WatchRequest<T> {
   /** Writes the request. Index 0 asks for new events only. */
   readonly write: (writer: FrameWriter, id: number, from: Index) => void
-  readonly decode: (bytes: Uint8Array) => T
+  /** `isMarked`: a `progress` with the same index came before the event. */
+  readonly decode: (bytes: Uint8Array, isMarked: boolean) => T
 }
 
 /** All commands in the log. */
-export const allCommands = <C>(decode: (bytes: Uint8Array) => C): WatchRequest<C> => ({
+export const allCommands = <C>(decode: WatchRequest<C>['decode']): WatchRequest<C> => ({
   write: (writer, id, from) => {
     writer.item(REQUEST.commits, id, 8)
     writer.u53(from)
@@ -73,6 +74,7 @@ class WatchSubscription<T> implements ConnectionWaiter {
 
   onConnection(server: ServerConnection): void {
     let known = this.#received
+    let marked: Index | undefined
     const id = server.send({
       write: (writer, id) => this.request.write(writer, id, this.#next),
       received: (bytes, index, isLast) => {
@@ -80,9 +82,11 @@ class WatchSubscription<T> implements ConnectionWaiter {
         known -= isKnown ? 1 : 0
         this.#received = isLast ? 0 : this.#received + (isKnown ? 0 : 1)
         if (isLast) this.#next = index + 1
-        if (!isKnown) emit(this.subscriber, index, () => this.request.decode(bytes))
+        if (!isKnown)
+          emit(this.subscriber, index, () => this.request.decode(bytes, index === marked))
       },
       progressed: (index) => {
+        marked = index
         this.#next = index
         this.#received = 0
       },

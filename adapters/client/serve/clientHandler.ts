@@ -324,8 +324,13 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R> {
     if (fault !== undefined) return this.#fail(id, new InvalidRequest(fault))
     const { codec } = this.node
     // Entries that the codec cannot decode are sent as they stand in the log.
-    this.#tailLog(id, commitsOf(this.node), from, ({ command, error }) =>
-      error === undefined ? codec.encode(command) : (command as Uint8Array),
+    this.#tailLog(
+      id,
+      commitsOf(this.node),
+      from,
+      ({ command, error }) =>
+        error === undefined ? codec.encode(command) : (command as Uint8Array),
+      ({ ok }) => ok === false,
     )
   }
 
@@ -348,10 +353,13 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R> {
     source: WatchSource<T>,
     from: Index,
     encode: (item: T) => Uint8Array,
+    hasFailed?: (item: T) => boolean,
   ): void {
     const tailer = new LogTailer<T>(source, from, {
       isFull: () => this.#isFull,
       next: ({ index, item }, isLast) => {
+        // Clients of earlier versions take this mark for progress, which it also is.
+        if (hasFailed?.(item) === true) this.#sendProgress(id, index)
         this.#beginResponse(isLast ? RESPONSE.event : RESPONSE.eventPart, id, 8)
         this.#writer.u53(index)
         this.#writer.writeBytes(encode(item))

@@ -28,6 +28,14 @@ const proposeAll = async (client: Counter, commands: readonly number[]) => {
 }
 
 describe('a watch', () => {
+  it('commits say whether their command failed', async () => {
+    const client = (await TestCluster.open('a')).client()
+    await expect(proposeAll(client, [1, 1000])).rejects.toThrow('too much')
+    await proposeAll(client, [2])
+    const commits = await firstValueFrom(client.commits(1).pipe(take(3), toArray()))
+    expect(commits.map(({ ok }) => ok)).toEqual([true, false, true])
+  })
+
   it('a watch emits past events first, then new ones', async () => {
     const client = (await TestCluster.open('a')).client()
     await proposeAll(client, [1, 2, 3])
