@@ -259,30 +259,6 @@ export class CommandFailed extends RaftError {
   }
 }
 
-/**
- * The same commands led to another state on this server than on its leader. The server stops, and its disk stays as it is.
- */
-export class Diverged extends RaftError {
-  readonly code = 'diverged'
-  override readonly outcome = 'unknown'
-
-  constructor(
-    /** The entry after which the states were compared. The cause is this entry or an earlier one. */
-    readonly index: Index,
-    /** The fingerprint of this server's state. */
-    readonly own: string,
-    /** The fingerprint of the leader's state. */
-    readonly expected: string,
-    readonly leader: NodeId | undefined,
-  ) {
-    super(
-      `after the entry at index ${index} the state here has the fingerprint ${own}, and that of the leader ` +
-        `${leader ?? ''} ${expected}: apply is not deterministic, or memory has failed. The disk is kept: ` +
-        'remove this server from the members, and let it join under a new id with an empty disk',
-    )
-  }
-}
-
 /** The application's `apply` is not pure, so servers would get different states. The option `strict` finds this. */
 export class ImpureReducer extends RaftError {
   readonly code = 'impure-reducer'

@@ -1,4 +1,6 @@
 import type { Batch, EntryKind } from './batch.ts'
+import type { Outcomes } from './comparison/outcomes.ts'
+import type { StateHash } from './comparison/state.ts'
 import type { Envelope } from './messages.ts'
 import type {
   ChunkRead,
@@ -72,14 +74,31 @@ export type Event =
       readonly at: Millis
       readonly index: Index
       readonly isLast: boolean
+      /** All failures so far: after the last chunk, those of the snapshot. */
+      readonly outcomes?: Outcomes
     }
-  /** The state machine has applied all entries up to `index`. */
-  | {
-      readonly type: 'applied'
-      readonly at: Millis
-      readonly index: Index
-      readonly batches: readonly AppliedBatch[]
-    }
+  | AppliedEvent
+  /** The state machine has hashed its state at a barrier. */
+  | { readonly type: 'hashed'; readonly at: Millis; readonly hash: StateHash }
+  | Stamped<ComparisonEvent>
+
+/** The state machine has applied all entries up to `index`. */
+export interface AppliedEvent {
+  readonly type: 'applied'
+  readonly at: Millis
+  readonly index: Index
+  readonly batches: readonly AppliedBatch[]
+  /** All failures so far. */
+  readonly outcomes?: Outcomes
+  /** Failures to save before these results are reported. */
+  readonly failed?: readonly Index[] | undefined
+}
+
+/** What callers of `verify`, `upgrade` and `repair` want. */
+export type ComparisonEvent =
+  | { readonly type: 'reportsWanted'; readonly ticket: number | undefined }
+  | { readonly type: 'repairWanted'; readonly from: NodeId; readonly known: Index }
+  | { readonly type: 'repairCancelled' }
 
 export interface LoadedEvent extends Stamped<Loaded> {
   /** Replaces `machineVersion` of the settings: a durable machine knows its version only once it is open. */

@@ -1,6 +1,7 @@
+import type { Difference } from './comparison/state.ts'
 import { messageOf } from './messageOf.ts'
-import { RaftError } from './raftError.ts'
-import type { Index } from './types.ts'
+import { RaftError, type Outcome } from './raftError.ts'
+import type { Index, NodeId } from './types.ts'
 
 /** The database of a durable machine has failed, or an upgrade has. The node stops, and skips no entry. */
 export class MachineFailed extends RaftError {
@@ -90,5 +91,71 @@ export class UnrestorableState extends RaftError {
       `${path} is an object of the class ${className}, whose methods a snapshot loses. This server takes no snapshot, ` +
         'so its log grows: give the machine `snapshot` and `restore`, or keep plain data in the state',
     )
+  }
+}
+
+/** Not all voters have the code of a version, so the node did not propose the upgrade. */
+export class UpgradeBlocked extends RaftError {
+  readonly code = 'upgrade-blocked'
+  override readonly retryable = true
+
+  constructor(
+    readonly version: number,
+    /** The voters that have older code, or did not answer. */
+    readonly lacking: readonly NodeId[],
+    known: Readonly<Record<NodeId, number>>,
+  ) {
+    const reasons = lacking.map((id) =>
+      Object.hasOwn(known, id)
+        ? `${id} has version ${known[id]}`
+        : `${id} does not answer, or runs rxraft 0.2 or older`,
+    )
+    super(
+      `the upgrade to version ${version} changed nothing, because ${reasons.join('; ')}. ` +
+        'Start every voter with the new code, and try again',
+    )
+  }
+}
+
+/**
+ * The same commands led to another state on this server than on others. It refuses its callers, and keeps its data and
+ * its vote.
+ */
+export class Diverged extends RaftError {
+  readonly code = 'diverged'
+
+  constructor(
+    /** The first entry that is known to differ. */
+    readonly index: Index,
+    /** What this server has there: an outcome, a digest or a fingerprint. */
+    readonly own: string,
+    /** What the other side has. */
+    readonly expected: string,
+    readonly leader: NodeId | undefined,
+    /** `undefined` in a loop on `rxraft/core`, which compares with the leader alone, and stops. */
+    readonly difference?: Difference,
+    override readonly outcome: Outcome = 'unknown',
+  ) {
+    super(
+      difference === undefined
+        ? `after the entry at index ${index} the state here has the fingerprint ${own}, and that of the leader ` +
+            `${leader ?? ''} ${expected}: apply is not deterministic, or memory has failed. The disk is kept: ` +
+            'remove this server from the members, and let it join under a new id with an empty disk'
+        : `${describe(difference)}${difference.isOutvoted ? '' : ', and no side has a majority'}. ` +
+            'This server refuses reads and commands. Give all servers the same deterministic code, choose one ' +
+            'whose state is right, and call node.repair({ from: its id }) on those that differ from it',
+    )
+  }
+}
+
+function describe({ kind, index, own, other, peers }: Difference): string {
+  const there = peers.join(', ')
+  switch (kind) {
+    case 'outcome':
+      return `the command at index ${index} ${own} here, but ${other} on ${there}`
+    case 'digest':
+      return `up to index ${index}, other commands failed here than on ${there}`
+    case 'fingerprint':
+      return `after index ${index} the state has the fingerprint ${own} here, but ${other} on ${there}`
   }
 }

@@ -1,4 +1,5 @@
-import type { Fingerprint, ProposeEvent } from './events.ts'
+import { NO_COMPARISON, type Comparison } from './comparison/state.ts'
+import type { AppliedEvent, Fingerprint, ProposeEvent } from './events.ts'
 import { emptyLog, type Log } from './log.ts'
 import { hasVote, serversOf } from './members.ts'
 import type { Envelope, ForwardRejected, Forwarded } from './messages.ts'
@@ -50,6 +51,9 @@ export interface State extends Ballot {
   readonly lastReplayed: Index
   readonly forwarding: Forwarding
   readonly fingerprints: Fingerprints
+  readonly comparison: Comparison
+  /** Results that wait for the save with this number (`results.ts`), oldest first. */
+  readonly heldResults: readonly { readonly sequence: number; readonly event: AppliedEvent }[]
   /** The application says that this server is short of memory or of disk space. */
   readonly isFull: boolean
   /** Messages that break the protocol, counted since the start. */
@@ -178,7 +182,7 @@ export interface Fingerprints {
   /** Those of this server, newest last. */
   readonly taken: readonly Fingerprint[]
   /** The leader's fingerprint after an entry that this server has yet to apply. */
-  readonly toCompare: Fingerprint | undefined
+  readonly toCompare: (Fingerprint & { readonly from: NodeId }) | undefined
 }
 
 const NO_FINGERPRINTS: Fingerprints = { taken: [], toCompare: undefined }
@@ -342,6 +346,8 @@ export const initialState = (config: ProtocolConfig): State => ({
   lastReplayed: Infinity,
   forwarding: NO_FORWARDING,
   fingerprints: NO_FINGERPRINTS,
+  comparison: NO_COMPARISON,
+  heldResults: [],
   isFull: false,
   invalidMessages: 0,
   disk: {
@@ -372,7 +378,7 @@ export const initialState = (config: ProtocolConfig): State => ({
   lastLed: { acked: new Map(), priorityTransfer: undefined },
 })
 
-type Group = 'disk' | 'snapshots' | 'cluster' | 'lastLed'
+type Group = 'comparison' | 'disk' | 'snapshots' | 'cluster' | 'lastLed'
 
 /**
  * What {@link patchState} can change. Of a group, it lists only the fields that change. Term and vote change in
@@ -402,6 +408,11 @@ export const patchState = (state: State, change: Change): State => ({
   lastReplayed: change.lastReplayed ?? state.lastReplayed,
   forwarding: change.forwarding ?? state.forwarding,
   fingerprints: change.fingerprints ?? state.fingerprints,
+  comparison:
+    change.comparison === undefined
+      ? state.comparison
+      : { ...state.comparison, ...change.comparison },
+  heldResults: change.heldResults ?? state.heldResults,
   isFull: change.isFull ?? state.isFull,
   invalidMessages: change.invalidMessages ?? state.invalidMessages,
   // Groups change rarely.

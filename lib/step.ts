@@ -16,11 +16,15 @@
  * - A snapshot moves in chunks, one at a time. No state ever holds a whole one.
  * - Witnesses vote and acknowledge entries, but get no commands (`membership/witnesses.ts`).
  * - A follower may forward proposals to its leader (`forwarding.ts`, `forwarded.ts`).
+ * - Servers compare what their state machines did, and one that differs serves no callers (`comparison/`).
  * - Sessions belong to the state machine: to the reducer, a request is a command like any other.
  */
+import * as comparison from './comparison/compare.ts'
+import { isNote } from './comparison/notes.ts'
+import * as repairs from './comparison/repair.ts'
 import * as election from './election.ts'
 import { InvariantError } from './errors.ts'
-import type { AppliedBatch, Event } from './events.ts'
+import type { Event } from './events.ts'
 import * as fingerprints from './fingerprints.ts'
 import * as follower from './follower.ts'
 import { handleForward } from './forwarded.ts'
@@ -33,6 +37,7 @@ import { checkFormerWitness } from './membership/witnesses.ts'
 import type { Envelope, Message, RequestVote } from './messages.ts'
 import * as reads from './reads.ts'
 import { restart } from './restart.ts'
+import { handleApplied, releaseResults } from './results.ts'
 import { becomeFollower } from './roles.ts'
 import * as receiving from './snapshots/receive.ts'
 import * as sending from './snapshots/send.ts'
@@ -50,7 +55,7 @@ import {
   type Step,
   type Turn,
 } from './turn.ts'
-import type { Index, NodeId } from './types.ts'
+import type { NodeId } from './types.ts'
 import { isValidMessage } from './validate.ts'
 
 /**
@@ -89,6 +94,12 @@ function handle(turn: Turn, event: Event): Turn {
       return changes.requestChange(turn, event.ticket, event.plan)
     case 'transferWanted':
       return transfers.requestTransfer(turn, event.ticket, event.to)
+    case 'reportsWanted':
+      return comparison.requestReports(turn, event.ticket)
+    case 'repairWanted':
+      return repairs.startRepair(turn, event.from, event.known)
+    case 'repairCancelled':
+      return repairs.cancelRepair(turn)
     // Disk
     case 'restored':
       if (turn.state.disk.isLoaded) throw new InvariantError('the storage was loaded twice')
@@ -106,16 +117,22 @@ function handle(turn: Turn, event: Event): Turn {
     case 'chunkRead':
       return event.reader === turn.state.config.id
         ? receiving.restoreChunk(turn, event)
-        : sending.sendChunk(turn, event)
+        : sending.sendChunk(repairs.sendForRepair(turn, event), event)
     // State machine
     case 'applied':
-      return handleApplied(turn, event.index, event.batches)
+      return handleApplied(turn, event)
+    case 'hashed':
+      return comparison.addHash(turn, event.hash)
     case 'captured':
       return snapshots.writeCaptured(turn, event)
     case 'captureRefused':
       return snapshots.abandonSnapshot(turn, event.error)
     case 'pieceRestored':
-      return receiving.continueRestoring(turn, event.index, event.isLast)
+      return receiving.continueRestoring(
+        comparison.setOutcomes(turn, event.outcomes),
+        event.index,
+        event.isLast,
+      )
     // For the operator alone
     case 'notice':
       return turn
@@ -136,11 +153,13 @@ const NEEDS_NO_DISK: ReadonlySet<Event['type']> = new Set<Event['type']>([
 
 /** What follows from all events of a turn together. One line a step, in the order in which they run. */
 function endTurn(turn: Turn): Turn {
-  let ended = leader.endTurn(turn)
+  let ended = repairs.continueRepair(turn)
+  ended = leader.endTurn(ended)
   ended = receiving.readNextChunk(ended)
   ended = snapshots.takeSnapshotIfDue(ended)
   ended = reads.answerReads(ended)
   ended = reads.noteCaughtUp(ended)
+  ended = comparison.compareIfDue(ended)
   ended = abandonForwarded(ended)
   if (ended.state.disk.hasWithheldEntries) checkFormerWitness(ended.state)
   return ended
@@ -152,23 +171,7 @@ function handleSaved(turn: Turn, { sequence, term }: Saved): Turn {
   return afterSave.reduce(
     (sent, { from, to, message }) =>
       to === from ? checkTerm(sent, from, message) : send(sent, to, message),
-    announceIdentity(written, identity),
-  )
-}
-
-/**
- * Results of the state machine pass through the reducer, so that reads, commits and `trace$` see them in one order. Results of
- * commands that ran before a snapshot replaced the state are reported, too.
- */
-function handleApplied(turn: Turn, index: Index, batches: readonly AppliedBatch[]): Turn {
-  const appliedIndex = Math.max(turn.state.appliedIndex, index)
-  const applied = [...turn.applied, ...batches]
-  return batches.reduce(
-    (noted, batch) =>
-      batch.fingerprints === undefined
-        ? noted
-        : fingerprints.addFingerprints(noted, batch.fingerprints),
-    patchTurn(update(turn, { appliedIndex }), { applied }),
+    announceIdentity(releaseResults(written, sequence), identity),
   )
 }
 
@@ -180,6 +183,7 @@ function receive(before: Turn, envelope: Envelope): Turn {
   const { state } = turn
   const isExpected =
     isMember(state.configurations, from) || mayComeFromNonMember(message) || isLeader(state, from)
+  if (isNote(message)) return isExpected ? comparison.receiveNote(turn, from, message) : turn
   if (!isExpected || !isValidMessage(message, state)) return drop(turn)
   return admission === 'term' ? checkTermOnly(turn, from, message) : checkTerm(turn, from, message)
 }

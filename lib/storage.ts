@@ -21,6 +21,11 @@ export interface Save extends Ballot {
   readonly reset?: Position
   /** Replaces the saved identity. Durable no later than the rest of the save. */
   readonly identity?: SavedIdentity
+  /**
+   * Entries whose commands have failed. Keep them until a snapshot covers them. A storage may ignore them: then a
+   * repaired reducer can apply these commands in a replay.
+   */
+  readonly failed?: readonly Index[]
 }
 
 /**
@@ -84,6 +89,8 @@ export interface Loaded extends Ballot {
   readonly isTorn?: boolean
   /** The identity that was saved last. Left out if none was saved. */
   readonly identity?: SavedIdentity
+  /** The `failed` entries of all saves, in any order. Those that the snapshot covers may be left out. */
+  readonly failed?: readonly Index[]
 }
 
 /**

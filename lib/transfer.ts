@@ -1,3 +1,4 @@
+import { conflictWith } from './comparison/state.ts'
 import type { TransferFailedReason } from './errors.ts'
 import { isOutranked, priorityOf } from './members.ts'
 import type { Progress } from './progress.ts'
@@ -19,8 +20,8 @@ import type { Index, Millis, NodeId } from './types.ts'
  * whole log, and tells it to campaign. If the target does not lead within the longest election timeout, the transfer ends, and
  * the leader goes on.
  *
- * There are three reasons: a caller asks for it, a server with a higher priority keeps up, or this server's disk is full. A
- * leader whose disk has stalled steps down without waiting.
+ * There are four reasons: a caller asks for it, a server with a higher priority keeps up, this server's disk is full, or its
+ * state differs. A leader whose disk has stalled steps down without waiting.
  */
 
 /** The ticket of a transfer that no caller asked for. */
@@ -55,6 +56,18 @@ export function handleDiskSpace(turn: Turn, isFull: boolean): Turn {
   const noted = update(turn, { disk: { isFull } })
   const isUseless = isFull && turn.state.role.type === 'leader'
   return isUseless ? requestTransfer(noted, NO_TICKET, undefined) : noted
+}
+
+/** A leader that a majority contradicts serves no callers, and its snapshots would spread its state. */
+export function transferIfOutvoted(turn: Turn): Turn {
+  const { state, at } = turn
+  const {
+    role,
+    comparison: { difference },
+  } = state
+  if (role.type !== 'leader' || difference?.isOutvoted !== true) return turn
+  const to = difference.peers.find((id) => transferTarget(state, role, at, id) !== undefined)
+  return to === undefined ? turn : requestTransfer(turn, NO_TICKET, to)
 }
 
 /** The wanted server, or the one with the longest log, if it can lead. */
@@ -157,6 +170,7 @@ function findPriorityTarget(
   return progress
     .filter((peer) => rank(peer.id) > rank(config.id) && peer.match >= committed)
     .filter((peer) => canLead(state, peer, at))
+    .filter((peer) => conflictWith(state.comparison.peers.get(peer.id)) === undefined)
     .sort((a, b) => rank(b.id) - rank(a.id) || b.match - a.match)[0]?.id
 }
 

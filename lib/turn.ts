@@ -95,6 +95,8 @@ export interface Turn {
   /** The disk drops its whole log, which continues after this entry. */
   readonly reset: Position | undefined
   readonly writes: readonly Batch[]
+  /** Failed commands that the disk must remember. */
+  readonly failed: readonly Index[]
   readonly disk: Step['disk']
   readonly capture: Step['capture']
   readonly restore: Step['restore']
@@ -112,6 +114,7 @@ export const startTurn = (state: State): Turn => ({
   hasNewIdentity: false,
   reset: undefined,
   writes: [],
+  failed: [],
   disk: [],
   capture: undefined,
   restore: undefined,
@@ -129,6 +132,7 @@ export const patchTurn = (turn: Turn, change: Partial<Turn>): Turn => ({
   hasNewIdentity: change.hasNewIdentity ?? turn.hasNewIdentity,
   reset: change.reset ?? turn.reset,
   writes: change.writes ?? turn.writes,
+  failed: change.failed ?? turn.failed,
   disk: change.disk ?? turn.disk,
   capture: change.capture ?? turn.capture,
   restore: change.restore ?? turn.restore,
@@ -196,11 +200,12 @@ export function finish(turn: Turn, events: readonly Event[]): Step {
   }
 }
 
-/** Gives newly committed entries to the state machine, but not while it restores a snapshot. */
+/** Gives newly committed entries to the state machine, but not while its state is replaced or its results wait. */
 function nextCommitted(state: State): Pick<Step, 'state' | 'committed'> {
-  const { log, applyingIndex, commitIndex, snapshots } = state
-  if (snapshots.restoring !== undefined || applyingIndex === commitIndex)
-    return { state, committed: [] }
+  const { log, applyingIndex, commitIndex, snapshots, comparison, heldResults } = state
+  const isPaused =
+    snapshots.restoring !== undefined || comparison.repair !== undefined || heldResults.length > 0
+  if (isPaused || applyingIndex === commitIndex) return { state, committed: [] }
   const committed = read(log, applyingIndex + 1, commitIndex)
   return { state: patchState(state, { applyingIndex: commitIndex }), committed }
 }
@@ -222,13 +227,14 @@ function buildSave(turn: Turn): Pick<Step, 'state' | 'save' | 'send'> {
       afterSave: dropLowerAcks(afterSave),
     }
     const owner = turn.hasNewIdentity || !disk.hasOwner ? { identity: savedIdentity(state) } : {}
+    const extra = turn.failed.length === 0 ? owner : { ...owner, failed: turn.failed }
     return {
       state: patchState(state, {
         lastSave: sequence,
         pendingSaves: [...state.pendingSaves, pending],
         disk: disk.hasOwner ? undefined : { hasOwner: true },
       }),
-      save: { type: 'save', sequence, term, vote, batches, ...(reset && { reset }), ...owner },
+      save: { type: 'save', sequence, term, vote, batches, ...(reset && { reset }), ...extra },
       send,
     }
   }
@@ -241,8 +247,8 @@ function buildSave(turn: Turn): Pick<Step, 'state' | 'save' | 'send'> {
   return { state: patchState(state, { pendingSaves }), save: undefined, send }
 }
 
-const isToBeSaved = ({ hasNewBallot, hasNewIdentity, reset, writes }: Turn): boolean =>
-  hasNewBallot || hasNewIdentity || reset !== undefined || writes.length > 0
+const isToBeSaved = ({ hasNewBallot, hasNewIdentity, reset, writes, failed }: Turn): boolean =>
+  hasNewBallot || hasNewIdentity || reset !== undefined || writes.length > 0 || failed.length > 0
 
 const savedIdentity = ({ config, cluster }: State): SavedIdentity => ({
   server: config.id,

@@ -99,6 +99,11 @@ export interface ProtocolConfig {
   /** The version of the state machine with which this server bootstraps a cluster. Default 0. */
   readonly machineVersion?: number | undefined
   /**
+   * The state machine reports its outcomes, and callers are refused while it differs. Default false: this server sends no
+   * notes, and stops if its fingerprint is not the leader's.
+   */
+  readonly compares?: boolean
+  /**
    * The shortest time without contact to the leader, in ms, after which a follower campaigns. Within this time it refuses its vote
    * to others.
    */

@@ -35,7 +35,8 @@ export interface DurableSnapshot {
  * must be as some `commit` left it, and no older than the last `sync`.
  *
  * The node waits for each call before it makes the next. Only `query`, a pending `sync`, and the methods of a snapshot
- * overlap with transactions. An error of any method but `query` and `rehearse` stops the node with `MachineFailed`.
+ * overlap with transactions. An error of any method but `query`, `hash` and `rehearse` stops the node with
+ * `MachineFailed`.
  */
 export interface DurableMachine<C, R, Q = never, A = never> {
   /**
@@ -62,12 +63,17 @@ export interface DurableMachine<C, R, Q = never, A = never> {
   upgrade?(version: number): Awaitable<void>
   /** Writes the rows in the open transaction, or in a new one, and commits it. Need not wait for the disk. */
   commit(rows: readonly DurableWrite[]): Awaitable<void>
-  /** Puts all transactions on disk that were committed before the call. The node then compacts its log. */
+  /** Puts all transactions on disk that were committed before the call. The node then compacts its log, or reports a failure. */
   sync(): Awaitable<void>
   /** Answers from the last committed transaction, never from an open one. */
   query?(query: Q): Awaitable<A>
   /** Like `Machine.fingerprint`. The node calls it between transactions, after the same entries on every server. */
   fingerprint?(): Awaitable<number | string>
+  /**
+   * Hashes all data but the node's rows, for `node.verify()`. The node calls it between transactions. Equal data must
+   * have equal hashes. Without it, `verify` lists this server as missing.
+   */
+  hash?(): Awaitable<number | string>
   /**
    * Tries the upgrades after version `from` up to `to` between two transactions, and rolls them back. If it throws,
    * `node.upgrade()` fails and proposes nothing. An upgrade that fails in the log stops every server.

@@ -45,7 +45,7 @@ export interface Machine<S, C, R, Q = never, A = never> {
    * Returns a short value that differs for different states: a number, or 1 to 64 visible ASCII characters. It must
    * cost next to nothing, such as a hash that is kept with the state.
    *
-   * Servers compare their fingerprints every `fingerprintEntries` entries. A server that differs from its leader stops
+   * Servers compare their fingerprints every `fingerprintEntries` entries. A server that differs refuses its callers
    * with `Diverged`. Default: none.
    */
   fingerprint?(state: S): number | string

@@ -51,7 +51,7 @@ export interface Cluster<C, R, Q = never, A = never, S = unknown> {
   readonly leaders$: Observable<readonly NodeId[]>
   /**
    * Servers that stopped with an error. They stay down until they are restarted. Without a subscriber, RxJS
-   * reports the error as unhandled.
+   * reports the error as unhandled. Also emits `Diverged` for a server that differs, which keeps running.
    */
   readonly failures$: Observable<Failure>
   /** Starts all servers. They stop when you unsubscribe, or when `until$` emits or completes. */

@@ -67,6 +67,9 @@ export class TestServer<C, R, Q, A, S> {
     const node = this.make()
     // Subscribe before anyone else, so that watchers see the server as down and do not get its error.
     node.trace$.subscribe({
+      next: (trace) => {
+        if (trace.type === 'notice' && trace.code === 'diverged') this.onError(trace.cause)
+      },
       error: (error: unknown) => {
         this.#onStopped()
         this.onError(error)

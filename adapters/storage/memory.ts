@@ -25,6 +25,7 @@ export interface MemoryDisk extends SnapshotSlot {
 export function memoryDisk(): MemoryDisk {
   const state = emptyLogState()
   const batches: Batch[] = []
+  let failed: Index[] = []
   let snapshot: MemorySnapshot | undefined
   return {
     get snapshot() {
@@ -33,6 +34,7 @@ export function memoryDisk(): MemoryDisk {
     set snapshot(newer) {
       snapshot = newer
       state.snapshot = newer?.mark
+      failed = failed.filter((index) => index > (newer?.mark.index ?? 0))
     },
     read: () => {
       const { term, vote, identity } = state
@@ -43,10 +45,12 @@ export function memoryDisk(): MemoryDisk {
         batches: [...batches],
         ...(snapshot !== undefined && { snapshot: snapshot.mark }),
         ...(identity !== undefined && { identity }),
+        ...(failed.length > 0 && { failed: [...failed] }),
       }
     },
     write: (save) => {
       applySave(state, save)
+      for (const index of save.failed ?? []) failed.push(index)
       if (save.reset !== undefined) batches.length = 0
       for (const batch of save.batches) truncateAndAppend(batches, batch)
     },

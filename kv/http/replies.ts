@@ -74,7 +74,7 @@ export function replyTo(error: unknown, hasIdempotencyKey = false): HttpReply {
   if (error instanceof NoSpace || code === 'over-limit') {
     return problem(507, code, message, { fields, headers: RETRY_AFTER })
   }
-  if (retryable || code === 'stopped' || error instanceof NoState) {
+  if (retryable || code === 'stopped' || code === 'diverged' || error instanceof NoState) {
     return problem(503, code, message, { fields, headers: RETRY_AFTER })
   }
   return problem(500, code, message, { fields })

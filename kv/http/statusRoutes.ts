@@ -40,7 +40,12 @@ export function readiness({ node, contacts }: ApiServices): HttpReply {
   const now = currentStatus(node)
   const why = whyLeaderless(now, contacts.isReachable)
   if (why !== undefined) return unavailable('no-leader', why)
-  const { appliedIndex, commitIndex, isCaughtUp } = now
+  const { appliedIndex, commitIndex, isCaughtUp, difference } = now
+  if (difference)
+    return unavailable(
+      'diverged',
+      `differs from ${difference.peers.join(', ')} at entry ${difference.index}`,
+    )
   if (!isCaughtUp || appliedIndex < commitIndex) {
     return unavailable('behind', `applied ${appliedIndex} of ${commitIndex} committed entries`)
   }

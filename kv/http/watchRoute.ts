@@ -1,5 +1,5 @@
 import { NoState } from 'rxraft'
-import { firstValueFrom } from 'rxjs'
+import { filter, firstValueFrom, map, merge, take } from 'rxjs'
 import { leaderLost } from './leaderLost.ts'
 import { integerParam } from './parameters.ts'
 import { currentIndex } from './currentStatus.ts'
@@ -21,12 +21,21 @@ export async function watchKeys(
   // A starting server knows the changes since `from` only after it has applied its log.
   const caughtUp = { consistency: 'stale', timeout: START_TIMEOUT } as const
   await firstValueFrom(node.query({ type: 'clock' }, caughtUp))
+  const diverged$ = node.status$.pipe(
+    filter(({ difference }) => difference !== undefined),
+    map(() => DIVERGED),
+  )
   watch(response, changes, {
     prefix: params.get('prefix') ?? '',
     from,
-    lost$: leaderLost(node, leaderTimeout),
+    lost$: merge(leaderLost(node, leaderTimeout), diverged$).pipe(take(1)),
     ...(keepAlive === undefined ? {} : { keepAlive }),
   })
+}
+
+const DIVERGED = {
+  error: 'diverged',
+  message: 'the state of this server differs from that of others: continue at another server',
 }
 
 /** Milliseconds without a leader after which a watch ends. */

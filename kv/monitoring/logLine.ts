@@ -65,10 +65,11 @@ const LEVELS: Readonly<Partial<Record<LogLevel, readonly string[]>>> = {
     'peer-unreachable',
     'queue-overflow',
     'snapshot-failed',
+    'peer-differs',
     'snapshot-no-space',
     'torn-tail',
     'unknown-variable',
     'wrong-tokens',
   ],
-  error: ['failed', 'no-descriptor', 'no-space', 'other-cluster', 'over-limit'],
+  error: ['diverged', 'failed', 'no-descriptor', 'no-space', 'other-cluster', 'over-limit'],
 }

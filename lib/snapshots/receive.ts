@@ -1,3 +1,4 @@
+import { forgetFindings } from '../comparison/compare.ts'
 import { InvariantError } from '../errors.ts'
 import { followLeader } from '../follower.ts'
 import { emptyLog, termAt } from '../log.ts'
@@ -120,9 +121,11 @@ function installSnapshot(turn: Turn, meta: SnapshotMeta): Turn {
 
 /** Runs at the end of every turn: asks the disk for the next chunk that the state machine has to restore. */
 export function readNextChunk(turn: Turn): Turn {
-  const { snapshots, config } = turn.state
+  const { snapshots, config, heldResults } = turn.state
   const { restoring } = snapshots
   if (restoring === undefined || restoring.isBusy) return turn
+  // Results of the old state come before the new state.
+  if (heldResults.length > 0) return turn
   const { meta, end: offset } = restoring
   const noted = update(turn, { snapshots: { restoring: { ...restoring, isBusy: true } } })
   return requestDisk(noted, { type: 'readChunk', index: meta.index, offset, reader: config.id })
@@ -147,7 +150,7 @@ export function continueRestoring(turn: Turn, index: Index, isLast: boolean): Tu
   const { restoring } = turn.state.snapshots
   if (restoring?.meta.index !== index) return turn
   return isLast
-    ? update(turn, {
+    ? update(forgetFindings(turn, index), {
         snapshots: { restoring: undefined, latestBytes: restoring.end },
         applyingIndex: index,
         appliedIndex: Math.max(turn.state.appliedIndex, index),

@@ -1,3 +1,4 @@
+import { hasReaders } from '../comparison/state.ts'
 import type { Event } from '../events.ts'
 import { compact, read, tailStart, termAt } from '../log.ts'
 import { configurationAt, dropSuperseded, replaceAfter } from '../membership/configurations.ts'
@@ -62,6 +63,7 @@ function isDue({ state, at }: Turn): boolean {
   // A request is tried at once: an operator may have freed some space.
   const isPaused = at < snapshots.retryAt && !isRequested
   if (appliedIndex <= covered || isPaused || isSending(state, at)) return false
+  if (state.comparison.repair !== undefined || hasReaders(state.comparison, at)) return false
   const isEnough = isRequested || isLogLong(state)
   // A new server knows no members until it has applied a configuration.
   return isEnough && configurationAt(state.configurations, appliedIndex).voters.length > 0
@@ -71,7 +73,7 @@ function isDue({ state, at }: Turn): boolean {
  * Is a snapshot of the leader arriving? No more chunks come from a former leader, nor when the log has caught up with the
  * snapshot.
  */
-const isReceiving = ({ snapshots: { receiving }, term, commitIndex }: State): boolean =>
+export const isReceiving = ({ snapshots: { receiving }, term, commitIndex }: State): boolean =>
   receiving !== undefined && receiving.term === term && receiving.meta.index > commitIndex
 
 /** Has the disk yet to answer the last chunk of an own snapshot, or any chunk of the leader's? */
@@ -107,7 +109,7 @@ export function writeCaptured(turn: Turn, chunk: Extract<Event, { type: 'capture
 }
 
 /** A leader drops a configuration once the next is committed. If its machine is not that far, the log still has it. */
-function membersAt(
+export function membersAt(
   { configurations, snapshots: { latest }, cluster, log }: State,
   index: Index,
 ): Members {

@@ -48,7 +48,7 @@ const NO_ENGINE = {
  * Throws `ConfigError` for an invalid option.
  */
 export const initialState = (options: CoreOptions): State =>
-  stateOf(resolveSettings({ ...options, ...NO_ENGINE }).protocol)
+  stateOf({ ...resolveSettings({ ...options, ...NO_ENGINE }).protocol, compares: false })
 
 /**
  * Makes every decision of a server: returns the next state, what to save, what to send and what is committed. The same

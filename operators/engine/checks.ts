@@ -85,7 +85,7 @@ function checkParts(options: UncheckedOptions): void {
   for (const name of ['storage', 'transport', 'random'] as const) {
     assertOption(name, options[name], typeof options[name] === 'function', 'a function')
   }
-  for (const name of ['preVote', 'checkQuorum', 'leaseReads', 'forward'] as const) {
+  for (const name of ['preVote', 'checkQuorum', 'leaseReads', 'forward', 'autoUpgrade'] as const) {
     assertOption(name, options[name], typeof options[name] === 'boolean', 'true or false')
   }
 }

@@ -1,4 +1,5 @@
 import { BehaviorSubject, Subject, type Observable, type OperatorFunction } from 'rxjs'
+import { divergedError } from '../../lib/comparison/judge.ts'
 import {
   ChangeRefused,
   NoSpace,
@@ -7,7 +8,7 @@ import {
   Stopped,
   TransferFailed,
 } from '../../lib/errors.ts'
-import type { Event } from '../../lib/events.ts'
+import type { ComparisonEvent, Event } from '../../lib/events.ts'
 import type { Session } from '../../lib/sessions.ts'
 import { initialState, leaderOf, type State } from '../../lib/state.ts'
 import type { Answer, Step } from '../../lib/turn.ts'
@@ -27,6 +28,7 @@ import { sessionLimits, type EngineSettings } from './settings.ts'
 
 /** Requests of an administrator to the reducer. */
 type AdminEvent =
+  | ComparisonEvent
   | { readonly type: 'snapshotWanted'; readonly ticket: number }
   | { readonly type: 'changeWanted'; readonly ticket: number; readonly plan: MembershipChange }
   | { readonly type: 'transferWanted'; readonly ticket: number; readonly to: NodeId | undefined }
@@ -94,19 +96,17 @@ export class Core<C, R> {
       scheduler,
       this.#querySemaphore,
     )
-    this.snapshots = new AdminCalls((ticket) =>
-      this.#emitAdminEvent({ type: 'snapshotWanted', ticket }),
-    )
+    this.snapshots = new AdminCalls((ticket) => this.request({ type: 'snapshotWanted', ticket }))
     this.changes = new AdminCalls((ticket, plan) =>
-      this.#emitAdminEvent({ type: 'changeWanted', ticket, plan }),
+      this.request({ type: 'changeWanted', ticket, plan }),
     )
     this.transfers = new AdminCalls((ticket, to) =>
-      this.#emitAdminEvent({ type: 'transferWanted', ticket, to }),
+      this.request({ type: 'transferWanted', ticket, to }),
     )
   }
 
   /** Returns an error if the node is not started. */
-  #emitAdminEvent(event: AdminEvent): Stopped | undefined {
+  request(event: AdminEvent): Stopped | undefined {
     if (this.#emit({ ...event, at: this.settings.scheduler.now() })) return undefined
     return new Stopped('none', undefined, new NotConnected(this.state.config.id).message)
   }
@@ -143,6 +143,11 @@ export class Core<C, R> {
   /** Commands that failed with `Overloaded` before the reducer saw them. */
   get overloaded(): number {
     return this.proposals.overloaded + this.ordered.overloaded + this.forwarded.overloaded
+  }
+
+  /** The error for callers while this server differs. It is set before a step answers any of them. */
+  get diverged(): Error | undefined {
+    return this.proposals.diverged
   }
 
   get isStarted(): boolean {
@@ -187,6 +192,10 @@ export class Core<C, R> {
 
   #onStep(step: Step): void {
     this.#isDelivering = true
+    if (step.state.comparison.difference !== this.state.comparison.difference) {
+      this.proposals.diverged = divergedError(step.state)
+      this.proposals.logged.diverged = divergedError(step.state, 'unknown')
+    }
     // Reads come first: `readable` is an answer about the state that the machine has in this step.
     for (const answer of step.answers) this.#onAnswer(answer)
     if (step.state.catchUp === 'done') this.indexReads.onApplied(step.state.appliedIndex)

@@ -1,4 +1,4 @@
-import { map, merge, scan, type OperatorFunction } from 'rxjs'
+import { EMPTY, map, merge, scan, type OperatorFunction } from 'rxjs'
 import type { Event } from '../../lib/events.ts'
 import { initialState } from '../../lib/state.ts'
 import { reduce } from '../../lib/step.ts'
@@ -10,6 +10,7 @@ import { deliver } from './effects/deliver.ts'
 import { electionTimer } from './effects/electionTimer.ts'
 import { heartbeats } from './effects/heartbeats.ts'
 import { noticeEnd } from './notices/adapterEnd.ts'
+import { differenceNotices } from './notices/differenceNotices.ts'
 import { identityNotices } from './notices/identityNotices.ts'
 import { feedBack } from './loop.ts'
 import type { EngineSettings } from './settings.ts'
@@ -24,6 +25,7 @@ import { quorumTimer } from './effects/quorumTimer.ts'
 export function engine(
   settings: EngineSettings,
   driver: MachineDriver<never, unknown>,
+  upgrades: OperatorFunction<Step, Event> = () => EMPTY,
 ): OperatorFunction<Event, Step> {
   const { protocol, transport, electionTimeout, heartbeat, full$ } = settings
   const { random, turnScheduler, scheduler } = settings
@@ -33,7 +35,7 @@ export function engine(
   return feedBack<Event, Step>((calls$, steps$, latest) => {
     const disk$ = steps$.pipe(persist(storage, scheduler), noticeEnd('storage', scheduler))
     const inbound$ = steps$.pipe(deliver(transport, scheduler), noticeEnd('transport', scheduler))
-    const machine$ = merge(steps$.pipe(apply), steps$.pipe(snapshots))
+    const machine$ = merge(steps$.pipe(apply), steps$.pipe(snapshots), steps$.pipe(upgrades))
     const timers$ = merge(
       steps$.pipe(electionTimer(electionTimeout, random, heartbeat, scheduler)),
       steps$.pipe(heartbeats(heartbeat, scheduler)),
@@ -42,7 +44,10 @@ export function engine(
     const space$ = full$.pipe(
       map((isFull): Event => ({ type: 'full', isFull, at: scheduler.now() })),
     )
-    const notices$ = steps$.pipe(identityNotices(scheduler))
+    const notices$ = merge(
+      steps$.pipe(identityNotices(scheduler)),
+      steps$.pipe(differenceNotices(scheduler)),
+    )
 
     return merge(disk$, inbound$, machine$, timers$, space$, notices$, calls$).pipe(
       bufferTurn((event) => isDeferrable((latest() ?? first).state, event), turnScheduler),

@@ -1,6 +1,7 @@
 // The entry of the package: everything that programs import from 'rxraft'.
 
 export type { Batch, EntryKind } from '../../lib/batch.ts'
+export type { Difference } from '../../lib/comparison/state.ts'
 export * from '../../lib/errors.ts'
 export type { Event, Fingerprint, AppliedBatch } from '../../lib/events.ts'
 export type { Envelope, Message } from '../../lib/messages.ts'
@@ -44,6 +45,7 @@ export type { Combined, CombineOptions } from '../combine/types.ts'
 export type * from '../durableMachine.ts'
 export type { ApplyContext, Machine } from '../machine.ts'
 export { commandsIn } from './commandsIn.ts'
+export type * from './comparison/types.ts'
 export type * from './deprecated.ts'
 export type {
   Applied,

@@ -1,4 +1,5 @@
 import type { Observable, SchedulerLike, Subscription } from 'rxjs'
+import type { Difference } from '../../lib/comparison/state.ts'
 import type { Fingerprint } from '../../lib/events.ts'
 import type { Session } from '../../lib/sessions.ts'
 import type { Notice } from '../../lib/storage.ts'
@@ -14,6 +15,7 @@ import type {
 } from '../../lib/types.ts'
 import type { Codec } from '../codec.ts'
 import type { NodeStreams } from './streams/types.ts'
+import type { RepairOptions, UpgradeOptions, Verification } from './comparison/types.ts'
 
 export type RoleName = 'follower' | 'precandidate' | 'candidate' | 'leader'
 
@@ -91,7 +93,7 @@ export interface Status {
   readonly leader: NodeId | undefined
   readonly commitIndex: Index
   readonly appliedIndex: Index
-  /** Whether this server has applied everything that was committed before it started. Until then its state is old. */
+  /** Whether this server has applied everything that was committed before it started, and does not differ. */
   readonly isCaughtUp: boolean
   readonly lastIndex: Index
   /** The last index that the snapshot covers; 0 without a snapshot. */
@@ -100,6 +102,10 @@ export interface Status {
   readonly sessions: number
   /** The version of the state machine that is in force on this server: see `upgrade`. */
   readonly machineVersion: number
+  /** The highest version in the code of this server, and of each member that has named its own. */
+  readonly versions: Readonly<Record<NodeId, number>>
+  /** Set while this server differs from others. It then refuses reads and commands with `Diverged`: see `repair`. */
+  readonly difference: Difference | undefined
   /** The latest fingerprint of this server's state; `undefined` before the first one. */
   readonly fingerprint: Fingerprint | undefined
   readonly members: Members
@@ -360,12 +366,24 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
    * Switches the state machines of all servers to `version` at the same entry, and emits the version in force. Works on
    * the leader. Default: the `version` of this server's machine. A version never goes back.
    *
-   * **First give every server code that knows the version**: one that does not stops with `UnknownVersion`.
+   * Waits until all voters have the code of that version. A learner without it stops with `UnknownVersion`.
    *
    * Cold: each subscription asks once, and asking again is safe. Errors with `ConfigError`, `NotLeader`,
-   * `UpgradeRefused`, and otherwise like `session`.
+   * `UpgradeBlocked`, `UpgradeRefused`, and otherwise like `session`.
    */
-  upgrade(version?: number, options?: Pick<ProposeOptions, 'timeout'>): Observable<number>
+  upgrade(version?: number, options?: UpgradeOptions): Observable<number>
+
+  /**
+   * Compares the whole states of all servers after one entry, and emits which are equal. After `timeout` (default
+   * 30,000 ms) it emits what it has. Cold. Errors with `NoState`, `Stopped`, and `Timeout` without a quorum.
+   */
+  verify(options?: Pick<ProposeOptions, 'timeout'>): Observable<Verification>
+
+  /**
+   * **Discards the state of this server**, and takes that of another one. Emits the index of that state. Applies nothing
+   * meanwhile. Cold: unsubscribing cancels it. Errors with `ConfigError`, `NoState`, `Overloaded`, `Stopped`, `Timeout`.
+   */
+  repair(options: RepairOptions): Observable<Index>
 
   /**
    * Starts the node. Unsubscribing stops it and everything that it started; `await using running = node.connect()` does

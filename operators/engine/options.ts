@@ -165,6 +165,11 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    * 1,024.
    */
   readonly fingerprintEntries?: number
+  /**
+   * The leader calls `upgrade()` as soon as all voters have its machine's version. **Then there is no way back to the
+   * older code.** Default: `false`.
+   */
+  readonly autoUpgrade?: boolean
   /** `propose` and `apply` fail with `Timeout` after this time; `Infinity` for never. Default: 5,000. */
   readonly proposeTimeout?: number
   /**

@@ -3,6 +3,9 @@ import type { RequestHeader } from '../../lib/sessions.ts'
 import type { DurableMachine } from '../durableMachine.ts'
 import { isDurable } from './checks.ts'
 import { closableStorage } from './closableStorage.ts'
+import { createRepair } from './comparison/createRepair.ts'
+import { createVerify } from './comparison/createVerify.ts'
+import { upgradeWhenReady } from './comparison/versions.ts'
 import { Core } from './core.ts'
 import { createReady } from './createReady.ts'
 import { DurableDriver } from './durable/durableDriver.ts'
@@ -22,8 +25,8 @@ import { RequestIds } from './proposals/requestIds.ts'
 import { createQuery } from './reads/createQuery.ts'
 import { resolveSettings, sessionLimits } from './settings.ts'
 import { createStreams } from './streams/createStreams.ts'
-import { commits, leader, members, role, status, trace } from './views.ts'
 import { withStop } from './withStop.ts'
+import { commits, leader, members, restoredOrResumed, role, status, trace } from './views.ts'
 
 /**
  * Creates a server of a cluster. It does nothing until `connect()`.
@@ -60,14 +63,24 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     ? new DurableDriver(options.machine as DurableMachine<C, R, Q, A>, settings)
     : reducerDriver(settings, options.storage !== undefined)
   const limits = sessionLimits(settings)
+  const upgrades = upgradeWhenReady(
+    () => upgrade(),
+    () => driver.version(),
+    scheduler,
+  )
   const core = new Core<C, R>(
     settings,
-    engine(settings, driver),
+    engine(settings, driver, settings.autoUpgrade ? upgrades : undefined),
     (session) => driver.deduplicator().mayBeOpen(session, limits),
     log,
   )
   const { proposals, deadlines, state$, steps$, drain$ } = core
-  const find = (request: RequestHeader) => driver.find(request)
+  const upgrade: RaftNode<C, R>['upgrade'] = createUpgrade(options.machine, driver, core, settings)
+  const find = (request: RequestHeader) => {
+    const result = core.diverged ? undefined : driver.find(request)
+    // A failure that is not reported yet may not be on disk.
+    return result?.ok === false && result.index > core.state.appliedIndex ? undefined : result
+  }
   const requestIds = new RequestIds(limits, (...args) => proposals.openSession(...args))
   const proposalContext = { requestIds, request: proposals.request.bind(proposals), find }
   const reads = { linearizable: 0, within: 0, atLeast: 0, stale: 0 }
@@ -91,7 +104,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
       ),
     ),
     commits$: steps$.pipe(commits<C, R>()),
-    restored$: steps$.pipe(driver.restored),
+    restored$: restoredOrResumed(steps$, driver.restored, () => core.state),
     trace$: steps$.pipe(trace),
     drain$,
     room$: drain$,
@@ -111,8 +124,10 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     snapshot: () => observeCall(core.snapshots, undefined),
     transfer: (to) => observeCall(core.transfers, to),
     change: (plan) => observeChange(core.changes, state$, plan),
-    upgrade: createUpgrade(options.machine, driver, core, proposeTimeout),
     history: (from, limit) => markedHistory(core.state, codec, driver.deduplicator(), from, limit),
+    upgrade,
+    verify: createVerify(core, settings),
+    repair: createRepair(core, driver, scheduler),
     connect: () => core.connect(driver.released),
   }
   return withStop(node, { core, driver, storage, log, handlers })

@@ -55,6 +55,7 @@ export function resolveSettings<S, C, R, Q, A>(
       ...protocolConfig(filled),
       isSnapshotProportional,
       machineVersion: filled.machine.version,
+      compares: true,
     },
   }
 }
@@ -106,6 +107,7 @@ const defaults = {
   checkQuorum: true,
   leaseReads: false,
   forward: false,
+  autoUpgrade: false,
   maxClockDrift: 0.1,
   maxAppendBytes: MIB,
   maxInflightMessages: 256,

@@ -1,10 +1,23 @@
-import { concatAll, distinctUntilChanged, filter, map, pipe, type OperatorFunction } from 'rxjs'
+import {
+  concatAll,
+  distinctUntilChanged,
+  filter,
+  defer,
+  map,
+  merge,
+  type Observable,
+  pipe,
+  skip,
+  startWith,
+  type OperatorFunction,
+} from 'rxjs'
 import type { Event } from '../../lib/events.ts'
 import { silentServers } from '../../lib/identity.ts'
 import { fullServers, leaderOf, type State } from '../../lib/state.ts'
 import type { Step } from '../../lib/turn.ts'
 import type { Index, Members, NodeId } from '../../lib/types.ts'
 import { emitEach } from './emitEach.ts'
+import { knownVersions } from './comparison/versions.ts'
 import type { Applied, Leader, RoleStatus, Status, Trace } from './node.ts'
 
 // The streams of a node, as operators on its states or steps.
@@ -40,17 +53,21 @@ export const status = (
     leader: leaderOf(state),
     commitIndex: state.commitIndex,
     appliedIndex: state.appliedIndex,
-    isCaughtUp: state.catchUp === 'done',
+    isCaughtUp: state.catchUp === 'done' && !differs(state),
     lastIndex: state.log.lastIndex,
     snapshotIndex: state.snapshots.latest?.index ?? 0,
     sessions: countSessions(),
     machineVersion: machineVersion(),
+    versions: knownVersions(state),
+    difference: state.comparison.difference,
     fingerprint: state.fingerprints.taken.at(-1),
     members: state.members,
     identity: state.cluster.identity,
     unidentified: state.cluster.identity.isConfirmed ? NONE : unidentified(state),
     full: fullServers(state),
   }))
+
+const differs = ({ comparison }: State): boolean => comparison.difference !== undefined
 
 const NONE: readonly NodeId[] = []
 
@@ -88,6 +105,30 @@ export const covered: OperatorFunction<Step, Index> = pipe(
   concatAll(),
   map(({ index }) => index),
 )
+
+/** `commits$` is silent while a server differs, so the end of a difference counts as a restore. */
+export const restoredOrResumed = (
+  steps$: Observable<Step>,
+  restores: OperatorFunction<Step, Index>,
+  present: () => State,
+): Observable<Index> =>
+  merge(
+    steps$.pipe(
+      filter(({ state }) => !differs(state)),
+      restores,
+    ),
+    defer(() =>
+      steps$.pipe(
+        map(({ state }) => state),
+        startWith(present()),
+      ),
+    ).pipe(
+      distinctUntilChanged((a, b) => differs(a) === differs(b)),
+      skip(1),
+      filter((state) => !differs(state)),
+      map(({ appliedIndex }) => appliedIndex),
+    ),
+  )
 
 const isCovering = (
   event: Event,

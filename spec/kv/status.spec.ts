@@ -14,6 +14,7 @@ describe('the status of a server', () => {
       cluster: 'rxraft',
       full: [],
       machineVersion: 0,
+      versions: { a: 0 },
       identity: aText,
       unidentified: [],
       id: 'a',

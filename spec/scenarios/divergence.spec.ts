@@ -18,7 +18,7 @@ function careless(): Machine<string, string, string, 'all', string> {
   }
 }
 
-/** Writes a word every few ms. Returns the leader, and the errors of servers that stopped by themselves. */
+/** Writes a word every few ms. Returns the leader, and the errors of servers that differ. */
 function expectFailures(
   machine: Machine<string, string, string, 'all', string>,
   failures: string,
@@ -45,8 +45,8 @@ function expectFailures(
 }
 
 describe('a machine that is not deterministic', () => {
-  it('stops the server that differs from its leader, and the others go on [F9]', () => {
-    const stops = '  -----------------------------------------------------c--------------------|'
+  it('reports the server that differs, and the others go on [F9]', () => {
+    const stops = '  -------------------------------------------------------c------------------|'
     const [error, ...others] = expectFailures(careless(), stops, 4)
     expect(others).toEqual([])
     expect(error).toBeInstanceOf(Diverged)
@@ -60,7 +60,7 @@ describe('a machine that is not deterministic', () => {
   })
 })
 
-it('a deterministic machine stops no server', () => {
+it('a deterministic machine reports no server', () => {
   const stops = '    --------------------------------------------------------------------------|'
   const machine = { ...journal, fingerprint: (written: string) => written || '-' }
   expect(expectFailures(machine, stops, 1)).toEqual([])

@@ -124,7 +124,7 @@ describe('a rolling upgrade', () => {
     expect([servers.queryAll(['tips', null]), servers.failures]).toEqual([[10, 10, 10], []])
   })
 
-  it('refuses a new part everywhere until the upgrade, which stops a server without it', () => {
+  it('refuses a new part everywhere until the upgrade, which by force stops a server without it', () => {
     const next = combine(
       { till: euros, tips: cents },
       { since: { tips: 1 }, upgrades: { tips: [1] } },
@@ -133,7 +133,7 @@ describe('a rolling upgrade', () => {
     servers.start(next, 'a', 'b')
     expect(String(servers.apply(['tips', 1]))).toContain('there is no part "tips"')
     expect(servers.failures).toEqual([])
-    servers.upgrade()
+    servers.finish(servers.leader.upgrade(1, { force: true }))
     servers.apply(['tips', 2])
     servers.finish(servers.leader.snapshot())
     servers.start(next, 'c')
@@ -141,11 +141,11 @@ describe('a rolling upgrade', () => {
     expect(servers.failures).toEqual(['c: UnknownVersion'])
   })
 
-  it('stops an old server with Diverged if a new part lacks `since`', () => {
+  it('lets an old server refuse reads if a new part lacks `since`', () => {
     const servers = new Servers(combine({ till: euros }))
     servers.start(combine({ till: euros, tips: euros }), 'a', 'b')
     servers.apply(['tips', 1])
-    expect(servers.failures).toEqual(['c: Diverged'])
+    expect(servers.queryAll(['till', null])).toMatchObject([0, 0, { code: 'diverged' }])
   })
 })
 

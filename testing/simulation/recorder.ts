@@ -1,3 +1,4 @@
+import { conflictWith } from '../../lib/comparison/state.ts'
 import type { Envelope } from '../../lib/messages.ts'
 import type { Step } from '../../lib/turn.ts'
 import type { Millis, NodeId } from '../../lib/types.ts'
@@ -108,6 +109,11 @@ export class SimulationRecorder implements ClusterObserver, FaultObserver {
       server.commitIndex = commitIndex
       this.commits = Math.max(this.commits, commitIndex)
       this.#log(`${id} commits ${commitIndex}`)
+    }
+    for (const [peer, known] of step.state.comparison.peers) {
+      const index = this.violations.length === 0 ? conflictWith(known)?.index : undefined
+      if (index !== undefined)
+        this.violate('engine', `${id} differs from ${peer} at entry ${index}`)
     }
     if (step.restore !== undefined) this.#log(`${id} restores ${describeChunk(step.restore)}`)
     this.#observe({ type: 'step', at: this.now(), id, life: incarnation, step })

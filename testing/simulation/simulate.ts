@@ -3,6 +3,7 @@ import { ConfigError } from '../../lib/errors.ts'
 import type { Millis, NodeId } from '../../lib/types.ts'
 import { checkers, outsiders } from '../checkers/index.ts'
 import type { CheckerFactory } from '../checkers/observation.ts'
+import { simulateApplication } from './application/applicationRun.ts'
 import { AdminWorkload, type Administration } from './members/adminWorkload.ts'
 import { Prng } from './profile/prng.ts'
 import { chaosSchedule, scheduled, type ChaosOptions } from './faults/chaos.ts'
@@ -11,7 +12,8 @@ import { DurableRun } from './durable/durableRun.ts'
 import type { Fault, FaultEvent } from './faults/faults.ts'
 import { runRecoveryPhase } from './recoveryPhase.ts'
 import { Injector } from './faults/injector.ts'
-import { SimulationRecorder, messageOf, type Violation } from './recorder.ts'
+import { SimulationRecorder, messageOf } from './recorder.ts'
+import type { Report } from './report.ts'
 import { withEditedMembers } from './members/memberLists.ts'
 import { DeadlineMonitor } from './deadlineMonitor.ts'
 import { MembershipTracker } from './members/membershipTracker.ts'
@@ -59,6 +61,11 @@ export interface Simulation {
    * whatever `faults` says. Default: false.
    */
   readonly durable?: boolean
+  /**
+   * Whether the faults are those of an application: commands that throw, mixed releases, rollbacks and stalls. Such a
+   * run has its own machines and checkers, and reads only `nodes`, `seed` and `duration`. Default: false.
+   */
+  readonly application?: boolean
   /** Whether the report includes the trace. Default: false. */
   readonly trace?: boolean
   /** Default: all checkers. */
@@ -67,33 +74,7 @@ export interface Simulation {
   readonly configure?: (options: StoreOptions) => StoreOptions
 }
 
-/** Result of a simulation. */
-export interface Report {
-  readonly seed: number
-  /** Violations of rules. The run ends with the first. Empty if it passed. */
-  readonly violations: readonly Violation[]
-  /** Hash of the whole trace: equal for equal runs. */
-  readonly hash: string
-  /** Virtual time of the whole run, recovery included. */
-  readonly virtualMs: Millis
-  /** Number of times that a server became leader. */
-  readonly elections: number
-  /** Highest committed index. */
-  readonly commits: number
-  /** Number of completed snapshots: the servers' own, and those from other servers. */
-  readonly snapshots: { readonly taken: number; readonly installed: number }
-  /** Number of operations that clients started. */
-  readonly operations: number
-  /**
-   * How often faults of each kind had an effect. Counts messages for `lose`, `duplicate`, `reorder` and
-   * `delay`, writes for `failFsync`, `fillDisk` and `garbleChunk`, and occurrences for the others.
-   */
-  readonly faults: Readonly<Record<string, number>>
-  /** The injected faults with their times. Pass them as `faults` to repeat the run. */
-  readonly schedule: readonly FaultEvent[]
-  /** One line per event, with its time in virtual µs. Only with the option `trace`. */
-  readonly trace?: readonly string[]
-}
+export type { Report }
 
 /** Virtual ms between two checks for violations. */
 const CHECK_INTERVAL_MS = 100
@@ -117,6 +98,7 @@ const [EVENTS, EVENTS_PER_MS] = [400_000, 20]
  */
 export function simulate(simulation: Simulation): Report {
   checkOptions(simulation)
+  if (simulation.application === true) return simulateApplication(simulation)
   const { nodes, seed, duration, workload = {}, administration = {}, trace = false } = simulation
   const initialMembers = SERVER_IDS.slice(0, nodes)
   const spares = SERVER_IDS.slice(nodes, nodes + (simulation.spares ?? SPARE_SERVERS))

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { interval, NEVER, Observable, switchMap, type Subscriber } from 'rxjs'
 import type { Notice } from '../../../lib/storage.ts'
-import type { RaftNode } from '../../../operators/engine/node.ts'
+import type { RaftNode, Status } from '../../../operators/engine/node.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure, quote } from '../../net/failure.ts'
 import { refusal } from '../../net/handshake.ts'
@@ -55,7 +55,11 @@ function run<C, R, Q, A>(
   const { report } = limitNotices((notice) => subscriber.next(notice), scheduler)
   const batch = batchPerTurn()
   const handlers = new Set<ClientHandler<C, R, Q, A>>()
-  const admit = (hello: Hello): void => checkHello(hello, config, handlers.size)
+  let isOutvoted = false
+  const admit = (hello: Hello): void => {
+    checkHello(hello, config, handlers.size)
+    if (isOutvoted) throw refusal('the state of this server differs from that of the others')
+  }
   const serve = ({ connection, request }: Arrival): void => {
     connection.setFrameLimit(config.maxFrameBytes)
     const handler = new ClientHandler(connection, node, options, batch, request)
@@ -79,6 +83,12 @@ function run<C, R, Q, A>(
   )
   const moveWatchers = (): void => handlers.forEach((handler) => handler.moveWatchers())
   subscriber.add(leaderless$.subscribe({ next: moveWatchers, error: () => undefined }))
+  // Other servers can answer, so the clients go there.
+  const onStatus = ({ difference }: Status): void => {
+    isOutvoted = difference?.isOutvoted === true
+    if (isOutvoted) handlers.forEach((handler) => handler.shutDown())
+  }
+  subscriber.add(node.status$.subscribe({ next: onStatus, error: () => undefined }))
   const ticks$ = interval(idleTimeout, scheduler)
   subscriber.add(ticks$.subscribe(() => handlers.forEach((handler) => handler.checkIdle())))
 }

@@ -6,6 +6,7 @@ import { Checkpointer } from './checkpointer.ts'
 import { completeRestore, snapshotOf } from './copies.ts'
 import { readNumber, type Connection, type Driver } from './drivers.ts'
 import { Guard } from './guard.ts'
+import { hashDatabase } from './hash.ts'
 import type { ReadonlyDatabase, SqliteOptions } from './types.ts'
 import { Wal, WAL_BYTES } from './wal.ts'
 import { claim, Writer } from './writer.ts'
@@ -94,6 +95,10 @@ export class DatabaseFile<C, R> {
 
   read<T>(use: (db: ReadonlyDatabase) => T): T {
     return this.#reader.lend(use, undefined, undefined)
+  }
+
+  hash(): Promise<number> {
+    return hashDatabase(this.reading)
   }
 
   /** The WAL is enough: SQLite syncs the main file before it overwrites a frame. */

@@ -64,6 +64,7 @@ export function localMachine<C, R, Q, A>(
     sync: () => current().sync(),
     ...(options.query && { query: (query: Q) => read((db) => options.query!(db, query)) }),
     ...(options.fingerprint && { fingerprint: () => read((db) => options.fingerprint!(db)) }),
+    hash: () => current().hash(),
     snapshot: () => current().snapshot(),
     stage: (chunk, offset) => stage(path, chunk, offset),
     restore: async () => {

@@ -49,6 +49,7 @@ export function threadMachine<C, R, Q, A>(
     upgrade: (version) => call(thread, 'upgrade', version),
     rehearse: (from, to) => call(thread, 'rehearse', from, to),
     commit: (rows) => call(thread, 'commit', rows),
+    hash: () => call(thread, 'hash'),
     sync: () => call(thread, 'sync'),
     query: (query) => call(thread, 'query', query) as Promise<A>,
     snapshot: async () => ({

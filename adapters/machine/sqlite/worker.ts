@@ -43,6 +43,7 @@ const methods = {
   upgrade: (version: number) => machine.upgrade?.(version),
   rehearse: (from: number, to: number) => machine.rehearse?.(from, to),
   commit: (rows: readonly DurableWrite[]) => machine.commit(rows),
+  hash: () => machine.hash!(),
   sync: () => machine.sync(),
   query: (query: unknown) => {
     if (machine.query === undefined) throw new TypeError('the state machine has no query function')

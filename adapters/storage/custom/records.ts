@@ -65,9 +65,12 @@ export const sealJson = (value: object): Uint8Array =>
   seal(new TextEncoder().encode(JSON.stringify(value)))
 
 export async function readJson<T>(store: KeyValueStore, key: string): Promise<T | undefined> {
-  const bytes = await readRecord(store, key)
-  return bytes && (JSON.parse(new TextDecoder().decode(bytes)) as T)
+  for await (const pair of await store.read(key, key)) return unsealJson<T>(pair)
+  return undefined
 }
+
+export const unsealJson = <T>(pair: StoredPair): T =>
+  JSON.parse(new TextDecoder().decode(unseal(pair))) as T
 
 export function sealBatch({ term, count, kind, bytes }: Batch): Uint8Array {
   const head = new Uint8Array(BATCH_BYTES)

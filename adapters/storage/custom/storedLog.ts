@@ -19,6 +19,7 @@ import {
   unsealBatch,
   type Changes,
 } from './records.ts'
+import { StoredFailures } from './storedFailures.ts'
 
 const STATE = 'raft/state'
 const LOG = 'raft/log/'
@@ -34,6 +35,7 @@ export class StoredLog {
   /** The first index of each stored batch, in order. */
   readonly #starts: Index[] = []
   #compactBefore = 0
+  readonly #failures = new StoredFailures()
 
   constructor(private readonly snapshots: { readonly meta: SnapshotMeta | undefined }) {}
 
@@ -49,13 +51,21 @@ export class StoredLog {
     const content = { term, vote, batches, ...(identity && { identity }) }
     this.#state.lastIndex = batches.length === 0 ? lastIndex : batches[0]!.index - 1
     applySave(this.#state, content)
-    return { type: 'restored', ...content, ...(snapshot && { snapshot }) }
+    const failed = await this.#failures.load(store)
+    return {
+      type: 'restored',
+      ...content,
+      ...(snapshot && { snapshot }),
+      ...(failed.length > 0 && { failed }),
+    }
   }
 
   /** A batch that is replaced only in part stays as it is: `load` cuts it where the next one begins. */
   save(save: Save, changes: Changes): void {
     this.#state.snapshot = this.snapshots.meta
     applySave(this.#state, save)
+    if (save.failed !== undefined)
+      this.#failures.add(save.failed, this.snapshots.meta?.index ?? 0, changes)
     if (save.reset !== undefined) this.#deleteFrom(0, changes)
     for (const batch of save.batches) {
       this.#deleteFrom(batch.index, changes)

@@ -7,6 +7,7 @@ import type { Save } from '../../../lib/storage.ts'
 import type { Index, Members, NodeId, Position, Term } from '../../../lib/types.ts'
 import { applySave, type LogState } from '../log.ts'
 import { nodeFileSystem, syncDirectory, syncFile, type FileSystem } from './filesystem.ts'
+import { FAILURES_FILE } from './failures.ts'
 import { IDENTITY_FILE, writeIdentity } from './identity.ts'
 import { verifyFile } from './inspection.ts'
 import { lockDirectory } from './lock.ts'
@@ -203,9 +204,9 @@ async function backupFiles(files: FileSystem, directory: string): Promise<string
   return backup
 }
 
-/** Identity, complete segments and snapshots, and backups of torn segments. */
+/** Identity, failures, complete segments and snapshots, and backups of torn segments. */
 const isBackedUp = (name: string): boolean =>
-  (name === IDENTITY_FILE || /\.(log|snap|broken)$/.test(name)) &&
+  (name === IDENTITY_FILE || name === FAILURES_FILE || /\.(log|snap|broken)$/.test(name)) &&
   !isSegmentDraft(name) &&
   !isSnapshotDraft(name)
 

@@ -1,4 +1,5 @@
 import { lastIndexOf, type Batch } from '../../../lib/batch.ts'
+import { UNHASHED } from '../../../lib/comparison/state.ts'
 import { DatabaseBehind, WrongDatabase } from '../../../lib/errors.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
 import { read, type Log } from '../../../lib/log.ts'
@@ -31,7 +32,7 @@ export class Database<C> {
   readonly #transactions: Transactions<C>
   #isOpen = false
   /** A witness has no commands, so its database gets nothing more. */
-  #isWitness = false
+  isWitness = false
   /** The identity of the log's cluster, once it is confirmed. */
   #cluster: string | undefined
   #syncing: Awaitable<void> = undefined
@@ -61,6 +62,8 @@ export class Database<C> {
     const rows = yield* this.#call('open its database', () => this.machine.open())
     this.#isOpen = true
     this.#load(rows)
+    // The last process may have ended between the commit of a failure and its sync.
+    if (this.journal.deduplicator.outcomes.failed.length > 0) yield* this.sync()
   }
 
   #load(rows: readonly DurableRow[]): void {
@@ -83,19 +86,38 @@ export class Database<C> {
   /** Applies or skips the first entries of the backlog. */
   *applyNext(log: Log): Task<readonly AppliedBatch[]> {
     const { backlog, journal } = this
-    this.#isWitness ||= backlog.first!.kind === 'withheld'
-    if (!this.#isWitness && backlog.first!.index > this.index) {
+    this.isWitness ||= backlog.first!.kind === 'withheld'
+    if (!this.isWitness && backlog.first!.index > this.index) {
       journal.setCluster(this.#cluster ?? journal.cluster)
-      return yield* this.#transactions.run(journal)
+      const { outcomes } = journal.deduplicator
+      const applied = yield* this.#transactions.run(journal)
+      if (journal.deduplicator.outcomes !== outcomes) yield* this.#saveFailures()
+      return applied
     }
     const skipped: AppliedBatch[] = []
-    const last = this.#isWitness ? Infinity : this.index
+    const last = this.isWitness ? Infinity : this.index
     while (backlog.first !== undefined && backlog.first.index <= last) {
       const batch = backlog.shift(last - backlog.first.index + 1)
       if (lastIndexOf(batch) === last) this.#checkTerm(batch, log)
-      skipped.push({ batch, results: [], isCovered: !this.#isWitness })
+      skipped.push({ batch, results: [], isCovered: !this.isWitness })
     }
     return skipped
+  }
+
+  /** A failure goes to the disk before it is reported: other code must not turn it into a success in a replay. */
+  *#saveFailures(): Task {
+    yield* this.commit()
+    yield* this.awaitSync()
+    yield* this.sync()
+  }
+
+  /** An error of the machine leaves the state without a hash. */
+  *hash(): Task<string> {
+    try {
+      return String((yield* wait(this.machine.hash?.())) ?? UNHASHED)
+    } catch {
+      return UNHASHED
+    }
   }
 
   #checkTerm({ kind, term }: Batch, log: Log): void {
@@ -123,8 +145,8 @@ export class Database<C> {
 
   /** Stages a chunk, unless the database is as new as the snapshot. The last chunk replaces the database. */
   *restore({ mark, offset, bytes, isLast }: SnapshotChunk): Task {
-    this.#isWitness ||= isLast && offset + bytes.length === 0
-    if (this.#isWitness || this.index >= mark.index) return
+    this.isWitness ||= isLast && offset + bytes.length === 0
+    if (this.isWitness || this.index >= mark.index) return
     const action = `restore the snapshot of entry ${mark.index}`
     const data = bytes.subarray(Math.max(0, MARKER.length - offset))
     const start = Math.max(0, offset - MARKER.length)

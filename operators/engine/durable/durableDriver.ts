@@ -17,7 +17,7 @@ import { messageOf } from '../../../lib/messageOf.ts'
 import type { RequestHeader } from '../../../lib/sessions.ts'
 import type { DiskEvent, DiskRequest, ReadChunk } from '../../../lib/storage.ts'
 import type { SnapshotChunk, Step } from '../../../lib/turn.ts'
-import type { Millis, Position } from '../../../lib/types.ts'
+import type { Index, Millis, Position } from '../../../lib/types.ts'
 import type { Storage } from '../../adapterTypes.ts'
 import type { Codec } from '../../codec.ts'
 import type { DurableMachine } from '../../durableMachine.ts'
@@ -25,8 +25,10 @@ import { Fifo } from '../../../lib/fifo.ts'
 import { snapshots, type Capture } from '../effects/snapshots.ts'
 import type { RequestDeduplicator } from '../machine/deduplication.ts'
 import type { MachineDriver, View } from '../machine/driver.ts'
+import { barrierFinder } from '../machine/hashes.ts'
 import { MARKER } from '../machine/marker.ts'
 import type { CommandResult } from '../machine/sessions.ts'
+import { outgrowsWitness } from '../machine/versions.ts'
 import { callSafely } from '../report.ts'
 import type { EngineSettings } from '../settings.ts'
 import { covered } from '../views.ts'
@@ -49,6 +51,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   readonly released = new Promise<void>((resolve) => (this.#onReleased = resolve))
   readonly #database: Database<C>
   readonly #queries: Queries<Q, A>
+  readonly #findBarrier = barrierFinder()
   readonly #receivers = new Receivers()
   readonly #opened$ = new AsyncSubject<never>()
   readonly #runner = new TaskRunner(
@@ -125,6 +128,10 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     return this.#database.journal.version
   }
 
+  lastKnown(): Index {
+    return this.#database.index
+  }
+
   /** Hides the placeholders of commands that are being applied. */
   find(request: RequestHeader): CommandResult | undefined {
     const result = this.deduplicator().find(request)
@@ -185,6 +192,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     } catch (error) {
       return this.#fail(error)
     }
+    database.isWitness ||= outgrowsWitness(step, this.machine)
     database.backlog.push(committed)
     if (restore !== undefined) this.#chunks.push(restore)
     for (const request of disk) {
@@ -249,7 +257,13 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     this.#applied = { index, term: batch.term }
     if (this.#database.hasOpenTransaction) this.#delayCommit()
     else this.#onCommitted()
-    this.#events.next({ type: 'applied', at: scheduler.now(), index, batches })
+    const { outcomes } = this.deduplicator()
+    this.#events.next({ type: 'applied', at: scheduler.now(), index, batches, outcomes })
+    const barrier = this.#findBarrier(batch)
+    if (barrier?.index === this.#database.index) {
+      const hash = { ...barrier, value: yield* this.#database.hash() }
+      this.#events.next({ type: 'hashed', at: scheduler.now(), hash })
+    }
     const hasMore = this.#database.backlog.first !== undefined && !this.#events.closed
     // Steps during a transaction suggest a machine that does not block. But they can be microtasks, so it pauses too.
     if (hasMore && step !== this.#step && scheduler.now() - busySince < MAX_BUSY_MS) return
@@ -269,7 +283,14 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     if (isLast) this.#queries.pause()
     yield* this.#database.restore(chunk)
     if (isLast) this.#applied = { index, term }
-    this.#events.next({ type: 'pieceRestored', at: this.settings.scheduler.now(), index, isLast })
+    const { outcomes } = this.deduplicator()
+    this.#events.next({
+      type: 'pieceRestored',
+      at: this.settings.scheduler.now(),
+      index,
+      isLast,
+      outcomes,
+    })
     this.#queries.resume()
   }
 

@@ -1,3 +1,4 @@
+import { addFailures, outcomesSince } from '../../../lib/comparison/outcomes.ts'
 import { WrongDatabase } from '../../../lib/errors.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
 import type { Index, Position, Term } from '../../../lib/types.ts'
@@ -167,7 +168,7 @@ export class Journal {
         `the database has format ${format}, and this rxraft reads format ${FORMAT}: upgrade rxraft`,
       )
     }
-    const reader = new DeduplicatorReader()
+    const reader = new DeduplicatorReader(index)
     for (const piece of sessions) reader.add(piece)
     this.deduplicator = reader.deduplicator
     this.position = { index, term }
@@ -183,9 +184,11 @@ export class Journal {
     const { deduplicator } = this
     if (failed === undefined) {
       deduplicator.failed.compact(index + 1)
+      deduplicator.outcomes = outcomesSince(index)
       deduplicator.consumers.addCommands(index)
     } else {
       deduplicator.failed.add(this.position.index + 1, failed)
+      deduplicator.outcomes = addFailures(deduplicator.outcomes, failed)
       deduplicator.consumers = new ConsumerPositions(consumers)
     }
     this.position = { index, term }

@@ -1,3 +1,4 @@
+import { hasReaders } from '../../../lib/comparison/state.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index, Millis, NodeId } from '../../../lib/types.ts'
 
@@ -18,8 +19,9 @@ export class Receivers {
     this.#transfers.set(id, { start, end: at })
   }
 
-  /** Whether a follower still reads the database. */
+  /** Whether a follower or a server under repair still reads the database. */
   areReading(moment: Moment): boolean {
+    if (hasReaders(moment.state.comparison, moment.at)) return true
     return followersInContact(moment).some(({ snapshotSend }) => snapshotSend !== undefined)
   }
 

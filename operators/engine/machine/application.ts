@@ -20,6 +20,7 @@ import { fingerprintIndexAfter, toFingerprint } from './fingerprints.ts'
 import { MARKER, matchesMarker } from './marker.ts'
 import { appliedUpgrade, checkVersion } from './versions.ts'
 import { reducerOf, type Reducer } from './reducer.ts'
+import { SavedFailures } from './savedFailures.ts'
 import type { Capture, Snapshots } from '../effects/snapshots.ts'
 
 /** The state machine with its present state. Nothing else in a node changes in place. */
@@ -37,6 +38,10 @@ export interface Application<Q, A> extends Required<Snapshots> {
   readonly query: (query: Q) => A
   /** The part of the replicated state that applies each request once. */
   readonly deduplicator: RequestDeduplicator
+  isWitness: boolean
+  readonly failures: SavedFailures
+  /** The pieces of the present state. */
+  readonly pieces: () => SnapshotPieces
 }
 
 export const createApplication = <S, C, R, Q, A>(
@@ -54,8 +59,9 @@ export const createApplication = <S, C, R, Q, A>(
 
 class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   version = 0
+  readonly failures = new SavedFailures()
   /** A witness has no state to upgrade. */
-  #isWitness = false
+  isWitness = false
   #state: S
   #deduplicator = new RequestDeduplicator()
   #position: Position = { index: 0, term: 0 }
@@ -91,7 +97,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   readonly apply = (batch: Batch): AppliedBatch => {
     if (lastIndexOf(batch) <= this.#position.index) return { batch, results: [] }
     const applied = this.#applyNew(batch)
-    this.#deduplicator.record(applied)
+    this.failures.add(applied, this.#deduplicator.record(applied))
     return applied
   }
 
@@ -124,9 +130,9 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
 
   #applyOther(batch: Batch): AppliedBatch {
     const { machine } = this
-    this.#isWitness ||= batch.kind === 'withheld'
+    this.isWitness ||= batch.kind === 'withheld'
     const version = versionIn(batch)
-    if (version === undefined || this.#isWitness) return appliedWithoutCommand(batch)
+    if (version === undefined || this.isWitness) return appliedWithoutCommand(batch)
     checkVersion(machine, version, batch.index)
     for (let next = this.version + 1; next <= version; next++) {
       try {
@@ -169,11 +175,15 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     } catch (cause) {
       return { ...undecodable<C>(bytes.subarray(start, end), index, term, cause), ok: false }
     }
+    const hasFailed = this.failures.hasFailedBefore(index)
+    // In a run of its own, the command changes nothing in place.
+    if (hasFailed) this.#run = {}
     const context = this.#hasVersions
       ? { index, term, run: this.#run, version: this.version }
       : { index, term, run: this.#run }
     try {
       const [next, result] = this.reduce(this.#state, command, context)
+      if (hasFailed) throw new Error('this command failed with earlier code, and stays failed')
       this.#state = next
       return { index, term, command, ok: true, result }
     } catch (error) {
@@ -189,8 +199,10 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     return this.machine.query(this.#state, query)
   }
 
+  readonly pieces = (): SnapshotPieces => this.machine.snapshot?.(this.#state) ?? [this.#state]
+
   readonly capture = (): Capture => {
-    const pieces = this.machine.snapshot?.(this.#state) ?? [this.#state]
+    const pieces = this.pieces()
     const encoder = new ChunkEncoder(concatPieces(this.#deduplicator.pieces(this.version), pieces))
     const next: Capture['next'] = (give, fail) => encoder.next(give, fail)
     return { position: this.#position, next, close: () => encoder.close() }
@@ -204,7 +216,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
       )
     }
     if (offset === 0 || this.#restoring === undefined) {
-      this.#restoring = beginRestore(copyState(this.machine.initial))
+      this.#restoring = beginRestore(copyState(this.machine.initial), mark.index)
     }
     const restoring = this.#restoring
     const { decoder, deduplicatorReader } = restoring
@@ -218,7 +230,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     this.#state = restoring.state
     this.#deduplicator = deduplicatorReader.deduplicator
     this.version = deduplicatorReader.version
-    this.#isWitness = offset + bytes.length === 0
+    this.isWitness = offset + bytes.length === 0
     this.#position = mark
     this.#nextFingerprintAt = fingerprintIndexAfter(mark.index, this.fingerprintInterval)
   }
@@ -251,10 +263,10 @@ interface RestoringState<S> {
   readonly deduplicatorReader: DeduplicatorReader
 }
 
-const beginRestore = <S>(state: S): RestoringState<S> => ({
+const beginRestore = <S>(state: S, index: Index): RestoringState<S> => ({
   state,
   decoder: new ChunkDecoder(),
-  deduplicatorReader: new DeduplicatorReader(),
+  deduplicatorReader: new DeduplicatorReader(index),
 })
 
 /** Stays synchronous if both sources are. */

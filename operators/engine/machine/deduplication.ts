@@ -6,6 +6,12 @@ import {
   type Session,
   type SessionLimits,
 } from '../../../lib/sessions.ts'
+import {
+  addFailures,
+  NO_OUTCOMES,
+  outcomesSince,
+  type Outcomes,
+} from '../../../lib/comparison/outcomes.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
 import type { Index, Term } from '../../../lib/types.ts'
 import type { Applied } from '../node.ts'
@@ -36,6 +42,7 @@ export type Apply<C, R> = (
 interface FirstPiece extends SkippedEntriesPiece {
   readonly version?: number
   readonly failed?: FailedEntriesPiece
+  readonly outcomes?: Outcomes
   readonly consumers?: ConsumerPositionsPiece
 }
 
@@ -52,6 +59,8 @@ export class RequestDeduplicator {
     readonly skipped = new SkippedEntries(),
     readonly failed = new FailedEntries(),
     public consumers = new ConsumerPositions(),
+    /** What servers compare. */
+    public outcomes = NO_OUTCOMES,
   ) {}
 
   get sessionCount(): number {
@@ -79,6 +88,7 @@ export class RequestDeduplicator {
     for (const { ok, index } of results as readonly CommandResult[]) if (!ok) failed.push(index)
     this.failed.add(batch.index, failed)
     this.consumers.apply(batch)
+    this.outcomes = addFailures(this.outcomes, failed)
     return failed
   }
 
@@ -109,6 +119,7 @@ export class RequestDeduplicator {
       ...this.skipped.piece(),
       ...(version > 0 && { version }),
       failed: this.failed.piece(),
+      outcomes: this.outcomes,
       ...(consumers && { consumers }),
     }
     const sessions = this.sessions.pieces()
@@ -153,6 +164,9 @@ export class DeduplicatorReader {
   readonly #sessions = new SessionReader()
   #first: FirstPiece | undefined
 
+  /** `index` is the last entry that the pieces cover. */
+  constructor(private readonly index: Index = 0) {}
+
   /** Whether all pieces were added. */
   get isDone(): boolean {
     return this.#sessions.isDone
@@ -164,6 +178,7 @@ export class DeduplicatorReader {
       new SkippedEntries(this.#first),
       new FailedEntries(this.#first?.failed ?? UNKNOWN_FAILURES),
       new ConsumerPositions(this.#first?.consumers),
+      this.#first?.outcomes ?? outcomesSince(this.index),
     )
   }
 

@@ -1,5 +1,16 @@
-import type { Observer, OperatorFunction } from 'rxjs'
-import type { Event } from '../../../lib/events.ts'
+import {
+  map,
+  merge,
+  mergeMap,
+  pipe,
+  Subject,
+  tap,
+  type Observer,
+  type OperatorFunction,
+  type SchedulerLike,
+} from 'rxjs'
+import type { Batch } from '../../../lib/batch.ts'
+import type { AppliedEvent, Event } from '../../../lib/events.ts'
 import type { RequestHeader } from '../../../lib/sessions.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index } from '../../../lib/types.ts'
@@ -8,12 +19,14 @@ import { apply } from '../effects/apply.ts'
 import { snapshots } from '../effects/snapshots.ts'
 import type { Settings } from '../settings.ts'
 import { restored } from '../views.ts'
-import { createApplication } from './application.ts'
+import { createApplication, type Application } from './application.ts'
 import type { RequestDeduplicator } from './deduplication.ts'
 import { checkMutations } from './mutationCheck.ts'
+import { barrierFinder, hashState, type Barrier } from './hashes.ts'
 import { createPurityCheck } from './purityCheck.ts'
 import type { CommandResult } from './sessions.ts'
 import { findUnrestorable } from './unrestorable.ts'
+import { outgrowsWitness } from './versions.ts'
 
 /** The state, or the result of a query, after exactly the entry at `index`. */
 export interface View {
@@ -36,6 +49,8 @@ export interface MachineDriver<Q, A> {
   deduplicator(): RequestDeduplicator
   /** The version in force. */
   version(): number
+  /** The last entry whose outcome this server has stored. It can be ahead of the log. */
+  lastKnown(): Index
   /** Returns the result of a request, if this server has applied it. */
   find(request: RequestHeader): CommandResult | undefined
   /** Emits the result of a query, at once or later. May also throw its error. */
@@ -59,16 +74,31 @@ export function reducerDriver<S, C, R, Q, A>(
     fingerprintEntries,
     createPurityCheck(settings),
   )
+  const { failures } = application
+  const findObstacle = () =>
+    keepsSnapshots ? findUnrestorable(machine, application.view.state) : undefined
+  const withOutcomes = (event: Event): Event =>
+    event.type === 'pieceRestored'
+      ? { ...event, outcomes: application.deduplicator.outcomes }
+      : event
   return {
-    storage,
-    apply: apply(checkMutations(application, settings), scheduler),
-    snapshots: snapshots(application, scheduler, () =>
-      keepsSnapshots ? findUnrestorable(machine, application.view.state) : undefined,
+    storage: pipe(
+      storage,
+      tap((event) => event.type === 'restored' && failures.load(event)),
     ),
+    apply: pipe(
+      tap((step) => (application.isWitness ||= outgrowsWitness(step, machine))),
+      applyAndReport(application, checkMutations(application, settings), scheduler),
+    ),
+    snapshots: pipe(snapshots(application, scheduler, findObstacle), map(withOutcomes)),
     restored,
     deduplicator: () => application.deduplicator,
     version: () => application.version,
-    find: (request) => application.deduplicator.find(request),
+    lastKnown: () => failures.last,
+    find: (request) => {
+      const result = application.deduplicator.find(request)
+      return result !== undefined && failures.isUnsaved(result.index) ? undefined : result
+    },
     query: (query, observer) => {
       observer.next(application.query(query))
       observer.complete()
@@ -80,3 +110,35 @@ export function reducerDriver<S, C, R, Q, A>(
     rehearse: (_version, done) => done(),
   }
 }
+
+/** Applies committed entries, and reports what servers compare: failures, and hashes at barriers. */
+const applyAndReport =
+  <Q, A>(
+    application: Application<Q, A>,
+    applyChecked: Application<Q, A>['apply'],
+    scheduler: SchedulerLike,
+  ): OperatorFunction<Step, Event> =>
+  (steps) => {
+    const { failures, pieces } = application
+    const barriers$ = new Subject<Barrier>()
+    const findBarrier = barrierFinder()
+    const applyBatch = (batch: Batch) => {
+      const barrier = findBarrier(batch)
+      // Nobody waits for a barrier in a replay, and a snapshot may have passed it.
+      if (
+        barrier &&
+        batch.index > Math.max(application.view.index, failures.lastReplayed(batch.term))
+      )
+        barriers$.next(barrier)
+      return applyChecked(batch)
+    }
+    const withFailures = (event: Event): Event => {
+      const { type, at, index, batches } = event as AppliedEvent
+      const { outcomes } = application.deduplicator
+      return { type, at, index, batches, outcomes, failed: failures.shift() }
+    }
+    return merge(
+      barriers$.pipe(mergeMap((barrier) => hashState(barrier, pieces, scheduler))),
+      steps.pipe(apply(applyBatch, scheduler), map(withFailures)),
+    )
+  }

@@ -1,6 +1,9 @@
 import type { Batch } from '../../../lib/batch.ts'
 import { UnknownVersion } from '../../../lib/errors.ts'
+import { isStateless } from '../../../lib/membership/witnesses.ts'
+import type { Step } from '../../../lib/turn.ts'
 import type { Index } from '../../../lib/types.ts'
+import { versionIn } from '../../../lib/upgrades.ts'
 import type { AppliedRequests } from './deduplication.ts'
 
 /** Throws `UnknownVersion` if the machine's code lacks the version that is in force at `index`. */
@@ -12,6 +15,13 @@ export function checkVersion(
   const known = machine.version ?? 0
   if (version > known) throw new UnknownVersion(version, known, index)
 }
+
+/** No upgrade waits for a witness, whose machine otherwise learns of its role only with the first command. */
+export const outgrowsWitness = (
+  { state, committed }: Step,
+  machine: { readonly version?: number },
+): boolean =>
+  committed.some((batch) => (versionIn(batch) ?? 0) > (machine.version ?? 0)) && isStateless(state)
 
 /** An applied upgrade. Its caller gets the version in force, and `commits$` gets nothing. */
 export const appliedUpgrade = (batch: Batch, version: number): AppliedRequests<never, never> => ({

@@ -7,6 +7,7 @@ const WARNINGS: ReadonlySet<string> = new Set([
   'certificate',
   'consumer-behind',
   'consumer-failed',
+  'diverged',
   'impure-reducer',
   'machine-failed',
   'no-descriptor',
@@ -14,8 +15,10 @@ const WARNINGS: ReadonlySet<string> = new Set([
   'no-space',
   'not-connected',
   'other-cluster',
+  'peer-differs',
   'peer-refused',
   'stopped',
+  'upgrade-refused',
 ])
 
 /** Warnings that are news each time. Their sources limit their rate, and no peer can cause them. */
@@ -34,8 +37,10 @@ const INCIDENTS: ReadonlySet<string> = new Set([
 /** The notice on the left ends the problem on the right, which is then reported again when it returns. */
 const ENDED_PROBLEM: Readonly<Record<string, string>> = {
   'descriptor-again': 'no-descriptor',
+  'equal-again': 'diverged',
   'leader-known': 'no-leader',
   'peer-connected': 'peer-refused',
+  'peer-equal': 'peer-differs',
   'space-again': 'no-space',
 }
 

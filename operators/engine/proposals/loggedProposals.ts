@@ -13,6 +13,8 @@ import { entryResultsOf, lacksResults, notifyFailure, notifyResult } from './not
  * observer by index and term: an entry of another leader at that index means that the command was superseded.
  */
 export class LoggedProposals<R> {
+  /** Takes the place of results, while this server differs. */
+  diverged: Error | undefined
   readonly #batches: LoggedBatch<R>[] = []
   readonly #commits = new CommitNotifier<R>()
   /** The results of all entries up to here have been reported, or are lost. */
@@ -84,7 +86,7 @@ export class LoggedProposals<R> {
       batch.nextResult = Math.max(from, Math.min(index + 1, end))
       if (batch.nextResult < end) this.#batches.push(batch)
       for (let i = from; i < batch.nextResult; i++) {
-        notifyFailure(batch.observers[i - batch.index]!, new Overtaken(i))
+        notifyFailure(batch.observers[i - batch.index]!, this.diverged ?? new Overtaken(i))
       }
     }
   }

@@ -2,6 +2,7 @@ import type { SchedulerLike } from 'rxjs'
 import type { EntryKind } from '../../../lib/batch.ts'
 import {
   CommandTooLarge,
+  type Diverged,
   NoSpace,
   NotLeader,
   Overloaded,
@@ -58,6 +59,8 @@ export class Proposals<C, R> {
   readonly logged = new LoggedProposals<R>()
   /** Commands that failed with `Overloaded` before the reducer saw them. */
   overloaded = 0
+  /** The error of new commands, while this server differs. */
+  diverged: Diverged | undefined
   readonly #builder: BatchBuilder
   /** The observers of the open batch, one for each command in `#builder`. */
   #observers: SubmitObserver<R>[] = []
@@ -112,7 +115,11 @@ export class Proposals<C, R> {
   }
 
   /** Throws the error of the codec. */
-  encode(command: C, payload = this.codec.encode(command)): Uint8Array | CommandTooLarge {
+  encode(
+    command: C,
+    payload = this.codec.encode(command),
+  ): Uint8Array | CommandTooLarge | Diverged {
+    if (this.diverged !== undefined) return this.diverged
     const { maxCommandBytes } = this.limits
     if (payload.length <= maxCommandBytes) return payload
     return new CommandTooLarge(payload.length, maxCommandBytes)
@@ -222,7 +229,7 @@ export class Proposals<C, R> {
     }
     try {
       const payload = this.encode(command, encoded)
-      if (!(payload instanceof CommandTooLarge)) return payload
+      if (!(payload instanceof Error)) return payload
       observer.failed(payload)
     } catch (error) {
       observer.failed(error as Error)

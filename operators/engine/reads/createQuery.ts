@@ -20,6 +20,7 @@ import type { QuorumReads, ReadObserver } from './quorumReads.ts'
 
 /** The parts of a node that queries need. */
 interface QueryContext extends StartState {
+  readonly diverged?: Error | undefined
   readonly quorumReads: Pick<QuorumReads, 'submit' | 'isConfirmedWithin'>
   readonly indexReads: Pick<IndexReads, 'wait'>
   readonly deadlines: Pick<Deadlines, 'set'>
@@ -40,13 +41,15 @@ export const createQuery =
       const fail = (error: unknown): void => subscriber.error(error)
       const ready = (): void => {
         if (isStateless(node.state)) return fail(new NoState(leaderOf(node.state)))
+        if (node.diverged !== undefined) return fail(node.diverged)
         try {
           machine.query(query, subscriber)
         } catch (error) {
           fail(error)
         }
       }
-      const isReady = isFreshEnough(consistency, node) || isStateless(node.state)
+      const isReady =
+        isFreshEnough(consistency, node) || isStateless(node.state) || node.diverged !== undefined
       if (isReady) ready()
       // A durable machine may answer later, so its query still needs the deadline.
       if (subscriber.closed) return

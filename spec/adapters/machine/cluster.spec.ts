@@ -1,5 +1,5 @@
 import { copyFileSync, rmSync } from 'node:fs'
-import { firstValueFrom, lastValueFrom } from 'rxjs'
+import { filter, firstValueFrom, lastValueFrom } from 'rxjs'
 import { DatabaseBehind, Diverged, raft } from 'rxraft'
 import { sqlite, SqlError, type SqliteOptions } from 'rxraft/machine/sqlite'
 import { memory } from 'rxraft/storage/memory'
@@ -86,7 +86,7 @@ describe.each(drivers)('a node with %s', (driver) => {
     expect(await startA().node.apply('z')).toMatchObject({ id: 3 })
   })
 
-  it("stops if its fingerprint differs from the leader's", async () => {
+  it('refuses reads if its fingerprint differs, until it has the database of the other server', async () => {
     const net = network()
     const servers = ['a', 'b'].map((id) =>
       server(
@@ -99,6 +99,36 @@ describe.each(drivers)('a node with %s', (driver) => {
       }),
     )
     await Promise.allSettled([1, 2].map((v) => servers[0]!.node.apply(v)))
-    expect(await Promise.race(servers.map(({ failure }) => failure))).toBeInstanceOf(Diverged)
+    const [a, b] = [servers[0]!, servers[1]!]
+    await firstValueFrom(b.node.status$.pipe(filter(({ difference }) => difference !== undefined)))
+    await expect(b.select('select 1')).rejects.toBeInstanceOf(Diverged)
+    expect(await lastValueFrom(b.node.verify())).toMatchObject({ groups: [['a'], ['b']] })
+    await lastValueFrom(b.node.repair({ from: 'a' }))
+    expect(await lastValueFrom(a.node.verify())).toMatchObject({ isEqual: true })
+    expect(await b.select('select distinct v from t')).toEqual([{ v: 'a' }])
+  })
+
+  it.each([
+    'table "t t" (k, v)',
+    'table "t t" (k, v, primary key (k, v)) without rowid',
+    'virtual table "t t" using fts5(k, v)',
+  ])('hashes every row of %s, in any order', async (table) => {
+    const hashOf = async (values: readonly number[]) => {
+      const machine = sqlite<number, unknown>(temporaryPath(), {
+        driver,
+        migrations: [`create ${table}`],
+        apply: (db, v) => db.run('insert into "t t" values (1, ?)', v),
+      })
+      await machine.open()
+      onTestFinished(async () => machine.close())
+      await machine.upgrade!(1)
+      await machine.apply(values.map((command) => ({ index: 1, term: 1, command })))
+      await machine.commit([['own row', Uint8Array.of(values[0]!)]])
+      return machine.hash!()
+    }
+    const values = Array.from({ length: 300 }, (_, i) => i)
+    const hash = await hashOf(values)
+    expect(await hashOf([...values].reverse())).toBe(hash)
+    expect(await hashOf([...values.slice(0, -1), 300])).not.toBe(hash)
   })
 })

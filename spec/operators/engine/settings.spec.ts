@@ -45,6 +45,7 @@ describe('options', () => {
       snapshotEntries: 1_000_000,
       snapshotBytes: 2 ** 26,
       isSnapshotProportional: true,
+      compares: true,
       snapshotTailBytes: 2 ** 24,
     })
     expect(rest).toMatchObject({ heartbeat: 50, proposeTimeout: 5000, queryTimeout: 5000 })

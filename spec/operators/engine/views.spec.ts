@@ -78,6 +78,7 @@ describe('the streams of a node', () => {
           isCaughtUp: false,
           sessions: 7,
           machineVersion: 0,
+          versions: { a: 0 },
           fingerprint: undefined,
           identity: { id: undefined, isConfirmed: false },
           unidentified: [],

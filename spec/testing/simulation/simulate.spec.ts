@@ -271,7 +271,7 @@ describe('a defect', () => {
     const calm = { ...small, faults: [], checkers: [], witnesses: 0 }
     const { violations } = simulate({ ...calm, configure: differing })
     expect(violations.map(({ message }) => message)).toEqual([
-      expect.stringMatching(/^. stopped with an error: Diverged/),
+      expect.stringMatching(/^. differs from . at entry/),
     ])
   })
 

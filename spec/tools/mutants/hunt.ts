@@ -29,6 +29,7 @@ function hunt({ seeds, nodes, seconds, setting }: Hunt): Catch | null {
       seed,
       duration: seconds * 1000,
       durable: setting.durable ?? false,
+      application: setting.application ?? false,
       faults,
       workload,
       administration,

@@ -29,6 +29,8 @@ export interface Setting {
   readonly nodes?: number
   /** Whether the servers have durable machines. */
   readonly durable?: boolean
+  /** Whether the faults are those of an application. */
+  readonly application?: boolean
   /** Virtual seconds of faults. */
   readonly seconds?: number
   /** Founders that are witnesses. */

@@ -72,8 +72,8 @@ export const snapshots: readonly Mutant[] = [
     known: ['bug 30'],
     defect: 'Entries are applied while the machine still restores the snapshot before them.',
     file: 'lib/turn.ts',
-    find: 'if (snapshots.restoring !== undefined || applyingIndex === commitIndex)',
-    replace: 'if (applyingIndex === commitIndex)',
+    find: 'snapshots.restoring !== undefined || ',
+    replace: '',
   },
   {
     name: 'snapshot-acknowledged-early',
@@ -107,8 +107,8 @@ export const snapshots: readonly Mutant[] = [
     known: ['bug 31'],
     defect: 'The pieces of a snapshot are added to the state that was there before.',
     file: application,
-    find: 'beginRestore(copyState(this.machine.initial))',
-    replace: 'beginRestore(this.#state)',
+    find: 'beginRestore(copyState(this.machine.initial),',
+    replace: 'beginRestore(this.#state,',
   },
   {
     name: 'half-a-state-is-read',

@@ -1,3 +1,4 @@
+import { applications } from './applications.ts'
 import { durability } from './durability.ts'
 import { durableMachines } from './durableMachines.ts'
 import { elections } from './elections.ts'
@@ -26,4 +27,5 @@ export const mutants: readonly Mutant[] = [
   ...fingerprints,
   ...identity,
   ...durableMachines,
+  ...applications,
 ]

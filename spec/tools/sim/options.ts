@@ -8,6 +8,8 @@ export interface Options {
   readonly seconds: number
   /** Whether the servers have durable machines. */
   readonly durable: boolean
+  /** Whether the faults are those of an application. */
+  readonly application: boolean
   /** Number of processes. */
   readonly jobs: number
   /** Whether the last line is the result as JSON. */
@@ -16,6 +18,7 @@ export interface Options {
 
 export const USAGE = `npm run sim -- [--seeds 1000] [--from 1] [--nodes 5] [--seconds 30] [--jobs n] [--json]
 npm run sim -- --seed 42 [--nodes 5] [--seconds 30]     repeats one seed
+npm run sim -- --application [--nodes 3] [--seconds 1]  short runs of changing code
 npm run sim -- --durable [--nodes 3] [--seconds 1]      short runs of durable machines`
 
 /** Reads the command line. Throws for invalid options. */
@@ -29,19 +32,22 @@ export function parseOptions(args: readonly string[]): Options {
       nodes: { type: 'string' },
       seconds: { type: 'string' },
       durable: { type: 'boolean', default: false },
+      application: { type: 'boolean', default: false },
       jobs: { type: 'string', default: String(availableParallelism()) },
       json: { type: 'boolean', default: false },
     },
   })
   const from = whole('seed', values.seed ?? values.from, 0, Number.MAX_SAFE_INTEGER)
   const count = values.seed === undefined ? whole('seeds', values.seeds, 1, 1e9) : 1
-  const { nodes, seconds } = values.durable ? databases : { nodes: 5, seconds: 30 }
+  const { nodes, seconds } =
+    values.durable || values.application ? databases : { nodes: 5, seconds: 30 }
   return {
     seeds: Array.from({ length: count }, (_, i) => from + i),
     nodes: whole('nodes', values.nodes ?? String(nodes), 1, 9),
     seconds: whole('seconds', values.seconds ?? String(seconds), 0, 86_400),
     jobs: Math.min(count, whole('jobs', values.jobs, 1, 1024)),
     durable: values.durable,
+    application: values.application,
     json: values.json,
   }
 }

@@ -5,12 +5,15 @@ import type { Options } from './options.ts'
 import { summaryOf, type Summary } from './totals.ts'
 
 /** A worker runs one seed at a time. */
-type Task = Pick<Options, 'nodes' | 'seconds' | 'durable'> & { readonly seed: number }
+type Task = Pick<Options, 'nodes' | 'seconds' | 'durable' | 'application'> & {
+  readonly seed: number
+}
 
-export const simulationOf = ({ seed, nodes, seconds, durable }: Task): Simulation => ({
+export const simulationOf = ({ seed, nodes, seconds, durable, application }: Task): Simulation => ({
   nodes,
   seed,
   duration: seconds * 1000,
+  application,
   ...(durable && durableOptions),
 })
 
@@ -24,7 +27,7 @@ export function runWorker(): void {
 /** Distributes the seeds over processes of `program`, which call {@link runWorker}. */
 export async function shareSeeds(
   program: string,
-  { seeds, nodes, seconds, durable, jobs }: Options,
+  { seeds, nodes, seconds, durable, application, jobs }: Options,
   onSummary: (summary: Summary) => void,
 ): Promise<void> {
   const waiting = seeds[Symbol.iterator]()
@@ -35,7 +38,7 @@ export async function shareSeeds(
       const serve = (): void => {
         const next = waiting.next()
         if (next.done !== true) {
-          worker.send({ seed: next.value, nodes, seconds, durable } satisfies Task)
+          worker.send({ seed: next.value, nodes, seconds, durable, application } satisfies Task)
           return
         }
         isDone = true

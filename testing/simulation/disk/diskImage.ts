@@ -32,6 +32,7 @@ export class DiskImage implements Ballot {
   /** The last entry that was compacted. */
   #base: Position = { index: 0, term: 0 }
   #batches: Batch[] = []
+  #failed: readonly Index[] = []
 
   get snapshot(): StoredSnapshot | undefined {
     return this.#snapshot
@@ -49,7 +50,8 @@ export class DiskImage implements Ballot {
   }
 
   /** Throws `InvariantError` if the save contradicts the content. */
-  write({ identity, term, vote, reset, batches }: Save): void {
+  write({ identity, term, vote, reset, batches, failed }: Save): void {
+    if (failed !== undefined) this.#failed = [...this.#failed, ...failed]
     this.identity = identity ?? this.identity
     this.term = term
     this.vote = vote
@@ -92,10 +94,12 @@ export class DiskImage implements Ballot {
       batches: [...this.#batches],
       ...(this.#snapshot !== undefined && { snapshot: this.#snapshot.mark }),
       ...(identity !== undefined && { identity }),
+      ...(this.#failed.length > 0 && { failed: this.#failed }),
     }
   }
 
   wipe(): void {
+    this.#failed = []
     this.term = 0
     this.vote = undefined
     this.identity = undefined

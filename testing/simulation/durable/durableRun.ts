@@ -70,13 +70,15 @@ export class DurableRun {
     return Object.defineProperty(machine, 'version', { get: () => this.#version })
   }
 
-  /** From time to time, gives all servers a new version, and asks each to upgrade. */
+  /** From time to time, gives all servers a new version, and asks each to upgrade. They never announce it, hence `force`. */
   scheduleUpgrades(cluster: SimulatedCluster): void {
     cluster.clock.after(this.#chance.between(0, UPGRADE_MS), () => {
       if (cluster.clock.now() >= this.end) return
       this.#version += this.#chance.whole(0, 2)
       for (const { node, clock } of cluster.running) {
-        clock.deliver(() => node!.upgrade().subscribe({ error: () => undefined }))
+        clock.deliver(() =>
+          node!.upgrade(undefined, { force: true }).subscribe({ error: () => undefined }),
+        )
       }
       this.scheduleUpgrades(cluster)
     })
@@ -155,7 +157,7 @@ export class DurableRun {
 }
 
 /** A promise in virtual time, without chaining. One delay comes before the effect, and one after it. */
-function delayed<T>(effect: () => T, later: (run: () => void) => void): PromiseLike<T> {
+export function delayed<T>(effect: () => T, later: (run: () => void) => void): PromiseLike<T> {
   const result$ = new AsyncSubject<T>()
   later(() => {
     try {

@@ -70,6 +70,9 @@ export class SimulatedDatabase {
   #staged: number[] = []
   #hasSnapshot = false
 
+  /** `canDiffer`: a later database of another server may have fewer effects. */
+  constructor(private readonly canDiffer = false) {}
+
   /** The store after the last commit. */
   get data(): CountedStore {
     return this.#image.data
@@ -167,7 +170,10 @@ export class SimulatedDatabase {
   #restore(): [string, Uint8Array][] {
     demand(!this.#hasSnapshot, 'restore while a snapshot is open')
     const image = codec.decode(Uint8Array.from(this.#staged)) as Image
-    demand(image.data.effects >= this.data.effects, 'restore with an older database')
+    demand(
+      this.canDiffer || image.data.effects >= this.data.effects,
+      'restore with an older database',
+    )
     this.#images = [image]
     return this.#open()
   }

@@ -48,9 +48,14 @@ function nextOffset(offset: number, written: number, length: number): number {
 const tooShortError = (length: number): Error =>
   new Error(`the disk wrote less than one block of ${length} bytes`)
 
-/** Writes `bytes` durably to the start of a file. */
-export function appendAll(files: FileSystem, fd: number, bytes: Uint8Array): Promise<void> {
+/** Writes `bytes` durably to a file. */
+export function appendAll(
+  files: FileSystem,
+  fd: number,
+  bytes: Uint8Array,
+  position = 0,
+): Promise<void> {
   return new Promise((resolve, reject) =>
-    append(files, fd, bytes, 0, (error) => (error === null ? resolve() : reject(error))),
+    append(files, fd, bytes, position, (error) => (error === null ? resolve() : reject(error))),
   )
 }

@@ -8,6 +8,7 @@ import { append } from './append.ts'
 import { alignDown } from '../alignedBuffer.ts'
 import { SegmentCompactor } from './segmentCompactor.ts'
 import { DiskSpace } from '../diskSpace.ts'
+import type { FailuresFile } from '../failures.ts'
 import { isFull, type FileSystem } from '../filesystem.ts'
 import { writeIdentity } from '../identity.ts'
 import type { OpenLog } from './open.ts'
@@ -46,7 +47,8 @@ const hasSkips = ({ batches }: Save): boolean => batches.some(({ kind }) => kind
 
 /** Whether these saves change more files than the current segment's records. */
 const needsPreparation = (saves: readonly Save[]): boolean =>
-  saves[0]!.identity !== undefined || saves.some(hasSkips)
+  saves[0]!.identity !== undefined ||
+  saves.some((save) => save.failed !== undefined || hasSkips(save))
 
 /**
  * Appends saves to the log. Only one write is in flight; saves that arrive meanwhile share the next one, as
@@ -74,6 +76,7 @@ export class LogWriter {
   /** Term and vote, as the current segment has them. */
   #savedBallot: Ballot | undefined
   readonly #compactor: SegmentCompactor
+  readonly #failures: FailuresFile
 
   constructor(
     private readonly files: FileSystem,
@@ -83,6 +86,7 @@ export class LogWriter {
     keepSegments = 0,
   ) {
     this.#state = log.state
+    this.#failures = log.failures
     this.#directory = log.directory
     this.#sequence = log.sequence
     this.#header = decodeHeader(log.content, log.directory)
@@ -164,6 +168,10 @@ export class LogWriter {
     if (identity !== undefined) {
       const line = { ...identity, cluster: this.#header.cluster }
       await this.#space.wait(() => writeIdentity(files, directory, line))
+    }
+    const failed = saves.flatMap((save) => save.failed ?? [])
+    if (failed.length > 0) {
+      await this.#space.wait(() => this.#failures.add(failed, this.#state.snapshot?.index ?? 0))
     }
     if (isSegmentFull) await this.#startNextSegment(SEGMENT_HEADER + length)
     if (saves.some(hasSkips) && !this.#header.hasSkips) {

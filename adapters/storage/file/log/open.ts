@@ -6,6 +6,7 @@ import type { Notice, Loaded } from '../../../../lib/storage.ts'
 import type { NodeId } from '../../../../lib/types.ts'
 import type { LogState } from '../../log.ts'
 import { syncDirectory, syncFile, type FileSystem } from '../filesystem.ts'
+import { FailuresFile } from '../failures.ts'
 import { isIdentityDraft, writeIdentity } from '../identity.ts'
 import { readLog, type LoadedLog, type SegmentSummary, type Torn } from './readLog.ts'
 import {
@@ -46,6 +47,7 @@ export interface OpenLog {
   /** All segments, as they were read. */
   readonly segments: readonly SegmentSummary[]
   readonly snapshot: OpenSnapshot | undefined
+  readonly failures: FailuresFile
 }
 
 /** Creates the directory and its missing parents, durably. */
@@ -84,6 +86,8 @@ export async function openLog(
     rewriteLastSegment(found, { cluster }) ??
     encodeHeader({ number, logId, firstSequence: 1, cluster })
   await removeDrafts(files, directory)
+  const failures = new FailuresFile(files, directory, logId)
+  const failed = await failures.load(state.snapshot?.index ?? 0)
   const { identity } = state
   if (identity !== undefined && cluster !== found.cluster) {
     await writeIdentity(files, directory, { ...identity, cluster })
@@ -98,10 +102,10 @@ export async function openLog(
       throw error
     },
   )
-  const loaded = toLoaded(found)
   return {
     directory,
-    loaded,
+    loaded: { ...toLoaded(found), ...(failed.length > 0 && { failed }) },
+    failures,
     notices,
     state,
     logId,

@@ -223,9 +223,10 @@ describe('servers with durable machines', () => {
     expect(a.database.data.version).toBe(2)
   })
 
-  it("stop if their fingerprint differs from the leader's", async () => {
+  it("refuse reads if their fingerprint differs from the leader's", async () => {
     const { b } = await withLearner({ version: 2 }, { version: 2, fingerprint: () => 'other' })
-    expect(await servers.settle(b.failure)).toMatchObject({ code: 'diverged', index: 4 })
+    await servers.advance(1_000)
+    await expect(last(b.node.query('k'))).rejects.toMatchObject({ code: 'diverged', index: 4 })
   })
 
   it('send a new server the database once, while commits go on and the log is short', async () => {

@@ -1,0 +1,37 @@
+import { pack, unpack, type Batch } from '../batch.ts'
+import { isBootstrapping } from '../identity.ts'
+import { appendProposal } from '../leader.ts'
+import { leaderOf } from '../state.ts'
+import type { Turn } from '../turn.ts'
+import { sendNote } from './notes.ts'
+
+/**
+ * A barrier is an empty entry with a ticket, at which every server hashes its state. Earlier versions ignore its payload.
+ */
+
+/** The ticket of a barrier that only makes the log longer. */
+export const NO_HASH = 0
+
+const PATTERN = /^\{"barrier":([1-9]\d*)\}$/
+
+/** Has the leader append a barrier. The request may get lost. */
+export function requestBarrier(turn: Turn, ticket: number): Turn {
+  const leader = leaderOf(turn.state)
+  return leader === undefined || leader === turn.state.config.id
+    ? appendBarrier(turn, ticket)
+    : sendNote(turn, leader, { type: 'barrier', ticket })
+}
+
+export function appendBarrier(turn: Turn, ticket: number): Turn {
+  const { role } = turn.state
+  if (role.type !== 'leader' || isBootstrapping(turn.state)) return turn
+  const bytes = pack([new TextEncoder().encode(`{"barrier":${ticket}}`)])
+  return appendProposal(turn, role, { kind: 'noop', count: 1, bytes })[0]
+}
+
+/** The ticket of a barrier that asks for a hash. `undefined` for all other batches. */
+export function ticketIn(batch: Batch): number | undefined {
+  if (batch.kind !== 'noop') return undefined
+  const [, ticket] = PATTERN.exec(new TextDecoder().decode(unpack(batch)[0])) ?? []
+  return ticket === undefined ? undefined : Number(ticket)
+}

@@ -1,0 +1,136 @@
+import { hasVote } from '../members.ts'
+import { isStateless } from '../membership/witnesses.ts'
+import type { Forward } from '../messages.ts'
+import { transferIfOutvoted } from '../transfer.ts'
+import { update, type Turn } from '../turn.ts'
+import type { Index, NodeId } from '../types.ts'
+import { appendBarrier, requestBarrier } from './barriers.ts'
+import { compareFingerprints, compareOutcomes } from './findings.ts'
+import { fullMembers, fullVoters, judge, peerOf, updatePeer } from './judge.ts'
+import { readNote, sendNote, type Question, type Report } from './notes.ts'
+import { outcomesAfter, type Outcomes } from './outcomes.ts'
+import { readForRepair, writeForRepair } from './repair.ts'
+import { ASK_MS, NO_FINDING, type StateHash } from './state.ts'
+
+/** Servers ask each other what their state machines have done. docs/internals/comparison.md explains the rules. */
+
+/** The pause between questions that serve only to learn versions. */
+const VERSIONS_MS = 5_000
+
+/** Calls of `verify` that can run at the same time. */
+export const MAX_HASHES = 8
+
+/** Runs at the end of every turn. Heartbeats make enough turns, so it needs no timer. */
+export function compareIfDue(turn: Turn): Turn {
+  const { comparison, config, catchUp } = turn.state
+  if (!comparison.isAlert && config.machineVersion === undefined) return turn
+  if (turn.at - comparison.askedAt < (comparison.isAlert ? ASK_MS : VERSIONS_MS)) return turn
+  if (config.compares !== true || catchUp !== 'done' || isStateless(turn.state)) return turn
+  const { members } = turn.state
+  const asked = ask(turn, hasVote(members, config.id) ? fullMembers(members) : fullVoters(members))
+  return transferIfOutvoted(judge(update(asked, { comparison: { askedAt: turn.at } })))
+}
+
+/** A caller wants new reports from all servers, and with a ticket a barrier. */
+export const requestReports = (turn: Turn, ticket: number | undefined): Turn =>
+  ask(ticket === undefined ? turn : requestBarrier(turn, ticket), fullMembers(turn.state.members))
+
+const ask = (turn: Turn, ids: readonly NodeId[]): Turn =>
+  ids.filter((id) => id !== turn.state.config.id).reduce(askPeer, turn)
+
+function askPeer(turn: Turn, id: NodeId): Turn {
+  const { config, comparison, appliedIndex } = turn.state
+  return sendNote(turn, id, {
+    type: 'question',
+    askedAt: turn.at,
+    version: config.machineVersion ?? 0,
+    isAlert: comparison.isAlert,
+    after: peerOf(turn.state, id).outcomes.agreed,
+    applied: appliedIndex,
+  })
+}
+
+export function receiveNote(turn: Turn, from: NodeId, message: Forward): Turn {
+  const note = turn.state.config.compares === true ? readNote(message) : undefined
+  if (note === undefined || isStateless(turn.state)) return turn
+  switch (note.type) {
+    case 'question':
+      return report(turn, from, note)
+    case 'report':
+      return handleReport(turn, from, note)
+    case 'barrier':
+      return appendBarrier(turn, note.ticket)
+    case 'fetch':
+      return readForRepair(turn, from, note)
+    case 'chunk':
+      return writeForRepair(turn, from, note)
+  }
+}
+
+function report(turn: Turn, to: NodeId, question: Question): Turn {
+  const { config, comparison, appliedIndex, fingerprints } = turn.state
+  const { taken } = fingerprints
+  const alerted = update(turn, { comparison: { isAlert: comparison.isAlert || question.isAlert } })
+  return sendNote(updatePeer(alerted, to, { version: question.version }), to, {
+    type: 'report',
+    askedAt: question.askedAt,
+    version: config.machineVersion ?? 0,
+    applied: appliedIndex,
+    outcomes: outcomesAfter(comparison.outcomes, question.after),
+    fingerprint: taken.findLast(({ index }) => index <= question.applied) ?? taken[0],
+    hashes: comparison.hashes,
+  })
+}
+
+function handleReport(turn: Turn, from: NodeId, report: Report): Turn {
+  const { state, at } = turn
+  const { askedAt, version, hashes, fingerprint } = report
+  const peer = peerOf(state, from)
+  // Reports can overtake each other, or answer an earlier incarnation.
+  if (askedAt < Math.max(peer.askedAt, state.disk.loadedAt) || askedAt > at) return turn
+  const last = Math.min(state.appliedIndex, report.applied)
+  const outcomes = compareOutcomes(
+    peer.outcomes,
+    [state.comparison.outcomes, report.outcomes],
+    last,
+    at,
+  )
+  // A peer without fingerprints has restored a snapshot, perhaps in a repair.
+  const fingerprints =
+    fingerprint === undefined
+      ? { agreed: peer.fingerprints.agreed }
+      : compareFingerprints(peer.fingerprints, state.fingerprints.taken, fingerprint, at)
+  const judged = judge(updatePeer(turn, from, { askedAt, version, hashes, outcomes, fingerprints }))
+  return outcomes.agreed < peer.outcomes.agreed ? askPeer(judged, from) : judged
+}
+
+/** The state machine says which commands have failed. */
+export function setOutcomes(turn: Turn, outcomes: Outcomes | undefined): Turn {
+  const { comparison } = turn.state
+  if (outcomes === undefined || outcomes === comparison.outcomes) return turn
+  const isAlert = comparison.isAlert || outcomes.failed.length > 0
+  return update(turn, { comparison: { outcomes, isAlert } })
+}
+
+/** A snapshot has replaced the state, so all findings about the old one are void. */
+export function forgetFindings(turn: Turn, index: Index): Turn {
+  if (turn.state.config.compares !== true) return turn
+  const { peers, repair, difference, repairedAt } = turn.state.comparison
+  const forgotten = [...peers.keys()].reduce(
+    (next, id) => updatePeer(next, id, { outcomes: NO_FINDING, fingerprints: NO_FINDING }),
+    turn,
+  )
+  return update(forgotten, {
+    fingerprints: { taken: [], toCompare: undefined },
+    comparison: {
+      difference: undefined,
+      askedAt: -Infinity,
+      repairedAt: (repair ?? difference) ? index : repairedAt,
+    },
+  })
+}
+
+export const addHash = (turn: Turn, hash: StateHash): Turn =>
+  update(turn, {
+    comparison: { hashes: [...turn.state.comparison.hashes, hash].slice(-MAX_HASHES) },
+  })

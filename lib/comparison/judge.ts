@@ -1,0 +1,58 @@
+import { Diverged, type Outcome } from '../errors.ts'
+import { hasVote, serversOf } from '../members.ts'
+import { leaderOf, type State } from '../state.ts'
+import { update, type Turn } from '../turn.ts'
+import type { Members, Millis, NodeId } from '../types.ts'
+import { ASK_MS, UNKNOWN_PEER, type Difference, type Peer } from './state.ts'
+
+/** The servers that have a state. */
+export const fullMembers = (members: Members): readonly NodeId[] =>
+  serversOf(members).filter((id) => !members.witnesses.includes(id))
+
+export const fullVoters = (members: Members): readonly NodeId[] =>
+  fullMembers(members).filter((id) => hasVote(members, id))
+
+export const peerOf = ({ comparison }: State, id: NodeId): Peer =>
+  comparison.peers.get(id) ?? UNKNOWN_PEER
+
+export function updatePeer(turn: Turn, id: NodeId, change: Partial<Peer>): Turn {
+  const { state } = turn
+  const peers = new Map(state.comparison.peers).set(id, { ...peerOf(state, id), ...change })
+  return update(turn, { comparison: { peers } })
+}
+
+/** The error for callers of a server that differs; otherwise `undefined`. */
+export function divergedError(state: State, outcome: Outcome = 'none'): Diverged | undefined {
+  const { difference } = state.comparison
+  if (difference === undefined) return undefined
+  const { index, own, other } = difference
+  return new Diverged(index, own, other, leaderOf(state), difference, outcome)
+}
+
+/** Decides from the latest findings whether this server differs. */
+export function judge(turn: Turn): Turn {
+  const { state, at } = turn
+  const found = [...differences(state, 'outcomes', at), ...differences(state, 'fingerprints', at)]
+  const [difference] = found.sort((a, b) => a.index - b.index)
+  const isSame = JSON.stringify(difference) === JSON.stringify(state.comparison.difference)
+  return isSame ? turn : update(turn, { comparison: { difference } })
+}
+
+/** The conflicts with voters in which no majority is on this server's side. */
+function differences(state: State, topic: 'outcomes' | 'fingerprints', at: Millis): Difference[] {
+  const voters = fullVoters(state.members)
+  const findingOf = (id: NodeId) => peerOf(state, id)[topic]
+  const isMajority = ({ length }: readonly NodeId[]): boolean => 2 * length > voters.length
+  return voters
+    .flatMap((id) => findingOf(id).conflict ?? [])
+    .flatMap(({ foundAt, ...conflict }) => {
+      const { index } = conflict
+      const equal = voters.filter((id) => id === state.config.id || findingOf(id).agreed >= index)
+      if (isMajority(equal)) return []
+      const peers = voters.filter((id) => (findingOf(id).conflict?.index ?? Infinity) <= index)
+      const isOutvoted = isMajority(peers)
+      // The answers that make a majority may be on their way.
+      const canWait = at - foundAt < ASK_MS && state.comparison.difference === undefined
+      return canWait && !isOutvoted ? [] : [{ ...conflict, peers, isOutvoted }]
+    })
+}

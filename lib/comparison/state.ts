@@ -1,0 +1,119 @@
+import type { Index, Millis, NodeId } from '../types.ts'
+import { NO_OUTCOMES, type Outcomes } from './outcomes.ts'
+
+/** What a server knows about its own state machine and those of its peers. */
+export interface Comparison {
+  readonly outcomes: Outcomes
+  /** Hashes of the state at the latest barriers, newest last. */
+  readonly hashes: readonly StateHash[]
+  readonly peers: ReadonlyMap<NodeId, Peer>
+  /** When this server last asked its peers. */
+  readonly askedAt: Millis
+  /** Some server has had a failure or a conflict. Until then there is nothing to compare. */
+  readonly isAlert: boolean
+  /** While it is set, this server answers no reads and gives no results. */
+  readonly difference: Difference | undefined
+  readonly repair: Repair | undefined
+  /** The last snapshot that replaced a state which may have differed; otherwise 0. */
+  readonly repairedAt: Index
+  /** When each server under repair last asked this one for a chunk. */
+  readonly readers: ReadonlyMap<NodeId, Millis>
+}
+
+export interface Peer {
+  /** The highest version that its code knows. */
+  readonly version: number | undefined
+  /** When this server asked the last question that the peer has answered. */
+  readonly askedAt: Millis
+  readonly outcomes: Finding
+  readonly fingerprints: Finding
+  readonly hashes: readonly StateHash[]
+}
+
+/** The result of comparing with one peer. */
+export interface Finding {
+  /** Both servers are equal up to this entry. */
+  readonly agreed: Index
+  readonly conflict?: Conflict | undefined
+  /** The distance between the two digests, while that of the peer begins at `since`. */
+  readonly offset?: { readonly since: Index; readonly value: number }
+}
+
+export interface Conflict extends Omit<Difference, 'peers' | 'isOutvoted'> {
+  readonly foundAt: Millis
+}
+
+/** Where this server's state machine has done something else than those of other voters. */
+export interface Difference {
+  /** The first entry that is known to differ. */
+  readonly index: Index
+  /**
+   * `outcome`: the command at `index` failed on one side only. `digest`: one at or before `index` did. `fingerprint`:
+   * the machine's fingerprints after `index` differ.
+   */
+  readonly kind: 'outcome' | 'digest' | 'fingerprint'
+  /** What this server has: `failed` or `succeeded`, a digest, or a fingerprint. */
+  readonly own: string
+  /** What the other side has. */
+  readonly other: string
+  /** The voters that contradict this server. */
+  readonly peers: readonly NodeId[]
+  /** They are a majority. Otherwise no side is known to have one. */
+  readonly isOutvoted: boolean
+}
+
+/** The hash of a whole state, at the barrier with this ticket. */
+export interface StateHash {
+  readonly ticket: number
+  readonly index: Index
+  readonly value: string
+}
+
+/** The value of a state that the machine cannot hash. */
+export const UNHASHED = ''
+
+/** This server fetches the state of another one (`repair.ts`). */
+export interface Repair {
+  readonly from: NodeId
+  /** The snapshot must be later than this entry. */
+  readonly after: Index
+  /** The snapshot whose chunks arrive; 0 before the first one. */
+  readonly index: Index
+  readonly askedAt: Millis
+  readonly isCancelled: boolean
+}
+
+export const NO_FINDING: Finding = { agreed: 0 }
+
+export const UNKNOWN_PEER: Peer = {
+  version: undefined,
+  askedAt: -Infinity,
+  outcomes: NO_FINDING,
+  fingerprints: NO_FINDING,
+  hashes: [],
+}
+
+export const NO_COMPARISON: Comparison = {
+  outcomes: NO_OUTCOMES,
+  hashes: [],
+  peers: new Map(),
+  askedAt: -Infinity,
+  isAlert: false,
+  difference: undefined,
+  repair: undefined,
+  repairedAt: 0,
+  readers: new Map(),
+}
+
+/** A question or a request for a chunk is repeated after this time. */
+export const ASK_MS = 300
+
+/** A server under repair counts as gone after this time without a request. */
+const READER_MS = 10 * ASK_MS
+
+/** Does a server under repair still read this server's snapshot? */
+export const hasReaders = ({ readers }: Comparison, at: Millis): boolean =>
+  readers.size > 0 && [...readers.values()].some((askedAt) => at - askedAt < READER_MS)
+
+export const conflictWith = (peer: Peer | undefined): Conflict | undefined =>
+  peer?.outcomes.conflict ?? peer?.fingerprints.conflict

@@ -1,0 +1,47 @@
+import { setOutcomes } from './comparison/compare.ts'
+import type { AppliedBatch, AppliedEvent } from './events.ts'
+import { addFingerprints } from './fingerprints.ts'
+import { patchTurn, update, type Turn } from './turn.ts'
+
+/**
+ * Results of the state machine pass through the reducer, so that reads, commits and `trace$` see them in one order. Results of
+ * commands that ran before a snapshot replaced the state are reported, too.
+ *
+ * A failure waits until it is on disk: other code must not turn it into a success in a replay.
+ */
+export function handleApplied(before: Turn, event: AppliedEvent): Turn {
+  const turn = setOutcomes(before, event.outcomes)
+  const { heldResults, lastSave } = turn.state
+  const { failed } = event
+  const sequence = failed === undefined ? heldResults.at(-1)?.sequence : lastSave + 1
+  if (sequence === undefined) return reportResults(turn, event)
+  const held = update(turn, { heldResults: [...heldResults, { sequence, event }] })
+  return patchTurn(held, { failed: turn.failed.concat(failed ?? []) })
+}
+
+/** A save is on disk: reports the results that waited for it. */
+export function releaseResults(turn: Turn, saved: number): Turn {
+  const { heldResults } = turn.state
+  if (heldResults.length === 0) return turn
+  const rest = heldResults.filter(({ sequence }) => sequence > saved)
+  return heldResults
+    .filter(({ sequence }) => sequence <= saved)
+    .reduce((next, { event }) => reportResults(next, event), update(turn, { heldResults: rest }))
+}
+
+function reportResults(turn: Turn, { index, batches }: AppliedEvent): Turn {
+  const appliedIndex = Math.max(turn.state.appliedIndex, index)
+  const differs = turn.state.comparison.difference !== undefined
+  const applied = [...turn.applied, ...(differs ? batches.map(withoutResults) : batches)]
+  return batches.reduce(
+    (noted, { fingerprints }) =>
+      fingerprints === undefined ? noted : addFingerprints(noted, fingerprints),
+    patchTurn(update(turn, { appliedIndex }), { applied }),
+  )
+}
+
+const withoutResults = ({ batch }: AppliedBatch): AppliedBatch => ({
+  batch,
+  results: [],
+  isCovered: true,
+})
