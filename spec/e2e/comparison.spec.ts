@@ -4,6 +4,7 @@ import { filter, firstValueFrom, lastValueFrom, type Subscription } from 'rxjs'
 import type { RaftNode, Status } from 'rxraft'
 import { connect } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
+import { waitForDirectory } from 'rxraft/storage/file'
 import { expect, it, onTestFinished } from 'vitest'
 import { freePorts } from '../../bench/harness/ports.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
@@ -37,6 +38,8 @@ async function servers() {
   onTestFinished(async () => void (await Promise.all(members.map(stop))))
   async function start(id: string, { raft, file, tcp }: typeof present, machine = buggy) {
     await stop(id)
+    // Earlier releases do not say when they have released the directory.
+    if (id in nodes) await waitForDirectory(join(root, id))
     const node = (nodes[id] = raft({
       id,
       members,
@@ -54,7 +57,12 @@ async function servers() {
     running[id] = node.connect()
   }
   const readAll = () => Promise.all(members.map((id) => firstValueFrom(nodes[id]!.query(null))))
-  return { nodes, problems, start, readAll }
+  const lead = (id: string) =>
+    eventually(async () => {
+      await Promise.allSettled(members.map((from) => lastValueFrom(nodes[from]!.transfer(id))))
+      return (await firstValueFrom(nodes[id]!.status$)).role === 'leader' || undefined
+    }, `${id} to lead`)
+  return { nodes, lead, problems, start, readAll }
 }
 
 it.each(['0.1', '0.2'] as const)(
@@ -63,15 +71,20 @@ it.each(['0.1', '0.2'] as const)(
     const old = (await import(
       await released(fileURLToPath(new URL('library.ts', import.meta.url)), release)
     )) as typeof present
-    const { nodes, problems, start, readAll } = await servers()
+    const { nodes, lead, problems, start, readAll } = await servers()
     for (const id of members) await start(id, id === 'c' ? old : present)
     const round = async (sum: number) => {
       await expect(nodes.a!.apply('100')).rejects.toMatchObject({ code: 'command-failed' })
       await nodes.a!.apply(1)
       expect(await readAll()).toEqual([sum, sum, sum])
     }
+    await lead('c')
     await round(1)
-    const verify = () => lastValueFrom(nodes.a!.verify({ timeout: 1_000 })).catch(() => undefined)
+    // Only a leader of this version appends a barrier.
+    const verify = () =>
+      lead('a')
+        .then(() => lastValueFrom(nodes.a!.verify({ timeout: 1_000 })))
+        .catch(() => undefined)
     await eventually(
       async () => (await verify())?.missing.join() === 'c' || undefined,
       'the hashes of a and b',

@@ -106,8 +106,8 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     name: 'restores-over-newer-database',
     defect: 'A stored snapshot replaces a database that is newer.',
     file: 'operators/engine/durable/database.ts',
-    find: 'if (this.#isWitness || this.index >= mark.index) return',
-    replace: 'if (this.#isWitness || offset + bytes.length === MARKER.length) return',
+    find: 'if (this.isWitness || this.index >= mark.index) return',
+    replace: 'if (this.isWitness || offset + bytes.length === MARKER.length) return',
   },
   {
     name: 'snapshot-at-database-position',
