@@ -61,7 +61,7 @@ const project = (test: TestUserConfig) => ({
   plugins: [constantImports],
   resolve: { alias },
   test: {
-    setupFiles: ['spec/support/seed.ts'],
+    setupFiles: ['spec/support/setup.ts'],
     // These limits only end what hangs, so they leave room for a busy machine and a slow disk.
     testTimeout: 120_000,
     hookTimeout: 120_000,

@@ -12,7 +12,7 @@ import { eventually } from '../support/eventually.ts'
 
 /** Starts a store of one server with a port for clients. */
 async function open(limits = {}) {
-  const node = raft({ id: 'a', machine: store })
+  const node = raft({ id: 'a', machine: store, heartbeat: 5, electionTimeout: [10, 20] })
   const history = new ChangeBuffer(node, limits)
   let address: string | undefined
   const serving = serveClients(node, {

@@ -45,6 +45,10 @@ type Options = Partial<ServeClientsOptions<number, string, string>> &
   Partial<Omit<ServeWebSocketsOptions<number, string, string>, 'server'>>
 type Connect = Partial<ConnectOptions<number, number, string, string, number>>
 
+/** A single server waits for one election timeout too, and cannot lose its leadership. */
+const ALONE = { heartbeat: 5, electionTimeout: [10, 20] } as const
+const TOGETHER = { heartbeat: 20, electionTimeout: [100, 200] } as const
+
 type WireName = 'tcp' | 'ws'
 
 let wireName: WireName = 'tcp'
@@ -74,8 +78,7 @@ export class TestCluster {
         machine: counter,
         transport: net.join(id),
         storage: memory(),
-        heartbeat: 20,
-        electionTimeout: [100, 200],
+        ...(ids.length === 1 ? ALONE : TOGETHER),
         ...steadyTime,
         ...more,
       })

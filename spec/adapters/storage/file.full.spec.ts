@@ -197,6 +197,5 @@ describe('a disk that is full', () => {
       )
       expect(reached).toContain(false)
     },
-    60_000,
   )
 })

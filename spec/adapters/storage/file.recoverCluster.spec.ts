@@ -29,6 +29,8 @@ import { faulty } from './faulty.ts'
 import { directoryOfVersion } from './oldVersions.ts'
 import { batch, entriesOf, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
 import { directory, directoryWith, flipped, segmentsIn, without } from './compactedLog.ts'
+import { eventually } from '../../support/eventually.ts'
+import { steadyTime } from '../../support/steadyScheduler.ts'
 
 const of = (path: string, cluster: string) =>
   file(path, { cluster, segmentSize: 16 << 10, unsafeNoFsync: true })
@@ -66,8 +68,8 @@ const serving = (id: string, storage: Storage, members: string[], net = network(
     machine: { initial: 0, apply: (count: number, text: string) => [count + text.length, count] },
     electionTimeout: [100, 200],
     heartbeat: 10,
-    // On a busy machine, a leader would step down within these short timeouts.
-    checkQuorum: false,
+    diskStall: Infinity,
+    ...steadyTime,
     snapshotEntries: Number.MAX_SAFE_INTEGER,
   })
 
@@ -167,6 +169,10 @@ describe('a cluster that has lost its majority', () => {
       await firstValueFrom(node.status$.pipe(filter(({ appliedIndex }) => appliedIndex >= index)))
     }
     expect(b.history(1)).toEqual(a.history(1))
+    // A follower can apply an entry before it has saved it.
+    for (const own of Object.values(paths)) {
+      await eventually(async () => ((await inspect(own)).entries?.last ?? 0) >= index)
+    }
     for (const item of running) item.unsubscribe()
     for (const [id, own] of Object.entries(paths)) {
       await released(own)

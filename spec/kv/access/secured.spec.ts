@@ -26,6 +26,8 @@ afterEach(() => {
   life = new Subscription()
 })
 
+const NEVER_LEADS = { electionTimeout: [60_000, 90_000] } as const
+
 const fail = (message: string): never => {
   throw new Error(message)
 }
@@ -36,7 +38,7 @@ function run(options: Omit<ServeOptions, keyof SecurityFlags>, flags: SecurityFl
   const security = toSecurityOptions(flags, fail)
   const error = (cause: unknown): void => void said.push(String(cause))
   life.add(
-    serve({ ...options, ...security }).subscribe({
+    serve({ segmentSize: 1 << 20, ...options, ...security }).subscribe({
       next: ({ message }) => said.push(message),
       error,
     }),
@@ -109,7 +111,7 @@ it.each(['secret', 'certificates'] as const)(
       as: 'voters' as const,
       ...places[1]!,
     }
-    const said = run({ ...optionsOf("o'b", 1), members: [], joinOptions }, newcomer)
+    const said = run({ ...optionsOf("o'b", 1), ...NEVER_LEADS, members: [], joinOptions }, newcomer)
     await eventually(() => said.includes("o'b has joined the cluster") || undefined)
 
     const shown = name === 'secret' ? [] : [ca]
@@ -119,7 +121,7 @@ it.each(['secret', 'certificates'] as const)(
     expect(await rxraft('get', 'x', ...at(0))).toMatchObject({ code: 0, out: '1' })
     vi.unstubAllEnvs()
     // The leader checks the client's token again when a follower forwards a write.
-    expect(await rxraft('get', 'x', '--stale', ...at(1), tokenOfB)).toMatchObject({ out: '1' })
+    expect(await rxraft('get', 'x', ...at(1), tokenOfB)).toMatchObject({ out: '1' })
     const unknown = { code: 1, err: containing('unknown or revoked token') }
     expect(await rxraft('put', 'x', '2', ...at(1), tokenOfB)).toMatchObject(unknown)
     // A request without TLS fails and has no effect on the server.

@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { Trace } from 'rxraft'
 import { Subject } from 'rxjs'
@@ -63,7 +64,7 @@ describe('followEvents()', () => {
     const [lonely, other] = [await start(alone()), await started()]
     const events = followEvents('/watch', { servers: [lonely.url, other.url] })
     const seen = next(events)
-    await eventually(async () => (await other.clients()) > 0 || undefined)
+    await once(other.server, 'request')
     await other.put('1', '')
     expect(await seen).toBe('1')
     await events.return()

@@ -1,4 +1,6 @@
 import fc from 'fast-check'
+// This file runs before each spec, and what it imports once in each process.
+import './equalBytes.ts'
 
 // Property tests try the same values in every run, unless `SEED` asks for others.
 fc.configureGlobal({ seed: Number(process.env['SEED'] ?? 1) })
