@@ -22,6 +22,7 @@ const shared = [
 
 /** What changes globals, or measures its own process: each of these specs gets a new one. */
 const apart = [
+  'adapters/client/client.webSocket',
   'adapters/client/client.webSocket.{hostile,security}',
   'adapters/core',
   'adapters/machine/files',
@@ -30,6 +31,7 @@ const apart = [
   'bench/{handWrittenLoop,ports}',
   'fuzz/{frames,segments}',
   'kv/{access/secured,churn,cli/configuration,http/admission,overview/elections,overview/streams,terminal}',
+  'operators/{codec/msgpackr,copies}',
 ].map((files) => `spec/${files}.spec.ts`)
 
 /** What takes longer than the rest together, and runs with `npm run test:all`. */
@@ -73,7 +75,7 @@ const project = (test: TestUserConfig) => ({
 export default defineConfig({
   test: {
     projects: [
-      project({ name: 'shared', include: shared, exclude: slow, isolate: false }),
+      project({ name: 'shared', include: shared, exclude: [...apart, ...slow], isolate: false }),
       project({
         name: 'io',
         include: ['spec/**/*.spec.ts'],

@@ -1,4 +1,4 @@
-/** Runs the specs of clients over TCP again, over WebSockets. */
+/** Runs the specs of clients over TCP again, over WebSockets. That needs a process that has not loaded them. */
 import { useWire } from './harness.ts'
 import './client.spec.ts'
 import './client.bounds.spec.ts'
