@@ -29,6 +29,8 @@ export type Event =
   | { readonly type: 'heartbeatTimeout'; readonly at: Millis }
   /** The leader had no contact with a quorum for an election timeout (thesis §6.2). */
   | { readonly type: 'quorumTimeout'; readonly at: Millis }
+  /** This server has had no leader for so long that it may have been removed. */
+  | { readonly type: 'membershipTimeout'; readonly at: Millis }
   | ProposeEvent
   /** A caller wants a linearizable read. */
   | { readonly type: 'read'; readonly at: Millis; readonly ticket: number }

@@ -111,6 +111,8 @@ export interface ClusterState {
   readonly otherClusters: ReadonlyMap<NodeId, string>
   /** Since when only the leader of another cluster sends messages here, and none of this server's own. */
   readonly outsideSince: Millis | undefined
+  /** The index of a committed configuration that has removed this server. */
+  readonly removedAt?: Index
 }
 
 /** What remains of this server's last term as leader. */

@@ -33,6 +33,7 @@ import { admit, announceIdentity } from './identity.ts'
 import * as leader from './leader.ts'
 import * as changes from './membership/changes.ts'
 import { isMember } from './membership/configurations.ts'
+import { askMembership } from './membership/removal.ts'
 import { checkFormerWitness } from './membership/witnesses.ts'
 import type { Envelope, Message, RequestVote } from './messages.ts'
 import * as reads from './reads.ts'
@@ -83,6 +84,8 @@ function handle(turn: Turn, event: Event): Turn {
       return leader.heartbeatTimeout(turn)
     case 'quorumTimeout':
       return election.quorumTimeout(turn)
+    case 'membershipTimeout':
+      return askMembership(turn)
     // This server's own callers
     case 'proposed':
       return leader.propose(turn, event)
@@ -183,7 +186,7 @@ function receive(before: Turn, envelope: Envelope): Turn {
   const { state } = turn
   const isExpected =
     isMember(state.configurations, from) || mayComeFromNonMember(message) || isLeader(state, from)
-  if (isNote(message)) return isExpected ? comparison.receiveNote(turn, from, message) : turn
+  if (isNote(message)) return comparison.receiveNote(turn, from, message, isExpected)
   if (!isExpected || !isValidMessage(message, state)) return drop(turn)
   return admission === 'term' ? checkTermOnly(turn, from, message) : checkTerm(turn, from, message)
 }

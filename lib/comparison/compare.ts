@@ -1,4 +1,5 @@
 import { hasVote } from '../members.ts'
+import { answerMembership, noteRemoval } from '../membership/removal.ts'
 import { isStateless } from '../membership/witnesses.ts'
 import type { Forward } from '../messages.ts'
 import { transferIfOutvoted } from '../transfer.ts'
@@ -50,9 +51,11 @@ function askPeer(turn: Turn, id: NodeId): Turn {
   })
 }
 
-export function receiveNote(turn: Turn, from: NodeId, message: Forward): Turn {
+export function receiveNote(turn: Turn, from: NodeId, message: Forward, isMember: boolean): Turn {
   const note = turn.state.config.compares === true ? readNote(message) : undefined
-  if (note === undefined || isStateless(turn.state)) return turn
+  if (note?.type === 'membership') return answerMembership(turn, from)
+  if (note?.type === 'removal') return isMember ? noteRemoval(turn, note) : turn
+  if (note === undefined || !isMember || isStateless(turn.state)) return turn
   switch (note.type) {
     case 'question':
       return report(turn, from, note)

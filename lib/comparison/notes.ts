@@ -7,10 +7,24 @@ import type { Outcomes } from './outcomes.ts'
 import type { StateHash } from './state.ts'
 
 /**
- * What servers tell each other about their state machines. A note travels as a `forward` of term 0, which has no leader:
+ * What servers tell each other outside the protocol. A note travels as a `forward` of term 0, which has no leader:
  * every transport carries that, and servers of earlier versions ignore it.
  */
-export type Note = Question | Report | BarrierRequest | ChunkRequest | Chunk
+export type Note =
+  Question | Report | BarrierRequest | ChunkRequest | Chunk | MembershipQuestion | Removal
+
+/** Asks whether the sender is still a member. A member gets no reply. */
+interface MembershipQuestion {
+  readonly type: 'membership'
+}
+
+/** The committed configuration at `index` lacks the receiver. */
+export interface Removal {
+  readonly type: 'removal'
+  readonly index: Index
+  /** The sender's term if it leads; otherwise 0. */
+  readonly leaderTerm: number
+}
 
 export interface Question {
   readonly type: 'question'
@@ -111,6 +125,10 @@ function isValid(note: Note): boolean {
         (note.fingerprint === undefined || isValueAtIndex(note.fingerprint))
       )
     }
+    case 'membership':
+      return true
+    case 'removal':
+      return areCounts([note.index, note.leaderTerm])
     case 'barrier':
       return areCounts([note.ticket])
     case 'fetch':

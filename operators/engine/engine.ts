@@ -9,6 +9,7 @@ import { bufferTurn } from './bufferTurn.ts'
 import { deliver } from './effects/deliver.ts'
 import { electionTimer } from './effects/electionTimer.ts'
 import { heartbeats } from './effects/heartbeats.ts'
+import { membershipTimer } from './effects/membershipTimer.ts'
 import { noticeEnd } from './notices/adapterEnd.ts'
 import { differenceNotices } from './notices/differenceNotices.ts'
 import { identityNotices } from './notices/identityNotices.ts'
@@ -40,6 +41,7 @@ export function engine(
       steps$.pipe(electionTimer(electionTimeout, random, heartbeat, scheduler)),
       steps$.pipe(heartbeats(heartbeat, scheduler)),
       steps$.pipe(quorumTimer(scheduler)),
+      steps$.pipe(membershipTimer(scheduler)),
     )
     const space$ = full$.pipe(
       map((isFull): Event => ({ type: 'full', isFull, at: scheduler.now() })),

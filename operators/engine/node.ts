@@ -253,6 +253,11 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
   readonly restored$: Observable<Index>
   /** The configuration: which servers there are, and who votes. **Replayed.** */
   readonly members$: Observable<Members>
+  /**
+   * Emits once, about a second after the cluster has removed this server: the index of a configuration without it. The
+   * node runs on until you stop it. **Replayed.**
+   */
+  readonly removed$: Observable<Index>
   /** The status of the node after every step. **Replayed.** */
   readonly status$: Observable<Status>
   /** Every step of the engine and every notice, for logs and debugging. */

@@ -26,7 +26,16 @@ import { createQuery } from './reads/createQuery.ts'
 import { resolveSettings, sessionLimits } from './settings.ts'
 import { createStreams } from './streams/createStreams.ts'
 import { withStop } from './withStop.ts'
-import { commits, leader, members, restoredOrResumed, role, status, trace } from './views.ts'
+import {
+  commits,
+  leader,
+  members,
+  removed,
+  restoredOrResumed,
+  role,
+  status,
+  trace,
+} from './views.ts'
 
 /**
  * Creates a server of a cluster. It does nothing until `connect()`.
@@ -97,6 +106,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     leader$: state$.pipe(leader),
     role$: state$.pipe(role),
     members$: state$.pipe(members),
+    removed$: state$.pipe(removed),
     status$: state$.pipe(
       status(
         () => driver.deduplicator().sessionCount,

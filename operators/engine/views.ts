@@ -41,6 +41,12 @@ export const members: OperatorFunction<State, Members> = pipe(
   distinctUntilChanged(),
 )
 
+export const removed: OperatorFunction<State, Index> = pipe(
+  map(({ cluster }) => cluster.removedAt),
+  filter((index) => index !== undefined),
+  distinctUntilChanged(),
+)
+
 /** `countSessions`: the sessions are a part of the state machine's state. */
 export const status = (
   countSessions: () => number,

@@ -39,6 +39,7 @@ export class NodeLog {
   readonly #watchFailures = failureWatch((message, cause) =>
     this.#write('command-failed', message, { cause }),
   )
+  #isRemoved = false
   #reminder: Subscription | undefined
 
   constructor(private readonly options: NodeLogOptions) {
@@ -50,7 +51,8 @@ export class NodeLog {
 
   onStep(step: Step): void {
     for (const event of step.events) if (event.type === 'notice') this.#pass(event)
-    this.#leaders.onStep(step)
+    if (step.state.cluster.removedAt === undefined) this.#leaders.onStep(step)
+    else if (!this.#isRemoved) this.#onRemoved()
     this.#hangs.onState(step.state)
     this.#watchStalls(step)
     this.#watchFailures(step)
@@ -86,6 +88,12 @@ export class NodeLog {
   stop(): void {
     this.#leaders.stop()
     this.#hangs.stop()
+  }
+
+  #onRemoved(): void {
+    this.#isRemoved = true
+    this.#leaders.stop()
+    this.#write('removed', 'the cluster has removed this server: stop it')
   }
 
   #write(code: string, message: string, more?: Pick<Notice, 'cause'>): void {

@@ -28,6 +28,7 @@ const INCIDENTS: ReadonlySet<string> = new Set([
   'event-loop-stalled',
   'machine-stalled',
   'node-failed',
+  'removed',
   'state-changed',
   'stop-cut-short',
   'storage-stalled',
