@@ -68,7 +68,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'operators/engine/monotonic.ts': ['performance', 'setTimeout'],
   'operators/engine/settings.ts': ['Math.random'],
   // Servers on other machines watch this file in real time.
-  'adapters/storage/file/livenessFile.ts': ['performance', 'setTimeout', 'setInterval'],
+  'adapters/storage/file/livenessFile.ts': ['setTimeout', 'setInterval'],
   // Laws wait for real disks and sockets.
   'testing/laws/eventually.ts': ['performance', 'setTimeout'],
   'testing/laws/storage/storageLaws.ts': ['performance'],

@@ -80,11 +80,12 @@ describe('a cluster', () => {
       const crash$ = hot('  -------------a---------------')
       const restart$ = hot('------------------a----------')
       const end$ = hot('    ----------------------------|')
-      const commits = '     -------s--------------s-----|'
+      const commits = '     -------s--------------r-----|'
       const servers = quick(scheduler, { ids: ['a'], crash$, restart$ })
       const applied$ = servers.watch('a', (node) => node.commits$)
       expectObservable(applied$.pipe(filter(({ command }) => command === 5))).toBe(commits, {
-        s: { index: 3, term: 1, command: 5, ok: true, result: 5 },
+        s: { index: 3, term: 1, command: 5, ok: true, result: 5, isReplay: false },
+        r: { index: 3, term: 1, command: 5, ok: true, result: 5, isReplay: true },
       })
       cold('-------(x|)')
         .pipe(mergeMap(() => servers.node('a').propose(5)))
