@@ -21,6 +21,7 @@ import { size } from './size.ts'
 import { slowFollower } from './slowFollower.ts'
 import { snapshot } from './snapshot.ts'
 import { soak } from './soak.ts'
+import { streams } from './streams.ts'
 import type { Suite } from '../suite.ts'
 import { wan } from './wan.ts'
 
@@ -67,6 +68,7 @@ export const suites: readonly Suite[] = [
   }),
   failover,
   restart,
+  streams,
   idle,
   metrics,
   http,
