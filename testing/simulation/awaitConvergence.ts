@@ -32,7 +32,7 @@ export type Requests = (key: string) => readonly Request[]
 
 /** Advances time until `missing` returns nothing. Returns what is still missing after the timeout. */
 export function waitUntilComplete(
-  { cluster, recorder }: SimulationContext,
+  { cluster, recorder }: Pick<SimulationContext, 'cluster' | 'recorder'>,
   missing: () => readonly string[],
 ): readonly string[] {
   const end = cluster.clock.now() + TIMEOUT_MS

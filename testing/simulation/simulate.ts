@@ -17,6 +17,7 @@ import type { Report } from './report.ts'
 import { withEditedMembers } from './members/memberLists.ts'
 import { DeadlineMonitor } from './deadlineMonitor.ts'
 import { MembershipTracker } from './members/membershipTracker.ts'
+import { SubscriberRun } from './subscribers/subscriberRun.ts'
 import type { StoreOptions } from './workload/store.ts'
 import { Streams } from './workload/streams.ts'
 import { drawLeaseProfile, drawProfile, withoutClockJumps } from './profile/runProfile.ts'
@@ -66,6 +67,11 @@ export interface Simulation {
    * run has its own machines and checkers, and reads only `nodes`, `seed` and `duration`. Default: false.
    */
   readonly application?: boolean
+  /**
+   * Whether the servers have slow and throwing subscribers of `follow`, `consume` and live views. Such a run has its own
+   * machines and checkers, and reads only `nodes`, `seed`, `duration` and `trace`. Default: false.
+   */
+  readonly subscribers?: boolean
   /** Whether the report includes the trace. Default: false. */
   readonly trace?: boolean
   /** Default: all checkers. */
@@ -99,6 +105,7 @@ const [EVENTS, EVENTS_PER_MS] = [400_000, 20]
 export function simulate(simulation: Simulation): Report {
   checkOptions(simulation)
   if (simulation.application === true) return simulateApplication(simulation)
+  if (simulation.subscribers === true) return simulateSubscribers(simulation)
   const { nodes, seed, duration, workload = {}, administration = {}, trace = false } = simulation
   const initialMembers = SERVER_IDS.slice(0, nodes)
   const spares = SERVER_IDS.slice(nodes, nodes + (simulation.spares ?? SPARE_SERVERS))
@@ -151,6 +158,11 @@ export function simulate(simulation: Simulation): Report {
     recorder.violate('engine', `threw ${messageOf(error)}`)
   }
   recorder.ended()
+  return report(simulation, cluster, recorder)
+}
+
+function simulateSubscribers(simulation: Simulation): Report {
+  const { cluster, recorder } = new SubscriberRun(simulation).run()
   return report(simulation, cluster, recorder)
 }
 

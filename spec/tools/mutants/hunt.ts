@@ -30,6 +30,7 @@ function hunt({ seeds, nodes, seconds, setting }: Hunt): Catch | null {
       duration: seconds * 1000,
       durable: setting.durable ?? false,
       application: setting.application ?? false,
+      subscribers: setting.subscribers ?? false,
       faults,
       workload,
       administration,

@@ -31,6 +31,8 @@ export interface Setting {
   readonly durable?: boolean
   /** Whether the faults are those of an application. */
   readonly application?: boolean
+  /** Whether the servers have slow and throwing subscribers. */
+  readonly subscribers?: boolean
   /** Virtual seconds of faults. */
   readonly seconds?: number
   /** Founders that are witnesses. */

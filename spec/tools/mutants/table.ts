@@ -11,6 +11,7 @@ import { proposals } from './proposals.ts'
 import { reads } from './reads.ts'
 import { replication } from './replication.ts'
 import { snapshots } from './snapshots.ts'
+import { streams } from './streams.ts'
 import { witnesses } from './witnesses.ts'
 
 /** Every defect that can be planted. */
@@ -27,5 +28,6 @@ export const mutants: readonly Mutant[] = [
   ...fingerprints,
   ...identity,
   ...durableMachines,
+  ...streams,
   ...applications,
 ]

@@ -14,8 +14,9 @@ const SHRINK_TIMEOUT_MS = 60_000
 export function explain(simulation: Simulation): string {
   const { seed, nodes, duration } = simulation
   const report = simulate(simulation)
-  if (simulation.application === true) {
-    const again = `npm run sim -- --application --seed ${seed} --nodes ${nodes} --seconds ${duration / 1000}`
+  const ownRun = (['application', 'subscribers'] as const).find((kind) => simulation[kind])
+  if (ownRun !== undefined) {
+    const again = `npm run sim -- --${ownRun} --seed ${seed} --nodes ${nodes} --seconds ${duration / 1000}`
     return `seed ${seed} fails: ${messages(report).join('; ')}\n  again:  ${again}`
   }
   const end = Date.now() + SHRINK_TIMEOUT_MS

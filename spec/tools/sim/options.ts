@@ -10,6 +10,8 @@ export interface Options {
   readonly durable: boolean
   /** Whether the faults are those of an application. */
   readonly application: boolean
+  /** Whether the servers have slow and throwing subscribers. */
+  readonly subscribers: boolean
   /** Number of processes. */
   readonly jobs: number
   /** Whether the last line is the result as JSON. */
@@ -19,6 +21,7 @@ export interface Options {
 export const USAGE = `npm run sim -- [--seeds 1000] [--from 1] [--nodes 5] [--seconds 30] [--jobs n] [--json]
 npm run sim -- --seed 42 [--nodes 5] [--seconds 30]     repeats one seed
 npm run sim -- --application [--nodes 3] [--seconds 1]  short runs of changing code
+npm run sim -- --subscribers [--nodes 3] [--seconds 1]  short runs of projections and consumers
 npm run sim -- --durable [--nodes 3] [--seconds 1]      short runs of durable machines`
 
 /** Reads the command line. Throws for invalid options. */
@@ -33,6 +36,7 @@ export function parseOptions(args: readonly string[]): Options {
       seconds: { type: 'string' },
       durable: { type: 'boolean', default: false },
       application: { type: 'boolean', default: false },
+      subscribers: { type: 'boolean', default: false },
       jobs: { type: 'string', default: String(availableParallelism()) },
       json: { type: 'boolean', default: false },
     },
@@ -40,7 +44,9 @@ export function parseOptions(args: readonly string[]): Options {
   const from = whole('seed', values.seed ?? values.from, 0, Number.MAX_SAFE_INTEGER)
   const count = values.seed === undefined ? whole('seeds', values.seeds, 1, 1e9) : 1
   const { nodes, seconds } =
-    values.durable || values.application ? databases : { nodes: 5, seconds: 30 }
+    values.durable || values.application || values.subscribers
+      ? databases
+      : { nodes: 5, seconds: 30 }
   return {
     seeds: Array.from({ length: count }, (_, i) => from + i),
     nodes: whole('nodes', values.nodes ?? String(nodes), 1, 9),
@@ -48,6 +54,7 @@ export function parseOptions(args: readonly string[]): Options {
     jobs: Math.min(count, whole('jobs', values.jobs, 1, 1024)),
     durable: values.durable,
     application: values.application,
+    subscribers: values.subscribers,
     json: values.json,
   }
 }

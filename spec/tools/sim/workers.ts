@@ -5,15 +5,23 @@ import type { Options } from './options.ts'
 import { summaryOf, type Summary } from './totals.ts'
 
 /** A worker runs one seed at a time. */
-type Task = Pick<Options, 'nodes' | 'seconds' | 'durable' | 'application'> & {
+type Task = Pick<Options, 'nodes' | 'seconds' | 'durable' | 'application' | 'subscribers'> & {
   readonly seed: number
 }
 
-export const simulationOf = ({ seed, nodes, seconds, durable, application }: Task): Simulation => ({
+export const simulationOf = ({
+  seed,
+  nodes,
+  seconds,
+  durable,
+  application,
+  subscribers,
+}: Task): Simulation => ({
   nodes,
   seed,
   duration: seconds * 1000,
   application,
+  subscribers,
   ...(durable && durableOptions),
 })
 
@@ -27,7 +35,7 @@ export function runWorker(): void {
 /** Distributes the seeds over processes of `program`, which call {@link runWorker}. */
 export async function shareSeeds(
   program: string,
-  { seeds, nodes, seconds, durable, application, jobs }: Options,
+  { seeds, nodes, seconds, durable, application, subscribers, jobs }: Options,
   onSummary: (summary: Summary) => void,
 ): Promise<void> {
   const waiting = seeds[Symbol.iterator]()
@@ -38,7 +46,14 @@ export async function shareSeeds(
       const serve = (): void => {
         const next = waiting.next()
         if (next.done !== true) {
-          worker.send({ seed: next.value, nodes, seconds, durable, application } satisfies Task)
+          worker.send({
+            seed: next.value,
+            nodes,
+            seconds,
+            durable,
+            application,
+            subscribers,
+          } satisfies Task)
           return
         }
         isDone = true
