@@ -23,7 +23,8 @@ export function history<C>(
   }
   if (isStateless(state)) throw new NoState(leaderOf(state))
   const { log, appliedIndex } = state
-  const first = firstReadable(log, repeats.base, from)
+  // A reader that continued across a repair would keep what this server had wrong.
+  const first = firstReadable(log, Math.max(repeats.base, state.comparison.repairedAt), from)
   if (first > from) throw new Compacted(from, first)
   const commits: Commit<C>[] = []
   for (let next = afterSkipped(log, from); next <= appliedIndex && commits.length < limit;) {
@@ -55,9 +56,9 @@ export function markedHistory<C>(
   })
 }
 
-/** The first index from `from` on at which a reader can begin. The machine knows nothing of entries up to `unknown`. */
-export function firstReadable(log: Log, unknown: Index, from: Index): Index {
-  const first = Math.max(log.base.index, unknown) + 1
+/** The first index from `from` on at which a reader can begin. Entries up to `base` count as compacted. */
+export function firstReadable(log: Log, base: Index, from: Index): Index {
+  const first = Math.max(log.base.index, base) + 1
   if (from <= first) return first
   const start = afterSkipped(log, from)
   // A recovered cluster skips indexes. The entry at `from` was in the log of the lost cluster only.

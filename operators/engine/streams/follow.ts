@@ -5,7 +5,7 @@ import { createFeed } from './feed.ts'
 import { readView } from './liveViews.ts'
 import { readPage, resumableAfter } from './pages.ts'
 import { sequence, settled, type Output, type Sequence } from './sequence.ts'
-import { isReadable, Pace, whileRunning, type Source } from './source.ts'
+import { isReadable, isRepairedAfter, Pace, whileRunning, type Source } from './source.ts'
 import type { Feed, FollowEvent, FollowOptions } from './types.ts'
 
 type Options = FollowOptions & { readonly query?: unknown }
@@ -50,12 +50,14 @@ class LogFollower<S, C> {
 
   *#nextPage(): Sequence {
     const { source, options, output } = this
+    if (isRepairedAfter(source, this.#position)) return yield* this.#reset()
     if (resumableAfter(source, this.#position) > this.#position) return yield* this.#reset()
     const page = readPage(source, this.#position, options.includeFailed === true)
     if (page.hasUpgrade) return yield* this.#reset()
     for (const commit of page.commits) {
       if (this.#pace.isPauseDue) yield* this.#pace.pause()
       if (output.closed || !isReadable(source.core.state)) return
+      if (isRepairedAfter(source, this.#position)) return
       yield* this.#emit(commit)
     }
     this.#position = page.last

@@ -4,22 +4,22 @@ import { structuredCodec } from '../../codec.ts'
 import { isDurable } from '../checks.ts'
 import type { View } from '../machine/driver.ts'
 import { lastOf, sequence, type Sequence } from './sequence.ts'
-import { Pace, whileRunning, type Source } from './source.ts'
+import { isRepairedAfter, Pace, whileRunning, type Source } from './source.ts'
 
 /** A live query rests this many times as long as it took. */
 const REST_FACTOR = 4
 
 /** Reads the state with its index. The machine can be ahead of the node, which has to report that entry first. */
 export function* readView<C>(
-  { driver }: Source<C>,
+  source: Source<C>,
   pace: Pace,
   of: { readonly query?: unknown },
 ): Sequence<View> {
   const view = yield* lastOf(
-    new Observable<View>((observer) => driver.view(of, observer)).pipe(take(1)),
+    new Observable<View>((observer) => source.driver.view(of, observer)).pipe(take(1)),
   )
   yield* pace.untilApplied(view.index)
-  return view
+  return isRepairedAfter(source, view.index) ? yield* readView(source, pace, of) : view
 }
 
 /** Implements `node.select`. */

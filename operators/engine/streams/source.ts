@@ -38,7 +38,14 @@ export interface Source<C = unknown> {
 
 /** Whether the application may see the state and the commits of this server. */
 export const isReadable = (state: State): boolean =>
-  state.catchUp === 'done' && state.snapshots.restoring === undefined && !isStateless(state)
+  state.catchUp === 'done' &&
+  state.snapshots.restoring === undefined &&
+  state.comparison.difference === undefined &&
+  !isStateless(state)
+
+/** Whether a repair has replaced the state that this server had at `index`. */
+export const isRepairedAfter = ({ core }: Pick<Source, 'core'>, index: Index): boolean =>
+  core.state.comparison.repairedAt > index
 
 /** Completes when the node stops, and errors when it fails. */
 export const whileRunning = <T>({ core }: Pick<Source, 'core'>): MonoTypeOperatorFunction<T> =>

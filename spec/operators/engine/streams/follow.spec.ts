@@ -100,6 +100,35 @@ describe('follow', () => {
     expect(seen).toEqual(['=3', '=300'])
   })
 
+  it('is silent while its server differs, and resets after the repair, as live views do', () => {
+    let isBroken = false
+    const apply: typeof account.apply = (sum, by, context) =>
+      account.apply(sum, isBroken ? -Infinity : by, context)
+    const { servers, write, pass, run } = bank({ machine: { ...account, apply } })
+    const c = servers.node('c')
+    const seen = [collect(c.follow(), brief), collect(c.state$), collect(c.liveQuery('digits'))]
+    collect(servers.failures$)
+    const raw = collect(commitsFrom(c, 1))
+    // `c` applies the command last.
+    servers
+      .node('b')
+      .commits$.pipe(take(1))
+      .subscribe(() => (isBroken = true))
+    write([100])
+    isBroken = false
+    pass(1000)
+    write([10])
+    run(c.repair({ from: 'a' }))
+    pass(2000)
+    write([1])
+    expect(seen).toEqual([
+      ['=0', '=110', 1],
+      [0, 110, 111],
+      [{ digits: 1 }, { digits: 3 }],
+    ])
+    expect(raw.at(-1)).toMatchObject({ code: 'compacted' })
+  })
+
   it('calls no handler after it is unsubscribed, and errors with a handler that throws', () => {
     const { a, write } = bank()
     write([1, 2, 3])
