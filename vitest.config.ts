@@ -31,7 +31,7 @@ const apart = [
   'bench/{handWrittenLoop,ports}',
   'fuzz/{frames,segments}',
   'kv/{access/secured,churn,cli/configuration,http/admission,overview/elections,overview/streams,terminal}',
-  'operators/{codec/msgpackr,copies}',
+  'operators/copies',
 ].map((files) => `spec/${files}.spec.ts`)
 
 /** What takes longer than the rest together, and runs with `npm run test:all`. */
