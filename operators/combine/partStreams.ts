@@ -26,12 +26,12 @@ export function partStreams(node: Streams, lens: Lens): Streams {
     liveQuery: (query, isEqual) => node.liveQuery(lens.wrap(query), isEqual),
     follow: (options: FollowOptions & { readonly query?: unknown } = {}) => {
       const hasQuery = Object.hasOwn(options, 'query')
-      const whole = hasQuery
+      const whole$ = hasQuery
         ? node.follow({ ...options, query: lens.wrap(options.query) })
         : node.follow(options)
       const own = hasQuery ? { ...lens, stateOf: (result: unknown) => result } : lens
       return createFeed<AnyEvent>((handle) =>
-        narrow(own, handle, (handleAny) => whole.run(handleAny)),
+        narrow(own, handle, (handleAny) => whole$.run(handleAny)),
       )
     },
     consume: (name, handle, options) =>

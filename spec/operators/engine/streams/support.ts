@@ -59,7 +59,7 @@ export function collect<T>(
   const values: unknown[] = []
   source$.subscribe({
     next: (value) => values.push(show(value)),
-    error: (error) => values.push(error),
+    error: (error: unknown) => values.push(error),
   })
   return values
 }
