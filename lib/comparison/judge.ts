@@ -2,7 +2,7 @@ import { Diverged, type Outcome } from '../errors.ts'
 import { hasVote, serversOf } from '../members.ts'
 import { leaderOf, type State } from '../state.ts'
 import { update, type Turn } from '../turn.ts'
-import type { Members, Millis, NodeId } from '../types.ts'
+import type { Index, Members, Millis, NodeId } from '../types.ts'
 import { ASK_MS, UNKNOWN_PEER, type Difference, type Peer } from './state.ts'
 
 /** The servers that have a state. */
@@ -27,6 +27,22 @@ export function divergedError(state: State, outcome: Outcome = 'none'): Diverged
   if (difference === undefined) return undefined
   const { index, own, other } = difference
   return new Diverged(index, own, other, leaderOf(state), difference, outcome)
+}
+
+/** The applied entries up to here contain no failure after `trusted` that a majority has yet to confirm. */
+export function confirmedIndex(state: State, trusted: Index): Index {
+  const { members, comparison } = state
+  const { failed, base } = comparison.outcomes
+  if (failed.length === 0) return state.appliedIndex
+  const agreed = fullVoters(members)
+    .map((id) => (id === state.config.id ? Infinity : peerOf(state, id).outcomes.agreed))
+    .sort((a, b) => b - a)
+  const known = Math.max(trusted, agreed[agreed.length >> 1] ?? 0)
+  const next =
+    base > known
+      ? known + 1
+      : (failed[failed.findLastIndex((index) => index <= known) + 1] ?? Infinity)
+  return Math.min(state.appliedIndex, next - 1)
 }
 
 /** Decides from the latest findings whether this server differs. */

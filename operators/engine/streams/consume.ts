@@ -9,6 +9,7 @@ import {
   tap,
   type Observable,
 } from 'rxjs'
+import { confirmedIndex } from '../../../lib/comparison/judge.ts'
 import { ConfigError } from '../../../lib/errors.ts'
 import { messageOf } from '../../../lib/messageOf.ts'
 import type { State } from '../../../lib/state.ts'
@@ -24,6 +25,9 @@ import type { ConsumeOptions, FollowedCommit, MachineStreams } from './types.ts'
 
 const RETRY_DELAY_MS = 250
 const MAX_RETRY_FACTOR = 64
+
+/** Servers find a difference within a second. Without an answer for longer, no majority with a state runs. */
+const CONFIRM_MS = 5_000
 
 /** One subscription of `consume`. */
 interface Consumer<C> extends ConsumeOptions {
@@ -120,10 +124,19 @@ function* handleAll<C>(
   output: Output<FollowedCommit<C>>,
 ): Sequence {
   const pace = new Pace(consumer.source)
+  const { core, settings } = consumer.source
+  let trusted = position.index
   for (;;) {
     yield* pace.until((state) => state.appliedIndex > position.index)
+    // A command may have failed on this server alone: to pass it would skip it for the whole cluster.
+    const isConfirmed = (state: State): boolean => confirmedIndex(state, trusted) > position.index
+    const { appliedIndex } = core.state
+    const deadline = settings.scheduler.now() + CONFIRM_MS
+    yield* pace.until((state) => isConfirmed(state) || settings.scheduler.now() >= deadline)
+    if (!isConfirmed(core.state)) trusted = appliedIndex
     checkResumable(consumer, position.index)
-    const page = readPage(consumer.source, position.index, consumer.includeFailed === true)
+    const last = confirmedIndex(core.state, trusted)
+    const page = readPage(consumer.source, position.index, consumer.includeFailed === true, last)
     for (const commit of page.commits) {
       if (output.closed) return
       yield* handleUntilDone(consumer, pace, commit)

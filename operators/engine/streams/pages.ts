@@ -32,15 +32,11 @@ export function readPage<C>(
   { core, driver, settings }: Source<C>,
   position: Index,
   includeFailed: boolean,
+  last: Index = core.state.appliedIndex,
 ): Page<C> {
-  const { log, appliedIndex, lastReplayed } = core.state
+  const { log, lastReplayed } = core.state
   const { skipped, failed } = driver.deduplicator()
-  const batches = read(
-    log,
-    position + 1,
-    Math.min(appliedIndex, position + PAGE_ENTRIES),
-    PAGE_BYTES,
-  )
+  const batches = read(log, position + 1, Math.min(last, position + PAGE_ENTRIES), PAGE_BYTES)
   const commits: FollowedCommit<C>[] = []
   for (const batch of batches) {
     for (const { index, term, command, error } of commandsIn(batch, settings.codec)) {

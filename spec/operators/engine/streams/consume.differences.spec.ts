@@ -1,0 +1,36 @@
+import { noop } from 'rxjs'
+import { expect, it } from 'vitest'
+import { account, bank } from './support.ts'
+
+it('a consumer handles a command that failed on its leader alone', () => {
+  let attempts = 0
+  const { servers, write, pass } = bank({
+    machine: {
+      ...account,
+      // The leader applies first.
+      apply: (sum, by, context) =>
+        account.apply(sum, by === 2 && attempts++ === 0 ? -9 : by, context),
+    },
+  })
+  servers.failures$.subscribe(noop)
+  const handled: number[] = []
+  for (const id of servers.ids)
+    servers
+      .node(id)
+      .consume('mailer', ({ command }) => handled.push(command))
+      .subscribe()
+  write([1, 2, 3])
+  pass(3000)
+  expect(handled).toEqual([1, 2, 3])
+})
+
+it('a consumer passes a failed command when no other server with a state runs', () => {
+  const { a, crash$, write, pass } = bank({ witnesses: ['c'] })
+  const handled: number[] = []
+  a.consume('mailer', ({ command }) => handled.push(command)).subscribe()
+  crash$.next('b')
+  pass(1000)
+  write([1, -9, 3])
+  pass(6000)
+  expect(handled).toEqual([1, 3])
+})
