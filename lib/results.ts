@@ -13,8 +13,8 @@ export function handleApplied(before: Turn, event: AppliedEvent): Turn {
   const turn = setOutcomes(before, event.outcomes)
   const { heldResults, lastSave } = turn.state
   const { failed } = event
-  const sequence = failed === undefined ? heldResults.at(-1)?.sequence : lastSave + 1
-  if (sequence === undefined) return reportResults(turn, event)
+  if (failed === undefined && heldResults.length === 0) return reportResults(turn, event)
+  const sequence = failed === undefined ? heldResults.at(-1)!.sequence : lastSave + 1
   const held = update(turn, { heldResults: [...heldResults, { sequence, event }] })
   return patchTurn(held, { failed: turn.failed.concat(failed ?? []) })
 }

@@ -133,7 +133,7 @@ it('clients leave a server that differs, and a repair of several chunks outlasts
   )
   const client = connect({ servers: listen, cluster: 'shop', machine: buggy })
   onTestFinished(() => client.close())
-  for (const _ of members)
+  for (let i = 0; i < members.length; i++)
     expect(await firstValueFrom(client.query(null, { consistency: 'stale' }))).toBe(0)
   await lastValueFrom(nodes.a!.repair({ from: 'c' }))
   await start('a', present, repaired)

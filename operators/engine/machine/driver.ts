@@ -77,17 +77,18 @@ export function reducerDriver<S, C, R, Q, A>(
   const { failures } = application
   const findObstacle = () =>
     keepsSnapshots ? findUnrestorable(machine, application.view.state) : undefined
+  const onStep = (step: Step): void => {
+    for (const event of step.events) if (event.type === 'restored') failures.load(event)
+    if (step.committed.length > 0) application.isWitness ||= outgrowsWitness(step, machine)
+  }
   const withOutcomes = (event: Event): Event =>
     event.type === 'pieceRestored'
       ? { ...event, outcomes: application.deduplicator.outcomes }
       : event
   return {
-    storage: pipe(
-      storage,
-      tap((event) => event.type === 'restored' && failures.load(event)),
-    ),
+    storage,
     apply: pipe(
-      tap((step) => (application.isWitness ||= outgrowsWitness(step, machine))),
+      tap(onStep),
       applyAndReport(application, checkMutations(application, settings), scheduler),
     ),
     snapshots: pipe(snapshots(application, scheduler, findObstacle), map(withOutcomes)),

@@ -31,7 +31,7 @@ export const hashState = (
 ): Observable<Event> =>
   inSlices(pieces, scheduler).pipe(
     reduce((sum: number, piece) => (sum + hashValue(piece)) >>> 0, 0),
-    map(String),
+    map((sum) => String(sum)),
     catchError(() => of(UNHASHED)),
     map((value) => ({ type: 'hashed', at: scheduler.now(), hash: { ...barrier, value } })),
   )

@@ -11,7 +11,7 @@ import { VirtualClock } from '../time/virtualClock.ts'
 import { ApplicationServer, type Surroundings } from './applicationServer.ts'
 import { OutcomeChecker } from './outcomeChecker.ts'
 import { checkQuietCluster, repairAll } from './quietCluster.ts'
-import { COMMANDS, RELEASES, type Release } from './releases.ts'
+import { COMMANDS, RELEASES, type LedgerCommand, type Release } from './releases.ts'
 
 interface Options {
   readonly seed: number
@@ -52,6 +52,8 @@ class ApplicationRun implements Surroundings {
   readonly #checker = new OutcomeChecker((checker, message) => this.violate(checker, message))
   /** The releases that this run deploys. With one alone, no server may ever differ. */
   readonly #releases: readonly Release[]
+  /** Without `invalid`, some servers never have a failure. */
+  readonly #commands: readonly LedgerCommand[]
   readonly #faults: Record<string, number> = {}
   readonly #terms = new Set<number>()
   #operations = 0
@@ -62,6 +64,7 @@ class ApplicationRun implements Surroundings {
     const chance = (this.chance = new Prng((this.seed = options.seed), 'application'))
     this.kind = chance.pick(['reducer', 'parts', 'durable'] as const)
     this.#releases = chance.shuffle(RELEASES).slice(0, chance.whole(1, 4))
+    this.#commands = chance.is(0.5) ? COMMANDS : ['plain', 'buggy']
     const members = [...'abcdefghi'].slice(0, options.nodes)
     const witnesses = members.length > 2 && chance.is(0.15) ? members.slice(-1) : []
     const ids = chance.is(0.2) ? [...members, LEARNER] : members
@@ -144,7 +147,7 @@ class ApplicationRun implements Surroundings {
       if (this.chance.is(0.1)) this.clock.after(0, () => this.#inject('deploy', server))
     }
     this.#operations++
-    const command = this.chance.pick(COMMANDS)
+    const command = this.chance.pick(this.#commands)
     server.clock.deliver(() => server.node?.propose(command, { timeout: 300 }).subscribe({ error }))
   }
 

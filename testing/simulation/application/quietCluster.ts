@@ -41,7 +41,10 @@ function runUntil({ clock }: Run, what: string, holds: () => boolean): void {
 /** Returns the first value or the error of a call. */
 function finish<T>(run: Run, what: string, call$: Observable<T>): T | Error {
   const ends: (T | Error)[] = []
-  call$.subscribe({ next: (value) => ends.push(value), error: (error: Error) => ends.push(error) })
+  call$.subscribe({
+    next: (value) => ends.push(value),
+    error: (error: unknown) => ends.push(error as Error),
+  })
   runUntil(run, what, () => ends.length > 0)
   return ends[0]!
 }

@@ -60,7 +60,8 @@ export function ledgerDatabase(
   database: SimulatedDatabase,
   perform: Perform,
 ): DurableMachine<LedgerCommand, Index, 'all', Ledger> {
-  const { fingerprint: _, ...store } = database.machine(perform)
+  const store = database.machine(perform)
+  delete store.fingerprint
   return {
     ...store,
     version: release.version ?? 0,

@@ -33,6 +33,9 @@ const node = raft({
   log: false,
 })
 node.status$.subscribe({
+  next: ({ difference }) => {
+    if (difference) throw new Error(`this server differs: ${JSON.stringify(difference)}`)
+  },
   error: (error: unknown) => {
     console.error(error)
     process.exit(1)
