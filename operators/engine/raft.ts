@@ -12,6 +12,7 @@ import { DurableDriver } from './durable/durableDriver.ts'
 import { engine } from './engine.ts'
 import { markedHistory } from './history.ts'
 import { reducerDriver, type MachineDriver } from './machine/driver.ts'
+import type { CommandResult } from './machine/sessions.ts'
 import type { RaftNode } from './node.ts'
 import { nodeLog } from './notices/nodeLog.ts'
 import { observeCall } from './observeCall.ts'
@@ -72,11 +73,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     ? new DurableDriver(options.machine as DurableMachine<C, R, Q, A>, settings)
     : reducerDriver(settings, options.storage !== undefined)
   const limits = sessionLimits(settings)
-  const upgrades = upgradeWhenReady(
-    () => upgrade(),
-    () => driver.version(),
-    scheduler,
-  )
+  const upgrades = upgradeWhenReady(() => node.upgrade(), driver, scheduler)
   const core = new Core<C, R>(
     settings,
     engine(settings, driver, settings.autoUpgrade ? upgrades : undefined),
@@ -84,21 +81,12 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     log,
   )
   const { proposals, deadlines, state$, steps$, drain$ } = core
-  const upgrade: RaftNode<C, R>['upgrade'] = createUpgrade(options.machine, driver, core, settings)
-  const find = (request: RequestHeader) => {
-    const result = core.diverged ? undefined : driver.find(request)
-    // A failure that is not reported yet may not be on disk.
-    return result?.ok === false && result.index > core.state.appliedIndex ? undefined : result
-  }
+  const find = (request: RequestHeader) => reportable(driver.find(request), core)
   const requestIds = new RequestIds(limits, (...args) => proposals.openSession(...args))
   const proposalContext = { requestIds, request: proposals.request.bind(proposals), find }
   const reads = { linearizable: 0, within: 0, atLeast: 0, stale: 0 }
-  const proposeSettings = {
-    timeout: proposeTimeout,
-    retryDelay: settings.heartbeat,
-    deadlines,
-    scheduler,
-  }
+  const retryDelay = settings.heartbeat
+  const proposeSettings = { timeout: proposeTimeout, retryDelay, deadlines, scheduler }
   const handlers = { isStopping: false, running: new Set<string>() }
   const node: Omit<RaftNode<C, R, Q, A, S>, 'stop'> = {
     id: protocol.id,
@@ -135,12 +123,21 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     transfer: (to) => observeCall(core.transfers, to),
     change: (plan) => observeChange(core.changes, state$, plan),
     history: (from, limit) => markedHistory(core.state, codec, driver.deduplicator(), from, limit),
-    upgrade,
+    upgrade: createUpgrade(options.machine, driver, core, settings),
     verify: createVerify(core, settings),
     repair: createRepair(core, driver, scheduler),
     connect: () => core.connect(driver.released),
   }
   return withStop(node, { core, driver, storage, log, handlers })
+}
+
+/** A retry gets no result from a server that differs, and no failure that may not be on disk yet. */
+function reportable(
+  result: CommandResult | undefined,
+  { diverged, state }: Pick<Core<never, never>, 'diverged' | 'state'>,
+): CommandResult | undefined {
+  const isHeld = result?.ok === false && result.index > state.appliedIndex
+  return isHeld || diverged !== undefined ? undefined : result
 }
 
 /**

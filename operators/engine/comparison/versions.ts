@@ -78,13 +78,13 @@ export const awaitVoters = (
 /** The effect of `autoUpgrade`: a leader upgrades once all voters have its version. Emits a notice if the trial fails. */
 export function upgradeWhenReady(
   upgrade: () => Observable<number>,
-  inForce: () => number,
+  driver: { version(): number },
   scheduler: SchedulerLike,
 ): OperatorFunction<Step, Event> {
   const isDue = ({ state }: Step): boolean => {
     const { machineVersion = 0 } = state.config
     if (state.role.type !== 'leader' || state.catchUp !== 'done') return false
-    return machineVersion > inForce() && lacking(state, machineVersion).length === 0
+    return machineVersion > driver.version() && lacking(state, machineVersion).length === 0
   }
   const pause = (ms: Millis) => timer(ms, scheduler).pipe(ignoreElements())
   const recover = (cause: unknown): Observable<Event> => {
