@@ -1,10 +1,10 @@
 import { ConfigError } from 'rxraft'
-import type { Command, CommandType, Query, QueryType } from './protocol.ts'
+import { RULES, type Command, type CommandType, type Query, type QueryType } from './protocol.ts'
 
 /** Throws `ConfigError` for an invalid value. */
-type Check = (value: unknown, name: string) => void
+export type Check = (value: unknown, name: string) => void
 
-const expecting =
+export const expecting =
   (expected: string, isValid: (value: unknown) => boolean): Check =>
   (value, name) => {
     if (!isValid(value)) throw new ConfigError(name, value, expected)
@@ -78,9 +78,10 @@ export const sessionTimeout = whole(10, 3_600_000)
 const positive = whole(1, Number.MAX_SAFE_INTEGER)
 const bytes = expecting(
   'bytes',
-  (value) => Object.prototype.toString.call(value) === '[object Uint8Array]',
+  (value) =>
+    value instanceof Uint8Array || Object.prototype.toString.call(value) === '[object Uint8Array]',
 )
-const flag = oneOf(true, false)
+export const flag = oneOf(true, false)
 const kind = oneOf('lock', 'leader')
 const session = fields({ id: name, label: name, timeout: sessionTimeout })
 const timetable = { name, expression: name, timeZone: name, next: optional(count) }
@@ -88,7 +89,7 @@ const jobAddress = { name, id: positive }
 const rateFields = { per: duration(1), max: positive }
 export const rate = fields(rateFields)
 
-export const job = fields({
+const job02 = fields({
   value: bytes,
   key: optional(name),
   delay: optional(duration(0)),
@@ -114,8 +115,8 @@ function byType<T extends string>(checks: Readonly<Record<T, Check>>): Check {
   }
 }
 
-const command = byType<CommandType>({
-  add: fields({ name, jobs: listOf(job) }),
+const COMMANDS_02 = {
+  add: fields({ name, jobs: listOf(job02) }),
   work: fields({
     name,
     session,
@@ -137,25 +138,95 @@ const command = byType<CommandType>({
   limit: fields({ name, ...rateFields, cost: count }),
   set: fields({ name, value: bytes, version: optional(count) }),
   schedule: fields({ ...timetable, after: count }),
-  fire: fields({ ...timetable, due: count, add: optional(fields({ queue: name, job })) }),
+  fire: fields({ ...timetable, due: count, add: optional(fields({ queue: name, job: job02 })) }),
   unschedule: fields({ name }),
+}
+
+/** What version 0.2 accepts. It ignores later fields. */
+export const command02 = byType(COMMANDS_02)
+
+const both =
+  (first: Check, second: Check): Check =>
+  (value, name) => {
+    first(value, name)
+    second(value, name)
+  }
+
+const share = expecting(
+  'a number from 0 to 1',
+  (value) => typeof value === 'number' && value >= 0 && value <= 1,
+)
+const laterJob = fields({ jitter: optional(share), maxLosses: optional(positive) })
+export const job = both(job02, laterJob)
+
+const state = oneOf('waiting', 'delayed', 'running', 'done', 'failed')
+const at = optional(count)
+const laterSession = fields({
+  origin: optional(fields({ process: name, server: optional(name), crashTimeout: sessionTimeout })),
 })
+
+export const retention = fields({
+  keepBytes: optional(count),
+  keepFor: optional(duration(0)),
+  keepFailed: optional(count),
+  keepFailedFor: optional(duration(0)),
+})
+
+const extended = (type: keyof typeof COMMANDS_02, later: Readonly<Record<string, Check>>): Check =>
+  both(COMMANDS_02[type], fields(later))
+
+const command = byType<CommandType>({
+  ...COMMANDS_02,
+  add: extended('add', { at, jobs: listOf(laterJob) }),
+  work: extended('work', {
+    at,
+    session: laterSession,
+    reports: listOf(fields({ failure: optional(bytes), retryAfter: optional(duration(0)) })),
+    retention: optional(retention),
+    wants: optional(oneOf('share', 'all', 'suspect')),
+  }),
+  tick: extended('tick', { wall: at }),
+  renew: extended('renew', { session: laterSession }),
+  acquire: extended('acquire', { session: laterSession }),
+  schedule: extended('schedule', { process: optional(name), isDefence: optional(flag) }),
+  fire: extended('fire', {
+    at,
+    add: optional(fields({ job: laterJob })),
+    unlessBusy: optional(flag),
+    hasWaited: optional(flag),
+    process: optional(name),
+  }),
+  upgrade: fields({ rules: oneOf(RULES) }),
+  gone: fields({ process: name }),
+  addOnce: fields({ name, at, job }),
+  retryAll: fields({ name, upTo: optional(count) }),
+  removeAll: fields({ name, state, upTo: optional(count) }),
+  deleteQueue: fields({ name }),
+  deleteShared: fields({ name }),
+  deleteLimit: fields({ name, isPrefix: flag }),
+  listen: fields({ name }),
+})
+
+const page = fields({ name, state, limit: whole(1, 10_000), offset: optional(count) })
 
 const query = byType<QueryType>({
   clock: object,
   overview: fields({ name: text(0, 1024) }),
   counts: fields({ name }),
   job: fields(jobAddress),
-  jobs: fields({
-    name,
-    state: oneOf('waiting', 'delayed', 'running', 'done', 'failed'),
-    limit: whole(1, 10_000),
-  }),
+  jobs: page,
+  laterJobs: page,
   holder: fields({ name, kind }),
   shared: fields({ name }),
+  origins: object,
+  space: object,
+  grows: fields({ command }),
 })
 
-export const topic = fields({ type: oneOf('queue', 'job', 'lock', 'leader', 'shared'), name })
+export const topic = fields({
+  type: oneOf('queue', 'job', 'lock', 'leader', 'shared', 'events', 'process'),
+  name,
+})
 
 /** Throws `ConfigError` unless the value is a command of coordination. No rule throws after this check. */
 export function checkCommand(value: unknown): asserts value is Command {

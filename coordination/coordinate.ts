@@ -1,27 +1,41 @@
 import type { SchedulerLike } from 'rxjs'
 import { ConfigError } from 'rxraft'
+import { runtime } from './ambient.ts'
 import * as check from './checks.ts'
 import { toPromise, type AbortOptions } from './client/calls.ts'
-import { Link, type CoordinationClient } from './client/link.ts'
+import { Link } from './client/link.ts'
 import { createLeadership, createLock, type Leadership, type Lock } from './client/lock.ts'
+import { createNameCheck } from './client/options.ts'
+import type { CoordinationClient } from './client/presence.ts'
 import { Producer } from './client/producer.ts'
+import { createTurns } from './client/quarantine.ts'
 import { createQueue, type Queue } from './client/queue.ts'
 import { createSchedule, type Schedule, type ScheduleOptions } from './client/schedule.ts'
 import { Session } from './client/session.ts'
 import { createShared, type Shared } from './client/shared.ts'
+import type { QueueContext } from './client/workTypes.ts'
 import type { LimitResult, Overview, Rate } from './protocol.ts'
 import type { CoordinationNode } from './server/node.ts'
 
 export interface CoordinateOptions {
   /** Names this process as a holder of locks and jobs. Default: the id of the node, or `HOST:PID`. */
   readonly label?: string
-  /** Milliseconds without a sign of life after which the cluster frees what this process holds. Default: 400. */
+  /** Milliseconds without a sign of life after which the cluster frees what this process holds. Default: 30,000. */
   readonly sessionTimeout?: number
   /**
-   * Milliseconds without an answer of the cluster after which this process aborts what it holds. Default: 3,000, or a
-   * quarter of `sessionTimeout` if that is more.
+   * The same once a server has evidence of its death: it closed its connection, or its port refuses. Default: 250, or
+   * `sessionTimeout` if you give that.
+   */
+  readonly crashTimeout?: number
+  /**
+   * Milliseconds without an answer of the cluster after which this process aborts what it holds. Default: jobs go on,
+   * and locks and leaderships have 20,000. If you give `sessionTimeout`, they have a quarter of it, at least 3,000.
    */
   readonly offlineTimeout?: number
+  /** Milliseconds for which aborted work keeps its slot, key or lock while its promise is pending. Default: 30,000. */
+  readonly grace?: number
+  /** An unknown option of a call throws `ConfigError`. Default: `false`, which warns once. */
+  readonly strict?: boolean
   /** Milliseconds that a command or query may take, in calls that return a promise. Default: 10,000. */
   readonly timeout?: number
   /** Clock and timers. Default: those of the node, or real ones. */
@@ -42,8 +56,13 @@ export interface Coordinator {
   lock(name: string): Lock
   leader(name: string): Leadership
   queue<T = unknown, R = unknown>(name: string): Queue<T, R>
-  /** Allows `max` calls in the `per` ms from the first one on. Refused calls do not count. */
+  /** Allows `max` calls in the `per` ms from the first one on. Refused calls do not count. Each `per` counts on its own. */
   limit(name: string, options: LimitOptions): Promise<LimitResult>
+  /** Ends the windows of a name, or with `isPrefix` of all names that begin with it. Resolves with their number. */
+  deleteLimit(
+    name: string,
+    options?: AbortOptions & { readonly isPrefix?: boolean },
+  ): Promise<number>
   /** `initial` is the value until a process sets one. */
   shared<T>(name: string, initial: T): Shared<T>
   /** Lists the queues, schedules and held locks whose names begin with `prefix`. */
@@ -53,6 +72,9 @@ export interface Coordinator {
 const checkOptions = check.fields({
   label: check.optional(check.name),
   sessionTimeout: check.optional(check.sessionTimeout),
+  crashTimeout: check.optional(check.sessionTimeout),
+  grace: check.optional(check.timerDuration(0)),
+  strict: check.optional(check.flag),
   offlineTimeout: check.optional(check.timerDuration(1)),
   timeout: check.optional(check.timerDuration(1)),
 })
@@ -77,19 +99,21 @@ export function coordinate(
     )
   }
   checkOptions(options, 'options')
-  const {
-    label = labelOf(target),
-    sessionTimeout = 400,
-    offlineTimeout,
-    timeout = 10_000,
-  } = options
+  const { label = labelOf(target), grace = 30_000, timeout = 10_000, strict = false } = options
+  const checkNames = createNameCheck(strict)
+  checkNames('coordinate', options)
   const link = new Link(target, timeout, options.scheduler)
-  const session = new Session(link, { label, sessionTimeout, offlineTimeout })
+  const session = new Session(link, { ...options, label, grace })
+  return createCoordinator({ link, session, checkNames, turns$: createTurns() })
+}
+
+function createCoordinator(context: Omit<QueueContext, 'name'>): Coordinator {
+  const { link, checkNames } = context
   const producer = new Producer(link)
   const updates = new Map<string, Promise<unknown>>()
   const contextOf = (name: string) => {
     check.name(name, 'name')
-    return { link, session, name }
+    return { ...context, name }
   }
   return {
     schedule: (name, expression, options = {}) =>
@@ -99,20 +123,27 @@ export function coordinate(
     leader: (name) => createLeadership({ ...contextOf(name), kind: 'leader' }),
     queue: (name) => createQueue(contextOf(name), producer),
     async limit(name, options) {
+      checkNames('limit', options)
       check.rate(options, 'options')
       const { per, max, cost = 1 } = options
       check.whole(0, max)(cost, 'cost')
       return toPromise(link.send({ type: 'limit', name, per, max, cost }), options)
     },
+    async deleteLimit(name, options = {}) {
+      checkNames('deleteLimit', options)
+      const { isPrefix = false } = options
+      return toPromise(link.sendAll({ type: 'deleteLimit', name, isPrefix }), options)
+    },
     shared: (name, initial) => createShared(contextOf(name), updates, initial),
-    overview: (options) =>
-      toPromise(link.query({ type: 'overview', name: options?.prefix ?? '' }), options),
+    async overview(options) {
+      checkNames('overview', options)
+      return toPromise(link.query({ type: 'overview', name: options?.prefix ?? '' }), options)
+    },
   }
 }
 
 function labelOf(target: CoordinationNode | CoordinationClient): string {
   if ('submit' in target) return target.id
-  const runtime = globalThis.process as NodeJS.Process | undefined
   const host = runtime?.getBuiltinModule?.('node:os').hostname()
   return host === undefined ? 'client' : `${host}:${runtime?.pid}`
 }

@@ -1,4 +1,5 @@
 import { RaftError } from 'rxraft'
+import { duration } from './checks.ts'
 
 /** This process no longer holds a lock, a leadership or a job. Another process may hold it already. */
 export class ClaimLost extends RaftError {
@@ -22,13 +23,27 @@ export class JobFailed extends RaftError {
   readonly code = 'job-failed'
 }
 
+/** Throw it in a worker to choose the delay of the retry. The attempt counts like any other that throws. */
+export class RetryLater extends RaftError {
+  readonly code = 'retry-later'
+
+  constructor(
+    /** Milliseconds before the next attempt. */
+    readonly delay: number,
+    options?: ErrorOptions,
+  ) {
+    super(`the handler asked for a retry in ${delay} ms`, options)
+    duration(0)(delay, 'delay')
+  }
+}
+
 /** The queue has no job with this id. */
 export class JobNotFound extends RaftError {
   readonly code = 'job-not-found'
 
   constructor(queue: string, id: number) {
     super(
-      `the queue ${JSON.stringify(queue)} has no job ${id}: it was never added, was removed, or is older than the option keep allows`,
+      `the queue ${JSON.stringify(queue)} has no job ${id}: it was never added, was removed, or is older than the options keep, keepBytes and keepFor allow`,
     )
   }
 }

@@ -3,20 +3,20 @@
 export { checkCommand, checkQuery } from './checks.ts'
 export type { Job } from './client/attempt.ts'
 export type { AbortOptions, Work } from './client/calls.ts'
-export type { CoordinationClient } from './client/link.ts'
+export type { CoordinationClient } from './client/presence.ts'
 export type { Held, Holder, HoldOptions, Leadership, Lock } from './client/lock.ts'
 export type { Queue } from './client/queue.ts'
 export type { Firing, RunOptions, Schedule, ScheduleOptions } from './client/schedule.ts'
 export type { Shared } from './client/shared.ts'
 export type { TimetableOptions } from './client/timetable.ts'
-export type { AttemptResult, WorkOptions } from './client/worker.ts'
+export type { AttemptResult, WorkOptions } from './client/workTypes.ts'
 export {
   coordinate,
   type CoordinateOptions,
   type Coordinator,
   type LimitOptions,
 } from './coordinate.ts'
-export { ClaimLost, JobFailed, JobNotFound, LockBusy } from './errors.ts'
+export { ClaimLost, JobFailed, JobNotFound, LockBusy, RetryLater } from './errors.ts'
 export { coordination, type CoordinationState } from './machine/memory.ts'
 export { sqliteCoordination } from './machine/sqlite.ts'
 export { namesIn } from './protocol.ts'
@@ -25,13 +25,16 @@ export type {
   Query as CoordinationQuery,
   QueryResult as CoordinationQueryResult,
   Result as CoordinationResult,
+  Failure as JobFailure,
   JobInfo,
   JobOptions,
   JobState,
   LimitResult,
   LockInfo,
   Overview,
+  QueueEvent,
   QueueInfo,
+  QueueTotals,
   Rate,
   ScheduleInfo,
 } from './protocol.ts'

@@ -3,6 +3,9 @@
 /** The name of the part in `combine`. Commands, queries and topics travel as `[PART, value]`. */
 export const PART = 'coordination'
 
+/** The rules that the command `upgrade` switches to. Those of version 0.2 have no number. */
+export const RULES = 1
+
 /** At most `max` in a window of `per` ms. */
 export interface Rate {
   readonly per: number
@@ -22,10 +25,16 @@ export interface JobOptions {
   readonly attempts?: number | undefined
   /** Milliseconds before the first retry. Doubles with each further one, up to an hour. Default: 1,000. */
   readonly backoff?: number | undefined
+  /** Shortens each backoff by a random share of up to this, from 0 to 1. Default: 0. */
+  readonly jitter?: number | undefined
+  /** The job fails for good when this many processes have died or fallen silent during it. Default: 3. */
+  readonly maxLosses?: number | undefined
+  /** The job starts no earlier than this, by the clock of this process. Instead of `delay`. Default: none. */
+  readonly runAt?: Date | undefined
 }
 
 /** Values of users are bytes, which the machine never decodes. */
-export interface NewJob extends JobOptions {
+export interface NewJob extends Omit<JobOptions, 'runAt'> {
   readonly value: Uint8Array
 }
 
@@ -37,6 +46,18 @@ export interface Report {
   readonly error?: string
   /** No retry can help. */
   readonly isFinal?: boolean
+  /** An encoded `Failure`. */
+  readonly failure?: Uint8Array
+  /** Replaces the backoff. */
+  readonly retryAfter?: number
+}
+
+/** Bounds of finished jobs besides `keep`: see `WorkOptions`. */
+export interface Retention {
+  readonly keepBytes?: number | undefined
+  readonly keepFor?: number | undefined
+  readonly keepFailed?: number | undefined
+  readonly keepFailedFor?: number | undefined
 }
 
 /** A process that holds locks or jobs. Its first claim opens the session. */
@@ -44,12 +65,25 @@ export interface SessionInfo {
   readonly id: string
   readonly label: string
   readonly timeout: number
+  readonly origin?: Origin
 }
 
-/** The cluster checks a session this often within its timeout, and the process renews it as often. */
+/** Where a session lives, so that servers can report its death. */
+export interface Origin {
+  /** A random name of the client, or of the server's incarnation. */
+  readonly process: string
+  readonly server?: string | undefined
+  readonly crashTimeout: number
+}
+
+/** The cluster checks a session at least this often within its timeout, and the process renews it as often. */
 export const CHECKS_PER_TIMEOUT = 5
 /** A session that only waits for locks has a timeout this many times as long. */
 export const WAITING_FACTOR = 20
+/** Milliseconds for the subscribers of a schedule to show that their expression is still in use. */
+export const CHALLENGE_TIMEOUT = 5000
+/** Milliseconds for which a queue publishes its events after `listen`. */
+export const LISTEN_PERIOD = 120_000
 
 export type LockKind = 'lock' | 'leader'
 export type JobState = 'waiting' | 'delayed' | 'running' | 'done' | 'failed'
@@ -68,9 +102,61 @@ export interface JobInfo<T = unknown, R = unknown, P = unknown> {
   readonly result: R | undefined
   /** The latest error. For a job that is done: why its result could not be stored. */
   readonly error: string | undefined
+  /** The details of the latest error that a handler threw. */
+  readonly failure?: Failure | undefined
+  /** Milliseconds since 1970, by the clock of the process that added the job. */
+  readonly addedAt?: number | undefined
+  /** The start of the latest attempt, by the clock of its worker. */
+  readonly startedAt?: number | undefined
+  /** When the job was done, or failed for good. */
+  readonly finishedAt?: number | undefined
 }
 
-export type EncodedJob = JobInfo<Uint8Array, Uint8Array, Uint8Array>
+/** An error as plain data. Long texts and deep causes are cut. */
+export interface Failure {
+  readonly message: string
+  readonly name?: string
+  readonly code?: string | number
+  readonly stack?: string
+  readonly cause?: Failure
+  /** The first errors of an `AggregateError`. */
+  readonly errors?: readonly Failure[]
+}
+
+export interface EncodedJob extends Omit<JobInfo<Uint8Array, Uint8Array, Uint8Array>, 'failure'> {
+  readonly encodedFailure?: Uint8Array | undefined
+}
+
+/** A job has entered a state, or has left its queue. */
+export interface QueueEvent {
+  readonly id: number
+  readonly state: JobState | 'removed'
+  readonly attempt: number
+}
+
+/** Sums that only grow: the difference of two readings gives a rate or a mean. */
+export interface QueueTotals {
+  /** Jobs that have had their first start. */
+  readonly started: number
+  /** Milliseconds from adding to the first start, of all `started` jobs. */
+  readonly waitTime: number
+  /** Attempts that ended with a result or an error. */
+  readonly ended: number
+  /** Milliseconds of all `ended` attempts. */
+  readonly runTime: number
+  /** Attempts that ended with an error. */
+  readonly errors: number
+  /** Attempts whose process died or fell silent. */
+  readonly losses: number
+}
+
+/** An estimate of the memory that a queue, or all rows of another kind, take. */
+export interface SpaceUse {
+  readonly kind: `${JobState} jobs` | 'shared values' | 'limits' | 'schedules' | '`once` texts'
+  readonly queue?: string
+  readonly count: number
+  readonly bytes: number
+}
 
 export type TakenJob = readonly [
   id: number,
@@ -86,6 +172,10 @@ export interface QueueInfo extends Readonly<Record<JobState, number>> {
   /** All jobs that were ever done, including those that the queue no longer keeps. */
   readonly completed: number
   readonly isPaused: boolean
+  /** When the oldest job at the head of a priority or behind a key was added, in ms since 1970. */
+  readonly oldestAddedAt?: number
+  /** Absent until a job has started. */
+  readonly totals?: QueueTotals
 }
 
 /** Times are milliseconds since 1970. */
@@ -121,7 +211,7 @@ export interface LimitResult {
   readonly retryAfter: number
 }
 
-/** A shared value. Version 0 has no value. */
+/** A shared value, or its absence. */
 export interface Versioned {
   readonly version: number
   readonly value?: Uint8Array
@@ -136,10 +226,23 @@ export interface Clock {
   readonly timers: number
   /** When the next tick is needed; `Infinity` without timers. */
   readonly wakeAt: number
+  /** The wall clock of the server that proposed the latest tick. */
+  readonly wall?: number
 }
 
 interface Named {
   readonly name: string
+}
+
+interface Dated {
+  /** The wall clock of the sender. No rule but the timestamps depends on it. */
+  readonly at?: number
+}
+
+/** A command that does a part of a large task. Send it again while `hasMore`. */
+export interface Portion {
+  readonly count: number
+  readonly hasMore: boolean
 }
 
 interface JobAddress extends Named {
@@ -149,21 +252,31 @@ interface JobAddress extends Named {
 /** The fields and the result of each command. */
 interface Commands {
   tick: [Omit<Clock, 'wakeAt'> & { term: number }, undefined]
-  renew: [{ session: SessionInfo }, { held: number[]; waiting: number[] }]
-  release: [{ session: SessionInfo; fences: readonly number[] }, undefined]
+  renew: [{ session: SessionInfo }, { held: number[]; waiting: number[]; removed?: number[] }]
+  /** The result has the fences that the session still had. */
+  release: [{ session: SessionInfo; fences: readonly number[] }, number[] | undefined]
   acquire: [Named & { kind: LockKind; session: SessionInfo }, { fence: number; isHeld: boolean }]
-  add: [Named & { jobs: readonly NewJob[] }, number[]]
+  add: [Named & Dated & { jobs: readonly NewJob[] }, number[]]
   work: [
-    Named & {
-      session: SessionInfo
-      reports: readonly Report[]
-      take: number
-      keep: number
-      onceFor: number
-      limit?: Rate | undefined
-    },
+    Named &
+      Dated & {
+        session: SessionInfo
+        reports: readonly Report[]
+        take: number
+        keep: number
+        onceFor: number
+        limit?: Rate | undefined
+        retention?: Retention
+        /** `share`: leaves jobs to workers that have waited longer. `all`: does not. `suspect`: one that runs alone. */
+        wants?: 'share' | 'all' | 'suspect'
+      },
     /** `states` has the new state for each report, or `undefined` if it came too late. */
-    { states: (ReportedState | undefined)[]; jobs: TakenJob[]; hasMore: boolean },
+    {
+      states: (ReportedState | undefined)[]
+      jobs: TakenJob[]
+      hasMore: boolean
+      hasSuspects?: boolean
+    },
   ]
   progress: [JobAddress & { fence: number; progress: Uint8Array }, undefined]
   observe: [JobAddress, JobChange]
@@ -171,15 +284,39 @@ interface Commands {
   remove: [JobAddress, boolean]
   pause: [Named & { isPaused: boolean }, undefined]
   limit: [Named & Rate & { cost: number }, LimitResult]
-  /** The result is the present value if it does not have the expected version. */
+  /** The result is the present value if it does not have the expected version. Version 0 expects no value. */
   set: [Named & { value: Uint8Array; version?: number }, Versioned | undefined]
   /** `after` is the time up to which no firing is left. */
-  schedule: [Named & Timetable & { after: number }, { after: number }]
+  schedule: [
+    Named & Timetable & { after: number; process?: string; isDefence?: boolean },
+    { after: number },
+  ]
   fire: [
-    Named & Timetable & { due: number; add?: { queue: string; job: NewJob } | undefined },
-    { after: number; fence?: number },
+    Named &
+      Timetable &
+      Dated & {
+        due: number
+        add?: { queue: string; job: NewJob } | undefined
+        /** Adds no job while the queue has an unfinished one. */
+        unlessBusy?: boolean
+        /** The sender has waited for `CHALLENGE_TIMEOUT`. */
+        hasWaited?: boolean
+        process?: string
+      },
+    { after: number; fence?: number; isChallenging?: boolean },
   ]
   unschedule: [Named, boolean]
+  upgrade: [{ rules: number }, undefined]
+  /** A server has evidence that a process is dead. */
+  gone: [{ process: string }, undefined]
+  addOnce: [Named & Dated & { job: NewJob }, { id: number; isNew: boolean }]
+  /** `upTo` of the first result leaves out the jobs that come meanwhile. */
+  retryAll: [Named & { upTo?: number | undefined }, Portion & { upTo: number }]
+  removeAll: [Named & { state: JobState; upTo?: number | undefined }, Portion & { upTo: number }]
+  deleteQueue: [Named, Portion]
+  deleteShared: [Named, boolean]
+  deleteLimit: [Named & { isPrefix: boolean }, Portion]
+  listen: [Named, undefined]
 }
 
 export type ReportedState = 'done' | 'delayed' | 'failed'
@@ -192,9 +329,16 @@ interface Queries {
   overview: [Named, Overview]
   counts: [Named, QueueInfo]
   job: [JobAddress, { job: EncodedJob | undefined }]
-  jobs: [Named & { state: JobState; limit: number }, EncodedJob[]]
+  jobs: [Named & { state: JobState; limit: number; offset?: number }, EncodedJob[]]
+  laterJobs: Queries['jobs']
   holder: [Named & { kind: LockKind }, { lock: LockInfo | undefined }]
   shared: [Named, Versioned]
+  /** Of all sessions. */
+  origins: [object, Origin[]]
+  /** The largest first. */
+  space: [object, SpaceUse[]]
+  /** Whether the command would store more, and so should wait on a full server. */
+  grows: [{ command: Command }, boolean]
 }
 
 export interface JobChange {
@@ -213,6 +357,9 @@ export interface Topics {
   lock: number
   leader: number
   shared: Versioned
+  events: readonly QueueEvent[]
+  /** `true`: renew your sessions. A name: defend this schedule. */
+  process: true | string
 }
 
 export interface Topic<T extends keyof Topics = keyof Topics> extends Named {
@@ -240,6 +387,8 @@ export interface Result<T extends CommandType = CommandType> {
   readonly value: ResultOf<T>
   readonly changes?: readonly Change[]
   readonly clock?: Clock
+  /** Absent under the rules of version 0.2. */
+  readonly rules?: number
 }
 
 /** Whether a command, query or topic is one for coordination. */

@@ -190,6 +190,7 @@ function nodeFactories<S, C, R, Q, A>(
   const turns = options.turnScheduler ?? endOfTurn(scheduler)
   const { partitions$ = [], cuts$ = [] } = options
   const net = network({
+    reportsCrashes: true,
     ...options,
     partitions$: from(partitions$).pipe(tap((groups) => groups?.flat().forEach(checkId(ids)))),
     cuts$: from(cuts$).pipe(tap((cuts) => cuts.flat().forEach(checkId(ids)))),

@@ -33,7 +33,12 @@ export class KeepAlive {
     return !isAlive
   }
 
-  ping(): void {
-    this.connection.write(frame('ping', encodeNumber(0)))
+  /** Checks in a row without a sign of life. */
+  get missed(): number {
+    return this.#missed
+  }
+
+  ping(number = 0): void {
+    this.connection.write(frame('ping', encodeNumber(number)))
   }
 }

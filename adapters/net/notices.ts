@@ -30,7 +30,7 @@ export function limitNotices(emit: (notice: Notice) => void, scheduler: Schedule
   const report: Report = (code, message, peer, cause) => {
     const about = byPeer.get(peer) ?? { windows: new Map<string, never>(), latest: undefined }
     byPeer.set(peer, about)
-    if (peer !== undefined) {
+    if (peer !== undefined && code !== 'peer-down') {
       if (code === 'peer-unreachable' && about.latest === message) return
       about.latest = message
     }

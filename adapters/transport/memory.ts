@@ -1,5 +1,6 @@
 import {
   asapScheduler,
+  BehaviorSubject,
   combineLatest,
   from,
   identity,
@@ -16,8 +17,10 @@ import {
 } from 'rxjs'
 import { ConfigError } from '../../lib/errors.ts'
 import type { Envelope } from '../../lib/messages.ts'
+import type { Notice } from '../../lib/storage.ts'
 import type { NodeId } from '../../lib/types.ts'
 import type { Transport } from '../../operators/adapterTypes.ts'
+import { crashNotices, type Reachability } from './memory/crashNotices.ts'
 import type { LinkOperator } from './memory/links.ts'
 
 export { cutWhile, duplicate, latency, loss, reorder } from './memory/links.ts'
@@ -40,6 +43,8 @@ export interface NetworkOptions {
   readonly cuts$?: ObservableInput<readonly Cut[]>
   /** Delivers the messages of each turn together. Default: `asapScheduler`. */
   readonly scheduler?: SchedulerLike
+  /** Emits the notice `peer-down` for a server that has left, as TCP does for a port that refuses. Default: `false`. */
+  readonly reportsCrashes?: boolean
 }
 
 /** A network within one process. */
@@ -53,7 +58,7 @@ interface Attachment {
   readonly id: NodeId
   /** Links to this server, by sender. */
   readonly links: Map<NodeId, Link>
-  readonly arrive: (envelope: Envelope) => void
+  readonly arrive: (event: Envelope | Notice) => void
   readonly fail: (error: unknown) => void
 }
 
@@ -88,20 +93,23 @@ class MemoryNetwork implements Network {
   readonly #link: (from: NodeId, to: NodeId) => LinkOperator
   readonly #scheduler: SchedulerLike
   readonly #faults$: Observable<unknown>
-  #isOpen: Reachability = () => true
+  readonly #isOpen$ = new BehaviorSubject<Reachability>(() => true)
+  readonly #isUp$ = new BehaviorSubject(new Map<NodeId, boolean>())
+  readonly #reportsCrashes: boolean
 
   constructor(options: NetworkOptions) {
     this.#link = options.link ?? (() => identity)
     this.#scheduler = options.scheduler ?? asapScheduler
+    this.#reportsCrashes = options.reportsCrashes ?? false
     this.#faults$ = reachability(options).pipe(
-      tap((isOpen) => (this.#isOpen = isOpen)),
+      tap((isOpen) => this.#isOpen$.next(isOpen)),
       share({ resetOnComplete: false }),
     )
   }
 
   join(id: NodeId): Transport {
     return (outbound) =>
-      new Observable<Envelope>((subscriber) => {
+      new Observable<Envelope | Notice>((subscriber) => {
         if (this.#attachments.has(id)) {
           subscriber.error(new ConfigError('id', id, 'on the network once at a time'))
           return
@@ -109,13 +117,14 @@ class MemoryNetwork implements Network {
         const attachment = this.#attach(id, subscriber)
         const error = (cause: unknown): void => subscriber.error(cause)
         subscriber.add(this.#faults$.subscribe({ error }))
+        if (this.#reportsCrashes) subscriber.add(this.#reportCrashes(attachment))
         subscriber.add(
           outbound.subscribe({ next: (envelope) => this.#send(attachment, envelope), error }),
         )
       })
   }
 
-  #attach(id: NodeId, subscriber: Subscriber<Envelope>): Attachment {
+  #attach(id: NodeId, subscriber: Subscriber<Envelope | Notice>): Attachment {
     const arrive = inbox(subscriber, this.#scheduler)
     const attachment: Attachment = {
       id,
@@ -132,9 +141,18 @@ class MemoryNetwork implements Network {
     return attachment
   }
 
+  #reportCrashes({ id, arrive }: Attachment): Subscription {
+    const setUp = (isUp: boolean): void =>
+      this.#isUp$.next(new Map(this.#isUp$.value).set(id, isUp))
+    setUp(true)
+    const notices = crashNotices(id, this.#isUp$, this.#isOpen$).subscribe(arrive)
+    notices.add(() => setUp(false))
+    return notices
+  }
+
   #send(sender: Attachment, { to, identity, message }: Envelope): void {
     const receiver = this.#attachments.get(to)
-    if (receiver === undefined || receiver === sender || !this.#isOpen(sender.id, to)) return
+    if (receiver === undefined || receiver === sender || !this.#isOpen$.value(sender.id, to)) return
     const envelope = { from: sender.id, to, message }
     const link = this.#linkBetween(sender, receiver)
     link.send(identity === undefined ? envelope : { ...envelope, identity })
@@ -146,7 +164,7 @@ class MemoryNetwork implements Network {
     const input$ = new Subject<Envelope>()
     const subscription = input$.pipe(this.#link(sender.id, receiver.id)).subscribe({
       next: (envelope) => {
-        if (this.#isOpen(sender.id, receiver.id)) receiver.arrive(envelope)
+        if (this.#isOpen$.value(sender.id, receiver.id)) receiver.arrive(envelope)
       },
       error: receiver.fail,
     })
@@ -161,9 +179,6 @@ function drop({ links }: Attachment, sender: NodeId): void {
   links.get(sender)?.subscription.unsubscribe()
   links.delete(sender)
 }
-
-/** Whether messages pass from one server to another. */
-type Reachability = (from: NodeId, to: NodeId) => boolean
 
 function reachability({ partitions$ = [], cuts$ = [] }: NetworkOptions): Observable<Reachability> {
   const partition$ = from(partitions$).pipe(startWith<Partition>(undefined))
@@ -180,10 +195,10 @@ function reachability({ partitions$ = [], cuts$ = [] }: NetworkOptions): Observa
 
 /** Delivers the messages of each turn together, so that two servers never call each other recursively. */
 function inbox(
-  subscriber: Subscriber<Envelope>,
+  subscriber: Subscriber<Envelope | Notice>,
   scheduler: SchedulerLike,
-): (envelope: Envelope) => void {
-  let waiting: Envelope[] = []
+): Attachment['arrive'] {
+  let waiting: (Envelope | Notice)[] = []
   const deliver = (): void => {
     const arrived = waiting
     waiting = []

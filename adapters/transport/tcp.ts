@@ -39,7 +39,7 @@ const PROBE_MS = 500
  * connect.
  *
  * A fault ends only the connection on which it happens, and the peer is dialled again after a delay. Notices
- * report it: `peer-connected`, `peer-disconnected`, `peer-refused`, `peer-unreachable`, `bad-frame`,
+ * report it: `peer-connected`, `peer-disconnected`, `peer-refused`, `peer-unreachable`, `peer-down`, `bad-frame`,
  * `bad-message`, `queue-overflow`, `accept-failed` and `listening`.
  *
  * Errors with `ListenError` if the server cannot listen, and with the error of its source. When its source

@@ -29,10 +29,14 @@ export interface JobCluster {
 /** Starts processes that serve `rxraft/coordination`, and waits for a leader. */
 export async function startCluster(
   directory: string,
-  { size = 3, nodeArgs = [] as readonly string[] } = {},
+  {
+    size = 3,
+    nodeArgs = [] as readonly string[],
+    program = new URL('server.ts', import.meta.url),
+  } = {},
   options: ServerConfig['options'] = {},
 ): Promise<JobCluster> {
-  const script = await bundle(new URL('server.ts', import.meta.url), directory)
+  const script = await bundle(program, directory)
   const ids = [...'abcde'].slice(0, size)
   const addresses = async () =>
     Object.fromEntries((await freePorts(size)).map((port, i) => [ids[i]!, `127.0.0.1:${port}`]))

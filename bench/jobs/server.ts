@@ -11,7 +11,7 @@ import type { ServerConfig } from './cluster.ts'
 const { id, peers, clients, directory, options } = JSON.parse(process.argv[2]!) as ServerConfig
 const cluster = 'jobs'
 
-const node = raft({
+export const node = raft({
   id,
   members: Object.keys(peers),
   machine: combine(coordination),

@@ -20,6 +20,10 @@ export class Daemon {
     return this.#child.exitCode !== null || this.#child.signalCode !== null
   }
 
+  get exitCode(): number | null {
+    return this.#child.exitCode
+  }
+
   signal(signal: NodeJS.Signals): void {
     this.#child.kill(signal)
   }

@@ -1,12 +1,15 @@
-import { from, type Subscription } from 'rxjs'
+import type { Subscription } from 'rxjs'
 import { Timeout } from 'rxraft'
-import { LONE_SURROGATE, MAX_ERROR_LENGTH } from '../checks.ts'
-import { JobFailed } from '../errors.ts'
+import { JobFailed, RetryLater } from '../errors.ts'
 import type { Report, TakenJob } from '../protocol.ts'
-import { isObservableInput, type Work } from './calls.ts'
+import type { Work } from './calls.ts'
+import type { InContext } from './context.ts'
+import { describeError, failureOf } from './failure.ts'
 import type { Link } from './link.ts'
 import type { Held } from './lock.ts'
-import type { ClaimObserver } from './session.ts'
+import { warnOnce } from './options.ts'
+import { Run } from './run.ts'
+import type { ClaimObserver, Session } from './session.ts'
 import { decodeValue, encodeValue } from './values.ts'
 
 /** A job, as its worker sees it. */
@@ -23,15 +26,21 @@ export interface Job<T> extends Held {
 
 export interface AttemptOwner<T, R> {
   readonly link: Link
+  readonly session: Session
+  readonly inContext: InContext
   readonly name: string
   readonly timeout: number | undefined
   readonly handle: (job: Job<T>) => Work<R>
-  /** Without a report, the attempt was lost. */
+  /** The handler has ended. Without a report, the job goes back to the queue. */
   onEnd(attempt: Attempt<T, R>, report?: Report): void
 }
 
+/** Stands for a result that could not leave its thread. */
+export class UnfitResult extends Error {}
+
 /** One run of a job in this process. */
 export class Attempt<T, R> implements ClaimObserver {
+  readonly isJob = true
   readonly id: number
   readonly fence: number
   value: T | undefined
@@ -39,7 +48,7 @@ export class Attempt<T, R> implements ClaimObserver {
   error: unknown
   #isOver = false
   #controller: AbortController | undefined
-  #running: Subscription | undefined
+  #run: Run<R> | undefined
   #timer: Subscription | undefined
   /** The latest progress, while one is on its way. */
   #progress: Uint8Array | undefined
@@ -56,23 +65,22 @@ export class Attempt<T, R> implements ClaimObserver {
     return (this.#controller ??= new AbortController())
   }
 
+  get hasStarted(): boolean {
+    return this.#run !== undefined
+  }
+
   start(): void {
-    const { link, timeout, handle } = this.owner
-    if (timeout !== undefined) {
-      this.#timer = link.scheduler.schedule(() => this.#onTimeout(timeout), timeout)
-    }
-    try {
-      this.value = decodeValue<T>(this.taken[3])
-      this.#follow(handle(jobOf(this)))
-    } catch (error) {
-      this.#fail(error)
-    }
+    const {
+      session: { graces },
+      inContext,
+    } = this.owner
+    const start = (): void => inContext(() => this.#start())
+    if (graces.isEmpty) start()
+    else graces.whenFree(this.#resource(), start)
   }
 
   lose(reason?: Error): void {
-    if (!this.#end()) return
-    this.controller.abort(reason)
-    this.owner.onEnd(this)
+    this.#abort(reason)
   }
 
   setProgress(value: unknown): void {
@@ -93,46 +101,73 @@ export class Attempt<T, R> implements ClaimObserver {
       .subscribe({ next: onEnd, error: onEnd })
   }
 
-  #follow(work: Work<R>): void {
-    if (!isObservableInput(work)) return this.#succeed(work)
+  #resource(): string {
+    return JSON.stringify([this.owner.name, this.taken[4] ?? this.id])
+  }
+
+  #start(): void {
+    if (this.#isOver) return
+    const { link, timeout } = this.owner
+    if (timeout !== undefined) {
+      this.#timer = link.scheduler.schedule(() => this.#onTimeout(timeout), timeout)
+    }
     let last: R | undefined
-    this.#running = from(work).subscribe({
+    this.#run = new Run()
+    this.#run.start(() => this.#callHandler(), {
       next: (value) => (last = value),
       error: (error: unknown) => this.#fail(error),
       complete: () => this.#succeed(last),
+      resolve: (value) => this.#succeed(value),
     })
-    if (this.#isOver) this.#running.unsubscribe()
+  }
+
+  #callHandler(): Work<R> {
+    const { handle } = this.owner
+    this.value = decodeValue<T>(this.taken[3])
+    const work: unknown = handle(jobOf(this))
+    if ((Array.isArray(work) && work.length > 1) || work instanceof Map || work instanceof Set) {
+      warnOnce(
+        'a handler returned a collection, and only its last item is the result: make the handler async to keep all',
+      )
+    }
+    return work as Work<R>
   }
 
   #succeed(result: R | undefined): void {
     if (!this.#end()) return
-    this.result = result
+    if (!(result instanceof UnfitResult)) this.result = result
     this.owner.onEnd(this, reportResult(this, result))
   }
 
   #fail(error: unknown): void {
     if (!this.#end()) return
     this.error = error
-    const { id, fence } = this
-    this.owner.onEnd(this, {
-      id,
-      fence,
-      error: describeError(error),
-      isFinal: error instanceof JobFailed,
-    })
+    this.owner.onEnd(this, reportError(this, error))
   }
 
   #onTimeout(timeout: number): void {
     const error = new Timeout(timeout, 'none', 'the job ran for longer than the option timeout')
-    this.#fail(error)
-    this.controller.abort(error)
+    this.#abort(error, reportError(this, error))
+  }
+
+  /** The slot and the key stay taken until the handler has ended. */
+  #abort(reason: Error | undefined, report?: Report): void {
+    if (!this.#end()) return
+    this.error = reason
+    const { owner } = this
+    const run = this.#run
+    const onEnd = (): void => owner.onEnd(this, report)
+    if (run === undefined) return onEnd()
+    owner.inContext(() => {
+      run.stop((ending) => owner.session.graces.await(this.#resource(), ending, onEnd))
+      this.controller.abort(reason)
+    })
   }
 
   /** Returns false if the attempt was over already. */
   #end(): boolean {
     if (this.#isOver) return false
     this.#isOver = true
-    this.#running?.unsubscribe()
     this.#timer?.unsubscribe()
     return true
   }
@@ -152,6 +187,7 @@ const jobOf = <T, R>(attempt: Attempt<T, R>): Job<T> => ({
 
 function reportResult({ id, fence }: Pick<Report, 'id' | 'fence'>, result: unknown): Report {
   try {
+    if (result instanceof UnfitResult) throw result
     return { id, fence, result: encodeValue(result) }
   } catch (error) {
     // The job has had its effect, so it must not run again.
@@ -159,17 +195,11 @@ function reportResult({ id, fence }: Pick<Report, 'id' | 'fence'>, result: unkno
   }
 }
 
-/** Under jest, the errors of Node.js come from another realm, where `instanceof` fails. */
-const isData = (error: unknown): boolean =>
-  typeof error === 'object' &&
-  !(error instanceof Error) &&
-  !/ (Error|DOMException)]/.test(Object.prototype.toString.call(error))
-
-function describeError(error: unknown): string {
-  try {
-    const text = isData(error) ? JSON.stringify(error) : String(error)
-    return text.slice(0, MAX_ERROR_LENGTH).replace(LONE_SURROGATE, '\ufffd')
-  } catch {
-    return 'an error that cannot be shown as text'
-  }
-}
+const reportError = ({ id, fence }: Pick<Report, 'id' | 'fence'>, error: unknown): Report => ({
+  id,
+  fence,
+  error: describeError(error),
+  failure: encodeValue(failureOf(error)),
+  isFinal: error instanceof JobFailed,
+  ...(error instanceof RetryLater && { retryAfter: error.delay }),
+})

@@ -1,7 +1,6 @@
 import {
   defer,
   firstValueFrom,
-  from,
   fromEvent,
   identity,
   map,
@@ -16,6 +15,7 @@ import {
 } from 'rxjs'
 import { Stopped } from 'rxraft'
 
+/** The option that every call has. */
 export interface AbortOptions {
   /** Aborting cancels the call. A command that was sent may still take effect. Default: none. */
   readonly signal?: AbortSignal | undefined
@@ -24,14 +24,12 @@ export interface AbortOptions {
 /** What a user's function returns: a promise, an Observable or another `ObservableInput`, or a plain result. */
 export type Work<T> = ObservableInput<T> | T
 
-/** A string counts as one result, not as its characters. */
+/** A string or a Buffer counts as one result, not as its characters or bytes. */
 export const isObservableInput = <T>(work: Work<T>): work is ObservableInput<T> =>
   typeof work === 'object' &&
   work !== null &&
+  !ArrayBuffer.isView(work) &&
   ('then' in work || observable in work || Symbol.asyncIterator in work || Symbol.iterator in work)
-
-export const fromWork = <T>(work: Work<T>): Observable<T> =>
-  isObservableInput(work) ? from(work) : of(work)
 
 export const whenAborted = (signal: AbortSignal | undefined): Observable<unknown> =>
   signal === undefined

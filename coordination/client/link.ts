@@ -6,6 +6,8 @@ import {
   defer,
   EMPTY,
   endWith,
+  expand,
+  reduce,
   filter,
   ignoreElements,
   tap,
@@ -28,6 +30,7 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import { ConfigError, isRaftError, Timeout } from 'rxraft'
+import { wallClock } from '../ambient.ts'
 import { checkCommand, checkQuery } from '../checks.ts'
 import { Observers } from '../observers.ts'
 import {
@@ -35,6 +38,7 @@ import {
   type JobChange,
   type Command,
   type CommandType,
+  type Portion,
   type Query,
   type QueryResult,
   type QueryType,
@@ -45,16 +49,17 @@ import {
 } from '../protocol.ts'
 import { submitTo, type CoordinationNode } from '../server/node.ts'
 import { serverOf, topicKey } from '../server/serve.ts'
-
-/** What `coordinate` needs of a client of `rxraft/client`. */
-export interface CoordinationClient {
-  propose(command: unknown, options: { timeout: number }): Observable<{ readonly result: unknown }>
-  query(query: unknown, options: { timeout: number }): Observable<unknown>
-  watch(what: unknown): Observable<{ readonly item: unknown }>
-}
+import { inSubscriberContext } from './context.ts'
+import { presenceOf, type CoordinationClient, type Presence } from './presence.ts'
+import { firstProbes, laterProbes, PROBE } from './rules.ts'
+import { createWindow } from './window.ts'
 
 /** Milliseconds before a refused call is made again. */
 const RETRY_DELAY = 50
+/** The same while a server is at its limit. */
+const FULL_RETRY_DELAY = 1000
+/** Commands of schedules and workers in flight. Thousands at once would delay renewals and heartbeats. */
+const WINDOW = 128
 
 const monotonicScheduler: SchedulerLike = {
   now: () => performance.now(),
@@ -75,6 +80,14 @@ export class Link {
   /** Emits when the node stops. A closed client shows that by its errors. */
   readonly stopped$: Observable<unknown>
   readonly #topics = new Map<string, OpenTopic>()
+  readonly #window = createWindow(WINDOW)
+  readonly presence: Presence
+  /** Emits when the node stops or the client is closed, but never for a client of servers of version 0.2. */
+  readonly closed$: Observable<unknown>
+  /** False as long as the cluster may have the rules of version 0.2. */
+  isUpgraded = false
+  /** The first commands wait for this. */
+  #probed$: Observable<unknown> | undefined
 
   constructor(
     private readonly target: CoordinationNode | CoordinationClient,
@@ -84,6 +97,10 @@ export class Link {
   ) {
     this.scheduler = scheduler ?? ('submit' in target ? target.scheduler : monotonicScheduler)
     this.stopped$ = 'submit' in target ? serverOf(target).stopped$ : NEVER
+    this.presence = presenceOf(target)
+    this.closed$ = this.presence.state$.pipe(filter((state) => state === 'closed'))
+    if ('submit' in target && serverOf(target).isUpgraded) return
+    this.#probed$ = firstProbes(this.#probe(), Math.floor(timeout / 2), this.scheduler)
   }
 
   /** Applies a command once. */
@@ -93,13 +110,52 @@ export class Link {
   ): Observable<ResultOf<T>> {
     return defer(() => {
       checkCommand(command)
-      return this.#propose(command, ms)
-    }).pipe(map((result) => (result as Result<T>).value))
+      if (this.presence.isNew) this.presence.open()
+      if (this.#probed$ === undefined) return this.#propose(command, ms)
+      const deadline = this.scheduler.now() + ms
+      return this.#probed$.pipe(
+        concatMap(() => {
+          this.#probed$ = undefined
+          return this.#propose(
+            command,
+            Math.max(ms / 2, Math.ceil(deadline - this.scheduler.now())),
+          )
+        }),
+      )
+    }).pipe(map((result) => (this.#noteRules(result) as Result<T>).value))
+  }
+
+  /** Subscribes to a call that version 0.2 lacks, once the cluster has today's rules. */
+  afterUpgrade<T>(call: Observable<T>): Observable<T> {
+    return defer(() => {
+      if (this.isUpgraded) return call
+      let error: Error = new Timeout(this.timeout, 'none')
+      const probe$ = this.#probe().pipe(tap(() => (error = oldRules())))
+      return laterProbes(probe$, this.timeout, this.scheduler).pipe(
+        concatMap(() => (this.isUpgraded ? call : throwError(() => error))),
+      )
+    })
+  }
+
+  /** Repeats a command until its task is done, and emits the sum of its counts. */
+  sendAll(
+    command: Command<'retryAll' | 'removeAll' | 'deleteQueue' | 'deleteLimit'>,
+  ): Observable<number> {
+    type Next = Portion & { upTo?: number }
+    const send = (rest?: object): Observable<Next> => this.send({ ...command, ...rest })
+    return this.afterUpgrade(send()).pipe(
+      expand(({ hasMore, upTo }) => (hasMore ? send({ upTo }) : EMPTY)),
+      reduce((sum, { count }) => sum + count, 0),
+    )
   }
 
   /** Sends a command until it has a result. For commands that do no harm if they are applied twice. */
   deliver<T extends CommandType>(command: Command<T> & { type: T }): Observable<ResultOf<T>> {
-    return this.send<T>(command, Infinity).pipe(this.retryTransient())
+    const isBulk = command.type === 'work' || command.type === 'fire' || command.type === 'schedule'
+    return this.send<T>(command, Infinity).pipe(
+      isBulk ? this.#window : identity,
+      this.retryTransient(),
+    )
   }
 
   query<T extends QueryType>(query: Query<T> & { type: T }): Observable<QueryResult<T>> {
@@ -136,17 +192,21 @@ export class Link {
 
   retryTransient<T>(): MonoTypeOperatorFunction<T> {
     return retry({
-      delay: (error: unknown) =>
-        isTransient(error) ? timer(RETRY_DELAY, this.scheduler) : throwError(() => error),
+      delay: (error: unknown) => {
+        if (isFull(error)) return timer(FULL_RETRY_DELAY, this.scheduler)
+        return isTransient(error) ? timer(RETRY_DELAY, this.scheduler) : throwError(() => error)
+      },
     })
   }
 
-  /** Completes when the node stops or the client is closed. */
+  /** For the streams of users: completes when the node stops or the client is closed, and emits in their context. */
   untilStopped<T>(): MonoTypeOperatorFunction<T> {
     return (source) =>
-      source.pipe(
-        catchError((error: unknown) => (isStop(error) ? EMPTY : throwError(() => error))),
-        takeUntil(this.stopped$),
+      inSubscriberContext(
+        source.pipe(
+          catchError((error: unknown) => (isStop(error) ? EMPTY : throwError(() => error))),
+          takeUntil(this.stopped$),
+        ),
       )
   }
 
@@ -155,10 +215,22 @@ export class Link {
     ;(scheduler instanceof VirtualTimeScheduler ? scheduler : asapScheduler).schedule(work)
   }
 
-  /** Milliseconds since 1970; in virtual time, since its beginning. */
   wallClock(): number {
-    const { scheduler } = this
-    return (scheduler instanceof VirtualTimeScheduler ? scheduler : asyncScheduler).now()
+    return wallClock(this.scheduler)
+  }
+
+  #probe(): Observable<Result> {
+    return defer(() => this.#propose(PROBE, Infinity)).pipe(
+      map((result) => this.#noteRules(result)),
+    )
+  }
+
+  #noteRules(result: unknown): Result {
+    if (!this.isUpgraded && (result as Result).rules !== undefined) {
+      this.isUpgraded = true
+      this.presence.open()
+    }
+    return result as Result
   }
 
   #propose(command: Command, ms: number): Observable<unknown> {
@@ -205,6 +277,16 @@ export class Link {
 const isTransient = (error: unknown): boolean =>
   isRaftError(error) && (error.retryable || error.code === 'session-expired')
 
+const isFull = (error: unknown): boolean =>
+  isRaftError(error) && 'kind' in error && error.kind === 'over-limit'
+
+const oldRules = (): ConfigError =>
+  new ConfigError(
+    "the version of the cluster's coordination",
+    '0.2',
+    'a later one for this call: upgrade every member, and start or remove those that are down',
+  )
+
 const isStop = (error: unknown): boolean =>
   isRaftError(error) &&
   (error.code === 'closed' || (error.code === 'stopped' && error.cause === undefined))
@@ -222,6 +304,7 @@ const explainWatchError = (error: unknown): unknown =>
 const KEYS_ONLY = /a key should be a text|should be 'get' or 'list'|a prefix should be a string/
 
 const explainOldServer = catchError<unknown, never>((error: unknown) => {
+  if (isRaftError(error) && error.message.includes('type is "laterJobs"')) throw oldRules()
   if (!isRaftError(error) || !KEYS_ONLY.test(error.message)) throw error
   throw new ConfigError('the version of rxraft serve', '0.1', '0.2 or later on every member')
 })

@@ -1,10 +1,7 @@
 import {
-  concat,
-  defer,
   distinctUntilChanged,
   filter,
   map,
-  NEVER,
   Observable,
   Subscription,
   takeUntil,
@@ -12,10 +9,13 @@ import {
 } from 'rxjs'
 import { Stopped } from 'rxraft'
 import * as check from '../checks.ts'
-import { LockBusy, type ClaimLost } from '../errors.ts'
+import { ClaimLost, LockBusy } from '../errors.ts'
 import type { LockInfo, LockKind } from '../protocol.ts'
-import { failOnAbort, fromWork, whenAborted, type AbortOptions, type Work } from './calls.ts'
+import { failOnAbort, whenAborted, type AbortOptions, type Work } from './calls.ts'
+import { captureContext, inSubscriberContext } from './context.ts'
 import type { Link } from './link.ts'
+import type { CheckNames } from './options.ts'
+import { Run } from './run.ts'
 import type { ClaimObserver, Session } from './session.ts'
 
 export interface Held {
@@ -33,9 +33,12 @@ export interface HoldOptions extends AbortOptions {
 export type Holder = Pick<LockInfo, 'holder' | 'fence'>
 
 export interface Lock {
+  /** Bytes are one result, not a stream of numbers. */
+  hold<T extends Uint8Array>(work: (held: Held) => T, options?: HoldOptions): Observable<T>
   /**
    * Waits for the lock, runs `work`, and emits its values. Releases the lock when the work ends, or when you
-   * unsubscribe. Cold.
+   * unsubscribe. Completes, and emits the result of a promise, only once the cluster confirms that the lock was held to
+   * the end. Cold.
    *
    * ```
    * work              -x-y|
@@ -70,24 +73,28 @@ interface LockContext {
   readonly link: Link
   readonly session: Session
   readonly kind: LockKind
+  readonly checkNames: CheckNames
   readonly name: string
 }
 
 export const createLock = (context: LockContext): Lock => ({
-  hold(work, { wait = Infinity, signal } = {}) {
+  hold<T>(work: (held: Held) => Work<T>, options: HoldOptions = {}) {
+    const { wait = Infinity, signal } = options
+    context.checkNames('hold', options)
     check.callable(work, 'work')
     if (wait !== Infinity) check.timerDuration(0)(wait, 'wait')
-    return hold(context, work, wait).pipe(failOnAbort(signal))
+    return hold(context, work, wait).pipe(failOnAbort(signal), inSubscriberContext)
   },
   holder$: holders(context),
 })
 
 export const createLeadership = (context: LockContext): Leadership => ({
-  run(service, { signal } = {}) {
+  run(service, options = {}) {
+    context.checkNames('the run of a leader', options)
     check.callable(service, 'service')
-    return hold(context, (held) => concat(fromWork(service(held)), NEVER), Infinity).pipe(
+    return hold(context, service, Infinity).pipe(
       context.link.untilStopped(),
-      takeUntil(whenAborted(signal)),
+      takeUntil(whenAborted(options.signal)),
     )
   },
   holder$: holders(context),
@@ -106,10 +113,14 @@ const holders = ({ link, kind, name }: LockContext): Observable<Holder | undefin
 
 /** One subscription to a lock. */
 class LockClaim<T> implements ClaimObserver {
+  readonly isJob = false
+  readonly #inContext = captureContext()
   #fence: number | undefined
+  /** Set from the start of the work on. */
+  #run: Run<T> | undefined
   /** Set while the work runs. */
   #controller: AbortController | undefined
-  /** The waiting, or the work. */
+  /** The waiting for the lock, or for the confirmation. */
   #phase = new Subscription()
 
   constructor(
@@ -120,11 +131,8 @@ class LockClaim<T> implements ClaimObserver {
   ) {}
 
   open(): void {
-    const { link, session } = this.context
-    this.subscriber.add(() => {
-      this.#endPhase()
-      if (this.#fence !== undefined) session.release([this.#fence])
-    })
+    const { link } = this.context
+    this.subscriber.add(() => this.#release())
     this.subscriber.add(link.stopped$.subscribe({ next: this.#onStop, error: this.#fail }))
     if (this.wait !== Infinity) {
       // One try needs an answer of the cluster, too.
@@ -135,27 +143,67 @@ class LockClaim<T> implements ClaimObserver {
   }
 
   start(): void {
-    this.#endPhase()
-    const { signal } = (this.#controller = new AbortController())
-    const phase = this.#phase
-    const running = defer(() => fromWork(this.work({ fence: this.#fence!, signal }))).subscribe({
-      next: (value) => this.subscriber.next(value),
-      error: this.#fail,
-      complete: () => {
-        this.#controller = undefined
-        this.subscriber.complete()
-      },
+    const fence = this.#fence!
+    this.context.session.graces.whenFree(this.#resource, () => {
+      if (this.#fence === fence) this.#inContext(() => this.#startWork(fence))
     })
-    phase.add(running)
   }
 
   lose(error: ClaimLost): void {
-    this.#fence = undefined
-    if (this.#controller !== undefined) {
-      this.#endPhase(error)
-      if (this.context.kind === 'lock') return this.#fail(error)
+    if (this.#fence === undefined) return
+    const hasStarted = this.#run !== undefined
+    this.#release(error)
+    if (hasStarted && this.context.kind === 'lock') this.#fail(error)
+    else this.context.session.graces.whenFree(this.#resource, () => this.#acquire())
+  }
+
+  get #resource(): string {
+    return `${this.context.kind}:${this.context.name}`
+  }
+
+  #startWork(fence: number): void {
+    this.#endPhase()
+    const { signal } = (this.#controller = new AbortController())
+    this.#run = new Run()
+    this.#run.start(() => this.work({ fence, signal }), {
+      next: (value) => this.subscriber.next(value),
+      error: this.#fail,
+      resolve: (value) => this.#finish(fence, [value]),
+      complete: () => this.#finish(fence, []),
+    })
+  }
+
+  #finish(fence: number, results: readonly T[]): void {
+    const { session, kind } = this.context
+    const emit = (): void => results.forEach((result) => this.subscriber.next(result))
+    if (kind === 'leader') return emit()
+    this.#controller = undefined
+    const onAnswer = (wasHeld: boolean): void => {
+      if (!wasHeld)
+        return this.#fail(
+          new ClaimLost('the cluster does not confirm that the lock was held until the work ended'),
+        )
+      this.#fence = undefined
+      emit()
+      this.subscriber.complete()
     }
-    this.#acquire()
+    this.#phase.add(session.releaseHeld(fence).subscribe({ next: onAnswer, error: this.#fail }))
+  }
+
+  /** Aborts the work, and gives the lock back once it has ended. */
+  #release(reason?: ClaimLost): void {
+    const { session } = this.context
+    const [fence, run, controller] = [this.#fence, this.#run, this.#controller]
+    this.#fence = this.#run = this.#controller = undefined
+    // A caller that loses its place in the line keeps the deadline of `wait`.
+    if (reason === undefined) this.#endPhase()
+    if (fence === undefined) return
+    const release = (): void => session.release([fence])
+    if (run === undefined) return release()
+    this.#inContext(() => {
+      run.stop((ending) => session.graces.await(this.#resource, ending, release))
+      controller?.abort(reason)
+    })
   }
 
   #acquire(): void {
@@ -188,12 +236,9 @@ class LockClaim<T> implements ClaimObserver {
     )
   }
 
-  #endPhase(reason?: ClaimLost): void {
-    const controller = this.#controller
-    this.#controller = undefined
+  #endPhase(): void {
     this.#phase.unsubscribe()
     this.#phase = new Subscription()
-    controller?.abort(reason)
   }
 
   readonly #fail = (error: unknown): void => this.subscriber.error(error)

@@ -73,7 +73,7 @@ export class Producer {
       if (this.#waiting.length > 0) this.link.atEndOfTurn(this.#flush)
     }
     this.#inFlight += weight
-    this.link.send({ type: 'add', name, jobs }).subscribe({
+    this.link.send({ type: 'add', name, jobs, at: this.link.wallClock() }).subscribe({
       next: (ids) => {
         let at = 0
         for (const { count, resolve } of calls) resolve(ids.slice(at, (at += count)))

@@ -1,6 +1,12 @@
 import {
   concatMap,
+  defer,
   distinctUntilChanged,
+  exhaustMap,
+  ignoreElements,
+  merge,
+  mergeMap,
+  timer,
   filter,
   from,
   map,
@@ -9,21 +15,40 @@ import {
   takeWhile,
   type Observable,
 } from 'rxjs'
+import { ConfigError } from 'rxraft'
 import * as check from '../checks.ts'
 import { JobFailed, JobNotFound } from '../errors.ts'
-import type { EncodedJob, JobInfo, JobOptions, JobState, NewJob, QueueInfo } from '../protocol.ts'
+import {
+  LISTEN_PERIOD,
+  type EncodedJob,
+  type Failure,
+  type JobInfo,
+  type JobOptions,
+  type JobState,
+  type NewJob,
+  type QueueEvent,
+  type QueueInfo,
+} from '../protocol.ts'
 import type { Job } from './attempt.ts'
 import { toPromise, whenAborted, type AbortOptions, type Work } from './calls.ts'
+import type { Link } from './link.ts'
+import { JOB_OPTIONS } from './options.ts'
 import type { Producer } from './producer.ts'
 import { firings, type Firing, type ScheduleOptions } from './schedule.ts'
 import { Timetable } from './timetable.ts'
 import { decodeValue, encodeValue } from './values.ts'
-import { work, type AttemptResult, type QueueContext, type WorkOptions } from './worker.ts'
+import { work } from './work.ts'
+import type { AttemptResult, QueueContext, WorkOptions } from './workTypes.ts'
 
 /** Jobs with values of type `T` and results of type `R`. */
 export interface Queue<T, R = unknown> {
   /** Resolves with the id of the job once a majority of the servers has it on disk. */
   add(value: T, options?: JobOptions & AbortOptions): Promise<number>
+  /** Like `add` with `once`, and tells whether the job is new. It may overtake an `add` that has not resolved. */
+  addOnce(
+    value: T,
+    options: JobOptions & AbortOptions & { readonly once: string },
+  ): Promise<{ readonly id: number; readonly isNew: boolean }>
   /** Adds all jobs or none. Together they must fit into one command. */
   addAll(
     jobs: readonly (JobOptions & { readonly value: T })[],
@@ -34,11 +59,13 @@ export interface Queue<T, R = unknown> {
     name: string,
     expression: string,
     value: T,
-    options?: ScheduleOptions & Omit<JobOptions, 'once'>,
+    options?: ScheduleOptions & Omit<JobOptions, 'once' | 'runAt'>,
   ): Observable<Firing>
   /**
    * Runs jobs, and emits the end of each attempt once it is committed. The last value of `handle` is the result, and an
    * error leads to a retry. Unsubscribing aborts the running jobs and gives them back. Cold.
+   *
+   * With the URL of a module, its default export handles the jobs in worker threads. This needs the package `tinypool`.
    *
    * ```
    * add                             (abc)-------    a and b have the same key
@@ -48,90 +75,152 @@ export interface Queue<T, R = unknown> {
    *
    * Completes when the signal aborts, the node stops, or the client is closed.
    */
-  work(handle: (job: Job<T>) => Work<R>, options?: WorkOptions): Observable<AttemptResult<T, R>>
+  work(
+    handle: ((job: Job<T>) => Work<R>) | URL,
+    options?: WorkOptions,
+  ): Observable<AttemptResult<T, R>>
   /** Waits until the job is done. Rejects with `JobFailed` or `JobNotFound`. */
   result(id: number, options?: AbortOptions): Promise<R>
   /** Emits the job, then each change of its state or progress, until it is done or failed. Errors with `JobNotFound`. */
   watch(id: number): Observable<JobInfo<T, R>>
+  /** Emits each change of a job's state, from a moment after subscribing on. A lost connection loses events. Cold. */
+  readonly events$: Observable<QueueEvent>
   get(id: number, options?: AbortOptions): Promise<JobInfo<T, R> | undefined>
-  /** Lists the first jobs in a state: at most `limit` (default 100), and about 1 MiB. */
+  /** Lists the jobs in a state, after the first `offset`: at most `limit` (default 100), and about 1 MiB. */
   jobs(
     state: JobState,
-    options?: AbortOptions & { readonly limit?: number },
+    options?: AbortOptions & { readonly limit?: number; readonly offset?: number },
   ): Promise<JobInfo<T, R>[]>
+  /** The jobs in each state, the age of the oldest, and totals for metrics. */
   counts(options?: AbortOptions): Promise<QueueInfo>
   /** Puts a failed job at the end of the queue, with all its attempts. Resolves with false for any other job. */
   retry(id: number, options?: AbortOptions): Promise<boolean>
   /** Removes a job in any state, and aborts it if it runs. Resolves with false if there is none. */
   remove(id: number, options?: AbortOptions): Promise<boolean>
+  /** Retries all jobs that have failed so far, and resolves with their number. */
+  retryAll(options?: AbortOptions): Promise<number>
+  /** Removes all jobs that are in a state, and resolves with their number. */
+  removeAll(state: JobState, options?: AbortOptions): Promise<number>
+  /** Removes all jobs, counts and `once` texts, and resolves with the number of jobs. No id is used again. */
+  delete(options?: AbortOptions): Promise<number>
   /** No worker starts a job until `resume`. Running jobs go on. */
   pause(options?: AbortOptions): Promise<void>
   resume(options?: AbortOptions): Promise<void>
 }
 
-export function createQueue<T, R>(context: QueueContext, producer: Producer): Queue<T, R> {
-  const { link, name } = context
+type Adding<T> = Pick<Queue<T>, 'add' | 'addOnce' | 'addAll' | 'repeat'>
+
+function createAdding<T>({ link, name, checkNames }: QueueContext, producer: Producer): Adding<T> {
   const add = (jobs: NewJob[], options?: AbortOptions): Promise<number[]> => {
     options?.signal?.throwIfAborted()
     const added = producer.add(name, jobs)
     return options?.signal === undefined ? added : toPromise(from(added), options)
   }
   return {
-    add: async (value, options) => (await add([newJob(value, options)], options))[0]!,
+    async add(value, options) {
+      checkNames('add', options)
+      return (await add([newJob(link, value, options)], options))[0]!
+    },
+    async addOnce(value, options) {
+      checkNames('add', options)
+      check.name(options?.once, 'once')
+      const job = newJob(link, value, options)
+      const added$ = link.send({ type: 'addOnce', name, job, at: link.wallClock() })
+      return toPromise(link.afterUpgrade(added$), options)
+    },
     async addAll(jobs, options) {
       check.array(jobs, 'jobs')
-      return add(
-        jobs.map((job) => newJob(job.value, job)),
-        options,
-      )
+      checkNames('addAll', options)
+      for (const job of jobs) checkNames('a job of addAll', job)
+      const added = jobs.map((job) => newJob(link, job.value, job))
+      return add(added, options)
     },
     repeat(schedule, expression, value, options = {}) {
       check.name(schedule, 'name')
-      const job = newJob(value, options)
+      checkNames('repeat', options)
+      const job = newJob(link, value, { ...options, runAt: undefined })
       const timetable = new Timetable(expression, options)
-      return firings(link, `${name}:${schedule}`, timetable, {
-        queue: name,
-        jobOf: () => job,
-      }).pipe(takeUntil(whenAborted(options.signal)))
+      const jobs = { queue: name, jobOf: () => job }
+      return firings(link, `${name}:${schedule}`, timetable, jobs).pipe(
+        takeUntil(whenAborted(options.signal)),
+      )
     },
-    work: (handle, options) => work(context, handle, options),
+  }
+}
+
+export function createQueue<T, R>(context: QueueContext, producer: Producer): Queue<T, R> {
+  const { link, name, checkNames } = context
+  return {
+    ...createAdding(context, producer),
+    work(handle, options) {
+      checkNames('work', options)
+      return work(context, handle, options)
+    },
+    events$: defer(() => eventsOf(context)),
     async result(id, options) {
       const job = await toPromise(watchJob<T, R>(context, id).pipe(filter(isFinished)), options)
       if (job.state === 'done') return job.result as R
-      throw new JobFailed(`job ${id} of the queue ${JSON.stringify(name)} failed: ${job.error}`)
+      const message = `job ${id} of the queue ${JSON.stringify(name)} failed: ${job.error}`
+      throw new JobFailed(message, job.failure && { cause: job.failure })
     },
     watch: (id) => watchJob(context, id),
     async get(id, options) {
       const { job } = await toPromise(link.query({ type: 'job', name, id }), options)
       return job && decodeJob(job)
     },
-    async jobs(state, { limit = 100, signal } = {}) {
-      const jobs = await toPromise(link.query({ type: 'jobs', name, state, limit }), { signal })
+    async jobs(state, options = {}) {
+      checkNames('jobs', options)
+      const { limit = 100, offset = 0 } = options
+      // A server of version 0.2 would ignore the offset, but refuses the other type.
+      const type = offset === 0 ? 'jobs' : 'laterJobs'
+      const jobs = await toPromise(link.query({ type, name, state, limit, offset }), options)
       return jobs.map(decodeJob<T, R>)
     },
     counts: (options) => toPromise(link.query({ type: 'counts', name }), options),
     retry: (id, options) => toPromise(link.send({ type: 'retry', name, id }), options),
     remove: (id, options) => toPromise(link.send({ type: 'remove', name, id }), options),
+    retryAll: (options) => toPromise(link.sendAll({ type: 'retryAll', name }), options),
+    removeAll: (state, options) =>
+      toPromise(link.sendAll({ type: 'removeAll', name, state }), options),
+    delete: (options) => toPromise(link.sendAll({ type: 'deleteQueue', name }), options),
     pause: (options) => toPromise(link.send({ type: 'pause', name, isPaused: true }), options),
     resume: (options) => toPromise(link.send({ type: 'pause', name, isPaused: false }), options),
   }
 }
 
-const JOB_OPTIONS = ['key', 'delay', 'once', 'priority', 'attempts', 'backoff'] as const
+function eventsOf({ link, name }: QueueContext): Observable<QueueEvent> {
+  const events$ = link.changes({ type: 'events', name }).pipe(mergeMap((events) => events ?? []))
+  const listening$ = merge(of(0), timer(LISTEN_PERIOD / 4, LISTEN_PERIOD / 4, link.scheduler)).pipe(
+    exhaustMap(() => link.deliver({ type: 'listen', name })),
+    ignoreElements(),
+  )
+  return link
+    .afterUpgrade(merge(events$, listening$))
+    .pipe(link.retryTransient(), link.untilStopped(), takeUntil(link.closed$))
+}
 
-function newJob(value: unknown, options?: JobOptions): NewJob {
+function delayUntil(link: Link, { runAt, delay }: JobOptions): number {
+  const time = runAt?.getTime?.() ?? NaN
+  if (Number.isNaN(time)) throw new ConfigError('runAt', runAt, 'a valid Date')
+  if (delay !== undefined) throw new ConfigError('delay', delay, 'left out beside runAt')
+  return Math.max(0, time - link.wallClock())
+}
+
+function newJob(link: Link, value: unknown, options?: JobOptions): NewJob {
   const job: Record<string, unknown> & { value: Uint8Array } = { value: encodeValue(value) }
   if (options === undefined) return job
   check.object(options, 'options')
   for (const option of JOB_OPTIONS) if (options[option] !== undefined) job[option] = options[option]
+  if (options.runAt !== undefined) job['delay'] = delayUntil(link, options)
   check.job(job, 'options')
   return job
 }
 
 const isFinished = ({ state }: JobInfo): boolean => state === 'done' || state === 'failed'
 
-const decodeJob = <T, R>(job: EncodedJob): JobInfo<T, R> => ({
+const decodeJob = <T, R>({ encodedFailure, ...job }: EncodedJob): JobInfo<T, R> => ({
   ...job,
+  ...(encodedFailure && { failure: decodeValue<Failure>(encodedFailure) }),
   value: decodeValue<T>(job.value),
   result: decodeValue<R>(job.result),
   progress: decodeValue(job.progress),

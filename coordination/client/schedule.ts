@@ -3,6 +3,9 @@ import {
   defer,
   EMPTY,
   endWith,
+  filter,
+  merge,
+  switchMap,
   ignoreElements,
   mergeMap,
   of,
@@ -14,16 +17,19 @@ import {
   type Observable,
 } from 'rxjs'
 import * as check from '../checks.ts'
-import type { JobOptions, NewJob, ResultOf } from '../protocol.ts'
+import { CHALLENGE_TIMEOUT, type JobOptions, type NewJob, type ResultOf } from '../protocol.ts'
 import type { Job } from './attempt.ts'
 import { whenAborted, type AbortOptions, type Work } from './calls.ts'
 import type { Link } from './link.ts'
 import { Timetable, type TimetableOptions } from './timetable.ts'
 import { encodeValue } from './values.ts'
-import { work, type AttemptResult, type QueueContext, type WorkOptions } from './worker.ts'
+import { work } from './work.ts'
+import type { AttemptResult, QueueContext, WorkOptions } from './workTypes.ts'
 
 /** Milliseconds between two looks at the wall clock, which may jump. */
 const MAX_SLEEP = 1000
+/** Runs of one schedule in one process, with `overlap: 'allow'`. */
+const MAX_OVERLAP = 100
 
 export interface ScheduleOptions extends TimetableOptions, AbortOptions {}
 
@@ -34,8 +40,12 @@ export interface Firing {
   readonly fence: number
 }
 
-export type RunOptions = Pick<JobOptions, 'attempts' | 'backoff'> &
-  Pick<WorkOptions, 'timeout' | 'until$' | 'keep' | 'signal'>
+/** Options of `schedule(…).run`. */
+export type RunOptions = Pick<JobOptions, 'attempts' | 'backoff' | 'jitter' | 'maxLosses'> &
+  Omit<WorkOptions, 'concurrency' | 'limit' | 'onceFor'> & {
+    /** What a firing does while an earlier one is unfinished: wait in line, nothing, or run beside it. Default: `wait`. */
+    readonly overlap?: 'wait' | 'skip' | 'allow'
+  }
 
 /**
  * Emits each firing to one of its subscribers in the cluster, and never again. Cold.
@@ -48,7 +58,7 @@ export type RunOptions = Pick<JobOptions, 'attempts' | 'backoff'> &
  */
 export type Schedule = Observable<Firing> & {
   /**
-   * Runs each firing as a job of the queue `NAME:firings`, one at a time. If its process dies or the work throws, the
+   * Runs each firing as a job of the queue `NAME:firings`. If its process dies or the work throws, the
    * firing runs again. Emits like `queue.work`. Cold.
    */
   run<R>(
@@ -62,19 +72,33 @@ export function createSchedule(
   expression: string,
   options: ScheduleOptions,
 ): Schedule {
-  const { link, name } = context
+  const { link, name, checkNames } = context
+  checkNames('schedule', options)
   const timetable = new Timetable(expression, options)
   function run<R>(
     handle: (firing: Firing & Job<Date>) => Work<R>,
-    { attempts, backoff, ...workOptions }: RunOptions = {},
+    runOptions: RunOptions = {},
   ): Observable<AttemptResult<Date, R>> {
+    checkNames('run', runOptions)
+    const { attempts, backoff, jitter, maxLosses, overlap = 'wait', ...workOptions } = runOptions
+    check.oneOf('wait', 'skip', 'allow')(overlap, 'overlap')
+    const [key, concurrency] = overlap === 'allow' ? [undefined, MAX_OVERLAP] : [name, 1]
+    const job = { key, attempts, backoff, jitter, maxLosses }
     const queue = `${name}:firings`
-    const jobOf = (due: Date): NewJob => ({ value: encodeValue(due), key: name, attempts, backoff })
+    const jobOf = (due: Date): NewJob => ({ value: encodeValue(due), ...job })
     check.callable(handle, 'work')
     check.job(jobOf(new Date(0)), 'options')
-    const added$ = firings(link, name, timetable, { queue, jobOf }).pipe(ignoreElements())
+    const added$ = firings(link, name, timetable, {
+      queue,
+      jobOf,
+      unlessBusy: overlap === 'skip',
+    }).pipe(ignoreElements())
     const runJob = (job: Job<Date>) => handle({ ...job, due: job.value })
-    return work({ ...context, name: queue }, runJob, { keep: 100, ...workOptions }).pipe(
+    return work({ ...context, name: queue }, runJob, {
+      keep: 100,
+      concurrency,
+      ...workOptions,
+    }).pipe(
       // Never emits: this adds the jobs for as long as the worker runs.
       takeUntil(added$),
       takeUntil(whenAborted(options.signal)),
@@ -89,6 +113,7 @@ export function createSchedule(
 /** Adds a job with each firing, in the same command. */
 interface FiringJobs {
   readonly queue: string
+  readonly unlessBusy?: boolean
   readonly jobOf: (due: Date) => NewJob
 }
 
@@ -99,39 +124,75 @@ export function firings(
   timetable: Timetable,
   jobs?: FiringJobs,
 ): Observable<Firing> {
-  const { expression, timeZone } = timetable
-  const fieldsAt = (time: number) => ({ name, expression, timeZone, next: timetable.next(time) })
-  // Only the end of a watch shows that a client was closed between two firings.
-  const closed$ = link.changes({ type: 'leader', name }).pipe(ignoreElements(), endWith(true))
+  const { register, fire } = commandsOf(link, name, timetable, jobs)
+  const defended$ = link.presence.requests$.pipe(
+    filter((request) => request === name),
+    switchMap(() => register(true)),
+    ignoreElements(),
+  )
   return defer(() => {
-    let after = Math.floor(link.wallClock())
+    let after = 0
     let next: number | undefined
     const advance = (result: ResultOf<'fire'>): void => {
       after = result.after
       next = timetable.next(after)
     }
-    const fire = (due: number): Observable<Firing> => {
-      const add = jobs && { queue: jobs.queue, job: jobs.jobOf(new Date(due)) }
-      return link.deliver({ type: 'fire', ...fieldsAt(due), due, add }).pipe(
+    const take = (due: number): Observable<Firing> =>
+      fire(due).pipe(
         tap(advance),
         mergeMap(({ fence }) => (fence === undefined ? EMPTY : of({ due: new Date(due), fence }))),
       )
-    }
     const step$ = defer(() => {
       const now = link.wallClock()
       if (next !== undefined && next <= now) next = timetable.nextWanted(after, now)
       if (next === undefined) return of(undefined)
-      if (next <= now) return fire(next)
+      if (next <= now) return take(next)
       return timer(Math.min(next - now, MAX_SLEEP), link.scheduler).pipe(ignoreElements())
     })
-    return concat(
-      link
-        .deliver({ type: 'schedule', ...fieldsAt(after), after })
-        .pipe(tap(advance), ignoreElements()),
-      step$.pipe(
-        repeat(),
-        takeWhile((firing) => firing !== undefined),
-      ),
+    const steps$ = concat(
+      register(false).pipe(tap(advance), ignoreElements()),
+      step$.pipe(repeat()),
     )
-  }).pipe(link.untilStopped(), takeUntil(closed$))
+    return merge(defended$, steps$).pipe(takeWhile((firing) => firing !== undefined))
+  }).pipe(link.untilStopped(), takeUntil(whenClosed(link, name)))
 }
+
+function commandsOf(link: Link, name: string, timetable: Timetable, jobs: FiringJobs | undefined) {
+  const { expression, timeZone } = timetable
+  const { process } = link.presence
+  const fieldsAt = (time: number) => ({
+    name,
+    expression,
+    timeZone,
+    process,
+    next: timetable.next(time),
+  })
+  const register = (isDefence: boolean) => {
+    const after = link.wallClock()
+    return link.deliver({ type: 'schedule', ...fieldsAt(after), after, isDefence })
+  }
+  const fire = (due: number, hasWaited = false): Observable<ResultOf<'fire'>> => {
+    const add = jobs && { queue: jobs.queue, job: jobs.jobOf(new Date(due)) }
+    const firing = {
+      due,
+      add,
+      hasWaited,
+      unlessBusy: jobs?.unlessBusy === true,
+      at: link.wallClock(),
+    }
+    const again$ = timer(CHALLENGE_TIMEOUT, link.scheduler).pipe(mergeMap(() => fire(due, true)))
+    return link
+      .deliver({ type: 'fire', ...fieldsAt(due), ...firing })
+      .pipe(mergeMap((result) => (result.isChallenging === true ? again$ : of(result))))
+  }
+  return { register, fire }
+}
+
+/** Only the end of a watch shows that a client was closed between two firings. */
+const whenClosed = (link: Link, name: string): Observable<unknown> =>
+  link.presence.state$.pipe(
+    switchMap((state) => {
+      if (state !== 'refused') return state === 'closed' ? of(true) : EMPTY
+      return link.changes({ type: 'leader', name }).pipe(ignoreElements(), endWith(true))
+    }),
+  )

@@ -1,38 +1,36 @@
-import type { Subscription } from 'rxjs'
+import { finalize, map, of, tap, timeout, type Observable, type Subscription } from 'rxjs'
+import { randomName } from '../ambient.ts'
 import { ClaimLost } from '../errors.ts'
-import { CHECKS_PER_TIMEOUT, WAITING_FACTOR, type ResultOf, type SessionInfo } from '../protocol.ts'
+import { WAITING_FACTOR, type ResultOf, type SessionInfo } from '../protocol.ts'
+import { Graces } from './graces.ts'
 import type { Link } from './link.ts'
-
-/** Longer than several elections. */
-const OFFLINE_TIMEOUT = 3000
-/** After a pause, the timeouts are longer by twice its length: for a minute, and up to this many ms. */
-const MAX_EXTENDED_TIMEOUT = 30_000
-const EXTENSION_PERIOD = 60_000
+import { Timeouts, type TimeoutSettings } from './timeouts.ts'
 
 /** Observes a lock or a job. The session calls each method at most once. */
 export interface ClaimObserver {
+  readonly isJob: boolean
   start(): void
+  /** The observer releases the claim once its work has ended. */
   lose(error: ClaimLost): void
 }
 
 interface Claim {
   readonly observer: ClaimObserver
-  state: 'waiting' | 'held' | 'started'
+  state: 'waiting' | 'held' | 'started' | 'lost'
   /** When this process sent the latest command that found the claim in place. */
   confirmedAt: number
 }
 
-export interface SessionSettings {
+export interface SessionSettings extends TimeoutSettings {
   readonly label: string
-  readonly sessionTimeout: number
-  readonly offlineTimeout: number | undefined
+  readonly grace: number
 }
 
 /** Keeps the claims of this process alive, and finds out when they are lost. Sends nothing while it has none. */
 export class Session {
-  readonly #id = crypto
-    .getRandomValues(new Uint32Array(4))
-    .reduce((id, n) => id + n.toString(36), '')
+  readonly graces: Graces
+  readonly #timeouts: Timeouts
+  readonly #id = randomName()
   readonly #claims = new Map<number, Claim>()
   /** Fences that the cluster listed last time, and that this process did not know. */
   #unknownFences = new Set<number>()
@@ -41,41 +39,82 @@ export class Session {
   #isRenewing = false
   #needsRenewal = false
   #roundTrip = 0
-  #extension = { ms: 0, until: 0 }
+  #requests: Subscription | undefined
+  /** The count of `Presence.requests` at the latest renewal. */
+  #answered = 0
 
   constructor(
     private readonly link: Link,
     private readonly settings: SessionSettings,
-  ) {}
+  ) {
+    this.graces = new Graces(link, settings.grace)
+    this.#timeouts = new Timeouts(settings)
+  }
 
   info(): SessionInfo {
-    const { label, sessionTimeout } = this.settings
-    const timeout = Math.max(sessionTimeout, this.#extendedTimeout())
-    return { id: this.#id, label, timeout }
+    const { process, server } = this.link.presence
+    const { session: timeout, crash: crashTimeout } = this.#currentTimeouts()
+    return {
+      id: this.#id,
+      label: this.settings.label,
+      timeout,
+      origin: { process, server, crashTimeout },
+    }
   }
 
   /** Adds a claim that a command made. `sentAt` is the time at which the command was sent. */
   track(fence: number, isHeld: boolean, sentAt: number, observer: ClaimObserver): void {
     const claim: Claim = { observer, state: 'waiting', confirmedAt: sentAt }
     this.#claims.set(fence, claim)
+    if (this.#requests === undefined) this.#listen()
     if (isHeld) this.#confirm(claim, sentAt)
-    else this.#renewWithin(this.#interval() * WAITING_FACTOR)
+    else this.#renewWithin(this.#timeouts.renewal * WAITING_FACTOR)
   }
 
   /** Removes a claim that the cluster no longer has. */
   forget(fence: number): void {
     this.#claims.delete(fence)
     if (this.#claims.size > 0) return
+    this.#requests?.unsubscribe()
+    this.#requests = undefined
     this.#timer?.unsubscribe()
     this.#dueAt = Infinity
   }
 
-  release(fences: readonly number[]): void {
-    if (fences.length === 0) return
+  release(fences: readonly number[], onEnd = (): void => undefined): void {
+    if (fences.length === 0) return onEnd()
+    // If this fails, the claims end with the session.
+    this.#release(fences)
+      .pipe(finalize(onEnd))
+      .subscribe({ error: () => undefined })
+  }
+
+  /** Releases a lock, and emits whether the cluster confirms in time that this process held it until now. */
+  releaseHeld(fence: number): Observable<boolean> {
+    const { link } = this
+    // Under the rules of version 0.2, a release has no result.
+    const held$ = link.isUpgraded
+      ? this.#release([fence])
+      : link.deliver({ type: 'renew', session: this.info() }).pipe(
+          map(({ held }) => held),
+          tap(() => this.release([fence])),
+        )
+    return held$.pipe(
+      map((held = []) => held.includes(fence)),
+      timeout({ first: this.#offlineTimeout(), scheduler: link.scheduler, with: () => of(false) }),
+    )
+  }
+
+  #release(fences: readonly number[]): Observable<ResultOf<'release'>> {
     const session = this.info()
     for (const fence of fences) this.forget(fence)
-    // If this fails, the claims end with the session.
-    this.link.deliver({ type: 'release', session, fences }).subscribe({ error: () => undefined })
+    return this.link.deliver({ type: 'release', session, fences })
+  }
+
+  #listen(): void {
+    const { presence } = this.link
+    this.#requests = presence.requests$.subscribe(() => this.renew())
+    if (presence.requests !== this.#answered) this.#renewWithin(0)
   }
 
   /** Asks the cluster which claims this process has. */
@@ -83,6 +122,7 @@ export class Session {
     this.#needsRenewal = this.#isRenewing
     if (this.#isRenewing || this.#claims.size === 0) return
     this.#isRenewing = true
+    this.#answered = this.link.presence.requests
     const fences = [...this.#claims.keys()]
     const sentAt = this.link.scheduler.now()
     this.link.deliver({ type: 'renew', session: this.info() }).subscribe({
@@ -100,14 +140,18 @@ export class Session {
     })
   }
 
-  #onRenewed({ held, waiting }: ResultOf<'renew'>, fences: number[], sentAt: number): void {
+  #onRenewed(
+    { held, waiting, removed = [] }: ResultOf<'renew'>,
+    fences: number[],
+    sentAt: number,
+  ): void {
     const listed = new Set([...held, ...waiting])
     this.#lose(
       fences.filter((fence) => !listed.has(fence)),
-      'the job was removed, or this process did not renew its session within sessionTimeout',
+      'the job was removed, or the cluster took this process for dead: see sessionTimeout and crashTimeout',
     )
     // A command whose result was lost leaves claims that nobody would release.
-    const unknown = [...listed].filter((fence) => !this.#claims.has(fence))
+    const unknown = [...listed, ...removed].filter((fence) => !this.#claims.has(fence))
     this.release(unknown.filter((fence) => this.#unknownFences.has(fence)))
     this.#unknownFences = new Set(unknown)
     for (const fence of held) {
@@ -119,20 +163,22 @@ export class Session {
   /** A result that took unusually long may name a claim that is over: ask again before the work starts. */
   #confirm(claim: Claim, sentAt: number): void {
     claim.confirmedAt = sentAt
-    if (claim.state === 'started') return
-    this.#renewWithin(this.#interval())
+    if (claim.state === 'started' || claim.state === 'lost') return
+    this.#renewWithin(this.#timeouts.renewal)
     const age = this.link.scheduler.now() - sentAt
-    const usual = Math.max(this.#interval(), 2 * this.#roundTrip)
+    const usual = Math.max(this.#timeouts.renewal, 2 * this.#roundTrip)
     claim.state = age <= usual && age < this.#offlineTimeout() ? 'started' : 'held'
     if (claim.state === 'started') claim.observer.start()
     else this.renew()
   }
 
   #lose(fences: readonly number[], reason: string): void {
-    const lost = fences.filter((fence) => this.#claims.has(fence))
-    const claims = lost.map((fence) => this.#claims.get(fence)!)
-    this.release(lost)
-    for (const { observer } of claims) observer.lose(new ClaimLost(reason))
+    for (const fence of fences) {
+      const claim = this.#claims.get(fence)
+      if (claim === undefined || claim.state === 'lost') continue
+      claim.state = 'lost'
+      claim.observer.lose(new ClaimLost(reason))
+    }
   }
 
   #renewWithin(delay: number): void {
@@ -147,13 +193,16 @@ export class Session {
   #onTimer(): void {
     const offlineTimeout = this.#offlineTimeout()
     // The next timer would come too late for these.
-    const oldest = this.link.scheduler.now() + this.#interval() - offlineTimeout
+    const oldest = this.link.scheduler.now() + this.#timeouts.renewal - offlineTimeout
     const held = [...this.#claims].filter(([, { state }]) => state !== 'waiting')
     const offline = held.filter(
-      ([, claim]) => claim.state === 'started' && claim.confirmedAt < oldest,
+      ([, { state, confirmedAt, observer }]) =>
+        state === 'started' &&
+        confirmedAt < oldest &&
+        (!observer.isJob || this.#timeouts.abortsJobs),
     )
     this.#dueAt = Infinity
-    this.#renewWithin(this.#interval() * (held.length > 0 ? 1 : WAITING_FACTOR))
+    this.#renewWithin(this.#timeouts.renewal * (held.length > 0 ? 1 : WAITING_FACTOR))
     this.#lose(
       offline.map(([fence]) => fence),
       `the cluster did not answer within the offlineTimeout of ${offlineTimeout} ms`,
@@ -161,30 +210,13 @@ export class Session {
     this.renew()
   }
 
-  #interval(): number {
-    const { sessionTimeout, offlineTimeout = Math.max(OFFLINE_TIMEOUT, sessionTimeout / 4) } =
-      this.settings
-    return Math.ceil(Math.min(sessionTimeout, offlineTimeout) / CHECKS_PER_TIMEOUT)
-  }
-
   #offlineTimeout(): number {
-    const { sessionTimeout, offlineTimeout } = this.settings
-    const extended = this.#extendedTimeout()
-    return offlineTimeout ?? Math.max(OFFLINE_TIMEOUT, sessionTimeout / 4, extended)
+    return this.#currentTimeouts().offline(this.link.isUpgraded)
   }
 
-  /** Work that blocked the event loop will do so again, and would never finish within the usual timeout. */
-  #extendedTimeout(): number {
-    const { sessionTimeout } = this.settings
+  #currentTimeouts(): Timeouts {
     const now = this.link.scheduler.now()
-    const pause = now - this.#dueAt
-    const present = now < this.#extension.until ? this.#extension.ms : 0
-    if (pause < sessionTimeout / 2) return present
-    const ms = Math.max(
-      present,
-      Math.min(sessionTimeout + 2 * Math.ceil(pause), MAX_EXTENDED_TIMEOUT),
-    )
-    this.#extension = { ms, until: now + ms + EXTENSION_PERIOD }
-    return ms
+    this.#timeouts.notePause(now - this.#dueAt, now)
+    return this.#timeouts
   }
 }

@@ -19,6 +19,8 @@ export interface Shared<T> {
   /** Includes every change that was acknowledged before the call. */
   get(options?: AbortOptions): Promise<T>
   set(value: T, options?: AbortOptions): Promise<void>
+  /** Frees the space: the initial value counts again. Resolves with false if no value was set. */
+  delete(options?: AbortOptions): Promise<boolean>
   /** Changes the value atomically, and resolves with the new one. Calls `change` again if another process came first. */
   update(change: (value: T) => T | PromiseLike<T>, options?: AbortOptions): Promise<T>
 }
@@ -39,7 +41,7 @@ export function createShared<T>(
     let present = await toPromise(present$, options)
     do {
       const next = await change(decode(present))
-      const { version } = present
+      const version = present.value === undefined ? 0 : present.version
       const newer = await toPromise(
         link.send({ type: 'set', name, value: encodeValue(next), version }),
         options,
@@ -61,6 +63,8 @@ export function createShared<T>(
     async set(value, options) {
       await toPromise(link.send({ type: 'set', name, value: encodeValue(value) }), options)
     },
+    delete: (options) =>
+      toPromise(link.afterUpgrade(link.send({ type: 'deleteShared', name })), options),
     update(change, options) {
       const start = () => compareAndSet(change, options)
       const update = updates.get(name)?.then(start, start) ?? start()

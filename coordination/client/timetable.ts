@@ -14,7 +14,8 @@ export interface TimetableOptions {
 /** The times of a cron expression, in milliseconds since 1970. */
 export class Timetable {
   readonly timeZone: string
-  readonly #cron: Cron
+  /** Returns `undefined` if the expression names no later time. */
+  readonly next: Next
   readonly #missed: TimetableOptions['missed']
   readonly #missedAfter: number
 
@@ -28,12 +29,7 @@ export class Timetable {
     this.timeZone = timeZone
     this.#missed = missed
     this.#missedAfter = missedAfter
-    this.#cron = parse(expression, timeZone)
-  }
-
-  /** Returns `undefined` if the expression names no later time. */
-  next(after: number): number | undefined {
-    return this.#cron.nextRun(new Date(after))?.getTime()
+    this.next = nextOf(expression, timeZone)
   }
 
   /** Like `next`, but leaves out the missed firings that are not wanted. */
@@ -57,6 +53,48 @@ export class Timetable {
   }
 }
 
+type Next = (after: number) => number | undefined
+
+const MAX_REMEMBERED = 1000
+
+function remembered<K, V>(values: Map<K, V>, most: number, key: K, create: () => V): V {
+  if (values.has(key)) return values.get(key)!
+  if (values.size >= most) values.clear()
+  return values.set(key, create()).get(key)!
+}
+
+const parsed = new Map<string, Next>()
+
+/** Time zones are slow, and thousands of schedules may ask the same. */
+const nextOf = (expression: string, timeZone: string): Next =>
+  remembered(parsed, MAX_REMEMBERED, JSON.stringify([expression, timeZone]), () => {
+    const cron = parse(expression, timeZone)
+    const times = new Map<number, number | undefined>()
+    return (after) =>
+      remembered(times, 64, Math.floor(after / 1000), () =>
+        cron.nextRun(new Date(after))?.getTime(),
+      )
+  })
+
+const LONG_NAME =
+  /\b((sun|mon|tues|wednes|thurs|fri|satur)day|january|february|march|april|june|july|august|september|october|november|december)\b/gi
+/** Of the second, minute, hour, day, month and day of the week. */
+const LAST_VALUES = [59, 59, 23, 31, 12, 6]
+
+/** Rewrites `Monday` and `0/5`, which other libraries accept. */
+function normalize(expression: string): string {
+  const fields = expression
+    .trim()
+    .replace(LONG_NAME, (name) => name.slice(0, 3))
+    .split(/\s+/)
+  const lasts = LAST_VALUES.slice(fields.length === 5 ? 1 : 0)
+  return fields
+    .map((field, i) =>
+      i < lasts.length ? field.replace(/(^|,)(\d+)\//g, `$1$2-${lasts[i]}/`) : field,
+    )
+    .join(' ')
+}
+
 function parse(expression: string, timeZone: string): Cron {
   // An offset is much faster than a named zone.
   const zone = timeZone === 'UTC' ? { utcOffset: 0 } : { timezone: checkTimeZone(timeZone) }
@@ -64,7 +102,7 @@ function parse(expression: string, timeZone: string): Cron {
     new ConfigError('expression', expression, `a cron expression such as '0 3 * * 1-5' (${reason})`)
   let cron: Cron
   try {
-    cron = new Cron(expression.trim(), zone)
+    cron = new Cron(normalize(expression), zone)
     if (cron.nextRun(new Date(0)) !== null) return cron
   } catch (error) {
     throw invalid((error as Error).message)

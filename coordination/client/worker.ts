@@ -1,80 +1,56 @@
-import { from, NEVER, Observable, takeUntil, type ObservableInput, type Subscriber } from 'rxjs'
-import * as check from '../checks.ts'
-import type { Rate, Report, ReportedState, ResultOf } from '../protocol.ts'
+import { from, NEVER, take, type ObservableInput, type Subscriber, type Subscription } from 'rxjs'
+import { ClaimLost } from '../errors.ts'
+import type { Command, Report, ResultOf, Retention, TakenJob } from '../protocol.ts'
 import { Attempt, type AttemptOwner, type Job } from './attempt.ts'
-import { whenAborted, type AbortOptions, type Work } from './calls.ts'
+import type { Work } from './calls.ts'
+import { captureContext } from './context.ts'
 import type { Link } from './link.ts'
+import { Quarantine } from './quarantine.ts'
 import type { Session } from './session.ts'
 import { BATCH_BYTES } from './values.ts'
+import type { AttemptResult, QueueContext, WorkOptions } from './workTypes.ts'
 
-export interface WorkOptions extends AbortOptions {
-  /** Jobs that this worker runs at a time, 1 to 10,000. Default: 1. */
-  readonly concurrency?: number
-  /** How many jobs all workers with this option start together. Default: no limit. */
-  readonly limit?: Rate
-  /** Milliseconds after which an attempt is aborted and counts as an error. Default: no limit. */
-  readonly timeout?: number
-  /** When this emits, the worker takes no more jobs, finishes those that run, and completes. Default: never. */
-  readonly until$?: ObservableInput<unknown>
-  /** How many done jobs the queue keeps, with their results. Default: 10,000. */
-  readonly keep?: number
-  /** Milliseconds for which the queue remembers the `once` of a done job. Default: a day. */
-  readonly onceFor?: number
-}
+const DAY = 86_400_000
+const DRAIN_TIMEOUT = 30_000
+/** Milliseconds for other idle workers to take their share of the jobs. */
+const SHARE_DELAY = 25
 
-/** The committed end of an attempt. A `delayed` job will run again. */
-export interface AttemptResult<T, R> {
-  readonly id: number
-  readonly fence: number
-  readonly value: T
-  readonly state: ReportedState
-  readonly result: R | undefined
-  readonly error: unknown
-}
-
-export interface QueueContext {
-  readonly link: Link
-  readonly session: Session
-  readonly name: string
-}
-
-const checkOptions = check.fields({
-  concurrency: check.optional(check.whole(1, 10_000)),
-  limit: check.optional(check.rate),
-  timeout: check.optional(check.timerDuration(1)),
-  keep: check.optional(check.count),
-  onceFor: check.optional(check.duration(0)),
-})
-
-export function work<T, R>(
-  context: QueueContext,
-  handle: (job: Job<T>) => Work<R>,
-  options: WorkOptions = {},
-): Observable<AttemptResult<T, R>> {
-  check.callable(handle, 'work')
-  checkOptions(options, 'options')
-  return new Observable<AttemptResult<T, R>>((subscriber) =>
-    new Worker(context, handle, options, subscriber).open(),
-  ).pipe(context.link.untilStopped(), takeUntil(whenAborted(options.signal)))
+/** A program that names a count gets that many. */
+function retentionOf(options: WorkOptions): Retention {
+  const retention: Record<string, number> =
+    options.keep === undefined ? { keepBytes: 16 * 2 ** 20, keepFor: 7 * DAY } : {}
+  for (const bound of ['keepBytes', 'keepFor', 'keepFailed', 'keepFailedFor'] as const) {
+    if (options[bound] !== undefined) retention[bound] = options[bound]
+  }
+  return retention
 }
 
 type Ended<T, R> = readonly [Attempt<T, R>, Report]
+type Demand = Required<Pick<Command<'work'>, 'take' | 'wants'>>
 
 /** Has one command in flight, which reports all attempts that have ended and fills their places. */
-class Worker<T, R> implements AttemptOwner<T, R> {
+export class Worker<T, R> implements AttemptOwner<T, R> {
   readonly link: Link
   readonly name: string
   readonly timeout: number | undefined
-  readonly #session: Session
+  readonly session: Session
+  readonly inContext = captureContext()
+  readonly #retention: Retention
+  readonly #quarantine: Quarantine
   readonly #running = new Set<Attempt<T, R>>()
   readonly #ended: Ended<T, R>[] = []
+  /** Fences of jobs to give back. */
+  readonly #unwanted: number[] = []
   #mayHaveJobs = false
-  #isDraining = false
+  #wants: 'share' | 'all' = 'share'
+  #shareTimer: Subscription | undefined
+  /** A `leaving` worker only waits for the cluster to hear of its last attempts. */
+  #phase: 'working' | 'draining' | 'leaving' = 'working'
   /** A command is in flight, or is about to be. */
   #isBusy = false
 
   constructor(
-    { link, session, name }: QueueContext,
+    { link, session, name, turns$ }: QueueContext,
     readonly handle: (job: Job<T>) => Work<R>,
     private readonly options: WorkOptions,
     private readonly subscriber: Subscriber<AttemptResult<T, R>>,
@@ -82,68 +58,123 @@ class Worker<T, R> implements AttemptOwner<T, R> {
     this.link = link
     this.name = name
     this.timeout = options.timeout
-    this.#session = session
+    this.session = session
+    this.#retention = retentionOf(options)
+    this.#quarantine = new Quarantine(turns$, link.scheduler, this.#wake)
   }
 
-  open(): void {
+  open(until: ObservableInput<unknown> = NEVER): void {
     const { subscriber, link, name } = this
     const error = (error: unknown): void => subscriber.error(error)
-    const wake = (): void => {
-      this.#mayHaveJobs = true
-      this.#requestCommand()
-    }
-    const drain = (): void => {
-      this.#isDraining = true
-      this.#requestCommand()
-    }
-    subscriber.add(() => this.#close())
-    subscriber.add(from(this.options.until$ ?? NEVER).subscribe({ next: drain, error }))
+    subscriber.add(() => this.#leave())
+    subscriber.add(
+      from(until)
+        .pipe(take(1))
+        .subscribe({ next: () => this.#drain(), error }),
+    )
     subscriber.add(
       link
         .changes({ type: 'queue', name })
-        .subscribe({ next: wake, error, complete: () => subscriber.complete() }),
+        .subscribe({ next: this.#wake, error, complete: () => subscriber.complete() }),
     )
   }
 
   onEnd(attempt: Attempt<T, R>, report?: Report): void {
     this.#running.delete(attempt)
     if (report !== undefined) this.#ended.push([attempt, report])
+    else {
+      this.#unwanted.push(attempt.fence)
+      if (attempt.hasStarted) this.#emit(attempt, 'lost')
+    }
+    if (this.#phase === 'draining' && this.#running.size === 0) this.#leave()
     this.#requestCommand()
   }
 
-  /** Attempts that have ended are still reported. */
-  #close(): void {
-    this.#isDraining = true
-    const running = [...this.#running]
-    for (const attempt of running) attempt.lose()
-    this.#session.release(running.map(({ fence }) => fence))
+  readonly #wake = (): void => {
+    this.#mayHaveJobs = true
+    this.#requestCommand()
+  }
+
+  #drain(): void {
+    const { drainTimeout = DRAIN_TIMEOUT } = this.options
+    this.#quarantine.onResult(false)
+    if (this.#running.size === 0) return this.#leave()
+    this.#phase = 'draining'
+    if (drainTimeout === Infinity) return
+    const reason = `the job did not end within the drainTimeout of ${drainTimeout} ms`
+    this.subscriber.add(
+      this.link.scheduler.schedule(() => this.#leave(new ClaimLost(reason)), drainTimeout),
+    )
+  }
+
+  /** Attempts that have ended are still reported, even after the subscriber has left. */
+  #leave(reason?: ClaimLost): void {
+    if (this.#phase === 'leaving') return
+    const { subscriber, link } = this
+    this.#phase = 'leaving'
+    this.#quarantine.onResult(false)
+    for (const attempt of [...this.#running]) attempt.lose(reason)
+    subscriber.add(link.scheduler.schedule(() => subscriber.complete(), link.timeout))
+    this.#requestCommand()
   }
 
   #requestCommand(): void {
     if (this.#isBusy) return
     this.#isBusy = true
-    this.link.atEndOfTurn(() => this.#send())
+    this.link.atEndOfTurn(() => this.#next())
   }
 
-  #send(): void {
-    const { link, name } = this
-    const { concurrency = 1, keep = 10_000, onceFor = 86_400_000, limit } = this.options
+  #next(): void {
+    if (this.#unwanted.length > 0) return this.#giveBack(this.#unwanted.splice(0))
+    const { concurrency = 1 } = this.options
     const ended = this.#nextReports()
-    const take = this.#isDraining ? 0 : concurrency - this.#running.size - this.#ended.length
-    if (ended.length === 0 && !(take > 0 && this.#mayHaveJobs)) {
-      this.#isBusy = false
-      if (this.#isDraining && this.#running.size === 0) this.subscriber.complete()
-      return
+    const used = this.#running.size + this.#ended.length
+    const free = this.#phase === 'working' ? concurrency - used : 0
+    const admitted = free > 0 ? this.#quarantine.admits(used === 0) : 'none'
+    if (admitted === 'suspect') return this.#send(ended, { take: 1, wants: 'suspect' })
+    if (ended.length > 0 || (free > 0 && this.#mayHaveJobs)) {
+      return this.#send(ended, { take: admitted === 'any' ? free : 0, wants: this.#wants })
     }
+    this.#isBusy = false
+    if (this.#phase === 'leaving' && used === 0) this.subscriber.complete()
+  }
+
+  #giveBack(fences: readonly number[]): void {
+    this.session.release(fences, () => {
+      for (const fence of fences) this.#quarantine.onEnd(fence)
+      this.#isBusy = false
+      this.#wake()
+    })
+  }
+
+  #send(ended: Ended<T, R>[], demand: Demand): void {
+    const { link, name } = this
+    const { keep = 10_000, onceFor = DAY, limit } = this.options
     this.#mayHaveJobs = false
+    this.#wants = 'share'
+    this.#shareTimer?.unsubscribe()
     const sentAt = link.scheduler.now()
-    const session = this.#session.info()
-    const reports = ended.map(([, report]) => report)
-    link.deliver({ type: 'work', name, session, reports, take, keep, onceFor, limit }).subscribe({
-      next: (result) => this.#onResult(result, ended, sentAt),
+    const command: Command<'work'> = {
+      type: 'work',
+      name,
+      session: this.session.info(),
+      reports: ended.map(([, report]) => report),
+      take: demand.take,
+      wants: demand.wants,
+      keep,
+      onceFor,
+      limit,
+      retention: this.#retention,
+      at: link.wallClock(),
+    }
+    link.deliver(command).subscribe({
+      next: (result) => {
+        this.#noteSupply(result, demand)
+        this.#onResult(result, ended, sentAt)
+      },
       error: (error: unknown) => {
         this.subscriber.error(error)
-        this.#session.release([...ended, ...this.#ended].map(([{ fence }]) => fence))
+        this.#giveBack(ended.map(([{ fence }]) => fence))
       },
     })
   }
@@ -151,36 +182,61 @@ class Worker<T, R> implements AttemptOwner<T, R> {
   #nextReports(): Ended<T, R>[] {
     let bytes = 0
     const last = this.#ended.findIndex(
-      ([, { result, error = '' }]) =>
-        (bytes += 64 + (result?.length ?? 0) + 3 * error.length) > BATCH_BYTES,
+      ([, { result, failure, error = '' }]) =>
+        (bytes += 64 + ((result ?? failure)?.length ?? 0) + 3 * error.length) > BATCH_BYTES,
     )
     return this.#ended.splice(0, last < 0 ? Infinity : last + 1)
   }
 
-  #onResult(
-    { states, jobs, hasMore }: ResultOf<'work'>,
-    ended: Ended<T, R>[],
-    sentAt: number,
+  /** Decides when to ask again. */
+  #noteSupply(
+    { jobs, hasMore, hasSuspects = false }: ResultOf<'work'>,
+    { take, wants }: Demand,
   ): void {
-    this.#mayHaveJobs ||= hasMore
-    ended.forEach(([{ id, fence, value, result, error }], i) => {
-      const state = states[i]
-      if (state !== undefined)
-        this.subscriber.next({ id, fence, value: value as T, state, result, error })
-    })
-    const unwanted: number[] = []
-    for (const job of jobs) {
-      const attempt = new Attempt(this, job)
-      if (this.subscriber.closed) unwanted.push(attempt.fence)
-      else {
-        this.#running.add(attempt)
-        this.#session.track(attempt.fence, true, sentAt, attempt)
-      }
+    const suspect = wants === 'suspect' ? jobs[0]?.[1] : undefined
+    this.#quarantine.onResult(hasSuspects && this.#phase === 'working', suspect)
+    if (!hasMore || hasSuspects) return
+    if (take === 0) this.#mayHaveJobs ||= this.#quarantine.admits(false) === 'any'
+    else if (jobs.length > 0 || wants !== 'share') this.#mayHaveJobs = true
+    else {
+      this.#shareTimer = this.link.scheduler.schedule(() => {
+        this.#wants = 'all'
+        this.#wake()
+      }, SHARE_DELAY)
     }
-    this.#session.release(unwanted)
+  }
+
+  #onResult({ states, jobs }: ResultOf<'work'>, ended: Ended<T, R>[], sentAt: number): void {
+    ended.forEach(([attempt], i) => {
+      if (states[i] === undefined) {
+        attempt.error = new ClaimLost(
+          'the job was removed or given to another worker before this attempt was reported',
+          { cause: attempt.error },
+        )
+      }
+      this.#emit(attempt, states[i] ?? 'lost')
+    })
+    for (const job of jobs) this.#start(job, sentAt)
     // Forget these last, so that the session of a busy worker keeps its timer.
-    for (const [{ fence }] of ended) this.#session.forget(fence)
+    for (const [{ fence }] of ended) {
+      this.session.forget(fence)
+      this.#quarantine.onEnd(fence)
+    }
     this.#isBusy = false
     this.#requestCommand()
+  }
+
+  #start(job: TakenJob, sentAt: number): void {
+    const attempt = new Attempt(this, job)
+    if (this.#phase === 'leaving') return void this.#unwanted.push(attempt.fence)
+    this.#running.add(attempt)
+    this.session.track(attempt.fence, true, sentAt, attempt)
+  }
+
+  #emit(
+    { id, fence, value, result, error }: Attempt<T, R>,
+    state: AttemptResult<T, R>['state'],
+  ): void {
+    this.subscriber.next({ id, fence, value: value as T, state, result, error })
   }
 }

@@ -1,61 +1,62 @@
 import type { Position } from 'rxraft'
 import { checkCommand } from '../checks.ts'
-import type { Command, Result, ResultOf } from '../protocol.ts'
-import { limit } from './limits.ts'
+import type { Command, CommandType, Result, ResultOf } from '../protocol.ts'
+import { loseJob, releaseJob, setProgress } from './attempts.ts'
+import { changeAll, deleteQueue } from './bulk.ts'
+import { releaseRemoved } from './jobs.ts'
+import { deleteLimit, limit } from './limits.ts'
 import { acquire, releaseLock } from './locks.ts'
-import { addJob, endDelay, observeJob, removeJob, retryJob } from './queues.ts'
+import { addJob, addOnce, endDelay, listen, observeJob, removeJob, retryJob } from './queues.ts'
+import { age, expire, trim } from './retention.ts'
 import { fire, schedule, unschedule } from './schedules.ts'
-import { checkSession, renew } from './sessions.ts'
+import { checkSession, markGone, renew } from './sessions.ts'
+import { deleteShared, setShared } from './shared.ts'
 import type { Claim, Tables, TimerSubject } from './tables.ts'
 import { tick } from './timers.ts'
-import { copyBytes, hasWork, queueOf, Transaction } from './transaction.ts'
-import { releaseJob, setProgress, work } from './workers.ts'
+import { hasWork, queueOf, Transaction } from './transaction.ts'
+import { asVersion02 } from './version02.ts'
+import { work } from './workers.ts'
 
 /** Throws `ConfigError` for a malformed command, before it changes anything. */
 export function applyCommand(tables: Tables, command: Command, position: Position): Result {
-  checkCommand(command)
   const tx = new Transaction(tables, position)
-  return tx.finish(applyRule(tx, command))
+  const isCurrent = tx.isUpgraded || command?.type === 'upgrade'
+  if (isCurrent) checkCommand(command)
+  return tx.finish(applyRule(tx, isCurrent ? command : asVersion02(command)))
 }
 
-function applyRule(tx: Transaction, command: Command): Result['value'] {
-  switch (command.type) {
-    case 'add': {
-      const queue = tx.queue(command.name)
-      return command.jobs.map((job) => addJob(tx, queue, job))
-    }
-    case 'work':
-      return work(tx, command)
-    case 'tick':
-      return tick(tx, command, (subject) => onTimer(tx, subject))
-    case 'renew':
-      return renew(tx, command.session)
-    case 'release':
-      return release(tx, command)
-    case 'acquire':
-      return acquire(tx, command)
-    case 'progress':
-      return setProgress(tx, command)
-    case 'observe':
-      return observeJob(tx, command)
-    case 'retry':
-      return retryJob(tx, command)
-    case 'remove':
-      return removeJob(tx, command)
-    case 'pause':
-      tx.queue(command.name).isPaused = command.isPaused
-      return undefined
-    case 'limit':
-      return limit(tx, command)
-    case 'set':
-      return setShared(tx, command)
-    case 'schedule':
-      return schedule(tx, command)
-    case 'fire':
-      return fire(tx, command)
-    case 'unschedule':
-      return unschedule(tx, command.name)
-  }
+const applyRule = <T extends CommandType>(tx: Transaction, command: Command<T>): ResultOf<T> =>
+  RULE_OF[command.type](tx, command)
+
+const RULE_OF: { [T in CommandType]: (tx: Transaction, command: Command<T>) => ResultOf<T> } = {
+  upgrade: (tx, { rules }) => void (tx.counters = { ...tx.counters, rules }),
+  tick: (tx, command) => tick(tx, command, (subject) => onTimer(tx, subject)),
+  renew: (tx, { session }) => renew(tx, session),
+  gone: (tx, { process }) => markGone(tx, process),
+  acquire,
+  release,
+  add(tx, { name, jobs, at }) {
+    const queue = tx.queue(name)
+    return jobs.map((job) => addJob(tx, queue, job, at))
+  },
+  addOnce,
+  work,
+  progress: setProgress,
+  observe: observeJob,
+  listen: (tx, { name }) => listen(tx, name),
+  retry: (tx, { name, id }) => retryJob(tx, name, id),
+  remove: (tx, { name, id }) => removeJob(tx, name, id),
+  retryAll: changeAll,
+  removeAll: changeAll,
+  pause: (tx, { name, isPaused }) => void (tx.queue(name).isPaused = isPaused),
+  deleteQueue: (tx, { name }) => deleteQueue(tx, name),
+  limit,
+  deleteLimit,
+  set: setShared,
+  deleteShared: (tx, { name }) => deleteShared(tx, name),
+  schedule,
+  fire,
+  unschedule: (tx, { name }) => unschedule(tx, name),
 }
 
 function onTimer(tx: Transaction, subject: TimerSubject): void {
@@ -65,6 +66,14 @@ function onTimer(tx: Transaction, subject: TimerSubject): void {
       return checkSession(tx, name, (claim) => releaseClaim(tx, claim, true))
     case 'job':
       return endDelay(tx, name, subject[2])
+    case 'listen':
+      return void (tx.queue(name).hasListeners = false)
+    case 'trim':
+      return trim(tx, tx.queue(name))
+    case 'age':
+      return age(tx, name, subject[2])
+    case 'expire':
+      return expire(tx, name, subject[2], subject[3])
     case 'once':
       return tx.tables.once.delete([name, subject[2]])
     case 'limit':
@@ -75,24 +84,24 @@ function onTimer(tx: Transaction, subject: TimerSubject): void {
   }
 }
 
-function release(tx: Transaction, { session: { id }, fences }: Command<'release'>): undefined {
-  const { claims } = tx.tables
+function release(
+  tx: Transaction,
+  { session: { id }, fences }: Command<'release'>,
+): ResultOf<'release'> {
+  const released: number[] = []
   for (const fence of fences) {
-    const claim = claims.get([id, 'held', fence]) ?? claims.get([id, 'waiting', fence])
-    if (claim !== undefined) releaseClaim(tx, claim, false)
+    const claimIn = (state: string) => tx.tables.claims.get([id, state, fence])
+    const claim = claimIn('held') ?? claimIn('waiting') ?? claimIn('removed')
+    if (claim === undefined) continue
+    releaseClaim(tx, claim, false)
+    released.push(fence)
   }
+  return tx.isUpgraded ? released : undefined
 }
 
 function releaseClaim(tx: Transaction, claim: Claim, isLost: boolean): void {
-  if (claim.kind === 'job') releaseJob(tx, claim.name, claim.id, isLost)
-  else releaseLock(tx, claim)
-}
-
-function setShared(tx: Transaction, { name, value, version }: Command<'set'>): ResultOf<'set'> {
-  const present = tx.tables.shared.get([name]) ?? { version: 0 }
-  if (version !== undefined && version !== present.version) return present
-  const next = { version: tx.position.index, value: copyBytes(value) }
-  tx.tables.shared.set([name], next)
-  tx.publish('shared', name, next)
-  return undefined
+  if (claim.kind === 'removed') releaseRemoved(tx, claim)
+  else if (claim.kind !== 'job') releaseLock(tx, claim)
+  else if (isLost) loseJob(tx, claim.name, claim.id)
+  else releaseJob(tx, claim.name, claim.id)
 }

@@ -1,24 +1,75 @@
 // The states of a job, and the tables that follow from them.
 
 import { MAX_PRIORITY } from '../checks.ts'
-import type { EncodedJob, JobChange } from '../protocol.ts'
-import type { JobRow, Key, QueueRow, StoredState, Tables } from './tables.ts'
+import type { EncodedJob, JobChange, JobState } from '../protocol.ts'
+import type { JobRow, Key, QueueRow, RemovedJob, StoredState, Tables } from './tables.ts'
 import { cancelTimer } from './timers.ts'
 import type { Transaction } from './transaction.ts'
 
 /** Stored keys contain these numbers, which compare faster than names. */
 const STATE_CODES = { waiting: 0, blocked: 1, delayed: 2, running: 3, done: 4, failed: 5 }
 
-const orderOf = (queue: string, { state, priority, order }: JobRow): Key => [
-  queue,
-  STATE_CODES[state],
-  state === 'waiting' ? MAX_PRIORITY - priority : 0,
-  order,
-]
+/** Behind all priorities. */
+const SUSPECT_RANK = 2 * MAX_PRIORITY + 1
+
+const rankOf = ({ isSuspect, priority }: JobRow): number =>
+  isSuspect === true ? SUSPECT_RANK : MAX_PRIORITY - priority
+
+const orderOf = (queue: string, job: JobRow): Key =>
+  job.state === 'waiting'
+    ? [queue, STATE_CODES.waiting, rankOf(job), job.place ?? job.order]
+    : [queue, STATE_CODES[job.state], 0, job.order]
+
+export const firstSuspects = ({ jobOrder }: Tables, queue: string, limit: number): number[] =>
+  jobOrder.scan([queue, STATE_CODES.waiting, SUSPECT_RANK], limit)
+
+/** Yields the first `limit` waiting jobs of each priority. */
+export function* waitingByPriority(
+  tables: Tables,
+  queue: string,
+  limit: number,
+): Generator<JobRow> {
+  const prefix = [queue, STATE_CODES.waiting]
+  const jobOf = (id: number) => tables.jobs.get([queue, id])!
+  for (let rank = 0; ; rank++) {
+    const [first] = tables.jobOrder.scan(prefix, 1, [...prefix, rank])
+    if (first === undefined) return
+    rank = rankOf(jobOf(first))
+    yield* tables.jobOrder.scan([...prefix, rank], limit).map(jobOf)
+  }
+}
+
+/** The bytes and characters that users have put into a job. */
+export const sizeOf = ({ value, result, progress, failure, error, key, once }: JobRow): number =>
+  value.length +
+  lengthOf(result) +
+  lengthOf(progress) +
+  lengthOf(failure) +
+  lengthOf(error) +
+  lengthOf(key) +
+  lengthOf(once)
+
+const lengthOf = (part: Uint8Array | string | undefined): number => part?.length ?? 0
 
 /** Returns the ids of the first jobs in a state. */
 export const idsIn = (tables: Tables, queue: string, state: StoredState, limit: number): number[] =>
   tables.jobOrder.scan([queue, STATE_CODES[state]], limit)
+
+export const jobsIn = (
+  tables: Tables,
+  queue: string,
+  state: StoredState,
+  limit: number,
+): JobRow[] => idsIn(tables, queue, state, limit).map((id) => tables.jobs.get([queue, id])!)
+
+function count(queue: QueueRow, job: JobRow, by: 1 | -1): void {
+  const { state } = job
+  queue[state] += by
+  if (state === 'waiting' && job.isSuspect === true) queue.suspects = (queue.suspects ?? 0) + by
+  if (state === 'done' && queue.doneBytes !== undefined) queue.doneBytes += by * sizeOf(job)
+}
+
+const shownState = ({ state }: JobRow): JobState => (state === 'blocked' ? 'waiting' : state)
 
 const isUnfinished = (job: JobRow | undefined): job is JobRow =>
   job !== undefined && job.state !== 'done' && job.state !== 'failed'
@@ -32,33 +83,57 @@ export function replaceJob(
 ): void {
   const { jobs, jobOrder, keyOrder, claims } = tx.tables
   const { name } = queue
-  const { id, key, isObserved } = (after ?? before)!
+  const { id, key, attempt, isObserved } = (after ?? before)!
   if (before !== undefined) {
-    queue[before.state]--
+    count(queue, before, -1)
     jobOrder.delete(orderOf(name, before))
     if (before.session !== undefined) claims.delete([before.session, 'held', before.fence])
     if (before.state === 'delayed') cancelTimer(tx, ['job', name, id])
   }
   if (after === undefined) jobs.delete([name, id])
   else {
-    const { state, session, fence } = after
-    queue[state]++
+    const { session, fence } = after
+    count(queue, after, 1)
     jobs.set([name, id], after)
     jobOrder.set(orderOf(name, after), id)
     if (session !== undefined)
       claims.set([session, 'held', fence], { kind: 'job', name, fence, id })
   }
   if (isObserved) tx.publish('job', name, changeOf(tx, id, after))
+  if (queue.hasListeners === true) {
+    const state = after === undefined ? 'removed' : shownState(after)
+    if (state !== (before && shownState(before))) tx.publishEvent(name, { id, state, attempt })
+  }
   if (key === undefined || isUnfinished(before) === isUnfinished(after)) return
   if (isUnfinished(after)) return keyOrder.set([name, key, after.order], id)
-  keyOrder.delete([name, key, before!.order])
-  unblock(tx, queue, key)
+  const { session, fence, order } = before!
+  const isKept =
+    after === undefined && session !== undefined && processOf(tx, before!) !== undefined
+  if (!isKept) return freeKey(tx, name, key, order)
+  claims.set([session, 'removed', fence], { kind: 'removed', name, fence, session, key, order })
 }
 
-function unblock(tx: Transaction, queue: QueueRow, key: string): void {
-  const [id] = tx.tables.keyOrder.scan([queue.name, key], 1)
-  const job = id === undefined ? undefined : tx.tables.jobs.get([queue.name, id])
-  if (job?.state === 'blocked') replaceJob(tx, queue, job, { ...job, state: 'waiting' })
+/** The process that runs a job. Those of version 0.2 have no name. */
+export const processOf = ({ tables }: Transaction, { session }: JobRow): string | undefined =>
+  session === undefined ? undefined : tables.sessions.get([session])?.origin?.process
+
+export function releaseRemoved(
+  tx: Transaction,
+  { name, fence, session, key, order }: RemovedJob,
+): void {
+  tx.tables.claims.delete([session, 'removed', fence])
+  freeKey(tx, name, key, order)
+}
+
+function freeKey(tx: Transaction, name: string, key: string, order: number): void {
+  tx.tables.keyOrder.delete([name, key, order])
+  const [id] = tx.tables.keyOrder.scan([name, key], 1)
+  const job = id === undefined ? undefined : tx.tables.jobs.get([name, id])
+  if (job?.state !== 'blocked') return
+  const queue = tx.queue(name)
+  // At the end of the line, so that keys take turns.
+  const place = tx.isUpgraded && { place: ++queue.lastOrder }
+  replaceJob(tx, queue, job, { ...job, state: 'waiting', ...place })
 }
 
 /** The state of a job that has no delay left. */
@@ -81,7 +156,10 @@ export const changeOf = (tx: Transaction, id: number, job: JobRow | undefined): 
 
 export function describeJob(tables: Tables, job: JobRow): EncodedJob {
   const { id, value, key, priority, attempt, progress, result, error, session } = job
-  const state = job.state === 'blocked' ? 'waiting' : job.state
+  const state = shownState(job)
   const holder = session === undefined ? undefined : tables.sessions.get([session])?.label
-  return { id, state, value, key, priority, attempt, holder, progress, result, error }
+  const info = { id, state, value, key, priority, attempt, holder, progress, result, error }
+  const { addedAt, startedAt, finishedAt, failure } = job
+  if ((addedAt ?? startedAt ?? finishedAt ?? failure) === undefined) return info
+  return { ...info, addedAt, startedAt, finishedAt, encodedFailure: failure }
 }

@@ -55,11 +55,11 @@ class MemoryTable implements Table<unknown> {
     this.#ownTree().delete(key)
   }
 
-  scan(prefix: Key, limit = Infinity): unknown[] {
+  scan(prefix: Key, limit = Infinity, from = prefix): unknown[] {
     const rows: unknown[] = []
     const last = this.#tree.maxKey()
-    if (last === undefined || limit === 0 || compareKeys(prefix, last) > 0) return rows
-    this.#tree.forRange(prefix, last, true, (key, row) =>
+    if (last === undefined || limit === 0 || compareKeys(from, last) > 0) return rows
+    this.#tree.forRange(from, last, true, (key, row) =>
       prefix.every((part, i) => part === key[i]) && rows.push(row) < limit ? undefined : STOP,
     )
     return rows

@@ -1,11 +1,15 @@
 import { checkQuery } from '../checks.ts'
 import type { EncodedJob, LockInfo, Overview, Query, QueryResult, QueueInfo } from '../protocol.ts'
-import { describeJob, idsIn } from './jobs.ts'
+import { describeJob, idsIn, jobsIn, sizeOf, waitingByPriority } from './jobs.ts'
+import { sharedOf } from './shared.ts'
+import { grows, spaceUses } from './space.ts'
 import type { Key, QueueRow, Tables } from './tables.ts'
 import { countersOf, queueOf } from './transaction.ts'
 
 /** A list of jobs ends after about this many bytes, so that it fits into a response. */
 const MAX_LIST_BYTES = 1024 * 1024
+/** The search for the oldest job looks at this many priorities. */
+const MAX_PRIORITIES = 100
 
 export function answerQuery(tables: Tables, query: Query): QueryResult {
   checkQuery(query)
@@ -15,17 +19,26 @@ export function answerQuery(tables: Tables, query: Query): QueryResult {
     case 'overview':
       return overview(tables, query.name)
     case 'counts':
-      return describeQueue(queueOf(tables, query.name))
+      return describeQueue(tables, queueOf(tables, query.name))
     case 'job': {
       const job = tables.jobs.get([query.name, query.id])
       return { job: job && describeJob(tables, job) }
     }
     case 'jobs':
+    case 'laterJobs':
       return listJobs(tables, query)
     case 'holder':
       return { lock: listLocks(tables, [query.kind, query.name])[0] }
     case 'shared':
-      return tables.shared.get([query.name]) ?? { version: 0 }
+      return sharedOf(tables, query.name)
+    case 'origins':
+      return tables.sessions
+        .scan([])
+        .flatMap(({ origin, isGone }) => (origin && !isGone ? [origin] : []))
+    case 'space':
+      return spaceUses(tables)
+    case 'grows':
+      return grows(tables, query.command)
   }
 }
 
@@ -35,28 +48,44 @@ function overview(tables: Tables, prefix: string): Overview {
       .filter(({ name }) => name.startsWith(prefix))
       .sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name))
   return {
-    queues: select(tables.queues.scan([])).map(describeQueue),
-    schedules: select(tables.schedules.scan([])).map(({ after: _, ...schedule }) => schedule),
+    queues: select(tables.queues.scan([])).map((queue) => describeQueue(tables, queue)),
+    schedules: select(tables.schedules.scan([])).map(
+      ({ name, expression, timeZone, last, next }) => ({ name, expression, timeZone, last, next }),
+    ),
     locks: select(listLocks(tables, [])),
   }
 }
 
-function describeQueue(queue: QueueRow): QueueInfo {
+function describeQueue(tables: Tables, queue: QueueRow): QueueInfo {
   const { name, waiting, blocked, delayed, running, done, failed, completed, isPaused } = queue
-  return { name, waiting: waiting + blocked, delayed, running, done, failed, completed, isPaused }
+  const oldestAddedAt = waiting + blocked > 0 ? oldestIn(tables, name) : Infinity
+  return {
+    ...{ name, waiting: waiting + blocked, delayed, running, done, failed, completed, isPaused },
+    ...(oldestAddedAt < Infinity && { oldestAddedAt }),
+    ...(queue.totals && { totals: { ...queue.totals } }),
+  }
 }
 
-function listJobs(tables: Tables, { name, state, limit }: Query<'jobs'>): EncodedJob[] {
-  const ids = idsIn(tables, name, state, limit)
-  const blocked = state === 'waiting' ? idsIn(tables, name, 'blocked', limit - ids.length) : []
+function oldestIn(tables: Tables, name: string): number {
+  const heads = jobsIn(tables, name, 'blocked', 1)
+  for (const job of waitingByPriority(tables, name, 1)) if (heads.push(job) > MAX_PRIORITIES) break
+  return Math.min(...heads.map(({ addedAt = Infinity }) => addedAt))
+}
+
+function listJobs(
+  tables: Tables,
+  { name, state, limit, offset = 0 }: Query<'jobs' | 'laterJobs'>,
+): EncodedJob[] {
+  const ids = idsIn(tables, name, state, offset + limit)
+  const blocked =
+    state === 'waiting' ? idsIn(tables, name, 'blocked', offset + limit - ids.length) : []
   const jobs: EncodedJob[] = []
   let bytes = 0
-  for (const id of [...ids, ...blocked]) {
-    const job = describeJob(tables, tables.jobs.get([name, id])!)
-    const { value, result, progress, error, key } = job
-    for (const part of [value, result, progress, error, key]) bytes += part?.length ?? 0
+  for (const id of ids.concat(blocked).slice(offset)) {
+    const job = tables.jobs.get([name, id])!
+    bytes += sizeOf(job)
     if (bytes > MAX_LIST_BYTES && jobs.length > 0) break
-    jobs.push(job)
+    jobs.push(describeJob(tables, job))
   }
   return jobs
 }

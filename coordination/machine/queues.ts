@@ -1,21 +1,46 @@
 // What producers and operators do with a queue.
 
-import type { Command, JobChange, NewJob } from '../protocol.ts'
-import { changeOf, readyState, replaceJob } from './jobs.ts'
-import type { QueueRow } from './tables.ts'
+import {
+  LISTEN_PERIOD,
+  type Command,
+  type JobChange,
+  type NewJob,
+  type ResultOf,
+} from '../protocol.ts'
+import { changeOf, processOf, readyState, replaceJob } from './jobs.ts'
+import type { JobRow, QueueRow } from './tables.ts'
 import { setTimerAfter } from './timers.ts'
-import { copyBytes, type Transaction } from './transaction.ts'
+import { copyBytes, type Transaction, type Writable } from './transaction.ts'
+import { without } from './version02.ts'
 
-export function addJob(tx: Transaction, queue: QueueRow, job: NewJob): number {
-  const { key, once, delay = 0, priority = 0, attempts = 3, backoff = 1000 } = job
+export function addJob(tx: Transaction, queue: QueueRow, job: NewJob, at?: number): number {
+  const { key, once, delay = 0 } = job
   const { name } = queue
   const known = once === undefined ? undefined : tx.tables.once.get([name, once])
   if (known !== undefined) return known
   const id = ++queue.lastId
-  replaceJob(tx, queue, undefined, {
+  const state = delay > 0 ? 'delayed' : readyState(tx, name, id, key)
+  const row = rowOf(job, { id, state, order: ++queue.lastOrder, addedAt: at })
+  replaceJob(
+    tx,
+    queue,
+    undefined,
+    tx.isUpgraded ? row : without(row, 'addedAt', 'startedAt', 'finishedAt'),
+  )
+  if (once !== undefined) tx.tables.once.set([name, once], id)
+  if (delay > 0) setTimerAfter(tx, ['job', name, id], delay)
+  return id
+}
+
+function rowOf(
+  job: NewJob,
+  { id, state, order, addedAt }: Pick<JobRow, 'id' | 'state' | 'order' | 'addedAt'>,
+): JobRow {
+  const { key, once, priority = 0, attempts = 3, backoff = 1000 } = job
+  const row: Writable<JobRow> = {
     id,
-    state: delay > 0 ? 'delayed' : readyState(tx, name, id, key),
-    order: ++queue.lastOrder,
+    state,
+    order,
     value: copyBytes(job.value),
     key,
     once,
@@ -31,10 +56,30 @@ export function addJob(tx: Transaction, queue: QueueRow, job: NewJob): number {
     result: undefined,
     error: undefined,
     isObserved: false,
-  })
-  if (once !== undefined) tx.tables.once.set([name, once], id)
-  if (delay > 0) setTimerAfter(tx, ['job', name, id], delay)
-  return id
+    // A copy that adds no field is much faster.
+    addedAt,
+    startedAt: undefined,
+    finishedAt: undefined,
+  }
+  if (job.jitter !== undefined) row.jitter = job.jitter
+  if (job.maxLosses !== undefined) row.maxLosses = job.maxLosses
+  return row
+}
+
+export function addOnce(
+  tx: Transaction,
+  { name, job, at }: Command<'addOnce'>,
+): ResultOf<'addOnce'> {
+  const queue = tx.queue(name)
+  const { lastId } = queue
+  const id = addJob(tx, queue, job, at)
+  return { id, isNew: id > lastId }
+}
+
+/** Events cost every server time, so they end unless a listener asks again. */
+export function listen(tx: Transaction, name: string): undefined {
+  tx.queue(name).hasListeners = true
+  setTimerAfter(tx, ['listen', name], LISTEN_PERIOD)
 }
 
 export function endDelay(tx: Transaction, name: string, id: number): void {
@@ -42,19 +87,29 @@ export function endDelay(tx: Transaction, name: string, id: number): void {
   replaceJob(tx, tx.queue(name), job, { ...job, state: readyState(tx, name, id, job.key) })
 }
 
-export function retryJob(tx: Transaction, { name, id }: Command<'retry'>): boolean {
+export function retryJob(tx: Transaction, name: string, id: number): boolean {
   const job = tx.tables.jobs.get([name, id])
   if (job?.state !== 'failed') return false
   const queue = tx.queue(name)
   const state = readyState(tx, name, id, job.key)
-  replaceJob(tx, queue, job, { ...job, state, order: ++queue.lastOrder, errors: 0, losses: 0 })
+  const cleared = tx.isUpgraded && { place: undefined, finishedAt: undefined }
+  replaceJob(tx, queue, job, {
+    ...job,
+    state,
+    order: ++queue.lastOrder,
+    errors: 0,
+    losses: 0,
+    ...cleared,
+  })
   return true
 }
 
-export function removeJob(tx: Transaction, { name, id }: Command<'remove'>): boolean {
+export function removeJob(tx: Transaction, name: string, id: number): boolean {
   const job = tx.tables.jobs.get([name, id])
   if (job === undefined) return false
   replaceJob(tx, tx.queue(name), job, undefined)
+  const process = processOf(tx, job)
+  if (process !== undefined) tx.publish('process', process, true)
   // A job that is done has had its effect: its `once` stays until its timer fires.
   if (job.once !== undefined && job.state !== 'done') tx.tables.once.delete([name, job.once])
   return true

@@ -1,30 +1,86 @@
 // Subscribers work out the times, because servers may differ in their data of time zones.
 
-import type { Command, ResultOf } from '../protocol.ts'
+import { CHALLENGE_TIMEOUT, type Command, type ResultOf } from '../protocol.ts'
 import { addJob } from './queues.ts'
+import type { QueueRow, ScheduleRow } from './tables.ts'
 import type { Transaction } from './transaction.ts'
 
-/** A new or changed schedule has missed nothing. */
+/** Subscribers that a schedule remembers, to ask them for a defence. */
+const MAX_PROCESSES = 8
+
+type Subscriber = Command<'schedule' | 'fire'>
+
+const isSame = (known: ScheduleRow | undefined, { expression, timeZone }: Subscriber): boolean =>
+  known?.expression === expression && known.timeZone === timeZone
+
+/** The fields which say that the expression of this subscriber is in use at a time. */
+function inUse(known: ScheduleRow | undefined, command: Subscriber, time: number) {
+  const { process } = command
+  const { processes = [], challengedAt = 0, defendedAt = 0 } = isSame(known, command) ? known! : {}
+  if (process === undefined) return undefined
+  return {
+    processes: [process, ...processes.filter((other) => other !== process)].slice(0, MAX_PROCESSES),
+    challengedAt: undefined,
+    defendedAt: Math.max(time, challengedAt, defendedAt),
+  }
+}
+
+/** The latest subscriber sets the expression. A new or changed schedule has missed nothing. */
 export function schedule(
   { tables: { schedules } }: Transaction,
   command: Command<'schedule'>,
 ): ResultOf<'schedule'> {
-  const { name, expression, timeZone, next } = command
+  const { name, expression, timeZone, next, isDefence = false } = command
   const known = schedules.get([name])
-  if (known?.expression === expression && known.timeZone === timeZone) return { after: known.after }
+  const use = inUse(known, command, command.after)
+  if (known !== undefined && isSame(known, command)) {
+    if (use !== undefined) schedules.set([name], { ...known, ...use })
+    return { after: known.after }
+  }
   const after = Math.max(command.after, known?.last ?? 0)
-  schedules.set([name], { name, expression, timeZone, last: known?.last, next, after })
+  if (isDefence) return { after }
+  schedules.set([name], { name, expression, timeZone, last: known?.last, next, after, ...use })
   return { after }
 }
 
 /** The first command for a time gets the firing. */
 export function fire(tx: Transaction, command: Command<'fire'>): ResultOf<'fire'> {
-  const { name, expression, timeZone, due, next, add } = command
+  const { name, expression, timeZone, due, next, add, unlessBusy = false, at } = command
   const known = tx.tables.schedules.get([name])
   if (known !== undefined && due <= known.after) return { after: known.after }
-  tx.tables.schedules.set([name], { name, expression, timeZone, last: due, next, after: due })
-  if (add !== undefined) addJob(tx, tx.queue(add.queue), add.job)
+  const refusal = known?.processes && !isSame(known, command) && challenge(tx, known, command)
+  if (refusal) return refusal
+  const use = inUse(known, command, due)
+  tx.tables.schedules.set([name], {
+    name,
+    expression,
+    timeZone,
+    last: due,
+    next,
+    after: due,
+    ...use,
+  })
+  const queue = add && tx.queue(add.queue)
+  if (queue && !(unlessBusy && isBusy(queue))) addJob(tx, queue, add.job, at)
   return { after: due, fence: tx.nextFence() }
+}
+
+export const isBusy = ({ waiting, blocked, delayed, running }: QueueRow): boolean =>
+  waiting + blocked + delayed + running > 0
+
+/** A replaced expression fires again only if nobody defends the present one, as after a rollback. */
+function challenge(
+  tx: Transaction,
+  known: ScheduleRow,
+  { due, hasWaited = false }: Command<'fire'>,
+): ResultOf<'fire'> | undefined {
+  const { name, processes = [], challengedAt, defendedAt = 0 } = known
+  if (due <= defendedAt) return { after: due }
+  if (challengedAt === undefined) {
+    tx.tables.schedules.set([name], { ...known, challengedAt: due })
+    for (const process of processes) tx.publish('process', process, name)
+  } else if (hasWaited || due >= challengedAt + CHALLENGE_TIMEOUT) return undefined
+  return { after: due, isChallenging: true }
 }
 
 export function unschedule({ tables: { schedules } }: Transaction, name: string): boolean {

@@ -1,19 +1,63 @@
-import { CHECKS_PER_TIMEOUT, WAITING_FACTOR, type ResultOf, type SessionInfo } from '../protocol.ts'
+import {
+  CHECKS_PER_TIMEOUT,
+  WAITING_FACTOR,
+  type Origin,
+  type ResultOf,
+  type SessionInfo,
+} from '../protocol.ts'
 import type { Claim, SessionRow } from './tables.ts'
 import { setTimerAt } from './timers.ts'
 import type { Transaction } from './transaction.ts'
 
-/** Checks that every session has left after an election, to reach the new leader. */
-const CHECKS_AFTER_ELECTION = 2
+/** The share of its checks that every session has left after an election, to reach the new leader. */
+const LEFT_AFTER_ELECTION = 0.4
+const MAX_CHECKS = 30
+
+const timeoutOf = ({ timeout, origin, isGone }: SessionRow): number =>
+  isGone === true ? origin!.crashTimeout : timeout
+
+/** A session can end a check early, so a long timeout gets one each second. */
+function checksOf(session: SessionRow): number {
+  const seconds = session.origin === undefined ? 0 : Math.floor(timeoutOf(session) / 1000)
+  return Math.max(CHECKS_PER_TIMEOUT, Math.min(seconds, MAX_CHECKS))
+}
 
 /** Notes that the process is alive, and opens its session if it has none. */
-export function touchSession(tx: Transaction, { id, label, timeout }: SessionInfo): void {
+export function touchSession(tx: Transaction, { id, label, timeout, origin }: SessionInfo): void {
   const before = tx.tables.sessions.get([id])
   const { term } = tx.position
-  if (before?.misses === 0 && before.term === term && before.timeout === timeout) return
-  const session = { id, label, timeout, isHolding: before?.isHolding ?? false, misses: 0, term }
-  if (before?.timeout === timeout) tx.tables.sessions.set([id], session)
+  const hasSamePace =
+    before?.timeout === timeout && !before.isGone && before.origin?.process === origin?.process
+  if (hasSamePace && before.misses === 0 && before.term === term) return
+  const isHolding = before?.isHolding ?? false
+  const session = {
+    id,
+    label,
+    timeout,
+    isHolding,
+    misses: 0,
+    term,
+    ...(origin && { origin: copyOrigin(origin) }),
+  }
+  if (hasSamePace) tx.tables.sessions.set([id], session)
   else scheduleCheck(tx, session)
+}
+
+/** Leaves out whatever else the command has. */
+const copyOrigin = ({ process, server, crashTimeout }: Origin): Origin => ({
+  process,
+  server,
+  crashTimeout,
+})
+
+/** Gives the sessions of a process their `crashTimeout` to show that it lives after all. */
+export function markGone(tx: Transaction, process: string): undefined {
+  for (const session of tx.tables.sessions.scan([])) {
+    const { origin, timeout, isGone } = session
+    if (origin?.process !== process || isGone || origin.crashTimeout >= timeout) continue
+    scheduleCheck(tx, { ...session, isGone: true, misses: 0, term: tx.position.term })
+  }
+  tx.publish('process', process, true)
 }
 
 /** Switches a session to the short timeout of holders. */
@@ -27,7 +71,11 @@ export function renew(tx: Transaction, session: SessionInfo): ResultOf<'renew'> 
   const { sessions, claims } = tx.tables
   if (sessions.get([session.id]) !== undefined) touchSession(tx, session)
   const fences = (state: string) => claims.scan([session.id, state]).map(({ fence }) => fence)
-  return { held: fences('held'), waiting: fences('waiting') }
+  return {
+    held: fences('held'),
+    waiting: fences('waiting'),
+    ...(tx.isUpgraded && { removed: fences('removed') }),
+  }
 }
 
 /**
@@ -38,20 +86,25 @@ export function checkSession(tx: Transaction, id: string, release: (claim: Claim
   const { sessions, claims } = tx.tables
   const session = sessions.get([id])!
   const { term } = tx.position
-  const isHolding = claims.scan([id, 'held'], 1).length > 0
-  const misses =
-    term === session.term ? session.misses + 1 : CHECKS_PER_TIMEOUT - CHECKS_AFTER_ELECTION
-  if (misses < CHECKS_PER_TIMEOUT && claims.scan([id], 1).length > 0) {
+  const isHolding = ['held', 'removed'].some((state) => claims.scan([id, state], 1).length > 0)
+  const misses = term === session.term ? session.misses + 1 : missesAfterElection(session)
+  if (misses < checksOf(session) && claims.scan([id], 1).length > 0) {
     return scheduleCheck(tx, { ...session, isHolding, misses, term })
   }
   // Waiting claims go first, or the session would inherit its own locks.
-  for (const state of ['waiting', 'held']) claims.scan([id, state]).forEach(release)
+  for (const state of ['waiting', 'held', 'removed']) claims.scan([id, state]).forEach(release)
   sessions.delete([id])
 }
 
+function missesAfterElection(session: SessionRow): number {
+  const most = Math.round(checksOf(session) * (1 - LEFT_AFTER_ELECTION))
+  return session.origin === undefined ? most : Math.min(most, session.misses + 1)
+}
+
 function scheduleCheck(tx: Transaction, session: SessionRow): void {
-  const { id, timeout, isHolding } = session
-  const interval = Math.ceil(timeout / CHECKS_PER_TIMEOUT) * (isHolding ? 1 : WAITING_FACTOR)
+  const { id, isHolding, isGone } = session
+  const factor = isHolding || isGone ? 1 : WAITING_FACTOR
+  const interval = Math.ceil(timeoutOf(session) / checksOf(session)) * factor
   tx.tables.sessions.set([id], session)
   // At multiples of the interval, one tick checks all sessions.
   setTimerAt(tx, ['session', id], (Math.round(tx.clock.now / interval) + 1) * interval)

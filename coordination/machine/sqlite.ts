@@ -52,11 +52,11 @@ class SqliteTable implements Table<unknown> {
     this.db.run('delete from coordination where key = ?', this.#encode(key))
   }
 
-  scan(prefix: Key, limit = -1): unknown[] {
-    const from = this.#encode(prefix)
+  scan(prefix: Key, limit = -1, from = prefix): unknown[] {
+    const range = [this.#encode(from), this.#encode(prefix) + END]
     // SQLite would compile the statement again for each value of a bare parameter as limit.
     const sql = 'select value from coordination where key >= ? and key < ? order by key limit ? + 0'
-    return this.db.all<Row>(sql, from, from + END, limit).map(({ value }) => codec.decode(value))
+    return this.db.all<Row>(sql, ...range, limit).map(({ value }) => codec.decode(value))
   }
 
   #encode(key: Key): string {

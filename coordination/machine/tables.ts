@@ -1,4 +1,13 @@
-import type { Clock, JobState, LockKind, ScheduleInfo, Versioned } from '../protocol.ts'
+import type {
+  Clock,
+  JobState,
+  LockKind,
+  Origin,
+  QueueTotals,
+  Retention,
+  ScheduleInfo,
+  Versioned,
+} from '../protocol.ts'
 
 /** Numbers are whole, from 0 on, and sort by size. No rule depends on the order of strings. */
 export type Key = readonly (string | number)[]
@@ -8,11 +17,11 @@ export interface Table<V> {
   get(key: Key): V | undefined
   set(key: Key, row: V): void
   delete(key: Key): void
-  /** Returns the first rows whose keys begin with `prefix`. Default: all of them. */
-  scan(prefix: Key, limit?: number): V[]
+  /** Returns the first rows whose keys begin with `prefix`, from the key `from` on. Default: all of them. */
+  scan(prefix: Key, limit?: number, from?: Key): V[]
 }
 
-/** The row of each table, with its key. Snapshots and databases store these names and fields. */
+/** The row of each table, with its key. Snapshots and databases store these names and fields. Version 0.2 has no optional ones. */
 interface Rows {
   /** `[]` */
   counters: Counters
@@ -22,7 +31,7 @@ interface Rows {
   timerOrder: Timer
   /** `[session]` */
   sessions: SessionRow
-  /** `[session, 'held' or 'waiting', fence]` */
+  /** `[session, 'held', 'waiting' or 'removed', fence]` */
   claims: Claim
   /** `[kind, name, fence]`: the first one holds the lock. */
   locks: LockRow
@@ -36,12 +45,22 @@ interface Rows {
   keyOrder: number
   /** `[queue, once]`: the id. */
   once: number
-  /** `['limit' or 'rate', name]`: how much of the window is used. */
+  /** `WindowKey`: how much of the window is used. */
   windows: number
   /** `[name]` */
   shared: Versioned
   /** `[name]` */
-  schedules: ScheduleInfo & { readonly after: number }
+  schedules: ScheduleRow
+}
+
+export interface ScheduleRow extends ScheduleInfo {
+  readonly after: number
+  /** The latest subscribers of this expression. */
+  readonly processes?: readonly string[]
+  /** The firing of another expression that waits for a defence of this one. */
+  readonly challengedAt?: number | undefined
+  /** Other expressions get no firing up to this time. */
+  readonly defendedAt?: number
 }
 
 export type TableName = keyof Rows
@@ -73,15 +92,27 @@ export function createTables(create: (name: TableName) => Table<unknown>): Table
 export interface Counters {
   readonly clock: Clock
   readonly fence: number
+  readonly rules?: number
+  /** New queues count on from here, so that none repeats an id of a deleted one. */
+  readonly lastDeletedId?: number
+  /** The version of all absent shared values: the index of the latest deletion. */
+  readonly absentVersion?: number
 }
 
-export type WindowKey = readonly [type: 'limit' | 'rate', name: string]
+export type WindowKey =
+  | readonly [type: 'limit' | 'rate', name: string]
+  | readonly [type: 'limit', name: string, per: number]
+
+export type FinishedState = 'done' | 'failed'
 
 /** What a timer is for. Each subject has at most one timer. */
 export type TimerSubject =
   | readonly [type: 'session', id: string]
   | readonly [type: 'job', queue: string, id: number]
   | readonly [type: 'once', queue: string, once: string]
+  | readonly [type: 'listen' | 'trim', queue: string]
+  | readonly [type: 'age', queue: string, state: FinishedState]
+  | readonly [type: 'expire', queue: string, state: FinishedState, upToOrder: number]
   | WindowKey
 
 export interface Timer {
@@ -101,6 +132,9 @@ export interface SessionRow {
   readonly misses: number
   /** The term of its latest command or check. */
   readonly term: number
+  readonly origin?: Origin
+  /** A server has reported its process dead. */
+  readonly isGone?: boolean
 }
 
 export interface LockRow {
@@ -114,6 +148,17 @@ export interface LockRow {
 export type Claim =
   | LockRow
   | { readonly kind: 'job'; readonly name: string; readonly fence: number; readonly id: number }
+  | RemovedJob
+
+/** Keeps the key of a removed job taken until its handler has ended. */
+export interface RemovedJob {
+  readonly kind: 'removed'
+  readonly name: string
+  readonly fence: number
+  readonly session: string
+  readonly key: string
+  readonly order: number
+}
 
 /** A `blocked` job waits for an earlier one with its key. Users see it as `waiting`. */
 export type StoredState = JobState | 'blocked'
@@ -124,6 +169,16 @@ export interface QueueRow extends Record<StoredState, number> {
   lastOrder: number
   completed: number
   isPaused: boolean
+  /** That of the latest worker. */
+  retention?: Retention & { readonly keep: number }
+  /** Counted while the queue has a retention. */
+  doneBytes?: number
+  /** Waiting jobs that must run alone. */
+  suspects?: number
+  /** Sessions with free slots, the longest without a job first. */
+  idle?: readonly string[]
+  totals?: QueueTotals
+  hasListeners?: boolean
 }
 
 export interface JobRow {
@@ -147,4 +202,14 @@ export interface JobRow {
   readonly error: string | undefined
   /** Only observed jobs publish their changes. */
   readonly isObserved: boolean
+  readonly jitter?: number
+  readonly maxLosses?: number
+  /** Its place among the waiting jobs, if it has waited for its key. */
+  readonly place?: number | undefined
+  /** It may have killed its workers, and runs alone. */
+  readonly isSuspect?: boolean
+  readonly failure?: Uint8Array | undefined
+  readonly addedAt?: number | undefined
+  readonly startedAt?: number | undefined
+  readonly finishedAt?: number | undefined
 }

@@ -10,6 +10,8 @@ const START_INTERVAL = 10
 const LIMIT_INTERVAL = 1000
 /** Milliseconds between ticks while any timer runs: a restart of all servers loses at most this time. */
 const IDLE_INTERVAL = 10_000
+/** The same once ticks carry the wall clock, which bridges the restart. */
+const DATED_IDLE_INTERVAL = 60_000
 
 const NEW = [0]
 const STARTED = [1]
@@ -28,10 +30,10 @@ export function setTimerAt(tx: Transaction, subject: TimerSubject, due: number):
 
 function setTimer(tx: Transaction, subject: TimerSubject, isStarted: boolean, time: number): void {
   cancelTimer(tx, subject)
-  const { now, ticks, timers, wakeAt } = tx.clock
+  const { now, timers, wakeAt } = tx.clock
   store(tx, { subject, number: timers + 1, isStarted, time })
   const neededAt = isStarted ? time : now + START_INTERVAL
-  tx.clock = { now, ticks, timers: timers + 1, wakeAt: Math.min(wakeAt, neededAt) }
+  tx.clock = { ...tx.clock, timers: timers + 1, wakeAt: Math.min(wakeAt, neededAt) }
 }
 
 function store({ tables }: Transaction, timer: Timer): void {
@@ -55,12 +57,12 @@ export function timeLeft({ tables, clock }: Transaction, subject: TimerSubject):
 /** Moves the clock. Ignores a tick whose server did not know the previous tick, or the present term. */
 export function tick(
   tx: Transaction,
-  { now, ticks, timers, term }: Command<'tick'>,
+  { now, ticks, timers, term, wall }: Command<'tick'>,
   fire: (subject: TimerSubject) => void,
 ): undefined {
   if (ticks !== tx.clock.ticks || term !== tx.position.term || now < tx.clock.now) return
   const { timerOrder } = tx.tables
-  tx.clock = { ...tx.clock, now, ticks: ticks + 1 }
+  tx.clock = { ...tx.clock, now, ticks: ticks + 1, ...(wall !== undefined && { wall }) }
   for (const timer of timerOrder.scan(NEW, TIMERS_PER_TICK)) {
     // The server read its clock before it knew of this timer.
     if (timer.number > timers) break
@@ -76,10 +78,14 @@ export function tick(
   tx.clock = { ...tx.clock, wakeAt: nextTickAt(tx) }
 }
 
-function nextTickAt({ tables: { timerOrder, windows }, clock: { now } }: Transaction): number {
+function nextTickAt({
+  tables: { timerOrder, windows },
+  clock: { now, wall },
+}: Transaction): number {
   const due = timerOrder.scan(STARTED, 1)[0]?.time ?? Infinity
   if (timerOrder.scan(NEW, 1).length > 0) return Math.min(due, now + START_INTERVAL)
   if (due === Infinity) return due
   const hasLimit = windows.scan(['limit'], 1).length > 0
-  return Math.min(due, now + (hasLimit ? LIMIT_INTERVAL : IDLE_INTERVAL))
+  const idleInterval = wall === undefined ? IDLE_INTERVAL : DATED_IDLE_INTERVAL
+  return Math.min(due, now + (hasLimit ? LIMIT_INTERVAL : idleInterval))
 }

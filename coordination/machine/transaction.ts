@@ -1,5 +1,5 @@
 import type { Position } from 'rxraft'
-import type { Change, Clock, Result, Topics } from '../protocol.ts'
+import type { Change, Clock, QueueEvent, Result, Topics } from '../protocol.ts'
 import type { Counters, QueueRow, Tables } from './tables.ts'
 
 const INITIAL: Counters = { clock: { now: 0, ticks: 0, timers: 0, wakeAt: Infinity }, fence: 0 }
@@ -8,15 +8,15 @@ export const countersOf = (tables: Tables): Counters => tables.counters.get([]) 
 
 /** Servers that differ soon hand out other fences, or set other timers. */
 export function fingerprintOf(tables: Tables): string {
-  const { clock, fence } = countersOf(tables)
-  return `${fence}.${clock.timers}`
+  const { clock, fence, rules } = countersOf(tables)
+  return `${fence}.${clock.timers}${rules === undefined ? '' : `.${rules}`}`
 }
 
 export const queueOf = (tables: Tables, name: string): Readonly<QueueRow> =>
   tables.queues.get([name]) ?? {
     name,
-    lastId: 0,
-    lastOrder: 0,
+    lastId: countersOf(tables).lastDeletedId ?? 0,
+    lastOrder: countersOf(tables).lastDeletedId ?? 0,
     completed: 0,
     isPaused: false,
     waiting: 0,
@@ -29,9 +29,15 @@ export const queueOf = (tables: Tables, name: string): Readonly<QueueRow> =>
 
 export const hasWork = (queue: QueueRow): boolean => queue.waiting > 0 && !queue.isPaused
 
+export const hasSuspects = ({ suspects = 0, isPaused }: QueueRow): boolean =>
+  suspects > 0 && !isPaused
+
 /** One command at work. Counters and queues change with every job, so `finish` writes them once. */
 export class Transaction {
   clock: Clock
+  /** `finish` adds the clock and the fence. */
+  counters: Counters
+  #events: Map<string, QueueEvent[]> | undefined
   #fence: number
   readonly #before: Counters
   readonly #changes: Change[] = []
@@ -41,9 +47,14 @@ export class Transaction {
     readonly tables: Tables,
     readonly position: Position,
   ) {
-    this.#before = countersOf(tables)
+    this.counters = this.#before = countersOf(tables)
     this.clock = this.#before.clock
     this.#fence = this.#before.fence
+  }
+
+  /** False under the rules of version 0.2. */
+  get isUpgraded(): boolean {
+    return this.counters.rules !== undefined
   }
 
   /** Never below the index, so fences skip ahead with the log of a recovered cluster. */
@@ -61,6 +72,22 @@ export class Transaction {
     return draft
   }
 
+  deleteQueue({ name, lastOrder }: QueueRow): void {
+    const lastDeletedId = Math.max(lastOrder, this.counters.lastDeletedId ?? 0)
+    this.counters = { ...this.counters, lastDeletedId }
+    this.#queues.delete(name)
+    this.tables.queues.delete([name])
+  }
+
+  /** All events of a queue become one change. */
+  publishEvent(name: string, event: QueueEvent): void {
+    this.#events ??= new Map()
+    const events = this.#events.get(name) ?? []
+    if (events.push(event) > 1) return
+    this.#events.set(name, events)
+    this.publish('events', name, events)
+  }
+
   publish<T extends keyof Topics>(type: T, name: string, detail: Topics[T]): void {
     this.#changes.push({ type, name, detail })
   }
@@ -68,17 +95,27 @@ export class Transaction {
   finish(value: Result['value']): Result {
     for (const { before, draft } of this.#queues.values()) {
       this.tables.queues.set([draft.name], draft)
-      if (hasWork(draft) && !hasWork(before)) this.publish('queue', draft.name, true)
+      const isNews = hasWork(draft) && !hasWork(before)
+      if (isNews || hasSuspects(draft) !== hasSuspects(before))
+        this.publish('queue', draft.name, true)
     }
-    const { clock } = this
-    const hasNewClock = clock !== this.#before.clock
-    if (hasNewClock || this.#fence !== this.#before.fence) {
-      this.tables.counters.set([], { clock, fence: this.#fence })
+    const { clock, counters } = this
+    const hasNewClock = clock !== counters.clock
+    if (hasNewClock || this.#fence !== counters.fence || counters !== this.#before) {
+      this.tables.counters.set([], { ...counters, clock, fence: this.#fence })
     }
-    const result = this.#changes.length > 0 ? { value, changes: this.#changes } : { value }
-    return hasNewClock ? { ...result, clock } : result
+    const result: Writable<Result> = { value }
+    if (this.#changes.length > 0) result.changes = this.#changes
+    if (hasNewClock) result.clock = clock
+    if (counters.rules !== undefined) result.rules = counters.rules
+    return result
   }
 }
+
+export type Writable<T> = { -readonly [K in keyof T]: T[K] }
+
+/** A command retries or removes about this many rows, so that none takes long. */
+export const PORTION = 1000
 
 /** Bytes of a command are a view of the log's memory, which a row must not keep alive. */
 export const copyBytes = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes)

@@ -1,12 +1,13 @@
-import { Observable } from 'rxjs'
+import { catchError, EMPTY, Observable } from 'rxjs'
 import type { RaftNode } from 'rxraft'
-import { PART, type Command, type Result } from '../protocol.ts'
+import { PART, type Command, type QueryResult, type Result } from '../protocol.ts'
 
 /** A node whose machine has the part `coordination`. */
 export type CoordinationNode = Pick<
   RaftNode<unknown, unknown, unknown, unknown>,
   'id' | 'scheduler' | 'submit' | 'query' | 'commits$' | 'restored$' | 'leader$'
->
+> &
+  Partial<Pick<RaftNode<unknown, unknown>, 'status$' | 'trace$'>>
 
 /** Like `node.apply`, but without a promise, which would not settle in virtual time. */
 export const submitTo = (node: CoordinationNode, command: Command): Observable<Result> =>
@@ -26,3 +27,13 @@ export const submitTo = (node: CoordinationNode, command: Command): Observable<R
       { ordered: true, forward: true },
     ),
   )
+
+/** The caller of `coordinate` learns of a failure of the node in another way. */
+export const ignoreError = <T>(source: Observable<T> = EMPTY): Observable<T> =>
+  source.pipe(catchError(() => EMPTY))
+
+/** Asks this server's own state, once it has caught up after its start. */
+export const readLocal = <T extends 'clock' | 'origins'>(node: CoordinationNode, type: T) =>
+  ignoreError(
+    node.query([PART, { type }], { consistency: 'stale', timeout: Infinity }),
+  ) as Observable<QueryResult<T>>

@@ -1,57 +1,78 @@
 import {
-  catchError,
-  EMPTY,
   endWith,
   filter,
   ignoreElements,
   merge,
   share,
   switchMap,
+  take,
   takeUntil,
   tap,
   type Observable,
+  type Subscription,
 } from 'rxjs'
 import { ConfigError } from 'rxraft'
 import type { LogEvent, WatchSource } from 'rxraft/client/server'
 import * as check from '../checks.ts'
 import { Observers } from '../observers.ts'
-import { isForPart, PART, type Clock, type Result, type Topic } from '../protocol.ts'
-import type { CoordinationNode } from './node.ts'
+import { isForPart, PART, type Command, type Result, type Topic } from '../protocol.ts'
+import { DeathWatch } from './deaths.ts'
+import { ignoreError, readLocal, type CoordinationNode } from './node.ts'
 import { Timekeeper } from './timekeeper.ts'
+import { upgradeRules } from './upgrade.ts'
 
 /** Changes that wait for a slow client, at most. After more, the client reads the state again. */
 const MAX_BUFFERED = 1024
 
 export const topicKey = ({ type, name }: Topic): string => `${type}:${name}`
 
-/** Follows the commits of a node until it stops: keeps the time, and notifies observers of topics. */
+/** Follows the commits of a node until it stops: keeps the time, reports deaths, and notifies observers of topics. */
 class Server {
   /** Emits when the node stops, and errors when it fails. */
   readonly stopped$: Observable<unknown>
   readonly #observers = new Observers<string, unknown>()
+  readonly deaths: DeathWatch
+  /** Whether a command was applied under today's rules. */
+  isUpgraded = false
+  readonly #timekeeper: Timekeeper
+  #upgrade: Subscription | undefined
 
-  constructor(node: CoordinationNode) {
-    const timekeeper = new Timekeeper(node)
-    // `stopped$` reports a failure of the node.
-    const ignoreError = <T>(source: Observable<T>) => source.pipe(catchError(() => EMPTY))
+  constructor(private readonly node: CoordinationNode) {
+    const timekeeper = (this.#timekeeper = new Timekeeper(node))
+    const deaths = (this.deaths = new DeathWatch(node))
     const leader$ = ignoreError(node.leader$)
     const restored$ = ignoreError(node.restored$)
-    const clock$ = node.query([PART, { type: 'clock' }], {
-      consistency: 'stale',
-      timeout: Infinity,
-    })
     this.stopped$ = node.leader$.pipe(ignoreElements(), endWith(true), share())
-    leader$.pipe(endWith(undefined)).subscribe((leader) => timekeeper.onLeader(leader))
-    merge(leader$.pipe(filter(Boolean)), restored$)
-      .pipe(switchMap(() => ignoreError(clock$)))
-      .subscribe((clock) => timekeeper.onClock(clock as Clock))
-    restored$.subscribe(() => this.#observers.notifyAll(null))
-    ignoreError(node.commits$).subscribe((commit) => {
-      if (!commit.ok || !isForPart(commit.command)) return
-      const { clock, changes = [] } = commit.result as Result
-      if (clock !== undefined) timekeeper.onClock(clock)
-      for (const change of changes) this.#observers.notify(topicKey(change), change.detail)
+    leader$.pipe(endWith(undefined)).subscribe((leader) => {
+      timekeeper.onLeader(leader)
+      deaths.onLeader(leader)
     })
+    leader$.pipe(filter(Boolean), take(1)).subscribe(() => deaths.onStart())
+    merge(leader$.pipe(filter(Boolean)), restored$)
+      .pipe(switchMap(() => readLocal(node, 'clock')))
+      .subscribe((clock) => timekeeper.onRead(clock))
+    restored$.subscribe(() => this.#observers.notifyAll(null))
+    ignoreError(node.trace$).subscribe((trace) => {
+      if (trace.type === 'notice') deaths.onNotice(trace)
+    })
+    ignoreError(node.commits$).subscribe((commit) => {
+      if (commit.ok && isForPart(commit.command))
+        this.#onCommit(commit.command[1] as Command, commit.result as Result)
+    })
+  }
+
+  #onCommit(command: Command, { clock, changes = [], rules }: Result): void {
+    this.isUpgraded = rules !== undefined
+    // A cluster that never uses coordination gets no entry of it.
+    if (this.isUpgraded) this.#upgrade?.unsubscribe()
+    else
+      this.#upgrade ??= ignoreError(
+        upgradeRules(this.node).pipe(takeUntil(this.stopped$)),
+      ).subscribe()
+    if (clock !== undefined) this.#timekeeper.onClock(clock)
+    const origin = 'session' in command && command.session?.origin
+    if (origin) this.deaths.onCommandOf(origin)
+    for (const change of changes) this.#observers.notify(topicKey(change), change.detail)
   }
 
   /** Emits the detail of each change, and `null` if a snapshot may have hidden some. */
@@ -67,6 +88,7 @@ export function serverOf(node: CoordinationNode): Server {
   return servers.get(node)!
 }
 
+/** What `serveCoordination` returns. */
 export interface CoordinationServer {
   /** The option `watch` of `serveClients` and `serveWebSockets`. Throws `ConfigError` for other topics. */
   readonly watch: (what: unknown) => WatchSource<unknown> & { readonly from: number }
@@ -86,7 +108,11 @@ export function serveCoordination(node: CoordinationNode): CoordinationServer {
     watch(what) {
       if (!isForPart(what)) throw new ConfigError('topic', what, `['${PART}', { type, name }]`)
       check.topic(what[1], 'topic')
-      return { from: 1, ...sourceOf(server.changes(what[1] as Topic)) }
+      const topic = what[1] as Topic
+      const source = { from: 1, ...sourceOf(server.changes(topic)) }
+      if (topic.type !== 'process') return source
+      server.deaths.onReturn(topic.name)
+      return { ...source, onHangUp: () => server.deaths.onHangUp(topic.name) }
     },
   }
 }

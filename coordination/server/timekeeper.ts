@@ -1,5 +1,6 @@
 import type { Subscription } from 'rxjs'
 import type { Leader } from 'rxraft'
+import { wallClock } from '../ambient.ts'
 import type { Clock, Command } from '../protocol.ts'
 import { submitTo, type CoordinationNode } from './node.ts'
 
@@ -7,19 +8,24 @@ import { submitTo, type CoordinationNode } from './node.ts'
 const STANDBY_DELAY = 250
 /** Milliseconds before another tick, after one that had no effect. */
 const RETRY_DELAY = 20
+/** A restart counts as at most this many ms, which bounds the harm of a wall clock that is ahead. */
+const MAX_DOWNTIME = 86_400_000
 
 /**
  * Proposes a tick whenever a timer of the machine needs one. The time of a tick is that of the previous one, plus the
- * time since then on this server's monotonic clock.
+ * time since then on this server's monotonic clock. Only the time before this server's start comes from the wall clock.
  */
 export class Timekeeper {
   #clock: Clock = { now: 0, ticks: -1, timers: 0, wakeAt: Infinity }
   /** The time of the log minus the time of this server. */
   #offset = 0
+  /** The same with the downtime, until the next tick. Only a leader uses it: a follower may be the only one that was down. */
+  #startOffset = -Infinity
   #leader: Leader | undefined
   #latestTick: Command<'tick'> | undefined
   #hasTickedLast = false
   #isTicking = false
+  #isStarted = false
   #timer: Subscription | undefined
 
   constructor(private readonly node: CoordinationNode) {}
@@ -30,11 +36,24 @@ export class Timekeeper {
     this.#schedule()
   }
 
+  /** Takes the clock as a query has found it. The first one may be from before this server's start. */
+  onRead(clock: Clock): void {
+    this.onClock(clock)
+    if (this.#isStarted) return
+    this.#isStarted = true
+    const { scheduler } = this.node
+    const { now, wall = Infinity } = this.#clock
+    const downtime = Math.min(wallClock(scheduler) - wall, MAX_DOWNTIME)
+    this.#startOffset = now + downtime - scheduler.now()
+    this.#schedule()
+  }
+
   onClock(clock: Clock): void {
     const before = this.#clock
     if (clock.ticks < before.ticks || clock.timers < before.timers) return
     this.#clock = clock
     if (clock.ticks > before.ticks) {
+      this.#startOffset = -Infinity
       const own = this.#latestTick
       this.#hasTickedLast = own?.ticks === clock.ticks - 1 && own.now === clock.now
       // Keep the offset after an own tick, or the log would lose the time that each commit takes.
@@ -51,7 +70,8 @@ export class Timekeeper {
     this.#timer?.unsubscribe()
     const leader = this.#leader
     const { wakeAt } = this.#clock
-    if (leader === undefined || wakeAt === Infinity || this.#isTicking) return
+    if (leader === undefined || wakeAt === Infinity || this.#isTicking || !this.#isStarted) return
+    if (leader.id === this.node.id) this.#offset = Math.max(this.#offset, this.#startOffset)
     const standby = leader.id === this.node.id || this.#hasTickedLast ? 0 : STANDBY_DELAY
     const delay = Math.max(atLeast, wakeAt - this.#now()) + standby
     this.#timer = this.node.scheduler.schedule(() => this.#tick(leader.term), delay)
@@ -60,7 +80,8 @@ export class Timekeeper {
   #tick(term: number): void {
     const { ticks, timers } = this.#clock
     this.#isTicking = true
-    this.#latestTick = { type: 'tick', now: this.#now(), ticks, timers, term }
+    const wall = wallClock(this.node.scheduler)
+    this.#latestTick = { type: 'tick', now: this.#now(), ticks, timers, term, wall }
     const onEnd = (clock?: Clock): void => {
       if (clock !== undefined) this.onClock(clock)
       this.#isTicking = false

@@ -52,7 +52,7 @@ export function needOf(method: string, { path, params }: Target): Need | undefin
   if (path.startsWith('/kv/')) {
     return { role: isRead ? 'read' : 'write', keys: keyOf(path.slice('/kv/'.length)) }
   }
-  if (path === '/jobs' || path === '/jobs/retry') {
+  if (['/jobs', '/jobs/retry', '/jobs/retry-all', '/jobs/remove-all'].includes(path)) {
     return { role: isRead ? 'read' : 'write', keys: params.get('queue') ?? '' }
   }
   if (!isRead) return { role: 'admin' }

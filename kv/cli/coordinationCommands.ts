@@ -44,6 +44,7 @@ export function addCoordinationCommands(program: Command, io: Io): void {
   const jobs = program.command('jobs').description('list, retry and remove the jobs of a queue')
   addList(jobs, io)
   addChanges(jobs, io)
+  addBulkChanges(jobs, io)
   addTable('schedules', 'list schedules with their next firing', SCHEDULE_COLUMNS)
   addTable('locks', 'list locks and leaders with their holders', LOCK_COLUMNS)
 }
@@ -51,22 +52,24 @@ export function addCoordinationCommands(program: Command, io: Io): void {
 interface ListFlags extends ClientCommandOptions {
   readonly state?: JobState
   readonly limit: number
+  readonly offset: number
 }
 
 function addList(jobs: Command, io: Io): void {
   clientCommand(jobs, 'list <queue>', 'list the running and the failed jobs')
     .addOption(new Option('--state <state>', 'list these jobs instead').choices(JOB_STATES))
     .addOption(integerOption('--limit <n>', 'most jobs of each state, up to 10000').default(100))
+    .addOption(integerOption('--offset <n>', 'leave out the first jobs of each state').default(0))
     .action(async (queue: string, flags: ListFlags) => {
       const states = flags.state === undefined ? SHOWN_STATES : [flags.state]
-      const limit = String(flags.limit)
+      const page = { limit: String(flags.limit), offset: String(flags.offset) }
       const lists = await Promise.all(
-        states.map((state) => ask<JobList>('GET', '/jobs', { queue, state, limit }, flags)),
+        states.map((state) => ask<JobList>('GET', '/jobs', { queue, state, ...page }, flags)),
       )
       const all = lists.flatMap((list) => list.jobs)
       print(io, flags, all, () => formatTable(JOB_COLUMNS, all))
       if (lists.some(({ more }) => more))
-        io.err('there are more jobs: a list ends at --limit, or at 1 MiB\n')
+        io.err('there are more jobs: a list ends at --limit, or at 1 MiB. Go on with --offset\n')
     })
 }
 
@@ -104,6 +107,24 @@ function addChanges(jobs: Command, io: Io): void {
   }
 }
 
+function addBulkChanges(jobs: Command, io: Io): void {
+  const change =
+    (path: string, effect: string) =>
+    async (queue: string, flags: ClientCommandOptions & { readonly state?: JobState }) => {
+      const params = { queue, ...(flags.state && { state: flags.state }) }
+      const result = await ask<{ count: number }>('POST', path, params, flags)
+      print(io, flags, result, ({ count }) => `${effect} ${count} ${count === 1 ? 'job' : 'jobs'}`)
+    }
+  clientCommand(jobs, 'retry-all <queue>', 'let all failed jobs run again').action(
+    change('/jobs/retry-all', 'retried'),
+  )
+  clientCommand(jobs, 'remove-all <queue>', 'remove all jobs in a state')
+    .addOption(
+      new Option('--state <state>', 'the jobs to remove').choices(JOB_STATES).makeOptionMandatory(),
+    )
+    .action(change('/jobs/remove-all', 'removed'))
+}
+
 async function ask<T>(
   method: HttpRequest['method'],
   path: string,
@@ -116,6 +137,8 @@ async function ask<T>(
     )
   } catch (cause) {
     if (!(cause instanceof HttpError && cause.code === 'unknown-path')) throw cause
+    if (path.endsWith('-all'))
+      throw new Error('the server is too old for this command: upgrade it', { cause })
     throw new Error(
       'the server runs version 0.1, which has no jobs, schedules or locks: upgrade it',
       { cause },

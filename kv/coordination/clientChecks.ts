@@ -13,6 +13,7 @@ import type { Limits } from '../limits/limits.ts'
 import { isForCoordination } from '../store/coordination.ts'
 import type { StoreNode } from '../store/types.ts'
 import type { CoordinationGate } from './gate.ts'
+import { readNow } from './space.ts'
 
 interface Parts {
   readonly node: StoreNode
@@ -30,6 +31,12 @@ export function withCoordination(
     names.length === 0
       ? lackOf(from, { role })
       : names.map((name) => lackOf(from, { role, keys: name })).find(Boolean)
+  const spaceRefusal = (command: CoordinationCommand) => {
+    const refusal = limits?.refusal()
+    if (refusal === undefined) return undefined
+    const grows = readNow(node, { type: 'grows', command }) ?? STORING.includes(command.type)
+    return grows ? refusal : undefined
+  }
   return {
     ...keys,
     checkCommand(sent, from) {
@@ -37,27 +44,41 @@ export function withCoordination(
       const [, command] = sent
       return (
         refusalMessage(() => checkCommand(command)) ??
-        (command.type === 'tick' ? 'only servers set the time' : undefined) ??
+        FOR_SERVERS[command.type] ??
         lackFor(from, 'write', namesIn(command)) ??
         gate.refusal(node) ??
-        (needsSpace(command) ? limits?.refusal() : undefined)
+        spaceRefusal(command)
       )
     },
     checkQuestion(sent, from) {
       if (!isForCoordination(sent)) return keys.checkQuestion(sent, from)
       const [, query] = sent
-      return refusalMessage(() => checkQuery(query)) ?? lackFor(from, 'read', namesIn(query))
+      return (
+        refusalMessage(() => checkQuery(query)) ??
+        FOR_SERVERS[query.type] ??
+        lackFor(from, 'read', namesIn(query))
+      )
     },
     watch(topic, from) {
       if (!isForCoordination(topic)) return keys.watch(topic, from)
       // This call checks the form of the topic, and subscribes to nothing yet.
       const source = serveCoordination(node).watch(topic)
-      const lack = lackFor(from, 'read', [(topic[1] as { readonly name: string }).name])
+      const { type, name } = topic[1] as { readonly type: string; readonly name: string }
+      // The name of a process is a random one that only it knows.
+      const lack = lackFor(from, 'read', type === 'process' ? [] : [name])
       if (lack !== undefined) throw new Error(lack)
       return source
     },
   }
 }
 
-/** Workers, locks and schedules go on at a limit: an error would end them, and workers free space. */
-const needsSpace = ({ type }: CoordinationCommand): boolean => type === 'add' || type === 'set'
+const STORING = ['add', 'addOnce', 'set', 'limit']
+
+const FOR_SERVERS: Partial<Record<string, string>> = {
+  tick: 'only servers set the time',
+  upgrade: 'only servers switch the rules',
+  gone: 'only servers report deaths',
+  origins: 'only servers list processes',
+  space: 'only servers measure their space',
+  grows: 'only servers measure their space',
+}

@@ -24,6 +24,24 @@ export const QUEUE_COLUMNS: readonly Column<QueueInfo>[] = [
   ]),
 ]
 
+/** A queue with the jobs that it has finished in a second, lately. */
+export type QueueRow = QueueInfo & { readonly rate?: number | undefined }
+
+const formatAge = (since: number | undefined, now: number): string =>
+  since === undefined ? '' : formatDuration(Math.max(0, now - since))
+
+/** The dashboard has these too. Programs read the columns of the command line by their places. */
+export const PACE_COLUMNS: readonly Column<QueueRow>[] = [
+  ['Oldest', ({ oldestAddedAt }, now) => formatAge(oldestAddedAt, now)],
+  [
+    'Done/s',
+    ({ rate }) =>
+      rate === undefined ? '' : rate < 10 ? rate.toFixed(1) : formatCount(Math.round(rate)),
+  ],
+]
+
+export const AGE_COLUMN: Column<JobInfo> = ['Age', ({ addedAt }, now) => formatAge(addedAt, now)]
+
 export const SCHEDULE_COLUMNS: readonly Column<ScheduleInfo>[] = [
   ['Schedule', ({ name }) => name],
   ['When', ({ expression, timeZone }) => `${expression} ${timeZone}`],

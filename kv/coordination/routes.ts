@@ -1,8 +1,10 @@
-import { msgpack } from 'rxraft'
+import { ConfigError, msgpack } from 'rxraft'
+import { coordinate } from 'rxraft/coordination'
 import type {
   CoordinationQuery,
   CoordinationQueryResult,
   CoordinationResult,
+  JobFailure,
   JobInfo,
 } from 'rxraft/coordination'
 import { choiceParam, integerParam } from '../http/parameters.ts'
@@ -29,11 +31,12 @@ export async function listJobs(
   const name = nameIn(params, 'queue')
   const state = choiceParam(params, 'state', JOB_STATES)
   const limit = integerParam(params.get('limit'), 'limit', 1, 10_000) ?? 100
+  const offset = integerParam(params.get('offset'), 'offset', 0) ?? 0
   const [jobs, counts] = await Promise.all([
-    ask<'jobs'>(service, params, { type: 'jobs', name, state, limit }),
+    ask<'jobs'>(service, params, { type: 'jobs', name, state, limit, offset }),
     ask<'counts'>(service, params, { type: 'counts', name }),
   ])
-  return json(200, { jobs: jobs.map(decodeJob), more: counts[state] > jobs.length })
+  return json(200, { jobs: jobs.map(decodeJob), more: counts[state] > offset + jobs.length })
 }
 
 const changeJob =
@@ -55,6 +58,35 @@ const changeJob =
     )
   }
 
+const changeAll =
+  (type: 'retry' | 'remove') =>
+  async (service: ApiServices, { params }: RequestContext): Promise<HttpReply> => {
+    const name = nameIn(params, 'queue')
+    if (type === 'remove' && !params.has('state')) {
+      throw refuse(
+        400,
+        'bad-parameter',
+        `state is missing: it should be one of ${JOB_STATES.join(', ')}`,
+      )
+    }
+    const state = type === 'retry' ? 'failed' : choiceParam(params, 'state', JOB_STATES)
+    // As above, a job proves that coordination is in use.
+    const counts = await ask<'counts'>(service, params, { type: 'counts', name })
+    if (counts[state] === 0) return json(200, { queue: name, count: 0 })
+    const queue = coordinate(service.node, { timeout: PORTION_TIMEOUT }).queue(name)
+    const count = await (type === 'retry' ? queue.retryAll() : queue.removeAll(state)).catch(
+      (error: unknown) => {
+        throw error instanceof ConfigError ? refuse(409, 'upgrade-needed', error.message) : error
+      },
+    )
+    return json(200, { queue: name, count })
+  }
+
+/** Milliseconds for each command of a bulk change: less than a client waits. */
+const PORTION_TIMEOUT = 3000
+
+export const retryAllJobs = changeAll('retry')
+export const removeAllJobs = changeAll('remove')
 export const retryJob = changeJob('retry')
 export const removeJob = changeJob('remove')
 
@@ -74,8 +106,12 @@ function nameIn(params: URLSearchParams, parameter: string): string {
   )
 }
 
-const decodeJob = (job: JobInfo<Uint8Array, Uint8Array, Uint8Array>): JobInfo => ({
+const decodeJob = ({
+  encodedFailure,
+  ...job
+}: CoordinationQueryResult<'jobs'>[number]): JobInfo => ({
   ...job,
+  failure: decode(encodedFailure) as JobFailure | undefined,
   value: decode(job.value),
   progress: decode(job.progress),
   result: decode(job.result),

@@ -1,6 +1,13 @@
 import { debugConfig, debugLog, debugTrace } from '../monitoring/debugRoutes.ts'
 import { scrape } from '../monitoring/metricsRoute.ts'
-import { listCoordination, listJobs, removeJob, retryJob } from '../coordination/routes.ts'
+import {
+  listCoordination,
+  listJobs,
+  removeAllJobs,
+  removeJob,
+  retryAllJobs,
+  retryJob,
+} from '../coordination/routes.ts'
 import { clusterOverview, ownReports } from '../overview/routes.ts'
 import { backup } from './backupRoute.ts'
 import { listKeys, put, read, remove } from './keyRoutes.ts'
@@ -21,6 +28,8 @@ const routes = new Map<string, Route>([
   ['/coordination', route({ GET: listCoordination })],
   ['/jobs', route({ GET: listJobs, DELETE: removeJob })],
   ['/jobs/retry', route({ POST: retryJob })],
+  ['/jobs/retry-all', route({ POST: retryAllJobs })],
+  ['/jobs/remove-all', route({ POST: removeAllJobs })],
   ['/members', route({ GET: listMembers, POST: changeMembers })],
   ['/transfer', route({ POST: transfer })],
   ['/snapshot', route({ POST: takeSnapshot })],

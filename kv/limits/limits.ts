@@ -18,6 +18,7 @@ import {
   timer,
   type Observable,
 } from 'rxjs'
+import { describeSpace } from '../coordination/space.ts'
 import type { LogLine } from '../monitoring/logLine.ts'
 import { formatBytes, formatList } from '../overview/view/format.ts'
 import type { StoreNode } from '../store/types.ts'
@@ -47,6 +48,9 @@ export class OverLimit extends RaftError {
 /** From this share of a limit on, a server compacts its log early. */
 const NEARLY_FULL = 0.9
 
+/** Milliseconds for which refusals share one look at what uses the space. */
+const SPACE_INTERVAL = 5000
+
 /** Keeps a server from running out of memory or disk space. */
 export class Limits {
   readonly sizes: Sizes
@@ -57,6 +61,8 @@ export class Limits {
   readonly #usage$: BehaviorSubject<LimitUsage>
   /** The full servers, while this one leads. */
   #full: readonly NodeId[] = []
+  #node: Pick<StoreNode, 'query'> | undefined
+  #space = { text: '', until: 0 }
 
   constructor(
     private readonly options: LimitOptions & { readonly id: NodeId; readonly data: string },
@@ -82,11 +88,14 @@ export class Limits {
     const reasons = this.#full.map((id) =>
       id === this.options.id ? this.#reason() : `${id} is at its limit of memory or disk space`,
     )
-    return new OverLimit(`${formatList(reasons)}: delete keys, or raise the limit`)
+    return new OverLimit(
+      `${formatList(reasons)}: delete keys, or raise the limit${this.#describeSpace()}`,
+    )
   }
 
   /** Measures while it is subscribed to. Emits when this server becomes full, and has space again. */
-  watch(node: Pick<StoreNode, 'status$' | 'snapshot'>): Observable<LogLine> {
+  watch(node: Pick<StoreNode, 'status$' | 'snapshot' | 'query'>): Observable<LogLine> {
+    this.#node = node
     const { data, maxDisk } = this.options
     const measured$ = combineLatest({
       memory: watchMemory(this.#memory),
@@ -105,11 +114,18 @@ export class Limits {
       map((isFull) => ({
         code: isFull ? 'over-limit' : 'below-limit',
         message: isFull
-          ? `${this.#reason()}: puts are refused until you delete keys or raise the limit`
+          ? `${this.#reason()}: puts are refused until you delete keys or raise the limit${describeSpace(node, true)}`
           : 'below its limits again',
       })),
     )
     return merge(changed$, merge(measured$, reported$, compacted$).pipe(ignoreElements()))
+  }
+
+  #describeSpace(): string {
+    const now = performance.now()
+    if (now >= this.#space.until)
+      this.#space = { text: describeSpace(this.#node!, false), until: now + SPACE_INTERVAL }
+    return this.#space.text
   }
 
   #reason(): string {

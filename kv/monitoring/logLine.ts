@@ -47,7 +47,7 @@ export const levelOf = (code: string): LogLevel =>
 
 /** All other codes have the level `info`. */
 const LEVELS: Readonly<Partial<Record<LogLevel, readonly string[]>>> = {
-  debug: ['role-changed'],
+  debug: ['peer-down', 'role-changed'],
   warn: [
     'accept-failed',
     'access-file-invalid',

@@ -27,6 +27,8 @@ export const MAX_EXPIRED = 1_000
 /** The key-value store as a state machine. */
 export const store: Machine<Store, Command, Result, Query, QueryResult> = {
   initial: { ...EMPTY_KEYSPACE, now: 0, index: 0, answers: NO_RECORDS, coordination: undefined },
+  // With a version, servers name theirs to each other. Coordination waits for that before it switches its rules.
+  version: 0,
   apply,
   query,
   snapshot: snapshotPieces,

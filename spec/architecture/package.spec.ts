@@ -83,8 +83,14 @@ describe('the package', () => {
   })
 
   it('leaves RxJS and the SQLite drivers to the application', () => {
-    expect(Object.keys(manifest.peerDependencies)).toEqual(['better-sqlite3', 'libsql', 'rxjs'])
+    expect(Object.keys(manifest.peerDependencies)).toEqual([
+      'better-sqlite3',
+      'libsql',
+      'rxjs',
+      'tinypool',
+    ])
     expect(manifest.peerDependenciesMeta).toEqual({
+      tinypool: { optional: true },
       'better-sqlite3': { optional: true },
       libsql: { optional: true },
     })

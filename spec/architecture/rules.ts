@@ -74,6 +74,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'testing/laws/storage/storageLaws.ts': ['performance'],
   'coordination/client/link.ts': ['performance'],
   // These files turn given times into dates.
+  'coordination/protocol.ts': ['Date'],
   'coordination/client/schedule.ts': ['Date'],
   'coordination/client/timetable.ts': ['Date'],
   // Waits for a real file, also in worker threads, which do not load RxJS.

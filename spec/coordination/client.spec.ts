@@ -27,7 +27,10 @@ async function setUp(hasWatch = true) {
   const join = (sessionTimeout = 60_000) => {
     const client = connect({ cluster: 'shop', servers: [listen], machine })
     running.add(() => client.close())
-    return { ...coordinate(client, { sessionTimeout }), close: () => client.close() }
+    return {
+      ...coordinate(client, { sessionTimeout, crashTimeout: 50 }),
+      close: () => client.close(),
+    }
   }
   return { node, join, serve, serving: serve() }
 }
@@ -53,7 +56,7 @@ describe('clients of rxraft/client', () => {
 
   it('take over the leadership of a client that is closed', async () => {
     const { join } = await setUp()
-    const [one, other] = [join(100), join()]
+    const [one, other] = [join(3_600_000), join()]
     const first = record(one.leader('x').run(({ fence }) => fence))
     await eventually(() => first.values.length > 0)
     one.close()
@@ -61,6 +64,21 @@ describe('clients of rxraft/client', () => {
       first.values[0]!,
     )
     await eventually(() => first.isComplete)
+  })
+
+  it('keep what they hold when the server closes their connection', async () => {
+    const { node, join, serving } = await setUp()
+    const held = record(
+      join()
+        .leader('x')
+        .run(() => 1),
+    )
+    await eventually(() => held.values.length > 0)
+    serving.unsubscribe()
+    const local = coordinate(node)
+    await local.queue('q').add('outlasts crashTimeout', { delay: 400 })
+    await firstValueFrom(local.queue('q').work(() => 0))
+    expect((await local.overview()).locks).toHaveLength(1)
   })
 
   it('find the job and the lock that came while their connection was lost', async () => {

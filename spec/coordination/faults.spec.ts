@@ -43,11 +43,19 @@ it.each(SEEDS)(
           .hold(({ fence }) => after(random() * 400, seen.fences.push(fence)))
           .pipe(repeat(), retry({ delay: () => after(10) })),
         shop.schedule('emitted', '* * * * * *').pipe(map(({ due }) => seen.firings.push(+due))),
-        shop.schedule('run', '* * * * * *', { missed: 'all' }).run(() => after(200)),
+        shop
+          .schedule('run', '* * * * * *', { missed: 'all' })
+          .run(() => after(200), { maxLosses: 99 }),
       )
     const failures = record(servers.failures$)
     const programs = record(
-      merge(...servers.ids.map((id) => servers.watch(id, (node) => program(coordinate(node))))),
+      merge(
+        ...servers.ids.map((id) =>
+          servers.watch(id, (node) =>
+            program(coordinate(node, seed % 2 === 0 ? { sessionTimeout: 400 } : {})),
+          ),
+        ),
+      ),
     )
 
     const faults = [
@@ -59,7 +67,13 @@ it.each(SEEDS)(
       world.heal,
     ]
     for (let i = 0; i < 30; i++) {
-      const options = { key: `k${i % 4}`, delay: i % 3 === 0 ? 200 : 0, attempts: 99, backoff: 1 }
+      const options = {
+        key: `k${i % 4}`,
+        delay: i % 3 === 0 ? 200 : 0,
+        attempts: 99,
+        maxLosses: 99,
+        backoff: 1,
+      }
       world
         .on(anyServer())
         .queue('q')
@@ -75,6 +89,12 @@ it.each(SEEDS)(
     servers.ids.forEach(world.restart)
     const holdsBefore = seen.fences.length
     pass(7000)
+    // A job that has seen several deaths has a backoff.
+    const unfinished = async () => {
+      const { queues } = await settle(world.on('a').overview())
+      return queues.some(({ waiting, delayed }) => waiting + delayed > 0) || queues[0]!.running > 0
+    }
+    for (let i = 0; i < 200 && (await unfinished()); i++) pass(2100)
     programs.stop()
     pass(1500)
 

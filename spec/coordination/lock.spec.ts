@@ -1,7 +1,7 @@
 import { EMPTY, NEVER, throwError } from 'rxjs'
 import { ClaimLost, LockBusy, type Held } from 'rxraft/coordination'
 import { describe, expect, it } from 'vitest'
-import { createWorld, record } from './world.ts'
+import { createWorld, record, SHORT_SESSION } from './world.ts'
 
 /** `holder` has the lock, and c waits for it. */
 function contest(holder: 'a' | 'b', ...options: Parameters<typeof createWorld>) {
@@ -61,7 +61,7 @@ describe('a lock', () => {
   })
 
   it('stays with its holder over an election, and over two seconds without a majority', () => {
-    const { starts, isolate, heal, pass } = contest('b')
+    const { starts, isolate, heal, pass } = contest('b', {}, SHORT_SESSION)
     isolate('a')
     pass(2000)
     isolate('a', 'b', 'c')
@@ -72,7 +72,7 @@ describe('a lock', () => {
   })
 
   it('stays with a holder that reaches the new leader only after its first tick', () => {
-    const { starts, servers, isolate, heal, pass } = contest('b')
+    const { starts, servers, isolate, heal, pass } = contest('b', {}, SHORT_SESSION)
     isolate('a', 'b', 'c')
     pass(1000)
     isolate('b')
@@ -83,8 +83,8 @@ describe('a lock', () => {
     expect(starts.map(({ signal }) => signal.aborted)).toEqual([false])
   })
 
-  it('overlaps with a holder that is cut off, which aborts within offlineTimeout', () => {
-    const { starts, first, isolate, pass } = contest('b')
+  it('with a short session, overlaps with a holder that is cut off, which aborts within offlineTimeout', () => {
+    const { starts, first, isolate, pass } = contest('b', {}, SHORT_SESSION)
     isolate('b')
     pass(3000)
     expect(first.error).toBeInstanceOf(ClaimLost)
@@ -108,7 +108,7 @@ describe('a lock', () => {
   )
 
   it('tells a holder of its loss as soon as it reaches the cluster again', () => {
-    const { first, isolate, heal, pass } = contest('b')
+    const { first, isolate, heal, pass } = contest('b', {}, SHORT_SESSION)
     isolate('b')
     pass(700)
     heal()
@@ -117,7 +117,7 @@ describe('a lock', () => {
   })
 
   it('starts no work on a grant that is over when its answer arrives', () => {
-    const { a, b, servers, isolate, heal, pass, endless } = createWorld()
+    const { a, b, servers, isolate, heal, pass, endless } = createWorld({}, SHORT_SESSION)
     const late = endless<Held>()
     const cut = servers.node('a').commits$.subscribe(() => isolate('b'))
     record(b.lock('x').hold(late.work))
@@ -156,19 +156,19 @@ describe('a lock', () => {
     expect((await settle(a.overview())).locks).toMatchObject([{ holder: 'b', waiting: 0 }])
   })
 
-  it('costs two entries in 80 ms, however many a process holds', () => {
+  it('costs three entries in two seconds, however many a process holds', () => {
     const { b, servers, pass } = createWorld()
     for (let i = 0; i < 50; i++) record(b.lock(`x${i}`).hold(() => NEVER))
     pass(500)
     const commits = record(servers.node('a').commits$)
-    pass(800)
-    expect(commits.values).toHaveLength(20)
+    pass(4000)
+    expect(commits.values).toHaveLength(6)
   })
 })
 
 describe('a leader', () => {
   it('stops its service when it loses the leadership, and stands again', () => {
-    const { b, c, isolate, heal, crash, pass, endless } = createWorld()
+    const { b, c, isolate, heal, crash, pass, endless } = createWorld({}, SHORT_SESSION)
     const { starts, work } = endless<Held>()
     const holders = record(b.leader('x').holder$)
     const first = record(b.leader('x').run(work))

@@ -12,11 +12,11 @@ import {
 } from 'rxraft/coordination'
 import { sqlite } from 'rxraft/machine/sqlite'
 import { memory } from 'rxraft/storage/memory'
-import { seeded } from 'rxraft/testing'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { applyCommand } from '../../coordination/machine/apply.ts'
+import { sizeOf } from '../../coordination/machine/jobs.ts'
 import { createTables, type Table } from '../../coordination/machine/tables.ts'
-import { countersOf } from '../../coordination/machine/transaction.ts'
+import { NAMES, randomHistory, sessionOf, tickOf, value } from './commands.ts'
 import { record } from './world.ts'
 
 const machine = coordination.coordination
@@ -24,65 +24,9 @@ const folder = mkdtempSync(join(tmpdir(), 'rxraft-coordination-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
 
 const piecesOf = (state: CoordinationState) => [...machine.snapshot(state)]
-const value = Uint8Array.of(1)
-const sessionOf = (id: string) => ({ id, label: id, timeout: 100 })
-/** Names that begin with each other, or that SQL text cannot hold. */
-const NAMES = ['a', 'a"', 'a\0😀']
-
-function tickOf({ tables }: CoordinationState, ms: number): Command {
-  const { now, ticks, timers } = countersOf(tables).clock
-  return { type: 'tick', now: now + ms, ticks, timers, term: 1 }
-}
-
-function randomCommand(state: CoordinationState, random: () => number): Command {
-  const pick = <T>(...items: T[]): T => items[Math.floor(random() * items.length)]!
-  const name = pick(...NAMES)
-  const session = sessionOf(pick(...NAMES))
-  const jobs = state.tables.jobs.scan([name])
-  const id = pick(1, ...jobs.map((job) => job.id))
-  const reports = jobs
-    .filter(() => random() < 0.4)
-    .map(({ id, fence }) => ({ id, fence, ...pick({ result: value }, { error: 'broken' }) }))
-  const job = () => ({
-    value,
-    key: pick(undefined, ...NAMES),
-    once: pick(undefined, undefined, name),
-    delay: pick(0, 50),
-    priority: pick(-1, 0, 999_999),
-    attempts: pick(1, 2),
-    backoff: 10,
-  })
-  const limit = { per: 100, max: 2 }
-  return pick<Command>(
-    tickOf(state, 30),
-    tickOf(state, 200),
-    { type: 'add', name, jobs: [job(), job()] },
-    { type: 'work', name, session, reports, take: 2, keep: 2, onceFor: 100 },
-    { type: 'work', name, session, reports, take: 3, keep: 2, onceFor: 100, limit },
-    { type: 'acquire', kind: 'lock', name, session },
-    {
-      type: 'release',
-      session,
-      fences: [pick(0, ...state.tables.claims.scan([]).map(({ fence }) => fence))],
-    },
-    { type: pick('retry', 'remove', 'observe'), name, id },
-    pick<Command>({ type: 'renew', session }, { type: 'limit', name, ...limit, cost: 1 }),
-  )
-}
-
-/** Applies random commands, and returns each with its result and the state after it. */
-function randomHistory(seed: number, length: number) {
-  const random = seeded(seed)
-  let state = machine.initial
-  return Array.from({ length }, (_, i) => {
-    const entry = { index: i + 1, term: 1, command: randomCommand(state, random) }
-    const [next, result] = machine.apply(state, entry.command, entry)
-    return { ...entry, result, state: (state = next) }
-  })
-}
 
 describe('the machine of coordination', () => {
-  const history = randomHistory(1, 1000)
+  const history = randomHistory(1, 1000, 300)
 
   it('gives the same results on SQLite as in memory', async () => {
     const durable = sqlite(join(folder, 'same.db'), sqliteCoordination)
@@ -119,11 +63,27 @@ describe('the machine of coordination', () => {
       ([state] = machine.apply(state, command, { index: 2000, term: 1 }))
     for (const name of NAMES)
       for (const { id } of state.tables.jobs.scan([name])) apply({ type: 'remove', name, id })
-    for (let i = 0; i < 20; i++) apply(tickOf(state, 1000))
+    for (const name of NAMES)
+      for (const type of ['unschedule', 'deleteShared'] as const) apply({ type, name })
+    for (let i = 0; i < 20; i++) apply(tickOf(state, 10_000))
     expect(piecesOf(state).map(([table]) => table)).toEqual(['counters', 'queues'])
     expect(state.tables.queues.scan([])).toMatchObject(
       NAMES.map(() => ({ waiting: 0, blocked: 0, delayed: 0, running: 0, done: 0, failed: 0 })),
     )
+  })
+
+  it('counts the suspects and the bytes of done jobs right after every command', () => {
+    for (const {
+      state: { tables },
+    } of history) {
+      for (const { name, suspects = 0, doneBytes } of tables.queues.scan([])) {
+        const jobs = (state: string) =>
+          tables.jobs.scan([name]).filter((job) => job.state === state)
+        expect(suspects).toBe(jobs('waiting').filter((job) => job.isSuspect).length)
+        if (doneBytes !== undefined)
+          expect(doneBytes).toBe(jobs('done').reduce((sum, job) => sum + sizeOf(job), 0))
+      }
+    }
   })
 
   it('reads as many rows for a job behind 5,000 blocked ones as behind 5', () => {

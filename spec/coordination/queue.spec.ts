@@ -1,7 +1,7 @@
 import { concat, of, tap, throwError } from 'rxjs'
 import { ClaimLost, JobFailed, JobNotFound, type Job } from 'rxraft/coordination'
 import { describe, expect, it } from 'vitest'
-import { createWorld, record } from './world.ts'
+import { createWorld, record, SHORT_SESSION } from './world.ts'
 
 function setUp(...options: Parameters<typeof createWorld>) {
   const world = createWorld(...options)
@@ -146,7 +146,7 @@ describe('a queue', () => {
   })
 
   it('refuses the result of a worker that has lost its job', async () => {
-    const { a, b, c, isolate, heal, after, pass, settle } = setUp()
+    const { a, b, c, isolate, heal, after, pass, settle } = setUp({}, SHORT_SESSION)
     await settle(a.add('x'))
     const first = record(b.work(() => after(100, 'of b')))
     pass(50)
@@ -155,18 +155,7 @@ describe('a queue', () => {
     pass(800)
     heal()
     expect(await settle(a.result(1))).toBe('of c')
-    expect(first.values).toEqual([])
-  })
-
-  it('fails a job that has killed ten workers', async () => {
-    const { a, on, crash, restart, pass, settle } = setUp()
-    await settle(a.add('poison'))
-    for (let i = 0; i < 10; i++) {
-      record(on('b').work(() => crash('b')))
-      pass(900)
-      restart('b')
-    }
-    await expect(settle(a.result(1))).rejects.toThrow('10 workers died')
+    expect(first.values).toMatchObject([{ state: 'lost', error: { code: 'claim-lost' } }])
   })
 
   it('aborts a job when its worker unsubscribes, when it takes too long, and when it is removed', async () => {
@@ -239,8 +228,8 @@ describe('a queue', () => {
     const { a, servers, pass, settle } = setUp()
     const commits = record(servers.node('a').commits$)
     await settle(Promise.all(numbered(10).map((job) => a.add(job))))
-    record(a.work(() => 0))
-    pass(500)
+    record(a.work(() => 0, { keep: 100 }))
+    pass(1500)
     expect(
       commits.values.splice(0).filter(({ command }) => command[1].type !== 'tick'),
     ).toHaveLength(1 + 1 + 10)

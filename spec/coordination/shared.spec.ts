@@ -70,16 +70,15 @@ describe('a limit', () => {
     await expect(a.limit('x', { ...rate, cost: 4 })).rejects.toThrow('cost is 4')
   })
 
-  it('counts no time while all servers are down', async () => {
+  it('counts the time while all servers are down', async () => {
     const { a, on, crash, restart, pass, settle } = createWorld()
     await settle(a.limit('x', { ...rate, cost: 3 }))
     pass(2100)
     for (const id of 'abc') crash(id)
-    pass(3_600_000)
+    pass(3000)
     for (const id of 'abc') restart(id)
     expect(await settle(on('a').limit('x', rate))).toMatchObject({
-      allowed: false,
-      retryAfter: 3000,
+      allowed: true,
     })
   })
 })

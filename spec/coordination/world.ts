@@ -15,7 +15,9 @@ import { onTestFinished } from 'vitest'
 type Options = Pick<
   SizedOptions<unknown, unknown, unknown>,
   'seed' | 'strict' | 'snapshotEntries' | 'snapshotTailBytes' | 'fingerprintEntries' | 'link'
->
+> & { readonly isSlow?: boolean }
+
+export const SHORT_SESSION = { sessionTimeout: 400 }
 
 /** Three servers with the default timeouts, in virtual time that promises can follow. Without a seed, `a` leads. */
 export function createWorld(options: Options = {}, settings: CoordinateOptions = {}) {
@@ -28,6 +30,8 @@ export function createWorld(options: Options = {}, settings: CoordinateOptions =
     machine: combine(coordination),
     electionTimeout: [150, 300],
     heartbeat: 50,
+    // Minutes of virtual time cost fewer heartbeats.
+    ...(options.isSlow && { electionTimeout: [1500, 3000] as const, heartbeat: 500 }),
     // Nearly constant, for predictable elections; each incarnation still draws tickets of its own.
     ...(options.seed === undefined && {
       random: (id: string) => () => 'abc'.indexOf(id) / 3 + jitter() / 1000,
@@ -57,11 +61,23 @@ export function createWorld(options: Options = {}, settings: CoordinateOptions =
     return promise
   }
 
+  /** Lets time pass, and promises settle meanwhile. */
+  async function flow(ms: number): Promise<void> {
+    for (let passed = 0; passed < ms; passed += 10) {
+      await new Promise(setImmediate)
+      pass(10)
+    }
+  }
+
   const on = (id: string, own = settings) => coordinate(servers.node(id), own)
   const [a, b, c] = [on('a'), on('b'), on('c')]
-  pass(400)
+  // The first command switches the rules.
+  for (const shop of [a, b, c]) shop.unschedule('-').catch(() => undefined)
+  pass(options.isSlow ? 2000 : 400)
   return {
-    ...{ a, b, c, on, servers, scheduler, pass, settle },
+    ...{ a, b, c, on, servers, scheduler, pass, settle, flow },
+    /** Ignores every signal. */
+    sleep: (ms: number) => new Promise<void>((resolve) => scheduler.schedule(() => resolve(), ms)),
     now: () => scheduler.now(),
     after: <T>(ms: number, value?: T) => timer(ms, scheduler).pipe(map(() => value)),
     crash: (id: string) => crash$.next(id),

@@ -50,7 +50,7 @@ function documented(): [command: string, options: string[]][] {
   const others = rowsOf('Commands')
     .filter(([name]) => !/`(serve|--.*)`/.test(name!))
     .map(([name = '', , options = '']): [string, string[]] => [
-      /`([a-z ]*[a-z])/.exec(name)![1]!,
+      /`([a-z -]*[a-z])/.exec(name)![1]!,
       optionsIn(options).sort(),
     ])
   return [['serve', served.sort()], ...others]

@@ -7,7 +7,7 @@ import { freePorts } from '../../bench/harness/ports.ts'
 import { folderWith, remove, start } from '../docs/run.ts'
 
 const WORKER = `
-import { take } from 'rxjs'
+import { takeWhile } from 'rxjs'
 import { connect } from 'rxraft/client'
 import { coordinate } from 'rxraft/coordination'
 
@@ -15,7 +15,7 @@ const client = connect({ cluster: 'shop', servers: [process.argv[2]] })
 coordinate(client, { sessionTimeout: 100 })
   .queue('q')
   .work(({ attempt }) => (Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 800), attempt))
-  .pipe(take(1))
+  .pipe(takeWhile(({ state }) => state === 'lost'))
   .subscribe({ complete: () => client.close() })
 `
 

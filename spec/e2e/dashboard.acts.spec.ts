@@ -149,6 +149,18 @@ describe.skipIf(lacksBrowser)('acts in the dashboard', () => {
     await button(page, 'Remove').click()
     await answer(page, 'Remove job 2')
     expect(await mails.counts()).toMatchObject({ running: 0, failed: 1 })
+    await mails.pause()
+    await button(page, 'Failed').click()
+    await button(page, 'Retry all').click()
+    await answer(page, 'Retry all failed jobs')
+    await page
+      .getByRole('row', { name: /^public\/mails \(paused\) 1 0 0 0 0 \d.* 0\.0$/ })
+      .waitFor()
+    await mails.remove(1)
+    await mails.resume()
+    await expect(mails.result(await mails.add('three', { attempts: 1 }))).rejects.toThrow(
+      'no route',
+    )
   })
 
   it('a visitor who may only look sees the keys of the token, and no acts', async () => {

@@ -117,6 +117,16 @@ describe('coordination through rxraft serve', () => {
     expect((await jobs('remove', '1', '3')).out).toBe('job 1 is removed\njob 3 is removed\n')
     expect((await jobs('remove', '3')).err).toContain('has no job 3')
     expect(await mails.counts()).toMatchObject({ waiting: 0, running: 1, failed: 0 })
+
+    const bulk = shop.queue('bulk')
+    await bulk.addAll([1, 2, 3].map((value) => ({ value, attempts: 1 })))
+    await lastValueFrom(bulk.work(() => fail('down')).pipe(take(3)))
+    const page = (await cli('jobs', 'list', 'bulk', '--offset=2', '--json')).out
+    expect(JSON.parse(page)).toMatchObject([{ id: 3, failure: { message: 'down' } }])
+    expect((await cli('jobs', 'retry-all', 'bulk')).out).toBe('retried 3 jobs\n')
+    expect((await cli('jobs', 'remove-all', 'bulk', '--state=waiting')).out).toBe(
+      'removed 3 jobs\n',
+    )
   })
 
   it('the role and the prefix of a token limit what it may do with which names', async () => {

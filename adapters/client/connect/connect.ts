@@ -8,6 +8,7 @@ import { monotonicScheduler } from '../../../operators/engine/monotonic.ts'
 import type { DurableMachine } from '../../../operators/durableMachine.ts'
 import type { Machine } from '../../../operators/machine.ts'
 import type { TcpOptions } from '../../transport/tcp/settings.ts'
+import { Announcement } from './announcements.ts'
 import { RequestRouter } from './requestRouter.ts'
 import { allCommands, watchLog, exposedTopic } from './watchLog.ts'
 import type { WebSocketConstructor } from './webSocketConnector.ts'
@@ -131,6 +132,8 @@ export interface Client<C, R, Q, A> {
    * `Compacted`, `InvalidRequest`, `ServerError` and `AuthenticationFailed`.
    */
   watch(what: unknown, from?: Index): Observable<LogEvent<unknown>>
+  /** Watches a topic on every server until the client is closed, and ignores its events. So each can call `onHangUp`. */
+  announce?(what: unknown): void
   /** Closes all connections. Requests in flight error with `ClientClosed`. */
   close(): void
 }
@@ -184,7 +187,7 @@ function watchMethods<C>(
   router: RequestRouter,
   codec: Codec<C>,
   values: Codec<unknown>,
-): Pick<Client<C, never, never, never>, 'commits' | 'watch'> {
+): Pick<Client<C, never, never, never>, 'commits' | 'watch' | 'announce'> {
   return {
     commits: (from) => {
       const all = allCommands((bytes, hasFailed) => ({
@@ -192,6 +195,10 @@ function watchMethods<C>(
         ok: !hasFailed,
       }))
       return watchLog(router, all, from).pipe(map(({ index, item }) => ({ index, ...item })))
+    },
+    announce(what) {
+      const { write } = exposedTopic(values.encode(what), () => undefined)
+      router.announce(new Announcement((writer, id) => write(writer, id, 0)))
     },
     watch: (what, from = 0) =>
       watchLog(

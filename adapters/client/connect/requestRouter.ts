@@ -12,6 +12,7 @@ import {
   type Codecs,
   type ConnectionOwner,
 } from './serverConnection.ts'
+import type { Announcement } from './announcements.ts'
 import type { ClientConfig } from './clientConfig.ts'
 import {
   PendingProposal,
@@ -55,6 +56,7 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
   #backoffQueue: PendingRequest[] = []
   #awaitingSession: PendingProposal<unknown>[] = []
   readonly #connectionWaiters = new Set<ConnectionWaiter>()
+  readonly #announcements: Announcement[] = []
   readonly #ticks = new Subscription()
   #leader: ServerConnection | undefined
   #inFlight = 0
@@ -131,6 +133,11 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
     return () => this.#connectionWaiters.delete(waiter)
   }
 
+  announce(announcement: Announcement): void {
+    this.#announcements.push(announcement)
+    announcement.update(this.#servers.values())
+  }
+
   /** Calls `what` after the retry delay. The returned function cancels that. */
   schedule(what: () => void): () => void {
     const pause = this.options.deadlines.set(RETRY_DELAY_MS, { onDeadline: what })
@@ -169,6 +176,7 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
       const others = [...this.#servers.values()].filter((server) => server !== leader)
       this.#recover(others.flatMap((server) => server.recallAll()))
     }
+    for (const announcement of this.#announcements) announcement.update(open)
     this.#retryQueued()
     this.#notifyConnectionWaiters()
   }

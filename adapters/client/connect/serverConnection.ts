@@ -201,7 +201,8 @@ export class ServerConnection {
     if (this.#connection === undefined) return
     this.#keepAlive!.isSilent()
     // Servers do not ping clients, and close a connection on which nothing arrives.
-    this.#keepAlive!.ping()
+    // The number warns the server that this client may hang up though it lives.
+    this.#keepAlive!.ping(this.#keepAlive!.missed)
   }
 
   /** Connects, and errors when the connection ends. */

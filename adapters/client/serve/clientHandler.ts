@@ -69,6 +69,7 @@ const WATCH_HIGH_WATER_MARK = 1024 * 1024
 
 /** Serves one client. All responses of a turn go out in one frame. */
 export class ClientHandler<C, R, Q, A> implements ResponseSink<R> {
+  onPing: ((head: Uint8Array) => void) | undefined
   readonly #writer = new FrameWriter()
   readonly #codec: Codec<unknown> = message('answer')
   readonly #requests = new SequenceMap<Subscription | LogTailer<unknown>>()
@@ -135,9 +136,12 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R> {
   }
 
   /** The connection has ended: nobody waits for responses. */
-  close(): void {
+  close(hasHungUp: boolean): void {
     this.#nodeStreams.unsubscribe()
-    for (const [, subscription] of this.#requests) subscription.unsubscribe()
+    for (const [, request] of this.#requests) {
+      request.unsubscribe()
+      if (hasHungUp && request instanceof LogTailer) request.source.onHangUp?.()
+    }
     this.#requests.clear()
   }
 
@@ -158,6 +162,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R> {
 
   /** Do not answer pings while the client does not read: pongs would pile up. */
   #sendPong(ping: Uint8Array): void {
+    this.onPing?.(ping)
     const { socket } = this.connection
     if (socket.writableLength <= MAX_UNSENT_BYTES)
       this.connection.write(frame('pong', ping.slice()))

@@ -24,6 +24,8 @@ export interface WatchSource<T> {
   readonly read: (from: Index) => EventPage<T>
   /** Emits when there may be more events. */
   readonly grown$: Observable<unknown>
+  /** Called if the client's own side ends the connection during the watch, as when its process dies. */
+  readonly onHangUp?: () => void
 }
 
 /** Receives the events of a {@link LogTailer}. */
@@ -47,7 +49,7 @@ export class LogTailer<T> {
   #isPumping = false
 
   constructor(
-    private readonly source: WatchSource<T>,
+    readonly source: WatchSource<T>,
     from: Index,
     private readonly sink: WatchSink<T>,
   ) {

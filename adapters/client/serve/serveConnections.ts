@@ -5,10 +5,11 @@ import type { RaftNode, Status } from '../../../operators/engine/node.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure, quote } from '../../net/failure.ts'
 import { refusal } from '../../net/handshake.ts'
-import type { Hello } from '../../net/hello.ts'
+import { decodeNumber, type Hello } from '../../net/hello.ts'
 import { limitNotices, reportFailure, type Report } from '../../net/notices.ts'
 import { clientClusterName } from '../protocol/codes.ts'
 import { ClientHandler, type ClientHandlerOptions } from './clientHandler.ts'
+import { HangUpDetector } from './hangUps.ts'
 import type { ListenerConfig } from './listenerConfig.ts'
 import { batchPerTurn } from './turnBatcher.ts'
 
@@ -63,11 +64,13 @@ function run<C, R, Q, A>(
   const serve = ({ connection, request }: Arrival): void => {
     connection.setFrameLimit(config.maxFrameBytes)
     const handler = new ClientHandler(connection, node, options, batch, request)
+    const detector = new HangUpDetector(request?.socket ?? connection.socket, scheduler)
+    handler.onPing = (head) => detector.onPing(decodeNumber(head))
     handlers.add(handler)
     connection.end$.subscribe({
       error: (reason: unknown) => {
         handlers.delete(handler)
-        handler.close()
+        handler.close(detector.hasHungUp)
         reportRefusal(report, 'a client', reason)
       },
     })

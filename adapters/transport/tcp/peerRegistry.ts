@@ -40,6 +40,8 @@ interface PeerEntry {
   latestAddress: string | undefined
   /** Failures since the last connection that were reported already. */
   readonly failures: Set<string>
+  /** Dials in a row that found nobody listening. */
+  refusals: number
   /** Quarters of the idle timeout since something was sent to it. */
   unusedTicks: number
   /** Quarters of the idle timeout since it was connected. */
@@ -103,6 +105,7 @@ export class PeerRegistry {
     const entry = this.#entries.get(peer.id)
     if (entry?.peer === peer) {
       entry.failures.clear()
+      entry.refusals = 0
       peer.establish(session)
     } else
       connection.close(new ConnectionFailure('peer-disconnected', 'this server no longer needs it'))
@@ -163,13 +166,17 @@ export class PeerRegistry {
       addresses$,
       latestAddress: undefined,
       failures: new Set(),
+      refusals: 0,
       unusedTicks: 0,
       disconnectedTicks: 0,
       subscription,
     }
     this.#entries.set(id, entry)
     this.subscription.add(subscription)
-    const report = (cause: unknown, at: Address): void => this.#failed(entry, cause, at)
+    const report = (cause: unknown, at: Address): void => {
+      this.#failed(entry, cause, at)
+      this.#countRefusal(entry, cause)
+    }
     const dialled$ = addresses$.pipe(
       switchMap((all) =>
         all.length === 0 ? NEVER : keepConnected(peer, all, this.context, report),
@@ -192,6 +199,19 @@ export class PeerRegistry {
     if (failures.size === MAX_FAILURES) failures.clear()
     failures.add(what)
     reportFailure(report, `to ${showId(id)} at ${showAddress(at)}`, cause, id)
+  }
+
+  /** The port of a blocked process accepts connections. So a peer whose addresses all refuse does not run. */
+  #countRefusal(entry: PeerEntry, error: unknown): void {
+    const { peer, addresses$ } = entry
+    const { code } = Object((error as Error).cause) as NodeJS.ErrnoException
+    entry.refusals = code === 'ECONNREFUSED' && !peer.isUp ? entry.refusals + 1 : 0
+    if (entry.refusals !== addresses$.value.length) return
+    this.context.report(
+      'peer-down',
+      `${showId(peer.id)} is down: nothing listens at its address`,
+      peer.id,
+    )
   }
 
   /** Adds an address out of a message. One that cannot be used is reported once, and changes nothing. */

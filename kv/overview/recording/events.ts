@@ -15,6 +15,7 @@ const CONTACT_CODES = ['peer-connected', 'peer-disconnected', 'bad-frame']
 /** Notices that are routine, or that other events already tell. */
 const SILENT_CODES = [
   'listening',
+  'peer-down',
   'peer-unreachable',
   'no-space',
   'space-again',

@@ -1,25 +1,30 @@
 import { Fragment, type ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Overview, QueueInfo } from 'rxraft/coordination'
+import type { Overview } from 'rxraft/coordination'
 import { printable } from '../../cli/printable.ts'
 import {
   LOCK_COLUMNS,
+  PACE_COLUMNS,
   QUEUE_COLUMNS,
   SCHEDULE_COLUMNS,
   type Column,
+  type QueueRow,
 } from '../../coordination/columns.ts'
 import { capitalize, formatCount } from '../../overview/view/format.ts'
 import type { PageProps } from '../types.ts'
 import { QueueJobs } from './QueueJobs.tsx'
 import { cellsOf, Table } from './Table.tsx'
 import { usePolled } from './usePolled.ts'
+import { useRates } from './useRates.ts'
 
 const MAX_ROWS = 200
+const COLUMNS = [...QUEUE_COLUMNS, ...PACE_COLUMNS]
 
 /** Queues, schedules and locks. The row of a queue opens in place, with its jobs. */
 export function JobsPage(props: PageProps) {
   const { health, at } = props.view
   const { value, failure } = usePolled<Overview>(props.connection, '/coordination')
+  const queues = useRates(value?.queues)
   const [opened, open] = useState('')
   const alert = health.level === 'outage' ? health.headline : failure
   const section = <T,>(
@@ -39,7 +44,7 @@ export function JobsPage(props: PageProps) {
       </small>
     </section>
   )
-  const queueRow = (queue: QueueInfo) => (
+  const queueRow = (queue: QueueRow) => (
     <Fragment key={queue.name}>
       <tr
         class={queue.failed > 0 ? 'opens has-failed' : 'opens'}
@@ -50,7 +55,7 @@ export function JobsPage(props: PageProps) {
             {printable(QUEUE_COLUMNS[0]![1](queue, at))}
           </button>
         </td>
-        {cellsOf(QUEUE_COLUMNS.slice(1), queue)}
+        {cellsOf(COLUMNS.slice(1), queue, at)}
       </tr>
       {queue.name === opened && <QueueJobs {...props} queue={queue} />}
     </Fragment>
@@ -65,7 +70,7 @@ export function JobsPage(props: PageProps) {
       {value && (
         <>
           <h1>{headlineOf(value)}</h1>
-          {section('queues', QUEUE_COLUMNS, value.queues, queueRow)}
+          {section('queues', COLUMNS, queues, queueRow)}
           {section('schedules', SCHEDULE_COLUMNS, value.schedules)}
           {section('locks', LOCK_COLUMNS, value.locks)}
         </>

@@ -1,12 +1,14 @@
 import { useState } from 'preact/hooks'
 import type { JobInfo, JobState, QueueInfo } from 'rxraft/coordination'
-import { JOB_COLUMNS, JOB_STATES, type JobList } from '../../coordination/columns.ts'
-import { capitalize } from '../../overview/view/format.ts'
+import { AGE_COLUMN, JOB_COLUMNS, JOB_STATES, type JobList } from '../../coordination/columns.ts'
+import { capitalize, formatCount } from '../../overview/view/format.ts'
 import { Question } from '../acts/Question.tsx'
 import { post, requestJson } from '../acts/requests.ts'
 import type { Connection, PageProps } from '../types.ts'
 import { cellsOf, Table } from './Table.tsx'
 import { usePolled } from './usePolled.ts'
+
+const COLUMNS = [...JOB_COLUMNS, AGE_COLUMN]
 
 interface Asked {
   readonly verb: 'retry' | 'remove'
@@ -18,6 +20,7 @@ export function QueueJobs({
   queue: { name: queue, failed },
   connection,
   visitor,
+  view,
 }: PageProps & { readonly queue: QueueInfo }) {
   const [state, setState] = useState<JobState>(failed > 0 ? 'failed' : 'running')
   const [asked, ask] = useState<Asked | undefined>(undefined)
@@ -37,11 +40,14 @@ export function QueueJobs({
               {capitalize(it)}
             </button>
           ))}
+          {visitor.role === 'admin' && state === 'failed' && failed > 0 && (
+            <RetryAll {...{ queue, failed, connection }} />
+          )}
         </div>
-        <Table class="job-rows" columns={JOB_COLUMNS}>
+        <Table class="job-rows" columns={COLUMNS}>
           {value?.jobs.map((job) => (
             <tr key={job.id}>
-              {cellsOf(JOB_COLUMNS, job)}
+              {cellsOf(COLUMNS, job, view.at)}
               <td class="buttons">
                 {job.state === 'failed' && button('retry', job)}
                 {button('remove', job)}
@@ -59,6 +65,39 @@ export function QueueJobs({
         )}
       </td>
     </tr>
+  )
+}
+
+function RetryAll({
+  queue,
+  failed,
+  connection,
+}: {
+  readonly queue: string
+  readonly failed: number
+  readonly connection: Connection
+}) {
+  const [isAsked, ask] = useState(false)
+  return (
+    <>
+      <button class="button" onClick={() => ask(true)}>
+        Retry all
+      </button>
+      {isAsked && (
+        <Question
+          headline="Retry all failed jobs?"
+          command={['jobs', 'retry-all', queue]}
+          cost={[
+            { strong: `Workers run ${formatCount(failed)} again.` },
+            ' What earlier attempts did is not undone.',
+          ]}
+          yes="Retry all failed jobs"
+          no="Not now"
+          act={() => post(connection, `/jobs/retry-all?${new URLSearchParams({ queue })}`, {})}
+          onClose={() => ask(false)}
+        />
+      )}
+    </>
   )
 }
 

@@ -68,6 +68,7 @@ describe('a pair of servers', () => {
     expect([peer, source]).toEqual(['b', 'transport'])
     expect(message).toMatch(/lost b/)
     await a.noticed('peer-unreachable', /to b: .*ECONNREFUSED/)
+    await a.noticed('peer-down')
   })
 })
 

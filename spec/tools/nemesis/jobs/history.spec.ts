@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { JobHistory, type JobEvent } from './history.ts'
+import { Overlaps, type UseEvent } from './overlaps.ts'
 
 const job = (number: number, id: number, fence: number): JobEvent[] => [
   ['added', number, id],
@@ -33,4 +34,17 @@ it.each<[string, JobEvent[]]>([
   ['ran again', [['ran', 0, 11]]],
 ])('the check of jobs finds one that %s', (text, events) => {
   expect(violationsWith(events)).toEqual([expect.stringContaining(text)])
+})
+
+it.each<[UseEvent, number]>([
+  [['died', 1], 0],
+  [['failed', 1, 'job 0'], 0],
+  [['died', 3], 1],
+  [['succeeded', 1, 'job 0'], 1],
+])('a second start of a job after %j makes %i violations', (between, count) => {
+  const overlaps = new Overlaps()
+  overlaps.record(['began', 1, 'job 0'])
+  overlaps.record(between)
+  overlaps.record(['began', 2, 'job 0'])
+  expect(overlaps.violations).toHaveLength(count)
 })

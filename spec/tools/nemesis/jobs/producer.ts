@@ -7,7 +7,10 @@ const BATCH = 200
 /** Batches whose results are not read yet. Together they are far fewer jobs than the queue keeps. */
 const MAX_OPEN_BATCHES = 20
 /** Milliseconds without a fault in which some job must finish. */
-const STALL_TIMEOUT = 60_000
+const STALL_TIMEOUT = 180_000
+
+/** Blocked neighbours cause timeouts, and faults follow each other closely. */
+const RETRIES = { attempts: 10, maxLosses: 10, backoff: 10 }
 
 /** Adds jobs, and reads their results. */
 export class Producer {
@@ -46,7 +49,7 @@ export class Producer {
     const { queue, history } = this
     const jobs = Array.from({ length: to - from }, (_, i) => {
       const [value, key] = [from + i, keyOf(from + i)]
-      return { value, once: String(value), attempts: 3, backoff: 10, ...(key && { key }) }
+      return { value, once: String(value), ...RETRIES, ...(key && { key }) }
     })
     const ids = await retrying(() => queue.addAll(jobs))
     await Promise.all(
@@ -59,7 +62,7 @@ export class Producer {
 }
 
 /** A call times out while all servers restart. */
-export async function retrying<T>(call: () => Promise<T>, left = 4): Promise<T> {
+export async function retrying<T>(call: () => Promise<T>, left = 10): Promise<T> {
   try {
     return await call()
   } catch (error) {

@@ -1,4 +1,4 @@
-import { createReadStream, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createReadStream, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -9,11 +9,14 @@ import { Daemon } from '../../../../bench/stores/daemon.ts'
 import { Prng } from '../../../../testing/simulation/profile/prng.ts'
 import type { Options } from '../options.ts'
 import type { Verdict } from '../verdict.ts'
-import { faultsOf, killAndRestart, throwIfExited } from './faults.ts'
+import { faultsOf, Supervisor } from './faults.ts'
 import { JobHistory, type JobEvent } from './history.ts'
+import { Overlaps, type UseEvent } from './overlaps.ts'
 import { Producer, retrying } from './producer.ts'
+import { openNotes } from './program.ts'
 
 const WORKERS = 3
+const DEFAULT_KEEP = 10_000
 const MAX_JOBS_PER_FAULT = 10_000
 /** Restarted servers often need a snapshot of the leader. */
 const SERVER_OPTIONS = {
@@ -26,9 +29,9 @@ const SERVER_OPTIONS = {
 export async function runJobs(count: number, { seed, sizes, json }: Options): Promise<Verdict> {
   const directory = mkdtempSync(join(tmpdir(), 'rxraft-jobs-'))
   const notes = join(directory, 'attempts')
-  writeFileSync(notes, '')
   const script = await bundle(new URL('worker.ts', import.meta.url), directory)
-  const cluster = await startCluster(directory, { size: sizes[0]! }, SERVER_OPTIONS)
+  const program = new URL('voter.ts', import.meta.url)
+  const cluster = await startCluster(directory, { size: sizes[0]!, program }, SERVER_OPTIONS)
   const workers = Array.from(
     { length: WORKERS },
     (_, i) =>
@@ -42,7 +45,8 @@ export async function runJobs(count: number, { seed, sizes, json }: Options): Pr
   const queue = shop.queue<number, number>('jobs')
   const history = new JobHistory()
   const random = new Prng(seed, 'jobs')
-  const faults = faultsOf(cluster, workers, random)
+  const supervisor = new Supervisor([...workers, ...cluster.servers], openNotes(notes))
+  const faults = faultsOf(cluster, workers, supervisor, random)
   const tally = Object.fromEntries(Object.keys(faults).map((name) => [name, 0]))
   const problems: string[] = []
   const fail = (error: unknown) => void problems.push(String(error))
@@ -62,22 +66,32 @@ export async function runJobs(count: number, { seed, sizes, json }: Options): Pr
       await produced
       if (names.length === 0) console.log(`${to} jobs are done`)
     }
-    await killAndRestart(cluster.servers, 0)
-    const { completed } = await retrying(() => queue.counts())
+    await supervisor.restart(cluster.servers, 'SIGKILL')
+    const { completed, done } = await retrying(() => queue.counts())
     if (completed !== count) fail(`the queue has completed ${completed} jobs instead of ${count}`)
-    throwIfExited([...workers, ...cluster.servers])
+    if (done > DEFAULT_KEEP) fail(`the queue keeps ${done} done jobs`)
+    supervisor.throwIfExited()
   } catch (error) {
     fail(error)
   }
   close()
+  supervisor.stop()
   await Promise.all([cluster.stop(), ...workers.map((worker) => worker.end('SIGKILL'))])
-  for await (const line of createInterface(createReadStream(notes))) {
-    if (line.endsWith(']')) history.record(JSON.parse(line) as JobEvent)
-  }
-  const verdict = report(problems.concat(history.violations()), history, tally, json)
+  const verdict = report(problems.concat(await violationsIn(notes, history)), history, tally, json)
   if (verdict === 'wrong') console.error(`logs and data are in ${directory}`)
   else rmSync(directory, { recursive: true })
   return verdict
+}
+
+async function violationsIn(notes: string, history: JobHistory): Promise<string[]> {
+  const overlaps = new Overlaps()
+  for await (const line of createInterface(createReadStream(notes))) {
+    if (!line.endsWith(']')) continue
+    const event = JSON.parse(line) as JobEvent | UseEvent
+    if (event[0] === 'ran' || event[0] === 'committed') history.record(event)
+    else overlaps.record(event as UseEvent)
+  }
+  return [...history.violations(), ...overlaps.violations]
 }
 
 function report(

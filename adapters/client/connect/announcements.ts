@@ -1,0 +1,23 @@
+import type { RequestHandler, ServerConnection } from './serverConnection.ts'
+
+/** Keeps a watch open on every server, without reading its events. */
+export class Announcement {
+  readonly #told = new Set<ServerConnection>()
+
+  constructor(private readonly write: RequestHandler['write']) {}
+
+  /** Call it whenever a connection or the leader has changed. It asks again where the watch has ended. */
+  update(servers: Iterable<ServerConnection>): void {
+    for (const server of servers) {
+      if (!server.isOpen || this.#told.has(server)) continue
+      const forget = (): void => void this.#told.delete(server)
+      this.#told.add(server)
+      server.send({
+        write: this.write,
+        received: () => undefined,
+        failed: forget,
+        dropped: forget,
+      })
+    }
+  }
+}

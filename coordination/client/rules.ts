@@ -1,0 +1,66 @@
+import {
+  catchError,
+  concatMap,
+  EMPTY,
+  endWith,
+  from,
+  ignoreElements,
+  of,
+  repeat,
+  share,
+  takeUntil,
+  takeWhile,
+  timer,
+  type Observable,
+  type SchedulerLike,
+} from 'rxjs'
+import type { Command, Result } from '../protocol.ts'
+
+/** Changes nothing, in any version. Its result names the rules, and it makes the servers switch if they can. */
+export const PROBE: Command = {
+  type: 'release',
+  session: { id: '-', label: '-', timeout: 1000 },
+  fences: [],
+}
+
+/** Milliseconds before each of the first probes: the servers of a new cluster must hear each other first. */
+const FIRST_DELAYS = [0, 0, 0, 10, 30, 100]
+const LATER_DELAY = 250
+
+const untilUpgraded = (
+  probes: Observable<Result>,
+  ms: number,
+  scheduler: SchedulerLike,
+): Observable<unknown> =>
+  probes.pipe(
+    takeWhile(({ rules }) => rules === undefined),
+    ignoreElements(),
+    takeUntil(timer(ms, scheduler)),
+    endWith(true),
+  )
+
+/** Emits when a new cluster has had its chance to switch, so that the first job already gets today's rules. */
+export const firstProbes = (
+  probe: Observable<Result>,
+  ms: number,
+  scheduler: SchedulerLike,
+): Observable<unknown> =>
+  untilUpgraded(
+    from(FIRST_DELAYS).pipe(
+      concatMap((delay) =>
+        (delay === 0 ? of(0) : timer(delay, scheduler)).pipe(concatMap(() => probe)),
+      ),
+      // The caller's own command will meet the same error.
+      catchError(() => EMPTY),
+    ),
+    ms,
+    scheduler,
+  ).pipe(share())
+
+/** Emits after the switch, or after `ms`. */
+export const laterProbes = (
+  probe: Observable<Result>,
+  ms: number,
+  scheduler: SchedulerLike,
+): Observable<unknown> =>
+  untilUpgraded(probe.pipe(repeat({ delay: () => timer(LATER_DELAY, scheduler) })), ms, scheduler)

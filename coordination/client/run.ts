@@ -1,0 +1,64 @@
+import { from, observable, type Observer, type Subscription } from 'rxjs'
+import { isObservableInput, type Work } from './calls.ts'
+
+export interface RunObserver<T> extends Observer<T> {
+  /** The result of work that is no stream, in place of `next` and `complete`. */
+  resolve(value: T): void
+}
+
+/** `ending` settles when the user's code has ended. Without it, that is the case already. */
+type OnStopped = (ending?: PromiseLike<unknown>) => void
+
+/** One call of a user's function. Unsubscribing stops an Observable, but not a promise or an async generator. */
+export class Run<T> {
+  #observer: RunObserver<T> | undefined
+  #work: unknown
+  #promise: Promise<T> | undefined
+  #subscription: Subscription | undefined
+  #isStarting = false
+  #onStopped: OnStopped | undefined
+
+  start(call: () => Work<T>, observer: RunObserver<T>): void {
+    this.#observer = observer
+    this.#isStarting = true
+    try {
+      this.#follow((this.#work = call()))
+    } catch (error) {
+      this.#end()?.error(error)
+    }
+    this.#isStarting = false
+    if (this.#onStopped !== undefined) this.stop(this.#onStopped)
+  }
+
+  /** The observer hears no more. */
+  stop(onStopped: OnStopped): void {
+    this.#observer = undefined
+    if (this.#isStarting) return void (this.#onStopped = onStopped)
+    this.#subscription?.unsubscribe()
+    const work = this.#work
+    onStopped(isAsyncGenerator(work) ? work.return(undefined) : this.#promise)
+  }
+
+  #follow(work: Work<T>): void {
+    if (!isObservableInput(work)) return this.#end()?.resolve(work)
+    const error = (error: unknown): void => this.#end()?.error(error)
+    if ('then' in work && !(observable in work)) {
+      this.#promise = Promise.resolve(work)
+      return void this.#promise.then((value) => this.#end()?.resolve(value), error)
+    }
+    this.#subscription = from(work).subscribe({
+      next: (value) => this.#observer?.next(value),
+      error,
+      complete: () => this.#end()?.complete(),
+    })
+  }
+
+  #end(): RunObserver<T> | undefined {
+    const observer = this.#observer
+    this.#observer = this.#promise = this.#work = undefined
+    return observer
+  }
+}
+
+const isAsyncGenerator = (work: unknown): work is AsyncGenerator =>
+  Object.prototype.toString.call(work) === '[object AsyncGenerator]'

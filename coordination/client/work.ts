@@ -1,0 +1,36 @@
+import { Observable, takeUntil } from 'rxjs'
+import * as check from '../checks.ts'
+import type { Job } from './attempt.ts'
+import { whenAborted, type Work } from './calls.ts'
+import { checkModule, withThreads } from './threads.ts'
+import { Worker } from './worker.ts'
+import type { AttemptResult, QueueContext, WorkOptions } from './workTypes.ts'
+
+const checkOptions = check.fields({
+  concurrency: check.optional(check.whole(1, 10_000)),
+  limit: check.optional(check.rate),
+  timeout: check.optional(check.timerDuration(1)),
+  keep: check.optional(check.count),
+  onceFor: check.optional(check.duration(0)),
+})
+
+export function work<T, R>(
+  context: QueueContext,
+  handle: ((job: Job<T>) => Work<R>) | URL,
+  options: WorkOptions = {},
+): Observable<AttemptResult<T, R>> {
+  if (typeof handle !== 'function') checkModule(handle)
+  checkOptions(options, 'options')
+  check.retention(options, 'options')
+  const { drainTimeout = Infinity, concurrency = 1, signal } = options
+  if (drainTimeout !== Infinity) check.timerDuration(0)(drainTimeout, 'drainTimeout')
+  const workWith = (handle: (job: Job<T>) => Work<R>, until$ = options.until$) =>
+    new Observable<AttemptResult<T, R>>((subscriber) =>
+      new Worker(context, handle, options, subscriber).open(until$),
+    )
+  const results$ =
+    typeof handle === 'function'
+      ? workWith(handle)
+      : withThreads(handle, concurrency, options.until$, workWith)
+  return results$.pipe(context.link.untilStopped(), takeUntil(whenAborted(signal)))
+}

@@ -1,0 +1,51 @@
+import type { ObservableInput } from 'rxjs'
+import type { Rate, ReportedState } from '../protocol.ts'
+import type { AbortOptions } from './calls.ts'
+import type { Link } from './link.ts'
+import type { CheckNames } from './options.ts'
+import type { Turns } from './quarantine.ts'
+import type { Session } from './session.ts'
+
+/** Options of `queue.work`. */
+export interface WorkOptions extends AbortOptions {
+  /** Jobs that this worker runs at a time, 1 to 10,000. Default: 1. */
+  readonly concurrency?: number
+  /** How many jobs all workers with this option start together. Default: no limit. */
+  readonly limit?: Rate
+  /** Milliseconds after which an attempt is aborted and counts as an error. Default: no limit. */
+  readonly timeout?: number
+  /** When this emits, the worker takes no more jobs, finishes those that run, and completes. Default: never. */
+  readonly until$?: ObservableInput<unknown>
+  /** Milliseconds after `until$` at which running jobs are aborted and given back, or `Infinity`. Default: 30,000. */
+  readonly drainTimeout?: number
+  /** How many done jobs the queue keeps, with their results. Default: 10,000. */
+  readonly keep?: number
+  /** Bytes of values and results that its done jobs may have together. Default: 16 MiB; with `keep`, no limit. */
+  readonly keepBytes?: number
+  /** Milliseconds for which the queue keeps a done job. Default: 7 days; with `keep`, no limit. */
+  readonly keepFor?: number
+  /** How many failed jobs the queue keeps. Default: all. */
+  readonly keepFailed?: number
+  /** Milliseconds for which the queue keeps a failed job. Default: no limit. */
+  readonly keepFailedFor?: number
+  /** Milliseconds for which the queue remembers the `once` of a done job. Default: a day. */
+  readonly onceFor?: number
+}
+
+/** The end of an attempt. A `delayed` job will run again. A `lost` attempt does not count: its job was taken away. */
+export interface AttemptResult<T, R> {
+  readonly id: number
+  readonly fence: number
+  readonly value: T
+  readonly state: ReportedState | 'lost'
+  readonly result: R | undefined
+  readonly error: unknown
+}
+
+export interface QueueContext {
+  readonly link: Link
+  readonly session: Session
+  readonly name: string
+  readonly turns$: Turns
+  readonly checkNames: CheckNames
+}

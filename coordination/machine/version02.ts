@@ -1,0 +1,32 @@
+// Until the command `upgrade`, servers of version 0.2 may apply the same log. Rows and results must equal theirs.
+
+import { command02 } from '../checks.ts'
+import type { Command, NewJob } from '../protocol.ts'
+
+export const without = <T extends object>(value: T, ...fields: (keyof T)[]): T =>
+  Object.fromEntries(
+    Object.entries(value).filter(([field]) => !fields.includes(field as keyof T)),
+  ) as T
+
+const job02 = (job: NewJob): NewJob => without(job, 'jitter', 'maxLosses')
+
+/** Returns what version 0.2 sees of a command, and throws what it throws. */
+export function asVersion02(sent: Command): Command {
+  command02(sent, 'command')
+  if (sent.type === 'add') return { ...without(sent, 'at'), jobs: sent.jobs.map(job02) }
+  if (sent.type === 'tick') return without(sent, 'wall')
+  if (sent.type === 'schedule') return without(sent, 'process', 'isDefence')
+  if (sent.type === 'renew' || sent.type === 'acquire') {
+    return { ...sent, session: without(sent.session, 'origin') }
+  }
+  if (sent.type === 'fire') {
+    const add = sent.add && { ...sent.add, job: job02(sent.add.job) }
+    return { ...without(sent, 'at', 'unlessBusy', 'hasWaited', 'process'), add }
+  }
+  if (sent.type !== 'work') return sent
+  return {
+    ...without(sent, 'at', 'retention', 'wants'),
+    session: without(sent.session, 'origin'),
+    reports: sent.reports.map((report) => without(report, 'failure', 'retryAfter')),
+  }
+}

@@ -1,0 +1,131 @@
+import { pathToFileURL } from 'node:url'
+import { msgpack } from 'rxraft'
+import { connect } from 'rxraft/client'
+import * as today from 'rxraft/coordination'
+import { firstValueFrom, lastValueFrom, NEVER } from 'rxjs'
+import { expect, it, onTestFinished } from 'vitest'
+import { WebSocket } from 'ws'
+import { randomHistory } from '../coordination/commands.ts'
+import { record } from '../coordination/world.ts'
+import { eventually } from '../support/eventually.ts'
+import { released } from './released.ts'
+import { Servers, whenReady } from './servers.ts'
+
+const old = (await import(
+  pathToFileURL(await released('operators/coordination/index.ts', '0.2')).href
+)) as typeof today
+const codec = msgpack<unknown>()
+const bytesOf = (value: unknown) => Buffer.from(codec.encode(value)).toString('latin1')
+
+it.each([1, 2, 3])(
+  "before the switch, today's commands give the bytes of version 0.2: seed %i",
+  (seed) => {
+    const [machine, own] = [old.coordination.coordination, today.coordination.coordination]
+    let state = machine.initial
+    for (const entry of randomHistory(seed, 2000)) {
+      const [next, result] = machine.apply(state, entry.command, entry)
+      state = next
+      expect(bytesOf(entry.result)).toBe(bytesOf(result))
+      if (entry.index % 50 > 0) continue
+      expect(bytesOf([...own.snapshot(entry.state)])).toBe(bytesOf([...machine.snapshot(state)]))
+      expect(own.fingerprint(entry.state)).toBe(machine.fingerprint(state))
+    }
+  },
+)
+
+function clientOf(servers: Servers) {
+  const urls = [...servers.running.values()].map(
+    ({ http }) => `${http.replace('http', 'ws')}/clients`,
+  )
+  const client = connect({ cluster: 'rxraft', servers: urls, WebSocket })
+  onTestFinished(() => client.close())
+  return client
+}
+
+it('servers of version 0.2 are upgraded under old and new workers, and switch with the last one', async () => {
+  const program = await released('kv/cli.ts', '0.2')
+  const servers = await Servers.create()
+  onTestFinished(() => servers.close())
+  await Promise.all(servers.ids.map((id) => whenReady(servers.start(id, { program }))))
+  const client = clientOf(servers)
+  const patient = { timeout: 60_000, sessionTimeout: 600_000 }
+  const shops = [old.coordinate(clientOf(servers), patient), today.coordinate(client, patient)]
+  const workers = shops.map((shop, i) => record(shop.queue(`q${i}`).work(({ attempt }) => attempt)))
+  const long = shops[1]!.queue('long')
+  record(long.work(() => NEVER))
+  await long.add('runs throughout')
+  const exercise = async () => {
+    for (const [i, shop] of shops.entries()) {
+      const queue = shop.queue(`q${1 - i}`)
+      expect(await queue.result(await queue.add('x', { key: 'k', delay: 5 }))).toBe(1)
+      expect(await lastValueFrom(shop.lock('x').hold(() => 'held'))).toBe('held')
+      await firstValueFrom(shop.schedule('x', '* * * * * *'))
+    }
+  }
+  const hasty = today.coordinate(client, { timeout: 600 })
+  for (const id of servers.ids) {
+    await exercise()
+    await eventually(async () =>
+      (await hasty.deleteLimit('x').then(String, String)).includes('upgrade every member'),
+    )
+    await servers.stop(id, id === 'b' ? 'SIGKILL' : 'SIGTERM')
+    await whenReady(servers.start(id))
+  }
+  expect(await shops[1]!.queue('q0').removeAll('done')).toBe(3)
+  await exercise()
+  expect(await long.get(1)).toMatchObject({ state: 'running', attempt: 1 })
+  expect(workers.map(({ error }) => error)).toEqual([undefined, undefined])
+  await eventually(async () => {
+    const read = async ({ http }: { http: string }) =>
+      (await fetch(`${http}/coordination?consistency=stale`)).text()
+    return new Set(await Promise.all([...servers.running.values()].map(read))).size === 1
+  })
+})
+
+it('a full server names what fills it, refuses new names only, and lets its values go', async () => {
+  const servers = await Servers.create()
+  onTestFinished(() => servers.close())
+  await whenReady(servers.start('a', { founders: ['a'], args: ['--max-memory=64MB'] }))
+  const shop = today.coordinate(clientOf(servers), { timeout: 60_000 })
+  const limit = (name: string) =>
+    shop.limit(name, { per: 3_600_000, max: 9 }).then(() => 'counted', String)
+  await limit('known')
+  let [count, answer] = [0, 'counted']
+  while (answer === 'counted' && count < 2000) {
+    await shop.shared(`page ${count}`, '').set('x'.repeat(400_000)).catch(String)
+    answer = await limit(`new ${count++}`)
+  }
+  expect(answer).toMatch(/is at its limit .* in \d+ shared values/)
+  expect(await limit('known')).toBe('counted')
+  await Promise.all(Array.from({ length: count }, (_, i) => shop.shared(`page ${i}`, '').delete()))
+  await eventually(async () => (await limit('afterwards')) === 'counted')
+})
+
+it('a client that dies with the leader loses its leadership long before its timeout', async () => {
+  const servers = await Servers.create()
+  onTestFinished(() => servers.close())
+  await Promise.all(servers.ids.map((id) => whenReady(servers.start(id))))
+  const client = clientOf(servers)
+  await today.coordinate(client, { timeout: 60_000 }).deleteLimit('waits for the switch')
+  const first = record(
+    today
+      .coordinate(client, { sessionTimeout: 3_600_000, crashTimeout: 50 })
+      .leader('x')
+      .run(() => 1),
+  )
+  await eventually(() => first.values.length > 0)
+  const holderAt = async ({ http }: { http: string }) =>
+    (await fetch(`${http}/coordination?consistency=stale`)).text()
+  for (const server of servers.running.values())
+    await eventually(async () => (await holderAt(server)).includes('holder'))
+  await servers.stop((await servers.leader()).id, 'SIGKILL')
+  client.close()
+  expect(
+    await firstValueFrom(
+      today
+        .coordinate(clientOf(servers))
+        .leader('x')
+        .run(() => 2),
+    ),
+  ).toBe(2)
+})

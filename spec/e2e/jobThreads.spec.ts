@@ -1,0 +1,65 @@
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { expect, it, onTestFinished } from 'vitest'
+import { folderWith, remove, start } from '../docs/run.ts'
+
+const HANDLER = `
+import { isMainThread } from 'node:worker_threads'
+export default function resize({ value, progress }) {
+  progress('begun')
+  if (value === 'exit') process.exit(3)
+  if (value === 'crash') return new Promise(() => setImmediate(() => { throw new Error('uncaught') }))
+  if (value === 'throw') throw Object.assign(new RangeError('too wide'), { code: 'E_WIDE' })
+  if (value === 'final') return import('rxraft/coordination').then(({ JobFailed }) => { throw new JobFailed('no') })
+  while (value === 'spin');
+  return value === 'unfit' ? resize : [isMainThread]
+}`
+
+const PROGRAM = `
+import { firstValueFrom, filter } from 'rxjs'
+import { combine, raft } from 'rxraft'
+import { coordinate, coordination } from 'rxraft/coordination'
+
+const node = raft({ id: 'a', machine: combine(coordination) })
+const running = node.connect()
+const queue = coordinate(node, { grace: 3_600_000 }).queue('q')
+const spinning = await queue.add('spin')
+const jobs = { missing: await firstValueFrom(queue.work(new URL('./missing.mjs', import.meta.url))).catch((error) => error.code) }
+queue.work(new URL('./handler.mjs', import.meta.url)).subscribe()
+await firstValueFrom(queue.watch(spinning).pipe(filter(({ progress }) => progress === 'begun')))
+await queue.remove(spinning)
+for (const value of ['exit', 'crash', 'throw', 'final', 'unfit', 'good']) {
+  const id = await queue.add(value, { attempts: value === 'final' ? 3 : 1 })
+  await queue.result(id).catch(() => {})
+  jobs[value] = await queue.get(id)
+}
+console.log(JSON.stringify(jobs))
+running.unsubscribe()
+`
+
+it('a handler in a thread that spins, exits or crashes ends only its thread', async () => {
+  const folder = folderWith(PROGRAM)
+  writeFileSync(join(folder, 'handler.mjs'), HANDLER)
+  const child = start(folder)
+  onTestFinished(() => {
+    child.kill('SIGKILL')
+    remove(folder)
+  })
+  const [out, err, exit] = await Promise.all([
+    text(child.stdout),
+    text(child.stderr),
+    once(child, 'exit'),
+  ])
+  expect(exit, err).toEqual([0, null])
+  expect(JSON.parse(out)).toMatchObject({
+    missing: 'config',
+    exit: { state: 'failed' },
+    crash: { error: 'Error: uncaught' },
+    throw: { error: 'RangeError: too wide', failure: { code: 'E_WIDE' } },
+    final: { state: 'failed', attempt: 1 },
+    unfit: { state: 'done' },
+    good: { result: [false] },
+  })
+})
