@@ -28,7 +28,7 @@ const apart = [
   'adapters/machine/files',
   'adapters/storage/file.{inspection,platforms}',
   'adapters/transport/{frame,parts,tcp.bounds}',
-  'bench/{handWrittenLoop,ports}',
+  'bench/ports',
   'fuzz/{frames,segments}',
   'kv/{access/secured,churn,cli/configuration,http/admission,overview/elections,overview/streams,terminal}',
   'operators/copies',

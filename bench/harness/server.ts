@@ -13,8 +13,6 @@ export interface Subject {
   readonly mode: string
   /** Number of processes. Default: 3. */
   readonly processes?: number
-  /** Runs the subject from the sources, for scripts that import internals. Default: from the build. */
-  readonly fromSources?: true
 }
 
 export interface Environment {
@@ -36,7 +34,6 @@ export interface Server extends Pick<Caller<Worker>, 'call'> {
 
 const SUBJECTS = fileURLToPath(new URL('../subjects', import.meta.url))
 const BUILT = fileURLToPath(new URL('../tsconfig.built.json', import.meta.url))
-const SOURCES = fileURLToPath(new URL('../../tsconfig.json', import.meta.url))
 
 export function launch(subject: Subject, config: WorkerConfig, environment: Environment): Server {
   const { profiles } = environment
@@ -48,7 +45,7 @@ export function launch(subject: Subject, config: WorkerConfig, environment: Envi
   const child = fork(script, [JSON.stringify(config)], {
     execArgv: ['--expose-gc', ...loader, ...profiling],
     // Measure the published package: the name `rxraft` resolves to the build, not to the sources.
-    env: { ...process.env, TSX_TSCONFIG_PATH: subject.fromSources ? SOURCES : BUILT },
+    env: { ...process.env, TSX_TSCONFIG_PATH: BUILT },
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   })
   const caller = new Caller<Worker>(child)

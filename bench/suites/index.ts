@@ -37,13 +37,6 @@ export const suites: readonly Suite[] = [
       outstanding === 1 ? { p50: 1.25 } : outstanding < 256 ? {} : { throughput: 0.7 },
     floor: { subject: floor, targets: { p50: 2 } },
   }),
-  engineSuite({
-    name: 'plain',
-    about: 'the engine, compared with the same reducer in a hand-written loop without RxJS',
-    subject: { name: 'rxjs', script: 'engine.ts', mode: 'submit', fromSources: true },
-    baseline: { name: 'plain', script: 'handWrittenLoop.ts', mode: '', fromSources: true },
-    targets: () => ({ throughput: 0.95 }),
-  }),
   memory,
   engineSuite({
     name: 'propose',

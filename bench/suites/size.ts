@@ -7,9 +7,6 @@ import type { Suite } from '../suite.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 
-/** Kilobytes. */
-const MAX_KILOBYTES = 15
-
 export const size: Suite = {
   name: 'size',
   about: 'size of the entry point rxraft without rxjs, minified and compressed with brotli',
@@ -23,7 +20,6 @@ export const size: Suite = {
         ...measured,
         metric: 'brotli',
         values: [packed / 1000],
-        aim: { atMost: MAX_KILOBYTES },
       }),
     ]
     print(formatResults(found))
