@@ -34,6 +34,7 @@ const [DOWN_MS, UPGRADE_MS] = [150, 1_000]
 /** Gives the servers of a simulation durable machines, with faults of their own, and checks their databases. */
 export class DurableRun {
   readonly #databases = new Map<NodeId, SimulatedDatabase>()
+  readonly #starts = new Map<NodeId, number>()
   readonly #reference = new ReferenceStore()
   readonly #chance: Prng
   /** The longest half of a call, in ms. 0 for a synchronous machine. */
@@ -127,6 +128,8 @@ export class DurableRun {
 
   #perform(cluster: SimulatedCluster, server: SimulatedServer): Perform {
     const chance = this.#chance
+    const incarnation = (this.#starts.get(server.id) ?? 0) + 1
+    this.#starts.set(server.id, incarnation)
     return <T>(call: Call, effect: () => T) => {
       const latency = call === 'sync' ? 10 * this.#latency : this.#latency
       const isStruck = chance.is(this.#faultRate * (FAULT_RATES[call] ?? 0))
@@ -138,6 +141,9 @@ export class DurableRun {
         })
       }
       const attempt = (): T => {
+        // A call that was under way in a crash must not write behind the back of the next incarnation.
+        if (this.#starts.get(server.id) !== incarnation)
+          throw new StorageError(`${call} after a crash`)
         if (fails && this.#strike(cluster, server, 'failDatabase'))
           throw new StorageError(`${call} failed`)
         return effect()
