@@ -20,7 +20,7 @@
  * - Sessions belong to the state machine: to the reducer, a request is a command like any other.
  */
 import * as comparison from './comparison/compare.ts'
-import { isNote } from './comparison/notes.ts'
+import { isNote, readNote } from './comparison/notes.ts'
 import * as repairs from './comparison/repair.ts'
 import * as election from './election.ts'
 import { InvariantError } from './errors.ts'
@@ -33,7 +33,7 @@ import { admit, announceIdentity } from './identity.ts'
 import * as leader from './leader.ts'
 import * as changes from './membership/changes.ts'
 import { isMember } from './membership/configurations.ts'
-import { askMembership } from './membership/removal.ts'
+import { answerMembership, askMembership } from './membership/removal.ts'
 import { checkFormerWitness } from './membership/witnesses.ts'
 import type { Envelope, Message, RequestVote } from './messages.ts'
 import * as reads from './reads.ts'
@@ -186,7 +186,9 @@ function receive(before: Turn, envelope: Envelope): Turn {
   const { state } = turn
   const isExpected =
     isMember(state.configurations, from) || mayComeFromNonMember(message) || isLeader(state, from)
-  if (isNote(message)) return comparison.receiveNote(turn, from, message, isExpected)
+  if (isNote(message) && isExpected) return comparison.receiveNote(turn, from, message)
+  if (isNote(message) && readNote(message)?.type === 'membership')
+    return answerMembership(turn, from)
   if (!isExpected || !isValidMessage(message, state)) return drop(turn)
   return admission === 'term' ? checkTermOnly(turn, from, message) : checkTerm(turn, from, message)
 }

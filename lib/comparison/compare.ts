@@ -51,11 +51,11 @@ function askPeer(turn: Turn, id: NodeId): Turn {
   })
 }
 
-export function receiveNote(turn: Turn, from: NodeId, message: Forward, isMember: boolean): Turn {
+export function receiveNote(turn: Turn, from: NodeId, message: Forward): Turn {
   const note = turn.state.config.compares === true ? readNote(message) : undefined
   if (note?.type === 'membership') return answerMembership(turn, from)
-  if (note?.type === 'removal') return isMember ? noteRemoval(turn, note) : turn
-  if (note === undefined || !isMember || isStateless(turn.state)) return turn
+  if (note?.type === 'removal') return noteRemoval(turn, note)
+  if (note === undefined || isStateless(turn.state)) return turn
   switch (note.type) {
     case 'question':
       return report(turn, from, note)

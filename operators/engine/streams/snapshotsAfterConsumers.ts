@@ -24,9 +24,13 @@ export const snapshotsAfterConsumers =
     new Observable<Event>((subscriber) => {
       let state: State
       let held: Chunk | undefined
+      let lastSave = 0
       const tryRelease = (): void => {
         if (held === undefined) return
         const { positions } = driver.deduplicator().consumers
+        // A start drops a log that ends before the snapshot, and with it the commits that consumers need.
+        const isLogSaved = state.pendingSaves.every(({ sequence }) => sequence > lastSave)
+        if (positions.size > 0 && !isLogSaved && !state.disk.isFull) return
         const events = release(
           { ...held, at: scheduler.now() },
           state,
@@ -45,6 +49,7 @@ export const snapshotsAfterConsumers =
         next: (event) => {
           if (event.type !== 'captured' || !event.isLast) return subscriber.next(event)
           held = event
+          lastSave = state.lastSave
           tryRelease()
         },
         error: (error: unknown) => subscriber.error(error),

@@ -1,6 +1,8 @@
-import { noop } from 'rxjs'
+import { filter, NEVER, noop, pipe } from 'rxjs'
 import { expect, it } from 'vitest'
-import { account, bank } from './support.ts'
+import type { Storage } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
+import { account, bank, collect } from './support.ts'
 
 it('a consumer handles a command that failed on its leader alone', () => {
   let attempts = 0
@@ -33,4 +35,21 @@ it('a consumer passes a failed command when no other server with a state runs', 
   write([1, -9, 3])
   pass(6000)
   expect(handled).toEqual([1, 3])
+})
+
+it('a requested snapshot waits for the save of the commits that a consumer still needs', () => {
+  let isStalled = false
+  const disk = (id: string): Storage =>
+    pipe(
+      filter(({ type }) => !(isStalled && id === 'a' && type === 'save')),
+      memory(),
+    )
+  const { a, write, pass } = bank({ storage: disk })
+  a.consume('mailer', () => NEVER).subscribe()
+  pass()
+  isStalled = true
+  write([1])
+  const snapshots = collect(a.snapshot())
+  pass()
+  expect([a.history(1).length, snapshots]).toEqual([1, []])
 })
