@@ -14,7 +14,7 @@ export function closableStorage(inner: Storage): ClosableStorage {
   let close$ = new Observable<never>((subscriber) => subscriber.complete())
   const storage: Storage = (requests) =>
     new Observable((subscriber) => {
-      const open = requests.pipe(takeUntil(closing$), inner).subscribe({
+      const open = inner(requests.pipe(takeUntil(closing$))).subscribe({
         next: (event) => subscriber.next(event),
         error: (error: unknown) => subscriber.error(error),
         complete: () => subscriber.complete(),

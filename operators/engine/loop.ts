@@ -53,8 +53,8 @@ export function feedBack<E, S>(
     new Observable<S>((subscriber) => {
       const steps$ = new Subject<S>()
       let latest: S | undefined
-      const source$ = source.pipe(tap({ complete: () => subscriber.complete() }))
-      return define(source$, steps$, () => latest)
+      const complete = (): void => subscriber.complete()
+      return define(source.pipe(tap({ complete })), steps$, () => latest)
         .pipe(tap((step) => steps$.next((latest = step))))
         .subscribe(subscriber)
     })
