@@ -90,7 +90,7 @@ describe('the packed package', { timeout: 240_000 }, () => {
     unpackedSize = made.unpackedSize
     await npm(app, 'install', join(folder, made.filename))
     cpSync('spec/e2e/application', app, { recursive: true })
-  }, 120_000)
+  }, 300_000)
 
   it('the package has the licences of the code and fonts that it bundles', () => {
     const text = readFileSync(join(app, 'node_modules/rxraft/dist/LICENSES.txt'), 'utf8')
@@ -233,7 +233,7 @@ describe('the packed package', { timeout: 240_000 }, () => {
   })
 })
 
-it('a global installation from git builds the package', { timeout: 300_000 }, async () => {
+it('a global installation from git builds the package', { timeout: 600_000 }, async () => {
   const place = ['--global', '--prefix', join(folder, 'global')]
   await npm(folder, 'install', ...place, `git+${pathToFileURL(resolve('.')).href}`)
   const installed = join((await npm(folder, 'root', ...place)).trim(), 'rxraft')

@@ -1,3 +1,4 @@
+import { isNote, readNote } from '../../lib/comparison/notes.ts'
 import type { Append, Envelope, Message } from '../../lib/messages.ts'
 import type { SnapshotChunk } from '../../lib/turn.ts'
 import type { Bound, Request, Response } from '../checkers/observation.ts'
@@ -5,7 +6,9 @@ import type { FaultEvent } from './faults/faults.ts'
 
 /** Formats a message: `a>b append@3 7@2 [8+2@3] commit 6`. */
 export const describeMessage = ({ from, to, message }: Envelope): string =>
-  `${from}>${to} ${message.type}@${message.term} ${details(message)}`
+  isNote(message)
+    ? `${from}>${to} note ${readNote(message)?.type ?? '?'}`
+    : `${from}>${to} ${message.type}@${message.term} ${details(message)}`
 
 function details(message: Message): string {
   switch (message.type) {
