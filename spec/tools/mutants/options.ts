@@ -22,7 +22,7 @@ const USAGE = `Plants defects in the engine, one at a time, and lets the simulat
 
   --only NAME    this mutant alone; may be given more than once
   --list         say which there are
-  --seeds N      how many seeds a mutant has to survive (200)
+  --seeds N      how many seeds a mutant has to survive (500)
   --nodes N      servers in each run, where the mutant does not ask for its own number (5)
   --seconds S    virtual seconds of faults in each run (30)
   --limit S      real seconds that a mutant may take before it counts as missed (1200)
@@ -36,7 +36,7 @@ export function parse(args: readonly string[]): Options | string {
     options: {
       only: { type: 'string', multiple: true },
       list: { type: 'boolean' },
-      seeds: { type: 'string', default: '200' },
+      seeds: { type: 'string', default: '500' },
       nodes: { type: 'string', default: '5' },
       seconds: { type: 'string', default: '30' },
       limit: { type: 'string', default: '1200' },
