@@ -4,10 +4,8 @@ import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { file, verify } from '../../adapters/storage/file.ts'
-import { allocAligned } from '../../adapters/storage/file/alignedBuffer.ts'
 import { nodeFileSystem } from '../../adapters/storage/file/filesystem.ts'
-import { CHUNK_BYTES } from '../../adapters/storage/file/snapshots/snapshotFile.ts'
-import { openSnapshot, readChunk } from '../../adapters/storage/file/snapshots/snapshotReader.ts'
+import { ChunkReader, openSnapshot } from '../../adapters/storage/file/snapshots/snapshotReader.ts'
 import { CorruptLog, UnknownFormat } from '../../lib/errors.ts'
 import { mark, snapshotAt, someBytes } from '../../testing/laws/storage/chunks.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
@@ -37,10 +35,10 @@ async function contentOf(bytes: Uint8Array): Promise<Buffer | CorruptLog | Unkno
   try {
     const snapshot = await openSnapshot(nodeFileSystem, join(path, NAME))
     const parts: Uint8Array[] = []
-    const room = allocAligned(CHUNK_BYTES)
+    const reader = new ChunkReader(nodeFileSystem, snapshot)
     try {
       for (let at = 0; at < snapshot.size; at += parts.at(-1)!.length) {
-        parts.push(new Uint8Array(await readChunk(nodeFileSystem, snapshot, at, room)))
+        parts.push(new Uint8Array(await reader.read(at)))
         // All bytes that it returns must be those that were written, whatever follows.
         expect(CONTENT.subarray(at, at + parts.at(-1)!.length).equals(parts.at(-1)!)).toBe(true)
       }

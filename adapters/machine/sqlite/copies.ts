@@ -4,9 +4,9 @@ import { dirname } from 'node:path'
 import { StorageError } from '../../../lib/errors.ts'
 import type { DurableSnapshot } from '../../../operators/durableMachine.ts'
 import { nodeFileSystem, syncDirectory, syncFile } from '../../storage/file/filesystem.ts'
+import { unobserved } from '../../unobserved.ts'
 import { Checkpointer } from './checkpointer.ts'
 import type { Driver } from './drivers.ts'
-import { unobserved } from './stage.ts'
 
 /** The first bytes of a file. */
 interface Prefix {

@@ -1,44 +1,56 @@
 import { promises as fs } from 'node:fs'
+import { unobserved } from '../../unobserved.ts'
 
 /** Syncing a whole database at once would delay the log's writes. */
 const SYNC_BYTES = 2 << 20
 
 /**
- * Writes the chunks of a snapshot into a file. A write and a sync run while the node reads the next chunk, so a later
- * call reports their errors.
+ * Writes the chunks of a snapshot into a file. It gathers them in two buffers, and writes and syncs one while the other
+ * fills. So a later call reports the error of a write.
  */
 export class Stage {
   #file: fs.FileHandle | undefined
+  /** New memory for each chunk would make the garbage collector run in full several times a second. */
+  #buffers: readonly [filling: Uint8Array, other: Uint8Array] | undefined
+  /** The part of the file that is in the first buffer. */
+  #start = 0
+  #end = 0
   #writing: Promise<void> | undefined
-  #syncing: Promise<void> | undefined
 
   /** The chunk at offset 0 begins the file anew. */
   async add(path: string, chunk: Uint8Array, offset: number): Promise<void> {
-    // The caller uses its memory again.
-    const bytes = new Uint8Array(chunk)
     if (offset === 0) await this.drop()
-    const file = (this.#file ??= await fs.open(path, offset === 0 ? 'w' : 'r+'))
-    await this.#writing
-    this.#writing = unobserved(this.#write(file, bytes, offset))
+    this.#file ??= await fs.open(path, offset === 0 ? 'w' : 'r+')
+    this.#buffers ??= [new Uint8Array(SYNC_BYTES), new Uint8Array(SYNC_BYTES)]
+    if (offset !== this.#end) await this.#startWrite(offset)
+    for (let at = 0; at < chunk.length;) {
+      const part = chunk.subarray(at, at + this.#start + SYNC_BYTES - this.#end)
+      this.#buffers[0].set(part, this.#end - this.#start)
+      this.#end += part.length
+      at += part.length
+      if (this.#end === this.#start + SYNC_BYTES) await this.#startWrite()
+    }
   }
 
-  async #write(file: fs.FileHandle, bytes: Uint8Array, offset: number): Promise<void> {
-    for (let at = 0; at < bytes.length;) {
-      at += (await file.write(bytes, at, bytes.length - at, offset + at)).bytesWritten
-    }
-    if ((offset % SYNC_BYTES) + bytes.length < SYNC_BYTES) return
-    await this.#syncing
-    this.#syncing = unobserved(file.datasync())
+  /** Waits for the write in flight, and begins the next one. Further bytes go to `next`. */
+  async #startWrite(next = this.#end): Promise<void> {
+    await this.#writing
+    const [filled, other] = this.#buffers!
+    const bytes = filled.subarray(0, this.#end - this.#start)
+    this.#writing = unobserved(write(this.#file!, bytes, this.#start))
+    this.#buffers = [other, filled]
+    this.#start = this.#end = next
   }
 
   /** Closes the file once it has all chunks. */
   async finish(): Promise<void> {
     try {
+      if (this.#file !== undefined) await this.#startWrite()
       await this.#writing
-      await this.#syncing
     } finally {
       const file = this.#file
-      this.#file = this.#writing = this.#syncing = undefined
+      this.#file = this.#writing = this.#buffers = undefined
+      this.#start = this.#end = 0
       await file?.close()
     }
   }
@@ -49,8 +61,9 @@ export class Stage {
   }
 }
 
-/** Lets a promise fail before anybody awaits it. */
-export function unobserved<T>(promise: Promise<T>): Promise<T> {
-  promise.catch(() => {})
-  return promise
+async function write(file: fs.FileHandle, bytes: Uint8Array, offset: number): Promise<void> {
+  for (let at = 0; at < bytes.length;) {
+    at += (await file.write(bytes, at, bytes.length - at, offset + at)).bytesWritten
+  }
+  await file.datasync()
 }

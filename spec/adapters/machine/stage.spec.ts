@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { Stage } from '../../../adapters/machine/sqlite/stage.ts'
@@ -17,6 +18,20 @@ it('a stage has each chunk as it was at the call, and none of an earlier snapsho
   await stage.finish()
   const expected = Buffer.concat([1, 2, 3, 4, 5].map((value) => Buffer.alloc(chunk.length, value)))
   expect(readFileSync(path).equals(expected)).toBe(true)
+})
+
+it('a stage takes chunks of any size, and a chunk that comes again', async () => {
+  const [path, stage] = [temporaryPath(), new Stage()]
+  const content = randomBytes(9 << 20)
+  const parts = [
+    [0, 7],
+    [7, 5_000_000],
+    [4_000_000, 6_291_456],
+    [6_291_456, content.length],
+  ] as const
+  for (const [start, end] of parts) await stage.add(path, content.subarray(start, end), start)
+  await stage.finish()
+  expect(readFileSync(path).equals(content)).toBe(true)
 })
 
 it.runIf(existsSync('/dev/full'))('a stage reports a failed write at its end', async () => {

@@ -204,9 +204,9 @@ describe('chunks that are read', () => {
     const path = directoryWith(made.rest)
     const node = run(open(path))
     await node.restored()
-    await write(node, chunksOf(mark(25, 9), someBytes(5 * CHUNK_PAYLOAD), [1 << 20]))
+    await write(node, chunksOf(mark(25, 9), someBytes(17 * CHUNK_PAYLOAD), [1 << 20]))
     const rooms: Record<string, ArrayBufferLike[]> = { x: [], y: [] }
-    for (let offset = 0; offset < 4 * CHUNK_PAYLOAD; offset += CHUNK_PAYLOAD) {
+    for (let offset = 0; offset < 16 * CHUNK_PAYLOAD; offset += 4 * CHUNK_PAYLOAD) {
       for (const reader of ['x', 'y']) {
         const count = node.pieces.length
         node.save$.next({ type: 'readChunk', index: 25, offset, reader })
@@ -217,6 +217,42 @@ describe('chunks that are read', () => {
     const [x, y] = [rooms['x']!, rooms['y']!]
     expect([x[2], x[3], y[2], y[3]]).toEqual([x[0], x[1], y[0], y[1]])
     expect(new Set([...x, ...y]).size).toBe(4)
+    node.stop()
+  })
+})
+
+describe('a snapshot that a server waits for', () => {
+  const content = someBytes(24 * CHUNK_PAYLOAD + 5)
+  const chunks = chunksOf(mark(99, 9), content, [1 << 20])
+
+  it('takes one write for eight chunks, and one read for four', async () => {
+    const calls = { writes: 0, reads: 0 }
+    const files: FileSystem = {
+      ...faulty((change) => (change === 'write' && calls.writes++, 'works')),
+      readFull: (...args) => (calls.reads++, nodeFileSystem.readFull(...args)),
+    }
+    const node = run(fileStorage(files, directoryWith(made.rest), 16 << 10))
+    await node.restored()
+    calls.writes = calls.reads = 0
+    await write(node, chunks)
+    expect((await read(node, 99))!.bytes.equals(content)).toBe(true)
+    // The header and the end have writes of their own.
+    expect(calls).toEqual({ writes: 5, reads: 7 })
+    node.stop()
+  })
+
+  it.each([2, 3, 4])('is refused if write %i finds the disk full after its answer', async (nth) => {
+    const path = directoryWith(made.rest)
+    let left = Infinity
+    const fateOf = (change: string) => (change === 'write' && --left === 0 ? 'fails' : 'works')
+    const node = run(fileStorage(faulty(fateOf, { code: 'ENOSPC' }), path, 16 << 10))
+    await node.restored()
+    left = nth
+    // Each write takes two of these chunks, and the next write waits for it.
+    const sent = chunks.slice(0, Math.min(2 * nth, chunks.length))
+    expect(await write(node, sent.slice(0, -1))).toMatchObject({ type: 'chunkWritten' })
+    expect(await write(node, sent.slice(-1))).toEqual({ type: 'chunkRefused', index: 99 })
+    expect(readdirSync(path).filter((name) => name.includes('snapshot'))).toEqual([SNAPSHOT])
     node.stop()
   })
 })

@@ -1,4 +1,5 @@
 import { constants } from 'node:fs'
+import { setImmediate } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
 import type { SnapshotMeta } from '../../../../lib/types.ts'
 import { allocAligned, alignUp } from '../alignedBuffer.ts'
@@ -61,36 +62,60 @@ export async function openSnapshot(files: FileSystem, file: string): Promise<Ope
   }
 }
 
+/** Bytes of one read. Each read passes through another thread, which costs more than the disk. */
+const READ_BYTES = 4 * CHUNK_BYTES
+
 /**
- * Reads the snapshot from `offset` to the end of that chunk. The result is a view of `buffer`, which has the
- * size of a chunk; it is empty at the end of the snapshot. Rejects with `CorruptLog`.
+ * Reads a snapshot, several chunks at a time. It fills two buffers in turns, because a chunk in the other one may still be
+ * in use. A new buffer for each read would cause frequent garbage collections of a leader's whole heap.
  */
-export async function readChunk(
-  files: FileSystem,
-  { file, fd, logId, meta, size, header }: OpenSnapshot,
-  offset: number,
-  buffer: Buffer,
-): Promise<Uint8Array> {
-  if (offset >= size) return new Uint8Array()
-  const number = Math.floor(offset / CHUNK_PAYLOAD)
-  const start = number * CHUNK_PAYLOAD
-  const length = CHUNK_HEADER + Math.min(CHUNK_PAYLOAD, size - start)
-  const position = header + number * CHUNK_BYTES
-  const found = await files.readFull(fd, buffer.subarray(0, alignUp(length)), position)
-  const bytes = buffer.subarray(0, Math.min(length, found))
-  const payload = decodeChunk(bytes, { logId, index: meta.index, offset: start })
-  if (typeof payload === 'string') throw corrupt(file, position, payload)
-  if (bytes.length < length) throw corrupt(file, position, 'the file ends within a chunk')
-  return payload.subarray(offset - start)
+export class ChunkReader {
+  #buffers = [allocAligned(READ_BYTES), allocAligned(READ_BYTES)] as const
+  /** The last read, and its position in the file. */
+  #bytes: Buffer = Buffer.alloc(0)
+  #position = 0
+
+  constructor(
+    private readonly files: FileSystem,
+    private readonly snapshot: OpenSnapshot,
+  ) {}
+
+  /** Returns the bytes from `offset` to the end of that chunk; none at the end of the snapshot. Rejects with `CorruptLog`. */
+  async read(offset: number): Promise<Uint8Array> {
+    const { file, logId, meta, size, header } = this.snapshot
+    if (offset >= size) return new Uint8Array()
+    const number = Math.floor(offset / CHUNK_PAYLOAD)
+    const start = number * CHUNK_PAYLOAD
+    const length = CHUNK_HEADER + Math.min(CHUNK_PAYLOAD, size - start)
+    const position = header + number * CHUNK_BYTES
+    const isRead = position >= this.#position && position < this.#position + this.#bytes.length
+    // The event loop gets its turn between two chunks, even if they are in memory.
+    await (isRead ? setImmediate() : this.#fill(position))
+    const bytes = this.#bytes.subarray(position - this.#position).subarray(0, length)
+    const payload = decodeChunk(bytes, { logId, index: meta.index, offset: start })
+    if (typeof payload === 'string') throw corrupt(file, position, payload)
+    if (bytes.length < length) throw corrupt(file, position, 'the file ends within a chunk')
+    return payload.subarray(offset - start)
+  }
+
+  async #fill(position: number): Promise<void> {
+    const { fd, size, header } = this.snapshot
+    const [next, last] = this.#buffers
+    const length = Math.min(READ_BYTES, header + chunksLength(size) - position)
+    const found = await this.files.readFull(fd, next.subarray(0, alignUp(length)), position)
+    this.#buffers = [last, next]
+    this.#bytes = next.subarray(0, Math.min(length, found))
+    this.#position = position
+  }
 }
 
 /** Reads the whole snapshot. Rejects with `CorruptLog` if any of it is damaged. */
 export async function verifySnapshot(files: FileSystem, snapshot: OpenSnapshot): Promise<void> {
   const { file, size, checksum } = snapshot
-  const buffer = allocAligned(CHUNK_BYTES)
+  const reader = new ChunkReader(files, snapshot)
   let sum = 0
   for (let offset = 0; offset < size;) {
-    const bytes = await readChunk(files, snapshot, offset, buffer)
+    const bytes = await reader.read(offset)
     sum = crc32(bytes, sum)
     offset += bytes.length
   }

@@ -8,16 +8,15 @@ import type {
   ReadChunk,
   WriteChunk,
 } from '../../../../lib/storage.ts'
-import type { SnapshotMeta } from '../../../../lib/types.ts'
+import type { NodeId, SnapshotMeta } from '../../../../lib/types.ts'
 import { appendChunk, missingChunk, isComplete, type PartialSnapshot } from '../../chunks.ts'
 import { DiskSpace } from '../diskSpace.ts'
 import { isFull, removeIfThere, type FileSystem } from '../filesystem.ts'
 import { truncateGradually } from './truncateGradually.ts'
 import type { OpenLog } from '../log/open.ts'
 import { IoThrottle } from './ioThrottle.ts'
-import { ReadBuffers } from './bufferPool.ts'
 import { SnapshotWriter, type SnapshotLocation } from './snapshotWriter.ts'
-import { readChunk, type OpenSnapshot } from './snapshotReader.ts'
+import { ChunkReader, type OpenSnapshot } from './snapshotReader.ts'
 
 /** Receives the results of a {@link SnapshotStore}. */
 export interface SnapshotStoreObserver {
@@ -45,7 +44,7 @@ export class SnapshotStore {
 
   readonly #location: SnapshotLocation
   readonly #state: OpenLog['state']
-  readonly #buffers = new ReadBuffers()
+  readonly #readers = new Map<NodeId, ChunkReader>()
   #newest: OpenSnapshot | undefined
   /** Resolves when the previous snapshots are deleted. */
   #removed = Promise.resolve()
@@ -111,9 +110,10 @@ export class SnapshotStore {
     const { reader, index, offset } = request
     const newest = this.#newest
     if (newest?.meta.index !== index || offset > newest.size) return missingChunk(request)
-    const bytes = await readChunk(this.files, newest, offset, this.#buffers.acquire(reader))
+    if (!this.#readers.has(reader)) this.#readers.set(reader, new ChunkReader(this.files, newest))
+    const bytes = await this.#readers.get(reader)!.read(offset)
     const isLast = offset + bytes.length === newest.size
-    if (isLast) this.#buffers.release(reader)
+    if (isLast) this.#readers.delete(reader)
     const checksum = isLast ? newest.checksum : undefined
     return { type: 'chunkRead', reader, index, offset, bytes, isLast, checksum }
   }
@@ -140,12 +140,12 @@ export class SnapshotStore {
     if (chunk.offset === 0) {
       await this.#writer?.discard()
       this.#writer = undefined
-      this.#writer = await SnapshotWriter.create(this.files, this.#location, chunk.mark)
+      // Rests make way for appends, and a log that is behind the snapshot gets none until it is whole.
+      const throttle = chunk.mark.index > this.#state.lastIndex ? undefined : this.#throttle
+      this.#writer = await SnapshotWriter.create(this.files, this.#location, chunk.mark, throttle)
     }
     const writer = this.#writer!
-    // Rests make way for appends, and a log that is behind the snapshot gets none until it is whole.
-    const isAwaited = chunk.mark.index > this.#state.lastIndex
-    await writer.add(chunk.bytes, isAwaited ? undefined : this.#throttle)
+    await writer.add(chunk.bytes)
     if (!chunk.isLast) return true
     if (!isComplete(draft, chunk)) return false
     this.#commitSnapshot(await writer.finish(draft.checksum))
@@ -155,6 +155,7 @@ export class SnapshotStore {
   #commitSnapshot(snapshot: OpenSnapshot): void {
     const older = this.#newest
     this.#newest = snapshot
+    this.#readers.clear()
     this.#draft = undefined
     this.#writer = undefined
     this.observer.onSnapshotSaved(snapshot.meta)

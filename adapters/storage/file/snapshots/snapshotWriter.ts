@@ -1,6 +1,7 @@
 import { constants } from 'node:fs'
 import { join } from 'node:path'
 import type { SnapshotMeta } from '../../../../lib/types.ts'
+import { unobserved } from '../../../unobserved.ts'
 import { writeAll } from '../log/append.ts'
 import { allocAligned, alignUp } from '../alignedBuffer.ts'
 import { promisify, syncDirectory, type FileSystem } from '../filesystem.ts'
@@ -24,18 +25,27 @@ export interface SnapshotLocation {
   readonly directFlag: number
 }
 
+/** Bytes of one write without a throttle. Each write passes through another thread, which costs more than the disk. */
+const UNTHROTTLED_BYTES = 8 * CHUNK_BYTES
+
 /**
  * Writes the file of an unfinished snapshot, one write at a time. The writes bypass the page cache, because
- * flushing many pages at once would delay the log. Where that is not possible, each chunk is synced
- * separately.
+ * flushing many pages at once would delay the log. Where that is not possible, each write is synced
+ * separately. A write runs while the next chunks arrive, so a later call reports its error.
  */
 export class SnapshotWriter {
-  /** The current chunk, with space for the trailer after it. */
-  readonly #chunk = allocAligned(CHUNK_BYTES + TRAILER)
+  /** The chunks of the next write, with space for the trailer after them. */
+  #chunks: Buffer
+  /** The memory of the write in flight. */
+  #spare: Buffer
+  #writing = Promise.resolve()
+  /** Where the current chunk begins. */
+  #start = 0
   /** Bytes of the current chunk, header included. */
   #filled = CHUNK_HEADER
   #size = 0
   #position: number
+  readonly #writeBytes: number
 
   private constructor(
     private readonly files: FileSystem,
@@ -43,20 +53,26 @@ export class SnapshotWriter {
     private readonly fd: number,
     private readonly meta: SnapshotMeta,
     private readonly header: number,
+    private readonly throttle: IoThrottle | undefined,
   ) {
     this.#position = header
+    this.#writeBytes = throttle === undefined ? UNTHROTTLED_BYTES : CHUNK_BYTES
+    this.#chunks = allocAligned(this.#writeBytes + TRAILER)
+    this.#spare = allocAligned(this.#writeBytes + TRAILER)
   }
 
+  /** With a throttle, the writer rests after each chunk. */
   static async create(
     files: FileSystem,
     location: SnapshotLocation,
     meta: SnapshotMeta,
+    throttle?: IoThrottle,
   ): Promise<SnapshotWriter> {
     const { directory, logId, directFlag } = location
     const { O_RDWR, O_CREAT, O_TRUNC } = constants
     const fd = await files.open(draftPath(directory, meta), O_RDWR | O_CREAT | O_TRUNC | directFlag)
     const header = encodeSnapshotHeader({ logId, meta })
-    const writer = new SnapshotWriter(files, location, fd, meta, header.length)
+    const writer = new SnapshotWriter(files, location, fd, meta, header.length, throttle)
     await writer.#write(header, 0).catch(async (error: unknown) => {
       await writer.discard()
       throw error
@@ -64,15 +80,15 @@ export class SnapshotWriter {
     return writer
   }
 
-  /** Adds bytes to the snapshot. With a throttle, it rests after each chunk that is written. */
-  async add(bytes: Uint8Array, throttle?: IoThrottle): Promise<void> {
+  /** Adds bytes to the snapshot. */
+  async add(bytes: Uint8Array): Promise<void> {
     for (let at = 0; at < bytes.length;) {
       const bytesThatFit = bytes.subarray(at, at + CHUNK_BYTES - this.#filled)
-      this.#chunk.set(bytesThatFit, this.#filled)
+      this.#chunks.set(bytesThatFit, this.#start + this.#filled)
       this.#filled += bytesThatFit.length
       at += bytesThatFit.length
-      if (this.#filled === CHUNK_BYTES)
-        await (throttle?.run(() => this.#writeChunk()) ?? this.#writeChunk())
+      if (this.#filled === CHUNK_BYTES) this.#completeChunk()
+      if (this.#start === this.#writeBytes) await this.#startWrite()
     }
   }
 
@@ -80,13 +96,14 @@ export class SnapshotWriter {
   async finish(checksum: number): Promise<OpenSnapshot> {
     const { files, fd, meta, header } = this
     const { directory, logId } = this.location
-    const length = this.#filled > CHUNK_HEADER ? this.#completeChunk() : 0
+    if (this.#filled > CHUNK_HEADER) this.#completeChunk()
+    const length = this.#start
     const size = this.#size
     const position = this.#position
-    const chunk = this.#chunk
-    chunk.fill(0, length)
-    encodeTrailer({ size, checksum }).copy(chunk, length)
-    await this.#write(chunk.subarray(0, alignUp(length + TRAILER)), position)
+    const end = this.#chunks.subarray(0, alignUp(length + TRAILER)).fill(0, length)
+    encodeTrailer({ size, checksum }).copy(end, length)
+    await this.#writing
+    await this.#write(end, position)
     await files.truncate(fd, position + length + TRAILER)
     await files.sync(fd)
     const file = join(directory, snapshotName(meta.index))
@@ -97,27 +114,32 @@ export class SnapshotWriter {
 
   /** Deletes the file. Opening the log would delete it, too. */
   async discard(): Promise<void> {
+    await this.#writing.catch(() => undefined)
     await this.files.close(this.fd)
     await this.files.remove(draftPath(this.location.directory, this.meta)).catch(() => undefined)
   }
 
-  async #writeChunk(): Promise<void> {
-    const length = this.#completeChunk()
-    await this.#write(this.#chunk.subarray(0, length), this.#position)
-    this.#position += length
-    this.#filled = CHUNK_HEADER
-    if (this.location.directFlag === 0) await this.#sync()
+  /** Waits for the write in flight, and begins the next one. */
+  async #startWrite(): Promise<void> {
+    await this.#writing
+    const [chunks, position] = [this.#chunks.subarray(0, this.#start), this.#position]
+    const write = async (): Promise<void> => {
+      await this.#write(chunks, position)
+      if (this.location.directFlag === 0) await this.#sync()
+    }
+    this.#writing = unobserved(this.throttle?.run(write) ?? write())
+    ;[this.#chunks, this.#spare] = [this.#spare, this.#chunks]
+    this.#position += chunks.length
+    this.#start = 0
   }
 
-  /** Completes the current chunk and returns its length, header included. */
-  #completeChunk(): number {
-    const { location, meta } = this
-    const filled = this.#filled
-    const size = this.#size
-    const { logId } = location
-    encodeChunk(this.#chunk.subarray(0, filled), { logId, index: meta.index, offset: size })
-    this.#size += filled - CHUNK_HEADER
-    return filled
+  /** Gives the current chunk its header, and begins the next one behind it. */
+  #completeChunk(): void {
+    const chunk = this.#chunks.subarray(this.#start, this.#start + this.#filled)
+    encodeChunk(chunk, { logId: this.location.logId, index: this.meta.index, offset: this.#size })
+    this.#size += chunk.length - CHUNK_HEADER
+    this.#start += chunk.length
+    this.#filled = CHUNK_HEADER
   }
 
   #write(bytes: Uint8Array, position: number): Promise<void> {
