@@ -127,7 +127,7 @@ function ackOwnDisk(turn: Turn): Turn {
 /** Commits the entries that a quorum has on disk. The last one must be of this term (§5.3, §5.4.2). */
 function advanceCommit(turn: Turn): Turn {
   const { role, members, log, term, commitIndex } = turn.state
-  if (role.type !== 'leader') return turn
+  if (role.type !== 'leader' || commitIndex === log.lastIndex) return turn
   const held = reachedByQuorum(members, (id) => progressOf(role, id)?.match ?? 0)
   return held > commitIndex && termAt(log, held) === term
     ? update(turn, { commitIndex: held })
@@ -320,19 +320,6 @@ function probeForLoss(turn: Turn, to: NodeId): Turn {
   const prevIndex = progress.next - 1
   const prevTerm = termAt(log, prevIndex) ?? 0
   return send(turn, to, { type: 'append', term, prevIndex, prevTerm, batches: [], commit })
-}
-
-/**
- * Can an event wait for the next one, to save a turn? Only a heartbeat reply can, when no read, lease, entry or snapshot depends
- * on it. Its time of arrival is kept.
- */
-export function isDeferrable({ role, term, config }: State, event: Event): boolean {
-  if (event.type !== 'received' || role.type !== 'leader') return false
-  const { from, message } = event.envelope
-  if (message.type !== 'heartbeatReply' || message.term !== term) return false
-  if (role.reads.length > 0 || config.lease > 0) return false
-  const progress = progressOf(role, from)
-  return progress?.inflight.length === 0 && progress.snapshotSend === undefined
 }
 
 /** Notes since when some follower could commit entries, and no message has told it. An extra heartbeat then does. */

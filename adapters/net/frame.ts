@@ -131,7 +131,8 @@ export class FrameReader {
 
   /** Adds the next chunk. The one before must be used up. */
   push(chunk: Uint8Array): void {
-    this.#chunk = chunk
+    // A view of a `Buffer` costs several times as much as a plain one.
+    this.#chunk = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)
     this.#at = 0
   }
 

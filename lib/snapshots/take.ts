@@ -56,17 +56,17 @@ function writeEmptySnapshot(turn: Turn): Turn {
 
 function isDue({ state, at }: Turn): boolean {
   const { appliedIndex, snapshots } = state
+  const isRequested = snapshots.waiting.length > 0
+  if (!isRequested && !isLogLong(state)) return false
   if (snapshots.writing !== undefined || snapshots.restoring !== undefined) return false
   if (isDiskBusy(state) || isReceiving(state)) return false
   const covered = snapshots.latest?.index ?? 0
-  const isRequested = snapshots.waiting.length > 0
   // A request is tried at once: an operator may have freed some space.
   const isPaused = at < snapshots.retryAt && !isRequested
   if (appliedIndex <= covered || isPaused || isSending(state, at)) return false
   if (state.comparison.repair !== undefined || hasReaders(state.comparison, at)) return false
-  const isEnough = isRequested || isLogLong(state)
   // A new server knows no members until it has applied a configuration.
-  return isEnough && configurationAt(state.configurations, appliedIndex).voters.length > 0
+  return configurationAt(state.configurations, appliedIndex).voters.length > 0
 }
 
 /**

@@ -1,10 +1,4 @@
-import {
-  BehaviorSubject,
-  ReplaySubject,
-  Subject,
-  type Observable,
-  type OperatorFunction,
-} from 'rxjs'
+import { Observable, ReplaySubject, Subject, type OperatorFunction } from 'rxjs'
 import { divergedError } from '../../lib/comparison/judge.ts'
 import {
   ChangeRefused,
@@ -15,12 +9,14 @@ import {
   TransferFailed,
 } from '../../lib/errors.ts'
 import type { ComparisonEvent, Event } from '../../lib/events.ts'
+import { isRoutine } from '../../lib/routine.ts'
 import type { Session } from '../../lib/sessions.ts'
 import { initialState, leaderOf, type State } from '../../lib/state.ts'
 import type { Answer, Step } from '../../lib/turn.ts'
 import type { Index, MembershipChange, NodeId } from '../../lib/types.ts'
 import type { Codec } from '../codec.ts'
 import { AdminCalls } from './adminCalls.ts'
+import { Broadcast } from './broadcast.ts'
 import { Deadlines } from './deadlines.ts'
 import { NodeSubscription } from './nodeSubscription.ts'
 import type { NodeLog } from './notices/nodeLog.ts'
@@ -45,10 +41,20 @@ type AdminEvent =
  */
 export class Core<C, R> {
   readonly #events$ = new Subject<Event>()
-  readonly #steps$ = new Subject<Step>()
-  readonly #state$: BehaviorSubject<State>
+  readonly #steps = new Broadcast<Step>()
+  readonly #states = new Broadcast<State>()
+  #state: State
+  #failure: ErrorOptions | undefined
   readonly #drain$ = new Subject<void>()
   readonly #ending$ = new ReplaySubject<void>(1)
+  /** Every step, from the moment of subscription. */
+  readonly steps$ = this.#steps.all$
+  /** The steps that are not routine. */
+  readonly notableSteps$ = this.#steps.notable$
+  /** The latest state, replayed, and all later ones. */
+  readonly state$ = this.#replayed(this.#states.all$)
+  /** The latest state, replayed, and those of later steps that are not routine. */
+  readonly notableState$ = this.#replayed(this.#states.notable$)
   readonly deadlines: Deadlines
   readonly proposals: Proposals<C, R>
   /** Keeps the order of `submit` with `ordered`. */
@@ -75,7 +81,7 @@ export class Core<C, R> {
     // Tickets begin at random: an answer to an earlier incarnation of this server must not match a call of this one.
     // The time keeps them apart in tests, whose random numbers may be constant.
     const ticket = Math.floor(random() * 2 ** 48 + Math.abs(scheduler.now()) * 2 ** 10) % 2 ** 48
-    this.#state$ = new BehaviorSubject(initialState(protocol))
+    this.#state = initialState(protocol)
     this.deadlines = new Deadlines(scheduler)
     this.proposals = new Proposals(
       codec,
@@ -128,11 +134,6 @@ export class Core<C, R> {
     return true
   }
 
-  /** Every step, from the moment of subscription. */
-  get steps$(): Observable<Step> {
-    return this.#steps$
-  }
-
   /** Emits when calls are accepted again after `Overloaded`. */
   get drain$(): Observable<void> {
     return this.#drain$
@@ -143,13 +144,16 @@ export class Core<C, R> {
     return this.#ending$
   }
 
-  /** The latest state, replayed. */
-  get state$(): Observable<State> {
-    return this.#state$
+  #replayed(states: Observable<State>): Observable<State> {
+    return new Observable((subscriber) => {
+      if (!states.subscribe(subscriber).closed) subscriber.next(this.#state)
+    })
   }
 
+  /** Throws the error of a node that has failed. */
   get state(): State {
-    return this.#state$.value
+    if (this.#failure !== undefined) throw this.#failure.cause
+    return this.#state
   }
 
   /** Commands that failed with `Overloaded` before the reducer saw them. */
@@ -177,7 +181,7 @@ export class Core<C, R> {
 
   /** Stops the node for good, even if it was never started. */
   disconnect(): void {
-    this.#subscription ??= new NodeSubscription(() => this.#end((stream$) => stream$.complete()))
+    this.#subscription ??= new NodeSubscription(() => this.#end())
     this.#subscription.unsubscribe()
   }
 
@@ -188,7 +192,7 @@ export class Core<C, R> {
     }
     this.log?.onStart(this.state)
     const subscription = new NodeSubscription(
-      () => this.#end((stream$) => stream$.complete()),
+      () => this.#end(),
       released,
     )
     this.#subscription = subscription
@@ -215,8 +219,10 @@ export class Core<C, R> {
       this.proposals.logged.onSnapshotRestored(step.restore.mark.index)
     }
     this.log?.onStep(step)
-    this.#state$.next(step.state)
-    this.#steps$.next(step)
+    const isSkippable = isRoutine(this.#state, step)
+    this.#state = step.state
+    this.#states.next(step.state, isSkippable)
+    this.#steps.next(step, isSkippable)
     this.proposals.logged.notifyCommitted(step.state)
     for (const batch of step.applied) this.proposals.logged.onApplied(batch)
     this.ordered.onStep(step)
@@ -272,10 +278,10 @@ export class Core<C, R> {
   /** Errors all streams and calls. If none has an observer, RxJS reports the error as unhandled. */
   #fail(cause: unknown): void {
     this.#ending$.next()
-    const streams = [this.#steps$, this.#state$, this.#drain$]
+    const streams = [this.#steps, this.#states, this.#drain$]
     const hasObserver = streams.some((stream$) => stream$.observed) || this.isAwaited
     this.log?.onFailed(cause)
-    this.#end((stream$) => stream$.error(cause), cause)
+    this.#end({ cause })
     if (!hasObserver) reportUnhandledError(cause)
   }
 
@@ -293,21 +299,22 @@ export class Core<C, R> {
     ]
   }
 
-  #end(
-    endStream: (stream$: Subject<Step> | Subject<State> | Subject<void>) => void,
-    cause?: unknown,
-  ): void {
+  #end(failure?: ErrorOptions): void {
     // If an observer stops the node during a step, the others still get the step.
     if (this.#isDelivering) {
-      this.#afterDelivery ??= () => this.#end(endStream, cause)
+      this.#afterDelivery ??= () => this.#end(failure)
       return
     }
     this.#ending$.next()
-    for (const calls of this.#calls) calls.stop(cause)
+    for (const calls of this.#calls) calls.stop(failure?.cause)
     this.deadlines.stop()
     this.log?.stop()
-    endStream(this.#steps$)
-    endStream(this.#state$)
-    endStream(this.#drain$)
+    const end = (stream: Pick<Subject<never>, 'error' | 'complete'>): void =>
+      failure === undefined ? stream.complete() : stream.error(failure.cause)
+    end(this.#steps)
+    // Whoever hears that the steps have ended may still read the state.
+    this.#failure ??= failure
+    end(this.#states)
+    end(this.#drain$)
   }
 }

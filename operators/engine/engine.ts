@@ -1,9 +1,9 @@
-import { EMPTY, map, merge, scan, tap, type OperatorFunction } from 'rxjs'
+import { EMPTY, map, merge, scan, share, tap, type OperatorFunction } from 'rxjs'
 import type { Event } from '../../lib/events.ts'
 import { initialState } from '../../lib/state.ts'
 import { reduce } from '../../lib/step.ts'
 import { startTurn, finish, type Step } from '../../lib/turn.ts'
-import { isDeferrable } from '../../lib/leader.ts'
+import { isDeferrable } from '../../lib/deferral.ts'
 import type { MachineDriver } from './machine/driver.ts'
 import { bufferTurn } from './bufferTurn.ts'
 import { checkInitialMembers } from './checks.ts'
@@ -15,6 +15,7 @@ import { membershipTimer } from './effects/membershipTimer.ts'
 import { noticeEnd } from './notices/adapterEnd.ts'
 import { differenceNotices } from './notices/differenceNotices.ts'
 import { identityNotices } from './notices/identityNotices.ts'
+import { skipRoutine } from './skipRoutine.ts'
 import { feedBack } from './loop.ts'
 import { secondCluster, warnBeforeStop } from './secondCluster.ts'
 import type { EngineSettings } from './settings.ts'
@@ -41,6 +42,7 @@ export function engine(
   const seal = sealWhenReady(needsNoSeal, scheduler)
   const first = finish(startTurn(initialState(protocol)), [])
   return feedBack<Event, Step>((calls$, steps$, latest) => {
+    const notable$ = steps$.pipe(skipRoutine(), share())
     const disk$ = steps$.pipe(persist(storage, scheduler), noticeEnd('storage', scheduler))
     const inbound$ = steps$.pipe(deliver(transport, scheduler), noticeEnd('transport', scheduler))
     const machine$ = merge(...[apply, snapshots, upgrades, seal].map((effect) => effect(steps$)))
@@ -48,7 +50,7 @@ export function engine(
       steps$.pipe(electionTimer(electionTimeout, random, heartbeat, scheduler)),
       steps$.pipe(heartbeats(heartbeat, scheduler)),
       steps$.pipe(quorumTimer(scheduler)),
-      steps$.pipe(membershipTimer(scheduler)),
+      notable$.pipe(membershipTimer(scheduler)),
     )
     const space$ = full$.pipe(
       map((isFull): Event => ({ type: 'full', isFull, at: scheduler.now() })),
@@ -58,8 +60,8 @@ export function engine(
       map((members): Event => ({ type: 'bootstrap', members, at: scheduler.now() })),
     )
     const notices$ = merge(
-      steps$.pipe(identityNotices(scheduler)),
-      steps$.pipe(differenceNotices(scheduler)),
+      notable$.pipe(identityNotices(scheduler)),
+      notable$.pipe(differenceNotices(scheduler)),
       steps$.pipe(secondCluster(scheduler)),
     )
 

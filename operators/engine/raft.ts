@@ -87,7 +87,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     (session) => driver.deduplicator().mayBeOpen(session, limits),
     log,
   )
-  const { proposals, deadlines, state$, steps$, drain$ } = core
+  const { proposals, deadlines, state$, notableState$, steps$, drain$ } = core
   const find = (request: RequestHeader) => reportable(driver.find(request), core)
   const requestIds = new RequestIds(limits, (...args) => proposals.openSession(...args))
   const proposalContext = { requestIds, request: proposals.request.bind(proposals), find }
@@ -98,10 +98,10 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
   const node: Omit<RaftNode<C, R, Q, A, S>, 'stop'> = {
     id: protocol.id,
     ...createStreams<S, C, Q, A>({ core, driver, settings, handlers }),
-    leader$: state$.pipe(leader),
-    role$: state$.pipe(role),
-    members$: state$.pipe(members),
-    removed$: state$.pipe(removed),
+    leader$: notableState$.pipe(leader),
+    role$: notableState$.pipe(role),
+    members$: notableState$.pipe(members),
+    removed$: notableState$.pipe(removed),
     status$: state$.pipe(
       status(
         () => driver.deduplicator().sessionCount,
@@ -109,7 +109,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
       ),
     ),
     commits$: steps$.pipe(commits<C, R>()),
-    restored$: restoredOrResumed(steps$, driver.restored, () => core.state),
+    restored$: restoredOrResumed(core.notableSteps$, driver.restored, () => core.state),
     trace$: steps$.pipe(trace),
     drain$,
     room$: drain$,
@@ -172,7 +172,7 @@ export function raft$<S, C, R, Q, A>(
   return new Observable((subscriber) => {
     const node = createNode(options)
     subscriber.add(
-      node.status$.subscribe({
+      node.leader$.subscribe({
         error: (error: unknown) => subscriber.error(error),
         complete: () => subscriber.complete(),
       }),

@@ -11,8 +11,8 @@ import {
   startWith,
   type OperatorFunction,
 } from 'rxjs'
-import type { Event } from '../../lib/events.ts'
 import { silentServers } from '../../lib/identity.ts'
+import { isCovering } from '../../lib/routine.ts'
 import { fullServers, leaderOf, type State } from '../../lib/state.ts'
 import type { Step } from '../../lib/turn.ts'
 import type { Index, Members, NodeId } from '../../lib/types.ts'
@@ -137,13 +137,6 @@ export const restoredOrResumed = (
       map(({ appliedIndex }) => appliedIndex),
     ),
   )
-
-const isCovering = (
-  event: Event,
-): event is Extract<Event, { type: 'pieceRestored' | 'applied' }> =>
-  event.type === 'pieceRestored'
-    ? event.isLast
-    : event.type === 'applied' && event.batches[0]?.isCovered === true
 
 export const trace: OperatorFunction<Step, Trace> = emitEach((step, output) => {
   for (const event of step.events) if (event.type === 'notice') output.next(event)

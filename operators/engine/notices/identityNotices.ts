@@ -2,7 +2,7 @@ import { Observable, type OperatorFunction, type SchedulerLike } from 'rxjs'
 import type { Event } from '../../../lib/events.ts'
 import { isSameList, serversOf } from '../../../lib/members.ts'
 import { showCluster } from '../../../lib/naming.ts'
-import { leaderOf, type State } from '../../../lib/state.ts'
+import { leaderOf, type ClusterState, type State } from '../../../lib/state.ts'
 import type { Notice } from '../../../lib/storage.ts'
 import type { Step } from '../../../lib/turn.ts'
 import { monotonicScheduler } from '../monotonic.ts'
@@ -23,12 +23,13 @@ export function identityNotices(
 ): OperatorFunction<Step, Event> {
   return (steps) =>
     new Observable((subscriber) => {
-      let before: State | undefined
+      // Not the whole state, whose log must not outlive its compaction.
+      let before: ClusterState | undefined
       return steps.subscribe({
         next: ({ state }) => {
           if (!state.disk.isLoaded) return
           const notices = noticesOf(before, state)
-          before = state
+          before = state.cluster
           for (const notice of notices) subscriber.next({ ...notice, at: scheduler.now() })
         },
         error: (error: unknown) => subscriber.error(error),
@@ -37,16 +38,16 @@ export function identityNotices(
     })
 }
 
-function noticesOf(before: State | undefined, state: State): readonly Notice[] {
+function noticesOf(before: ClusterState | undefined, state: State): readonly Notice[] {
   if (before === undefined) return optionNotices(state)
   if (
-    before.cluster.identity === state.cluster.identity &&
-    before.cluster.otherClusters === state.cluster.otherClusters
+    before.identity === state.cluster.identity &&
+    before.otherClusters === state.cluster.otherClusters
   )
     return []
-  const isNew = state.cluster.identity.isConfirmed && !before.cluster.identity.isConfirmed
+  const isNew = state.cluster.identity.isConfirmed && !before.identity.isConfirmed
   const otherClusters = [...state.cluster.otherClusters].filter(
-    ([peer, id]) => before.cluster.otherClusters.get(peer) !== id,
+    ([peer, id]) => before.otherClusters.get(peer) !== id,
   )
   return [
     ...(isNew ? [confirmedNotice(state)] : []),

@@ -28,7 +28,7 @@ export interface Handlers {
 
 /** The parts of a node that its streams read. */
 export interface Source<C = unknown> {
-  readonly core: Pick<Core<C, unknown>, 'state' | 'state$'> & {
+  readonly core: Pick<Core<C, unknown>, 'state' | 'state$' | 'notableState$'> & {
     readonly proposals: Pick<Core<C, unknown>['proposals'], 'note'>
   }
   readonly handlers: Handlers
@@ -49,7 +49,7 @@ export const isRepairedAfter = ({ core }: Pick<Source, 'core'>, index: Index): b
 
 /** Completes when the node stops, and errors when it fails. */
 export const whileRunning = <T>({ core }: Pick<Source, 'core'>): MonoTypeOperatorFunction<T> =>
-  takeUntil(core.state$.pipe(ignoreElements(), endWith(undefined)))
+  takeUntil(core.notableState$.pipe(ignoreElements(), endWith(undefined)))
 
 /** A reader pauses after this time, so that heartbeats and messages get their turn. */
 const MAX_BUSY_MS = 4

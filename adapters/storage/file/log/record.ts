@@ -5,7 +5,7 @@ import type { Ballot, Position } from '../../../../lib/types.ts'
 import { checksumOf, MIN_CACHED_BYTES } from '../../../bytes/checksums.ts'
 import { combineChecksums } from '../../../bytes/combineChecksums.ts'
 import { CODE_OF_KIND, KIND_OF_CODE } from '../../../bytes/entryKinds.ts'
-import { readU64, writeU64 } from '../../../../lib/integers.ts'
+import { readU64, writeU32, writeU64 } from '../../../../lib/integers.ts'
 import { isZero, SECTOR } from '../sectors.ts'
 
 /**
@@ -83,10 +83,10 @@ export function encodeRecord(
   const body = at - RECORD_HEADER
   const length = recordLength(body)
   target.fill(0, at, length - RECORD_TRAILER)
-  TRAILER.copy(target, length - RECORD_TRAILER)
+  target.set(TRAILER, length - RECORD_TRAILER)
 
   encodeRecordHeader(target, position, length, body)
-  target.writeUInt32LE(checksumRecord(target.subarray(0, length), start, saves), 4)
+  writeU32(target, 4, checksumRecord(target.subarray(0, length), start, saves))
   return length
 }
 
@@ -97,15 +97,15 @@ function encodeRecordHeader(
   length: number,
   body: number,
 ): void {
-  target.writeUInt32LE(MAGIC, 0)
-  target.writeUInt32LE(position.segment, 12)
+  writeU32(target, 0, MAGIC)
+  writeU32(target, 12, position.segment)
   target.writeBigUInt64LE(position.logId, 16)
   writeU64(target, 24, position.sequence)
-  target.writeUInt32LE(position.offset, 32)
-  target.writeUInt32LE(countZeroSectors(target, 0, length, position.offset), 36)
-  target.writeUInt32LE(0, 40)
-  target.writeUInt32LE(body, 44)
-  target.writeUInt32LE(crc32(target.subarray(12, RECORD_HEADER)), 8)
+  writeU32(target, 32, position.offset)
+  writeU32(target, 36, countZeroSectors(target, 0, length, position.offset))
+  writeU32(target, 40, 0)
+  writeU32(target, 44, body)
+  writeU32(target, 8, crc32(target.subarray(12, RECORD_HEADER)))
 }
 
 /** Checksum of a record whose batches begin at `at`. Reuses the cached checksums of large batches. */
@@ -128,27 +128,27 @@ function checksumRecord(record: Buffer, at: number, saves: readonly Save[]): num
 function encodeBallot(target: Buffer, at: number, ballot: Ballot): number {
   const vote = ballot.vote ?? ''
   const length = target.write(vote, at + BALLOT_HEADER, 'utf8')
-  target.writeUInt32LE(BALLOT_PART | ((ballot.vote === undefined ? 0 : 1) << 8), at)
-  target.writeUInt32LE(length, at + 4)
+  writeU32(target, at, BALLOT_PART | ((ballot.vote === undefined ? 0 : 1) << 8))
+  writeU32(target, at + 4, length)
   writeU64(target, at + 8, ballot.term)
   return at + BALLOT_HEADER + length
 }
 
 function encodeReset(target: Buffer, at: number, { index, term }: Position): number {
-  target.writeUInt32LE(RESET_PART, at)
-  target.writeUInt32LE(0, at + 4)
+  writeU32(target, at, RESET_PART)
+  writeU32(target, at + 4, 0)
   writeU64(target, at + 8, index)
   writeU64(target, at + 16, term)
   return at + RESET_LENGTH
 }
 
 function encodeBatch(target: Buffer, at: number, batch: Batch): number {
-  target.writeUInt32LE(ENTRIES_PART | (CODE_OF_KIND[batch.kind] << 8), at)
-  target.writeUInt32LE(batch.count, at + 4)
+  writeU32(target, at, ENTRIES_PART | (CODE_OF_KIND[batch.kind] << 8))
+  writeU32(target, at + 4, batch.count)
   writeU64(target, at + 8, batch.index)
   writeU64(target, at + 16, batch.term)
-  target.writeUInt32LE(batch.bytes.length, at + 24)
-  target.writeUInt32LE(0, at + 28)
+  writeU32(target, at + 24, batch.bytes.length)
+  writeU32(target, at + 28, 0)
   target.set(batch.bytes, at + ENTRIES_HEADER)
   return at + ENTRIES_HEADER + batch.bytes.length
 }
