@@ -191,10 +191,7 @@ export class Core<C, R> {
       return this.#subscription
     }
     this.log?.onStart(this.state)
-    const subscription = new NodeSubscription(
-      () => this.#end(),
-      released,
-    )
+    const subscription = new NodeSubscription(() => this.#end(), released)
     this.#subscription = subscription
     const error = (cause: unknown): void => {
       this.#fail(cause)

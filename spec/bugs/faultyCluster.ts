@@ -70,6 +70,7 @@ class Machine {
       turnScheduler: clock,
     })
     this.node.role$.subscribe(({ role }) => (turmoil.leaders += role === 'leader' ? 1 : 0))
+    turmoil.onNode(this.node)
     this.#running = this.node.connect()
   }
 
@@ -90,7 +91,10 @@ class FaultyCluster {
   readonly machines: readonly Machine[]
   leaders = 0
 
-  constructor(seed: number) {
+  constructor(
+    seed: number,
+    readonly onNode: (node: Node) => void,
+  ) {
     this.random = seeded(seed)
     this.ids = seed % 2 === 0 ? ['a', 'b', 'c'] : ['a', 'b', 'c', 'd', 'e']
     this.net = network({
@@ -186,10 +190,10 @@ class FaultyCluster {
 
 /**
  * Runs a cluster with partitions, crashes, pauses, and lost, duplicated and late messages, while clients
- * read and write. Then all faults end. The same seed gives the same run.
+ * read and write. Then all faults end. The same seed gives the same run. `onNode` gets each node before it starts.
  */
-export function runFaultyCluster(seed: number): RunResult {
-  const world = new FaultyCluster(seed)
+export function runFaultyCluster(seed: number, onNode: (node: Node) => void = () => {}): RunResult {
+  const world = new FaultyCluster(seed, onNode)
   for (const machine of world.machines) machine.start()
   world.every(60, () => world.partition())
   world.every(150, () => world.kill())

@@ -44,9 +44,79 @@ describe('a reply to a heartbeat', () => {
     expect(mayWait(atRest(), reply(2), 'stranger')).toBe(false)
   })
 
-  it('is the only message that may wait, and only at a leader', () => {
-    expect(mayWait(atRest(), { type: 'appended', term: 2, match: 2 })).toBe(false)
+  it('waits only at a leader, and no timer does', () => {
     expect(mayWait(follower({ term: 2 }), reply(2))).toBe(false)
     expect(isDeferrable(atRest().state, { type: 'heartbeatTimeout', at: 0 })).toBe(false)
+  })
+})
+
+const ack = (match: number): Message => ({ type: 'appended', term: 2, match })
+
+/** Entry 3 is on its way to both followers, and to the leader's disk. */
+function sending(): Server {
+  const server = atRest()
+  server.take(proposal(1, 'x'))
+  return server
+}
+
+/** The leader's disk and `b` have committed entry 3. */
+function committed(): Server {
+  const server = sending()
+  server.save()
+  server.receive('b', ack(3))
+  return server
+}
+
+describe('an acknowledgement', () => {
+  it('is urgent when its entry is not committed', () => {
+    expect(mayWait(sending(), ack(3))).toBe(false)
+  })
+
+  it('may be delayed behind a quorum, while the heartbeat that tells the commit is due', () => {
+    expect(mayWait(committed(), ack(3), 'c')).toBe(true)
+  })
+
+  it('is urgent once that heartbeat has left without the commit', () => {
+    const server = committed()
+    server.take({ type: 'heartbeatTimeout' })
+    expect(mayWait(server, ack(3), 'c')).toBe(false)
+  })
+
+  it('is urgent when a transfer waits for it', () => {
+    const server = committed()
+    server.take({ type: 'transferWanted', ticket: 2, to: 'c' })
+    expect(mayWait(server, ack(3), 'c')).toBe(false)
+  })
+
+  it('is urgent when it opens the window for further entries', () => {
+    const server = sending()
+    server.state = { ...server.state, config: { ...server.config, maxInflightMessages: 1 } }
+    server.save()
+    server.receive('b', ack(3))
+    server.take(proposal(2, 'y'))
+    server.save()
+    server.receive('b', ack(4))
+    expect(mayWait(server, ack(3), 'c')).toBe(false)
+  })
+})
+
+describe("a save of the leader's disk", () => {
+  const saveMayWait = (server: Server): boolean =>
+    isDeferrable(server.state, { ...server.disk.complete(), at: 0 })
+
+  it('may be delayed while no follower has the entry', () => {
+    expect(saveMayWait(sending())).toBe(true)
+  })
+
+  it('is urgent when it completes a quorum', () => {
+    const server = sending()
+    server.receive('b', ack(3))
+    expect(saveMayWait(server)).toBe(false)
+  })
+
+  it('is urgent behind a quorum, because overloaded callers wait for it', () => {
+    const server = sending()
+    for (const id of ['b', 'c']) server.receive(id, ack(3))
+    expect(saveMayWait(server)).toBe(false)
   })
 })
