@@ -1,6 +1,6 @@
 import { createServer } from 'node:http'
 import { getHeapStatistics } from 'node:v8'
-import { Subscription, takeUntil, type Observable } from 'rxjs'
+import { share, Subscription, takeUntil, type Observable } from 'rxjs'
 import { ADMIN, type Guard } from '../access/guard.ts'
 import type { AnyNode } from '../anyNode.ts'
 import { latestOf } from '../currentStatus.ts'
@@ -96,7 +96,8 @@ function passive(node: AnyNode): AnyNode {
   const untilEnd = <T>(value$: Observable<T>) => value$.pipe(takeUntil(node.tools.ending$))
   return {
     ...node,
-    trace$: untilEnd(node.trace$),
+    // Five parts read it, and each subscription would cost time in every step.
+    trace$: untilEnd(node.trace$).pipe(share()),
     role$: untilEnd(node.role$),
     leader$: untilEnd(node.leader$),
     members$: untilEnd(node.members$),
