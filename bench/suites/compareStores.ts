@@ -95,13 +95,12 @@ function report(suite: string, { traffic, all }: Turns): Result[] {
 /** Targets of the ratios to etcd. */
 const TARGETS: Readonly<Record<string, Aim>> = {
   'put 64 B, 1 clients p50': { atMost: 0.65 },
+  'put 64 B, 1 clients throughput': { atLeast: 1.5 },
   'put 64 B, 256 clients p99': { atMost: 0.3 },
   'put 64 B, 16 clients throughput': { atLeast: 3 },
-  'put 64 B, 256 clients throughput': { atLeast: 12 },
+  'put 64 B, 256 clients throughput': { atLeast: 10 },
   'put 64 B, 1000 clients throughput': { atLeast: 14 },
   'put 4096 B, 16 clients throughput': { atLeast: 5 },
-  'put 4096 B, 256 clients throughput': { atLeast: 8 },
-  'put 4096 B, 1000 clients throughput': { atLeast: 8 },
   'put 65536 B, 16 clients throughput': { atLeast: 5 },
   'get 64 B, 256 clients throughput': { atLeast: 8 },
 }

@@ -35,7 +35,7 @@ export const suites: readonly Suite[] = [
       'commands through node.submit(), compared with replication without a protocol and with one disk and wire',
     subject: { name: 'engine', script: 'engine.ts', mode: 'submit' },
     targets: (outstanding) =>
-      outstanding === 1 ? { p50: 1.25 } : outstanding < 256 ? {} : { throughput: 0.7 },
+      outstanding === 1 ? { p50: 1.15, cpu: 1.4 } : outstanding < 256 ? {} : { throughput: 0.8 },
     floor: { subject: floor, targets: { p50: 2 } },
   }),
   memory,

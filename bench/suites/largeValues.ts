@@ -5,21 +5,26 @@ import { connect } from 'rxraft/kv'
 import { allocAligned } from '../../adapters/storage/file/alignedBuffer.ts'
 import { nodeFileSystem } from '../../adapters/storage/file/filesystem.ts'
 import { formatResults } from '../report/format.ts'
-import { summarize } from '../report/report.ts'
+import { summarize, type Result } from '../report/report.ts'
 import { httpCall } from '../stores/httpCall.ts'
 import { kv } from '../stores/kv.ts'
 import type { Suite } from '../suite.ts'
 
 const MIB = 2 ** 20
 const SERVERS = 3
-const CLIENTS = 4
-/** Values of 1 MiB in a run. */
+/** MiB in a run. */
 const COUNT = 200
+
+/** Each has its least share of the disk. */
+const LOADS = [
+  { name: '4 KiB', bytes: 4096, clients: 256, atLeast: 0.6 },
+  { name: '1 MiB', bytes: MIB, clients: 4, atLeast: 0.5 },
+]
 
 export const largeValues: Suite = {
   name: 'large-values',
   about:
-    'puts of 1 MiB, compared with the disk alone, and elections during puts of 30 MB; needs Linux',
+    'puts of 4 KiB and 1 MiB, compared with the disk alone, and elections during puts of 30 MB; needs Linux',
   onlyNamed: true,
   run: async ({ runs }, { directory }, print) => {
     const store = await kv(SERVERS, directory, ['--max-value', String(32 * MIB)])
@@ -27,10 +32,10 @@ export const largeValues: Suite = {
       servers: store.clients.map((port) => `127.0.0.1:${port}`),
       timeout: 60_000,
     })
-    const put = (count: number, bytes: number) => {
+    const put = (count: number, bytes: number, clients: number) => {
       const value = new Uint8Array(bytes).fill(1)
       return lastValueFrom(
-        range(count).pipe(mergeMap((i) => client.put(`key-${i % CLIENTS}`, value), CLIENTS)),
+        range(count).pipe(mergeMap((i) => client.put(`key-${i % clients}`, value), clients)),
       )
     }
     const term = async (): Promise<number> => {
@@ -39,26 +44,17 @@ export const largeValues: Suite = {
       return (JSON.parse(body) as { term: number }).term
     }
     try {
-      await put(COUNT, MIB)
-      const logs: number[] = []
-      const disk: number[] = []
-      for (let run = 0; run < runs; run++) {
-        logs.push(await rateOf(() => put(COUNT, MIB)))
-        disk.push(await measureDisk(directory))
+      const suite = 'large-values'
+      const found: Result[] = []
+      for (const { name, bytes, clients, atLeast } of LOADS) {
+        const work = () => put((COUNT * MIB) / bytes, bytes, clients)
+        const { values, baseline } = await compareWithDisk(work, runs, directory)
+        const named = { suite, case: `${name}, ${clients} clients`, metric: 'throughput' }
+        found.push(summarize({ ...named, unit: 'MB/s a log', values, baseline, aim: { atLeast } }))
       }
       const before = await term()
-      await put(12 * runs, 30e6)
-      const suite = 'large-values'
-      const found = [
-        summarize({
-          suite,
-          case: '1 MiB, 4 clients',
-          metric: 'throughput',
-          unit: 'MB/s a log',
-          values: logs,
-          baseline: { name: 'disk', values: disk },
-          aim: { atLeast: 0.5 },
-        }),
+      await put(12 * runs, 30e6, 4)
+      found.push(
         summarize({
           suite,
           case: '30 MB, 4 clients',
@@ -67,7 +63,7 @@ export const largeValues: Suite = {
           values: [(await term()) - before],
           aim: { atMost: 0 },
         }),
-      ]
+      )
       print(formatResults(found))
       return found
     } finally {
@@ -77,7 +73,18 @@ export const largeValues: Suite = {
   },
 }
 
-/** Megabytes a second of work that writes `COUNT` values. */
+/** Warms up, then measures the work and the disk in turns. */
+async function compareWithDisk(work: () => Promise<unknown>, runs: number, directory: string) {
+  await work()
+  const [values, disk]: [number[], number[]] = [[], []]
+  for (let run = 0; run < runs; run++) {
+    values.push(await rateOf(work))
+    disk.push(await measureDisk(directory))
+  }
+  return { values, baseline: { name: 'disk', values: disk } }
+}
+
+/** Megabytes a second of work that writes `COUNT` MiB. */
 async function rateOf(work: () => Promise<unknown>): Promise<number> {
   const began = performance.now()
   await work()
