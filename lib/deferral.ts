@@ -4,8 +4,8 @@ import { progressOf, type LeaderState, type State } from './state.ts'
 import type { Index } from './types.ts'
 
 /**
- * Can an event wait for the next one, to save a turn? Only a reply to the leader can, from a follower or from its disk, when nothing depends on it. It waits
- * for the next heartbeat at most, and its time of arrival is kept.
+ * Can an event wait for the next one, to save a turn? Only a reply to the leader can, when nothing depends on it. It comes
+ * from a follower or from the disk, waits for the next heartbeat at most, and keeps its time of arrival.
  */
 export function isDeferrable(state: State, event: Event): boolean {
   const { role, term, config } = state
