@@ -118,10 +118,10 @@ function acceptClients(
   config: TcpListenerConfig,
   hooks: ConnectionHooks,
 ): Observable<Arrival> {
-  const { security, listen, helloTimeout } = config
+  const { security, listen } = config
   const { report } = hooks
   const mayStay = descriptorCheck(config, report)
-  return acceptConnections(security, listen, helloTimeout, report, 'clients', mayStay).pipe(
+  return acceptConnections(security, listen, config, report, 'clients', mayStay).pipe(
     mergeMap((accepted) =>
       acceptClient(accepted.socket, id, config, hooks.admit, (connection) =>
         identify(connection, accepted.socket, security),

@@ -48,4 +48,5 @@ export class HandshakeLimiter {
 }
 
 /** The same for a TLS socket and the socket below it. No two open connections of a listener share it. */
-const keyOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress}|${remotePort}`
+export const keyOf = ({ remoteAddress, remotePort }: Socket): string =>
+  `${remoteAddress}|${remotePort}`

@@ -1,11 +1,12 @@
 import type { Server, Socket } from 'node:net'
-import { Observable } from 'rxjs'
+import { filter, fromEvent, merge, Observable, Subject, takeUntil, timer } from 'rxjs'
 import { messageOf } from '../../lib/errors.ts'
 import { showAddress, type Address } from './address.ts'
 import { peerPortDescriptors } from '../descriptors.ts'
 import { ListenError } from './failure.ts'
 import { reportFailure, type Report } from './notices.ts'
-import { HandshakeLimiter } from './handshakeLimiter.ts'
+import { HandshakeLimiter, keyOf } from './handshakeLimiter.ts'
+import type { ConnectionLimits } from './limits.ts'
 import { handshakeFailure, type Security } from './security/security.ts'
 
 /**
@@ -26,14 +27,25 @@ export interface AcceptedSocket {
 export function acceptConnections(
   security: Security,
   address: Address,
-  helloTimeout: number,
+  { helloTimeout, scheduler }: Pick<ConnectionLimits, 'helloTimeout' | 'scheduler'>,
   report: Report,
   who = 'peers',
   mayStay = peerPortDescriptors(),
 ): Observable<AcceptedSocket> {
   return new Observable((subscriber) => {
-    const server = security.createServer(helloTimeout)
+    const server = security.createServer()
     const limiter = new HandshakeLimiter()
+    const ready$ = new Subject<string>()
+    /** Emits if the TLS handshake of a connection takes too long. */
+    const overdue = (raw: Socket): Observable<unknown> => {
+      const key = keyOf(raw)
+      const end$ = merge(ready$.pipe(filter((ready) => ready === key)), fromEvent(raw, 'close'))
+      return timer(helloTimeout, scheduler).pipe(takeUntil(end$))
+    }
+    const refuse = (raw: Socket, reason: string): void => {
+      report('peer-refused', `${hostOf(raw)}: ${reason}`)
+      raw.destroy()
+    }
     server.on('error', (cause: Error) => {
       if (server.listening) report('accept-failed', messageOf(cause), undefined, cause)
       else subscriber.error(new ListenError(showAddress(address), cause))
@@ -45,19 +57,20 @@ export function acceptConnections(
     })
     server.on('connection', (raw: Socket) => {
       if (!mayStay()) return void raw.destroy()
-      if (limiter.tryAcquire(raw)) return
-      report('peer-refused', `${hostOf(raw)}: too many unfinished handshakes`)
-      raw.destroy()
+      if (!limiter.tryAcquire(raw)) return refuse(raw, 'too many unfinished handshakes')
+      subscriber.add(
+        overdue(raw).subscribe(() => refuse(raw, `no TLS handshake within ${helloTimeout} ms`)),
+      )
     })
     server.on('tlsClientError', (cause: NodeJS.ErrnoException, socket: Socket) => {
       // A client that hangs up refuses nothing: it may have found another connection.
       if (cause.code !== 'ECONNRESET')
         reportFailure(report, hostOf(socket), handshakeFailure(cause, security))
-      // Node.js leaves the socket open after a handshake that took too long.
       socket.destroy()
     })
     server.on(security.acceptEvent, (socket: Socket) => {
       if (socket.destroyed) return
+      ready$.next(keyOf(socket))
       subscriber.next({ socket, host: hostOf(socket), release: limiter.releaseFor(socket) })
     })
     // Workers of a `node:cluster`, as under pm2, must not share the port of one server.

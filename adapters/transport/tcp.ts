@@ -87,7 +87,7 @@ function run(
   subscriber.add(peers.subscription)
 
   const replyTo = probeReplies(config)
-  const connections$ = acceptConnections(security, listen, helloTimeout, report).pipe(
+  const connections$ = acceptConnections(security, listen, config, report).pipe(
     mergeMap((accepted) =>
       serverHandshake(accepted.socket, (id) => peers.getOrAdd(id), context, replyTo).pipe(
         tap(accepted.release),

@@ -21,12 +21,11 @@ export function certificates(
 ): Security {
   return {
     current,
-    createServer: (handshakeTimeout) => {
+    createServer: () => {
       const own = current().tls
       const server = createServer({
         ...contextOf(own),
         noDelay: true,
-        handshakeTimeout,
         requestCert: true,
         // Node.js would only hang up; `authenticatedId` tells the other end why.
         rejectUnauthorized: false,

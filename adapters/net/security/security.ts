@@ -10,8 +10,8 @@ import type { CurrentCertificates } from './credentials.ts'
 export interface Security {
   /** The certificates that this end shows, if any. */
   readonly current?: () => CurrentCertificates
-  /** Creates a server that does not listen yet. `handshakeTimeout` is in milliseconds. */
-  readonly createServer: (handshakeTimeout: number) => Server
+  /** Creates a server that does not listen yet. */
+  readonly createServer: () => Server
   /** The likeliest reason for a failed handshake, for error texts. */
   readonly authFailureHint: string
   /** The server's event for a connection that is ready. */
@@ -36,6 +36,8 @@ export const TLS_OPTIONS = {
   maxVersion: 'TLSv1.3',
   ALPNProtocols: [ALPN],
   secureOptions: constants.SSL_OP_NO_TICKET,
+  // The listener times the handshake with its scheduler, and Node.js cannot switch its own timer off.
+  handshakeTimeout: 2 ** 31 - 1,
 } as const
 
 /** Throws `ConnectionFailure` unless both ends speak this protocol. */

@@ -37,11 +37,10 @@ export function sharedSecret(options: SharedSecretOptions): Security {
     return keyFor(options, uri, own)
   }
   return {
-    createServer: (handshakeTimeout) =>
+    createServer: () =>
       createServer({
         ...TLS_OPTIONS,
         noDelay: true,
-        handshakeTimeout,
         ciphers: SUITE,
         pskCallback: findKey,
       }),

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { tcp, type Certificates, type TcpOptions } from '../../../adapters/transport/tcp.ts'
 import { testServers } from './harness.ts'
 import { authority } from './certificates.ts'
+import { clock } from './clock.ts'
 import { freePort } from '../../../bench/harness/ports.ts'
 import { meet, heartbeat, start, type TestPeer } from './testPeer.ts'
 import { RawClient, connectRaw, connectRawTls, Wire } from './rawClient.ts'
@@ -261,7 +262,29 @@ describe('with certificates', () => {
     await a.noticed('listening')
     const stranger = closing(await connectRaw(peers['a']!))
     await stranger.closed()
-    await a.noticed('peer-refused', /HANDSHAKE_TIMEOUT/)
+    await a.noticed('peer-refused', /: no TLS handshake within 150 ms$/)
+  })
+
+  it('the scheduler times TLS, and ends only the connection that is late', async () => {
+    const peers = await addresses('a', 'b')
+    const { scheduler, pass } = clock()
+    const a = run('a', peers, {
+      ...tls('a'),
+      scheduler,
+      helloTimeout: 300_000,
+      idleTimeout: 600_000,
+    })
+    await a.noticed('listening')
+    const late = closing(await connectRaw(peers['a']!))
+    const { cert, key } = issue(['raft://spec/b']) as { cert: string; key: string }
+    const b = await tlsStranger(peers['a']!, { ca, cert, key })
+    b.sendHello({ from: 'b' })
+    await b.opened()
+    pass(300_000)
+    await late.closed()
+    await a.noticed('peer-refused', /: no TLS handshake within 300000 ms$/)
+    b.send(heartbeat(1))
+    await eventually(() => a.received.length === 1, 'the heartbeat')
   })
 
   it('a client that completes TLS and sends no hello is disconnected in time [F56]', async () => {
