@@ -1,24 +1,41 @@
 // Prints `N passed, N failed[, N skipped]` from vitest's JSON reports. A file that could not even be
 // loaded counts as one failure, and so does a run that left no report.
+// The failures stand just before that line, because a reader of a long log may get only its end.
 import { existsSync, readFileSync } from 'node:fs'
+import { relative } from 'node:path'
 
-const nothing = {
-  testResults: [],
-  numPassedTests: 0,
-  numFailedTests: 1,
-  numPendingTests: 0,
-  numTodoTests: 0,
+const SHOWN_FAILURES = 10
+const SHOWN_LINES = 8
+
+const hasFailed = ({ status }) => status === 'failed'
+
+function failuresOf(file) {
+  const path = relative('.', file.name)
+  const tests = file.assertionResults.filter(hasFailed)
+  if (tests.length === 0) return [{ name: path, message: file.message }]
+  return tests.map((test) => ({
+    name: `${path} > ${test.fullName}`,
+    message: test.failureMessages.join('\n'),
+  }))
 }
-let [passed, failed, skipped] = [0, 0, 0]
-for (const file of process.argv.slice(2)) {
-  const report = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : nothing
-  const broken = report.testResults.filter(
-    (file) => file.status === 'failed' && !file.assertionResults.some((t) => t.status === 'failed'),
-  )
+
+const failures = []
+let [passed, skipped] = [0, 0]
+for (const path of process.argv.slice(2)) {
+  if (!existsSync(path)) {
+    failures.push({ name: path, message: 'The run left no report.' })
+    continue
+  }
+  const report = JSON.parse(readFileSync(path, 'utf8'))
+  failures.push(...report.testResults.filter(hasFailed).flatMap(failuresOf))
   passed += report.numPassedTests
-  failed += report.numFailedTests + broken.length
   skipped += report.numPendingTests + report.numTodoTests
 }
 
+for (const { name, message } of failures.slice(0, SHOWN_FAILURES)) {
+  console.log(`FAIL ${name}`)
+  for (const line of message.split('\n', SHOWN_LINES)) console.log(`  ${line.slice(0, 200)}`)
+}
+const failed = failures.length
 console.log(`${passed} passed, ${failed} failed` + (skipped > 0 ? `, ${skipped} skipped` : ''))
 process.exitCode = failed > 0 || passed === 0 ? 1 : 0
