@@ -16,13 +16,13 @@ export function hashValue(value: unknown, parents: object[] = []): number {
 
 function hashContent(tag: string, value: object, parents: object[]): number {
   if (ArrayBuffer.isView(value)) {
-    return new Uint8Array(value.buffer, value.byteOffset, value.byteLength).reduce(mix, 0)
+    return hashBytes(new Uint8Array(value.buffer, value.byteOffset, value.byteLength))
   }
   switch (tag) {
     case 'Array':
       return Array.from(value as unknown[], (item) => hashValue(item, parents)).reduce(mix, 0)
     case 'ArrayBuffer':
-      return new Uint8Array(value as ArrayBuffer).reduce(mix, 0)
+      return hashBytes(new Uint8Array(value as ArrayBuffer))
     case 'Map':
     case 'Set':
       return hashUnordered(value as Iterable<unknown>, parents)
@@ -45,6 +45,13 @@ export function hashUnordered(values: Iterable<unknown>, parents: object[] = [])
   let sum = 0
   for (const value of values) sum = (sum + hashValue(value, parents)) >>> 0
   return sum
+}
+
+/** A loop, because `reduce` takes several times as long over bytes. */
+function hashBytes(bytes: Uint8Array): number {
+  let hash = 0
+  for (let i = 0; i < bytes.length; i++) hash = mix(hash, bytes[i]!)
+  return hash
 }
 
 function mix(hash: number, next: number): number {

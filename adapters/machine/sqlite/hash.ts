@@ -3,8 +3,12 @@ import { hashUnordered, hashValue } from '../../../lib/comparison/hashValue.ts'
 import type { Connection } from './drivers.ts'
 import { prepareSafely } from './safeText.ts'
 import { quote } from './tokens.ts'
+import type { SqlValue } from './types.ts'
 
-const ROWS_PER_TURN = 256
+/** SQLite reads a turn's rows before their size is known, so they are few. */
+const ROWS_PER_TURN = 32
+/** Hashing pauses after this much, so that heartbeats and messages get their turn. */
+const BYTES_PER_TURN = 256 * 1024
 
 const TABLES = `
   select name, wr from pragma_table_list
@@ -28,16 +32,30 @@ async function hashTable(
 ): Promise<number> {
   const key = keys.join()
   const page = (where: string) =>
-    prepareSafely(
-      connection,
-      `select ${key}, * from ${table} ${where} order by ${key} limit ${ROWS_PER_TURN}`,
-    )
+    prepareSafely(connection, `select ${key}, * from ${table} ${where} order by ${key} limit ?`)
   const next = page(`where (${key}) > (${keys.map(() => '?').join()})`)
   let sum = 0
-  for (let rows = page('').rows([]); rows.length > 0;) {
+  for (let read = page('').rows([1]); read.length > 0;) {
+    const { rows, nextLimit } = oneTurnOf(read)
     for (const row of rows) sum = (sum + hashValue(row.slice(keys.length))) >>> 0
     await setImmediate()
-    rows = next.rows(rows.at(-1)!.slice(0, keys.length))
+    read = next.rows([...rows.at(-1)!.slice(0, keys.length), nextLimit])
   }
   return sum
 }
+
+/** The first rows that fill a turn. Their number is the best guess of how many the next turn needs. */
+function oneTurnOf(read: readonly SqlValue[][]): {
+  rows: readonly SqlValue[][]
+  nextLimit: number
+} {
+  let bytes = 0
+  for (const [i, row] of read.entries()) {
+    for (const value of row) bytes += sizeOf(value)
+    if (bytes >= BYTES_PER_TURN) return { rows: read.slice(0, i + 1), nextLimit: i + 1 }
+  }
+  return { rows: read, nextLimit: Math.min(2 * read.length, ROWS_PER_TURN) }
+}
+
+const sizeOf = (value: SqlValue): number =>
+  typeof value === 'string' ? value.length : ArrayBuffer.isView(value) ? value.byteLength : 0
