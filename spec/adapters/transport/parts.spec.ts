@@ -1,6 +1,9 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { Socket } from 'node:net'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
 import { isDeepStrictEqual } from 'node:util'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { decode } from '../../../adapters/transport/codec.ts'
 import { frame, FrameReader, type Frame, type Malformed } from '../../../adapters/net/frame.ts'
 import { Parts } from '../../../adapters/transport/tcp/parts.ts'
@@ -159,21 +162,33 @@ it('a server of an earlier version gets large messages in one frame', async () =
   expect(kinds).toEqual([7, 7])
 })
 
+/** Resolves with the next socket that a server of this process accepts. */
+const nextAccepted = (): Promise<Socket> =>
+  new Promise((resolve) => {
+    const onSocket = (message: unknown) => resolve((message as { socket: Socket }).socket)
+    subscribe('net.server.socket', onSocket)
+    onTestFinished(() => void unsubscribe('net.server.socket', onSocket))
+  })
+
 it('a silent peer that reads slowly stays connected, and one that does not read is disconnected', async () => {
   const { scheduler, pass } = clock()
+  const accepted = nextAccepted()
   const { a, b } = await slowReader('new+parts', { scheduler, idleTimeout: 2_000 })
+  const sending = await accepted
+  const sent = () => sending.bytesWritten - sending.writableLength
   b.answers = false
   b.socket.pause()
   a.send('b', huge)
-  await new Promise((resolve) => setImmediate(resolve))
-  const before = b.bytes
-  for (let i = 1; i <= 12; i++) {
-    b.socket.resume()
-    await eventually(() => b.bytes > before + i * MIB, 'b to read on')
-    b.socket.pause()
+  for (let i = 0; i < 8; i++) {
+    // The buffers of the operating system hide megabytes, so `b` reads until `a` can see it, and no more.
+    for (const before = sent(); sent() === before || sending.writableLength === 0;) {
+      expect(sending.writable).toBe(true)
+      b.socket.read()
+      await nextTurn()
+    }
     pass(500)
   }
-  expect(b.isClosed).toBe(false)
+  expect(a.notices.map(({ code }) => code)).not.toContain('peer-disconnected')
   for (let i = 0; i < 12; i++) {
     await new Promise((resolve) => setImmediate(resolve))
     pass(500)

@@ -191,7 +191,7 @@ describe('the hello', () => {
 
   it('a dialled server that has another id is refused [F69]', async () => {
     const peers = await addresses('a', 'b', 'c')
-    const c = run('c', { ...peers, b: peers['a']! })
+    const c = run('c', { c: peers['c']!, b: peers['a']! })
     const a = run('a', { a: peers['a']!, b: peers['c']! }, { backoff: [5, 5] })
     await a.noticed('peer-refused', /refused.*dialled as .*b.*but it is .*c/)
     await c.noticed('peer-refused', /dialled as "b", but it is "c"/)

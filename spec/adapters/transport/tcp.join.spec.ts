@@ -162,7 +162,10 @@ describe('the address in a message', () => {
 
   it('a new address does not disturb a working connection', async () => {
     const at = await addresses('a', 'b')
-    const [a, b] = [run('a', at, quick), run('b', at, quick)]
+    // Only `a` dials: of two connections that come up at once, one is closed again.
+    const b = run('b', { b: at['b']! }, quick)
+    await b.noticed('listening')
+    const a = run('a', at, quick)
     await meet(a, b)
     a.sendAt('b', await nowhere(), heartbeat(1))
     await hears(b, 'a', 1)
