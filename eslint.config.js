@@ -58,6 +58,7 @@ export default tseslint.config(
       'adapters/**/*.ts',
       'admin/**/*.ts',
       'kv/**/*.ts',
+      'cli/**/*.ts',
       'testing/**/*.ts',
     ],
     rules: {
@@ -66,7 +67,7 @@ export default tseslint.config(
   },
   {
     // vitest's matchers are given methods by name, and its titles what a case is made of.
-    files: ['spec/**/*.ts'],
+    files: ['spec/**/*.ts', 'tools/**/*.ts'],
     rules: {
       '@typescript-eslint/unbound-method': 'off',
       '@typescript-eslint/restrict-template-expressions': [

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig, type TestUserConfig } from 'vitest/config'
 import { LIBRARY } from './build/entries.ts'
-import { constantImports } from './spec/tools/constantImports.ts'
+import { constantImports } from './spec/support/constantImports.ts'
 
 /** What runs in virtual time, without processes, files or globals of its own: those specs share what one has loaded. */
 const shared = [
@@ -31,7 +31,8 @@ const apart = [
   'adapters/transport/{frame,parts,tcp.bounds}',
   'bench/ports',
   'fuzz/{frames,segments}',
-  'kv/{access/secured,churn,cli/configuration,http/admission,overview/elections,overview/streams,terminal}',
+  'cli/{configuration,terminal}',
+  'kv/{access/secured,churn,http/admission,overview/elections,overview/streams}',
   'operators/copies',
 ].map((files) => `spec/${files}.spec.ts`)
 

@@ -1,6 +1,6 @@
 /** Public entry points of the library, and their sources. */
 export const LIBRARY: Readonly<Record<string, string>> = {
-  index: 'operators/engine/index.ts',
+  index: 'operators/main.ts',
   core: 'adapters/core.ts',
   operators: 'operators/index.ts',
   coordination: 'coordination/index.ts',
@@ -35,7 +35,7 @@ export const BROWSER: Readonly<Record<string, string>> = {
   'client/browser': 'adapters/client/browser.ts',
 }
 
-export const PROGRAM: Readonly<Record<string, string>> = { 'kv/cli': 'kv/cli.ts' }
+export const PROGRAM: Readonly<Record<string, string>> = { 'kv/cli': 'cli/index.ts' }
 
 /** The dashboards: that of an application, and that of the store with its page for keys. */
 export const PAGES = ['admin/ui', 'kv/ui'] as const

@@ -13,6 +13,7 @@ const SOURCES = [
   'replica',
   'admin',
   'kv',
+  'cli',
   'testing',
 ]
 const SETTINGS = ['package.json', 'tsconfig.json', 'tsup.config.ts']

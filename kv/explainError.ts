@@ -10,9 +10,9 @@ import {
 } from 'rxraft'
 import { ListenError } from 'rxraft/transport/tcp'
 import { formatAddress } from '../admin/addresses.ts'
-import { formatConfigError, inFlags } from './cli/flags.ts'
+import { formatConfigError, inFlags } from './flags.ts'
 import { shortIdentity } from '../admin/membership/identities.ts'
-import { SECOND_CLUSTER_FILE } from '../admin/membership/secondClusterMarker.ts'
+import { SECOND_CLUSTER_FILE } from './serve/membership/secondClusterMarker.ts'
 import type { ServeOptions } from './serveOptions.ts'
 
 /** Replaces names of options by flags in a notice. */

@@ -1,9 +1,9 @@
 import type { Observable } from 'rxjs'
 import type { LeaveOptions, ReplicaOptions } from 'rxraft/replica'
-import type { SecurityOptions } from '../admin/access/securityOptions.ts'
+import type { SecurityOptions } from './access/securityOptions.ts'
 import type { Address, Member, MemberAddresses } from '../admin/addresses.ts'
 import type { LimitOptions } from './limits/limits.ts'
-import type { JoinOptions } from '../admin/membership/join.ts'
+import type { JoinOptions } from './serve/membership/join.ts'
 import type { Setting } from '../admin/monitoring/monitor.ts'
 
 export type { Setting }

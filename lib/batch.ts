@@ -1,4 +1,4 @@
-import { readU32, writeU32 } from './integers.ts'
+import { readU32, writeU32 } from './support/integers.ts'
 import type { Index, Term } from './types.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { awaitsLog } from './identity.ts'
+import { awaitsLog } from './identity/identity.ts'
 import { hasVote } from './members.ts'
 import { dropSuperseded } from './membership/configurations.ts'
 import { isStateless } from './membership/witnesses.ts'

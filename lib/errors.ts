@@ -1,11 +1,11 @@
-import { messageOf } from './messageOf.ts'
-import { RaftError, type Outcome } from './raftError.ts'
+import { messageOf } from './support/messageOf.ts'
+import { RaftError, type Outcome } from './errors/raftError.ts'
 import type { Index, NodeId } from './types.ts'
 
-export * from './machineErrors.ts'
-export { messageOf } from './messageOf.ts'
-export { isRaftError, RaftError, type Outcome } from './raftError.ts'
-export * from './storageErrors.ts'
+export * from './errors/machineErrors.ts'
+export { messageOf } from './support/messageOf.ts'
+export { isRaftError, RaftError, type Outcome } from './errors/raftError.ts'
+export * from './errors/storageErrors.ts'
 
 /** This server does not lead. `leader` does, as far as this server knows. */
 export class NotLeader extends RaftError {

@@ -3,7 +3,7 @@ import type { Changes } from './comparison/changes.ts'
 import type { Outcomes } from './comparison/outcomes.ts'
 import type { Evidence, StateHash } from './comparison/state.ts'
 import type { Envelope } from './messages.ts'
-import type { Stamp } from './stamps.ts'
+import type { Stamp } from './clock/stamps.ts'
 import type {
   ChunkRead,
   ChunkRefused,

@@ -1,8 +1,8 @@
 import { lastIndexOf, type Batch } from './batch.ts'
 import type { Event, ProposeEvent } from './events.ts'
-import { sendFingerprint } from './fingerprints.ts'
-import { forwardProposal } from './forwarding.ts'
-import { isBootstrapping, settleIdentity } from './identity.ts'
+import { sendFingerprint } from './comparison/fingerprints.ts'
+import { forwardProposal } from './requests/forwarding.ts'
+import { isBootstrapping, settleIdentity } from './identity/identity.ts'
 import { append, bytesAfter, findConflictByTerm, read, termAt } from './log.ts'
 import { advanceMembership } from './membership/changes.ts'
 import { heldByFullVoter, isWitness, withoutPayloads } from './membership/witnesses.ts'
@@ -10,11 +10,15 @@ import type { Append, Appended, AppendRejected, Heartbeat, HeartbeatReply } from
 import { ackedCommitOf, patchProgress, type Progress } from './progress.ts'
 import { reachedByQuorum } from './quorum.ts'
 import * as reads from './reads.ts'
-import { roundTripBound, sampleRoundTrip, timing } from './roundTrips.ts'
+import { roundTripBound, sampleRoundTrip, timing } from './leadership/roundTrips.ts'
 import { detectLostChunk, needsSnapshot, sendSnapshots } from './snapshots/send.ts'
-import { stampBefore } from './stamping.ts'
+import { stampBefore } from './clock/stamping.ts'
 import { leaderOf, patchLeader, progressOf, type LeaderState, type State } from './state.ts'
-import { continueTransfer, stepDownIfDiskStalled, transferToPriority } from './transfer.ts'
+import {
+  continueTransfer,
+  stepDownIfDiskStalled,
+  transferToPriority,
+} from './leadership/transfer.ts'
 import { answer, send, sendAfterSave, update, write, type Step, type Turn } from './turn.ts'
 import type { Index, NodeId, Term } from './types.ts'
 

@@ -1,6 +1,6 @@
 import { setOutcomes } from './comparison/compare.ts'
 import type { AppliedBatch, AppliedEvent } from './events.ts'
-import { addFingerprints } from './fingerprints.ts'
+import { addFingerprints } from './comparison/fingerprints.ts'
 import { patchTurn, update, type Turn } from './turn.ts'
 
 /**

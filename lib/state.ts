@@ -5,7 +5,7 @@ import { hasVote, serversOf } from './members.ts'
 import type { Envelope, ForwardRejected, Forwarded } from './messages.ts'
 import type { Progress, SentHeartbeat } from './progress.ts'
 import { reachedByQuorum } from './quorum.ts'
-import type { Stamp } from './stamps.ts'
+import type { Stamp } from './clock/stamps.ts'
 import type {
   Ballot,
   Identity,

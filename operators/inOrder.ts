@@ -1,6 +1,6 @@
 import { Observable, type ObservableInput, type Subscriber } from 'rxjs'
 import { ConfigError } from '../lib/errors.ts'
-import { Fifo } from '../lib/fifo.ts'
+import { Fifo } from '../lib/support/fifo.ts'
 import { pull, type PullObserver, type PullSource } from './pull.ts'
 
 export interface InOrderOptions {

@@ -1,6 +1,6 @@
-import { codeOf } from '../lib/raftError.ts'
+import { codeOf } from '../lib/errors/raftError.ts'
 import { drainOf, type DrainSource } from './drainSource.ts'
-import type { QueryOptions, RaftNode } from './engine/node.ts'
+import type { QueryOptions, RaftNode } from './types/node.ts'
 import { inOrder, type InOrderOptions, type InputOperator, type Slot } from './inOrder.ts'
 import { retryOn } from './retryOn.ts'
 import { checkNames, optionsFor } from './options/names.ts'

@@ -7,7 +7,7 @@ import {
   type ObservableInput,
   type OperatorFunction,
 } from 'rxjs'
-import type { RoleStatus } from './engine/node.ts'
+import type { RoleStatus } from './types/node.ts'
 import type { Term } from '../lib/types.ts'
 
 /**

@@ -1,8 +1,8 @@
 import type { ObservableInput, SchedulerLike } from 'rxjs'
 import type { NetworkOptions } from '../adapters/transport/memory.ts'
 import type { NodeId } from '../lib/types.ts'
-import type { Storage } from '../operators/adapterTypes.ts'
-import type { RaftOptions } from '../operators/engine/options.ts'
+import type { Storage } from '../operators/types/adapterTypes.ts'
+import type { RaftOptions } from '../operators/options/options.ts'
 
 /** Options that the cluster sets for each server itself. */
 type Own = 'id' | 'members' | 'initialMembers$' | 'storage' | 'transport' | 'random'

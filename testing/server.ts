@@ -1,7 +1,7 @@
 import { BehaviorSubject, distinctUntilChanged, EMPTY, map, of, switchMap } from 'rxjs'
 import type { Observable, ObservableInput, Subscription } from 'rxjs'
 import type { NodeId } from '../lib/types.ts'
-import type { RaftNode } from '../operators/engine/node.ts'
+import type { RaftNode } from '../operators/types/node.ts'
 
 /** A server of a test cluster. Each start creates a new node with the same storage. */
 export class TestServer<C, R, Q, A, S> {

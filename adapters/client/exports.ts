@@ -9,7 +9,7 @@ export {
   RaftError,
   Timeout,
 } from '../../lib/errors.ts'
-export { SessionExpired } from '../../lib/sessions.ts'
+export { SessionExpired } from '../../lib/requests/sessions.ts'
 export { bytes, msgpack, NotReplicable, Undecodable, type Codec } from '../../operators/codec.ts'
 export { optionCheck } from '../../operators/options/optionCheck.ts'
 export type { ProposeResult } from './connect/requests.ts'

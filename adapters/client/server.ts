@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { catchError, defer, EMPTY, map, mergeMap, tap, type Observable } from 'rxjs'
 import type { Notice } from '../../lib/storage.ts'
-import type { RaftNode } from '../../operators/engine/node.ts'
+import type { RaftNode } from '../../operators/types/node.ts'
 import { parseAddress, type Address } from '../net/address.ts'
 import { certificates } from '../net/security/certificates.ts'
 import type { Connection } from '../net/connection.ts'

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { ConfigError } from '../../lib/errors.ts'
 import type { DatabasePart } from '../../operators/combine/types.ts'
-import type { DurableMachine } from '../../operators/durableMachine.ts'
+import type { DurableMachine } from '../../operators/types/durableMachine.ts'
 import { localMachine } from './sqlite/machine.ts'
 import { withReader } from './sqlite/reader.ts'
 import { threadMachine } from './sqlite/threadMachine.ts'

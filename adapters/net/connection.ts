@@ -1,6 +1,6 @@
 import { Observable } from 'rxjs'
 import { messageOf } from '../../lib/errors.ts'
-import type { Arena } from '../../lib/arena.ts'
+import type { Arena } from '../../lib/support/arena.ts'
 import { ConnectionFailure } from './failure.ts'
 import { FrameReader, frame, type Frame, malformed, type Malformed } from './frame.ts'
 

@@ -1,5 +1,5 @@
 import { ConfigError } from '../../lib/errors.ts'
-import type { Storage } from '../../operators/adapterTypes.ts'
+import type { Storage } from '../../operators/types/adapterTypes.ts'
 import { checkLocks, checkNode } from '../runtime.ts'
 import { nodeFileSystem, withoutSync } from './file/filesystem.ts'
 import {

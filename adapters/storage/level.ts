@@ -1,5 +1,5 @@
 import { ConfigError, DirectoryLocked } from '../../lib/errors.ts'
-import type { Storage } from '../../operators/adapterTypes.ts'
+import type { Storage } from '../../operators/types/adapterTypes.ts'
 import type { KeyValueStore, StoredPair, StoreWrite } from './custom/keyValueStore.ts'
 import { storageOn } from './custom/storageOn.ts'
 

@@ -2,7 +2,7 @@ import { Observable, type Subscriber } from 'rxjs'
 import type { Batch } from '../../lib/batch.ts'
 import type { DiskEvent, DiskRequest, Loaded, Save } from '../../lib/storage.ts'
 import type { Index } from '../../lib/types.ts'
-import type { Storage } from '../../operators/adapterTypes.ts'
+import type { Storage } from '../../operators/types/adapterTypes.ts'
 import { applySave, checkCompaction, dropBefore, emptyLogState, truncateAndAppend } from './log.ts'
 import {
   readChunk,

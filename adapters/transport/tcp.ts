@@ -1,7 +1,7 @@
 import { catchError, EMPTY, interval, mergeMap, Observable, tap, type Subscriber } from 'rxjs'
 import type { Envelope } from '../../lib/messages.ts'
 import type { Notice } from '../../lib/storage.ts'
-import type { Transport } from '../../operators/adapterTypes.ts'
+import type { Transport } from '../../operators/types/adapterTypes.ts'
 import { checkNode } from '../runtime.ts'
 import { ConnectionFailure } from '../net/failure.ts'
 import { crash$ } from './tcp/crashes.ts'

@@ -9,7 +9,7 @@ import type {
   Message,
 } from '../../lib/messages.ts'
 import type { Index, Term } from '../../lib/types.ts'
-import { MAX_INTEGER } from '../../lib/integers.ts'
+import { MAX_INTEGER } from '../../lib/support/integers.ts'
 
 const MAX_CHECKSUM = 2 ** 32 - 1
 

@@ -1,6 +1,15 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
-import type { TlsFiles } from '../access/certificateFiles.ts'
+
+/**
+ * A certificate, its key, and the authority that signs the certificates of the other side. Either
+ * paths or contents, as PEM.
+ */
+export interface TlsFiles<CA extends string | undefined = string | undefined> {
+  readonly ca: CA
+  readonly cert: string
+  readonly key: string
+}
 
 /** Milliseconds that a request may take to arrive. */
 const REQUEST_TIMEOUT = 60_000

@@ -1,15 +1,26 @@
 import { statfs } from 'node:fs/promises'
 import type { Status } from 'rxraft'
-import type { HttpSecurity } from '../access/httpSecurity.ts'
 import type { Contacts } from './contacts.ts'
 import { VERSION } from '../version.ts'
 import { whyLeaderless } from './whyLeaderless.ts'
+
+export interface Ending {
+  readonly port: 'listen' | 'http'
+  readonly what: string
+  readonly ends: string
+}
+
+export interface Access {
+  readonly takes: 'token' | 'certificate' | 'nothing'
+  /** Set if everybody may do everything and no option says that this is intended. */
+  readonly warning?: string
+}
 
 export interface DiagnosisSources {
   readonly contacts: Pick<Contacts, 'all' | 'isReachable'>
   /** Directory of the log, if there is one. */
   readonly data?: string | undefined
-  readonly certificates?: HttpSecurity['certificates']
+  readonly certificates?: () => readonly Ending[]
 }
 
 /** Facts for `/status` that help to find out what is wrong with a server. */

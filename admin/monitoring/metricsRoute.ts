@@ -3,12 +3,11 @@ import { PROMETHEUS_TYPE, prometheusText, type Family, type Sample } from 'rxraf
 import { VERSION } from '../version.ts'
 import { sendLarge } from '../http/outflow.ts'
 import type { HttpReply } from '../http/replies.ts'
-import type { HttpSecurity } from '../access/httpSecurity.ts'
 import type { MeasuredLimits } from '../limitUsage.ts'
 import type { RequestContext } from '../http/requestContext.ts'
 import type { Monitor } from './monitor.ts'
 import { routesOf, type Routes } from '../http/routes.ts'
-import { spaceAt } from './diagnosis.ts'
+import { spaceAt, type Ending } from './diagnosis.ts'
 import type { AnyNode } from '../anyNode.ts'
 import { currentStatus } from '../currentStatus.ts'
 import { confirmedId } from '../membership/identities.ts'
@@ -18,7 +17,7 @@ export interface MetricsServices {
   readonly monitor: Monitor
   /** Directory of the log, if there is one. */
   readonly data?: string | undefined
-  readonly certificates?: HttpSecurity['certificates']
+  readonly certificates?: () => readonly Ending[]
   readonly limits?: MeasuredLimits
   /** The metrics of the machine, for a client that may read the names with this prefix. */
   readonly machineMetrics?: ((prefix?: string) => Promise<Family[]>) | undefined

@@ -11,7 +11,7 @@ export const size: Suite = {
   name: 'size',
   about: 'size of the entry point rxraft without rxjs, minified and compressed with brotli',
   run: async (_effort, _environment, print) => {
-    const bytes = await minified('operators/engine/index.ts')
+    const bytes = await minified('operators/main.ts')
     const measured = { suite: 'size', case: 'rxraft', unit: 'kB' }
     const packed = brotliCompressSync(bytes).length
     const found = [

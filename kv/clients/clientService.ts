@@ -1,6 +1,6 @@
 import { Compacted, type Members, type NodeId } from 'rxraft'
 import type { ServeClientsOptions, WatchSource } from 'rxraft/client/server'
-import type { FindMissingRight } from '../../admin/access/clientRights.ts'
+import type { FindMissingRight } from '../access/clientRights.ts'
 import { memberAddressesOf } from '../../admin/addresses.ts'
 import { resultCodec } from '../store/codec.ts'
 import type { Change, ChangeBuffer } from '../changes/changeBuffer.ts'

@@ -6,7 +6,7 @@ import {
   serveCoordination,
   type CoordinationCommand,
 } from 'rxraft/coordination'
-import { refusalMessage, type FindMissingRight } from '../../admin/access/clientRights.ts'
+import { refusalMessage, type FindMissingRight } from '../access/clientRights.ts'
 import type { Role } from '../../admin/access/rights.ts'
 import type { ClientService } from '../clients/clientService.ts'
 import type { Limits } from '../limits/limits.ts'

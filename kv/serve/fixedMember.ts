@@ -3,20 +3,20 @@ import { raft, type Envelope, type Transport } from 'rxraft'
 import { file } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
 import type { Credentials } from '../../admin/access/credentials.ts'
-import { credentialsOf } from '../../admin/access/httpSecurity.ts'
+import { credentialsOf } from '../access/httpSecurity.ts'
 import {
   formatMemberAddresses,
   parseMemberAddresses,
   type Member,
   type MemberAddresses,
 } from '../../admin/addresses.ts'
-import { warnOfOtherCluster } from '../../admin/membership/findCluster.ts'
-import { join } from '../../admin/membership/join.ts'
-import { wasMember } from '../../admin/membership/membershipMarker.ts'
-import { publishOwnAddresses } from '../../admin/membership/ownAddresses.ts'
-import { watchRemoval } from '../../admin/membership/removal.ts'
-import { refuseSecondCluster } from '../../admin/membership/secondClusterMarker.ts'
-import { gracefulShutdown } from '../../admin/membership/shutdown.ts'
+import { warnOfOtherCluster } from './membership/findCluster.ts'
+import { join } from './membership/join.ts'
+import { wasMember } from './membership/membershipMarker.ts'
+import { publishOwnAddresses } from './membership/ownAddresses.ts'
+import { watchRemoval } from './membership/removal.ts'
+import { refuseSecondCluster } from './membership/secondClusterMarker.ts'
+import { gracefulShutdown } from './membership/shutdown.ts'
 import { logLine, type LogLine } from '../../admin/monitoring/logLine.ts'
 import type { ServeOptions } from '../serveOptions.ts'
 import type { StoreNode } from '../store/types.ts'

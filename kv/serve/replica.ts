@@ -24,12 +24,12 @@ import {
   parseAddress,
   type Address,
 } from '../../admin/addresses.ts'
-import { peersOfContacts } from '../../admin/membership/findCluster.ts'
-import type { JoinOptions } from '../../admin/membership/join.ts'
-import { isLoopback, isWildcard, socketsOf } from '../../admin/membership/ownAddresses.ts'
-import { gracefulShutdown } from '../../admin/membership/shutdown.ts'
+import { peersOfContacts } from './membership/findCluster.ts'
+import type { JoinOptions } from './membership/join.ts'
+import { isLoopback, isWildcard, socketsOf } from './membership/ownAddresses.ts'
+import { gracefulShutdown } from './membership/shutdown.ts'
 import { logLine, type LogLine } from '../../admin/monitoring/logLine.ts'
-import { inFlags } from '../cli/flags.ts'
+import { inFlags } from '../flags.ts'
 import type { ReplicaSettings, ServeOptions } from '../serveOptions.ts'
 import type { Command, Query, QueryResult, Result } from '../store/types.ts'
 import { engineOptions, fileOptions, guarded, type Launch, type NodeParts } from './launch.ts'

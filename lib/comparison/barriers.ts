@@ -1,10 +1,10 @@
 import { pack, unpack, type Batch } from '../batch.ts'
-import { isBootstrapping } from '../identity.ts'
+import { isBootstrapping } from '../identity/identity.ts'
 import { appendProposal } from '../leader.ts'
-import { isStamp } from '../stamps.ts'
+import { isStamp } from '../clock/stamps.ts'
 import { leaderOf } from '../state.ts'
 import type { Turn } from '../turn.ts'
-import { sendNote } from './notes.ts'
+import { sendNote } from '../notes.ts'
 
 /**
  * A barrier is an empty entry with a ticket, at which every server hashes its state. Earlier versions ignore its payload.

@@ -1,6 +1,6 @@
 import type { Fingerprint } from '../events.ts'
 import type { Index, Millis } from '../types.ts'
-import { firstChanged } from '../upgrades.ts'
+import { firstChanged } from '../versions/upgrades.ts'
 import type { Changes } from './changes.ts'
 import { firstMismatch, outcomesAfter, type Outcomes } from './outcomes.ts'
 import type { Conflict, Finding } from './state.ts'

@@ -1,4 +1,4 @@
-import { fnv1a } from '../fnv1a.ts'
+import { fnv1a } from '../support/fnv1a.ts'
 
 /**
  * Hashes a value to 32 bits, equally in every runtime. Ignores what a snapshot or a release may change without harm:

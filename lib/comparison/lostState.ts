@@ -2,11 +2,11 @@ import type { StateLostEvent } from '../events.ts'
 import { isStateless } from '../membership/witnesses.ts'
 import { isDiskBusy } from '../snapshots/take.ts'
 import { leaderOf, type State } from '../state.ts'
-import { transferToAny } from '../transfer.ts'
+import { transferToAny } from '../leadership/transfer.ts'
 import { update, type Turn } from '../turn.ts'
 import type { NodeId } from '../types.ts'
 import { fullMembers, peerOf } from './judge.ts'
-import { sendNote } from './notes.ts'
+import { sendNote } from '../notes.ts'
 import { ASK_MS, type Repair } from './state.ts'
 
 /**

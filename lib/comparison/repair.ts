@@ -7,7 +7,7 @@ import type { Index, NodeId } from '../types.ts'
 import { NO_HASH, requestBarrier } from './barriers.ts'
 import { peerOf } from './judge.ts'
 import { otherFullMembers } from './lostState.ts'
-import { sendNote, type Chunk, type ChunkRequest } from './notes.ts'
+import { sendNote, type Chunk, type ChunkRequest } from '../notes.ts'
 import { ASK_MS, type Repair } from './state.ts'
 
 /**

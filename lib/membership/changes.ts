@@ -1,6 +1,6 @@
 import { pack } from '../batch.ts'
 import type { ChangeRefusedReason } from '../errors.ts'
-import { isNaming } from '../identity.ts'
+import { isNaming } from '../identity/identity.ts'
 import { append } from '../log.ts'
 import {
   encodeMembers,
@@ -21,7 +21,7 @@ import {
   type PendingChange,
   type State,
 } from '../state.ts'
-import { stepDown } from '../transfer.ts'
+import { stepDown } from '../leadership/transfer.ts'
 import { answer, update, write, type Turn } from '../turn.ts'
 import type { Members, MembershipChange, NodeId } from '../types.ts'
 import { dropSuperseded } from './configurations.ts'

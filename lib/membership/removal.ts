@@ -1,4 +1,4 @@
-import { sendNote, type Removal } from '../comparison/notes.ts'
+import { sendNote, type Removal } from '../notes.ts'
 import { serversOf } from '../members.ts'
 import { leaderOf, type State } from '../state.ts'
 import { update, type Turn } from '../turn.ts'

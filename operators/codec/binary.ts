@@ -1,4 +1,4 @@
-import { isInstance } from '../../lib/values.ts'
+import { isInstance } from '../../lib/support/values.ts'
 import { ARRAY_BUFFER, BINARY, DATA_VIEW } from './format.ts'
 
 /**

@@ -1,4 +1,4 @@
-import { isInstance, isPlainObject } from '../../lib/values.ts'
+import { isInstance, isPlainObject } from '../../lib/support/values.ts'
 import { WHOLE_DEPTH, type Purpose } from './format.ts'
 import { BEFORE_MAP } from './heads.ts'
 import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'

@@ -1,4 +1,4 @@
-import { isInstance } from '../../lib/values.ts'
+import { isInstance } from '../../lib/support/values.ts'
 import { decodeBinary, encodeBinary, kindOfBinary } from './binary.ts'
 import { decodeDate, encodeDate } from './dates.ts'
 import { BINARY, EXT, FORM, type Purpose } from './format.ts'

@@ -1,4 +1,4 @@
-import { isInstance } from '../../lib/values.ts'
+import { isInstance } from '../../lib/support/values.ts'
 import { NotReplicable } from './errors.ts'
 import { MAX_DEPTH } from './format.ts'
 

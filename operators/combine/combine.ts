@@ -1,5 +1,5 @@
 import { ConfigError } from '../../lib/errors.ts'
-import { isDurable } from '../engine/checks.ts'
+import { isDurable } from '../options/checks.ts'
 import { checkNames } from '../options/names.ts'
 import { combineInDatabase } from './database.ts'
 import { combineReducers } from './reducers.ts'

@@ -1,9 +1,9 @@
 // Combines a machine in a database with services that keep their rows in it.
 
 import { ConfigError } from '../../lib/errors.ts'
-import type { DurableResult } from '../durableMachine.ts'
-import { isPromise } from '../engine/durable/tasks.ts'
-import type { NestedCommit } from '../machine.ts'
+import type { DurableResult } from '../types/durableMachine.ts'
+import { isPromise } from '../machines/durable/tasks.ts'
+import type { NestedCommit } from '../types/machine.ts'
 import { collectNested } from './nested.ts'
 import { createRouter, noQuery, serviceOf, unwrapperFor } from './routes.ts'
 import type { AnyOptions, DatabaseHandlers, DatabasePart, DatabaseParts, Service } from './types.ts'

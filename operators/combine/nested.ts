@@ -1,5 +1,5 @@
 import type { Position } from '../../lib/types.ts'
-import type { Clock, NestedCommit } from '../machine.ts'
+import type { Clock, NestedCommit } from '../types/machine.ts'
 
 /** The context that `combine` gives to the commands of an application. */
 export interface PartContext extends Position, Partial<Clock> {

@@ -1,6 +1,6 @@
 import { defer, distinctUntilChanged, filter, map, type Observable } from 'rxjs'
-import { createFeed } from '../engine/streams/feed.ts'
-import type { FollowEvent, FollowOptions, MachineStreams } from '../engine/streams/types.ts'
+import { createFeed } from '../features/streams/feed.ts'
+import type { FollowEvent, FollowOptions, MachineStreams } from '../types/streams.ts'
 
 type Streams = MachineStreams<unknown, unknown, unknown, unknown>
 type AnyEvent = FollowEvent<unknown, unknown>

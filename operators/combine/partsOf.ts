@@ -1,6 +1,6 @@
 import { filter, map } from 'rxjs'
-import type { RaftNode } from '../engine/node.ts'
-import type { MachineStreams } from '../engine/streams/types.ts'
+import type { RaftNode } from '../types/node.ts'
+import type { MachineStreams } from '../types/streams.ts'
 import { partStreams } from './partStreams.ts'
 import type {
   AsReducer,

@@ -1,5 +1,5 @@
-import type { SnapshotPieces } from '../engine/machine/chunks.ts'
-import { copyState } from '../engine/machine/copyState.ts'
+import type { SnapshotPieces } from '../machines/reducer/chunks.ts'
+import { copyState } from '../machines/reducer/copyState.ts'
 import type { Part, Parts, States } from './types.ts'
 
 /** Tells the pieces of named parts from those of the main part, which stay as they are. */

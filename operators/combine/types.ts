@@ -1,6 +1,6 @@
 import type { Position } from '../../lib/types.ts'
-import type { DurableMachine } from '../durableMachine.ts'
-import type { Machine } from '../machine.ts'
+import type { DurableMachine } from '../types/durableMachine.ts'
+import type { Machine } from '../types/machine.ts'
 
 /** A reducer with any types. */
 export type Part = Machine<unknown, unknown, unknown, unknown, unknown>

@@ -1,6 +1,6 @@
 import type { Event } from '../../lib/events.ts'
 import type { State } from '../../lib/state.ts'
-import type { EngineSettings } from './settings.ts'
+import type { EngineSettings } from '../options/settings.ts'
 
 /** Puts a reading of time and chance before the events of a turn in which a leader may write a stamp. */
 export function withClock(

@@ -1,5 +1,5 @@
 import type { Index, Millis, NodeId, Term } from '../../lib/types.ts'
-import type { ReadCounts, RoleName } from '../engine/node.ts'
+import type { ReadCounts, RoleName } from '../types/node.ts'
 
 /**
  * What a node has done, and how it is now. Plain values: ready for JSON and for `structuredClone`. Counters begin at 0

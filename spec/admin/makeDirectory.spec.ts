@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { makeDirectory } from '../../admin/backup/files.ts'
+import { makeDirectory } from '../../cli/directory/files.ts'
 import { newDirectory } from '../replica/support.ts'
 
 it('restores at the same time may share a missing parent', async () => {

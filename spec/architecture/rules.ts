@@ -27,6 +27,8 @@ const FOLDERS = [
   'testing',
   'admin',
   'kv',
+  'cli',
+  'tools',
   'examples',
   'bench',
   'spec',
@@ -37,19 +39,25 @@ const PUBLIC =
 
 /** The only values that adapters may import from lib and operators. Types are always allowed. */
 const ADAPTER_VALUES = [
-  'lib/chance.ts',
+  'lib/clock/chance.ts',
   'lib/comparison/hashValue.ts',
-  ...['lib/errors.ts', 'lib/batch.ts', 'lib/arena.ts', 'lib/members.ts', 'lib/integers.ts'],
-  ...['lib/fifo.ts', 'lib/values.ts', 'operators/crc32.ts'],
+  ...[
+    'lib/errors.ts',
+    'lib/batch.ts',
+    'lib/support/arena.ts',
+    'lib/members.ts',
+    'lib/support/integers.ts',
+  ],
+  ...['lib/support/fifo.ts', 'lib/support/values.ts', 'operators/support/crc32.ts'],
   ...['operators/options/names.ts', 'operators/options/optionCheck.ts'],
 ]
 
 /** Values that the client shares with the engine, so that both use the same names, limits and encoding. */
 const CLIENT_VALUES = [
   ...ADAPTER_VALUES,
-  ...['lib/sessions.ts', 'operators/codec.ts'],
-  ...['lib/sequenceMap.ts', 'lib/sessionWindow.ts'],
-  ...['operators/engine/deadlines.ts', 'operators/engine/monotonic.ts'],
+  ...['lib/requests/sessions.ts', 'operators/codec.ts'],
+  ...['lib/support/sequenceMap.ts', 'lib/requests/sessionWindow.ts'],
+  ...['operators/support/deadlines.ts', 'operators/support/monotonic.ts'],
 ]
 
 /** A machine in a worker thread loads the application's module, and encodes its messages. */
@@ -69,12 +77,12 @@ const CLOCK_AND_CHANCE = ['Date', 'Math.random', 'performance', 'setTimeout', 's
 
 /** Files that provide the default clock and the default random numbers, and other exceptions. */
 const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
-  'operators/engine/monotonic.ts': ['performance', 'setTimeout'],
-  'operators/engine/settings.ts': ['Math.random', 'Date'],
+  'operators/support/monotonic.ts': ['performance', 'setTimeout'],
+  'operators/options/settings.ts': ['Math.random', 'Date'],
   // A backup names its time, and a restored cluster takes its indexes from the wall clock.
-  'operators/engine/backup/createBackup.ts': ['Date'],
-  'operators/engine/backup/newPosition.ts': ['Date'],
-  'operators/engine/backup/types.ts': ['Date'],
+  'operators/features/backup/createBackup.ts': ['Date'],
+  'operators/features/backup/newPosition.ts': ['Date'],
+  'operators/features/backup/types.ts': ['Date'],
   // Servers on other machines watch this file in real time.
   'adapters/storage/file/livenessFile.ts': ['setTimeout', 'setInterval'],
   // Laws wait for real disks and sockets.
@@ -90,7 +98,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'adapters/machine/sqlite/lock.ts': ['setTimeout'],
   // These files copy, compare and encode dates, and read no clock.
   'testing/laws/assertions.ts': ['Date'],
-  'operators/engine/machine/copyState.ts': ['Date'],
+  'operators/machines/reducer/copyState.ts': ['Date'],
   'operators/codec/dates.ts': ['Date'],
   'adapters/net/security/renewal.ts': ['Date'],
   'operators/codec/leaves.ts': ['Date'],
@@ -169,6 +177,9 @@ function mayImport(path: string, { from, typeOnly }: Import): boolean {
     case 'testing':
       if (target === undefined) return isRx(from)
       return ['lib', 'operators', 'testing'].includes(folder!) || isMemoryAdapter(target)
+    case 'cli':
+      if (target !== undefined) return ['cli', 'kv', 'admin'].includes(folder!)
+      return !from.startsWith('rxraft') || PUBLIC.test(from)
     case 'kv':
       if (target !== undefined) return folder === 'kv' || folder === 'admin'
       return !from.startsWith('rxraft') || PUBLIC.test(from)

@@ -4,8 +4,8 @@ import { memory } from '../../adapters/storage/memory.ts'
 import { latency, network } from '../../adapters/transport/memory.ts'
 import type { DiskRequest } from '../../lib/storage.ts'
 import type { NodeId } from '../../lib/types.ts'
-import { raft } from '../../operators/engine/raft.ts'
-import type { Storage, Transport } from '../../operators/adapterTypes.ts'
+import { raft } from '../../operators/raft.ts'
+import type { Storage, Transport } from '../../operators/types/adapterTypes.ts'
 
 interface Parts {
   readonly storage?: Storage

@@ -13,7 +13,7 @@ import {
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { file } from '../../adapters/storage/file.ts'
 import { tcp } from '../../adapters/transport/tcp.ts'
-import { raft } from '../../operators/engine/raft.ts'
+import { raft } from '../../operators/raft.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
 import { freeAddresses } from '../adapters/transport/testPeer.ts'
 

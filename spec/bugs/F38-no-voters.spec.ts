@@ -2,7 +2,7 @@ import { initialConfiguration } from '../../lib/members.ts'
 import { describe, expect, it } from 'vitest'
 import { ConfigError } from '../../lib/errors.ts'
 import { isQuorum, reachedByQuorum } from '../../lib/quorum.ts'
-import { raft } from '../../operators/engine/raft.ts'
+import { raft } from '../../operators/raft.ts'
 import { cluster } from '../../testing/index.ts'
 import { Server, configOf } from '../lib/harness/server.ts'
 

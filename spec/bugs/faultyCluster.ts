@@ -2,8 +2,8 @@ import { delayWhen, pipe, Subject, timer, VirtualTimeScheduler, type Subscriptio
 import { memory, memoryDisk } from '../../adapters/storage/memory.ts'
 import { duplicate, loss, network, type Partition } from '../../adapters/transport/memory.ts'
 import type { Millis, NodeId } from '../../lib/types.ts'
-import type { RaftNode } from '../../operators/engine/node.ts'
-import { raft } from '../../operators/engine/raft.ts'
+import type { RaftNode } from '../../operators/types/node.ts'
+import { raft } from '../../operators/raft.ts'
 import { seeded } from '../../testing/index.ts'
 import { Pausable } from './pausable.ts'
 

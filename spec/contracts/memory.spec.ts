@@ -15,7 +15,7 @@ import {
 import { expect, it } from 'vitest'
 import { commitsFrom } from '../../operators/commitsFrom.ts'
 import { propose } from '../../operators/propose.ts'
-import { raft } from '../../operators/engine/raft.ts'
+import { raft } from '../../operators/raft.ts'
 
 /** Number of commands, and how many are in flight. */
 const [commands, inFlight] = [3000, 100]

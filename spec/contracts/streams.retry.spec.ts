@@ -1,7 +1,7 @@
 import { filter, firstValueFrom, lastValueFrom, map, retry, type Observable } from 'rxjs'
 import { expect, it } from 'vitest'
-import type { ProposalProgress } from '../../operators/engine/node.ts'
-import { raft } from '../../operators/engine/raft.ts'
+import type { ProposalProgress } from '../../operators/types/node.ts'
+import { raft } from '../../operators/raft.ts'
 
 const machine = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }
 

@@ -29,10 +29,10 @@ import { afterEach, describe, expect, it, vi } from 'vitest'
 import { latency } from '../../adapters/transport/memory.ts'
 import { Overloaded, Stopped, StorageError } from '../../lib/errors.ts'
 import type { Loaded } from '../../lib/storage.ts'
-import type { Storage } from '../../operators/adapterTypes.ts'
-import type { Applied, RaftNode, Status } from '../../operators/engine/node.ts'
-import type { RaftOptions } from '../../operators/engine/options.ts'
-import { raft } from '../../operators/engine/raft.ts'
+import type { Storage } from '../../operators/types/adapterTypes.ts'
+import type { Applied, RaftNode, Status } from '../../operators/types/node.ts'
+import type { RaftOptions } from '../../operators/options/options.ts'
+import { raft } from '../../operators/raft.ts'
 import { commitsFrom } from '../../operators/commitsFrom.ts'
 import { propose } from '../../operators/propose.ts'
 import { query } from '../../operators/query.ts'
@@ -182,7 +182,7 @@ describe('the laws of the streams', () => {
   it('law 3: after unsubscribing everything, no handle is left and the process exits', async () => {
     const script = `
       import { filter, take } from 'rxjs'
-      import { raft } from './operators/engine/raft.ts'
+      import { raft } from './operators/raft.ts'
       import { file } from './adapters/storage/file.ts'
       import { tcp } from './adapters/transport/tcp.ts'
       const machine = { initial: 0, apply: (n, by) => [n + by, n + by], query: (n) => n }

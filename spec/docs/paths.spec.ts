@@ -4,10 +4,10 @@ import { documents } from './blocks.ts'
 
 /** Paths of sources and folders in the repository. */
 const PATH =
-  /^(?:[\w./-]+\.ts|(?:lib|operators|adapters|coordination|admin|replica|kv|testing|spec|bench)\/[\w./-]*)$/
+  /^(?:[\w./-]+\.ts|(?:lib|operators|adapters|coordination|admin|replica|kv|cli|tools|testing|spec|bench)\/[\w./-]*)$/
 
 /** `docs/internals/architecture.md` leaves out the second folder. */
-const FOLDERS = ['', 'operators/engine/']
+const FOLDERS = ['', 'operators/']
 
 /** Returns the files and folders between backticks in a Markdown file. */
 const pathsIn = (file: string): string[] =>

@@ -3,15 +3,15 @@ import { noop, type Subscription } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { memory, memoryDisk } from '../../adapters/storage/memory.ts'
 import { latency, network } from '../../adapters/transport/memory.ts'
-import { raft } from '../../operators/engine/index.ts'
+import { raft } from '../../operators/main.ts'
 import { SimulatedDatabase } from '../../testing/simulation/durable/simulatedDatabase.ts'
 import { VirtualClock } from '../../testing/simulation/time/virtualClock.ts'
 import { store, type StoreNode } from '../../testing/simulation/workload/store.ts'
-import { append } from '../operators/engine/durable/support.ts'
-import { brief, collect } from '../operators/engine/streams/support.ts'
+import { append } from '../operators/machines/durable/support.ts'
+import { brief, collect } from '../operators/features/streams/support.ts'
 import { released } from './released.ts'
 
-const bundle = pathToFileURL(await released('operators/engine/index.ts', '0.2')).href
+const bundle = pathToFileURL(await released('operators/main.ts', '0.2')).href
 const { raft: oldRaft } = (await import(bundle)) as { raft: typeof raft }
 
 /** Three servers in virtual time, which keep their data from one release to the next. `a` leads first. */

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { Membership } from '../../admin/membership/removal.ts'
+import type { Membership } from '../../kv/serve/membership/removal.ts'
 import { get, put } from './clients.ts'
 import { Servers } from './servers.ts'
 import { eventually } from '../support/eventually.ts'

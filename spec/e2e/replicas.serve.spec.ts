@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { dnsServer } from '../../bench/replicas/dnsServer.ts'
-import type { Membership } from '../../admin/membership/removal.ts'
+import type { Membership } from '../../kv/serve/membership/removal.ts'
 import { rxraft } from '../kv/rxraft.ts'
 import { eventually } from '../support/eventually.ts'
 import { get, put } from './clients.ts'
@@ -84,7 +84,10 @@ test('servers with --discover say why they wait, form a cluster, and keep it who
 
 test('servers of 0.1 and 0.2 become replicas one at a time, with their ids and data', async () => {
   const servers = await create()
-  const [first, second] = [await released('kv/cli.ts', '0.1'), await released('kv/cli.ts', '0.2')]
+  const [first, second] = [
+    await released('cli/index.ts', '0.1'),
+    await released('cli/index.ts', '0.2'),
+  ]
   const all = servers.ids.map((id) => servers.start(id, { program: id === 'a' ? first : second }))
   await servers.leader()
   await eventually(() => put(all[0]!, 'x', 'old'))

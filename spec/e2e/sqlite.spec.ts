@@ -14,7 +14,7 @@ import {
   temporaryPath,
   valueOf,
 } from '../adapters/machine/support.ts'
-import { runSqliteTest } from '../tools/nemesis/sqlite/run.ts'
+import { runSqliteTest } from '../../tools/nemesis/sqlite/run.ts'
 
 const execute = promisify(execFile)
 

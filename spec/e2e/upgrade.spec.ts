@@ -11,7 +11,7 @@ let servers: Servers
 let others: Servers
 
 beforeAll(async () => {
-  program = await released('kv/cli.ts')
+  program = await released('cli/index.ts')
 })
 beforeEach(async () => {
   servers = await Servers.create()

@@ -6,7 +6,7 @@ import { decodeIdentity, encodeIdentity } from '../../adapters/transport/tcp/clu
 import { FrameReader, HEADER_BYTES, type Frame } from '../../adapters/net/frame.ts'
 import { decodeHello, decodeNumber, decodeText, encodeHello } from '../../adapters/net/hello.ts'
 import { MessageWriter } from '../../adapters/transport/tcp/messageWriter.ts'
-import { Arena } from '../../lib/arena.ts'
+import { Arena } from '../../lib/support/arena.ts'
 import { anyMessage } from '../adapters/transport/messages.ts'
 import { damage, damaged } from './anything.ts'
 

@@ -3,7 +3,7 @@ import { filter, firstValueFrom, lastValueFrom, Subject, type Observable } from 
 import { waitForDirectory } from 'rxraft/storage/file'
 import { expect, it, onTestFinished } from 'vitest'
 import { parseAddress } from '../../admin/addresses.ts'
-import { wasMember } from '../../admin/membership/membershipMarker.ts'
+import { wasMember } from '../../kv/serve/membership/membershipMarker.ts'
 import type { LogLine } from '../../admin/monitoring/logLine.ts'
 import { freePorts } from '../../bench/harness/ports.ts'
 import { serve } from '../../kv/serve.ts'

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { pack } from '../../lib/batch.ts'
 import { compareOutcomes } from '../../lib/comparison/findings.ts'
 import { hashValue } from '../../lib/comparison/hashValue.ts'
-import { readNote } from '../../lib/comparison/notes.ts'
+import { readNote } from '../../lib/notes.ts'
 import {
   addFailures,
   NO_OUTCOMES,

@@ -5,11 +5,11 @@ import { messageOf } from '../../adapters/machine/sqlite/errors.ts'
 import { pack } from '../../adapters/machine/sqlite/messages.ts'
 import { ImpureReducer, isRaftError } from '../../lib/errors.ts'
 import { message, msgpack, structuredCodec } from '../../operators/codec.ts'
-import { copyState } from '../../operators/engine/machine/copyState.ts'
-import { freeze } from '../../operators/engine/machine/freeze.ts'
-import { isSmall } from '../../operators/engine/machine/isSmall.ts'
-import { createPurityCheck } from '../../operators/engine/machine/purityCheck.ts'
-import type { ApplyContext } from '../../operators/machine.ts'
+import { copyState } from '../../operators/machines/reducer/copyState.ts'
+import { freeze } from '../../operators/machines/reducer/freeze.ts'
+import { isSmall } from '../../operators/machines/reducer/isSmall.ts'
+import { createPurityCheck } from '../../operators/machines/reducer/purityCheck.ts'
+import type { ApplyContext } from '../../operators/types/machine.ts'
 
 const foreign = <T = object>(source: string): T => runInNewContext(`'use strict'; (${source})`) as T
 const sent = (value: unknown, codec = msgpack()): unknown => codec.decode(codec.encode(value))

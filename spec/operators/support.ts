@@ -8,7 +8,7 @@ import {
   writeRequest,
   type RequestHeader,
   type SessionLimits,
-} from '../../lib/sessions.ts'
+} from '../../lib/requests/sessions.ts'
 import type { Progress } from '../../lib/progress.ts'
 import { initialState, type DiskState, type LeaderState, type State } from '../../lib/state.ts'
 import type { Step } from '../../lib/turn.ts'

@@ -1,6 +1,6 @@
 import { defer, EMPTY, firstValueFrom, mergeWith, NEVER, of, type ObservableInput } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import type { RoleStatus } from '../../operators/engine/node.ts'
+import type { RoleStatus } from '../../operators/types/node.ts'
 import { whileLeader } from '../../operators/whileLeader.ts'
 import { three } from '../scenarios/support.ts'
 import { marbles } from './support.ts'

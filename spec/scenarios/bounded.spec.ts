@@ -1,8 +1,8 @@
 import { mergeMap } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { ConfigError, NotLeader, Stopped } from '../../lib/errors.ts'
-import type { Consistency } from '../../operators/engine/node.ts'
-import { raft } from '../../operators/engine/raft.ts'
+import type { Consistency } from '../../operators/types/node.ts'
+import { raft } from '../../operators/raft.ts'
 import { marbles } from '../operators/support.ts'
 import { appliedBy, journal, three, write } from './support.ts'
 

@@ -3,8 +3,8 @@ import { TestScheduler } from 'rxjs/testing'
 import { describe, expect, it } from 'vitest'
 import { NotCaughtUp } from '../../lib/reads.ts'
 import type { NodeId } from '../../lib/types.ts'
-import type { Consistency } from '../../operators/engine/node.ts'
-import { raft } from '../../operators/engine/raft.ts'
+import type { Consistency } from '../../operators/types/node.ts'
+import { raft } from '../../operators/raft.ts'
 import { journal, three as cluster, write } from './support.ts'
 
 /** Starts three servers with `x` and `y`, and restarts all of them at once. */

@@ -1,6 +1,6 @@
 import { takeUntil, timer, VirtualTimeScheduler } from 'rxjs'
 import type { NodeId } from '../../lib/types.ts'
-import type { ProposalProgress, RaftNode } from '../../operators/engine/node.ts'
+import type { ProposalProgress, RaftNode } from '../../operators/types/node.ts'
 import { cluster, seeded, type Cluster } from '../../testing/index.ts'
 import { QUIET_MS, FAULTY_MS, faultyOptions } from './faults.ts'
 

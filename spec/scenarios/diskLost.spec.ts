@@ -5,7 +5,7 @@ import { latency } from '../../adapters/transport/memory.ts'
 import { DiskLost } from '../../lib/errors.ts'
 import type { Save } from '../../lib/storage.ts'
 import type { NodeId } from '../../lib/types.ts'
-import type { Storage } from '../../operators/adapterTypes.ts'
+import type { Storage } from '../../operators/types/adapterTypes.ts'
 import { cluster, type Failure } from '../../testing/index.ts'
 import { journal } from './support.ts'
 

@@ -1,7 +1,7 @@
 import { map } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { Diverged } from '../../lib/errors.ts'
-import type { Machine } from '../../operators/machine.ts'
+import type { Machine } from '../../operators/types/machine.ts'
 import { marbles } from '../operators/support.ts'
 import { journal, sets, three, write } from './support.ts'
 

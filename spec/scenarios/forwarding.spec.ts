@@ -1,7 +1,7 @@
 import { map, mergeMap } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { RaftError } from '../../lib/errors.ts'
-import type { ProposalProgress } from '../../operators/engine/node.ts'
+import type { ProposalProgress } from '../../operators/types/node.ts'
 import { marbles } from '../operators/support.ts'
 import { chaos, type End } from './chaos.ts'
 import { retrying } from './retrying.ts'

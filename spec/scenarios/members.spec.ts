@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { latency } from '../../adapters/transport/memory.ts'
 import type { ChangeRefused } from '../../lib/errors.ts'
 import type { MembershipChange } from '../../lib/types.ts'
-import type { ChangeProgress } from '../../operators/engine/node.ts'
+import type { ChangeProgress } from '../../operators/types/node.ts'
 import { propose } from '../../operators/propose.ts'
 import { cluster } from '../../testing/index.ts'
 

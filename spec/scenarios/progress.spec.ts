@@ -2,7 +2,7 @@ import { concatMap, map, pipe, timer } from 'rxjs'
 import { expect, it } from 'vitest'
 import { memory } from '../../adapters/storage/memory.ts'
 import type { DiskRequest } from '../../lib/storage.ts'
-import { raft } from '../../operators/engine/raft.ts'
+import { raft } from '../../operators/raft.ts'
 import { marbles } from '../operators/support.ts'
 
 it('each step of a proposal is reported when it happens, however slow the machine is', () => {

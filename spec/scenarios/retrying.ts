@@ -15,7 +15,7 @@ import {
   type Observable,
 } from 'rxjs'
 import { Stopped } from '../../lib/errors.ts'
-import type { ProposalProgress, RaftNode } from '../../operators/engine/node.ts'
+import type { ProposalProgress, RaftNode } from '../../operators/types/node.ts'
 import { cluster, seeded, type Cluster } from '../../testing/index.ts'
 import { QUIET_MS, FAULTY_MS, faultyOptions } from './faults.ts'
 

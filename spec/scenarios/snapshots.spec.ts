@@ -4,8 +4,8 @@ import { memory, memoryDisk, type MemoryDisk } from '../../adapters/storage/memo
 import { Overtaken, type Compacted } from '../../lib/errors.ts'
 import type { NodeId } from '../../lib/types.ts'
 import { commitsFrom } from '../../operators/commitsFrom.ts'
-import type { Status } from '../../operators/engine/node.ts'
-import type { Machine } from '../../operators/machine.ts'
+import type { Status } from '../../operators/types/node.ts'
+import type { Machine } from '../../operators/types/machine.ts'
 import { cluster, type ClusterOptions } from '../../testing/index.ts'
 
 type Words = readonly string[]

@@ -2,7 +2,7 @@ import { distinctUntilChanged, map, type Observable } from 'rxjs'
 import type { TestScheduler } from 'rxjs/testing'
 import { latency } from '../../adapters/transport/memory.ts'
 import type { NodeId } from '../../lib/types.ts'
-import type { Machine } from '../../operators/machine.ts'
+import type { Machine } from '../../operators/types/machine.ts'
 import { cluster, type Cluster, type ClusterOptions } from '../../testing/index.ts'
 
 /** A state machine that stores all words in order, and returns them for a query. */

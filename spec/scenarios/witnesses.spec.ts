@@ -5,7 +5,7 @@ import { FormerWitness, NoState, type ChangeRefused, NotLeader } from '../../lib
 import type { DiskRequest } from '../../lib/storage.ts'
 import type { MembershipChange } from '../../lib/types.ts'
 import { commitsFrom } from '../../operators/commitsFrom.ts'
-import type { ChangeProgress, QueryOptions } from '../../operators/engine/node.ts'
+import type { ChangeProgress, QueryOptions } from '../../operators/types/node.ts'
 import { cluster } from '../../testing/index.ts'
 import { journal } from './support.ts'
 

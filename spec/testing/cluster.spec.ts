@@ -16,7 +16,7 @@ import { describe, expect, it } from 'vitest'
 import { latency } from '../../adapters/transport/memory.ts'
 import { ConfigError, StorageError } from '../../lib/errors.ts'
 import type { Loaded } from '../../lib/storage.ts'
-import type { Storage } from '../../operators/adapterTypes.ts'
+import type { Storage } from '../../operators/types/adapterTypes.ts'
 import { cluster, type ClusterOptions } from '../../testing/index.ts'
 import { marbles, uncaughtDuring } from '../operators/support.ts'
 

@@ -1,4 +1,4 @@
-import { isExactly, isInstance, isPlainObject } from '../../lib/values.ts'
+import { isExactly, isInstance, isPlainObject } from '../../lib/support/values.ts'
 
 /** Loaded at the first use, so that browsers can import the rest of `rxraft/testing`. */
 const assert = (): {

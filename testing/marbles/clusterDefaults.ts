@@ -2,7 +2,7 @@ import { VirtualTimeScheduler, type SchedulerLike } from 'rxjs'
 import { latency } from '../../adapters/transport/memory.ts'
 import { ConfigError } from '../../lib/errors.ts'
 import type { NodeId } from '../../lib/types.ts'
-import type { Machine } from '../../operators/machine.ts'
+import type { Machine } from '../../operators/types/machine.ts'
 import type { ClusterOptions, SizedOptions } from '../clusterOptions.ts'
 import { testSchedulerClock } from './testSchedulerClock.ts'
 

@@ -1,4 +1,4 @@
-import { isNote, readNote } from '../../lib/comparison/notes.ts'
+import { isNote, readNote } from '../../lib/notes.ts'
 import type { Append, Envelope, Message } from '../../lib/messages.ts'
 import type { SnapshotChunk } from '../../lib/turn.ts'
 import type { Bound, Request, Response } from '../checkers/observation.ts'

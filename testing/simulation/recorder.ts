@@ -3,7 +3,7 @@ import type { Envelope } from '../../lib/messages.ts'
 import type { Step } from '../../lib/turn.ts'
 import type { Millis, NodeId } from '../../lib/types.ts'
 import { MachineFailed, StorageError } from '../../lib/errors.ts'
-import { isInstance } from '../../lib/values.ts'
+import { isInstance } from '../../lib/support/values.ts'
 import type {
   Checker,
   CheckerFactory,

@@ -1,6 +1,6 @@
 import { OutsideCluster, UnknownMembers } from '../../lib/errors.ts'
 import { initialConfiguration } from '../../lib/members.ts'
-import { raft } from '../../operators/engine/raft.ts'
+import { raft } from '../../operators/raft.ts'
 import type { Envelope } from '../../lib/messages.ts'
 import type { NodeId, MembershipChange } from '../../lib/types.ts'
 import { Prng } from './profile/prng.ts'

@@ -2,7 +2,7 @@ import { concatMap, defer, repeat, retry, Subscription, tap, timer, type Observa
 import type { RaftError } from '../../../lib/errors.ts'
 import type { Index, Term } from '../../../lib/types.ts'
 import { rangeDecoder, type Codec } from '../../../operators/codec.ts'
-import { SequenceMap } from '../../../lib/sequenceMap.ts'
+import { SequenceMap } from '../../../lib/support/sequenceMap.ts'
 import { backoff } from '../../net/backoff.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'

@@ -9,7 +9,7 @@ import {
   Overloaded,
   type RaftError,
 } from '../../../lib/errors.ts'
-import { SessionExpired } from '../../../lib/sessions.ts'
+import { SessionExpired } from '../../../lib/requests/sessions.ts'
 import { NotReplicable, type Codec } from '../../../operators/codec.ts'
 import { ServerError, InvalidRequest, ResultLost } from './errors.ts'
 

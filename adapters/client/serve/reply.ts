@@ -1,5 +1,5 @@
 import type { Index, Term } from '../../../lib/types.ts'
-import type { SubmitObserver } from '../../../operators/engine/node.ts'
+import type { SubmitObserver } from '../../../operators/types/node.ts'
 
 /** Sends the results of commands to a client. */
 export interface ResponseSink<R> {

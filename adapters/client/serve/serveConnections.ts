@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { interval, NEVER, Observable, switchMap, type Subscriber } from 'rxjs'
 import type { Notice } from '../../../lib/storage.ts'
-import type { RaftNode, Status } from '../../../operators/engine/node.ts'
+import type { RaftNode, Status } from '../../../operators/types/node.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure, quote } from '../../net/failure.ts'
 import { refusal } from '../../net/handshake.ts'

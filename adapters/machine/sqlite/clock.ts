@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { DurableUpgrade } from '../../../operators/durableMachine.ts'
+import type { DurableUpgrade } from '../../../operators/types/durableMachine.ts'
 import type { Connection, Driver, Statement } from './drivers.ts'
 import { SqlError } from './errors.ts'
 import { DATE_FUNCTIONS, PRESENT, TIME_ZONE, ZONE_REMEDY } from './rules.ts'

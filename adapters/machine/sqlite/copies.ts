@@ -2,7 +2,7 @@
 import { createReadStream, existsSync, promises as fs } from 'node:fs'
 import { dirname } from 'node:path'
 import { StorageError } from '../../../lib/errors.ts'
-import type { DurableSnapshot } from '../../../operators/durableMachine.ts'
+import type { DurableSnapshot } from '../../../operators/types/durableMachine.ts'
 import { nodeFileSystem, syncDirectory, syncFile } from '../../storage/file/filesystem.ts'
 import { unobserved } from '../../unobserved.ts'
 import { Checkpointer } from './checkpointer.ts'

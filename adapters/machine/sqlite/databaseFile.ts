@@ -5,7 +5,7 @@ import type {
   DurableRow,
   DurableSnapshot,
   DurableWrite,
-} from '../../../operators/durableMachine.ts'
+} from '../../../operators/types/durableMachine.ts'
 import { Unsupported } from '../../runtime.ts'
 import { nodeFileSystem, syncDirectory } from '../../storage/file/filesystem.ts'
 import { Checkpointer } from './checkpointer.ts'

@@ -1,4 +1,4 @@
-import { isInstance } from '../../../lib/values.ts'
+import { isInstance } from '../../../lib/support/values.ts'
 import { programCalls, type SqlClock } from './clock.ts'
 import { resultCodeOf, type Connection, type Statement } from './drivers.ts'
 import { ConstraintViolated, messageOf, SqlError } from './errors.ts'

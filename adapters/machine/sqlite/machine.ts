@@ -5,7 +5,7 @@ import type {
   DurableResult,
   DurableRow,
   DurableUpgrade,
-} from '../../../operators/durableMachine.ts'
+} from '../../../operators/types/durableMachine.ts'
 import { nodeFileSystem, syncDirectory } from '../../storage/file/filesystem.ts'
 import { sealStaged } from './copies.ts'
 import { DatabaseFile } from './databaseFile.ts'

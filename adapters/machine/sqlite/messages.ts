@@ -1,9 +1,9 @@
 // Messages between the node's thread and the worker thread.
 import { ConfigError, StorageError } from '../../../lib/errors.ts'
-import { isInstance } from '../../../lib/values.ts'
+import { isInstance } from '../../../lib/support/values.ts'
 import { structuredCodec } from '../../../operators/codec.ts'
-import type { DurableEntry, DurableResult } from '../../../operators/durableMachine.ts'
-import type { NestedCommit } from '../../../operators/machine.ts'
+import type { DurableEntry, DurableResult } from '../../../operators/types/durableMachine.ts'
+import type { NestedCommit } from '../../../operators/types/machine.ts'
 import { Unsupported } from '../../runtime.ts'
 import { ConstraintViolated, DatabaseDamaged, DatabaseInUse, SqlError } from './errors.ts'
 

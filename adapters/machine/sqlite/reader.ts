@@ -1,5 +1,5 @@
 import { StorageError } from '../../../lib/errors.ts'
-import type { Awaitable, DurableMachine } from '../../../operators/durableMachine.ts'
+import type { Awaitable, DurableMachine } from '../../../operators/types/durableMachine.ts'
 import { loadDriver, readNumber } from './drivers.ts'
 import { Guard } from './guard.ts'
 import { tempStore } from './space.ts'

@@ -1,6 +1,6 @@
 import type { Position } from '../../../lib/types.ts'
-import type { DurableMachine } from '../../../operators/durableMachine.ts'
-import type { Clock } from '../../../operators/machine.ts'
+import type { DurableMachine } from '../../../operators/types/durableMachine.ts'
+import type { Clock } from '../../../operators/types/machine.ts'
 import type { StrictOption } from '../../../operators/options/optionCheck.ts'
 
 /** A value of SQLite. A whole number is read as a `bigint` only if a `number` cannot hold it exactly. */

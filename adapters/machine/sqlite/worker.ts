@@ -6,7 +6,7 @@ import type {
   DurableSnapshot,
   DurableUpgrade,
   DurableWrite,
-} from '../../../operators/durableMachine.ts'
+} from '../../../operators/types/durableMachine.ts'
 import { localMachine } from './machine.ts'
 import { decode, decodeEntries, encode, encodeResults, pack, type WorkerData } from './messages.ts'
 import type { Located } from './reader.ts'

@@ -1,4 +1,4 @@
-import { randomAt } from '../../../lib/chance.ts'
+import { randomAt } from '../../../lib/clock/chance.ts'
 import { StorageError } from '../../../lib/errors.ts'
 import type {
   DurableContext,
@@ -7,7 +7,7 @@ import type {
   DurableRow,
   DurableUpgrade,
   DurableWrite,
-} from '../../../operators/durableMachine.ts'
+} from '../../../operators/types/durableMachine.ts'
 import { Changes } from './changes.ts'
 import { SqlClock } from './clock.ts'
 import { readNumber, type Connection, type Driver } from './drivers.ts'

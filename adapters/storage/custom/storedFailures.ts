@@ -1,4 +1,4 @@
-import { Fifo } from '../../../lib/fifo.ts'
+import { Fifo } from '../../../lib/support/fifo.ts'
 import type { Index } from '../../../lib/types.ts'
 import type { KeyValueStore } from './keyValueStore.ts'
 import { keyOf, numberOf, readAll, sealJson, unsealJson, type Changes } from './records.ts'

@@ -6,7 +6,7 @@ import type {
   WriteChunk,
 } from '../../../lib/storage.ts'
 import type { SnapshotMeta } from '../../../lib/types.ts'
-import { crc32 } from '../../../operators/crc32.ts'
+import { crc32 } from '../../../operators/support/crc32.ts'
 import { appendChunk, isComplete, missingChunk, type PartialSnapshot } from '../chunks.ts'
 import type { KeyValueStore } from './keyValueStore.ts'
 import {

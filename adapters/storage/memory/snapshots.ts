@@ -6,7 +6,7 @@ import type {
   WriteChunk,
 } from '../../../lib/storage.ts'
 import type { SnapshotMeta } from '../../../lib/types.ts'
-import { crc32 } from '../../../operators/crc32.ts'
+import { crc32 } from '../../../operators/support/crc32.ts'
 import { appendChunk, missingChunk, isComplete, type PartialSnapshot } from '../chunks.ts'
 
 /** A complete snapshot. */

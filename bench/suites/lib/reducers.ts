@@ -5,7 +5,7 @@ import type { Event } from '../../../lib/events.ts'
 import { initialState, type State } from '../../../lib/state.ts'
 import { reduce } from '../../../lib/step.ts'
 import type { Step } from '../../../lib/turn.ts'
-import { resolveSettings } from '../../../operators/engine/settings.ts'
+import { resolveSettings } from '../../../operators/options/settings.ts'
 import { commands } from '../../harness/load.ts'
 import { sum } from '../../machine.ts'
 

@@ -2,8 +2,8 @@ import { Observable, type OperatorFunction, type SchedulerLike, type Subscriptio
 import { lastIndexOf, type Batch } from '../../../lib/batch.ts'
 import type { Event, AppliedBatch } from '../../../lib/events.ts'
 import type { Step } from '../../../lib/turn.ts'
-import { Fifo } from '../../../lib/fifo.ts'
-import { monotonicScheduler } from '../monotonic.ts'
+import { Fifo } from '../../../lib/support/fifo.ts'
+import { monotonicScheduler } from '../../support/monotonic.ts'
 
 /** Applying pauses after this time, so that heartbeats and messages get their turn. */
 const MAX_APPLY_MS = 10

@@ -3,9 +3,9 @@ import type { Event } from '../../../lib/events.ts'
 import type { Envelope } from '../../../lib/messages.ts'
 import type { State } from '../../../lib/state.ts'
 import type { Step } from '../../../lib/turn.ts'
-import type { Transport } from '../../adapterTypes.ts'
-import { emitEach } from '../emitEach.ts'
-import { monotonicScheduler } from '../monotonic.ts'
+import type { Transport } from '../../types/adapterTypes.ts'
+import { emitEach } from '../../support/emitEach.ts'
+import { monotonicScheduler } from '../../support/monotonic.ts'
 
 /**
  * Sends the messages of each step in order, and turns received messages into events.

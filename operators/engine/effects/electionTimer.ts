@@ -3,10 +3,10 @@ import { needsElectionTimer } from '../../../lib/election.ts'
 import type { Event } from '../../../lib/events.ts'
 import { isOutranked } from '../../../lib/members.ts'
 import type { Step } from '../../../lib/turn.ts'
-import { minElectionTimeout } from '../../../lib/roundTrips.ts'
+import { minElectionTimeout } from '../../../lib/leadership/roundTrips.ts'
 import type { Millis } from '../../../lib/types.ts'
 import { alarm } from './alarm.ts'
-import { monotonicScheduler } from '../monotonic.ts'
+import { monotonicScheduler } from '../../support/monotonic.ts'
 
 /**
  * Emits `electionTimeout` when a server that does not lead has heard no leader for an election timeout (§5.2).

@@ -3,9 +3,9 @@ import type { Event } from '../../../lib/events.ts'
 import type { DiskEvent, DiskRequest } from '../../../lib/storage.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Millis } from '../../../lib/types.ts'
-import type { Storage } from '../../adapterTypes.ts'
-import { emitEach } from '../emitEach.ts'
-import { monotonicScheduler } from '../monotonic.ts'
+import type { Storage } from '../../types/adapterTypes.ts'
+import { emitEach } from '../../support/emitEach.ts'
+import { monotonicScheduler } from '../../support/monotonic.ts'
 
 /**
  * Sends the disk requests of each step to the storage, and turns its answers into events. Except for notices, the first

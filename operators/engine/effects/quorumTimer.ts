@@ -3,7 +3,7 @@ import type { Event } from '../../../lib/events.ts'
 import { quorumContact } from '../../../lib/state.ts'
 import type { Step } from '../../../lib/turn.ts'
 import { alarm } from './alarm.ts'
-import { monotonicScheduler } from '../monotonic.ts'
+import { monotonicScheduler } from '../../support/monotonic.ts'
 
 /**
  * Emits `quorumTimeout` when a leader has heard no quorum for the longest election timeout (thesis §6.2). It then steps

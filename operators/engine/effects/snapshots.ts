@@ -3,7 +3,7 @@ import type { RaftError } from '../../../lib/errors.ts'
 import type { Event } from '../../../lib/events.ts'
 import type { SnapshotChunk, Step } from '../../../lib/turn.ts'
 import type { Index, Position } from '../../../lib/types.ts'
-import { monotonicScheduler } from '../monotonic.ts'
+import { monotonicScheduler } from '../../support/monotonic.ts'
 
 /** A state machine that can give and restore its state. */
 export interface Snapshots {

@@ -15,7 +15,7 @@ import { SUBPROTOCOL } from '../../../adapters/client/protocol/webSocketStream.t
 import { serveWebSockets, type ServeWebSocketsOptions } from '../../../adapters/client/websocket.ts'
 import { frame } from '../../../adapters/net/frame.ts'
 import { ConfigError } from '../../../lib/errors.ts'
-import { raft } from '../../../operators/engine/index.ts'
+import { raft } from '../../../operators/main.ts'
 import { authority } from '../transport/certificates.ts'
 import { clientOf, HELLO, TestCluster, connectRaw, useWire, type TestServer } from './harness.ts'
 import { eventually } from '../../support/eventually.ts'

@@ -9,12 +9,7 @@ import { serveWebSockets, type ServeWebSocketsOptions } from '../../../adapters/
 import { memory } from '../../../adapters/storage/memory.ts'
 import { network } from '../../../adapters/transport/memory.ts'
 import type { Notice } from '../../../lib/storage.ts'
-import {
-  raft,
-  type Machine,
-  type RaftNode,
-  type RaftOptions,
-} from '../../../operators/engine/index.ts'
+import { raft, type Machine, type RaftNode, type RaftOptions } from '../../../operators/main.ts'
 import { RawClient } from '../transport/rawClient.ts'
 import { eventually } from '../../support/eventually.ts'
 import { steadyScheduler, steadyTime } from '../../support/steadyScheduler.ts'

@@ -25,7 +25,7 @@ import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { onTestFinished } from 'vitest'
 import { sumOf } from '../../../lib/comparison/changes.ts'
-import { Journal } from '../../../operators/engine/durable/journal.ts'
+import { Journal } from '../../../operators/machines/durable/journal.ts'
 import { TABLE, temporaryPath } from './support.ts'
 
 type Machine = DurableMachine<string, unknown, string, unknown>

@@ -14,8 +14,8 @@ import {
 } from '../../../lib/errors.ts'
 import type { Batch } from '../../../lib/batch.ts'
 import { initialConfiguration, membersIn } from '../../../lib/members.ts'
-import type { Storage } from '../../../operators/adapterTypes.ts'
-import { raft } from '../../../operators/engine/raft.ts'
+import type { Storage } from '../../../operators/types/adapterTypes.ts'
+import { raft } from '../../../operators/raft.ts'
 import { network } from '../../../adapters/transport/memory.ts'
 import {
   chunksOf,

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { certificateFiles, keepLast } from '../../../admin/access/certificateFiles.ts'
-import { readText } from '../../../admin/access/files.ts'
-import { checkPair, readCertificates, readKey } from '../../../admin/access/pem.ts'
+import { certificateFiles, keepLast } from '../../../kv/access/certificateFiles.ts'
+import { readText } from '../../../kv/access/files.ts'
+import { checkPair, readCertificates, readKey } from '../../../kv/access/pem.ts'
 import { authority } from '../../adapters/transport/certificates.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'rxraft-files-'))

@@ -1,7 +1,7 @@
 import type { AddressInfo } from 'node:net'
 import { connect, type TLSSocket } from 'node:tls'
 import { afterEach, expect, it } from 'vitest'
-import type { TlsFiles } from '../../../admin/access/certificateFiles.ts'
+import type { TlsFiles } from '../../../admin/http/httpServer.ts'
 import { httpServer } from '../../../admin/http/httpServer.ts'
 import { authority } from '../../adapters/transport/certificates.ts'
 

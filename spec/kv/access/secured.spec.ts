@@ -4,14 +4,18 @@ import { firstValueFrom, ignoreElements, Subscription, type Observable } from 'r
 import { afterEach, expect, it, vi } from 'vitest'
 import { WebSocket } from 'ws'
 import { freePorts } from '../../../bench/harness/ports.ts'
-import { AccessFile } from '../../../admin/access/accessFile.ts'
-import type { TlsFiles } from '../../../admin/access/certificateFiles.ts'
-import { credentialsOf, createHttpSecurity } from '../../../admin/access/httpSecurity.ts'
+import { AccessFile } from '../../../kv/access/accessFile.ts'
+import type { TlsFiles } from '../../../admin/http/httpServer.ts'
+import { credentialsOf, createHttpSecurity } from '../../../kv/access/httpSecurity.ts'
 import { parseMemberAddresses } from '../../../admin/addresses.ts'
 import { connect } from '../../../kv/connect.ts'
 import { serve } from '../../../kv/serve.ts'
 import type { ServeOptions } from '../../../kv/serveOptions.ts'
-import { hasHttpTls, toSecurityOptions, type SecurityFlags } from '../../../kv/cli/serveSecurity.ts'
+import {
+  hasHttpTls,
+  toSecurityOptions,
+  type SecurityFlags,
+} from '../../../cli/serve/serveSecurity.ts'
 import { temporaryDirectories } from '../../adapters/storage/directories.ts'
 import { authority } from '../../adapters/transport/certificates.ts'
 import { rxraft } from '../rxraft.ts'

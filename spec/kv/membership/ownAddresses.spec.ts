@@ -1,7 +1,7 @@
 import { lastValueFrom } from 'rxjs'
 import { afterEach, expect, it } from 'vitest'
 import { formatMemberAddresses, parseMemberAddresses } from '../../../admin/addresses.ts'
-import { addressesNow, publishOwnAddresses } from '../../../admin/membership/ownAddresses.ts'
+import { addressesNow, publishOwnAddresses } from '../../../kv/serve/membership/ownAddresses.ts'
 import { start, stopAll } from '../support.ts'
 
 afterEach(stopAll)

@@ -12,14 +12,14 @@ import {
 } from 'rxjs'
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { parseMemberAddresses } from '../../../admin/addresses.ts'
-import { join } from '../../../admin/membership/join.ts'
-import { writeMembershipMarker, wasMember } from '../../../admin/membership/membershipMarker.ts'
+import { join } from '../../../kv/serve/membership/join.ts'
+import { writeMembershipMarker, wasMember } from '../../../kv/serve/membership/membershipMarker.ts'
 import {
   isRemovedFrom,
   watchRemoval,
   Removed,
   type Membership,
-} from '../../../admin/membership/removal.ts'
+} from '../../../kv/serve/membership/removal.ts'
 import { temporaryDirectories } from '../../adapters/storage/directories.ts'
 import { cluster } from '../cluster.ts'
 import { alone, start, stopAll, listen } from '../support.ts'

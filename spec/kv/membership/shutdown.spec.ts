@@ -1,7 +1,7 @@
 import { TransferFailed } from 'rxraft'
 import { TestScheduler } from 'rxjs/testing'
 import { describe, expect, it } from 'vitest'
-import { gracefulShutdown } from '../../../admin/membership/shutdown.ts'
+import { gracefulShutdown } from '../../../kv/serve/membership/shutdown.ts'
 import { logLine } from '../../../admin/monitoring/logLine.ts'
 
 /** Expects these log lines. The marbles say when the transfer and the snapshot end. */

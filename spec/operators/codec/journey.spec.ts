@@ -8,12 +8,7 @@ import { connect, ResultLost } from '../../../adapters/client.ts'
 import { serveClients } from '../../../adapters/client/server.ts'
 import { file } from '../../../adapters/storage/file.ts'
 import { network } from '../../../adapters/transport/memory.ts'
-import {
-  CommandFailed,
-  NotReplicable,
-  raft,
-  type Machine,
-} from '../../../operators/engine/index.ts'
+import { CommandFailed, NotReplicable, raft, type Machine } from '../../../operators/main.ts'
 import { commitsFrom, propose } from '../../../operators/index.ts'
 import { releasedCommands } from './released.ts'
 import { anything } from './values.ts'

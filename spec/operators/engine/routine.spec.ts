@@ -1,12 +1,12 @@
 import { filter, from, map, Subject, type Observable, type OperatorFunction } from 'rxjs'
 import { describe, expect, it, vi } from 'vitest'
-import { isDeferrable } from '../../../lib/deferral.ts'
-import { isRoutine } from '../../../lib/routine.ts'
+import { isDeferrable } from '../../../lib/support/deferral.ts'
+import { isRoutine } from '../../../lib/support/routine.ts'
 import type { State } from '../../../lib/state.ts'
 import { reduce } from '../../../lib/step.ts'
 import type { Step } from '../../../lib/turn.ts'
-import { Broadcast } from '../../../operators/engine/broadcast.ts'
-import { leader, members, role } from '../../../operators/engine/views.ts'
+import { Broadcast } from '../../../operators/support/broadcast.ts'
+import { leader, members, role } from '../../../operators/node/views.ts'
 import { runFaultyCluster } from '../../bugs/faultyCluster.ts'
 
 function valuesOf<T>(source: Observable<T>): T[] {

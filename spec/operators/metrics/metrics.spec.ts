@@ -7,7 +7,7 @@ import {
   quantile,
   type Metrics,
 } from '../../../operators/metrics/index.ts'
-import type { RaftNode } from '../../../operators/engine/node.ts'
+import type { RaftNode } from '../../../operators/types/node.ts'
 import { cluster, type ClusterOptions } from '../../../testing/index.ts'
 
 type Node = RaftNode<number, number, 'total', number>

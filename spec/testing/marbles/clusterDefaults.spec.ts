@@ -2,7 +2,7 @@ import { filter, firstValueFrom, pipe, take, VirtualTimeScheduler, type Observab
 import { describe, expect, expectTypeOf, it } from 'vitest'
 import { latency } from '../../../adapters/transport/memory.ts'
 import { ConfigError } from '../../../lib/errors.ts'
-import type { Applied, ProposalProgress } from '../../../operators/engine/node.ts'
+import type { Applied, ProposalProgress } from '../../../operators/types/node.ts'
 import { propose } from '../../../operators/propose.ts'
 import { cluster } from '../../../testing/cluster.ts'
 import { expectLeader } from '../../../testing/marbles/expectLeader.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { simulate } from '../../../testing/simulation/simulate.ts'
-import { durableOptions } from '../../tools/sim/durable.ts'
+import { durableOptions } from '../../../tools/sim/durable.ts'
 
 const run = (seed: number) => simulate({ ...durableOptions, nodes: 3, seed, duration: 1_000 })
 

@@ -14,7 +14,7 @@ import {
 import { describe, expect, it } from 'vitest'
 import type { Append } from '../../../lib/messages.ts'
 import type { Saved } from '../../../lib/storage.ts'
-import type { Storage } from '../../../operators/adapterTypes.ts'
+import type { Storage } from '../../../operators/types/adapterTypes.ts'
 import { chaosSchedule, survivable } from '../../../testing/simulation/faults/chaos.ts'
 import type { Fault, FaultEvent } from '../../../testing/simulation/faults/faults.ts'
 import { shrink } from '../../../testing/simulation/shrink.ts'

@@ -1,12 +1,17 @@
 import { describe, expect, it } from 'vitest'
 import { scaleOf } from '../../../bench/plots/chart.ts'
-import { distributionOf } from './shares.ts'
-import { dotsOf, linesOf, svg, TIME } from './plot.ts'
-import { fiveWrites, otherInterpretations } from './interpretations.ts'
-import { markdown, type Row } from './report.ts'
-import { quantile, statisticsOf } from './statistics.ts'
-import { thesis } from './thesis.ts'
-import { downTime, downTimes, type Experiment, type Range } from './trial.ts'
+import { distributionOf } from '../../../tools/availability/shares.ts'
+import { dotsOf, linesOf, svg, TIME } from '../../../tools/availability/plot.ts'
+import { fiveWrites, otherInterpretations } from '../../../tools/availability/interpretations.ts'
+import { markdown, type Row } from '../../../tools/availability/report.ts'
+import { quantile, statisticsOf } from '../../../tools/availability/statistics.ts'
+import { thesis } from '../../../tools/availability/thesis.ts'
+import {
+  downTime,
+  downTimes,
+  type Experiment,
+  type Range,
+} from '../../../tools/availability/trial.ts'
 
 const plain = (timeouts: Range): Experiment => ({ ...fiveWrites, timeouts, preVote: false })
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { reduce } from '../../../lib/step.ts'
-import { bounded, type Bounds } from './bounds.ts'
-import { explore } from './explore.ts'
-import { example, tlaTrace } from './tla.ts'
-import { describePath, schedule } from './schedule.ts'
-import { leads } from './waypoints.ts'
+import { bounded, type Bounds } from '../../../tools/explore/bounds.ts'
+import { explore } from '../../../tools/explore/explore.ts'
+import { example, tlaTrace } from '../../../tools/explore/tla.ts'
+import { describePath, schedule } from '../../../tools/explore/schedule.ts'
+import { leads } from '../../../tools/explore/waypoints.ts'
 
 describe('the reducer, explored exhaustively,', () => {
   it.each<[string, Partial<Bounds>, number]>([

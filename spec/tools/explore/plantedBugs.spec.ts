@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { reduce } from '../../../lib/step.ts'
-import { explore } from './explore.ts'
-import { plantBug } from './plantBug.ts'
-import { plantedBugs } from './plantedBugs.ts'
-import { schedule } from './schedule.ts'
+import { explore } from '../../../tools/explore/explore.ts'
+import { plantBug } from '../../../tools/explore/plantBug.ts'
+import { plantedBugs } from '../../../tools/explore/plantedBugs.ts'
+import { schedule } from '../../../tools/explore/schedule.ts'
 
 describe('the explorer finds', () => {
   it.each(plantedBugs)('$name', { timeout: 120_000 }, async ({ bounds, via, watch, ...bug }) => {

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { transform } from 'esbuild'
 import { describe, expect, test } from 'vitest'
-import { plant, type Mutant } from './mutant.ts'
-import { mutants } from './table.ts'
-import { trial } from './trial.ts'
+import { plant, type Mutant } from '../../../tools/mutants/mutant.ts'
+import { mutants } from '../../../tools/mutants/table.ts'
+import { trial } from '../../../tools/mutants/trial.ts'
 
 const compiled = async (source: string): Promise<string> =>
   (await transform(source, { loader: 'ts' })).code

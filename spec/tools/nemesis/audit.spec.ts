@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { audit, unreportedShare, type Commit } from './audit.ts'
-import { differences } from './contents.ts'
-import type { Write } from './operations.ts'
+import { audit, unreportedShare, type Commit } from '../../../tools/nemesis/audit.ts'
+import { differences } from '../../../tools/nemesis/contents.ts'
+import type { Write } from '../../../tools/nemesis/operations.ts'
 
 const commits: readonly Commit[] = [
   { index: 2, key: 'k/word', value: 'x' },

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { staleReads } from './boundedReads.ts'
-import type { Bound, Write } from './operations.ts'
-import { ttlViolations, type KeyObservation } from './ttlClient.ts'
+import { staleReads } from '../../../tools/nemesis/boundedReads.ts'
+import type { Bound, Write } from '../../../tools/nemesis/operations.ts'
+import { ttlViolations, type KeyObservation } from '../../../tools/nemesis/ttlClient.ts'
 
 const writes: readonly Write[] = [
   { key: 'k', value: '1', outcome: 3, returned: 100 },

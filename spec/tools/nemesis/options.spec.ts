@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { kinds } from './kinds.ts'
-import { parse } from './options.ts'
+import { kinds } from '../../../tools/nemesis/kinds.ts'
+import { parse } from '../../../tools/nemesis/options.ts'
 
 describe('the command line of the nemesis', () => {
   test('every option has a default', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
-import { kinds } from './kinds.ts'
-import { sidesOf } from './runFaults.ts'
-import { schedule } from './schedule.ts'
+import { kinds } from '../../../tools/nemesis/kinds.ts'
+import { sidesOf } from '../../../tools/nemesis/runFaults.ts'
+import { schedule } from '../../../tools/nemesis/schedule.ts'
 
 const MINUTES = 5 * 60_000
 

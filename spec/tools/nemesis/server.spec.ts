@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { loopback } from './network.ts'
-import { ProcessFaults } from './processFaults.ts'
-import { Server } from './server.ts'
+import { loopback } from '../../../tools/nemesis/network.ts'
+import { ProcessFaults } from '../../../tools/nemesis/processFaults.ts'
+import { Server } from '../../../tools/nemesis/server.ts'
 
 let directory: string
 beforeEach(() => {

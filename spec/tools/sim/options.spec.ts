@@ -4,12 +4,12 @@ import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import type { CheckerFactory } from '../../../testing/checkers/observation.ts'
 import { simulate } from '../../../testing/simulation/simulate.ts'
-import { explain } from './failure.ts'
-import { parseOptions } from './options.ts'
-import { add, emptyTotals, summaryOf } from './totals.ts'
+import { explain } from '../../../tools/sim/failure.ts'
+import { parseOptions } from '../../../tools/sim/options.ts'
+import { add, emptyTotals, summaryOf } from '../../../tools/sim/totals.ts'
 
 const run = (...args: string[]) =>
-  promisify(execFile)('node', ['spec/tools/sim/run.js', 'spec/tools/sim/main.ts', ...args])
+  promisify(execFile)('node', ['tools/sim/run.js', 'tools/sim/main.ts', ...args])
 
 /**
  * A rule that the first crash of the fault injector violates. The leader restarts after all faults anyway,

@@ -1,4 +1,4 @@
-import type { DurableRow } from '../../../operators/durableMachine.ts'
+import type { DurableRow } from '../../../operators/types/durableMachine.ts'
 import { assertEqual } from '../assertions.ts'
 import type { Law } from '../law.ts'
 import type { DurableReplica } from './durableReplica.ts'

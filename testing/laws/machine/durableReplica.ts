@@ -3,8 +3,8 @@ import type {
   DurableMachine,
   DurableRow,
   DurableWrite,
-} from '../../../operators/durableMachine.ts'
-import { copyState } from '../../../operators/engine/machine/copyState.ts'
+} from '../../../operators/types/durableMachine.ts'
+import { copyState } from '../../../operators/machines/reducer/copyState.ts'
 import { assertEqual } from '../assertions.ts'
 import { stampFor, type Replica } from './replica.ts'
 

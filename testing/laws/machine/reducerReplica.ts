@@ -1,8 +1,8 @@
-import type { DurableEntry, DurableResult } from '../../../operators/durableMachine.ts'
-import { withStamp } from '../../../operators/engine/machine/clock.ts'
-import { copyState } from '../../../operators/engine/machine/copyState.ts'
-import { reducerOf } from '../../../operators/engine/machine/reducer.ts'
-import type { Machine } from '../../../operators/machine.ts'
+import type { DurableEntry, DurableResult } from '../../../operators/types/durableMachine.ts'
+import { withStamp } from '../../../operators/machines/reducer/clock.ts'
+import { copyState } from '../../../operators/machines/reducer/copyState.ts'
+import { reducerOf } from '../../../operators/machines/reducer/reducer.ts'
+import type { Machine } from '../../../operators/types/machine.ts'
 import { stampFor, stateCodec, type Replica } from './replica.ts'
 
 /** Runs a reducer at its highest version. */

@@ -1,5 +1,9 @@
 import { msgpack, structuredCodec, type Codec } from '../../../operators/codec.ts'
-import type { Awaitable, DurableEntry, DurableResult } from '../../../operators/durableMachine.ts'
+import type {
+  Awaitable,
+  DurableEntry,
+  DurableResult,
+} from '../../../operators/types/durableMachine.ts'
 
 /** What the laws give to a machine. They find only the mistakes that these commands and queries reach. */
 export interface MachineSamples<C, Q> {

@@ -1,7 +1,7 @@
-import { crc32 } from '../../../operators/crc32.ts'
+import { crc32 } from '../../../operators/support/crc32.ts'
 import type { WriteChunk } from '../../../lib/storage.ts'
 import type { Index, SnapshotMeta, Term } from '../../../lib/types.ts'
-import type { Storage } from '../../../operators/adapterTypes.ts'
+import type { Storage } from '../../../operators/types/adapterTypes.ts'
 import { run, type Run } from './run.ts'
 import { initialConfiguration } from '../../../lib/members.ts'
 

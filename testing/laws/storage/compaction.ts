@@ -1,6 +1,6 @@
 import type { DiskRequest, Save } from '../../../lib/storage.ts'
 import type { Position } from '../../../lib/types.ts'
-import type { Storage } from '../../../operators/adapterTypes.ts'
+import type { Storage } from '../../../operators/types/adapterTypes.ts'
 import { chunksOf, mark, someBytes, write } from './chunks.ts'
 import { areConsecutive, batch, entriesOf, reopen, run, save, type Run } from './run.ts'
 import type { MakeStorage } from './makeStorage.ts'

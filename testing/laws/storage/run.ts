@@ -1,8 +1,8 @@
 import { Subject } from 'rxjs'
 import { lastIndexOf, pack, unpack, type Batch, type EntryKind } from '../../../lib/batch.ts'
 import type { DiskEvent, DiskRequest, Notice, Loaded, Save, Saved } from '../../../lib/storage.ts'
-import { isInstance } from '../../../lib/values.ts'
-import type { Storage } from '../../../operators/adapterTypes.ts'
+import { isInstance } from '../../../lib/support/values.ts'
+import type { Storage } from '../../../operators/types/adapterTypes.ts'
 
 /** A subscribed storage and its output. */
 export interface Run {

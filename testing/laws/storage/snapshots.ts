@@ -1,4 +1,4 @@
-import { crc32 } from '../../../operators/crc32.ts'
+import { crc32 } from '../../../operators/support/crc32.ts'
 import type { DiskRequest, WriteChunk } from '../../../lib/storage.ts'
 import type { SnapshotMeta } from '../../../lib/types.ts'
 import { chunksOf, mark, read, snapshotAt, snapshotIn, someBytes, write } from './chunks.ts'

@@ -2,7 +2,7 @@ import { Subject, type Subscription } from 'rxjs'
 import type { Envelope, Message } from '../../../lib/messages.ts'
 import type { Notice } from '../../../lib/storage.ts'
 import type { NodeId } from '../../../lib/types.ts'
-import type { Transport } from '../../../operators/adapterTypes.ts'
+import type { Transport } from '../../../operators/types/adapterTypes.ts'
 import { eventually } from '../eventually.ts'
 
 /** A running transport, with everything that it emitted. */

@@ -1,7 +1,7 @@
 import { EMPTY, throwError } from 'rxjs'
 import type { Envelope } from '../../../lib/messages.ts'
 import type { Identity, NodeId } from '../../../lib/types.ts'
-import type { Transport } from '../../../operators/adapterTypes.ts'
+import type { Transport } from '../../../operators/types/adapterTypes.ts'
 import { bigAppend, sampleMessages } from './messages.ts'
 import { meet, heartbeat, reach, roundsFrom, start, type TestPeer } from './testPeer.ts'
 import { eventually } from '../eventually.ts'

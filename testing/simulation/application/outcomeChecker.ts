@@ -1,8 +1,8 @@
 import type { AppliedBatch } from '../../../lib/events.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index, NodeId } from '../../../lib/types.ts'
-import type { Applied } from '../../../operators/engine/node.ts'
-import { entryResultsOf } from '../../../operators/engine/proposals/notifyObservers.ts'
+import type { Applied } from '../../../operators/types/node.ts'
+import { entryResultsOf } from '../../../operators/node/proposals/notifyObservers.ts'
 import type { ApplicationServer } from './applicationServer.ts'
 import type { Ledger, LedgerCommand } from './releases.ts'
 

@@ -1,8 +1,8 @@
 import { hashValue } from '../../../lib/comparison/hashValue.ts'
 import type { Index } from '../../../lib/types.ts'
-import type { DurableMachine, DurableResult } from '../../../operators/durableMachine.ts'
-import type { RaftNode } from '../../../operators/engine/node.ts'
-import type { Machine } from '../../../operators/machine.ts'
+import type { DurableMachine, DurableResult } from '../../../operators/types/durableMachine.ts'
+import type { RaftNode } from '../../../operators/types/node.ts'
+import type { Machine } from '../../../operators/types/machine.ts'
 import type { Perform, SimulatedDatabase } from '../durable/simulatedDatabase.ts'
 
 export const COMMANDS = ['plain', 'invalid', 'buggy', 'novel'] as const

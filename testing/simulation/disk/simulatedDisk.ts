@@ -9,7 +9,7 @@ import type {
   WriteChunk,
 } from '../../../lib/storage.ts'
 import type { Ballot, SnapshotMeta, Millis, NodeId } from '../../../lib/types.ts'
-import type { Storage } from '../../../operators/adapterTypes.ts'
+import type { Storage } from '../../../operators/types/adapterTypes.ts'
 import type { Prng } from '../profile/prng.ts'
 import type { VirtualClock } from '../time/virtualClock.ts'
 import type { Task } from '../time/eventHeap.ts'

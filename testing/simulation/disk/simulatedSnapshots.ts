@@ -1,7 +1,7 @@
 import { InvariantError } from '../../../lib/errors.ts'
 import type { ChunkRead, DiskEvent, ReadChunk, WriteChunk } from '../../../lib/storage.ts'
 import type { SnapshotMeta, Millis } from '../../../lib/types.ts'
-import { crc32 } from '../../../operators/crc32.ts'
+import { crc32 } from '../../../operators/support/crc32.ts'
 import type { VirtualClock } from '../time/virtualClock.ts'
 import { SerialQueue } from '../time/serialQueue.ts'
 import type { DiskImage } from './diskImage.ts'

@@ -1,4 +1,4 @@
-import { fnv1a } from '../../../lib/fnv1a.ts'
+import { fnv1a } from '../../../lib/support/fnv1a.ts'
 import type { Index } from '../../../lib/types.ts'
 import { structuredCodec } from '../../../operators/codec.ts'
 import type {
@@ -8,7 +8,7 @@ import type {
   DurableResult,
   DurableSnapshot,
   DurableWrite,
-} from '../../../operators/durableMachine.ts'
+} from '../../../operators/types/durableMachine.ts'
 import {
   store,
   type Command,

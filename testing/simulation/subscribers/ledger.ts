@@ -1,6 +1,6 @@
 import type { Index } from '../../../lib/types.ts'
-import type { DurableResult } from '../../../operators/durableMachine.ts'
-import { isPromise } from '../../../operators/engine/durable/tasks.ts'
+import type { DurableResult } from '../../../operators/types/durableMachine.ts'
+import { isPromise } from '../../../operators/machines/durable/tasks.ts'
 import type { DurableStore } from '../durable/simulatedDatabase.ts'
 import { store, type Command, type StoreMachine, type Written } from '../workload/store.ts'
 

@@ -1,6 +1,6 @@
-import type { Machine } from '../../../operators/machine.ts'
-import type { RaftNode } from '../../../operators/engine/node.ts'
-import type { RaftOptions } from '../../../operators/engine/options.ts'
+import type { Machine } from '../../../operators/types/machine.ts'
+import type { RaftNode } from '../../../operators/types/node.ts'
+import type { RaftOptions } from '../../../operators/options/options.ts'
 import type { Request } from '../../checkers/observation.ts'
 
 /** A command of the store. */

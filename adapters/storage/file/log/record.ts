@@ -5,7 +5,7 @@ import type { Ballot, Position } from '../../../../lib/types.ts'
 import { checksumOf, MIN_CACHED_BYTES } from '../../../bytes/checksums.ts'
 import { combineChecksums } from '../../../bytes/combineChecksums.ts'
 import { CODE_OF_KIND, KIND_OF_CODE } from '../../../bytes/entryKinds.ts'
-import { readU64, writeU32, writeU64 } from '../../../../lib/integers.ts'
+import { readU64, writeU32, writeU64 } from '../../../../lib/support/integers.ts'
 import { isZero, SECTOR } from '../sectors.ts'
 
 /**

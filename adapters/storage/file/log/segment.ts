@@ -5,7 +5,7 @@ import { CorruptLog, UnknownFormat } from '../../../../lib/errors.ts'
 import { appendAll } from './append.ts'
 import { BLOCK, alignUp, allocAligned } from '../alignedBuffer.ts'
 import { syncDirectory, type FileSystem } from '../filesystem.ts'
-import { readU64, writeU64 } from '../../../../lib/integers.ts'
+import { readU64, writeU64 } from '../../../../lib/support/integers.ts'
 
 /**
  * Versions of the format: see docs/reference/file-format.md. A segment has the lowest one that can express

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib'
 import { CorruptLog, UnknownFormat } from '../../../../lib/errors.ts'
 import type { SnapshotMeta } from '../../../../lib/types.ts'
 import { allocAligned } from '../alignedBuffer.ts'
-import { readU64, writeU64 } from '../../../../lib/integers.ts'
+import { readU64, writeU64 } from '../../../../lib/support/integers.ts'
 import { REMEDY } from '../log/segment.ts'
 
 /**

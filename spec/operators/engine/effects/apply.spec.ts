@@ -4,10 +4,10 @@ import { noop, type Batch } from '../../../../lib/batch.ts'
 import { Undecodable } from '../../../../operators/codec/errors.ts'
 import { initialConfiguration } from '../../../../lib/members.ts'
 import type { Step } from '../../../../lib/turn.ts'
-import { createApplication } from '../../../../operators/engine/machine/application.ts'
+import { createApplication } from '../../../../operators/machines/reducer/application.ts'
 import { apply } from '../../../../operators/engine/effects/apply.ts'
 import { msgpack } from '../../../../operators/codec.ts'
-import type { Machine } from '../../../../operators/machine.ts'
+import type { Machine } from '../../../../operators/types/machine.ts'
 import { commands, HandClock, marbles, stepWith } from '../../support.ts'
 
 const one = commands(1, 1, 'x')

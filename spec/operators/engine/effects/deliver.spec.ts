@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import type { Envelope } from '../../../../lib/messages.ts'
 import type { Notice } from '../../../../lib/storage.ts'
 import type { Step } from '../../../../lib/turn.ts'
-import type { Transport } from '../../../../operators/adapterTypes.ts'
+import type { Transport } from '../../../../operators/types/adapterTypes.ts'
 import { deliver } from '../../../../operators/engine/effects/deliver.ts'
 import { marbles, stepWith } from '../../support.ts'
 

@@ -3,13 +3,13 @@ import { describe, expect, it } from 'vitest'
 import type { Event } from '../../../../lib/events.ts'
 import type { Step } from '../../../../lib/turn.ts'
 import { msgpack } from '../../../../operators/codec.ts'
-import { createApplication } from '../../../../operators/engine/machine/application.ts'
+import { createApplication } from '../../../../operators/machines/reducer/application.ts'
 import {
   snapshots,
   type Capture,
   type Snapshots,
 } from '../../../../operators/engine/effects/snapshots.ts'
-import type { Machine } from '../../../../operators/machine.ts'
+import type { Machine } from '../../../../operators/types/machine.ts'
 import { commands, marbles, stateWith, stepWith } from '../../support.ts'
 import { initialConfiguration } from '../../../../lib/members.ts'
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { JobHistory, type JobEvent } from './history.ts'
-import { Overlaps, type UseEvent } from './overlaps.ts'
+import { JobHistory, type JobEvent } from '../../../../tools/nemesis/jobs/history.ts'
+import { Overlaps, type UseEvent } from '../../../../tools/nemesis/jobs/overlaps.ts'
 
 const job = (number: number, id: number, fence: number): JobEvent[] => [
   ['added', number, id],

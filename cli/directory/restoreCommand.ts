@@ -1,0 +1,117 @@
+import type { Command } from 'commander'
+import {
+  ConfigError,
+  restoreCluster,
+  type BackupSummary,
+  type RestoredCluster,
+  type RestoredServers,
+  type Storage,
+} from 'rxraft'
+import { file } from 'rxraft/storage/file'
+import { fillDirectory } from './restore.ts'
+import { shellWord } from '../../admin/printable.ts'
+import { formatBackup, formatSize } from '../cluster/backupCommands.ts'
+import { integerOption, print } from '../cliClient.ts'
+import type { Io } from '../io.ts'
+import { progressPrinter, readFrom } from '../streams.ts'
+
+interface Flags extends Partial<RestoredServers> {
+  readonly data: string
+  readonly cluster?: string
+  readonly migrations?: number
+  readonly json?: true
+}
+
+interface Restored extends RestoredCluster {
+  readonly cluster: string | undefined
+  readonly backup?: BackupSummary
+}
+
+export function addRestoreCommand(program: Command, io: Io): void {
+  program
+    .command('restore <file>')
+    .description('make a server of a new cluster from a backup; with -, from standard input')
+    .requiredOption('--data <directory>', "empty directory for the server's log")
+    .option('--id <id>', 'id of the server; default: the one that made the backup')
+    .option('--cluster <name>', 'name of the new cluster; default: that of the old one')
+    .option('--members <ids>', 'all voters, such as a,b,c: restore each of them', (ids) =>
+      ids.split(',').map((id) => id.trim()),
+    )
+    .option('--at <time>', 'with --members: when the restore began, the same for each server')
+    .addOption(
+      integerOption(
+        '--migrations <n>',
+        'the file is a SQLite database or dump, and has n migrations already',
+      ),
+    )
+    .option('--json', 'print JSON')
+    .action(async (path: string, flags: Flags, command: Command) => {
+      const { data } = flags
+      const restore = flags.migrations === undefined ? fromBackup : fromDatabase
+      const restored = await fillDirectory(data, (draft) => restore(path, draft, flags, io)).catch(
+        (error: unknown) => {
+          if (!(error instanceof ConfigError)) throw error
+          return command.error(`error: option '--${error.option}' is invalid: ${error.message}`)
+        },
+      )
+      const what = restored.backup ? formatBackup(restored.backup) : path
+      print(io, flags, { data, ...restored }, () =>
+        [`Restored ${what}`, ...nextSteps(restored, flags)].join('\n'),
+      )
+    })
+}
+
+function fromBackup(path: string, draft: string, flags: Flags, io: Io): Promise<Restored> {
+  let { cluster } = flags
+  const printProgress = progressPrinter(io, formatSize)
+  const onProgress = (progress: BackupSummary): void => {
+    cluster ??= progress.cluster
+    printProgress(progress)
+  }
+  // The storage opens after the header has named the cluster.
+  const storage: Storage = (requests) => storageIn(draft, cluster)(requests)
+  return readFrom(path, io, async (backup, name) => ({
+    ...(await restoreCluster(storage, { ...serversOf(flags), backup, name, onProgress })),
+    cluster,
+  }))
+}
+
+async function fromDatabase(path: string, draft: string, flags: Flags): Promise<Restored> {
+  const { cluster, id = '', migrations = 0 } = flags
+  const { existingDatabase } = await import('rxraft/machine/sqlite')
+  const options = { ...serversOf(flags), id, database: existingDatabase(path, { migrations }) }
+  return { ...(await restoreCluster(storageIn(draft, cluster), options)), cluster }
+}
+
+const serversOf = ({ id, members, at }: Flags): Partial<RestoredServers> => ({
+  ...(id !== undefined && { id }),
+  ...(members && { members }),
+  ...(at !== undefined && { at }),
+})
+
+const storageIn = (directory: string, cluster: string | undefined): Storage =>
+  file(directory, { segmentSize: 16 << 10, ...(cluster !== undefined && { cluster }) })
+
+function nextSteps(
+  { id, identity, cluster = '', backup }: Restored,
+  { data, members = [] }: Flags,
+): string[] {
+  if (members.length > 1) {
+    return [
+      `Restore the other members with the same file, --members and --at. Each must print the identity ${identity.slice(0, 8)}.`,
+      'Then start all with their usual settings.',
+    ]
+  }
+  if (backup?.machine !== 'store') {
+    return [
+      `Start the application as ${id}, the only member of the new cluster. Then add the others, with empty directories.`,
+    ]
+  }
+  return [
+    `Start ${id} as the only member of the new cluster:`,
+    `  rxraft serve --id ${shellWord(id)} --cluster ${shellWord(cluster)} --data ${shellWord(data)} --existing \\`,
+    `    --listen HOST:PORT --http HOST:PORT --member ${shellWord(`${id}=HOST:PORT,http://HOST:PORT`)}`,
+    'Then start the other servers on empty directories, with --join in place of --member.',
+    'With --discover, start this server and the empty ones as usual, but with --bootstrap false.',
+  ]
+}

@@ -1,0 +1,36 @@
+import { statSync } from 'node:fs'
+import type { Command } from 'commander'
+import { verify, type Problem, type Verification } from 'rxraft/storage/file'
+import { verifyBackupFile } from '../cluster/backupCommands.ts'
+import { EXIT_FAILED, type Io } from '../io.ts'
+
+export function addVerifyCommand(program: Command, io: Io, exit: (status: number) => void): void {
+  program
+    .command('verify <directory>')
+    .description(
+      'check all checksums in the directory of a server, or in a backup; changes nothing',
+    )
+    .option('--json', 'print JSON')
+    .action(async (directory: string, flags: { readonly json?: true }) => {
+      if (directory === '-' || !statSync(directory).isDirectory())
+        return verifyBackupFile(directory, flags, io)
+      const verification = await verify(directory)
+      const { inspection, problems } = verification
+      if (flags.json) io.out(`${JSON.stringify(verification)}\n`)
+      else if (problems.length === 0) io.out(`${summary(directory, verification)}\n`)
+      else for (const problem of problems) io.err(`${formatProblem(problem)}\n`)
+      if (problems.length > 0 || inspection?.logId === undefined) exit(EXIT_FAILED)
+    })
+}
+
+function summary(directory: string, { inspection }: Verification): string {
+  if (inspection?.logId === undefined) return `${directory} holds no log`
+  const { segments, snapshot, torn } = inspection
+  const records = segments.reduce((sum, segment) => sum + segment.records, 0)
+  const kept = snapshot === undefined ? 'no snapshot' : `a snapshot of ${snapshot.size} bytes`
+  const end = torn === undefined ? '' : `; ${torn.file} is torn at offset ${torn.offset}`
+  return `${directory} is in order: segments ${segments.length}, records ${records}, ${kept}${end}`
+}
+
+const formatProblem = ({ file, offset, reason, remedy }: Problem): string =>
+  `${file} at offset ${offset}: ${reason}. ${remedy}.`

@@ -1,0 +1,28 @@
+import type { Command } from 'commander'
+import { filter, fromEvent, lastValueFrom, merge, takeUntil, tap } from 'rxjs'
+import { demoLog, startAll, stopAll } from './demo.ts'
+import type { Io } from '../io.ts'
+
+export function addDemoCommand(program: Command, io: Io, file: string): void {
+  program
+    .command('demo')
+    .description('run a cluster of three on this machine')
+    .option('--data <directory>', 'directory for the data of the servers', 'data')
+    .action(async ({ data }: { readonly data: string }) => {
+      const print = (text: string): void => io.out(`${text}\n`)
+      // Stop with the terminal. Without a terminal, as under `nohup`, keep running.
+      const closed$ = fromEvent(process, 'SIGHUP').pipe(filter(() => io.isTerminal))
+      const stop$ = merge(fromEvent(process, 'SIGINT'), fromEvent(process, 'SIGTERM'), closed$)
+      const servers = await startAll(file, data)
+      print(`dashboard: ${servers[0]!.member.http}/ui`)
+      print(`three servers are starting, with their data in ${data}`)
+      for (const { member, child } of servers) {
+        print(`  ${member.id}  ${member.http}  process ${child.pid}`)
+      }
+      await lastValueFrom(demoLog(servers).pipe(tap(print), takeUntil(stop$)), {
+        defaultValue: '',
+      })
+      print('stopping')
+      await stopAll(servers)
+    })
+}

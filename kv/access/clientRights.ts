@@ -1,0 +1,30 @@
+import type { IncomingMessage } from 'node:http'
+import { messageOf } from 'rxraft'
+import { Refusal } from '../../admin/http/replies.ts'
+import type { Identify } from '../../admin/access/guard.ts'
+import { missingRight, type Need } from '../../admin/access/rights.ts'
+
+/**
+ * Says which right a client of `rxraft/kv` lacks for a command or query. `undefined` if it may send
+ * it. `from` is the request that opened its WebSocket.
+ */
+export type FindMissingRight = (from: IncomingMessage | undefined, need: Need) => string | undefined
+
+/**
+ * Checks the rights for each command, so that revoking a token has an effect at once. TCP clients
+ * have no request: they have already proved a secret or a certificate.
+ */
+export const missingRightBy =
+  (identify: Identify): FindMissingRight =>
+  (from, need) =>
+    from && refusalMessage(() => missingRight(identify(from), need))
+
+/** Runs a check, and returns its result or the message of the error that it throws. */
+export function refusalMessage(check: () => string | undefined | void): string | undefined {
+  try {
+    return check() ?? undefined
+  } catch (error) {
+    if (!(error instanceof Refusal)) return messageOf(error)
+    return (JSON.parse(String(error.reply.body)) as { readonly message: string }).message
+  }
+}

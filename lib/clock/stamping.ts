@@ -1,0 +1,34 @@
+import type { Batch } from '../batch.ts'
+import type { Log } from '../log.ts'
+import { isStamp, stampEntry, stampIn } from './stamps.ts'
+import type { State } from '../state.ts'
+import { versionIn } from '../versions/upgrades.ts'
+
+/** Time stands still for a clock that is behind by less. A larger step back corrects a clock that was wrong. */
+const MAX_SKEW_MS = 60_000
+
+/** The stamp that a leader appends before a proposal. Proposals of the same millisecond share one. */
+export function stampBefore(
+  { clock, log, term }: State,
+  { kind, count, bytes }: Pick<Batch, 'kind' | 'count' | 'bytes'>,
+): Batch | undefined {
+  if (clock === undefined) return undefined
+  const position = { index: log.lastIndex + 1, term }
+  if (kind === 'noop' && versionIn({ ...position, kind, count, bytes }) === undefined)
+    return undefined
+  const last = lastBatch(log, isStamp)
+  const before = (last && stampIn(last)?.now) ?? 0
+  const now = before - clock.now < MAX_SKEW_MS ? Math.max(before, clock.now) : clock.now
+  // A later empty entry begins a term, or may be the seal, before which no stamp counts.
+  const isInForce = last !== undefined && last === lastBatch(log, (batch) => batch.kind === 'noop')
+  if (isInForce && clock.now === before) return undefined
+  return stampEntry(position, { now, seed: clock.seed })
+}
+
+function lastBatch(
+  { batches, length }: Log,
+  matches: (batch: Batch) => boolean,
+): Batch | undefined {
+  for (let i = length - 1; i >= 0; i--) if (matches(batches[i]!)) return batches[i]
+  return undefined
+}

@@ -1,0 +1,32 @@
+import { LENGTH_BYTES, pack, type Batch } from '../batch.ts'
+import type { Position } from '../types.ts'
+
+/**
+ * Time and chance that a leader has written into the log. A stamp is an empty entry with a payload, and counts for the
+ * following entries of its term.
+ */
+export interface Stamp {
+  /** The leader's wall clock, in whole milliseconds since 1970. */
+  readonly now: number
+  /** 32 random hex digits. Many entries have the same, so mix them with the index. */
+  readonly seed: string
+}
+
+const PATTERN = /^\{"now":(\d+),"seed":"([0-9a-f]{32})"\}$/
+const [encoder, decoder] = [new TextEncoder(), new TextDecoder()]
+const PREFIX = encoder.encode('{"now":')
+
+export function stampEntry({ index, term }: Position, { now, seed }: Stamp): Batch {
+  const bytes = pack([encoder.encode(`{"now":${now},"seed":"${seed}"}`)])
+  return { index, term, kind: 'noop', count: 1, bytes }
+}
+
+/** Decodes nothing, because every second batch can be a stamp. */
+export const isStamp = ({ kind, bytes }: Pick<Batch, 'kind' | 'bytes'>): boolean =>
+  kind === 'noop' && PREFIX.every((byte, i) => bytes[LENGTH_BYTES + i] === byte)
+
+export function stampIn(batch: Batch): Stamp | undefined {
+  if (!isStamp(batch)) return undefined
+  const [, now, seed] = PATTERN.exec(decoder.decode(batch.bytes.subarray(LENGTH_BYTES))) ?? []
+  return seed === undefined ? undefined : { now: Number(now), seed }
+}

@@ -1,0 +1,89 @@
+import { compareFingerprints } from './findings.ts'
+import { peerOf, updatePeer } from './judge.ts'
+import { Diverged } from '../errors.ts'
+import type { Fingerprint } from '../events.ts'
+import type { StateFingerprint } from '../messages.ts'
+import type { Fingerprints } from '../state.ts'
+import { send, update, type Turn } from '../turn.ts'
+import type { NodeId } from '../types.ts'
+
+/**
+ * Checks that all state machines have the same state. Each takes a fingerprint after the same entries. The leader sends its latest
+ * one to the followers, and a follower with another value asks all voters who is right (`comparison/`).
+ */
+
+/** Fingerprints that a server keeps, for a leader whose state machine is slower. */
+const MAX_TAKEN = 64
+
+/** The leader sends its latest fingerprint with every 16th heartbeat. */
+const HEARTBEATS_PER_FINGERPRINT = 16
+
+/** Is this a valid fingerprint: 1 to 64 visible ASCII characters? */
+export const isFingerprint = (value: string): boolean => /^[!-~]{1,64}$/.test(value)
+
+/** The state machine has taken fingerprints. */
+export function addFingerprints(turn: Turn, added: readonly Fingerprint[]): Turn {
+  const { fingerprints, disk } = turn.state
+  // A witness has no state.
+  if (disk.hasWithheldEntries) return turn
+  const { toCompare } = fingerprints
+  const own = added.find(({ index }) => index === toCompare?.index)
+  const compared =
+    toCompare === undefined || own === undefined ? turn : compare(turn, own, toCompare)
+  const isPassed = toCompare !== undefined && toCompare.index <= added.at(-1)!.index
+  return update(compared, {
+    fingerprints: {
+      taken: [...fingerprints.taken, ...added].slice(-MAX_TAKEN),
+      toCompare: isPassed ? undefined : toCompare,
+    },
+  })
+}
+
+/** The leader sends the fingerprint of its state after an entry. */
+export function handleFingerprint(
+  turn: Turn,
+  from: NodeId,
+  { index, value }: StateFingerprint,
+): Turn {
+  const { role, fingerprints, appliedIndex, disk } = turn.state
+  if (role.type !== 'follower' || role.leader !== from || disk.hasWithheldEntries) return turn
+  const expected = { index, value, from }
+  const own = fingerprints.taken.find((taken) => taken.index === index)
+  if (own !== undefined) return compare(turn, own, expected)
+  // A newer fingerprint does not replace one that waits. Otherwise a server that is always behind would never compare.
+  if (index <= appliedIndex || fingerprints.toCompare !== undefined) return turn
+  return update(turn, { fingerprints: { ...fingerprints, toCompare: expected } })
+}
+
+function compare(
+  turn: Turn,
+  own: Fingerprint,
+  expected: NonNullable<Fingerprints['toCompare']>,
+): Turn {
+  const { state, at } = turn
+  const { from, value } = expected
+  if (own.value === value && !state.comparison.isAlert) return turn
+  if (state.config.compares !== true) throw new Diverged(own.index, own.value, value, from)
+  const fingerprints = compareFingerprints(
+    peerOf(state, from).fingerprints,
+    [own],
+    { ...own, value },
+    at,
+  )
+  return update(updatePeer(turn, from, { fingerprints }), { comparison: { isAlert: true } })
+}
+
+/** Runs with each heartbeat of the leader. */
+export function sendFingerprint(turn: Turn, round: number): Turn {
+  const { fingerprints, role, term, config } = turn.state
+  const latest = fingerprints.taken.at(-1)
+  if (latest === undefined || round % HEARTBEATS_PER_FINGERPRINT !== 0) return turn
+  if (role.type !== 'leader') return turn
+  // Followers of earlier versions stop at a mismatch, so a leader that may be wrong keeps quiet.
+  if (turn.state.comparison.difference !== undefined) return turn
+  return role.progress.reduce(
+    (sent, { id }) =>
+      id === config.id ? sent : send(sent, id, { type: 'fingerprint', term, ...latest }),
+    turn,
+  )
+}

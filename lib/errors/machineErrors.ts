@@ -1,0 +1,196 @@
+import type { Difference } from '../comparison/state.ts'
+import { messageOf } from '../support/messageOf.ts'
+import { RaftError, type Outcome } from './raftError.ts'
+import type { Index, NodeId } from '../types.ts'
+
+/** The database of a durable machine has failed, or an upgrade has. The node stops, and skips no entry. */
+export class MachineFailed extends RaftError {
+  readonly code = 'machine-failed'
+  override readonly outcome = 'unknown'
+
+  constructor(
+    /** What the machine could not do, such as `apply entries 5 to 9`. */
+    action: string,
+    /** The first entry that may be missing in the state. */
+    readonly index: Index,
+    cause: unknown,
+    /** The entry that was running, if the machine has named it. */
+    readonly entry?: Index,
+  ) {
+    const remedy =
+      entry === undefined
+        ? ''
+        : `. If entry ${entry} stops every server, start all with the option failEntries: [${entry}]`
+    super(
+      `the state machine could not ${action}: ${messageOf(cause)}. Remove the cause, and start this server again${remedy}`,
+      { cause },
+    )
+  }
+}
+
+/** The cluster uses a version of the state machine that this server's code does not know. The node stops. */
+export class UnknownVersion extends RaftError {
+  readonly code = 'unknown-version'
+
+  constructor(
+    readonly version: number,
+    /** The highest version that this server knows. */
+    readonly known: number,
+    /** An entry at which `version` is in force. */
+    readonly index: Index,
+  ) {
+    super(
+      `the cluster has version ${version} of the state machine at entry ${index}, and this server knows versions up to ` +
+        `${known}: start it with code that has version or migration ${version}`,
+    )
+  }
+}
+
+/** The option `failEntries` names this entry, so no server runs it. */
+export class EntryFailed extends RaftError {
+  readonly code = 'entry-failed'
+
+  constructor(readonly index: Index) {
+    super(`entry ${index} changed nothing, because the option failEntries names it`)
+  }
+}
+
+/** This server's code has another migration than the one that the cluster ran. The node stops. */
+export class MigrationChanged extends RaftError {
+  readonly code = 'migration-changed'
+
+  constructor(
+    readonly version: number,
+    /** The entry of the upgrade, if the database has yet to apply it. */
+    readonly index?: Index,
+  ) {
+    super(
+      `migration ${version} of this server's code is not the one that ` +
+        (index === undefined
+          ? 'its database has had: undo the edit, and add a new migration. If the database is wrong, move it away'
+          : `entry ${index} names: undo the edit. If that entry succeeded nowhere, start all servers with the option failEntries: [${index}]`),
+    )
+  }
+}
+
+/** An upgrade has failed, in a trial or on every server. The version stays as it was. */
+export class UpgradeRefused extends RaftError {
+  readonly code = 'upgrade-refused'
+
+  constructor(
+    readonly version: number,
+    cause: unknown,
+  ) {
+    super(`the upgrade to version ${version} failed, and changed nothing: ${messageOf(cause)}`, {
+      cause,
+    })
+  }
+}
+
+/** The database of a durable machine lacks entries that the log has dropped, and no other server has one. The node stops. */
+export class DatabaseBehind extends RaftError {
+  readonly code = 'database-behind'
+
+  constructor(
+    /** The last entry in the database; 0 for a new one. */
+    readonly index: Index,
+    /** The first entry in the log. */
+    readonly firstIndex: Index,
+  ) {
+    super(
+      `the database ${index === 0 ? 'is empty' : `ends with entry ${index}`}, but the log begins with entry ` +
+        `${firstIndex}, and no other server has a database to copy: check its path, or restore a backup`,
+    )
+  }
+}
+
+/** The state machine's database and the log do not belong together. The node stops. */
+export class WrongDatabase extends RaftError {
+  readonly code = 'wrong-database'
+}
+
+/** A snapshot could not bring the state back, so the node takes none and keeps its log. */
+export class UnrestorableState extends RaftError {
+  readonly code = 'unrestorable-state'
+
+  constructor(
+    /** Where the object is, such as `state.carts[0]`. */
+    readonly path: string,
+    className: string,
+  ) {
+    super(
+      `${path} is an object of the class ${className}, whose methods a snapshot loses. This server takes no snapshot, ` +
+        'so its log grows: give the machine `snapshot` and `restore`, or keep plain data in the state',
+    )
+  }
+}
+
+/** Not all voters have the code of a version, so the node did not propose the upgrade. */
+export class UpgradeBlocked extends RaftError {
+  readonly code = 'upgrade-blocked'
+  override readonly retryable = true
+
+  constructor(
+    readonly version: number,
+    /** The voters that have older code, or did not answer. */
+    readonly lacking: readonly NodeId[],
+    known: Readonly<Record<NodeId, number>>,
+  ) {
+    const reasons = lacking.map((id) =>
+      Object.hasOwn(known, id)
+        ? `${id} has ${known[id]! < version ? '' : 'other migrations up to '}version ${known[id]}`
+        : `${id} does not answer, or runs rxraft 0.2 or older`,
+    )
+    super(
+      `the upgrade to version ${version} changed nothing, because ${reasons.join('; ')}. ` +
+        'Start every voter with the new code, and try again',
+    )
+  }
+}
+
+/**
+ * The same commands led to another state on this server than on others. It refuses its callers, and keeps its data and
+ * its vote.
+ */
+export class Diverged extends RaftError {
+  readonly code = 'diverged'
+
+  constructor(
+    /** The first entry that is known to differ. */
+    readonly index: Index,
+    /** What this server has there: an outcome, a digest or a fingerprint. */
+    readonly own: string,
+    /** What the other side has. */
+    readonly expected: string,
+    readonly leader: NodeId | undefined,
+    /** `undefined` in a loop on `rxraft/core`, which compares with the leader alone, and stops. */
+    readonly difference?: Difference,
+    override readonly outcome: Outcome = 'unknown',
+  ) {
+    super(
+      difference === undefined
+        ? `after the entry at index ${index} the state here has the fingerprint ${own}, and that of the leader ` +
+            `${leader ?? ''} ${expected}: apply is not deterministic, or memory has failed. The disk is kept: ` +
+            'remove this server from the members, and let it join under a new id with an empty disk'
+        : `${describe(difference)}${difference.isOutvoted ? '' : ', and no side has a majority'}. ` +
+            'This server refuses reads and commands. Give all servers the same deterministic code, choose one ' +
+            'whose state is right, and call node.repair({ from: its id }) on those that differ from it',
+    )
+  }
+}
+
+function describe({ kind, index, own, other, peers }: Difference): string {
+  const there = peers.join(', ')
+  switch (kind) {
+    case 'outcome':
+      return `the command at index ${index} ${own} here, but ${other} on ${there}`
+    case 'digest':
+      return `up to index ${index}, other commands failed here than on ${there}`
+    case 'changes':
+      return `up to index ${index}, commands changed other data here than on ${there}`
+    case 'migration':
+      return `the database has had migration ${own} here, but ${other} on ${there}`
+    case 'fingerprint':
+      return `after index ${index} the state has the fingerprint ${own} here, but ${other} on ${there}`
+  }
+}

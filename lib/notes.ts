@@ -1,0 +1,186 @@
+import { pack, unpack } from './batch.ts'
+import type { Fingerprint } from './events.ts'
+import type { Forward, Message } from './messages.ts'
+import { send, type Turn } from './turn.ts'
+import type { Index, MachineTraits, Millis, NodeId } from './types.ts'
+import type { Changes } from './comparison/changes.ts'
+import type { Outcomes } from './comparison/outcomes.ts'
+import type { StateHash } from './comparison/state.ts'
+
+/**
+ * What servers tell each other outside the protocol. A note travels as a `forward` of term 0, which has no leader:
+ * every transport carries that, and servers of earlier versions ignore it.
+ */
+export type Note =
+  | Datagram
+  | Question
+  | Report
+  | BarrierRequest
+  | ChunkRequest
+  | Chunk
+  | MembershipQuestion
+  | Removal
+  | SealRequest
+  | StateNote
+
+/** The sender has lost its state. A receiver that has one replies with `whole`. */
+interface StateNote {
+  readonly type: 'lost' | 'whole'
+}
+
+/** Asks the leader to append the seal. */
+interface SealRequest {
+  readonly type: 'seal'
+}
+
+/** Bytes between the tools of two servers. The reducer only carries them. */
+interface Datagram {
+  readonly type: 'datagram'
+  readonly bytes: Uint8Array
+}
+
+/** Asks whether the sender is still a member. A member gets no reply. */
+interface MembershipQuestion {
+  readonly type: 'membership'
+}
+
+/** The committed configuration at `index` lacks the receiver. */
+export interface Removal {
+  readonly type: 'removal'
+  readonly index: Index
+  /** The sender's term if it leads; otherwise 0. */
+  readonly leaderTerm: number
+}
+
+export interface Question {
+  readonly type: 'question'
+  /** On the sender's clock. The report repeats it. */
+  readonly askedAt: Millis
+  readonly version: number
+  readonly isAlert: boolean
+  /** Asks for the failures after this entry. */
+  readonly after: Index
+  /** Asks for the last fingerprint up to this entry. */
+  readonly applied: Index
+}
+
+/** The reply to a {@link Question}. */
+export interface Report {
+  readonly type: 'report'
+  readonly askedAt: Millis
+  readonly version: number
+  readonly applied: Index
+  readonly outcomes: Outcomes
+  readonly fingerprint: Fingerprint | undefined
+  readonly hashes: readonly StateHash[]
+  readonly changes?: Changes | undefined
+  readonly machine?: MachineTraits | undefined
+}
+
+/** Asks the leader to append a barrier. */
+interface BarrierRequest {
+  readonly type: 'barrier'
+  readonly ticket: number
+}
+
+/** Asks for a chunk of a snapshot that is later than entry `after`. `offset` counts only for the snapshot `index`. */
+export interface ChunkRequest {
+  readonly type: 'fetch'
+  readonly after: Index
+  readonly index: Index
+  readonly offset: number
+}
+
+export interface Chunk {
+  readonly type: 'chunk'
+  readonly index: Index
+  readonly offset: number
+  /** With the last chunk: CRC-32 of the whole snapshot. */
+  readonly checksum: number | undefined
+  readonly isLast: boolean
+  readonly bytes: Uint8Array
+}
+
+export const isNote = (message: Message): message is Forward & { readonly term: 0 } =>
+  message.term === 0 && message.type === 'forward'
+
+const CARRIER = {
+  type: 'forward',
+  term: 0,
+  channel: 0,
+  sequence: 0,
+  lowest: 0,
+  isRequest: false,
+  count: 2,
+} as const
+
+export function sendNote(turn: Turn, to: NodeId, note: Note): Turn {
+  const head = new TextEncoder().encode(JSON.stringify({ ...note, bytes: undefined }))
+  const bytes = pack([head, 'bytes' in note ? note.bytes : new Uint8Array()])
+  return send(turn, to, { ...CARRIER, bytes })
+}
+
+/** Returns `undefined` for a note that is malformed, or of a later version. */
+export function readNote({ count, bytes }: Forward): Note | undefined {
+  if (count !== CARRIER.count) return undefined
+  try {
+    const [head, body] = unpack({ index: 0, term: 0, kind: 'noop', count, bytes })
+    const note = { ...JSON.parse(new TextDecoder().decode(head)), bytes: body } as Note
+    return isValid(note) ? note : undefined
+  } catch {
+    return undefined
+  }
+}
+
+const areCounts = (values: readonly number[]): boolean =>
+  values.every((value) => Number.isSafeInteger(value) && value >= 0)
+
+const isValueAtIndex = ({ index, value }: Fingerprint): boolean =>
+  areCounts([index]) && typeof value === 'string'
+
+const areTexts = (values: readonly string[]): boolean =>
+  values.every((value) => typeof value === 'string')
+
+const areChanges = ({ since, latest, regular, versionHashes }: Changes): boolean =>
+  areTexts(versionHashes) &&
+  latest.length + regular.length <= MAX_SUMS &&
+  areCounts([since, ...[...latest, ...regular].flatMap(([index, sum]) => [index, sum])])
+
+const MAX_SUMS = 1024
+
+/** Throws if an object or a list is missing. */
+function isValid(note: Note): boolean {
+  switch (note.type) {
+    case 'question':
+      return Number.isFinite(note.askedAt) && areCounts([note.version, note.after, note.applied])
+    case 'report': {
+      const { since, base, digest, failed } = note.outcomes
+      return (
+        Number.isFinite(note.askedAt) &&
+        areCounts([note.version, note.applied, since, base, digest]) &&
+        areCounts(failed) &&
+        areTexts([note.machine?.build ?? '']) &&
+        areTexts(note.machine?.versionHashes ?? []) &&
+        (note.changes === undefined || areChanges(note.changes)) &&
+        note.hashes.every(isValueAtIndex) &&
+        (note.fingerprint === undefined || isValueAtIndex(note.fingerprint))
+      )
+    }
+    case 'datagram':
+    case 'membership':
+    case 'lost':
+    case 'whole':
+    case 'seal':
+      return true
+    case 'removal':
+      return areCounts([note.index, note.leaderTerm])
+    case 'barrier':
+      return areCounts([note.ticket])
+    case 'fetch':
+      return areCounts([note.after, note.index, note.offset])
+    case 'chunk':
+      return (
+        typeof note.isLast === 'boolean' && areCounts([note.index, note.offset, note.checksum ?? 0])
+      )
+  }
+}

@@ -1,0 +1,58 @@
+import { isBootstrapping } from '../identity/identity.ts'
+import { appendProposal, type ProposalAnswer } from '../leader.ts'
+import type { Forward, Forwarded, ForwardRejected } from '../messages.ts'
+import { patchLeader, type Channel } from '../state.ts'
+import { send, update, type Turn } from '../turn.ts'
+import type { NodeId } from '../types.ts'
+
+/** The leader's side of forwarding; the follower's side is `forwarding.ts`. */
+
+/** Incarnations of followers that can forward in one term. The leader ignores any further ones. */
+const MAX_CHANNELS = 1024
+
+/**
+ * A follower forwards a batch. The leader accepts or refuses each batch once, in the order of their numbers. It repeats its reply
+ * when a batch arrives again, and ignores one that arrives too early: the follower sends it again.
+ */
+export function handleForward(turn: Turn, from: NodeId, message: Forward): Turn {
+  const { role } = turn.state
+  // A leader that stepped down in this term no longer knows what it accepted.
+  if (role.type !== 'leader') return turn
+  // The follower sends the batch again after a heartbeat.
+  if (isBootstrapping(turn.state)) return turn
+  const { channel: id, sequence, lowest } = message
+  const isSender = (channel: Channel): boolean => channel.from === from && channel.id === id
+  const known = role.channels.find(isSender)
+  if (known === undefined && role.channels.length >= MAX_CHANNELS) return turn
+  const channel = known ?? { from, id, next: 0, replies: [] }
+  if (sequence < channel.next) return replyAgain(turn, channel, sequence)
+  if (sequence > channel.next) return turn
+  const [appended, result] = appendProposal(turn, role, {
+    kind: message.isRequest ? 'request' : 'command',
+    count: message.count,
+    bytes: message.bytes,
+  })
+  const reply = replyWith(result, message)
+  const replies = [...channel.replies.filter((earlier) => earlier.sequence >= lowest), reply]
+  const others = role.channels.filter((other) => !isSender(other))
+  const channels = [...others, { from, id, next: sequence + 1, replies }]
+  return send(update(appended, { role: patchLeader(role, { channels }) }), from, reply)
+}
+
+/** Replies that the follower has received are no longer kept, and need no repetition. */
+function replyAgain(turn: Turn, { from, replies }: Channel, sequence: number): Turn {
+  const reply = replies.find((earlier) => earlier.sequence === sequence)
+  return reply === undefined ? turn : send(turn, from, reply)
+}
+
+function replyWith(
+  result: ProposalAnswer,
+  { term, channel, sequence }: Forward,
+): Forwarded | ForwardRejected {
+  if (result.type === 'accepted') {
+    return { type: 'forwarded', term, channel, sequence, index: result.index }
+  }
+  const isShortOfSpace = result.type === 'noSpace'
+  const isLeaving = result.type === 'notLeader'
+  return { type: 'declined', term, channel, sequence, isShortOfSpace, isLeaving }
+}

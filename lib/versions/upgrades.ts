@@ -1,0 +1,49 @@
+import { unpack, type Batch } from '../batch.ts'
+import { namingIn } from '../identity/naming.ts'
+import { isStamp } from '../clock/stamps.ts'
+
+/**
+ * An upgrade switches the state machines of all servers to a version, at the same entry. It is an empty entry with a
+ * payload, alone in its batch, so every storage and transport can carry it. Entry 1 has the first version of a cluster.
+ */
+
+const PATTERN = /^\{"version":(\d+)(?:,"hashes":(\[.*\]))?\}$/s
+
+/**
+ * The seal is an upgrade to this version, which no machine has. So rxraft 0.2 stops at it with `UnknownVersion`. For
+ * later releases it is no upgrade.
+ */
+export const SEAL = 3_000_000_000_000_000
+
+export const isSeal = (batch: Batch): boolean =>
+  numberIn(batch) === SEAL || (batch.index === 1 && namingIn(batch)?.stamp !== undefined)
+
+/** The payload of an upgrade. Version 0.2 would ignore one with hashes, so the seal must come first. */
+export const encodeUpgrade = (version: number, hashes?: readonly string[]): Uint8Array =>
+  new TextEncoder().encode(JSON.stringify({ version, hashes }))
+
+/** The version to which a batch upgrades. `undefined` if it is no upgrade. */
+export function versionIn(batch: Batch): number | undefined {
+  const version = numberIn(batch)
+  return version === SEAL ? undefined : version
+}
+
+function numberIn(batch: Batch): number | undefined {
+  if (batch.kind !== 'noop' || isStamp(batch)) return undefined
+  const [, version] = PATTERN.exec(new TextDecoder().decode(unpack(batch)[0])) ?? []
+  return version === undefined ? namingIn(batch)?.version : Number(version)
+}
+
+/** The hashes of the code that proposed an upgrade, from version 1 on. Only an upgrade that has them can fail. */
+export function hashesIn(batch: Batch): readonly string[] | undefined {
+  if (batch.kind !== 'noop' || isStamp(batch)) return undefined
+  const hashes = PATTERN.exec(new TextDecoder().decode(unpack(batch)[0]))?.[2]
+  return hashes === undefined ? undefined : (JSON.parse(hashes) as string[])
+}
+
+/** The first version whose upgrade is certainly another in the two lists of hashes. */
+export function firstChanged(one: readonly string[], other: readonly string[]): number | undefined {
+  const isExact = (hash = '~'): boolean => !hash.startsWith('~')
+  const at = one.findIndex((hash, i) => isExact(hash) && isExact(other[i]) && hash !== other[i])
+  return at < 0 ? undefined : at + 1
+}

@@ -1,0 +1,128 @@
+import {
+  EMPTY,
+  endWith,
+  filter,
+  firstValueFrom,
+  fromEvent,
+  map,
+  merge,
+  ReplaySubject,
+  Subscription,
+  timer,
+  type Observable,
+} from 'rxjs'
+import { NotConnected, Stopped } from '../../../lib/errors.ts'
+import type { Index } from '../../../lib/types.ts'
+import { msgpack, structuredCodec } from '../../codec.ts'
+import { checkSignal } from '../../support/abortSignals.ts'
+import type { Core } from '../../node/core.ts'
+import type { MachineDriver } from '../../machines/driver.ts'
+import type { BackupOptions, QueryOptions } from '../../types/node.ts'
+import type { EngineSettings } from '../../options/settings.ts'
+import { BackupWriter } from './format.ts'
+import type { FrozenState } from '../../machines/frozenState.ts'
+import type { BackupHeader } from './types.ts'
+
+/** Encoding pauses after this time, so that heartbeats and messages get their turn. */
+const MAX_BUSY_MS = 4
+/** A consumer that is stuck must not prevent backups. */
+const CONSUMER_WAIT_MS = 10_000
+
+interface BackupContext {
+  readonly core: Pick<
+    Core<never, never>,
+    'state' | 'state$' | 'isStarted' | 'isStopped' | 'diverged'
+  >
+  readonly readIndex: (options: QueryOptions) => Observable<Index>
+  readonly driver: Pick<MachineDriver<never, unknown>, 'freeze' | 'deduplicator'>
+  readonly settings: EngineSettings
+}
+
+type Wait = <T>(source: Observable<T>) => Promise<T>
+
+/** Creates `node.backup`. */
+export const createBackup =
+  (context: BackupContext) =>
+  (options: BackupOptions = {}): AsyncIterable<Uint8Array> => ({
+    [Symbol.asyncIterator]: () => backup(context, options),
+  })
+
+async function* backup(context: BackupContext, options: BackupOptions): AsyncGenerator<Uint8Array> {
+  const { core, driver, settings } = context
+  const { scheduler } = settings
+  const { signal, store } = options
+  const wait = abortableBy(signal)
+  const writer = new BackupWriter()
+  // A stale read would pass, with the initial state.
+  if (!core.isStarted) throw new NotConnected(core.state.config.id)
+  if (core.isStopped) throw new Stopped('none')
+  await wait(context.readIndex(options))
+  const frozen$ = new ReplaySubject<FrozenState>(1)
+  const held = new Subscription()
+  try {
+    // Only an unsubscription releases the state, and a reader that has aborted may never read again.
+    if (signal) held.add(fromEvent(signal, 'abort').subscribe(() => held.unsubscribe()))
+    held.add(driver.freeze().subscribe(frozen$))
+    // The first bytes leave before long waits, so that a client sees that the backup has begun.
+    await wait(merge(frozen$, timer(0, scheduler)))
+    yield writer.firstLine(store !== undefined)
+    const frozen = await wait(frozen$)
+    const createdAt = new Date().toISOString()
+    const { index, machineVersion } = frozen
+    const { term, config, cluster } = core.state
+    const consumers = await wait(consumersAfter(context, index))
+    const { isSealed } = driver.deduplicator()
+    const origin = { ...store, server: config.id, identity: cluster.identity.id, createdAt }
+    const machine = store ? 'store' : frozen.machine
+    yield writer.header({ ...origin, index, term, machine, machineVersion, isSealed, consumers })
+    let busySince = scheduler.now()
+    for await (const body of bodiesOf(frozen, options)) {
+      yield writer.frame(body)
+      checkSignal(signal)
+      if (scheduler.now() - busySince < MAX_BUSY_MS) continue
+      await wait(timer(0, scheduler))
+      busySince = scheduler.now()
+    }
+    if (core.diverged !== undefined) throw core.diverged
+  } catch (error) {
+    checkSignal(signal)
+    throw error
+  } finally {
+    held.unsubscribe()
+  }
+  yield writer.end()
+}
+
+const abortableBy =
+  (signal: AbortSignal | undefined): Wait =>
+  (source) => {
+    checkSignal(signal)
+    const fail = (): never => {
+      throw signal!.reason
+    }
+    return firstValueFrom(
+      merge(source, signal ? fromEvent(signal, 'abort').pipe(map(fail)) : EMPTY),
+    )
+  }
+
+/** A backup has no log, so it waits until the consumers have handled the commits that its state contains. */
+function consumersAfter(
+  { core, driver, settings }: BackupContext,
+  index: Index,
+): Observable<BackupHeader['consumers']> {
+  const positions = () => [...driver.deduplicator().consumers.positions]
+  const havePassed = (): boolean => positions().every(([, position]) => position >= index)
+  const passed$ = core.state$.pipe(filter(havePassed), endWith(undefined))
+  return merge(passed$, timer(CONSUMER_WAIT_MS, settings.scheduler)).pipe(
+    map(() => positions().map(([name, position]) => [name, Math.min(position, index)] as const)),
+  )
+}
+
+async function* bodiesOf(
+  frozen: FrozenState,
+  { store }: BackupOptions,
+): AsyncGenerator<Uint8Array> {
+  if (frozen.machine === 'durable') return void (yield* frozen.chunks)
+  const codec = store ? msgpack() : structuredCodec()
+  for await (const piece of frozen.pieces) yield codec.encode(piece)
+}

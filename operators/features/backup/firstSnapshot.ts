@@ -1,0 +1,79 @@
+import { LENGTH_BYTES } from '../../../lib/batch.ts'
+import { writeU32 } from '../../../lib/support/integers.ts'
+import type { Position, SnapshotOrigin } from '../../../lib/types.ts'
+import { msgpack, structuredCodec } from '../../codec.ts'
+import type { SnapshotPieces } from '../../machines/reducer/chunks.ts'
+import { deduplicatorAt } from '../../machines/common/deduplication.ts'
+import { MARKER } from '../../machines/common/marker.ts'
+import type { BackupHeader } from './types.ts'
+
+type Bytes = AsyncIterable<Uint8Array>
+
+/** The snapshot with which a restored cluster begins. */
+export interface FirstSnapshot extends Position {
+  readonly bytes: Bytes
+  readonly origin?: SnapshotOrigin
+}
+
+export function snapshotOfBackup(
+  position: Position,
+  header: BackupHeader,
+  bodies: Bytes,
+): FirstSnapshot {
+  const { index, identity, machineVersion, consumers, isSealed = false } = header
+  const origin = { index, identity, machineVersion, consumers, isSealed }
+  switch (header.machine) {
+    case 'durable':
+      return snapshotOfDatabase(position, origin, bodies)
+    case 'reducer':
+      return snapshotOfReducer(position, origin, bodies)
+    case 'store':
+      return snapshotOfReducer(position, origin, encoded(movedStore(position, bodies)))
+  }
+}
+
+/** Only the machine can write to its database, so the node moves it to the new position at its first start. */
+export function snapshotOfDatabase(
+  { index, term }: Position,
+  origin: SnapshotOrigin,
+  chunks: Bytes,
+): FirstSnapshot {
+  async function* bytes(): Bytes {
+    yield MARKER
+    yield* chunks
+  }
+  return { index, term, origin: { ...origin, isSealed: true }, bytes: bytes() }
+}
+
+export function snapshotOfReducer(
+  position: Position,
+  origin: SnapshotOrigin,
+  pieces: Bytes,
+): FirstSnapshot {
+  async function* bytes(): Bytes {
+    yield* withLengths(encoded(deduplicatorAt(position, origin).pieces(origin.machineVersion)))
+    yield* withLengths(pieces)
+  }
+  return { index: position.index, term: position.term, bytes: bytes() }
+}
+
+export async function* encoded(pieces: SnapshotPieces): Bytes {
+  const codec = structuredCodec()
+  for await (const piece of pieces) yield codec.encode(piece)
+}
+
+async function* withLengths(pieces: Bytes): Bytes {
+  for await (const piece of pieces) {
+    const length = new Uint8Array(LENGTH_BYTES)
+    writeU32(length, 0, piece.length)
+    yield length
+    yield piece
+  }
+}
+
+/** A number sets the index of the store. Clients watch from the index of a list, so it must be in the new log. */
+async function* movedStore({ index }: Position, bodies: Bytes): AsyncGenerator<unknown> {
+  const codec = msgpack()
+  for await (const body of bodies) yield codec.decode(body)
+  yield index
+}

@@ -1,0 +1,172 @@
+import { ConfigError } from '../../../lib/errors.ts'
+import { readU32, writeU32 } from '../../../lib/support/integers.ts'
+import { msgpack } from '../../codec.ts'
+import { crc32 } from '../../support/crc32.ts'
+import { checkNames } from '../../options/names.ts'
+import { ByteReader } from './byteReader.ts'
+import { InvalidBackup } from '../../../lib/errors/backupErrors.ts'
+import type { BackupHeader, BackupSource, BackupSummary, ReadBackupOptions } from './types.ts'
+
+// The bytes of a backup, as docs/reference/file-format.md describes them.
+
+/** Version 0.2 takes each backup of format 1 for a store, so other machines have format 2. */
+const STORE_LINE = 'rxraft backup 1\n'
+const MACHINE_LINE = 'rxraft backup 2\n'
+const FRAME_HEAD = 12
+const DIGEST_BYTES = 32
+
+function sha256(): { update(bytes: Uint8Array): unknown; digest(): Uint8Array } {
+  const hash = globalThis.process?.getBuiltinModule?.('node:crypto').createHash('sha256')
+  if (hash === undefined) throw new Error('backups need the module node:crypto')
+  return hash
+}
+
+/** Encodes a backup. Call its methods in this order, and `frame` for each part of the state. */
+export class BackupWriter {
+  readonly #hash = sha256()
+
+  firstLine(isStore: boolean): Uint8Array {
+    return this.#hashed(new TextEncoder().encode(isStore ? STORE_LINE : MACHINE_LINE))
+  }
+
+  header(header: BackupHeader): Uint8Array {
+    return this.frame(new TextEncoder().encode(JSON.stringify(header)))
+  }
+
+  frame(body: Uint8Array): Uint8Array {
+    const bytes = new Uint8Array(FRAME_HEAD + body.length)
+    writeU32(bytes, 0, body.length)
+    writeU32(bytes, 4, crc32(body))
+    writeU32(bytes, 8, crc32(bytes.subarray(0, 8)))
+    bytes.set(body, FRAME_HEAD)
+    return this.#hashed(bytes)
+  }
+
+  end(): Uint8Array {
+    return Uint8Array.of(...this.frame(new Uint8Array()), ...this.#hash.digest())
+  }
+
+  #hashed(bytes: Uint8Array): Uint8Array {
+    this.#hash.update(bytes)
+    return bytes
+  }
+}
+
+/** Reads a whole backup, checks it, and keeps nothing. Rejects with `InvalidBackup`, and with errors of the source. */
+export async function verifyBackup(
+  backup: BackupSource,
+  options: ReadBackupOptions = {},
+): Promise<BackupSummary> {
+  checkNames('verifyBackup', options, options.strict)
+  const reader = new BackupReader(backup, options)
+  try {
+    await reader.header()
+    for (const bodies = reader.bodies(); !(await bodies.next()).done;);
+    return reader.summary
+  } finally {
+    await reader.close()
+  }
+}
+
+/** Reads and checks a backup: first `header`, then `bodies`. Both throw if it is damaged. */
+export class BackupReader {
+  readonly #bytes: ByteReader
+  readonly #hash = sha256()
+  #header!: BackupHeader
+  #keys: number | undefined
+
+  constructor(
+    source: BackupSource,
+    private readonly options: ReadBackupOptions,
+  ) {
+    const isIterable = [Symbol.asyncIterator, Symbol.iterator].some((key) => key in Object(source))
+    if (typeof source === 'string' || !isIterable)
+      throw new ConfigError('backup', source, 'bytes or a stream, such as createReadStream(path)')
+    this.#bytes = new ByteReader(source)
+  }
+
+  get summary(): BackupSummary {
+    return {
+      ...this.#header,
+      ...(this.#keys !== undefined && { keys: this.#keys }),
+      bytes: this.#bytes.offset,
+    }
+  }
+
+  async header(): Promise<BackupHeader> {
+    const start = await this.#bytes.read(STORE_LINE.length)
+    const line = String.fromCharCode(...start)
+    if (line === STORE_LINE) this.#keys = 0
+    else if (line !== MACHINE_LINE) throw this.#invalid(whatElse(line))
+    this.#hash.update(start)
+    const fields = JSON.parse(
+      new TextDecoder().decode(await this.#frame()),
+    ) as Partial<BackupHeader>
+    this.#header = { machine: 'store', machineVersion: 0, consumers: [], ...fields } as BackupHeader
+    this.options.onProgress?.(this.summary)
+    return this.#header
+  }
+
+  /** Yields encoded pieces, or chunks of a database. Ends only if the whole backup is right. */
+  async *bodies(): AsyncGenerator<Uint8Array, void> {
+    for (let body = await this.#frame(); body.length > 0; body = await this.#frame()) {
+      if (this.#keys !== undefined) this.#keys += keysIn(body)
+      this.options.onProgress?.(this.summary)
+      yield body
+    }
+    const digest = await this.#read(DIGEST_BYTES)
+    if (this.#hash.digest().some((byte, i) => byte !== digest[i]))
+      throw this.#damaged('its SHA-256 is wrong')
+    if ((await this.#bytes.read(1)).length > 0) throw this.#damaged('bytes follow its end')
+  }
+
+  close(): Promise<void> {
+    return this.#bytes.close()
+  }
+
+  async #frame(): Promise<Uint8Array> {
+    const wrong = `the checksum at offset ${this.#bytes.offset} is wrong`
+    const head = await this.#read(FRAME_HEAD)
+    if (crc32(head.subarray(0, 8)) !== readU32(head, 8)) throw this.#damaged(wrong)
+    const body = await this.#read(readU32(head, 0))
+    if (crc32(body) !== readU32(head, 4)) throw this.#damaged(wrong)
+    this.#hash.update(head)
+    this.#hash.update(body)
+    return body
+  }
+
+  async #read(length: number): Promise<Uint8Array> {
+    const bytes = await this.#bytes.read(length)
+    if (bytes.length < length)
+      throw this.#damaged(`it is cut off after ${this.#bytes.offset} bytes`)
+    return bytes
+  }
+
+  #damaged(reason: string): Error {
+    return this.#invalid(`is damaged: ${reason}`)
+  }
+
+  #invalid(what: string): Error {
+    return new InvalidBackup(`${this.options.name ?? 'the backup'} ${what}`)
+  }
+}
+
+function keysIn(body: Uint8Array): number {
+  const piece = msgpack().decode(body)
+  return Array.isArray(piece) ? piece.length : 0
+}
+
+/** Says what a file is that does not begin as a backup does. */
+function whatElse(start: string): string {
+  if (start === '') return 'is empty'
+  if (start.startsWith('\x1f\x8b')) return "is compressed: unpack it with 'gunzip'"
+  if (start.startsWith('{"key"')) return "is an export: use 'rxraft import'"
+  if (start.startsWith('SQLite format'))
+    return "is a SQLite database: use existingDatabase(), or 'rxraft restore --migrations N'"
+  if (/^(\xff\xfer|\xef\xbb\xbfrxraft|rxraft backup \d\r)/.test(start)) {
+    return "was saved as text, which damages it: give 'rxraft backup' a file name"
+  }
+  return /^rxraft backup [3-9]/.test(start)
+    ? 'has a later format: use the version of rxraft that wrote it'
+    : "is no backup: expected a file of 'rxraft backup'"
+}

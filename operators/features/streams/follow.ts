@@ -1,0 +1,77 @@
+import { defer, fromEvent, NEVER, of, takeUntil, type Observable } from 'rxjs'
+import type { Index } from '../../../lib/types.ts'
+import { checkFollow } from './checks.ts'
+import { createFeed } from './feed.ts'
+import { readView } from './liveViews.ts'
+import { readPage, resumableAfter } from './pages.ts'
+import { sequence, settled, type Output, type Sequence } from './sequence.ts'
+import { isReadable, isRepairedAfter, Pace, whileRunning, type Source } from './source.ts'
+import type { Feed, FollowEvent, FollowOptions } from '../../types/streams.ts'
+
+type Options = FollowOptions & { readonly query?: unknown }
+
+/** Implements `node.follow`. */
+export function follow<S, C>(source: Source<C>, options: Options = {}): Feed<FollowEvent<S, C>> {
+  checkFollow(options)
+  return createFeed((handle) =>
+    sequence<FollowEvent<S, C>>((output) =>
+      new LogFollower(source, options, handle, output).run(),
+    ).pipe(whileRunning(source), takeUntil(aborted(options.signal))),
+  )
+}
+
+const aborted = (signal: AbortSignal | undefined): Observable<unknown> =>
+  signal === undefined ? NEVER : defer(() => (signal.aborted ? of(0) : fromEvent(signal, 'abort')))
+
+/** One subscription. It reads new commits from the log, like old ones, so there is no seam between them. */
+class LogFollower<S, C> {
+  readonly #pace: Pace
+  /** The last entry that the subscriber has. */
+  #position: Index
+
+  constructor(
+    private readonly source: Source<C>,
+    private readonly options: Options,
+    private readonly handle: (event: FollowEvent<S, C>) => unknown,
+    private readonly output: Output<FollowEvent<S, C>>,
+  ) {
+    this.#pace = new Pace(source)
+    this.#position = options.after ?? Infinity
+  }
+
+  *run(): Sequence {
+    yield* this.#pace.untilApplied(0)
+    if (this.#position > this.source.core.state.appliedIndex) yield* this.#reset()
+    while (!this.output.closed) {
+      yield* this.#pace.untilApplied(this.#position + 1)
+      yield* this.#nextPage()
+    }
+  }
+
+  *#nextPage(): Sequence {
+    const { source, options, output } = this
+    if (isRepairedAfter(source, this.#position)) return yield* this.#reset()
+    if (resumableAfter(source, this.#position) > this.#position) return yield* this.#reset()
+    const page = readPage(source, this.#position, options.includeFailed === true)
+    if (page.hasUpgrade) return yield* this.#reset()
+    for (const commit of page.commits) {
+      if (this.#pace.isPauseDue) yield* this.#pace.pause()
+      if (output.closed || !isReadable(source.core.state)) return
+      if (isRepairedAfter(source, this.#position)) return
+      yield* this.#emit(commit)
+    }
+    this.#position = page.last
+  }
+
+  *#reset(): Sequence {
+    const { index, state } = yield* readView(this.source, this.#pace, this.options)
+    yield* this.#emit({ type: 'reset', index, state: state as S })
+  }
+
+  *#emit(event: FollowEvent<S, C>): Sequence {
+    const { handle } = this
+    yield* settled(handle(event))
+    this.#position = event.index
+    this.output.next(event)
+  }
+}

@@ -1,0 +1,85 @@
+import {
+  catchError,
+  finalize,
+  noop,
+  Observable,
+  Subject,
+  take,
+  throwError,
+  timeout,
+  timer,
+} from 'rxjs'
+import { Timeout } from '../../../lib/errors.ts'
+import type { Index } from '../../../lib/types.ts'
+import { encodePosition } from '../../machines/common/consumerPositions.ts'
+import { sequence, type Sequence } from './sequence.ts'
+import type { Source } from './source.ts'
+
+/** Puts the position of a consumer into the log, or removes the consumer with `null`. Emits once it is applied. */
+export const proposePosition = <C>(
+  { core, settings }: Source<C>,
+  name: string,
+  index: Index | null,
+): Observable<void> =>
+  new Observable<void>((subscriber) =>
+    core.proposals.note(encodePosition(name, index), {
+      applied: () => subscriber.next(),
+      failed: (error) => subscriber.error(error),
+    }),
+  ).pipe(
+    take(1),
+    timeout({
+      first: settings.proposeTimeout,
+      scheduler: settings.scheduler,
+      with: () => throwError(() => new Timeout(settings.proposeTimeout, 'unknown')),
+    }),
+  )
+
+/** The position of a consumer that runs on this server. The one in the log follows it, one entry at a time. */
+export class ConsumerPosition<C> {
+  readonly #moved$ = new Subject<void>()
+
+  constructor(
+    private readonly source: Source<C>,
+    private readonly name: string,
+    private handled: Index,
+  ) {}
+
+  /** The position in the log can be ahead, by entries without commands. */
+  get index(): Index {
+    return Math.max(this.handled, this.#stored)
+  }
+
+  get #stored(): Index {
+    return this.source.driver.deduplicator().consumers.positions.get(this.name) ?? -1
+  }
+
+  moveTo(index: Index): void {
+    this.handled = index
+    this.#moved$.next()
+  }
+
+  /** Stores the position for as long as it is subscribed, and once more at the end. */
+  get storing$(): Observable<never> {
+    return sequence<never>(() => this.#store()).pipe(finalize(() => this.#storeLast()))
+  }
+
+  *#store(): Sequence {
+    const { source, name } = this
+    const { heartbeat, scheduler } = source.settings
+    for (;;) {
+      if (this.handled <= this.#stored) yield this.#moved$.pipe(take(1))
+      else
+        yield proposePosition(source, name, this.handled).pipe(
+          catchError(() => timer(heartbeat, scheduler)),
+        )
+    }
+  }
+
+  /** If this fails, the next consumer repeats some commits. */
+  #storeLast(): void {
+    const { core } = this.source
+    if (this.handled <= this.#stored || core.state.role.type !== 'leader') return
+    core.proposals.note(encodePosition(this.name, this.handled), { applied: noop, failed: noop })
+  }
+}

@@ -1,0 +1,59 @@
+import { from, isObservable, Observable } from 'rxjs'
+import { isPromise } from '../../machines/durable/tasks.ts'
+
+/** Like an async function. It yields an Observable to wait for its end, so it also runs in virtual time. */
+export type Sequence<T = void> = Generator<Observable<unknown>, T, unknown>
+
+/** Waits for an Observable, and returns its last value or throws its error. */
+export function* lastOf<T>(source$: Observable<T>): Sequence<T> {
+  return (yield source$) as T
+}
+
+/** Waits for the result of a handler, if that is a promise or an Observable. */
+export function* settled(returned: unknown): Sequence {
+  if (isObservable(returned)) yield returned
+  else if (isPromise(returned)) yield from(returned)
+}
+
+/**
+ * Runs a sequence for each subscriber. It pulls its next step only after the last, and in a loop: `concatMap` would
+ * buffer, and `repeat` would overflow the stack.
+ */
+export const sequence = <T>(start: (output: Output<T>) => Sequence): Observable<T> =>
+  new Observable<T>((subscriber) => {
+    const steps = start(subscriber)
+    let advance: (() => ReturnType<Sequence['next']>) | undefined
+    let isLooping = false
+    const waitFor = (step$: Observable<unknown>): void => {
+      let last: unknown
+      const waiting = step$.subscribe({
+        next: (value) => (last = value),
+        error: (error: unknown) => resume(() => steps.throw(error)),
+        complete: () => resume(() => steps.next(last)),
+      })
+      subscriber.add(waiting)
+    }
+    const resume = (how: typeof advance): void => {
+      advance = how
+      if (isLooping) return
+      isLooping = true
+      try {
+        while (advance !== undefined && !subscriber.closed) {
+          const step = advance()
+          advance = undefined
+          if (step.done === true) subscriber.complete()
+          else if (!subscriber.closed) waitFor(step.value)
+        }
+      } catch (error) {
+        subscriber.error(error)
+      }
+      isLooping = false
+    }
+    resume(() => steps.next())
+  })
+
+/** Takes the values of a sequence. A sequence that emits several in a row must stop when it is `closed`. */
+export interface Output<T> {
+  next(value: T): void
+  readonly closed: boolean
+}

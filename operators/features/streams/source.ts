@@ -1,0 +1,85 @@
+import {
+  endWith,
+  filter,
+  ignoreElements,
+  take,
+  takeUntil,
+  timer,
+  type MonoTypeOperatorFunction,
+  type SchedulerLike,
+} from 'rxjs'
+import { NoState } from '../../../lib/errors.ts'
+import { isStateless } from '../../../lib/membership/witnesses.ts'
+import { leaderOf, type State } from '../../../lib/state.ts'
+import type { Index, Millis } from '../../../lib/types.ts'
+import type { Codec } from '../../codec.ts'
+import type { Core } from '../../node/core.ts'
+import type { MachineDriver } from '../../machines/driver.ts'
+import type { EngineSettings } from '../../options/settings.ts'
+import type { Handlers } from '../../node/withStop.ts'
+import type { Sequence } from './sequence.ts'
+
+/** The parts of a node that its streams read. */
+export interface Source<C = unknown> {
+  readonly core: Pick<Core<C, unknown>, 'state' | 'state$' | 'notableState$'> & {
+    readonly proposals: Pick<Core<C, unknown>['proposals'], 'note'>
+  }
+  readonly handlers: Handlers
+  readonly driver: MachineDriver<unknown, unknown>
+  readonly settings: EngineSettings & { readonly codec: Codec<C>; readonly machine: object }
+}
+
+/** Whether the application may see the state and the commits of this server. */
+export const isReadable = (state: State): boolean =>
+  state.catchUp === 'done' &&
+  state.snapshots.restoring === undefined &&
+  state.comparison.difference === undefined &&
+  !isStateless(state)
+
+/** Whether a repair has replaced the state that this server had at `index`. */
+export const isRepairedAfter = ({ core }: Pick<Source, 'core'>, index: Index): boolean =>
+  core.state.comparison.repairedAt > index
+
+/** Completes when the node stops, and errors when it fails. */
+export const whileRunning = <T>({ core }: Pick<Source, 'core'>): MonoTypeOperatorFunction<T> =>
+  takeUntil(core.notableState$.pipe(ignoreElements(), endWith(undefined)))
+
+/** A reader pauses after this time, so that heartbeats and messages get their turn. */
+const MAX_BUSY_MS = 4
+
+/** Makes one reader wait: for the node, and for the event loop. */
+export class Pace {
+  readonly #core: Source['core']
+  readonly #scheduler: SchedulerLike
+  #busySince: Millis
+
+  constructor({ core, settings }: Pick<Source, 'core'> & { readonly settings: EngineSettings }) {
+    this.#core = core
+    this.#scheduler = settings.scheduler
+    this.#busySince = settings.scheduler.now()
+  }
+
+  get isPauseDue(): boolean {
+    return this.#scheduler.now() - this.#busySince >= MAX_BUSY_MS
+  }
+
+  *pause(ms: Millis = 0): Sequence {
+    yield timer(ms, this.#scheduler)
+    this.#busySince = this.#scheduler.now()
+  }
+
+  *until(holds: (state: State) => boolean): Sequence {
+    if (holds(this.#core.state) && this.isPauseDue) yield* this.pause()
+    if (holds(this.#core.state)) return
+    yield this.#core.state$.pipe(filter(holds), take(1))
+    this.#busySince = this.#scheduler.now()
+  }
+
+  /** Waits until the entry at `index` can be read. Throws `NoState` at a witness. */
+  *untilApplied(index: Index): Sequence {
+    yield* this.until(
+      (state) => isStateless(state) || (isReadable(state) && state.appliedIndex >= index),
+    )
+    if (isStateless(this.#core.state)) throw new NoState(leaderOf(this.#core.state))
+  }
+}

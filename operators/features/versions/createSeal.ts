@@ -1,0 +1,52 @@
+import {
+  filter,
+  first,
+  ignoreElements,
+  interval,
+  map,
+  merge,
+  startWith,
+  pipe,
+  takeWhile,
+  tap,
+  throttleTime,
+  type OperatorFunction,
+  type Observable,
+  type SchedulerLike,
+} from 'rxjs'
+import type { Event } from '../../../lib/events.ts'
+import type { Step } from '../../../lib/turn.ts'
+import { requestOrThrow, statesOf, type CallContext } from '../comparison/calls.ts'
+
+/** Old and new servers may run side by side for days. */
+const REPEAT_MS = 250
+
+/** Creates `node.seal`. */
+export function createSeal(
+  node: CallContext,
+  isSealed: () => boolean,
+  scheduler: SchedulerLike,
+): () => Observable<void> {
+  const asking$ = interval(REPEAT_MS, scheduler).pipe(
+    startWith(0),
+    tap(() => requestOrThrow(node, { type: 'sealWanted' })),
+    ignoreElements(),
+  )
+  return () =>
+    merge(statesOf(node), asking$).pipe(
+      first(isSealed),
+      map(() => undefined),
+    )
+}
+
+/** The effect by which a leader seals its cluster as soon as that stops no member. */
+export const sealWhenReady = (
+  isSealed: () => boolean,
+  scheduler: SchedulerLike,
+): OperatorFunction<Step, Event> =>
+  pipe(
+    takeWhile(() => !isSealed()),
+    filter(({ state }) => state.role.type === 'leader' && state.catchUp === 'done'),
+    throttleTime(REPEAT_MS, scheduler),
+    map(() => ({ type: 'sealWanted', at: scheduler.now() })),
+  )

@@ -1,0 +1,103 @@
+import {
+  catchError,
+  defer,
+  exhaustMap,
+  filter,
+  first,
+  ignoreElements,
+  map,
+  merge,
+  of,
+  takeWhile,
+  timer,
+  concatWith,
+  type Observable,
+  type OperatorFunction,
+  type SchedulerLike,
+} from 'rxjs'
+import { fullVoters, peerOf } from '../../../lib/comparison/judge.ts'
+import { NotLeader, UpgradeBlocked, UpgradeRefused } from '../../../lib/errors.ts'
+import type { Event } from '../../../lib/events.ts'
+import { leaderOf, type State } from '../../../lib/state.ts'
+import type { Step } from '../../../lib/turn.ts'
+import type { Millis, NodeId } from '../../../lib/types.ts'
+import { firstChanged } from '../../../lib/versions/upgrades.ts'
+import { upgradeFailureIn } from '../../machines/common/deduplication.ts'
+import { knownVersions } from '../../node/views.ts'
+import { deadline, polling, type CallContext } from '../comparison/calls.ts'
+
+/** The pause between two attempts of `autoUpgrade`. A trial can be costly, so a failed one has a longer pause. */
+const [RETRY_MS, RETRY_TRIAL_MS] = [1_000, 60_000]
+
+function lacking(state: State, version: number, since?: Millis): readonly NodeId[] {
+  const known = knownVersions(state, since)
+  const own = state.config.machine?.versionHashes?.slice(0, version) ?? []
+  const hasOtherCode = (id: NodeId): boolean =>
+    firstChanged(own, peerOf(state, id).machine?.versionHashes ?? []) !== undefined
+  return fullVoters(state.members).filter((id) => !(known[id]! >= version) || hasOtherCode(id))
+}
+
+/**
+ * Completes when all voters have the code of `version`. Only new answers count, because a
+ * server may have been rolled back.
+ */
+export const awaitVoters = (
+  node: CallContext,
+  version: number,
+  timeout: Millis,
+  scheduler: SchedulerLike,
+): Observable<never> =>
+  defer(() => {
+    const since = scheduler.now()
+    const late$ = deadline(timeout, scheduler).pipe(
+      map(() => {
+        throw new UpgradeBlocked(
+          version,
+          lacking(node.state, version, since),
+          knownVersions(node.state, since),
+        )
+      }),
+    )
+    return merge(polling(node, scheduler), late$).pipe(
+      first((state) => {
+        if (state.role.type !== 'leader') throw new NotLeader(leaderOf(state))
+        return lacking(state, version, since).length === 0
+      }),
+      ignoreElements(),
+    )
+  })
+
+/** The effect of `autoUpgrade`: a leader upgrades once all voters have its version. Emits a notice if the trial fails. */
+export function upgradeWhenReady(
+  upgrade: () => Observable<number>,
+  driver: { version(): number },
+  scheduler: SchedulerLike,
+): OperatorFunction<Step, Event> {
+  const isDue = ({ state }: Step): boolean => {
+    const { machineVersion = 0 } = state.config
+    if (state.role.type !== 'leader' || state.catchUp !== 'done') return false
+    return machineVersion > driver.version() && lacking(state, machineVersion).length === 0
+  }
+  const pause = (ms: Millis) => timer(ms, scheduler).pipe(ignoreElements())
+  const recover = (cause: unknown): Observable<Event> => {
+    if (!(cause instanceof UpgradeRefused)) return pause(RETRY_MS)
+    const { message } = cause
+    const notice = {
+      type: 'notice',
+      source: 'engine',
+      code: 'upgrade-refused',
+      message,
+      cause,
+    } as const
+    return of({ ...notice, at: scheduler.now() }).pipe(concatWith(pause(RETRY_TRIAL_MS)))
+  }
+  // Effects get a step before the node does, so the call waits for a moment.
+  const attempt$ = pause(0).pipe(concatWith(defer(upgrade)), ignoreElements(), catchError(recover))
+  return (steps) =>
+    steps.pipe(
+      // Each further attempt would keep all servers busy again, so it needs a restart or a caller.
+      takeWhile(({ applied }) => !applied.some(upgradeFailureIn)),
+      filter(isDue),
+      exhaustMap(() => attempt$),
+    )
+}

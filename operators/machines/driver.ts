@@ -1,0 +1,165 @@
+import {
+  defer,
+  map,
+  merge,
+  mergeMap,
+  of,
+  pipe,
+  Subject,
+  tap,
+  type Observable,
+  type Observer,
+  type OperatorFunction,
+  type SchedulerLike,
+} from 'rxjs'
+import type { Batch } from '../../lib/batch.ts'
+import type { AppliedEvent, Event } from '../../lib/events.ts'
+import type { RequestHeader } from '../../lib/requests/sessions.ts'
+import type { Step } from '../../lib/turn.ts'
+import type { Index } from '../../lib/types.ts'
+import type { Storage } from '../types/adapterTypes.ts'
+import type { FrozenState } from './frozenState.ts'
+import { apply } from '../engine/effects/apply.ts'
+import { snapshots } from '../engine/effects/snapshots.ts'
+import type { Settings } from '../options/settings.ts'
+import { restored } from './common/restores.ts'
+import { createApplication, type Application } from './reducer/application.ts'
+import type { RequestDeduplicator } from './common/deduplication.ts'
+import { vetoOf } from './common/failEntries.ts'
+import { checkMutations } from './reducer/mutationCheck.ts'
+import { barrierFinder, hashState, type Barrier } from './common/hashes.ts'
+import { createPurityCheck } from './reducer/purityCheck.ts'
+import type { CommandResult } from './common/sessions.ts'
+import { findUnrestorable } from './reducer/unrestorable.ts'
+import { outgrowsWitness } from './common/versions.ts'
+
+/** The state, or the result of a query, after exactly the entry at `index`. */
+export interface View {
+  readonly index: Index
+  readonly state: unknown
+}
+
+/** Connects a node with its state machine, which is a reducer or a durable machine. */
+export interface MachineDriver<Q, A> {
+  /** The storage as the engine uses it. */
+  readonly storage: Storage
+  /** The effect that applies committed entries. */
+  readonly apply: OperatorFunction<Step, Event>
+  /** The effect that takes snapshots. */
+  readonly snapshots: OperatorFunction<Step, Event>
+  /** Makes `restored$`. */
+  readonly restored: OperatorFunction<Step, Index>
+  /** Resolves when the node has stopped, and its database is closed. */
+  readonly released?: Promise<void>
+  deduplicator(): RequestDeduplicator
+  /** The version in force. */
+  version(): number
+  /** The last entry whose outcome this server has stored. It can be ahead of the log. */
+  lastKnown(): Index
+  /** Returns the result of a request, if this server has applied it. */
+  find(request: RequestHeader): CommandResult | undefined
+  /** Emits the result of a query, at once or later. May also throw its error. */
+  query(query: Q, observer: Observer<A>): void
+  /** Like `query`, with its index. Without a query it emits the whole state, which a durable machine lacks. */
+  view(of: { readonly query?: Q }, observer: Pick<Observer<View>, 'next' | 'error'>): void
+  /** Emits the present state for a backup, and keeps it readable until the unsubscription. */
+  freeze(): Observable<FrozenState>
+  /** Whether the machine has yet to answer a query. */
+  hasQueries?(): boolean
+  /** Tries an upgrade without an effect, if the machine can. */
+  rehearse(version: number, done: () => void, fail: (error: unknown) => void): void
+}
+
+export function reducerDriver<S, C, R, Q, A>(
+  settings: Settings<S, C, R, Q, A>,
+  keepsSnapshots: boolean,
+): MachineDriver<Q, A> {
+  const { machine, codec, fingerprintEntries, storage, scheduler } = settings
+  const application = createApplication(
+    machine,
+    codec,
+    fingerprintEntries,
+    createPurityCheck(settings),
+    vetoOf(settings),
+  )
+  const { failures } = application
+  const findObstacle = () =>
+    keepsSnapshots ? findUnrestorable(machine, application.view.state) : undefined
+  const onStep = (step: Step): void => {
+    for (const event of step.events) if (event.type === 'restored') failures.load(event)
+    if (step.committed.length > 0) application.isWitness ||= outgrowsWitness(step, machine)
+  }
+  const withOutcomes = (event: Event): Event =>
+    event.type === 'pieceRestored'
+      ? { ...event, outcomes: application.deduplicator.outcomes }
+      : event
+  return {
+    storage,
+    apply: pipe(
+      tap(onStep),
+      applyAndReport(application, checkMutations(application, settings), scheduler),
+    ),
+    snapshots: pipe(snapshots(application, scheduler, findObstacle), map(withOutcomes)),
+    restored,
+    deduplicator: () => application.deduplicator,
+    version: () => application.version,
+    lastKnown: () => failures.last,
+    find: (request) => {
+      const result = application.deduplicator.find(request)
+      return result !== undefined && failures.isUnsaved(result.index) ? undefined : result
+    },
+    query: (query, observer) => {
+      observer.next(application.query(query))
+      observer.complete()
+    },
+    view: (of, observer) => {
+      const { index, state } = application.view
+      observer.next({ index, state: 'query' in of ? application.query(of.query) : state })
+    },
+    freeze: () =>
+      defer(() => {
+        const { view, version: machineVersion, pieces } = application
+        const obstacle = findUnrestorable(machine, view.state)
+        if (obstacle !== undefined) throw obstacle
+        return of({
+          machine: 'reducer' as const,
+          index: view.index,
+          machineVersion,
+          pieces: pieces(),
+        })
+      }),
+    rehearse: (_version, done) => done(),
+  }
+}
+
+/** Applies committed entries, and reports what servers compare: failures, and hashes at barriers. */
+const applyAndReport =
+  <Q, A>(
+    application: Application<Q, A>,
+    applyChecked: Application<Q, A>['apply'],
+    scheduler: SchedulerLike,
+  ): OperatorFunction<Step, Event> =>
+  (steps) => {
+    const { failures, pieces } = application
+    const barriers$ = new Subject<Barrier>()
+    const findBarrier = barrierFinder()
+    const applyBatch = (batch: Batch) => {
+      const barrier = findBarrier(batch)
+      // Nobody waits for a barrier in a replay, and a snapshot may have passed it.
+      if (
+        barrier &&
+        batch.index > Math.max(application.view.index, failures.lastReplayed(batch.term))
+      )
+        barriers$.next(barrier)
+      return applyChecked(batch)
+    }
+    const withFailures = (event: Event): Event => {
+      const { type, at, index, batches } = event as AppliedEvent
+      const { outcomes } = application.deduplicator
+      return { type, at, index, batches, outcomes, failed: failures.shift() }
+    }
+    return merge(
+      barriers$.pipe(mergeMap((barrier) => hashState(barrier, pieces, scheduler))),
+      steps.pipe(apply(applyBatch, scheduler), map(withFailures)),
+    )
+  }

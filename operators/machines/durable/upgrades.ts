@@ -1,0 +1,61 @@
+import type { Batch } from '../../../lib/batch.ts'
+import { otherFullMembers } from '../../../lib/comparison/lostState.ts'
+import { MachineFailed, MigrationChanged, UnknownVersion } from '../../../lib/errors.ts'
+import type { AppliedBatch } from '../../../lib/events.ts'
+import type { Stamp } from '../../../lib/clock/stamps.ts'
+import type { State } from '../../../lib/state.ts'
+import { firstChanged, hashesIn, versionIn } from '../../../lib/versions/upgrades.ts'
+import type { DurableMachine } from '../../types/durableMachine.ts'
+import { appliedUpgrade, checkVersion, failedUpgrade } from '../common/versions.ts'
+import type { Journal } from './journal.ts'
+import { wait, type Task } from './tasks.ts'
+
+type Upgradable = Pick<DurableMachine<never, unknown>, 'version' | 'versionHashes' | 'upgrade'>
+
+/** Runs all upgrades of an entry, or none. */
+export function* applyUpgrade(
+  machine: Upgradable,
+  journal: Journal,
+  batch: Batch,
+  stamp: Stamp | undefined,
+): Task<AppliedBatch> {
+  const { index, term } = batch
+  const version = versionIn(batch)!
+  checkVersion(machine, version, index)
+  for (let next = journal.version + 1; next <= version; next++) {
+    try {
+      const result = yield* wait(machine.upgrade?.(next, { index, term, stamp }))
+      if (result?.ok !== false) continue
+      // Without hashes, a server with corrected code could not tell that the entry failed on the others.
+      if (hashesIn(batch) === undefined) throw result.error
+      return failedUpgrade(batch, result.error)
+    } catch (cause) {
+      const entry = index === 1 ? undefined : index
+      throw new MachineFailed(`upgrade to version ${next} at entry ${index}`, index, cause, entry)
+    }
+  }
+  if (version > journal.version) journal.setVersion(version)
+  journal.recordHashes(machine.versionHashes)
+  return appliedUpgrade(batch, journal.version)
+}
+
+/**
+ * Returns an error if an upgrade names other code than this server has. It may have failed, and been corrected or taken
+ * back since: only the database of a server that ran it can tell.
+ */
+export function findOtherCode(
+  { version: known = 0, versionHashes = [] }: Upgradable,
+  inForce: number,
+  batch: Batch,
+  state: State,
+): Error | undefined {
+  const hashes = hashesIn(batch)
+  if (hashes === undefined) return undefined
+  if (hashes.length > known) return new UnknownVersion(hashes.length, known, batch.index)
+  const [wanted, own] = [hashes.slice(inForce), versionHashes.slice(inForce)]
+  const changed =
+    otherFullMembers(state).length === 0
+      ? firstChanged(wanted, own)
+      : wanted.findIndex((hash, i) => hash !== own[i]) + 1
+  return changed ? new MigrationChanged(inForce + changed, batch.index) : undefined
+}

@@ -1,0 +1,303 @@
+import { lastIndexOf, mapPayloads, slice, type Batch } from '../../../lib/batch.ts'
+import { type Fingerprint, type AppliedBatch } from '../../../lib/events.ts'
+import type { Stamp } from '../../../lib/clock/stamps.ts'
+import type { SnapshotChunk } from '../../../lib/turn.ts'
+import type { Index, Position } from '../../../lib/types.ts'
+import { ImpureReducer, MachineFailed, WrongDatabase } from '../../../lib/errors.ts'
+import { versionIn } from '../../../lib/versions/upgrades.ts'
+import { rangeDecoder, type Codec } from '../../codec.ts'
+import type { Machine } from '../../types/machine.ts'
+import {
+  RequestDeduplicator,
+  DeduplicatorReader,
+  type AppliedRequests,
+  type Apply,
+} from '../common/deduplication.ts'
+import { undecodable } from '../commandsIn.ts'
+import { appliedWithoutCommand } from '../common/consumerPositions.ts'
+import { copyState } from './copyState.ts'
+import { ChunkEncoder, ChunkDecoder, type SnapshotPieces } from './chunks.ts'
+import { withStamp } from './clock.ts'
+import type { Veto } from '../common/failEntries.ts'
+import { fingerprintIndexAfter, toFingerprint } from '../common/fingerprints.ts'
+import { MARKER, matchesMarker } from '../common/marker.ts'
+import { appliedUpgrade, checkVersion, failedUpgrade } from '../common/versions.ts'
+import { reducerOf, type Reduced, type Reducer } from './reducer.ts'
+import { SavedFailures } from './savedFailures.ts'
+import type { Capture, Snapshots } from '../../engine/effects/snapshots.ts'
+
+/** The state machine with its present state. Nothing else in a node changes in place. */
+export interface Application<Q, A> extends Required<Snapshots> {
+  /** The version in force. */
+  readonly version: number
+  /** The present state, and the last entry in it. */
+  readonly view: { readonly index: Index; readonly state: unknown }
+  /**
+   * Applies the commands of a committed batch in order. A command that throws changes nothing. Returns no results for a
+   * batch that a restored snapshot covers already.
+   */
+  readonly apply: (batch: Batch) => AppliedBatch
+  /** Throws what the machine throws. */
+  readonly query: (query: Q) => A
+  /** The part of the replicated state that applies each request once. */
+  readonly deduplicator: RequestDeduplicator
+  isWitness: boolean
+  readonly failures: SavedFailures
+  /** The pieces of the present state. */
+  readonly pieces: () => SnapshotPieces
+}
+
+export const createApplication = <S, C, R, Q, A>(
+  machine: Machine<S, C, R, Q, A>,
+  codec: Codec<C>,
+  fingerprintEntries = Infinity,
+  examine: (reduce: Reducer<S, C, R>) => Reducer<S, C, R> = (reduce) => reduce,
+  veto?: Veto,
+): Application<Q, A> =>
+  new AppliedMachine(
+    machine,
+    codec,
+    machine.fingerprint === undefined ? Infinity : fingerprintEntries,
+    examine(reducerOf(machine)),
+    veto,
+  )
+
+class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
+  version = 0
+  readonly failures = new SavedFailures()
+  /** A witness has no state to upgrade. */
+  isWitness = false
+  #state: S
+  #deduplicator = new RequestDeduplicator()
+  #position: Position = { index: 0, term: 0 }
+  #restoring: RestoringState<S> | undefined
+  /** The `run` of the commands that are being applied: see `ApplyContext`. */
+  #run: object = {}
+  #stamp: Stamp | undefined
+  readonly #hasVersions: boolean
+  readonly #decode: Required<Codec<C>>['decodeWithin']
+  /** The entry after which the next fingerprint is taken. */
+  #nextFingerprintAt: Index
+
+  constructor(
+    private readonly machine: Machine<S, C, R, Q, A>,
+    codec: Codec<C>,
+    /** Entries between two fingerprints. */
+    private readonly fingerprintInterval: number,
+    private readonly reduce: Reducer<S, C, R>,
+    private readonly veto: Veto | undefined,
+  ) {
+    this.#hasVersions = machine.version !== undefined
+    this.#decode = rangeDecoder(codec)
+    this.#nextFingerprintAt = fingerprintInterval
+    this.#state = copyState(machine.initial)
+  }
+
+  get deduplicator(): RequestDeduplicator {
+    return this.#deduplicator
+  }
+
+  get view(): Application<Q, A>['view'] {
+    return { index: this.#position.index, state: this.#state }
+  }
+
+  readonly apply = (batch: Batch): AppliedBatch => {
+    if (lastIndexOf(batch) <= this.#position.index) return { batch, results: [] }
+    this.#stamp = this.#deduplicator.advanceClock(batch)
+    const applied = this.#applyNew(batch)
+    this.failures.add(applied, this.#deduplicator.record(applied))
+    return applied
+  }
+
+  #applyNew(batch: Batch): AppliedBatch {
+    const last = lastIndexOf(batch)
+    if (batch.kind === 'skip') return this.#skip(batch)
+    return last < this.#nextFingerprintAt ? this.#applyAll(batch) : this.#applyInParts(batch)
+  }
+
+  /** Entries that a recovered cluster skips. They age no session, and need no fingerprint. */
+  #skip(batch: Batch): AppliedBatch {
+    const index = lastIndexOf(batch)
+    this.#deduplicator.skip(index - this.#position.index)
+    this.#position = { index, term: batch.term }
+    this.#nextFingerprintAt = fingerprintIndexAfter(index, this.fingerprintInterval)
+    return { batch, results: [] }
+  }
+
+  #applyAll(batch: Batch): AppliedBatch {
+    const { term, kind } = batch
+    this.#position = { index: lastIndexOf(batch), term }
+    this.#run = {}
+    if (kind === 'request') return this.#deduplicator.apply(batch, this.#applyOne)
+    if (kind !== 'command') return this.#applyOther(batch)
+    const results = mapPayloads(batch, (bytes, start, end, index) =>
+      this.#applyOne(bytes, start, end, index, term),
+    )
+    return { batch, results }
+  }
+
+  #applyOther(batch: Batch): AppliedBatch {
+    const { machine } = this
+    this.isWitness ||= batch.kind === 'withheld'
+    const version = versionIn(batch)
+    if (version === undefined || this.isWitness) return appliedWithoutCommand(batch)
+    const { index, term } = batch
+    const error = this.veto?.(index)
+    if (error !== undefined) return failedUpgrade(batch, error)
+    checkVersion(machine, version, index)
+    const context = withStamp({ index, term }, this.#stamp)
+    for (let next = this.version + 1; next <= version; next++) {
+      try {
+        if (machine.upgrade !== undefined) this.#state = machine.upgrade(this.#state, next, context)
+      } catch (cause) {
+        throw new MachineFailed(
+          `upgrade to version ${next} at entry ${batch.index}`,
+          batch.index,
+          cause,
+        )
+      }
+      this.version = next
+    }
+    return appliedUpgrade(batch, this.version)
+  }
+
+  /** Cuts the batch at the entries where a fingerprint is taken. */
+  #applyInParts(batch: Batch): AppliedBatch {
+    const last = lastIndexOf(batch)
+    const parts: AppliedBatch[] = []
+    const fingerprints: Fingerprint[] = []
+    for (let from = batch.index; from <= last;) {
+      const to = Math.min(last, this.#nextFingerprintAt)
+      parts.push(this.#applyAll(slice(batch, from, to)))
+      if (to === this.#nextFingerprintAt) fingerprints.push(this.#fingerprint(to))
+      from = to + 1
+    }
+    return { ...joinResults(batch, parts), fingerprints }
+  }
+
+  #fingerprint(index: Index): Fingerprint {
+    this.#nextFingerprintAt = index + this.fingerprintInterval
+    return toFingerprint(index, this.machine.fingerprint!(this.#state))
+  }
+
+  readonly #applyOne: Apply<C, R> = (bytes, start, end, index, term) => {
+    let command: C
+    try {
+      command = this.#decode(bytes, start, end)
+    } catch (cause) {
+      return { ...undecodable<C>(bytes.subarray(start, end), index, term, cause), ok: false }
+    }
+    const error = this.veto?.(index)
+    if (error !== undefined) return { index, term, command, ok: false, error }
+    const hasFailed = this.failures.hasFailedBefore(index)
+    // In a run of its own, the command changes nothing in place.
+    if (hasFailed) this.#run = {}
+    const plain = this.#hasVersions
+      ? { index, term, run: this.#run, version: this.version }
+      : { index, term, run: this.#run }
+    const context = withStamp(plain, this.#stamp)
+    try {
+      const reduced: Reduced<S, R> = this.reduce(this.#state, command, context)
+      const [next, result] = reduced
+      if (hasFailed) throw new Error('this command failed with earlier code, and stays failed')
+      this.#state = next
+      if (reduced.nested) return { index, term, command, ok: true, result, nested: reduced.nested }
+      return { index, term, command, ok: true, result }
+    } catch (error) {
+      if (error instanceof ImpureReducer) throw error
+      return { index, term, command, ok: false, error }
+    }
+  }
+
+  readonly query = (query: Q): A => {
+    if (this.machine.query === undefined) {
+      throw new TypeError('the state machine has no query function')
+    }
+    return this.machine.query(this.#state, query)
+  }
+
+  readonly pieces = (): SnapshotPieces => this.machine.snapshot?.(this.#state) ?? [this.#state]
+
+  readonly capture = (): Capture => {
+    const pieces = this.pieces()
+    const encoder = new ChunkEncoder(concatPieces(this.#deduplicator.pieces(this.version), pieces))
+    const next: Capture['next'] = (give, fail) => encoder.next(give, fail)
+    return { position: this.#position, next, close: () => encoder.close() }
+  }
+
+  readonly restore = (chunk: SnapshotChunk): void => {
+    const { mark, offset, bytes, isLast } = chunk
+    if (offset === 0 && bytes.length >= MARKER.length && matchesMarker(chunk)) {
+      throw new WrongDatabase(
+        `the snapshot of entry ${mark.index} is that of a durable machine: start this server with that machine`,
+      )
+    }
+    if (offset === 0 || this.#restoring === undefined) {
+      this.#restoring = beginRestore(copyState(this.machine.initial), mark.index)
+    }
+    const restoring = this.#restoring
+    const { decoder, deduplicatorReader } = restoring
+    for (const piece of decoder.decode(bytes)) {
+      if (deduplicatorReader.isDone) restoring.state = this.#restoreOne(restoring.state, piece)
+      else deduplicatorReader.add(piece)
+      checkVersion(this.machine, deduplicatorReader.version, mark.index)
+    }
+    if (!isLast) return
+    this.#restoring = undefined
+    this.#state = restoring.state
+    this.#deduplicator = deduplicatorReader.deduplicator
+    this.version = deduplicatorReader.version
+    this.isWitness = offset + bytes.length === 0
+    this.#position = mark
+    this.#nextFingerprintAt = fingerprintIndexAfter(mark.index, this.fingerprintInterval)
+  }
+
+  #restoreOne(state: S, piece: unknown): S {
+    return this.machine.restore === undefined ? (piece as S) : this.machine.restore(state, piece)
+  }
+
+  readonly forget = (before: Index): void => this.#deduplicator.compact(before)
+}
+
+/** Joins the results of the parts of a batch. */
+function joinResults(batch: Batch, parts: readonly AppliedBatch[]): AppliedBatch {
+  if (parts.length === 1) return parts[0]!
+  const results = concatAll(parts.map((part) => part.results))
+  if (batch.kind !== 'request') return { batch, results }
+  const requests = parts as readonly AppliedRequests<unknown, unknown>[]
+  const entryResults = concatAll(requests.map((part) => part.entryResults))
+  return { batch, results, entryResults } as AppliedBatch
+}
+
+/** Faster than `flat`, which checks for each item whether it exists and is an array. */
+const concatAll = <T>(lists: readonly (readonly T[])[]): readonly T[] =>
+  ([] as T[]).concat(...lists)
+
+/** A state that is being restored. The pieces of the deduplicator come first. */
+interface RestoringState<S> {
+  state: S
+  readonly decoder: ChunkDecoder
+  readonly deduplicatorReader: DeduplicatorReader
+}
+
+const beginRestore = <S>(state: S, index: Index): RestoringState<S> => ({
+  state,
+  decoder: new ChunkDecoder(),
+  deduplicatorReader: new DeduplicatorReader(index),
+})
+
+/** Stays synchronous if both sources are. */
+function concatPieces(first: Iterable<unknown>, second: SnapshotPieces): SnapshotPieces {
+  const isAtOnce = Symbol.iterator in second
+  return isAtOnce ? concatSync(first, second) : concatAsync(first, second)
+}
+
+function* concatSync(first: Iterable<unknown>, second: Iterable<unknown>): Generator<unknown> {
+  yield* first
+  yield* second
+}
+
+async function* concatAsync(first: Iterable<unknown>, second: AsyncIterable<unknown>) {
+  yield* first
+  yield* second
+}

@@ -1,0 +1,120 @@
+import { ImpureReducer } from '../../../lib/errors.ts'
+import type { Notice } from '../../../lib/storage.ts'
+import { structuredCodec } from '../../codec.ts'
+import type { ApplyContext } from '../../types/machine.ts'
+import { withStamp } from './clock.ts'
+import { freeze, isFrozenError } from './freeze.ts'
+import { isSmall } from './isSmall.ts'
+import type { Reducer } from './reducer.ts'
+import { callSafely } from '../../support/report.ts'
+
+const codec = structuredCodec()
+
+/** Checks this many runs of commands after a start, and then every hundredth. */
+export const FIRST_RUNS = 100
+
+/** Wraps a reducer so that it throws, warns or does nothing if it is not pure, as the option `strict` says. */
+export function createPurityCheck<S, C, R>({
+  strict: isStrict,
+  log,
+}: PurityCheckOptions): (reduce: Reducer<S, C, R>) => Reducer<S, C, R> {
+  if (isStrict === true) return throwIfImpure
+  if (isStrict === false || log === false || isInProduction()) return (reduce) => reduce
+  const warn = ({ code, message }: ImpureReducer): void =>
+    callSafely(() => log({ type: 'notice', source: 'engine', code, message }))
+  return (reduce) => warnIfImpure(reduce, warn)
+}
+
+export interface PurityCheckOptions {
+  readonly strict: boolean | undefined
+  readonly log: false | ((notice: Notice) => void)
+}
+
+export const isInProduction = (): boolean => globalThis.process?.env['NODE_ENV'] === 'production'
+
+/**
+ * Warns once if the reducer changes its state or command in place. Checks only the first command of a run, because
+ * later ones may change what it has made. Does not check large states, which would take too long.
+ */
+function warnIfImpure<S, C, R>(
+  reduce: Reducer<S, C, R>,
+  warn: (error: ImpureReducer) => void,
+): Reducer<S, C, R> {
+  const isFirst = detectFirstOfRun()
+  let isOver = false
+  let runs = 0
+  return (state, command, context) => {
+    const isDue = !isOver && isFirst(context) && (++runs <= FIRST_RUNS || runs % 100 === 0)
+    if (!isDue) return reduce(state, command, context)
+    const before = encodeForComparison([state, command], isSmall)
+    isOver = before === undefined
+    try {
+      return reduce(state, command, context)
+    } finally {
+      if (!isOver && !isSame(before, encodeForComparison([state, command]))) {
+        isOver = true
+        warn(new ImpureReducer('mutates', context.index, command))
+      }
+    }
+  }
+}
+
+/**
+ * Throws `ImpureReducer` if the reducer changes its state or command in place, or returns something else the second
+ * time. Freezes the state, and applies the first command of each run twice.
+ */
+function throwIfImpure<S, C, R>(reduce: Reducer<S, C, R>): Reducer<S, C, R> {
+  const isFirst = detectFirstOfRun()
+  return (state, command, context) => {
+    freeze(command)
+    const impure = (how: 'mutates' | 'differs', cause?: unknown): ImpureReducer =>
+      new ImpureReducer(how, context.index, command, cause)
+    const apply = (own: ApplyContext): readonly [S, R] => {
+      try {
+        return reduce(state, command, own)
+      } catch (error) {
+        throw isFrozenError(error) ? impure('mutates', error) : error
+      }
+    }
+    if (!isFirst(context)) return apply(context)
+    freeze(state)
+    const before = encodeForComparison([state, command])
+    const made = apply(context)
+    if (!isSame(before, encodeForComparison([state, command]))) throw impure('mutates')
+    if (
+      !isSame(
+        encodeForComparison(made),
+        encodeForComparison(apply(withStamp({ ...context, run: {} }, context))),
+      )
+    )
+      throw impure('differs')
+    return made
+  }
+}
+
+/** Returns a function that tells whether a command is the first of its run: see `ApplyContext`. */
+function detectFirstOfRun(): (context: ApplyContext) => boolean {
+  let latest: object | undefined
+  return ({ run }) => {
+    const isFirst = run !== latest
+    latest = run
+    return isFirst
+  }
+}
+
+type EncodedValue = Uint8Array | undefined
+
+/** Returns `undefined` for a value that is not `isWanted`, or that cannot be encoded: a getter may throw. */
+export function encodeForComparison(
+  value: unknown,
+  isWanted = (_: unknown): boolean => true,
+): EncodedValue {
+  try {
+    return isWanted(value) ? codec.encode(value) : undefined
+  } catch {
+    return undefined
+  }
+}
+
+export const isSame = (a: EncodedValue, b: EncodedValue): boolean =>
+  a?.length === b?.length && (a?.every((byte, i) => byte === b?.[i]) ?? true)

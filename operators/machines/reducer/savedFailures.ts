@@ -1,0 +1,64 @@
+import { lastIndexOf } from '../../../lib/batch.ts'
+import type { AppliedBatch } from '../../../lib/events.ts'
+import type { Loaded } from '../../../lib/storage.ts'
+import type { Index, Term } from '../../../lib/types.ts'
+import type { AppliedRequests } from '../common/deduplication.ts'
+
+/** Decides which failures of a reducer go to the disk, and knows those that the disk had at the start. */
+export class SavedFailures {
+  #loaded: ReadonlySet<Index> = new Set()
+  #last: Index = 0
+  /** The end of the log at the start. */
+  #replay = { index: 0, term: 0 }
+  /** Failures in a replay. They may have been successes before, which a broken release must not undo for good. */
+  readonly #unsaved = new Set<Index>()
+  readonly #toSave: Index[] = []
+
+  load({ batches, failed = [] }: Loaded): void {
+    const batch = batches.at(-1)
+    if (batch !== undefined) this.#replay = { index: lastIndexOf(batch), term: batch.term }
+    this.#loaded = new Set(failed)
+    this.#last = failed.reduce((last, index) => Math.max(last, index), 0)
+  }
+
+  /** The last failure that the disk had at the start. */
+  get last(): Index {
+    return this.#last
+  }
+
+  hasFailedBefore(index: Index): boolean {
+    return index <= this.#last && this.#loaded.has(index)
+  }
+
+  /** The last entry that may have been applied before the start, for an entry of this term. */
+  lastReplayed(term: Term): Index {
+    return term > this.#replay.term ? 0 : this.#replay.index
+  }
+
+  isUnsaved(index: Index): boolean {
+    return this.#unsaved.has(index)
+  }
+
+  /** Call it for each applied batch, with the entries that failed. */
+  add(applied: AppliedBatch, failed: readonly Index[]): void {
+    const { batch, entryResults = [] } = applied as Partial<AppliedRequests<never, never>> &
+      AppliedBatch
+    const lastReplayed = this.lastReplayed(batch.term)
+    for (const index of failed) {
+      if (this.hasFailedBefore(index)) continue
+      if (index > lastReplayed) this.#toSave.push(index)
+      else this.#unsaved.add(index)
+    }
+    if (this.#unsaved.size === 0) return
+    // A retry brings the failure to a caller.
+    for (const result of entryResults.slice(Math.max(0, lastReplayed + 1 - batch.index))) {
+      if (result !== undefined && this.#unsaved.delete(result.index))
+        this.#toSave.push(result.index)
+    }
+  }
+
+  /** Returns the failures that must be saved before the latest results leave, if there are any. */
+  shift(): readonly Index[] | undefined {
+    return this.#toSave.length === 0 ? undefined : this.#toSave.splice(0)
+  }
+}

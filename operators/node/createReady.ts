@@ -1,0 +1,38 @@
+import { filter, take, type Observable, type SchedulerLike } from 'rxjs'
+import { Stopped } from '../../lib/errors.ts'
+import { isStateless } from '../../lib/membership/witnesses.ts'
+import { leaderOf, type State } from '../../lib/state.ts'
+import { checkSignal } from '../support/abortSignals.ts'
+import { failUnlessStarted, type StartState } from './failUnlessStarted.ts'
+import type { RaftNode } from '../types/node.ts'
+
+/** Whether a leader is known, and this server has applied everything that was committed before it started. */
+const isReady = (state: State): boolean =>
+  leaderOf(state) !== undefined &&
+  state.snapshots.restoring === undefined &&
+  (state.catchUp === 'done' || isStateless(state))
+
+/** Creates `node.ready`. */
+export const createReady =
+  (
+    node: StartState & { readonly state$: Observable<State> },
+    turnScheduler: SchedulerLike,
+  ): RaftNode<never, never>['ready'] =>
+  ({ signal } = {}) =>
+    new Promise((resolve, reject) => {
+      checkSignal(signal)
+      const cancel = (error: Error): void => {
+        waiting.unsubscribe()
+        reject(error)
+      }
+      const abort = (): void => cancel(signal?.reason as Error)
+      const waiting = node.state$.pipe(filter(isReady), take(1)).subscribe({
+        next: () => resolve(),
+        error: (cause: unknown) => reject(new Stopped('none', { cause })),
+        // `take` also completes after `next`: rejecting a resolved promise does nothing.
+        complete: () => reject(new Stopped('none')),
+      })
+      waiting.add(() => signal?.removeEventListener('abort', abort))
+      if (!waiting.closed) signal?.addEventListener('abort', abort, { once: true })
+      failUnlessStarted(node, turnScheduler, cancel)
+    })

@@ -1,0 +1,93 @@
+import { Observable, type SchedulerLike } from 'rxjs'
+import { ConfigError, Superseded, Timeout } from '../../../lib/errors.ts'
+import type { RequestHeader, Session } from '../../../lib/requests/sessions.ts'
+import type { Millis } from '../../../lib/types.ts'
+import type { Deadlines } from '../../support/deadlines.ts'
+import type { ProposalProgress, RaftNode, RequestId, SubmitObserver } from '../../types/node.ts'
+import { RetryableProposal, type ProposalContext } from './retryableProposal.ts'
+
+export interface ProposeSettings {
+  readonly timeout: Millis
+  /** Delay before a refused command is tried again. Without it, `retry()` would loop and starve the node. */
+  readonly retryDelay: Millis
+  readonly deadlines: Deadlines
+  readonly scheduler: SchedulerLike
+}
+
+/** Creates `node.propose`. */
+export const createPropose =
+  <C, R>(
+    context: ProposalContext<C, R>,
+    { timeout: defaultTimeout, retryDelay, deadlines, scheduler }: ProposeSettings,
+  ): RaftNode<C, R>['propose'] =>
+  (command, { timeout = defaultTimeout, request } = {}) => {
+    const proposal = new RetryableProposal(command, context, request && validateRequestId(request))
+    return new Observable<ProposalProgress<R>>((subscriber) => {
+      let isExpired = false
+      const observer: SubmitObserver<R> = {
+        get closed() {
+          return isExpired
+        },
+        queued: (index, term) => subscriber.next({ type: 'queued', index, term }),
+        committed: (index, term) => {
+          subscriber.next({ type: 'replicated', index, term })
+          subscriber.next({ type: 'committed', index, term })
+        },
+        applied: (result, index, term) => {
+          subscriber.next({ type: 'applied', index, term, result })
+          subscriber.complete()
+        },
+        failed: (error) => {
+          // The command is not abandoned while another attempt may take effect.
+          const isAbandoned = error instanceof Superseded && !proposal.mayTakeEffect
+          if (!isAbandoned) return subscriber.error(error)
+          subscriber.next({ type: 'abandoned', reason: error })
+          subscriber.complete()
+        },
+      }
+      // An attempt in an open batch cannot be cancelled, and may enter the log after the deadline.
+      const onDeadline = (): void => {
+        isExpired = true
+        subscriber.error(new Timeout(timeout, proposal.isOutcomeUnknown ? 'unknown' : 'none'))
+      }
+      subscriber.add(deadlines.set(timeout, { onDeadline }))
+      const attempt = (): void => proposal.attempt(observer)
+      if (!proposal.isRefused) attempt()
+      else subscriber.add(scheduler.schedule(attempt, retryDelay))
+    })
+  }
+
+/** Opens a session for each subscription, and emits it. */
+export const createSession = (
+  openSession: (observer: SubmitObserver<Session>) => void,
+  { timeout, deadlines }: Pick<ProposeSettings, 'timeout' | 'deadlines'>,
+): Observable<Session> =>
+  new Observable((subscriber) => {
+    const onDeadline = (): void => subscriber.error(new Timeout(timeout, 'unknown'))
+    subscriber.add(deadlines.set(timeout, { onDeadline }))
+    openSession({
+      applied: (session) => {
+        subscriber.next(session)
+        subscriber.complete()
+      },
+      failed: (error) => subscriber.error(error),
+    })
+  })
+
+/** Fills in the default. Throws `ConfigError` for an invalid request id. */
+export function validateRequestId({
+  session,
+  sequence,
+  lowest = sequence,
+}: RequestId): RequestHeader {
+  const { index, term } = session
+  const isSession = isCount(index) && index > 0 && isCount(term)
+  if (!isSession || !isCount(sequence) || !isCount(lowest) || lowest > sequence) {
+    const expected =
+      'a `session` from node.session(), a `sequence` of 0 or more, and a `lowest` from 0 to `sequence`'
+    throw new ConfigError('request', { session, sequence, lowest }, expected)
+  }
+  return { session: { index, term }, sequence, lowest }
+}
+
+const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0

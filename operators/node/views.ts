@@ -1,0 +1,143 @@
+import {
+  distinctUntilChanged,
+  filter,
+  defer,
+  map,
+  merge,
+  type Observable,
+  pipe,
+  skip,
+  startWith,
+  type OperatorFunction,
+} from 'rxjs'
+import { silentServers } from '../../lib/identity/identity.ts'
+import { hasVote } from '../../lib/members.ts'
+import { fullServers, leaderOf, type State } from '../../lib/state.ts'
+import type { Step } from '../../lib/turn.ts'
+import type { Index, Members, NodeId } from '../../lib/types.ts'
+import { emitEach } from '../support/emitEach.ts'
+import type { Applied, Leader, RoleStatus, Status, Trace } from '../types/node.ts'
+
+// The streams of a node, as operators on its states or steps.
+
+export const leader: OperatorFunction<State, Leader | undefined> = pipe(
+  map((state) => {
+    const id = leaderOf(state)
+    return id === undefined ? undefined : { id, term: state.term }
+  }),
+  distinctUntilChanged((a, b) => a?.id === b?.id && a?.term === b?.term),
+)
+
+export const role: OperatorFunction<State, RoleStatus> = pipe(
+  filter(({ disk: { isLoaded } }) => isLoaded),
+  map(({ role: { type }, term }) => ({ role: type, term })),
+  distinctUntilChanged((a, b) => a.role === b.role && a.term === b.term),
+)
+
+export const members: OperatorFunction<State, Members> = pipe(
+  map((state) => state.members),
+  distinctUntilChanged(),
+)
+
+export const removed: OperatorFunction<State, Index> = pipe(
+  map(({ cluster }) => cluster.removedAt),
+  filter((index) => index !== undefined),
+  distinctUntilChanged(),
+)
+
+/** `countSessions`: the sessions are a part of the state machine's state. */
+export const status = (
+  countSessions: () => number,
+  machineVersion: () => number = () => 0,
+): OperatorFunction<State, Status> =>
+  map((state) => ({
+    id: state.config.id,
+    role: state.role.type,
+    term: state.term,
+    leader: leaderOf(state),
+    commitIndex: state.commitIndex,
+    appliedIndex: state.appliedIndex,
+    isCaughtUp: state.catchUp === 'done' && !differs(state),
+    lastIndex: state.log.lastIndex,
+    snapshotIndex: state.snapshots.latest?.index ?? 0,
+    sessions: countSessions(),
+    machineVersion: machineVersion(),
+    versions: knownVersions(state),
+    difference: state.comparison.difference,
+    fingerprint: state.fingerprints.taken.at(-1),
+    members: state.members,
+    identity: state.cluster.identity,
+    unidentified: state.cluster.identity.isConfirmed ? NONE : unidentified(state),
+    full: fullServers(state),
+  }))
+
+/** The highest version in the code of each server, as it said at `since` or later. */
+export function knownVersions(
+  { config, comparison, members }: State,
+  since = -Infinity,
+): Record<NodeId, number> {
+  const known: Record<NodeId, number> = {}
+  known[config.id] = config.machineVersion ?? 0
+  for (const [id, { version, askedAt }] of comparison.peers) {
+    const isMember = hasVote(members, id) || members.learners.includes(id)
+    if (isMember && version !== undefined && askedAt >= since) known[id] = version
+  }
+  return known
+}
+
+const differs = ({ comparison }: State): boolean => comparison.difference !== undefined
+
+const NONE: readonly NodeId[] = []
+
+/** Only a leader knows which servers have stored the cluster's identity. */
+const unidentified = (state: State): readonly NodeId[] =>
+  state.role.type === 'leader'
+    ? silentServers(state, state.role).filter((id) => id !== state.config.id)
+    : NONE
+
+export const commits = <C, R>(): OperatorFunction<Step, Applied<C, R>> =>
+  emitEach(({ applied, state: { lastReplayed } }, output) => {
+    for (const { results } of applied) {
+      for (const result of results) output.next(marked(result as Applied<C, R>, lastReplayed))
+    }
+  })
+
+/** Field by field, because this runs for each command and a spread takes longer. */
+function marked<C, R>(applied: Applied<C, R>, lastReplayed: Index): Applied<C, R> {
+  const { index, term, command } = applied
+  const isReplay = index <= lastReplayed
+  if ('nested' in applied) return { ...applied, isReplay }
+  return applied.ok
+    ? { index, term, command, ok: true, result: applied.result, isReplay }
+    : { index, term, command, ok: false, error: applied.error, isReplay }
+}
+
+/** `commits$` is silent while a server differs, so the end of a difference counts as a restore. */
+export const restoredOrResumed = (
+  steps$: Observable<Step>,
+  restores: OperatorFunction<Step, Index>,
+  present: () => State,
+): Observable<Index> =>
+  merge(
+    steps$.pipe(
+      filter(({ state }) => !differs(state)),
+      restores,
+    ),
+    defer(() =>
+      steps$.pipe(
+        map(({ state }) => state),
+        startWith(present()),
+      ),
+    ).pipe(
+      // By a key, or the first state would stay in memory with its log.
+      distinctUntilChanged((a, b) => a === b, differs),
+      skip(1),
+      filter((state) => !differs(state)),
+      map(({ appliedIndex }) => appliedIndex),
+    ),
+  )
+
+export const trace: OperatorFunction<Step, Trace> = emitEach((step, output) => {
+  for (const event of step.events) if (event.type === 'notice') output.next(event)
+  output.next({ type: 'step', step })
+})

@@ -1,0 +1,199 @@
+import { Observable, pipe } from 'rxjs'
+import type { RequestHeader } from '../lib/requests/sessions.ts'
+import type { DurableMachine } from './types/durableMachine.ts'
+import { createBackup } from './features/backup/createBackup.ts'
+import { isDurable } from './options/checks.ts'
+import { closableStorage } from './node/closableStorage.ts'
+import { createRepair } from './features/comparison/createRepair.ts'
+import { createSeal, sealWhenReady } from './features/versions/createSeal.ts'
+import { createVerify } from './features/comparison/createVerify.ts'
+import { upgradeWhenReady } from './features/versions/versions.ts'
+import { Core } from './node/core.ts'
+import { createReady } from './node/createReady.ts'
+import { DurableDriver } from './machines/durable/durableDriver.ts'
+import { engine } from './engine/engine.ts'
+import { markedHistory } from './node/history.ts'
+import { reducerDriver, type MachineDriver } from './machines/driver.ts'
+import type { CommandResult } from './machines/common/sessions.ts'
+import type { RaftNode } from './types/node.ts'
+import { nodeLog } from './notices/nodeLog.ts'
+import { observeCall } from './node/observeCall.ts'
+import { observeChange } from './node/observeChange.ts'
+import type { DurableRaftOptions, RaftOptions } from './options/options.ts'
+import { createApply } from './node/proposals/createApply.ts'
+import { createPropose, createSession } from './node/proposals/createPropose.ts'
+import { createSubmit } from './node/proposals/createSubmit.ts'
+import { createUpgrade } from './features/versions/createUpgrade.ts'
+import { RequestIds } from './node/proposals/requestIds.ts'
+import { createQuery, createReadIndex } from './node/reads/createQuery.ts'
+import { resolveSettings, sessionLimits } from './options/settings.ts'
+import { createStreams } from './features/streams/createStreams.ts'
+import { snapshotsAfterConsumers } from './features/streams/snapshotsAfterConsumers.ts'
+import { secondCluster, warnBeforeStop } from './features/secondCluster.ts'
+import { differenceNotices } from './notices/differenceNotices.ts'
+import { identityNotices } from './notices/identityNotices.ts'
+import { withCheckedNames } from './node/withCheckedNames.ts'
+import { withStop } from './node/withStop.ts'
+import {
+  commits,
+  leader,
+  members,
+  removed,
+  restoredOrResumed,
+  role,
+  status,
+  trace,
+} from './node/views.ts'
+import { checkNames } from './options/names.ts'
+import { createTools, trackConnections } from './node/tools.ts'
+
+/**
+ * Creates a server of a cluster. It does nothing until `connect()`.
+ *
+ * ```ts
+ * const counter = { initial: 0, apply: (n: number, by: number) => [n + by, n + by] as const }
+ * const node = raft({ id: 'a', machine: counter })
+ * const running = node.connect()
+ * ```
+ *
+ * Throws `ConfigError` for an invalid option.
+ */
+export function raft<S, C, R, Q = never, A = never>(
+  options: RaftOptions<S, C, R, Q, A>,
+): RaftNode<C, R, Q, A, S>
+/** Creates a server whose state machine may be a `DurableMachine`. It does nothing until `connect()`. */
+export function raft<S, C, R, Q = never, A = never>(
+  options: Options<S, C, R, Q, A>,
+): RaftNode<C, R, Q, A, S>
+export function raft<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A, S> {
+  return createNode(options)
+}
+
+/** Reducers have an overload of their own, so that TypeScript infers the parameters and the tuple of their `apply`. */
+type Options<S, C, R, Q, A> = RaftOptions<S, C, R, Q, A> | DurableRaftOptions<C, R, Q, A>
+
+function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A, S> {
+  checkNames('raft', options, options.strict)
+  const given = resolveSettings(options as RaftOptions<S, C, R, Q, A>)
+  const storage = closableStorage(given.storage)
+  const { transport, connected } = trackConnections(given.transport)
+  const settings = { ...given, transport, storage: storage.storage }
+  const log = nodeLog(settings)
+  const { protocol, codec, scheduler, turnScheduler, proposeTimeout, queryTimeout } = settings
+  const driver: MachineDriver<Q, A> = isDurable(options.machine)
+    ? new DurableDriver(options.machine as DurableMachine<C, R, Q, A>, settings)
+    : reducerDriver(settings, options.storage !== undefined)
+  const limits = sessionLimits(settings)
+  // Only a reducer has its clock by now. A database may go back to version 0.2 until a caller seals it.
+  const needsNoSeal = () => protocol.machine?.hasClock !== true || driver.deduplicator().isSealed
+  const effects = [
+    driver.apply,
+    snapshotsAfterConsumers(driver, settings),
+    ...(settings.autoUpgrade ? [upgradeWhenReady(() => node.upgrade(), driver, scheduler)] : []),
+    sealWhenReady(needsNoSeal, scheduler),
+    secondCluster(scheduler),
+  ]
+  const watchers = [identityNotices(scheduler), differenceNotices(scheduler)]
+  const core = new Core<C, R>(
+    settings,
+    pipe(
+      engine(settings, { storage: driver.storage, effects, watchers }),
+      warnBeforeStop(settings),
+    ),
+    (session) => driver.deduplicator().mayBeOpen(session, limits),
+    log,
+  )
+  const { proposals, deadlines, state$, notableState$, steps$, drain$ } = core
+  const find = (request: RequestHeader) => reportable(driver.find(request), core)
+  const requestIds = new RequestIds(limits, (...args) => proposals.openSession(...args))
+  const proposalContext = { requestIds, request: proposals.request.bind(proposals), find }
+  const reads = { linearizable: 0, within: 0, atLeast: 0, stale: 0 }
+  const retryDelay = settings.heartbeat
+  const proposeSettings = { timeout: proposeTimeout, retryDelay, deadlines, scheduler }
+  const handlers = { isStopping: false, running: new Set<string>() }
+  const node: Omit<RaftNode<C, R, Q, A, S>, 'stop'> = {
+    id: protocol.id,
+    ...createStreams<S, C, Q, A>({ core, driver, settings, handlers }),
+    leader$: notableState$.pipe(leader),
+    role$: notableState$.pipe(role),
+    members$: notableState$.pipe(members),
+    removed$: notableState$.pipe(removed),
+    status$: state$.pipe(
+      status(
+        () => driver.deduplicator().sessionCount,
+        () => driver.version(),
+      ),
+    ),
+    commits$: steps$.pipe(commits<C, R>()),
+    restored$: restoredOrResumed(core.notableSteps$, driver.restored, () => core.state),
+    trace$: steps$.pipe(trace),
+    drain$,
+    room$: drain$,
+    apply: createApply(core, proposeTimeout, turnScheduler),
+    ready: createReady(core, turnScheduler),
+    propose: createPropose(proposalContext, proposeSettings),
+    session: () =>
+      createSession((observer) => proposals.openSession(limits, observer), proposeSettings),
+    query: createQuery(driver, core, queryTimeout, reads),
+    readIndex: createReadIndex(core, queryTimeout, reads),
+    submit: createSubmit(proposals, core, find),
+    scheduler,
+    callCounts: () => ({
+      reads: { ...reads },
+      overloaded: core.overloaded + requestIds.overloaded,
+    }),
+    codec,
+    tools: createTools(core, given, connected),
+    snapshot: () => observeCall(core.snapshots, undefined),
+    backup: createBackup({ core, driver, settings, readIndex: (read) => node.readIndex(read) }),
+    transfer: (to) => observeCall(core.transfers, to),
+    change: (plan) => observeChange(core.changes, state$, plan),
+    history: (from, limit) => markedHistory(core.state, codec, driver.deduplicator(), from, limit),
+    upgrade: createUpgrade(options.machine, driver, core, settings),
+    seal: createSeal(core, () => driver.deduplicator().isSealed, scheduler),
+    verify: createVerify(core, settings),
+    repair: createRepair(core, driver, scheduler),
+    connect: () => core.connect(driver.released),
+  }
+  return withCheckedNames(withStop(node, { core, driver, storage, log, handlers }), settings.strict)
+}
+
+/** A retry gets no result from a server that differs, and no failure that may not be on disk yet. */
+function reportable(
+  result: CommandResult | undefined,
+  { diverged, state }: Pick<Core<never, never>, 'diverged' | 'state'>,
+): CommandResult | undefined {
+  const isHeld = result?.ok === false && result.index > state.appliedIndex
+  return isHeld || diverged !== undefined ? undefined : result
+}
+
+/**
+ * Creates a node as a cold Observable, for supervision with `retry`. Each subscription creates a node, emits it and
+ * starts it. The Observable errors if the node fails, and unsubscribing stops the node.
+ *
+ * ```ts
+ * raft$(options).pipe(retry({ delay: 1000 }))
+ * ```
+ */
+export function raft$<S, C, R, Q = never, A = never>(
+  options: RaftOptions<S, C, R, Q, A>,
+): Observable<RaftNode<C, R, Q, A, S>>
+/** Creates a node whose state machine may be a `DurableMachine`, as a cold Observable: each subscription starts a new one. */
+export function raft$<S, C, R, Q = never, A = never>(
+  options: Options<S, C, R, Q, A>,
+): Observable<RaftNode<C, R, Q, A, S>>
+export function raft$<S, C, R, Q, A>(
+  options: Options<S, C, R, Q, A>,
+): Observable<RaftNode<C, R, Q, A, S>> {
+  return new Observable((subscriber) => {
+    const node = createNode(options)
+    subscriber.add(
+      node.leader$.subscribe({
+        error: (error: unknown) => subscriber.error(error),
+        complete: () => subscriber.complete(),
+      }),
+    )
+    subscriber.next(node)
+    if (!subscriber.closed) subscriber.add(node.connect())
+  })
+}

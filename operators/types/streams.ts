@@ -1,0 +1,135 @@
+import type { Observable } from 'rxjs'
+import type { Index, Millis, Term } from '../../lib/types.ts'
+
+/** A command that `follow` or `consume` has read from the log. The log has no results. */
+export interface FollowedCommit<C> {
+  readonly type: 'commit'
+  /** The same on every server and at every attempt, so it serves as an idempotency key. */
+  readonly index: Index
+  readonly term: Term
+  readonly command: C
+  /** `false` if the command failed, and changed nothing. Such commits come only with `includeFailed`. */
+  readonly ok: boolean
+  /** Whether the command is older than this server's start: see `Commit.isReplay`. */
+  readonly isReplay: boolean
+  /** Set only if the codec cannot decode the command: `command` is then its bytes. */
+  readonly error?: unknown
+}
+
+/** Replaces all earlier events: build the projection anew from `state`. Commits continue after `index`. */
+export interface Reset<S> {
+  readonly type: 'reset'
+  readonly index: Index
+  /** The state, or the result of the option `query`, after exactly the entry at `index`. Do not change it. */
+  readonly state: S
+}
+
+/** An event of `follow`. */
+export type FollowEvent<S, C> = Reset<S> | FollowedCommit<C>
+
+/** Options of `follow`. */
+export interface FollowOptions {
+  /**
+   * The `index` of the last event that you have handled; 0 for the whole log. If this server cannot continue there, it
+   * begins with a reset. Default: begin with a reset.
+   */
+  readonly after?: Index | undefined
+  /** Also emits commands that failed, with `ok: false`. Default: `false`. */
+  readonly includeFailed?: boolean
+  /** Aborting completes the stream, and so ends a `for await` that waits. Default: none. */
+  readonly signal?: AbortSignal
+}
+
+/**
+ * Events that are read from the log. A subscriber gets them as fast as they come. `for await` and `run` read the next
+ * event when you have handled the last, so they need no buffer.
+ */
+export interface Feed<T> extends Observable<T>, AsyncIterable<T> {
+  /**
+   * Calls `handle` for one event at a time, and waits for the promise or Observable that it returns. Cold. Emits each
+   * event once it is handled, and errors if `handle` does.
+   */
+  run(handle: (event: T) => unknown): Observable<T>
+}
+
+/** Options of `consume`. */
+export interface ConsumeOptions {
+  /**
+   * Gives up the commits up to this index. With `'now'`, a consumer that has no position yet begins at the moment of
+   * subscription. Default: 0, so a new consumer begins with the cluster's first command.
+   */
+  readonly after?: Index | 'now'
+  /** Also handles commands that failed, with `ok: false`. Default: `false`. */
+  readonly includeFailed?: boolean
+  /** Milliseconds until a handler that failed is called again. They double up to 64 times as many. Default: 250. */
+  readonly retryDelay?: Millis
+}
+
+/**
+ * The state and the commits of a machine, as cold streams. They wait until this server has caught up, so you can
+ * subscribe at any time. They complete when the node stops, and error when it fails.
+ */
+export interface MachineStreams<S, C, Q, A> {
+  /** The present state of a reducer, and then each new one: `select` for the whole state. */
+  readonly state$: Observable<S>
+  /**
+   * Emits a value of a reducer's present state, and then each one that differs by `isEqual` (default: `Object.is`).
+   * Commands that are applied together make one change. Do not change the values.
+   *
+   * Errors with `NoState` at a witness, and with `ConfigError` for a durable machine: use `liveQuery` there.
+   */
+  select<T>(selector: (state: S) => T, isEqual?: (a: T, b: T) => boolean): Observable<T>
+  /**
+   * Emits the result of a query on this server's state, and then each one that differs by `isEqual` (default: by
+   * content). It asks again after new entries, and for a fifth of the time at most.
+   *
+   * Errors with the error of the query, and with `NoState` at a witness.
+   */
+  liveQuery(query: Q, isEqual?: (a: A, b: A) => boolean): Observable<A>
+  /**
+   * Like `follow` without `query`, but a reset has the result of the query in place of the state. A durable machine
+   * applies no command during that query.
+   */
+  follow(options: FollowOptions & { readonly query: Q }): Feed<FollowEvent<A, C>>
+  /**
+   * Emits a reset with the state, and then each later command in order. Another reset comes when commands alone do not
+   * lead to the state: the log has dropped them, or the machine was upgraded or repaired.
+   *
+   * ```ts
+   * for await (const event of node.follow()) sum = event.type === 'reset' ? event.state : sum + event.command
+   * ```
+   *
+   * The resets of a durable machine have no state without the option `query`. Errors with `NoState` at a witness.
+   * Throws `ConfigError` for an invalid option.
+   */
+  follow(options?: FollowOptions): Feed<FollowEvent<S, C>>
+  /**
+   * Handles each command **at least once** in the cluster, in order, and emits it afterwards. Subscribe on every
+   * server: the leader does the work, and keeps the position of the consumer `name` in the log.
+   *
+   * ```ts
+   * node.consume('mailer', ({ command, index }) => send(command, { idempotencyKey: index })).subscribe()
+   * ```
+   *
+   * Waits for the promise or Observable that `handle` returns. If that fails, the node logs it and tries the same
+   * commit again. Errors with `ConsumerBehind` rather than skip a commit: see the option `maxConsumerLagBytes`. Throws
+   * `ConfigError` for an invalid name or option.
+   */
+  consume(
+    name: string,
+    handle: (commit: FollowedCommit<C>) => unknown,
+    options?: ConsumeOptions,
+  ): Observable<FollowedCommit<C>>
+}
+
+/** The streams of a node's whole machine, and its consumers. */
+export interface NodeStreams<S, C, Q, A> extends MachineStreams<S, C, Q, A> {
+  /** Returns the position of each consumer, as far as this server knows: the last entry that it has handled. */
+  consumers(): Readonly<Record<string, Index>>
+  /**
+   * Removes the position of a consumer that is out of use, so that it holds back no compaction. Works on the leader.
+   *
+   * Cold: each subscription asks once, and emits when it is done. Errors like `session`.
+   */
+  forgetConsumer(name: string): Observable<void>
+}

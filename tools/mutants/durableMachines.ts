@@ -1,0 +1,132 @@
+import { databases } from '../sim/durable.ts'
+import type { Mutant } from './mutant.ts'
+
+const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
+  {
+    name: 'compacts-before-sync',
+    defect: 'The log is compacted before the database is on disk.',
+    file: 'operators/machines/durable/durableDriver.ts',
+    find: 'this.#enqueue(this.#startSync(onSynced))',
+    replace: 'onSynced()',
+  },
+  {
+    name: 'position-apart-from-effects',
+    defect: 'Effects and position are two transactions.',
+    file: 'operators/machines/durable/transactions.ts',
+    find: 'const rows = journal.finish(last)',
+    replace:
+      "const rows = journal.finish(last); yield* callMachine('commit', first, () => machine.commit([]))",
+  },
+  {
+    name: 'query-before-commit',
+    defect: 'A query misses commands whose transaction is still open.',
+    file: 'operators/machines/durable/durableDriver.ts',
+    find: 'this.#queries.pause()\n    this.#commitTimer',
+    replace: 'this.#commitTimer',
+  },
+  {
+    name: 'syncs-before-commit',
+    defect: 'A sync or a snapshot leaves out the open transaction.',
+    file: 'operators/machines/durable/durableDriver.ts',
+    find: ' || hasOtherWork',
+    replace: '',
+  },
+  {
+    name: 'log-decides-position',
+    defect: 'Entries that the database has already are applied again.',
+    file: 'operators/machines/durable/database.ts',
+    find: ' && backlog.first!.index > this.index',
+    replace: '',
+  },
+  {
+    name: 'skips-whole-batch',
+    defect: 'A batch is skipped whole, although the database has only its beginning.',
+    file: 'operators/machines/durable/database.ts',
+    find: 'backlog.shift(last - backlog.first.index + 1)',
+    replace: 'backlog.shift()',
+  },
+  {
+    name: 'sessions-not-stored',
+    defect: 'A transaction does not store its requests.',
+    file: 'operators/machines/durable/pendingCommands.ts',
+    find: 'this.journal.add(requests)',
+    replace: '',
+  },
+  {
+    name: 'results-not-stored',
+    defect: 'After a restart, a repeated request gets an empty result.',
+    file: 'operators/machines/durable/journal.ts',
+    find: 'result: values[next++]',
+    replace: 'result: {}',
+  },
+  {
+    name: 'placeholder-as-result',
+    defect: 'Sessions keep an empty placeholder instead of the result.',
+    file: 'operators/machines/durable/pendingCommands.ts',
+    find: 'fill(entryResults[result.index - batch.index]!, result)',
+    replace: 'fill(entryResults[result.index - batch.index]!, { ok: true, result: {} })',
+  },
+  {
+    name: 'journal-outlives-checkpoint',
+    defect: 'A checkpoint leaves the rows that it replaces.',
+    file: 'operators/machines/durable/journal.ts',
+    find: '[...deleted, [',
+    replace: '[[',
+  },
+  {
+    name: 'version-not-stored',
+    defect: 'The database does not record an upgrade.',
+    file: 'operators/machines/durable/journal.ts',
+    find: 'this.#version = version\n    this.#needsCheckpoint = true',
+    replace: 'this.#version = version',
+  },
+  {
+    name: 'upgrade-leaps',
+    defect: 'An upgrade over several versions runs only the last one.',
+    file: 'operators/machines/durable/upgrades.ts',
+    find: 'let next = journal.version + 1',
+    replace: 'let next = Math.max(version, journal.version + 1)',
+  },
+  {
+    name: 'failed-database-as-result',
+    defect: 'Commands fail because one database does, and the node continues.',
+    file: 'operators/machines/durable/transactions.ts',
+    find: '} catch (cause) {',
+    replace: '} catch (cause) { return entries.map(() => ({ ok: false, error: cause }));',
+  },
+  {
+    name: 'sessions-not-restored',
+    defect: 'A node keeps its old position and sessions with a restored database.',
+    file: 'operators/machines/durable/database.ts',
+    find: 'this.#load(renewed?.rows ?? rows)',
+    replace: 'this.journal.position = mark',
+  },
+  {
+    name: 'restores-over-newer-database',
+    defect: 'A stored snapshot replaces a database that is newer.',
+    file: 'operators/machines/durable/database.ts',
+    find: 'if (this.isWitness || this.index >= mark.index) return',
+    replace: 'if (this.isWitness || offset + bytes.length === MARKER.length) return',
+  },
+  {
+    name: 'snapshot-at-database-position',
+    defect: 'A snapshot covers entries that the database has, but the log does not.',
+    file: 'operators/machines/durable/durableDriver.ts',
+    find: 'const position = this.#applied',
+    replace: 'const { position } = this.#database.journal',
+  },
+  {
+    name: 'snapshot-with-later-members',
+    defect: 'A leader whose machine lags gives its snapshot the members of a later entry.',
+    file: 'lib/snapshots/take.ts',
+    find: 'if (known.index <= index) return known',
+    replace: 'return known',
+  },
+]
+
+/** Defects in how a node keeps its log and the database of a durable machine together. */
+export const durableMachines: readonly Mutant[] = defects.map((defect) => ({
+  ...defect,
+  known: [],
+  setting: databases,
+}))

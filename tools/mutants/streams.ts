@@ -1,0 +1,125 @@
+import type { Mutant } from './mutant.ts'
+
+const STREAMS = 'operators/features/streams'
+
+const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
+  {
+    name: 'failure-unmarked',
+    defect: 'A reader takes a failed command for a successful one.',
+    file: `${STREAMS}/pages.ts`,
+    find: '!failed.has(index)',
+    replace: 'true',
+  },
+  {
+    name: 'repeated-request-followed',
+    defect: 'A reader gets a request as often as it is in the log.',
+    file: `${STREAMS}/pages.ts`,
+    find: 'skipped.has(index) ||',
+    replace: '',
+  },
+  {
+    name: 'failed-entries-not-in-snapshot',
+    defect: 'A snapshot forgets which entries of the log failed.',
+    file: 'operators/machines/common/failedEntries.ts',
+    find: 'bounds: [...this.#bounds]',
+    replace: 'bounds: []',
+  },
+  {
+    name: 'replay-unmarked',
+    defect: 'A start shows old commits as new ones.',
+    file: 'operators/node/views.ts',
+    find: 'index <= lastReplayed',
+    replace: 'false',
+  },
+  {
+    name: 'gap-without-reset',
+    defect: 'A projection continues after commands that the log has dropped.',
+    file: `${STREAMS}/follow.ts`,
+    find: '> this.#position) return yield* this.#reset()',
+    replace: '> this.#position) return void this.#position++',
+  },
+  {
+    name: 'upgrade-without-reset',
+    defect: 'A projection misses the change that an upgrade makes.',
+    file: `${STREAMS}/follow.ts`,
+    find: 'if (page.hasUpgrade)',
+    replace: 'if (false)',
+  },
+  {
+    name: 'reset-at-reported-index',
+    defect: 'A reset names the entry that the node has reported, though the machine is further.',
+    file: `${STREAMS}/liveViews.ts`,
+    find: 'yield* pace.untilApplied(view.index)',
+    replace: 'Object.assign(view, { index: source.core.state.appliedIndex })',
+  },
+  {
+    name: 'view-of-the-replay',
+    defect: 'A live view shows old states while the server catches up.',
+    file: `${STREAMS}/source.ts`,
+    find: "state.catchUp === 'done' &&",
+    replace: '',
+  },
+  {
+    name: 'live-query-misses-a-change',
+    defect: 'A live query ignores entries that are applied while it rests.',
+    file: `${STREAMS}/liveViews.ts`,
+    find: 'pace.pause(REST_FACTOR * elapsed)',
+    replace: 'pace.pause(REST_FACTOR * elapsed); next = core.state.appliedIndex + 1',
+  },
+  {
+    name: 'position-before-handling',
+    defect: 'A consumer stores its position before it has handled the commit.',
+    file: `${STREAMS}/consume.ts`,
+    find: 'yield* handleUntilDone(',
+    replace: 'position.moveTo(commit.index); yield* handleUntilDone(',
+  },
+  {
+    name: 'failed-handler-skipped',
+    defect: 'A consumer goes on after its handler has failed.',
+    file: `${STREAMS}/consume.ts`,
+    find: 'logFailure(consumer, commit.index, cause)',
+    replace: 'return',
+  },
+  {
+    name: 'position-passes-commands',
+    defect: 'An entry without a command moves a consumer that is not done.',
+    file: 'operators/machines/common/consumerPositions.ts',
+    find: 'index >= this.#lastCommand &&',
+    replace: '',
+  },
+  {
+    name: 'position-not-in-snapshot',
+    defect: 'A snapshot forgets the consumers.',
+    file: 'operators/machines/common/deduplication.ts',
+    find: '...(consumers && { consumers })',
+    replace: '...{}',
+  },
+  {
+    name: 'position-not-in-database',
+    defect: 'A durable machine forgets the positions after its checkpoint.',
+    file: 'operators/machines/durable/journal.ts',
+    find: 'new ConsumerPositions(consumers)',
+    replace: 'new ConsumerPositions()',
+  },
+  {
+    name: 'snapshot-before-consumer',
+    defect: 'A snapshot does not wait for a consumer, so a server that gets it lacks commits.',
+    file: `${STREAMS}/snapshotsAfterConsumers.ts`,
+    find: '!isUrgent(state)',
+    replace: 'false',
+  },
+  {
+    name: 'requested-snapshot-drops-commits',
+    defect: 'A snapshot that cannot wait drops the commits of a consumer.',
+    file: `${STREAMS}/snapshotsAfterConsumers.ts`,
+    find: 'keepAfter: slowest - 1',
+    replace: 'keepAfter: chunk.index',
+  },
+]
+
+/** Defects of projections, live views and consumers. */
+export const streams: readonly Mutant[] = defects.map((defect) => ({
+  ...defect,
+  known: [],
+  setting: { subscribers: true, nodes: 3, seconds: 1 },
+}))

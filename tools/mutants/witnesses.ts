@@ -1,0 +1,42 @@
+import type { Mutant } from './mutant.ts'
+import { oneWitness } from './settings.ts'
+
+/** Defects in servers that vote and keep no commands (thesis §11.7.2). */
+export const witnesses: readonly Mutant[] = [
+  {
+    name: 'witness-ahead-of-all-others',
+    known: ['F7', 'F21'],
+    defect: 'A witness is sent what no disk of a full voter has yet.',
+    file: 'lib/leader.ts',
+    find: 'const last = isToWitness ? heldByFullVoter(turn.state, role) : log.lastIndex',
+    replace: 'const last = log.lastIndex',
+    setting: oneWitness,
+  },
+  {
+    name: 'witness-campaigns',
+    known: ['F7'],
+    defect: 'A witness campaigns, and leads without a command that it could give to anybody.',
+    file: 'lib/election.ts',
+    find: '!isStateless(state) &&',
+    replace: '',
+    setting: oneWitness,
+  },
+  {
+    name: 'witness-answers',
+    known: ['bug 23'],
+    defect: 'A witness answers queries from a state that is empty.',
+    file: 'operators/node/reads/createQuery.ts',
+    find: 'if (isStateless(node.state)) return fail(new NoState(leaderOf(node.state)))',
+    replace: '',
+    setting: oneWitness,
+  },
+  {
+    name: 'full-server-becomes-a-witness',
+    known: ['F32'],
+    defect: 'A change makes a witness of a full server, which may yet be elected.',
+    file: 'lib/membership/witnesses.ts',
+    find: "if (isConverted) return 'witness'",
+    replace: '',
+    setting: { ...oneWitness, nodes: 5 },
+  },
+]

@@ -1,0 +1,5 @@
+import { connectTo } from '../../../bench/jobs/connect.ts'
+import { runProgram } from './program.ts'
+
+const [address, path] = process.argv.slice(2) as [string, string]
+runProgram(connectTo(address).shop, path)

@@ -1,0 +1,29 @@
+/** `npm run sim:replicas -- [--seeds 1000] [--from 1] [--scenarios]`: random runs of replicas, or their scenarios. */
+import type { Fleet } from '../../spec/replica/fleet.ts'
+import { randomRun } from '../../spec/replica/randomRun.ts'
+import { failures, scenarios } from '../../spec/replica/runs.ts'
+import { parseOptions } from './options.ts'
+
+const args = process.argv.slice(2)
+const { seeds } = parseOptions(args.filter((arg) => arg !== '--scenarios'))
+const totals = { seeds: seeds.length, failures: 0, writes: 0, movedVotes: 0, virtualSeconds: 0 }
+
+async function counted(fleet: Fleet): Promise<void> {
+  await randomRun(fleet)
+  const notices = fleet.hosts.flatMap((host) => host.notices)
+  totals.movedVotes += notices.filter(
+    ({ code, message }) => code === 'members-healed' && message.includes(' votes'),
+  ).length
+  totals.writes += fleet.acknowledged.length
+  totals.virtualSeconds += Math.round(fleet.clock.now() / 1_000)
+}
+
+for (const seed of seeds) {
+  const runs = args.includes('--scenarios') ? scenarios : { 'random faults': counted }
+  for await (const { checker, message } of failures(runs, seed)) {
+    console.log(`seed ${seed}, ${checker}: ${message}`)
+    totals.failures++
+    process.exitCode = 1
+  }
+}
+console.log(JSON.stringify(totals))

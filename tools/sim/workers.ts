@@ -1,0 +1,74 @@
+import { fork } from 'node:child_process'
+import { simulate, type Simulation } from '../../testing/simulation/simulate.ts'
+import { durableOptions } from './durable.ts'
+import type { Options } from './options.ts'
+import { summaryOf, type Summary } from './totals.ts'
+
+/** A worker runs one seed at a time. */
+type Task = Pick<Options, 'nodes' | 'seconds' | 'durable' | 'application' | 'subscribers'> & {
+  readonly seed: number
+}
+
+export const simulationOf = ({
+  seed,
+  nodes,
+  seconds,
+  durable,
+  application,
+  subscribers,
+}: Task): Simulation => ({
+  nodes,
+  seed,
+  duration: seconds * 1000,
+  application,
+  subscribers,
+  ...(durable && durableOptions),
+})
+
+/** Runs the seeds that the parent process sends, until it disconnects. */
+export function runWorker(): void {
+  process.on('message', (task: Task) => {
+    process.send!(summaryOf(simulate(simulationOf(task))))
+  })
+}
+
+/** Distributes the seeds over processes of `program`, which call {@link runWorker}. */
+export async function shareSeeds(
+  program: string,
+  { seeds, nodes, seconds, durable, application, subscribers, jobs }: Options,
+  onSummary: (summary: Summary) => void,
+): Promise<void> {
+  const waiting = seeds[Symbol.iterator]()
+  const run = (): Promise<void> =>
+    new Promise((resolve, reject) => {
+      const worker = fork(program, ['--worker'])
+      let isDone = false
+      const serve = (): void => {
+        const next = waiting.next()
+        if (next.done !== true) {
+          worker.send({
+            seed: next.value,
+            nodes,
+            seconds,
+            durable,
+            application,
+            subscribers,
+          } satisfies Task)
+          return
+        }
+        isDone = true
+        worker.disconnect()
+      }
+      worker.on('message', (summary: Summary) => {
+        onSummary(summary)
+        serve()
+      })
+      worker.on('error', reject)
+      worker.on('exit', (code, signal) => {
+        if (isDone) resolve()
+        else reject(new Error(`a worker process exited early with ${signal ?? `code ${code}`}`))
+      })
+      serve()
+    })
+  await Promise.all(Array.from({ length: jobs }, run))
+}
