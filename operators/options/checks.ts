@@ -1,51 +1,22 @@
-import { ConfigError } from '../../lib/errors.ts'
+// The rules between several options, and the checks of the parts of an option.
+
 import { HIGHEST_PRIORITY, isPriority, isVoterCount } from '../../lib/members.ts'
 import type { InitialMembers, MembershipChange } from '../../lib/types.ts'
 import { isWitnessMajorityPossible } from '../../lib/membership/witnesses.ts'
-import { MAX_TIMER_MS } from '../support/deadlines.ts'
-import type { RaftOptions } from './options.ts'
-
-/** Options of a program that TypeScript did not check. */
-type UncheckedOptions = { readonly [K in keyof RaftOptions<unknown, unknown, unknown>]?: unknown }
-
-const KIB = 1024
-const MIB = 1024 * KIB
+import {
+  assertOption,
+  grouped,
+  has,
+  isName,
+  isNumber,
+  type Check,
+  type UncheckedOptions,
+} from './values.ts'
 
 /** In milliseconds. For a longer time, use `Infinity`. */
 export const LONGEST_STALL = 3_600_000
 
-const ranges = {
-  maxAppendBytes: [KIB, 64 * MIB],
-  maxCommandBytes: [1, 64 * MIB],
-  maxInflightMessages: [1, 65_536],
-  maxInflightBytes: [KIB, 4096 * MIB],
-  maxUncommittedBytes: [KIB, 4096 * MIB],
-  maxSessions: [1, 1_000_000],
-  maxOpenProposals: [1, 1_000_000],
-  maxOpenQueries: [1, 1_000_000],
-  sessionEntries: [1, Number.MAX_SAFE_INTEGER],
-  fingerprintEntries: [1, Number.MAX_SAFE_INTEGER],
-  snapshotEntries: [1, Number.MAX_SAFE_INTEGER],
-  slabBytes: [2 ** 16, 2 ** 30],
-  snapshotBytes: [1, Number.MAX_SAFE_INTEGER],
-  snapshotTailBytes: [0, Number.MAX_SAFE_INTEGER],
-  maxConsumerLagBytes: [0, Number.MAX_SAFE_INTEGER],
-} as const
-
-/** Throws `ConfigError` for the first invalid option. Expects all defaults to be filled in. */
-export function checkOptions(options: UncheckedOptions): void {
-  checkParts(options)
-  checkMachine(options)
-  checkMembers(options)
-  checkWitnesses(options)
-  checkAddresses(options)
-  checkPriorities(options)
-  checkLease(options)
-  checkTimes(options)
-  checkAdaptiveTimeouts(options)
-  checkStall(options)
-  checkSizes(options)
-}
+const LONGEST_ELECTION = 600_000
 
 /** Throws `ConfigError` if a cluster of several servers has no transport or no storage. */
 export function checkAdapters({ members, transport, storage }: UncheckedOptions): void {
@@ -63,49 +34,11 @@ export function checkAdapters({ members, transport, storage }: UncheckedOptions)
   )
 }
 
-function checkParts(options: UncheckedOptions): void {
-  const { id, machine, codec, scheduler, turnScheduler, log, strict } = options
-  assertOption('id', id, isName(id), "a non-empty string, such as 'a'")
-  assertOption('machine', machine, has(machine, 'apply'), 'an object with `initial` and `apply`')
-  const isCodec = has(codec, 'encode') && has(codec, 'decode')
-  assertOption('codec', codec, isCodec, 'an object with `encode` and `decode`')
-  const isClock = has(scheduler, 'now') && has(scheduler, 'schedule')
-  for (const name of ['full$', 'initialMembers$'] as const) {
-    assertOption(name, options[name], has(options[name], 'subscribe'), 'an Observable')
-  }
-  assertOption('scheduler', scheduler, isClock, 'a scheduler, with `now` and `schedule`')
-  assertOption(
-    'turnScheduler',
-    turnScheduler,
-    has(turnScheduler, 'schedule'),
-    'a scheduler, with `schedule`',
-  )
-  const isChoice = strict === undefined || typeof strict === 'boolean'
-  assertOption('strict', strict, isChoice, 'true or false')
-  const isLog = log === false || typeof log === 'function'
-  assertOption('log', log, isLog, 'a function that takes a notice, or false')
-  for (const name of ['storage', 'transport', 'random', 'now'] as const) {
-    assertOption(name, options[name], typeof options[name] === 'function', 'a function')
-  }
-  for (const name of ['preVote', 'checkQuorum', 'leaseReads', 'forward', 'autoUpgrade'] as const) {
-    assertOption(name, options[name], typeof options[name] === 'boolean', 'true or false')
-  }
-}
-
 /** Whether a machine keeps its state in a database of its own. */
 export const isDurable = (machine: unknown): boolean =>
   has(machine, 'open') && !('initial' in (machine as object))
 
-function checkMachine({ machine, failEntries }: UncheckedOptions): void {
-  const isIndex = (index: unknown): boolean => Number.isSafeInteger(index) && Number(index) > 0
-  const areEntries =
-    failEntries === 'find' || (Array.isArray(failEntries) && failEntries.every(isIndex))
-  assertOption(
-    'failEntries',
-    failEntries,
-    areEntries,
-    "indexes of entries, such as [52], or 'find'",
-  )
+export function checkMachine({ machine }: UncheckedOptions): void {
   const parts = machine as Readonly<Record<string, unknown>>
   const { version = 0, clock = false } = parts
   assertOption('machine.clock', clock, typeof clock === 'boolean', 'true or false')
@@ -125,12 +58,10 @@ function checkMachine({ machine, failEntries }: UncheckedOptions): void {
   }
 }
 
-/** A lease is safe only if the leader steps down in time, and if clocks run at nearly the same speed. */
-function checkLease({ leaseReads, checkQuorum, maxClockDrift }: UncheckedOptions): void {
+/** A lease is safe only if the leader steps down in time. */
+export function checkLease({ leaseReads, checkQuorum }: UncheckedOptions): void {
   const isSafe = leaseReads !== true || checkQuorum === true
   assertOption('leaseReads', leaseReads, isSafe, 'false, because checkQuorum is false')
-  const isShare = isNumber(maxClockDrift) && maxClockDrift >= 0 && maxClockDrift <= 1
-  assertOption('maxClockDrift', maxClockDrift, isShare, 'from 0 to 1')
 }
 
 /** Throws `ConfigError` for a value of `initialMembers$` that the options `members` and `addresses` would refuse. */
@@ -139,7 +70,7 @@ export function checkInitialMembers(id: string, { voters, addresses }: InitialMe
   checkAddresses({ members: voters, addresses })
 }
 
-function checkMembers({ id, members }: UncheckedOptions): void {
+export function checkMembers({ id, members }: UncheckedOptions): void {
   const names: readonly unknown[] = Array.isArray(members) ? members : []
   assertOption(
     'members',
@@ -152,7 +83,7 @@ function checkMembers({ id, members }: UncheckedOptions): void {
   assertOption('members', members, new Set(names).size === names.length, 'without repetition')
 }
 
-function checkWitnesses({ members, witnesses }: UncheckedOptions): void {
+export function checkWitnesses({ members, witnesses }: UncheckedOptions): void {
   const voters = members as readonly unknown[]
   const names: readonly unknown[] = Array.isArray(witnesses) ? witnesses : []
   const areMembers = Array.isArray(witnesses) && names.every((id) => voters.includes(id))
@@ -168,7 +99,7 @@ function checkWitnesses({ members, witnesses }: UncheckedOptions): void {
   )
 }
 
-function checkAddresses({ addresses }: UncheckedOptions): void {
+export function checkAddresses({ addresses }: UncheckedOptions): void {
   const isMap = isMapOf(addresses, (address) => typeof address === 'string')
   assertOption('addresses', addresses, isMap, 'an object with an address for each server')
 }
@@ -178,6 +109,11 @@ function checkPriorities({ priorities, members }: UncheckedOptions): void {
   const isKnown = (id: string): boolean => (members as readonly unknown[]).includes(id)
   const areKnown = Object.keys(priorities as object).every(isKnown)
   assertOption('priorities', priorities, areKnown, 'of members only')
+}
+
+export const prioritiesOfMembers: Check = {
+  assert: checkPriorities,
+  range: `a whole number from 0 to ${HIGHEST_PRIORITY} for each initial member`,
 }
 
 const PRIORITIES = `an object with a whole number from 0 to ${HIGHEST_PRIORITY} for each server`
@@ -201,22 +137,25 @@ export function checkMembershipChange(plan: {
 const isMapOf = (map: unknown, isValue: (value: unknown) => boolean): boolean =>
   typeof map === 'object' && map !== null && Object.values(map).every(isValue)
 
-function checkTimes({ heartbeat, electionTimeout, ...limits }: UncheckedOptions): void {
-  const isHeartbeat = isNumber(heartbeat) && heartbeat >= 1 && heartbeat <= 60_000
-  assertOption('heartbeat', heartbeat, isHeartbeat, 'from 1 to 60,000 ms')
+export const anElectionTimeout: Check = {
+  assert: checkElectionTimeout,
+  range: `\`min\` from 2 × \`heartbeat\`, \`max\` above it and up to ${grouped(LONGEST_ELECTION)}`,
+}
+
+function checkElectionTimeout({ heartbeat, electionTimeout }: UncheckedOptions): void {
   const [min, max] = (Array.isArray(electionTimeout) ? electionTimeout : []) as unknown[]
-  const isRange = isNumber(min) && isNumber(max) && max > min && max <= 600_000
+  const isRange = isNumber(min) && isNumber(max) && max > min && max <= LONGEST_ELECTION
   assertOption(
     'electionTimeout',
     electionTimeout,
     isRange && isNumber(heartbeat) && min >= 2 * heartbeat,
     `[min, max] in ms, min at least twice the heartbeat (${String(heartbeat)}), max more than min`,
   )
-  for (const name of ['proposeTimeout', 'queryTimeout'] as const) {
-    const limit = limits[name]
-    const isLimit = isNumber(limit) && limit > 0 && (limit <= MAX_TIMER_MS || limit === Infinity)
-    assertOption(name, limit, isLimit, `more than 0 and at most ${MAX_TIMER_MS} ms, or Infinity`)
-  }
+}
+
+export const adaptiveOrFalse: Check = {
+  assert: checkAdaptiveTimeouts,
+  range: '`atLeast` from 2 × `heartbeat` to the `min` of `electionTimeout`',
 }
 
 function checkAdaptiveTimeouts({
@@ -237,6 +176,11 @@ function checkAdaptiveTimeouts({
   )
 }
 
+export const aStall: Check = {
+  assert: checkStall,
+  range: `the longest election timeout to ${grouped(LONGEST_STALL)}, or \`Infinity\``,
+}
+
 /** A leader must not give up its disk sooner than followers give up their leader. */
 function checkStall({ diskStall, electionTimeout }: UncheckedOptions): void {
   const [, longest] = electionTimeout as readonly [number, number]
@@ -245,13 +189,11 @@ function checkStall({ diskStall, electionTimeout }: UncheckedOptions): void {
   assertOption('diskStall', diskStall, isBounded || diskStall === Infinity, expected)
 }
 
-function checkSizes(options: UncheckedOptions): void {
-  for (const [name, [min, max]] of Object.entries(ranges)) {
-    const value = options[name as keyof typeof ranges]
-    const isSize = isNumber(value) && Number.isSafeInteger(value) && value >= min && value <= max
-    assertOption(name, value, isSize, `a whole number from ${min} to ${max}`)
-  }
-  const { maxCommandBytes, maxAppendBytes } = options as Record<keyof typeof ranges, number>
+export function checkCommandFits(options: UncheckedOptions): void {
+  const { maxCommandBytes, maxAppendBytes } = options as Record<
+    'maxCommandBytes' | 'maxAppendBytes',
+    number
+  >
   const fits = maxCommandBytes <= maxAppendBytes
   assertOption(
     'maxCommandBytes',
@@ -260,15 +202,3 @@ function checkSizes(options: UncheckedOptions): void {
     `at most maxAppendBytes, ${maxAppendBytes}`,
   )
 }
-
-function assertOption(option: string, value: unknown, holds: boolean, expected: string): void {
-  if (!holds) throw new ConfigError(option, value, expected)
-}
-
-const isName = (value: unknown): value is string => typeof value === 'string' && value.length > 0
-
-const isNumber = (value: unknown): value is number =>
-  typeof value === 'number' && !Number.isNaN(value)
-
-const has = (value: unknown, method: string): boolean =>
-  typeof (value as Record<string, unknown> | null | undefined)?.[method] === 'function'

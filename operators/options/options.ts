@@ -1,10 +1,22 @@
-import type { Observable, SchedulerLike } from 'rxjs'
+// An option of `raft()` is a member of `RaftOptions` and a row of `DECLARATIONS`: the compiler demands both.
+// `npm run docs:reference` then writes the line with its range and default into its comment, its name into
+// `knownNames.ts`, and its row into the reference.
+
+import { asapScheduler, NEVER, type Observable, type SchedulerLike } from 'rxjs'
 import type { Notice } from '../../lib/storage.ts'
 import type { InitialMembers, NodeId } from '../../lib/types.ts'
 import type { Storage, Transport } from '../types/adapterTypes.ts'
-import type { Codec } from '../codec.ts'
+import { msgpack, type Codec } from '../codec.ts'
 import type { DurableMachine } from '../types/durableMachine.ts'
 import type { Machine } from '../types/machine.ts'
+import { microtaskScheduler } from '../support/microtasks.ts'
+import { monotonicScheduler } from '../support/monotonic.ts'
+import * as rules from './checks.ts'
+import * as derived from './derived.ts'
+import { noStorage, noTransport } from './noAdapters.ts'
+import * as is from './values.ts'
+import { GIB, KIB, MIB } from './values.ts'
+import { warnings } from './warnings.ts'
 
 /**
  * The options of `raft()`. Only `id` and `machine` are required: they make a cluster of one server, in
@@ -14,211 +26,211 @@ import type { Machine } from '../types/machine.ts'
  * server.
  */
 export interface RaftOptions<S, C, R, Q = never, A = never> {
+  // The server and its cluster
+
   /** The name of this server. It belongs to one data directory for ever. */
   readonly id: NodeId
-  /** Your state machine: a pure reducer. */
+  /**
+   * Your state machine: a pure reducer with `initial` and `apply`, or a `DurableMachine`. See
+   * docs/guide/state-machines.md.
+   */
   readonly machine: Machine<S, C, R, Q, A>
   /**
-   * **Same.** The servers that bootstrap the cluster, this one included; `[]` for a server that joins a
-   * running cluster. Counts at the first start only: later, use `node.change()`. Default: this server alone.
+   * **Same.** The servers that bootstrap the cluster, this one included; `[]` for a server that joins a running
+   * cluster. Counts at the first start only: later, use `node.change()`.
    */
   readonly members?: readonly NodeId[]
   /**
-   * **Same.** With `members: []`: emits the initial members once they are known, as `rxraft/replica` does. The first
-   * value counts like `members` and `addresses`. Default: never.
+   * **Same.** With `members: []`: emits `{ voters, addresses }` once they are known, as `replica()` does. The first
+   * value counts like `members` and `addresses`.
    */
   readonly initialMembers$?: Observable<InitialMembers>
   /**
-   * **Same.** The initial members that vote and store neither commands nor state: at most half of `members`.
-   * Default: none.
+   * **Same.** The initial members that vote and store neither commands nor state: at most half of `members`. See
+   * docs/operate/members.md#witnesses.
    */
   readonly witnesses?: readonly NodeId[]
   /**
-   * **Same.** Where the initial members are, as the transport writes it. Servers that join later find them by
-   * it. Default: none.
+   * **Same.** Where the initial members are, as the transport writes it. Set it if servers will join later: they
+   * find the others by it.
    */
   readonly addresses?: Readonly<Record<NodeId, string>>
   /**
-   * **Same.** A server with a higher priority leads when it can: a whole number from 0 to 100 for each
-   * initial member. Default: 0 each.
+   * **Same.** A server with a higher priority leads when it can. Change it if one server is closer to its clients.
+   * See docs/operate/leadership.md#priorities.
    */
   readonly priorities?: Readonly<Record<NodeId, number>>
-  /**
-   * Where the log is, such as `file(directory)`. Required unless `members` is just this server. Default: in
-   * memory, lost with the process.
-   */
+  /** Where the log is, such as `file(directory)`. Required unless `members` is just this server. */
   readonly storage?: Storage
-  /** How servers talk, such as `tcp(…)`. Required unless `members` is just this server. Default: none. */
+  /** How servers talk, such as `tcp(…)`. Required unless `members` is just this server. */
   readonly transport?: Transport
-  /** **Same.** How commands become bytes. Default: MessagePack. */
+  /** **Same.** How commands become bytes. See docs/reference/codec.md. */
   readonly codec?: Codec<C>
+
+  // Elections
+
   /**
-   * A follower that hears no leader for this long campaigns. The time is drawn anew from this range each
-   * time. `min` is at least twice `heartbeat`. Default: `[150, 300]`.
+   * Time between two heartbeats of the leader. Raise it, with `electionTimeout`, to use less processor time while
+   * idle.
+   */
+  readonly heartbeat?: number
+  /**
+   * A follower that hears no leader for this long campaigns. The time is drawn anew each time. Raise both if leaders
+   * change although no server failed, as between distant hosts.
    *
-   * A server stands still while it copies a large command. So for each MiB of `maxCommandBytes` above 4 MiB,
-   * the default `min` grows by 25 ms, and `max` is twice `min`. That does not apply if `diskStall` is set.
+   * A server stands still while it copies a large command. So for each MiB of `maxCommandBytes` above 4 MiB, the
+   * default `min` grows by 25 ms, and `max` is twice `min`. That does not apply if `diskStall` is set.
    */
   readonly electionTimeout?: readonly [min: number, max: number]
   /**
-   * **Same.** Shortens election timeouts to what the measured round trips allow, never below `atLeast` ms.
-   * `atLeast` is from twice `heartbeat` to the `min` of `electionTimeout`. Default: `false`.
+   * **Same.** Shortens election timeouts to what the measured round trips allow, never below `atLeast`. See
+   * docs/operate/leadership.md#adaptive-timeouts.
    */
   readonly adaptiveTimeouts?: false | { readonly atLeast: number }
   /** @deprecated Use `adaptiveTimeouts`. */
   readonly tuned?: false | { readonly atLeast: number }
-  /** Time between two heartbeats of the leader. Default: 50. */
-  readonly heartbeat?: number
-  /**
-   * A server asks for votes before it raises its term, so one that was cut off disrupts nobody. Default:
-   * `true`.
-   */
+  /** A server asks for votes before it raises its term, so one that was cut off disrupts nobody. Leave it on. */
   readonly preVote?: boolean
-  /** A leader that hears no majority for the longest election timeout steps down. Default: `true`. */
+  /** A leader that hears no majority for the longest election timeout steps down. Leave it on. */
   readonly checkQuorum?: boolean
   /**
-   * A leader whose disk does not answer for this long lets another server lead, if the others can commit
-   * without it. It does not campaign before its disk answers. From the longest election timeout to 3,600,000,
-   * or `Infinity` for never. Default: 10 times the longest election timeout.
+   * A leader whose disk does not answer for this long lets another server lead, if the others can commit without it.
+   * It does not campaign before its disk answers. `Infinity` turns that off.
    */
   readonly diskStall?: number
+
+  // Proposals and queries
+
   /**
-   * **Same.** The leader answers linearizable queries without a round trip, while no other server can be
-   * elected. Needs `checkQuorum`. **Reads can be stale if clocks differ in speed by more than
-   * `maxClockDrift`.** Default: `false`.
-   */
-  readonly leaseReads?: boolean
-  /**
-   * `propose` and `submit` on a follower forward the command to the leader, instead of failing with
-   * `NotLeader`. `apply` always forwards. Default: `false`.
+   * `propose` and `submit` on a follower forward the command to the leader, instead of failing with `NotLeader`.
+   * `apply` always forwards.
    */
   readonly forward?: boolean
+  /** `propose` and `apply` fail with `Timeout` after this time. */
+  readonly proposeTimeout?: number
+  /** `query` fails with `Timeout`, `NotLeader` or `NotCaughtUp` after this time. */
+  readonly queryTimeout?: number
   /**
-   * How much faster the fastest clock may run than the slowest, as a share from 0 to 1. For `leaseReads`.
-   * Default: 0.1.
+   * **Same.** The leader answers linearizable queries without a round trip, while no other server can be elected.
+   * Needs `checkQuorum`. **Reads can be stale if clocks differ in speed by more than `maxClockDrift`.** See
+   * docs/guide/reads.md#leases-linearizable-reads-without-a-round-trip.
    */
+  readonly leaseReads?: boolean
+  /** How much faster the fastest clock may run than the slowest, as a share. For `leaseReads`. */
   readonly maxClockDrift?: number
+
+  // Limits
+
   /**
-   * The longest encoded command, up to `maxAppendBytes`. A longer one fails with `CommandTooLarge`. Default:
-   * 1 MiB.
+   * The longest encoded command, up to `maxAppendBytes`. A longer one fails with `CommandTooLarge`. Raise it for
+   * large commands.
    */
   readonly maxCommandBytes?: number
-  /** Bytes of entries in one message, from 1 KiB to 64 MiB. Default: 1 MiB. */
+  /** Bytes of entries in one message. Raise it with `maxCommandBytes`. */
   readonly maxAppendBytes?: number
   /**
-   * Messages with entries on their way to one follower, or from a follower to its leader: 1 to 65,536.
-   * Default: 256.
+   * Messages with entries on their way to one follower, or from a follower to its leader. Raise it if long round
+   * trips limit the throughput.
    */
   readonly maxInflightMessages?: number
-  /**
-   * Bytes of entries on their way to one follower, or from a follower to its leader: 1 KiB to 4 GiB. Default:
-   * 16 MiB.
-   */
+  /** The same limit as `maxInflightMessages`, in bytes of entries. */
   readonly maxInflightBytes?: number
   /**
    * Proposals fail with `Overloaded` while more bytes than this wait at the leader to be saved, committed and
-   * applied, or wait here for the leader's answer. A follower with more than this left to apply stops
-   * acknowledging. From 1 KiB to 4 GiB. Default: 64 MiB.
+   * applied, or wait here for the leader's answer. A follower with more than this left to apply stops acknowledging.
+   * Lower it to save memory, raise it for longer bursts.
    */
   readonly maxUncommittedBytes?: number
-  /** The most memory that is allocated at once for proposals, 64 KiB to 1 GiB. Default: 64 MiB. */
+  /**
+   * The most memory that is allocated at once for proposals. Lower it to save memory; the garbage collector then
+   * runs more often.
+   */
   readonly slabBytes?: number
   /**
-   * Takes a snapshot after this many applied entries, 1 or more. Default: 1,000,000. Without this option and
-   * `snapshotBytes`, a reducer's snapshot also waits until the log is larger than the last one.
+   * Proposals of this server without a known outcome. Beyond that, a proposal fails with `Overloaded`. The cluster
+   * remembers as many results for this server.
+   */
+  readonly maxOpenProposals?: number
+  /** Queries of this server that wait. Beyond that, a query fails with `Overloaded`. */
+  readonly maxOpenQueries?: number
+  /**
+   * Emits whether this server is short of memory or of disk space. The leader's `status$` then names it in `full`,
+   * so that your program can refuse what needs more. See docs/internals/backpressure.md#memory-and-disk.
+   */
+  readonly full$?: Observable<boolean>
+
+  // Snapshots and sessions
+
+  /**
+   * Takes a snapshot after this many applied entries. Lower it for faster starts and less memory; each snapshot
+   * writes the whole state. Without this option and `snapshotBytes`, a reducer's snapshot also waits until the log
+   * is larger than the last one. See docs/internals/snapshots.md.
    */
   readonly snapshotEntries?: number
-  /** Takes a snapshot after this many bytes of applied entries, 1 or more. Default: 64 MiB; 4 MiB for a durable machine. */
+  /** Takes a snapshot after this many bytes of applied entries. */
   readonly snapshotBytes?: number
   /**
-   * Keeps this many bytes of the log before a snapshot, for followers that are a little behind. Default: 16
-   * MiB.
+   * Keeps this many bytes of the log before a snapshot, for followers that are a little behind. Raise it if short
+   * restarts make the leader send whole snapshots.
    */
   readonly snapshotTailBytes?: number
   /**
    * How far a consumer of `consume` may fall behind and still hold back compaction, in bytes of the log, which is in
-   * memory. A batch counts with 256 bytes more. Beyond it the consumer fails with `ConsumerBehind`. Default: 128 MiB.
+   * memory. A batch counts with 256 bytes more. Beyond it the consumer fails with `ConsumerBehind`. See
+   * docs/guide/streams.md#how-far-it-may-fall-behind.
    */
   readonly maxConsumerLagBytes?: number
   /**
-   * Emits whether this server is short of memory or of disk space. The leader's `status$` then names it in `full`, so
-   * that your program can refuse what needs more. Default: never.
-   */
-  readonly full$?: Observable<boolean>
-  /**
-   * Client sessions that the cluster remembers, 1 to 1,000,000. When this server opens another, the least
-   * recently used one goes. Default: 10,000.
+   * Client sessions that the cluster remembers. When this server opens another, the least recently used one goes.
+   * Raise it if you have more clients. See docs/guide/retries.md.
    */
   readonly maxSessions?: number
-  /**
-   * Proposals of this server without a known outcome, 1 to 1,000,000; beyond that, a proposal fails with
-   * `Overloaded`. The cluster remembers as many results for this server. Default: 65,536.
-   */
-  readonly maxOpenProposals?: number
-  /**
-   * Queries of this server that wait, 1 to 1,000,000; beyond that, a query fails with `Overloaded`. Default:
-   * 65,536.
-   */
-  readonly maxOpenQueries?: number
-  /**
-   * A session that this server opened ends after this many entries without a use, 1 or more. Default:
-   * 100,000,000.
-   */
+  /** A session that this server opened ends after this many entries without a use. */
   readonly sessionEntries?: number
+
+  // Development, logs and tests
+
   /**
-   * **Same.** Compares the `fingerprint` of the state machines after this many entries, 1 or more. Default:
-   * 1,024.
-   */
-  readonly fingerprintEntries?: number
-  /**
-   * The leader calls `upgrade()` as soon as all voters have its machine's version. **Then there is no way back to the
-   * older code.** Default: `false`.
-   */
-  readonly autoUpgrade?: boolean
-  /**
-   * **Same.** Indexes of commands or upgrades that fail with `EntryFailed` instead of running: the way past an entry that
-   * stops every server. `'find'` logs the index of each entry before it runs. Default: none.
-   */
-  readonly failEntries?: readonly number[] | 'find'
-  /** `propose` and `apply` fail with `Timeout` after this time; `Infinity` for never. Default: 5,000. */
-  readonly proposeTimeout?: number
-  /**
-   * `query` fails with `Timeout`, `NotLeader` or `NotCaughtUp` after this time; `Infinity` for never.
-   * Default: 5,000.
-   */
-  readonly queryTimeout?: number
-  /**
-   * Receives every notice. With `false`, notices are in `trace$` only. Default: prints each warning once to
-   * `stderr`, such as a full disk or no leader.
+   * Receives every notice. The default prints each warning once, such as a full disk or no leader. With `false`,
+   * notices are in `trace$` only.
    */
   readonly log?: false | ((notice: Notice) => void)
   /**
    * `true` stops the node with `ImpureReducer` if `apply` is not pure. Use it in tests: it freezes state and
-   * commands, and applies the first command of each run twice. Default: warns if `apply` changes its state in
-   * place, except with `NODE_ENV=production`. `false` turns that off.
+   * commands, and applies the first command of each run twice. By default the node warns if `apply` changes its
+   * state in place, except with `NODE_ENV=production`. `false` turns that off.
    *
    * With `true`, an unknown option of the node or of its methods throws `ConfigError`. Otherwise it gives a warning.
    */
   readonly strict?: boolean
-  /** Random numbers from 0 to below 1. Replace it in tests, to repeat a run. Default: `Math.random`. */
-  readonly random?: () => number
+  /** **Same.** Compares the `fingerprint` of the state machines after this many entries. */
+  readonly fingerprintEntries?: number
   /**
-   * The time that a leader writes into the log for a machine with `clock`, in milliseconds since 1970. Default:
-   * `Date.now`, or the time of `scheduler` if you set one.
+   * The leader calls `upgrade()` as soon as all voters have its machine's version. **Then there is no way back to
+   * the older code.** See docs/guide/deploying.md#the-safe-deploy.
+   */
+  readonly autoUpgrade?: boolean
+  /**
+   * **Same.** Indexes of commands or upgrades that fail with `EntryFailed` instead of running. `'find'` logs the
+   * index of each entry before it runs. See docs/operate/databases.md#an-entry-that-stops-every-server.
+   */
+  readonly failEntries?: readonly number[] | 'find'
+  /**
+   * The time that a leader writes into the log for a machine with `clock`, in milliseconds since 1970. See
+   * docs/guide/state-machines.md#time-and-chance.
    */
   readonly now?: () => number
+  /** Random numbers from 0 to below 1. Replace it in tests, to repeat a run. */
+  readonly random?: () => number
+  /** All timers, on a clock in milliseconds that never jumps. Replace it in tests with virtual time. */
+  readonly scheduler?: SchedulerLike
   /**
-   * Runs the end of a turn, where events that arrived together are reduced together. Default: a microtask, or
-   * `asapScheduler` if `scheduler` is set, because virtual time runs that too.
+   * Runs the end of a turn, where events that arrived together are reduced together. Virtual time runs
+   * `asapScheduler` too, but no microtask.
    */
   readonly turnScheduler?: SchedulerLike
   /** @deprecated Use `turnScheduler`. */
   readonly turns?: SchedulerLike
-  /**
-   * All timers, on a clock in milliseconds that never jumps. Replace it in tests with virtual time. Default:
-   * the monotonic clock.
-   */
-  readonly scheduler?: SchedulerLike
 }
 
 /** The options of `raft()` for a state machine with a database of its own. */
@@ -227,4 +239,123 @@ export interface DurableRaftOptions<C, R, Q = never, A = never> extends Omit<
   'machine'
 > {
   readonly machine: DurableMachine<C, R, Q, A>
+}
+
+type AnyOptions = RaftOptions<unknown, unknown, unknown>
+
+export interface Declaration<T> {
+  readonly default?: T
+  /** In place of `default`: computes it from the given options, which are not checked yet. */
+  readonly derive?: (given: AnyOptions) => T
+  /** How the reference writes a default that is no plain value. */
+  readonly shown?: string
+  readonly check: is.Check
+  /** A rule of `checks.ts` that runs after `check`. */
+  readonly next?: (options: is.UncheckedOptions) => void
+}
+
+/** The snapshot of a durable machine costs one sync, and a short log makes a quick start. */
+const SNAPSHOT_MIB = { reducer: 64, durable: 4 }
+
+const COMMAND_MIB = 1
+
+/** The default and the check of each option. Of several invalid options, the first one here is reported. */
+export const DECLARATIONS: {
+  readonly [K in Exclude<keyof AnyOptions, 'tuned' | 'turns'>]: Declaration<AnyOptions[K]>
+} = {
+  id: { check: is.value("a non-empty string, such as 'a'", is.isName) },
+  machine: { check: is.withMethods('an object with `initial` and `apply`', 'apply') },
+  codec: {
+    derive: () => msgpack(),
+    shown: 'MessagePack',
+    check: is.withMethods('an object with `encode` and `decode`', 'encode', 'decode'),
+  },
+  full$: { default: NEVER, shown: 'never', check: is.anObservable },
+  initialMembers$: { default: NEVER, shown: 'never', check: is.anObservable },
+  scheduler: {
+    default: monotonicScheduler,
+    shown: 'the monotonic clock',
+    check: is.withMethods('a scheduler, with `now` and `schedule`', 'now', 'schedule'),
+  },
+  turnScheduler: {
+    derive: ({ scheduler }) => (scheduler === undefined ? microtaskScheduler : asapScheduler),
+    shown: 'a microtask, or `asapScheduler` if you set `scheduler`',
+    check: is.withMethods('a scheduler, with `schedule`', 'schedule'),
+  },
+  strict: {
+    shown: 'a warning in development',
+    check: is.value('true or false', (it) => it === undefined || typeof it === 'boolean'),
+  },
+  log: {
+    derive: ({ id }) => warnings(id),
+    shown: 'warnings to `stderr`',
+    check: is.value(
+      'a function that takes a notice, or false',
+      (it) => it === false || typeof it === 'function',
+    ),
+  },
+  storage: { default: noStorage, shown: 'in memory, lost with the process', check: is.aFunction },
+  transport: { default: noTransport, shown: 'none', check: is.aFunction },
+  random: { default: Math.random, shown: '`Math.random`', check: is.aFunction },
+  now: {
+    derive:
+      ({ scheduler = monotonicScheduler }) =>
+      () =>
+        (scheduler === monotonicScheduler ? Date : scheduler).now(),
+    shown: '`Date.now`, or the time of `scheduler` if you set one',
+    check: is.aFunction,
+  },
+  preVote: { default: true, check: is.aBoolean },
+  checkQuorum: { default: true, check: is.aBoolean },
+  leaseReads: { default: false, check: is.aBoolean },
+  forward: { default: false, check: is.aBoolean },
+  autoUpgrade: { default: false, check: is.aBoolean },
+  failEntries: { default: [], check: is.indexesOrFind, next: rules.checkMachine },
+  members: { derive: ({ id }) => [id], shown: '`[id]`', check: { assert: rules.checkMembers } },
+  witnesses: { default: [], check: { assert: rules.checkWitnesses } },
+  addresses: { default: {}, check: { assert: rules.checkAddresses } },
+  priorities: {
+    default: {},
+    shown: '0 each',
+    check: rules.prioritiesOfMembers,
+    next: rules.checkLease,
+  },
+  maxClockDrift: { default: 0.1, check: is.between(0, 1) },
+  heartbeat: { default: 50, check: is.between(1, 60_000, ' ms') },
+  electionTimeout: {
+    derive: derived.electionTimeoutFor,
+    shown: `\`[${derived.ELECTION_TIMEOUT.join(', ')}]\``,
+    check: rules.anElectionTimeout,
+  },
+  proposeTimeout: { default: 5_000, check: is.aTimeout },
+  queryTimeout: { default: 5_000, check: is.aTimeout },
+  adaptiveTimeouts: { default: false, check: rules.adaptiveOrFalse },
+  diskStall: {
+    derive: derived.diskStallFor,
+    shown: `${derived.STALL_TIMEOUTS} × the longest election timeout`,
+    check: rules.aStall,
+  },
+  maxAppendBytes: { default: MIB, check: is.whole(KIB, derived.LARGEST_COMMAND) },
+  maxCommandBytes: {
+    derive: ({ maxAppendBytes }) => Math.min(COMMAND_MIB * MIB, maxAppendBytes || Infinity),
+    shown: `${COMMAND_MIB} MiB`,
+    check: is.whole(1, derived.LARGEST_COMMAND),
+  },
+  maxInflightMessages: { default: 256, check: is.whole(1, 65_536) },
+  maxInflightBytes: { default: 16 * MIB, check: is.whole(KIB, 4 * GIB) },
+  maxUncommittedBytes: { default: 64 * MIB, check: is.whole(KIB, 4 * GIB) },
+  maxSessions: { default: 10_000, check: is.whole(1, 1_000_000) },
+  maxOpenProposals: { default: 65_536, check: is.whole(1, 1_000_000) },
+  maxOpenQueries: { default: 65_536, check: is.whole(1, 1_000_000) },
+  sessionEntries: { default: 100_000_000, check: is.whole(1) },
+  fingerprintEntries: { default: 1_024, check: is.whole(1) },
+  snapshotEntries: { default: 1_000_000, check: is.whole(1) },
+  slabBytes: { default: 64 * MIB, check: is.whole(64 * KIB, GIB) },
+  snapshotBytes: {
+    derive: ({ machine }) => SNAPSHOT_MIB[rules.isDurable(machine) ? 'durable' : 'reducer'] * MIB,
+    shown: `${SNAPSHOT_MIB.reducer} MiB; ${SNAPSHOT_MIB.durable} MiB for a durable machine`,
+    check: is.whole(1),
+  },
+  snapshotTailBytes: { default: 16 * MIB, check: is.whole(0) },
+  maxConsumerLagBytes: { default: 128 * MIB, check: is.whole(0) },
 }

@@ -1,14 +1,9 @@
-import { asapScheduler, NEVER } from 'rxjs'
 import { initialConfiguration, withPriorities } from '../../lib/members.ts'
 import type { SessionLimits } from '../../lib/requests/sessions.ts'
 import type { ProtocolConfig } from '../../lib/types.ts'
-import { msgpack } from '../codec.ts'
-import { checkOptions, checkAdapters, isDurable, LONGEST_STALL } from './checks.ts'
-import { microtaskScheduler } from '../support/microtasks.ts'
-import { monotonicScheduler } from '../support/monotonic.ts'
-import { noTransport, noStorage } from './noAdapters.ts'
-import { warnings } from './warnings.ts'
-import type { RaftOptions } from './options.ts'
+import { checkAdapters, checkCommandFits, isDurable } from './checks.ts'
+import { DECLARATIONS, type RaftOptions } from './options.ts'
+import type { UncheckedOptions } from './values.ts'
 
 /** The options of a node, checked and with every default. */
 export interface Settings<S, C, R, Q, A> extends Required<
@@ -23,7 +18,7 @@ export interface Settings<S, C, R, Q, A> extends Required<
 /** The settings of the engine, which does not depend on the types of commands and results. */
 export type EngineSettings = Omit<Settings<never, never, never, never, never>, 'machine' | 'codec'>
 
-const MIB = 1024 * 1024
+type Filled<S, C, R, Q, A> = Omit<Settings<S, C, R, Q, A>, 'protocol' | 'drawSeed'>
 
 /** Fills in the defaults. Throws `ConfigError` for the first invalid option. */
 export function resolveSettings<S, C, R, Q, A>(
@@ -31,26 +26,15 @@ export function resolveSettings<S, C, R, Q, A>(
 ): Settings<S, C, R, Q, A> {
   const given = Object.fromEntries(
     Object.entries(renameDeprecated(options)).filter(([, value]) => value !== undefined),
-  ) as RaftOptions<S, C, R, Q, A>
-  const electionTimeout = given.electionTimeout ?? electionTimeoutFor(given)
-  const { scheduler = monotonicScheduler, random } = given
-  const filled = {
-    ...defaults,
-    // The snapshot of a durable machine costs one sync, and a short log makes a quick start.
-    ...(isDurable(given.machine) && { snapshotBytes: 4 * MIB }),
-    electionTimeout,
-    codec: msgpack<C>(),
-    maxCommandBytes: Math.min(MIB, options.maxAppendBytes || MIB),
-    members: [options.id],
-    log: warnings(options.id),
-    strict: undefined,
-    now: () => (scheduler === monotonicScheduler ? Date : scheduler).now(),
-    diskStall: defaultDiskStall(electionTimeout),
-    turnScheduler: given.scheduler === undefined ? microtaskScheduler : asapScheduler,
-    ...given,
+  ) as RaftOptions<S, C, R, Q, A> & UncheckedOptions
+  const filled = { ...defaultsFor(given), ...given } as Filled<S, C, R, Q, A>
+  for (const [name, { check, next }] of Object.entries(DECLARATIONS)) {
+    check.assert(filled, name)
+    next?.(filled)
   }
-  checkOptions(filled)
+  checkCommandFits(filled)
   checkAdapters(given)
+  const { random } = given
   const isSnapshotProportional =
     (given.snapshotEntries ?? given.snapshotBytes) === undefined && !isDurable(given.machine)
   return {
@@ -73,71 +57,16 @@ function renameDeprecated<S, C, R, Q, A>(options: RaftOptions<S, C, R, Q, A>): o
   return { ...options, adaptiveTimeouts, turnScheduler }
 }
 
-/** A server copies commands up to this size too fast to miss a heartbeat. */
-const SMALL_BYTES = 4 * MIB
-const LARGEST_COMMAND = 64 * MIB
-
-/**
- * The default election timeout. It stays the shortest one if the program sets `diskStall`: a longer one could
- * exceed that value, which then would be refused.
- */
-function electionTimeoutFor({
-  maxCommandBytes = 0,
-  diskStall,
-}: Pick<RaftOptions<never, never, never>, 'maxCommandBytes' | 'diskStall'>): readonly [
-  number,
-  number,
-] {
-  const [min] = defaults.electionTimeout
-  const isLarge = maxCommandBytes > SMALL_BYTES && diskStall === undefined
-  if (!isLarge) return defaults.electionTimeout
-  // `checkOptions` refuses a larger `maxCommandBytes` under its own name.
-  const bytes = Math.min(maxCommandBytes, LARGEST_COMMAND)
-  const shortest = Math.ceil(min + (25 * (bytes - SMALL_BYTES)) / MIB)
-  return [shortest, 2 * shortest]
-}
-
-/** Ten times the longest election timeout. `checkOptions` refuses an invalid range later. */
-const defaultDiskStall = (range: unknown): number =>
-  Array.isArray(range) ? Math.min(10 * Number(range[1]), LONGEST_STALL) : LONGEST_STALL
-
-const defaults = {
-  storage: noStorage,
-  transport: noTransport,
-  witnesses: [],
-  addresses: {},
-  priorities: {},
-  electionTimeout: [150, 300],
-  adaptiveTimeouts: false,
-  heartbeat: 50,
-  preVote: true,
-  checkQuorum: true,
-  leaseReads: false,
-  forward: false,
-  autoUpgrade: false,
-  failEntries: [],
-  maxClockDrift: 0.1,
-  maxAppendBytes: MIB,
-  maxInflightMessages: 256,
-  maxInflightBytes: 16 * MIB,
-  maxUncommittedBytes: 64 * MIB,
-  slabBytes: 64 * MIB,
-  snapshotEntries: 1_000_000,
-  snapshotBytes: 64 * MIB,
-  snapshotTailBytes: 16 * MIB,
-  maxConsumerLagBytes: 128 * MIB,
-  full$: NEVER,
-  initialMembers$: NEVER,
-  maxSessions: 10_000,
-  maxOpenProposals: 65_536,
-  maxOpenQueries: 65_536,
-  sessionEntries: 100_000_000,
-  fingerprintEntries: 1_024,
-  proposeTimeout: 5_000,
-  queryTimeout: 5_000,
-  random: Math.random,
-  scheduler: monotonicScheduler,
-} as const
+/** The defaults of the options that are not given. */
+const defaultsFor = (given: UncheckedOptions): UncheckedOptions =>
+  Object.fromEntries(
+    Object.entries(DECLARATIONS)
+      .filter(([name]) => !(name in given))
+      .map(([name, option]) => [
+        name,
+        option.derive ? option.derive(given as never) : option.default,
+      ]),
+  )
 
 /** The settings of the reducer. */
 function protocolConfig(options: Omit<EngineSettings, 'protocol' | 'drawSeed'>): ProtocolConfig {

@@ -78,7 +78,7 @@ const CLOCK_AND_CHANCE = ['Date', 'Math.random', 'performance', 'setTimeout', 's
 /** Files that provide the default clock and the default random numbers, and other exceptions. */
 const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'operators/support/monotonic.ts': ['performance', 'setTimeout'],
-  'operators/options/settings.ts': ['Math.random', 'Date'],
+  'operators/options/options.ts': ['Math.random', 'Date'],
   // A backup names its time, and a restored cluster takes its indexes from the wall clock.
   'operators/features/backup/createBackup.ts': ['Date'],
   'operators/features/backup/newPosition.ts': ['Date'],
