@@ -11,7 +11,7 @@ import { append } from '../operators/machines/durable/support.ts'
 import { brief, collect } from '../operators/features/streams/support.ts'
 import { released } from './released.ts'
 
-const bundle = pathToFileURL(await released('operators/main.ts', '0.2')).href
+const bundle = pathToFileURL(await released('operators/engine/index.ts', '0.2')).href
 const { raft: oldRaft } = (await import(bundle)) as { raft: typeof raft }
 
 /** Three servers in virtual time, which keep their data from one release to the next. `a` leads first. */

@@ -62,7 +62,7 @@ it.each([
   if (kind === 'snapshot') await lastValueFrom(node.snapshot())
   await node.stop()
 
-  const rolledBack = start(await load02('operators/main.ts'), old)
+  const rolledBack = start(await load02('operators/engine/index.ts'), old)
   await expect(rolledBack.ended).rejects.toThrow(refusal)
 
   const again = start(engine, today).node
@@ -81,7 +81,7 @@ function clientOf(servers: Servers) {
 }
 
 it('servers of version 0.2 are upgraded under old and new workers, and switch with the last one', async () => {
-  const program = await released('cli/index.ts', '0.2')
+  const program = await released('kv/cli.ts', '0.2')
   const servers = await Servers.create()
   onTestFinished(() => servers.close())
   await Promise.all(servers.ids.map((id) => whenReady(servers.start(id, { program }))))

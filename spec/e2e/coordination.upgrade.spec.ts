@@ -9,7 +9,7 @@ import { released } from './released.ts'
 import { Servers, statusOf } from './servers.ts'
 
 it('coordination waits until no member runs the first release, and then ignores such a server', async () => {
-  const program = await released('cli/index.ts')
+  const program = await released('kv/cli.ts')
   const servers = await Servers.create()
   onTestFinished(() => servers.close())
   const urls = servers.ids.map((id) => servers.start(id, { program }).http)

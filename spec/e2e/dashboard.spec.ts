@@ -80,7 +80,7 @@ describe.skipIf(lacksBrowser)('the dashboard', () => {
 
   it('shows servers of the first release, and who failed before anybody looked', async () => {
     const servers = await createServers()
-    const old = await released('cli/index.ts')
+    const old = await released('kv/cli.ts')
     const a = servers.start('a', { args })
     for (const id of ['b', 'c']) servers.start(id, { args, program: old })
     await servers.leader()

@@ -19,7 +19,7 @@ const REQUIRE =
 
 /**
  * Bundles a module with a release from the git history, and resolves with the file. The module is one
- * of that release, such as `cli/index.ts`, or the absolute path of a program that imports `rxraft`.
+ * of that release, such as `kv/cli.ts`, or the absolute path of a program that imports `rxraft`.
  */
 export async function released(module: string, release: Release = '0.1'): Promise<string> {
   const sources = sourcesOf(release)

@@ -84,10 +84,7 @@ test('servers with --discover say why they wait, form a cluster, and keep it who
 
 test('servers of 0.1 and 0.2 become replicas one at a time, with their ids and data', async () => {
   const servers = await create()
-  const [first, second] = [
-    await released('cli/index.ts', '0.1'),
-    await released('cli/index.ts', '0.2'),
-  ]
+  const [first, second] = [await released('kv/cli.ts', '0.1'), await released('kv/cli.ts', '0.2')]
   const all = servers.ids.map((id) => servers.start(id, { program: id === 'a' ? first : second }))
   await servers.leader()
   await eventually(() => put(all[0]!, 'x', 'old'))

@@ -79,7 +79,7 @@ test('a client that stays connected sees the restored state, and no restore uses
 })
 
 test('a backup of version 0.2 becomes three servers with their usual settings, whose backups 0.2 reads', async () => {
-  const program = await released('cli/index.ts', '0.2')
+  const program = await released('kv/cli.ts', '0.2')
   const old = await startAlone({ program })
   await ask(old.http, '/kv/greeting', { method: 'PUT', body: 'hello' })
   await run('backup', file, '--servers', old.http)

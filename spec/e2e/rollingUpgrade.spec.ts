@@ -61,7 +61,7 @@ test.each(['0.1', '0.2'] as const)(
   'no write with retries fails while three servers of version %s are upgraded one by one',
   { timeout: 180_000 },
   async (release) => {
-    const program = await released('cli/index.ts', release)
+    const program = await released('kv/cli.ts', release)
     const servers = await Servers.create()
     onTestFinished(() => servers.close())
     const ports = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)

@@ -6,7 +6,7 @@ import { cli, Servers } from './servers.ts'
 
 describe.each([
   ['this version', () => Promise.resolve(cli)],
-  ['the first release', () => released('cli/index.ts')],
+  ['the first release', () => released('kv/cli.ts')],
 ])('status and top, with servers of %s', (_, build) => {
   it('follow a cluster from health to outage, given the address of one server', async () => {
     const program = await build()

@@ -11,7 +11,7 @@ let servers: Servers
 let others: Servers
 
 beforeAll(async () => {
-  program = await released('cli/index.ts')
+  program = await released('kv/cli.ts')
 })
 beforeEach(async () => {
   servers = await Servers.create()
