@@ -1,38 +1,18 @@
-/**
- * Control characters, marks that change the direction of text, line separators, and unpaired
- * surrogates.
- */
-const UNSAFE =
-  // eslint-disable-next-line no-control-regex
-  /[\u0000-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]|[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/g
+import { printable } from 'rxraft'
 
-const SHORT = new Map([
-  ['\n', String.raw`\n`],
-  ['\r', String.raw`\r`],
-  ['\t', String.raw`\t`],
-])
+export { printable }
 
-/**
- * Escapes untrusted text for a terminal or a log: it cannot move the cursor, start a line or hide
- * characters. Characters in `allowed` are not escaped.
- */
-export const printable = (text: string, allowed = ''): string =>
-  text.replace(UNSAFE, (found) => (allowed.includes(found) ? found : escaped(found)))
-
-function escaped(character: string): string {
-  const code = character.charCodeAt(0)
-  return SHORT.get(character) ?? (code < 0x100 ? `\\x${hex(code, 2)}` : `\\u${hex(code, 4)}`)
-}
-
-/** Escapes the same characters in JSON. The JSON keeps its meaning. */
-export const printableJson = (json: string): string => json.replace(UNSAFE, unicodeEscape)
+/** Escapes the same characters as `printable`, in JSON. The JSON keeps its meaning. */
+export const printableJson = (json: string): string =>
+  printable(json) === json ? json : unicodeEscaped(json)
 
 /** Quotes untrusted text as one word of a shell command. */
 export function shellWord(text: string): string {
-  if (printable(text) === text) return `'${text.replaceAll("'", String.raw`'\''`)}'`
-  return `$'${text.replace(/[\\']/g, String.raw`\$&`).replace(UNSAFE, unicodeEscape)}'`
+  if (printable(text) === text) return `'${text.replaceAll("'", "'\\''")}'`
+  return `$'${unicodeEscaped(text.replace(/[\\']/g, '\\$&'))}'`
 }
 
-const unicodeEscape = (character: string): string => `\\u${hex(character.charCodeAt(0), 4)}`
-
-const hex = (code: number, digits: number): string => code.toString(16).padStart(digits, '0')
+const unicodeEscaped = (text: string): string =>
+  text.replace(/[^ -~]/gu, (found) =>
+    printable(found) === found ? found : `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )

@@ -28,7 +28,10 @@ export async function pageFiles(folder: string): Promise<ReadonlyMap<string, Uin
     // The build of RxJS with classes is smaller.
     conditions: ['es2015'],
     charset: 'utf8',
-    alias: { 'rxraft/metrics': './operators/metrics/spareServers.ts' },
+    alias: {
+      rxraft: './operators/support/printable.ts',
+      'rxraft/metrics': './operators/metrics/spareServers.ts',
+    },
     // Ignore the paths of tsconfig.json. The page uses nothing else of the library.
     tsconfigRaw: {},
   })

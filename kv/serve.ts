@@ -166,6 +166,7 @@ function startServices(
       limits,
       metrics$: monitor.metrics$,
       namesOf: keysIn,
+      formatNotice,
       measure: () => countKeys(node),
     },
     security.credentials,

@@ -132,7 +132,10 @@ export interface ChunkRead {
   readonly checksum: number | undefined
 }
 
-/** Tells an operator about something that does not change the protocol, such as a lost connection. Visible in `trace$`. */
+/** `warn` deserves a look, and after `error` this server fails its callers until somebody acts. */
+export type NoticeLevel = 'debug' | 'info' | 'warn' | 'error'
+
+/** Tells an operator about something that does not change the protocol, such as a lost connection. The option `log` and `trace$` get it. */
 export interface Notice {
   readonly type: 'notice'
   readonly source: 'storage' | 'transport' | 'engine'
@@ -140,6 +143,10 @@ export interface Notice {
   readonly code: string
   /** One sentence for a person. */
   readonly message: string
+  /** Always set in `log` and `trace$`. An adapter sets it for a code of its own, which otherwise is `info`. */
+  readonly level?: NoticeLevel
+  /** Set if `message` can quote the application's data: the same news without it, for readers who may not see that data. */
+  readonly summary?: string
   /** The other server, if there is one. */
   readonly peer?: string
   readonly cause?: unknown

@@ -15,6 +15,7 @@ export type {
   DiskRequest,
   Compact,
   Notice,
+  NoticeLevel,
   ReadChunk,
   Loaded,
   Save,
@@ -85,7 +86,10 @@ export type {
   Trace,
 } from './types/node.ts'
 export type { DurableRaftOptions, RaftOptions } from './options/options.ts'
-export { warnings as defaultLog } from './options/warnings.ts'
+export { levelOf } from './notices/codes.ts'
+export { warnings as defaultLog } from './notices/warnings.ts'
+export { whyLeaderless } from './notices/whyLeaderless.ts'
+export { printable } from './support/printable.ts'
 export { raft, raft$ } from './raft.ts'
 export { ConsumerBehind } from './features/streams/consumerBehind.ts'
 export type * from './types/streams.ts'

@@ -16,7 +16,9 @@ import { markedHistory } from './node/history.ts'
 import { reducerDriver, type MachineDriver } from './machines/driver.ts'
 import type { CommandResult } from './machines/common/sessions.ts'
 import type { RaftNode } from './types/node.ts'
-import { nodeLog } from './notices/nodeLog.ts'
+import { Notices } from './notices/notices.ts'
+import { warnings } from './notices/warnings.ts'
+import { Peers } from './node/peers.ts'
 import { observeCall } from './node/observeCall.ts'
 import { observeChange } from './node/observeChange.ts'
 import type { DurableRaftOptions, RaftOptions } from './options/options.ts'
@@ -45,7 +47,7 @@ import {
   trace,
 } from './node/views.ts'
 import { checkNames } from './options/names.ts'
-import { createTools, trackConnections } from './node/tools.ts'
+import { createTools } from './node/tools.ts'
 
 /**
  * Creates a server of a cluster. It does nothing until `connect()`.
@@ -76,9 +78,12 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
   checkNames('raft', options, options.strict)
   const given = resolveSettings(options as RaftOptions<S, C, R, Q, A>)
   const storage = closableStorage(given.storage)
-  const { transport, connected } = trackConnections(given.transport)
-  const settings = { ...given, transport, storage: storage.storage }
-  const log = nodeLog(settings)
+  const peers = new Peers(given.scheduler)
+  const notices = new Notices({ ...given, peer: peers.peer })
+  const { log = warnings(given.id) } = options
+  if (log !== false) notices.notice$.subscribe(log)
+  const transport = peers.track(given.transport)
+  const settings = { ...given, transport, storage: storage.storage, notices }
   const { protocol, codec, scheduler, turnScheduler, proposeTimeout, queryTimeout } = settings
   const driver: MachineDriver<Q, A> = isDurable(options.machine)
     ? new DurableDriver(options.machine as DurableMachine<C, R, Q, A>, settings)
@@ -101,7 +106,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
       warnBeforeStop(settings),
     ),
     (session) => driver.deduplicator().mayBeOpen(session, limits),
-    log,
+    notices,
   )
   const { proposals, deadlines, state$, notableState$, steps$, drain$ } = core
   const find = (request: RequestHeader) => reportable(driver.find(request), core)
@@ -126,7 +131,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     ),
     commits$: steps$.pipe(commits<C, R>()),
     restored$: restoredOrResumed(core.notableSteps$, driver.restored, () => core.state),
-    trace$: steps$.pipe(trace),
+    trace$: steps$.pipe(trace(notices.notice$)),
     drain$,
     room$: drain$,
     apply: createApply(core, proposeTimeout, turnScheduler),
@@ -143,7 +148,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
       overloaded: core.overloaded + requestIds.overloaded,
     }),
     codec,
-    tools: createTools(core, given, connected),
+    tools: createTools(core, given, peers),
     snapshot: () => observeCall(core.snapshots, undefined),
     backup: createBackup({ core, driver, settings, readIndex: (read) => node.readIndex(read) }),
     transfer: (to) => observeCall(core.transfers, to),
@@ -155,7 +160,10 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     repair: createRepair(core, driver, scheduler),
     connect: () => core.connect(driver.released),
   }
-  return withCheckedNames(withStop(node, { core, driver, storage, log, handlers }), settings.strict)
+  return withCheckedNames(
+    withStop(node, { core, driver, storage, notices, handlers }),
+    settings.strict,
+  )
 }
 
 /** A retry gets no result from a server that differs, and no failure that may not be on disk yet. */

@@ -1,5 +1,5 @@
 import { firstValueFrom, filter, timeout } from 'rxjs'
-import type { Status } from 'rxraft'
+import { whyLeaderless, type Status } from 'rxraft'
 import { confirmedId } from '../membership/identities.ts'
 import { diagnosisOf, type DiagnosisSources } from '../monitoring/diagnosis.ts'
 import { listedMembers } from '../memberList.ts'
@@ -11,7 +11,6 @@ import type { MemberAddresses } from '../addresses.ts'
 import type { MeasuredLimits } from '../limitUsage.ts'
 import { routesOf, type Routes } from './routes.ts'
 import { currentStatus, latestOf } from '../currentStatus.ts'
-import { whyLeaderless } from '../monitoring/whyLeaderless.ts'
 import type { PeerAccess } from '../httpClient/peers.ts'
 
 export interface StatusServices extends DiagnosisSources, PeerAccess {

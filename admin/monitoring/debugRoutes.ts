@@ -42,6 +42,8 @@ function debugTrace({ node }: DebugServices, { response, params }: RequestContex
   const seconds = secondsIn(params)
   response.writeHead(200, JSON_LINES)
   if (response.req.method === 'HEAD') return void response.end()
+  // An idle server without peers makes no step that would send them.
+  response.flushHeaders()
   const outflow = new Outflow(response)
   let dropped = 0
   node.trace$

@@ -1,8 +1,7 @@
 import { statfs } from 'node:fs/promises'
-import type { Status } from 'rxraft'
+import { whyLeaderless, type Status } from 'rxraft'
 import type { Contacts } from './contacts.ts'
 import { VERSION } from '../version.ts'
-import { whyLeaderless } from './whyLeaderless.ts'
 
 export interface Ending {
   readonly port: 'listen' | 'http'

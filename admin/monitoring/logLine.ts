@@ -1,7 +1,7 @@
-import type { NodeId, Term } from 'rxraft'
+import { levelOf, type NodeId, type Notice, type NoticeLevel, type Term } from 'rxraft'
 
 /** Something that a server reports to its operator. Each notice of the library is one. */
-export interface LogLine {
+export interface LogLine extends Pick<Notice, 'level' | 'summary'> {
   /** A stable name in kebab case. Logs show it as `event`. */
   readonly code: string
   readonly message: string
@@ -15,7 +15,7 @@ export const logLine = (code: string, message: string): LogLine => ({ code, mess
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
 
-export type LogLevel = (typeof LOG_LEVELS)[number]
+export type LogLevel = NoticeLevel
 
 /** A line of the log, as `--log-format json` writes it. */
 export interface LogRecord {
@@ -29,50 +29,16 @@ export interface LogRecord {
 }
 
 /** Adds the time, the level and the server to a line. */
-export const toRecord = (
-  server: NodeId,
-  { code, message, peer, term = 0 }: LogLine,
-): LogRecord => ({
+export const toRecord = (server: NodeId, line: LogLine): LogRecord => ({
   time: new Date().toISOString(),
-  level: levelOf(code),
+  level: levelOf(line),
   server,
-  term,
-  event: code,
-  message,
-  ...(peer !== undefined && { peer }),
+  term: line.term ?? 0,
+  event: line.code,
+  message: line.message,
+  ...(line.peer !== undefined && { peer: line.peer }),
 })
 
-export const levelOf = (code: string): LogLevel =>
-  LOG_LEVELS.find((level) => LEVELS[level]?.includes(code)) ?? 'info'
-
-/** All other codes have the level `info`. */
-const LEVELS: Readonly<Partial<Record<LogLevel, readonly string[]>>> = {
-  debug: ['peer-down', 'role-changed'],
-  warn: [
-    'accept-failed',
-    'access-file-invalid',
-    'address-unusable',
-    'bad-frame',
-    'bad-message',
-    'certificate',
-    'http-open',
-    'join-waiting',
-    'left-as-voter',
-    'many-replicas',
-    'members-ignored',
-    'no-leader',
-    'not-member',
-    'peer-disconnected',
-    'peer-refused',
-    'peer-unreachable',
-    'queue-overflow',
-    'replica-waiting',
-    'snapshot-failed',
-    'peer-differs',
-    'snapshot-no-space',
-    'torn-tail',
-    'unknown-variable',
-    'wrong-tokens',
-  ],
-  error: ['diverged', 'failed', 'no-descriptor', 'no-space', 'other-cluster', 'over-limit'],
-}
+/** The text for responses over HTTP. Only the server's own log may quote the application's data. */
+export const safeMessage = ({ message, summary }: Pick<Notice, 'message' | 'summary'>): string =>
+  summary === undefined ? message : `${summary}. The log of this server says more`

@@ -12,10 +12,9 @@ import {
   withLatestFrom,
   type Observable,
 } from 'rxjs'
-import type { NodeId, Notice, Trace } from 'rxraft'
+import { whyLeaderless, type NodeId, type Notice, type Trace } from 'rxraft'
 import { throttleWithBackoff } from './throttleWithBackoff.ts'
 import type { AnyNode } from '../anyNode.ts'
-import { whyLeaderless } from './whyLeaderless.ts'
 import { logLine, type LogLine } from './logLine.ts'
 
 type IsReachable = (id: NodeId) => boolean
@@ -30,15 +29,21 @@ export const logLines = (
 const roles = ({ role$ }: Pick<AnyNode, 'role$'>): Observable<LogLine> =>
   role$.pipe(map(({ role }) => logLine('role-changed', `is a ${role}`)))
 
+/** A transport repeats itself while it tries again. If the engine says the same twice, it has happened twice. */
+export const isRepeated = (before: Notice, { source, message }: Notice): boolean =>
+  source !== 'engine' && message === before.message
+
 function notices(
   { trace$ }: Pick<AnyNode, 'trace$'>,
   format: (notice: Notice) => string,
 ): Observable<LogLine> {
   return trace$.pipe(
     filter((trace: Trace): trace is Notice => trace.type === 'notice'),
+    // `leaders` reports these sooner, and repeats them.
+    filter(({ code }) => code !== 'no-leader' && code !== 'leader-known'),
     groupBy(({ source, peer }) => `${source} ${peer}`),
     // Report a peer that stays away once, and not at each attempt to connect.
-    mergeMap((notices$) => notices$.pipe(distinctUntilChanged((a, b) => a.message === b.message))),
+    mergeMap((notices$) => notices$.pipe(distinctUntilChanged(isRepeated))),
     map((notice) => ({ ...notice, message: format(notice) })),
   )
 }

@@ -1,7 +1,7 @@
 import { catchError, EMPTY, shareReplay, take, type Observable, type Subscription } from 'rxjs'
 import { metrics, type Metrics } from 'rxraft/metrics'
 import type { AnyNode } from '../anyNode.ts'
-import { toRecord, type LogLine, type LogRecord } from './logLine.ts'
+import { safeMessage, toRecord, type LogLine, type LogRecord } from './logLine.ts'
 
 /** An option as the user wrote it. It holds no secret: options only name the files that do. */
 export interface Setting {
@@ -42,7 +42,8 @@ export class Monitor {
       .pipe(take(1))
       .subscribe({ next: ({ term }) => (this.#term = term), error: () => undefined })
     const stamped = { ...line, term: this.#term }
-    if (this.#records.push(toRecord(this.node.id, stamped)) > MAX_RECORDS) this.#records.shift()
+    const record = toRecord(this.node.id, { ...stamped, message: safeMessage(line) })
+    if (this.#records.push(record) > MAX_RECORDS) this.#records.shift()
     return stamped
   }
 

@@ -1,8 +1,9 @@
-import type { Envelope, Event, Trace } from 'rxraft'
+import type { Envelope, Event, Notice, Trace } from 'rxraft'
+import { safeMessage } from './logLine.ts'
 
 /** Describes a step or a notice by names and numbers. Commands, results and snapshots stay out. */
 export function traceSummary(trace: Trace): object {
-  if (trace.type === 'notice') return scalarsOf(trace)
+  if (trace.type === 'notice') return { ...noticeSummary(trace), message: safeMessage(trace) }
   const { at, state, events, send, save, answers } = trace.step
   const { role, term, log, commitIndex, appliedIndex } = state
   return {
@@ -20,8 +21,17 @@ export function traceSummary(trace: Trace): object {
   }
 }
 
+/** Leaves out the cause, which is a text if `apply` throws one. */
+const noticeSummary = ({ type, source, code, level, peer }: Notice): object => ({
+  type,
+  source,
+  code,
+  level,
+  peer,
+})
+
 const eventSummary = (event: Event): object => ({
-  ...scalarsOf(event),
+  ...(event.type === 'notice' ? { ...noticeSummary(event), at: event.at } : scalarsOf(event)),
   ...(event.type === 'received' && { message: messageSummary(event.envelope) }),
 })
 

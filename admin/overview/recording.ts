@@ -25,7 +25,7 @@ import {
   type Observable,
   type Subscription,
 } from 'rxjs'
-import type { Trace } from 'rxraft'
+import type { Notice, Trace } from 'rxraft'
 import { VERSION } from '../version.ts'
 import type { AnyNode } from '../anyNode.ts'
 import { foldReport, NO_HISTORY, wholeReport, type ServerHistory } from './overview.ts'
@@ -41,6 +41,8 @@ const MINUTE = 60_000
 
 export interface RecordingOptions extends FactSources {
   readonly namesOf: NamesOf
+  /** Puts the message of a notice into the words of the program. */
+  readonly formatNotice?: (notice: Notice) => string
   readonly host?: Facts['host']
   /** Emits when an operator stops this server. */
   readonly stop$?: Observable<unknown> | undefined
@@ -113,7 +115,9 @@ export class Recording {
         map((commits): Change => ({ commits: [commits] })),
       ),
       watchFacts(this.options, step$, notice$).pipe(map((facts) => this.#changeTo(facts))),
-      noticeEvents(notice$).pipe(map((event): Change => ({ events: [event] }))),
+      noticeEvents(notice$, this.options.formatNotice).pipe(
+        map((event): Change => ({ events: [event] })),
+      ),
       stop$.pipe(
         take(1),
         map((): Change => ({ events: [{ type: 'stopped', at: Date.now() }] })),

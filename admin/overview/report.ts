@@ -1,4 +1,4 @@
-import type { Index, NodeId, Term } from 'rxraft'
+import type { Index, NodeId, Term, NoticeLevel } from 'rxraft'
 import type { MemberInfo } from '../memberList.ts'
 import type { Waiting } from '../anyNode.ts'
 
@@ -149,10 +149,12 @@ export type ServerEvent = { readonly at: Time } & (
   | { readonly type: 'stopped' }
   /** `null`: it has space again. */
   | { readonly type: 'full'; readonly full: Shortage | null }
-  /** Any other notice of the storage or the transport. */
+  /** Any other notice. Its message quotes none of the application's data. */
   | {
       readonly type: 'notice'
       readonly code: string
+      /** Missing from servers before version 0.3. */
+      readonly level?: NoticeLevel
       readonly message: string
       readonly about: NodeId | undefined
     }

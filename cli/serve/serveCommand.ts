@@ -20,7 +20,8 @@ export function addServeCommand(program: Command, io: Io, exit: (code: number) =
     for (const warning of warnings) log(logLine('unknown-variable', warning))
     try {
       await serve({ ...options, stop$: stopSignals() }).forEach(log)
-      log(logLine('stopped', 'stopped'))
+      // Only for a node is this code a mistake.
+      log({ ...logLine('stopped', 'stopped'), level: 'info' })
     } catch (error) {
       let report = ''
       const code = reportError(error, { ...io, err: (text) => (report += text) })

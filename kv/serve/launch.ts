@@ -46,6 +46,8 @@ export function engineOptions(options: ServeOptions, parts?: NodeParts) {
     machine: store,
     // `logLines` prints what an operator needs.
     log: false as const,
+    // The checks for reducers in development would only cost time.
+    strict: false,
     codec: commandCodec(),
     maxCommandBytes,
     maxAppendBytes: Math.max(maxCommandBytes, 1024 * 1024),

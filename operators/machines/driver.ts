@@ -21,6 +21,7 @@ import type { Storage } from '../types/adapterTypes.ts'
 import type { FrozenState } from './frozenState.ts'
 import { apply } from '../engine/effects/apply.ts'
 import { snapshots } from '../engine/effects/snapshots.ts'
+import type { Reporting } from '../notices/notices.ts'
 import type { Settings } from '../options/settings.ts'
 import { restored } from './common/restores.ts'
 import { createApplication, type Application } from './reducer/application.ts'
@@ -71,7 +72,7 @@ export interface MachineDriver<Q, A> {
 }
 
 export function reducerDriver<S, C, R, Q, A>(
-  settings: Settings<S, C, R, Q, A>,
+  settings: Settings<S, C, R, Q, A> & Reporting,
   keepsSnapshots: boolean,
 ): MachineDriver<Q, A> {
   const { machine, codec, fingerprintEntries, storage, scheduler } = settings

@@ -2,6 +2,7 @@ import { Observable, ReplaySubject, Subject, type OperatorFunction } from 'rxjs'
 import { divergedError } from '../../lib/comparison/judge.ts'
 import {
   ChangeRefused,
+  messageOf,
   NoSpace,
   NotConnected,
   NotLeader,
@@ -19,7 +20,7 @@ import { AdminCalls } from './adminCalls.ts'
 import { Broadcast } from '../support/broadcast.ts'
 import { Deadlines } from '../support/deadlines.ts'
 import { NodeSubscription } from './nodeSubscription.ts'
-import type { NodeLog } from '../notices/nodeLog.ts'
+import type { Notices } from '../notices/notices.ts'
 import { Ordering } from './proposals/ordering.ts'
 import { Proposals } from './proposals/proposals.ts'
 import { IndexReads } from './reads/indexReads.ts'
@@ -75,7 +76,7 @@ export class Core<C, R> {
     private readonly settings: EngineSettings & { readonly codec: Codec<C> },
     private readonly engine: OperatorFunction<Event, Step>,
     mayBeOpen: (session: Session) => boolean,
-    private readonly log?: NodeLog,
+    private readonly notices: Notices,
   ) {
     const { protocol, scheduler, turnScheduler, random, codec } = settings
     // Tickets begin at random: an answer to an earlier incarnation of this server must not match a call of this one.
@@ -127,7 +128,7 @@ export class Core<C, R> {
   /** Returns false if the engine does not run. */
   #emit(event: Event): boolean {
     if (!this.#events$.observed) {
-      if (!this.isStarted) this.log?.onCallBeforeStart()
+      if (!this.isStarted) this.notices.onCallBeforeStart()
       return false
     }
     this.#events$.next(event)
@@ -187,10 +188,13 @@ export class Core<C, R> {
 
   connect(released?: Promise<void>): NodeSubscription {
     if (this.#subscription !== undefined) {
-      if (this.#subscription.closed) this.log?.onRestart()
+      if (this.#subscription.closed) {
+        const problem = `node ${this.settings.protocol.id} has stopped and cannot start again`
+        this.notices.report('stopped', `${problem}: create another one with raft()`)
+      }
       return this.#subscription
     }
-    this.log?.onStart(this.state)
+    this.notices.onStart(this.state)
     const subscription = new NodeSubscription(() => this.#end(), released)
     this.#subscription = subscription
     const error = (cause: unknown): void => {
@@ -215,10 +219,10 @@ export class Core<C, R> {
     if (step.restore?.offset === 0) {
       this.proposals.logged.onSnapshotRestored(step.restore.mark.index)
     }
-    this.log?.onStep(step)
     const isSkippable = isRoutine(this.#state, step)
     this.#state = step.state
     this.#states.next(step.state, isSkippable)
+    this.notices.onStep(step)
     this.#steps.next(step, isSkippable)
     this.proposals.logged.notifyCommitted(step.state)
     for (const batch of step.applied) this.proposals.logged.onApplied(batch)
@@ -274,10 +278,17 @@ export class Core<C, R> {
 
   /** Errors all streams and calls. If none has an observer, RxJS reports the error as unhandled. */
   #fail(cause: unknown): void {
+    // An observer of this notice may stop the node, which must still end with the error.
+    this.#isDelivering = true
+    this.notices.report(
+      'node-failed',
+      `the node has failed and stopped: ${messageOf(cause)}`,
+      cause,
+    )
+    this.#isDelivering = false
     this.#ending$.next()
     const streams = [this.#steps, this.#states, this.#drain$]
     const hasObserver = streams.some((stream$) => stream$.observed) || this.isAwaited
-    this.log?.onFailed(cause)
     this.#end({ cause })
     if (!hasObserver) reportUnhandledError(cause)
   }
@@ -305,7 +316,7 @@ export class Core<C, R> {
     this.#ending$.next()
     for (const calls of this.#calls) calls.stop(failure?.cause)
     this.deadlines.stop()
-    this.log?.stop()
+    this.notices.stop()
     const end = (stream: Pick<Subject<never>, 'error' | 'complete'>): void =>
       failure === undefined ? stream.complete() : stream.error(failure.cause)
     end(this.#steps)

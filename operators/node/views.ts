@@ -4,7 +4,7 @@ import {
   defer,
   map,
   merge,
-  type Observable,
+  Observable,
   pipe,
   skip,
   startWith,
@@ -13,6 +13,7 @@ import {
 import { silentServers } from '../../lib/identity/identity.ts'
 import { hasVote } from '../../lib/members.ts'
 import { fullServers, leaderOf, type State } from '../../lib/state.ts'
+import type { Notice } from '../../lib/storage.ts'
 import type { Step } from '../../lib/turn.ts'
 import type { Index, Members, NodeId } from '../../lib/types.ts'
 import { emitEach } from '../support/emitEach.ts'
@@ -137,7 +138,11 @@ export const restoredOrResumed = (
     ),
   )
 
-export const trace: OperatorFunction<Step, Trace> = emitEach((step, output) => {
-  for (const event of step.events) if (event.type === 'notice') output.next(event)
-  output.next({ type: 'step', step })
-})
+/** Each step, after the notices that came with it. It ends with the steps. */
+export const trace =
+  (notice$: Observable<Notice>): OperatorFunction<Step, Trace> =>
+  (steps) =>
+    new Observable((subscriber) => {
+      subscriber.add(notice$.subscribe((notice) => subscriber.next(notice)))
+      return steps.pipe(map((step): Trace => ({ type: 'step', step }))).subscribe(subscriber)
+    })

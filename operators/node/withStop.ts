@@ -24,7 +24,7 @@ import type { Core } from './core.ts'
 import { MAX_TIMER_MS } from '../support/deadlines.ts'
 import type { MachineDriver } from '../machines/driver.ts'
 import type { RaftNode, StopOptions } from '../types/node.ts'
-import type { NodeLog } from '../notices/nodeLog.ts'
+import type { Reporting } from '../notices/notices.ts'
 
 /** How often a stopping node looks whether its calls have ended. */
 const POLL_MS = 5
@@ -37,14 +37,13 @@ export interface Handlers {
   readonly running: Set<string>
 }
 
-interface StopContext {
+interface StopContext extends Reporting {
   readonly core: Pick<
     Core<never, never>,
     'state' | 'isAwaited' | 'isStarted' | 'isStopped' | 'disconnect'
   >
   readonly driver: Pick<MachineDriver<never, unknown>, 'released' | 'hasQueries'>
   readonly storage: ClosableStorage
-  readonly log: NodeLog | undefined
   readonly handlers: Handlers
 }
 
@@ -82,7 +81,7 @@ export function withStop<C, R, Q, A, S>(
 /** Each phase must end by its share of the time, so that one that hangs leaves time for the others. */
 function stop(
   node: Pick<RaftNode<never, never>, 'id' | 'scheduler' | 'transfer' | 'leader$' | 'snapshot'>,
-  { core, driver, storage, log, handlers }: StopContext,
+  { core, driver, storage, notices, handlers }: StopContext,
   options: Required<StopOptions>,
 ): Observable<never> {
   const { scheduler } = node
@@ -92,10 +91,8 @@ function stop(
   const phase = (task: string, share: number, work: () => Observable<unknown>): Observable<never> =>
     defer(() => work().pipe(ignoreElements(), timeout({ first: left(share), scheduler }))).pipe(
       catchError((error: unknown) => {
-        log?.onStopCutShort(
-          task,
-          error instanceof TimeoutError ? 'the time was up' : messageOf(error),
-        )
+        const reason = error instanceof TimeoutError ? 'the time was up' : messageOf(error)
+        notices.report('stop-cut-short', `the node stops, but could not ${task}: ${reason}`)
         return EMPTY
       }),
     )

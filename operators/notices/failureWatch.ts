@@ -9,7 +9,7 @@ const LONGEST_TEXT = 200
 /** Writes a notice when `apply` throws, at most once a minute. */
 export function failureWatch(
   notice: (message: string, cause: unknown) => void,
-): (step: Step) => void {
+): (step: Pick<Step, 'applied' | 'at'>) => void {
   let noticedAt = -Infinity
   let unnoticed = 0
   const onFailure = (index: number, error: unknown, at: number): void => {
@@ -17,7 +17,6 @@ export function failureWatch(
     const others = unnoticed === 0 ? '' : `, and ${unnoticed} more times since the last notice`
     noticedAt = at
     unnoticed = 0
-    // The error may quote a user, whose line breaks must not start lines in the log.
     const text = JSON.stringify(messageOf(error).slice(0, LONGEST_TEXT))
     notice(`\`apply\` threw ${text} at entry ${index}${others}`, error)
   }

@@ -6,7 +6,9 @@ import type { Millis, Term } from '../../lib/types.ts'
  * Writes a notice when the event loop stalls and a leadership ends right after. It needs no timer: a server with peers
  * and a leader makes steps all the time, so a long gap between two is a stall.
  */
-export function stallWatch(notice: (message: string) => void): (step: Step) => void {
+export function stallWatch(
+  notice: (message: string) => void,
+): (step: Pick<Step, 'at' | 'state'>) => void {
   let previous: { at: Millis; state: State } | undefined
   let stall: { readonly length: Millis; readonly end: Millis; readonly term: Term } | undefined
   return ({ at, state }) => {

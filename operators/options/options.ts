@@ -16,7 +16,6 @@ import * as derived from './derived.ts'
 import { noStorage, noTransport } from './noAdapters.ts'
 import * as is from './values.ts'
 import { GIB, KIB, MIB } from './values.ts'
-import { warnings } from './warnings.ts'
 
 /**
  * The options of `raft()`. Only `id` and `machine` are required: they make a cluster of one server, in
@@ -287,11 +286,10 @@ export const DECLARATIONS: {
     check: is.value('true or false', (it) => it === undefined || typeof it === 'boolean'),
   },
   log: {
-    derive: ({ id }) => warnings(id),
     shown: 'warnings to `stderr`',
     check: is.value(
       'a function that takes a notice, or false',
-      (it) => it === false || typeof it === 'function',
+      (it) => it === undefined || it === false || typeof it === 'function',
     ),
   },
   storage: { default: noStorage, shown: 'in memory, lost with the process', check: is.aFunction },

@@ -7,7 +7,7 @@ import type { UncheckedOptions } from './values.ts'
 
 /** The options of a node, checked and with every default. */
 export interface Settings<S, C, R, Q, A> extends Required<
-  Omit<RaftOptions<S, C, R, Q, A>, 'strict' | 'tuned' | 'turns'>
+  Omit<RaftOptions<S, C, R, Q, A>, 'log' | 'strict' | 'tuned' | 'turns'>
 > {
   readonly strict: boolean | undefined
   readonly protocol: ProtocolConfig

@@ -1,5 +1,6 @@
 import type { Observable } from 'rxjs'
-import type { NodeId } from '../../lib/types.ts'
+import type { Step } from '../../lib/turn.ts'
+import type { Millis, NodeId } from '../../lib/types.ts'
 import type { AdapterFacts } from './adapterTypes.ts'
 
 /** Bytes that the tools of another server have sent. */
@@ -8,12 +9,26 @@ export interface Datagram {
   readonly bytes: Uint8Array
 }
 
+/** What a node knows about its contact with another server. */
+export interface Peer {
+  /** `undefined` if the transport emits no notices. */
+  readonly isConnected: boolean | undefined
+  /** Time since its last message. `Infinity` if there was none. */
+  readonly sinceMessage: Millis
+  /** Time since its last message or the end of its connection: 0 while connected, `Infinity` without any contact. */
+  readonly sinceContact: Millis
+}
+
 /** What a tool such as `rxraft/admin` needs to operate a node that it has not created. */
 export interface NodeTools {
   /** What the storage and the transport say about themselves. */
   describe(): AdapterFacts
   /** The peers with an open connection. `undefined` if the transport emits no notices. */
   connected(): readonly NodeId[] | undefined
+  /** The connection and the last message of another server. */
+  peer(id: NodeId): Peer
+  /** The steps of `trace$` alone. A subscriber starts none of the timers and checks behind notices. */
+  readonly steps$: Observable<Step>
   /** Sends a few kilobytes through the transport, outside the log. They may be lost, late or repeated. */
   send(to: NodeId, bytes: Uint8Array): void
   /** What other servers of this cluster have sent. */

@@ -1,14 +1,16 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { createLogger, type LogFlags } from '../../cli/serve/logger.ts'
-import { levelOf, logLine } from '../../admin/monitoring/logLine.ts'
+import { levelOf } from 'rxraft'
+import { CODES } from '../../operators/notices/codes.ts'
+import { logLine } from '../../admin/monitoring/logLine.ts'
 
 function logged(flags: Omit<LogFlags, 'id'>): string[] {
   const written: string[] = []
   const log = createLogger({ id: 'a', ...flags }, (text) => written.push(text))
   log({ ...logLine('role-changed', 'is a follower'), term: 7 })
   log({ ...logLine('peer-refused', 'one\ntwo\u009b'), peer: 'b' })
-  log(logLine('stopped', 'stopped'))
+  log({ ...logLine('stopped', 'stopped'), level: 'info' })
   return written.map((text) => text.replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/, 'TIME'))
 }
 
@@ -33,10 +35,17 @@ it('the docs list each event of a server with its level', () => {
       codes!.match(/[a-z-]+/g)!.map((code) => [code, level] as const),
     ),
   )
-  const used = readdirSync('kv', { recursive: true, encoding: 'utf8' })
-    .filter((file) => file.endsWith('.ts'))
-    .flatMap((file) => readFileSync(`kv/${file}`, 'utf8').match(/(?<=logLine\(\s*')[a-z-]+/g) ?? [])
-  expect([...used, ...listed.keys()].filter((code) => listed.get(code) !== levelOf(code))).toEqual(
-    [],
+  const levels = Object.keys(CODES).map((code) => [code, levelOf({ code })] as const)
+  expect(listed).toEqual(new Map(levels))
+})
+
+it('the table of levels has each code that a source reports', () => {
+  const reported = /(?<=\b(?:logLine|report|notice)\(\s*'|'engine',\s+code: ')[a-z-]+(?=',)/g
+  const used = ['operators', 'adapters', 'replica', 'admin', 'kv', 'cli'].flatMap((folder) =>
+    readdirSync(folder, { recursive: true, encoding: 'utf8' })
+      .filter((file) => file.endsWith('.ts'))
+      .flatMap((file) => readFileSync(`${folder}/${file}`, 'utf8').match(reported) ?? []),
   )
+  expect(used).toContain('command-failed')
+  expect(used.filter((code) => !(code in CODES))).toEqual([])
 })

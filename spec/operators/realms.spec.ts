@@ -70,7 +70,10 @@ it('a state of another realm is frozen and measured through its maps and sets', 
 it.each(['state.a++', 'state.map.set(1, 2)'])(
   'the purity check finds `%s` in another realm',
   (change) => {
-    const check = createPurityCheck<object, number, unknown>({ strict: true, log: false })
+    const check = createPurityCheck<object, number, unknown>({
+      strict: true,
+      notices: { isObserved: false, report: () => undefined },
+    })
     const reduce = check(foreign(`(state) => [state, void ${change}]`))
     const context = { index: 1, run: {} } as ApplyContext
     expect(() => reduce(foreign('{ a: 1, map: new Map() }'), 0, context)).toThrow(ImpureReducer)

@@ -45,10 +45,9 @@ export class SimulatedServer {
     this.node = node
     this.incarnation++
     this.observer.started(this)
-    node.trace$.subscribe({
-      next: (trace) => {
-        if (trace.type === 'step') this.observer.stepped(this, trace.step)
-      },
+    // The timers behind notices would shift a server's other timers after a pause, and so change what a seed does.
+    node.tools.steps$.subscribe({
+      next: (step) => this.observer.stepped(this, step),
       error: (error: unknown) => {
         this.disk.lose(1)
         this.#onStopped(error)

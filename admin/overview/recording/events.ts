@@ -7,7 +7,9 @@ import {
   throttleTime,
   type Observable,
 } from 'rxjs'
-import type { Notice } from 'rxraft'
+import { levelOf, type Notice } from 'rxraft'
+import { safeMessage } from '../../monitoring/logLine.ts'
+import { isRepeated } from '../../monitoring/logLines.ts'
 import type { Facts, ServerEvent, Time } from '../report.ts'
 
 const CONTACT_CODES = ['peer-connected', 'peer-disconnected', 'bad-frame']
@@ -15,9 +17,10 @@ const CONTACT_CODES = ['peer-connected', 'peer-disconnected', 'bad-frame']
 /** Notices that are routine, or that other events already tell. */
 const SILENT_CODES = [
   'listening',
+  'peer-connected',
+  'peer-disconnected',
   'peer-down',
   'peer-unreachable',
-  'no-space',
   'space-again',
   'leader-known',
   'cluster-bootstrapped',
@@ -33,22 +36,23 @@ export const isContactNotice = ({ code, peer }: Notice): boolean =>
   peer !== undefined && CONTACT_CODES.includes(code)
 
 /** The notices that an operator should see. */
-export const noticeEvents = (notice$: Observable<Notice>): Observable<ServerEvent> =>
+export const noticeEvents = (
+  notice$: Observable<Notice>,
+  format = ({ message }: Notice): string => message,
+): Observable<ServerEvent> =>
   notice$.pipe(
-    filter((notice) => !isContactNotice(notice) && !SILENT_CODES.includes(notice.code)),
+    filter((notice) => !SILENT_CODES.includes(notice.code)),
     groupBy(({ code }) => code),
     mergeMap((same$) =>
-      same$.pipe(
-        throttleTime(REPEAT_INTERVAL),
-        distinctUntilChanged((a, b) => a.message === b.message),
-      ),
+      same$.pipe(throttleTime(REPEAT_INTERVAL), distinctUntilChanged(isRepeated)),
     ),
-    map(({ code, message, peer: about }) => ({
+    map((notice) => ({
       type: 'notice',
       at: Date.now(),
-      code,
-      message,
-      about,
+      code: notice.code,
+      level: levelOf(notice),
+      message: format({ ...notice, message: safeMessage(notice) }),
+      about: notice.peer,
     })),
   )
 

@@ -12,12 +12,11 @@ import {
   withLatestFrom,
   type Observable,
 } from 'rxjs'
-import type { NodeId, Notice, Step } from 'rxraft'
+import { whyLeaderless, type NodeId, type Notice, type Peer, type Step } from 'rxraft'
 import { isGood, type Metrics } from 'rxraft/metrics'
 import { currentStatus, latestOf } from '../../currentStatus.ts'
 import { listedMembers } from '../../memberList.ts'
 import type { MeasuredLimits } from '../../limitUsage.ts'
-import { whyLeaderless } from '../../monitoring/whyLeaderless.ts'
 import type { AnyNode } from '../../anyNode.ts'
 import { REPORT_INTERVAL } from '../overview.ts'
 import type { Facts, PeerFacts, Shortage } from '../report.ts'
@@ -53,7 +52,7 @@ export function watchFacts(
 ): Observable<Partial<Facts>> {
   // There is no step while the server loads its log.
   let step: Step | undefined
-  const peers = new Peers(node)
+  const peers = new PeerReports(node)
   const changed$ = step$.pipe(
     // Keep only the latest step: an earlier one would keep its log in memory after a compaction.
     map((next) => {
@@ -81,7 +80,7 @@ export function watchFacts(
         isCaughtUp,
         waiting: latestOf(node.waiting$) ?? null,
         differsAt: status.difference?.index ?? null,
-        whyNoLeader: whyLeaderless(status, (id) => peers.isConnected(id) ?? false) ?? null,
+        whyNoLeader: whyLeaderless(status, (id) => isReachable(node.tools.peer(id))) ?? null,
         full: shortageOf(step, limits),
         peers: listed.flatMap(({ id }) =>
           id === node.id || !step ? [] : peers.factsOf(id, step, latest),
@@ -105,22 +104,21 @@ function shortageOf(step: Step | undefined, limits: FactSources['limits']): Shor
   return memory.isFull ? '--max-memory' : null
 }
 
-/** What this server knows about the others. */
-class Peers {
+/** The headline changes with the connection, if the transport has one. */
+const isReachable = ({ isConnected, sinceMessage }: Peer): boolean =>
+  isConnected ?? sinceMessage <= CONTACT_TIMEOUT
+
+/** Adds the progress that a leader knows to the node's record of peers. */
+class PeerReports {
   /** When each server last had nothing of a snapshot. */
   readonly #copiesSince = new Map<NodeId, number>()
   #leading = { term: 0, since: 0 }
 
   constructor(private readonly node: AnyNode) {}
 
-  /** `undefined` if the transport does not say. */
-  isConnected(id: NodeId): boolean | undefined {
-    return this.node.tools.connected()?.includes(id)
-  }
-
   factsOf(id: NodeId, { at, state }: Step, metrics: Metrics | undefined): PeerFacts {
     const { role, config, commitIndex, term } = state
-    const isConnected = this.isConnected(id)
+    const { isConnected } = this.node.tools.peer(id)
     const progress = role.type === 'leader' ? role.progress.find((it) => it.id === id) : undefined
     if (progress === undefined)
       return { id, isAnswering: isConnected ?? (role.type === 'follower' && role.leader === id) }

@@ -119,7 +119,9 @@ function aboutItself(
     case 'notice':
       // Each server fails to connect to one that is down.
       if (members.some((it) => it.id === event.about && isAbsent(it, event.at))) return undefined
-      return [`${id}: ${event.message}`]
+      return event.level === 'warn' || event.level === 'error'
+        ? [`${id}: `, { strong: event.level }, `: ${event.message}`]
+        : [`${id}: ${event.message}`]
     case 'started':
     case 'stopped':
       return undefined

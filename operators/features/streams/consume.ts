@@ -14,7 +14,6 @@ import { ConfigError } from '../../../lib/errors.ts'
 import { messageOf } from '../../../lib/support/messageOf.ts'
 import type { State } from '../../../lib/state.ts'
 import type { Index, Term } from '../../../lib/types.ts'
-import { callSafely } from '../../support/report.ts'
 import { checkConsume, checkConsumerName } from './checks.ts'
 import { ConsumerBehind } from './consumerBehind.ts'
 import { readPage, resumableAfter } from './pages.ts'
@@ -169,10 +168,6 @@ function* handleUntilDone<C>(
 }
 
 function logFailure<C>({ source, name }: Consumer<C>, index: Index, cause: unknown): void {
-  const { log } = source.settings
-  if (log === false) return
   const message = `the consumer "${name}" failed at entry ${index}, and repeats it until it succeeds: ${messageOf(cause)}`
-  callSafely(() =>
-    log({ type: 'notice', source: 'engine', code: 'consumer-failed', message, cause }),
-  )
+  source.settings.notices.report('consumer-failed', message, cause)
 }

@@ -15,6 +15,7 @@ import type { Index, Millis } from '../../../lib/types.ts'
 import type { Codec } from '../../codec.ts'
 import type { Core } from '../../node/core.ts'
 import type { MachineDriver } from '../../machines/driver.ts'
+import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../options/settings.ts'
 import type { Handlers } from '../../node/withStop.ts'
 import type { Sequence } from './sequence.ts'
@@ -26,7 +27,8 @@ export interface Source<C = unknown> {
   }
   readonly handlers: Handlers
   readonly driver: MachineDriver<unknown, unknown>
-  readonly settings: EngineSettings & { readonly codec: Codec<C>; readonly machine: object }
+  readonly settings: EngineSettings &
+    Reporting & { readonly codec: Codec<C>; readonly machine: object }
 }
 
 /** Whether the application may see the state and the commits of this server. */

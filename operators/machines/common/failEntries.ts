@@ -1,22 +1,24 @@
 import { EntryFailed } from '../../../lib/errors.ts'
 import type { Index } from '../../../lib/types.ts'
-import { logNotice } from '../../notices/logNotice.ts'
+import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../options/settings.ts'
 
 /** Called just before an entry runs. Returns the error of one that must not. */
 export type Veto = (index: Index) => EntryFailed | undefined
 
 /** Carries out the option `failEntries`. */
-export function vetoOf(settings: Pick<EngineSettings, 'failEntries' | 'log'>): Veto | undefined {
-  const { failEntries } = settings
+export function vetoOf({
+  failEntries,
+  notices,
+}: Pick<EngineSettings, 'failEntries'> & Reporting): Veto | undefined {
   if (failEntries === 'find') {
-    return (index) => void logNotice(settings, 'applying-entry', `applying entry ${index}`)
+    return (index) => void notices.report('applying-entry', `applying entry ${index}`)
   }
   if (failEntries.length === 0) return undefined
   return (index) => {
     if (!failEntries.includes(index)) return undefined
     const error = new EntryFailed(index)
-    logNotice(settings, 'entry-failed', error.message)
+    notices.report('entry-failed', error.message)
     return error
   }
 }

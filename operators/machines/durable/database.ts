@@ -14,7 +14,7 @@ import type { Awaitable, DurableMachine, DurableRow } from '../../types/durableM
 import { upgradeFailureIn } from '../common/deduplication.ts'
 import { MARKER, matchesMarker } from '../common/marker.ts'
 import { checkVersion } from '../common/versions.ts'
-import { logNotice } from '../../notices/logNotice.ts'
+import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../options/settings.ts'
 import { Backlog } from './backlog.ts'
 import { isDamage } from './damage.ts'
@@ -49,7 +49,7 @@ export class Database<C> {
 
   constructor(
     private readonly machine: DurableMachine<C, unknown, never, unknown>,
-    private readonly settings: EngineSettings & { readonly codec: Codec<C> },
+    private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
   ) {
     this.#transactions = new Transactions(machine, settings, this.backlog)
     this.source = new SnapshotSource(machine, Math.min(CHUNK_BYTES, settings.maxAppendBytes))
@@ -88,7 +88,7 @@ export class Database<C> {
     const damage = this.damage!
     const path = yield* this.#call('move its database aside', () => this.machine.discard!())
     const message = `this server replaces its database, and keeps the damaged one at ${path}: ${messageOf(damage.cause ?? damage)}`
-    logNotice(this.settings, 'database-discarded', message, damage)
+    this.settings.notices.report('database-discarded', message, damage)
     yield* this.open()
     if (this.damage !== damage) throw this.damage!
   }
@@ -142,7 +142,7 @@ export class Database<C> {
       const failure = upgradeFailureIn(applied[0]!)
       if (failure !== undefined) {
         const message = `the upgrade at entry ${this.index} failed, and version ${version} stays in force: ${messageOf(failure.error)}`
-        logNotice(this.settings, 'upgrade-failed', message, failure.error)
+        this.settings.notices.report('upgrade-failed', message, failure.error)
       }
       return applied
     }

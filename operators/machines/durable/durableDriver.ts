@@ -35,7 +35,7 @@ import { barrierFinder } from '../common/hashes.ts'
 import { MARKER } from '../common/marker.ts'
 import type { CommandResult } from '../common/sessions.ts'
 import { outgrowsWitness } from '../common/versions.ts'
-import { logNotice } from '../../notices/logNotice.ts'
+import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../options/settings.ts'
 import { covered } from '../common/restores.ts'
 import { canReplace } from './damage.ts'
@@ -92,7 +92,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
 
   constructor(
     private readonly machine: DurableMachine<C, unknown, Q, A>,
-    private readonly settings: EngineSettings & { readonly codec: Codec<C> },
+    private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
   ) {
     this.#database = new Database(machine, settings)
     this.#queries = new Queries(machine, new NotConnected(settings.id))
@@ -424,7 +424,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     this.#failure ??= { cause }
     if (this.#stopped === undefined) return this.#events.error(cause)
     // The streams of a stopped node have ended, so only its log can report the error.
-    logNotice(this.settings, 'machine-failed', messageOf(cause), cause)
+    this.settings.notices.report('machine-failed', messageOf(cause), cause)
   }
 
   /** The task that runs is finished first, so the machine never closes during a call. */

@@ -10,6 +10,7 @@ import { appliedWithoutCommand } from '../common/consumerPositions.ts'
 import { vetoOf, type Veto } from '../common/failEntries.ts'
 import { fingerprintIndexAfter, toFingerprint } from '../common/fingerprints.ts'
 import { failedUpgrade } from '../common/versions.ts'
+import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../options/settings.ts'
 import type { Backlog } from './backlog.ts'
 import type { Journal } from './journal.ts'
@@ -46,7 +47,7 @@ export class Transactions<C> {
 
   constructor(
     private readonly machine: DurableMachine<C, unknown, never, unknown>,
-    private readonly settings: EngineSettings & { readonly codec: Codec<C> },
+    private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
     private readonly backlog: Backlog,
   ) {
     this.#decode = rangeDecoder(settings.codec)

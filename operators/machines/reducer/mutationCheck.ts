@@ -1,5 +1,4 @@
 import type { AppliedBatch } from '../../../lib/events.ts'
-import { callSafely } from '../../support/report.ts'
 import type { Application } from './application.ts'
 import { findObject } from './findObject.ts'
 import { isSmall } from './isSmall.ts'
@@ -20,9 +19,9 @@ const WATCHED_RESULTS = 8
  */
 export function checkMutations(
   application: Pick<Application<never, unknown>, 'apply' | 'view'>,
-  { strict, log }: PurityCheckOptions,
+  { strict, notices }: PurityCheckOptions,
 ): Application<never, unknown>['apply'] {
-  if (log === false || !(strict ?? !isInProduction())) return application.apply
+  if (!(strict ?? !isInProduction())) return application.apply
   let hasChanged: (() => boolean) | undefined
   let batches = 0
   let hasWarned = false
@@ -32,10 +31,11 @@ export function checkMutations(
       const message =
         `the state changed outside \`apply\` before entry ${batch.index}, so this server may differ from the others: ` +
         'copy a result, a command or a state before you change it'
-      callSafely(() => log({ type: 'notice', source: 'engine', code: 'state-changed', message }))
+      notices.report('state-changed', message)
     }
     const applied = application.apply(batch, ...rest)
-    const isDue = !hasWarned && (++batches <= FIRST_RUNS || batches % 100 === 0)
+    const isDue =
+      !hasWarned && notices.isObserved && (++batches <= FIRST_RUNS || batches % 100 === 0)
     hasChanged = isDue ? watch(application.view.state, applied) : undefined
     return applied
   }

@@ -1,12 +1,11 @@
 import { ImpureReducer } from '../../../lib/errors.ts'
-import type { Notice } from '../../../lib/storage.ts'
+import type { Reporting } from '../../notices/notices.ts'
 import { structuredCodec } from '../../codec.ts'
 import type { ApplyContext } from '../../types/machine.ts'
 import { withStamp } from './clock.ts'
 import { freeze, isFrozenError } from './freeze.ts'
 import { isSmall } from './isSmall.ts'
 import type { Reducer } from './reducer.ts'
-import { callSafely } from '../../support/report.ts'
 
 const codec = structuredCodec()
 
@@ -16,18 +15,15 @@ export const FIRST_RUNS = 100
 /** Wraps a reducer so that it throws, warns or does nothing if it is not pure, as the option `strict` says. */
 export function createPurityCheck<S, C, R>({
   strict: isStrict,
-  log,
+  notices,
 }: PurityCheckOptions): (reduce: Reducer<S, C, R>) => Reducer<S, C, R> {
   if (isStrict === true) return throwIfImpure
-  if (isStrict === false || log === false || isInProduction()) return (reduce) => reduce
-  const warn = ({ code, message }: ImpureReducer): void =>
-    callSafely(() => log({ type: 'notice', source: 'engine', code, message }))
-  return (reduce) => warnIfImpure(reduce, warn)
+  if (isStrict === false || isInProduction()) return (reduce) => reduce
+  return (reduce) => warnIfImpure(reduce, notices)
 }
 
-export interface PurityCheckOptions {
+export interface PurityCheckOptions extends Reporting {
   readonly strict: boolean | undefined
-  readonly log: false | ((notice: Notice) => void)
 }
 
 export const isInProduction = (): boolean => globalThis.process?.env['NODE_ENV'] === 'production'
@@ -38,13 +34,14 @@ export const isInProduction = (): boolean => globalThis.process?.env['NODE_ENV']
  */
 function warnIfImpure<S, C, R>(
   reduce: Reducer<S, C, R>,
-  warn: (error: ImpureReducer) => void,
+  notices: Reporting['notices'],
 ): Reducer<S, C, R> {
   const isFirst = detectFirstOfRun()
   let isOver = false
   let runs = 0
   return (state, command, context) => {
-    const isDue = !isOver && isFirst(context) && (++runs <= FIRST_RUNS || runs % 100 === 0)
+    const isChecked = !isOver && isFirst(context) && notices.isObserved
+    const isDue = isChecked && (++runs <= FIRST_RUNS || runs % 100 === 0)
     if (!isDue) return reduce(state, command, context)
     const before = encodeForComparison([state, command], isSmall)
     isOver = before === undefined
@@ -53,7 +50,8 @@ function warnIfImpure<S, C, R>(
     } finally {
       if (!isOver && !isSame(before, encodeForComparison([state, command]))) {
         isOver = true
-        warn(new ImpureReducer('mutates', context.index, command))
+        const { code, message } = new ImpureReducer('mutates', context.index, command)
+        notices.report(code, message)
       }
     }
   }

@@ -1,8 +1,8 @@
-import type { Notice, Trace } from 'rxraft'
-import { Subject } from 'rxjs'
+import { whyLeaderless, type Notice } from 'rxraft'
+import { NEVER, Subject } from 'rxjs'
 import { afterEach, describe, expect, it } from 'vitest'
 import { Contacts } from '../../../admin/monitoring/contacts.ts'
-import { whyLeaderless } from '../../../admin/monitoring/whyLeaderless.ts'
+import { Peers } from '../../../operators/node/peers.ts'
 import { cluster } from '../cluster.ts'
 import { alone, start, stopAll } from '../support.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -56,15 +56,17 @@ const notice = (code: string, peer: string): Notice => ({
 
 describe('contacts', () => {
   it('another server counts as reachable while it is connected, and 3 s longer', () => {
-    const trace$ = new Subject<Trace>()
+    const notice$ = new Subject<Notice>()
     let now = 0
-    const contacts = new Contacts({ trace$ }, () => now)
+    const tools = new Peers({ now: () => now })
+    NEVER.pipe(tools.track(() => notice$)).subscribe()
+    const contacts = new Contacts({ trace$: NEVER, tools })
     expect(contacts.isReachable('b')).toBe(false)
-    trace$.next(notice('peer-connected', 'b'))
+    notice$.next(notice('peer-connected', 'b'))
     now = 60_000
-    trace$.next(notice('peer-refused', 'b'))
+    notice$.next(notice('peer-refused', 'b'))
     expect(contacts.isReachable('b')).toBe(true)
-    trace$.next(notice('peer-disconnected', 'b'))
+    notice$.next(notice('peer-disconnected', 'b'))
     now = 62_999
     expect(contacts.isReachable('b')).toBe(true)
     now = 63_000

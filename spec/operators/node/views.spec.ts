@@ -1,6 +1,9 @@
+import { asyncScheduler, NEVER } from 'rxjs'
 import { map } from 'rxjs'
 import { describe, it } from 'vitest'
 import type { Notice } from '../../../lib/storage.ts'
+import { Peers } from '../../../operators/node/peers.ts'
+import { Notices } from '../../../operators/notices/notices.ts'
 import { commits, leader, members, role, status, trace } from '../../../operators/node/views.ts'
 import { commands, leaderRole, marbles, stateWith, stepWith } from '../support.ts'
 
@@ -121,9 +124,17 @@ describe('the streams of a node', () => {
       const [s, t] = [stepWith(), stepWith({ events: [noticed] })]
       const steps$ = hot('-s-t----|', { s, t })
       const result = '    -s-(nt)-|'
-      expectObservable(steps$.pipe(trace)).toBe(result, {
+      const scheduler = asyncScheduler
+      const notices = new Notices({
+        id: 'a',
+        electionTimeout: [1, 2],
+        scheduler,
+        peer: new Peers(scheduler).peer,
+      })
+      steps$.subscribe({ next: (step) => notices.onStep(step), complete: () => notices.stop() })
+      expectObservable(steps$.pipe(trace(notices.notice$))).toBe(result, {
         s: { type: 'step', step: s },
-        n: noticed,
+        n: { ...noticed, level: 'warn' },
         t: { type: 'step', step: t },
       })
     })
@@ -135,7 +146,7 @@ describe('the streams of a node', () => {
       for (const view of [leader, role, members, status(() => 0)]) {
         expectObservable(states.pipe<unknown>(view)).toBe('--|')
       }
-      for (const view of [commits(), trace]) {
+      for (const view of [commits(), trace(NEVER)]) {
         expectObservable(steps.pipe<unknown>(view)).toBe('--#')
       }
     })

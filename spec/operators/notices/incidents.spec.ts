@@ -13,7 +13,7 @@ import { expect, it } from 'vitest'
 import { raft, type Notice, type RaftOptions } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
 import { stallWatch } from '../../../operators/notices/stallWatch.ts'
-import { warnings } from '../../../operators/options/warnings.ts'
+import { warnings } from '../../../operators/notices/warnings.ts'
 import { Meter } from '../../../operators/metrics/meter.ts'
 import { leaderRole, stateWith, stepWith } from '../support.ts'
 

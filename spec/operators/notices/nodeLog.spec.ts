@@ -4,7 +4,7 @@ import { memory } from '../../../adapters/storage/memory.ts'
 import type { Storage } from '../../../operators/types/adapterTypes.ts'
 import type { Notice } from '../../../lib/storage.ts'
 import { raft } from '../../../operators/raft.ts'
-import { warnings } from '../../../operators/options/warnings.ts'
+import { warnings } from '../../../operators/notices/warnings.ts'
 import { cluster } from '../../../testing/index.ts'
 import { uncaughtDuring } from '../support.ts'
 
@@ -26,7 +26,7 @@ describe('the option log', () => {
     clock.schedule(() => partitions$.next(undefined), 7_000)
     servers.connect(timer(8_000, clock))
     clock.flush()
-    const silent = 'this server hears 1 of 3 voters'
+    const silent = 'reaches 1 of 3 voters'
     expect(heard).toContain(
       `no-leader: no leader for 5 s: ${silent}, missing b, c. Start them, or check the network between them`,
     )

@@ -79,8 +79,8 @@ export class ApplicationServer {
     this.release = release
     this.#ledger = []
     const node = (this.node = this.#createNode())
-    node.trace$.subscribe({
-      next: (trace) => trace.type === 'step' && this.#onStep(trace.step),
+    node.tools.steps$.subscribe({
+      next: (step) => this.#onStep(step),
       error: (error: unknown) => {
         this.crash(1)
         this.run.onError(this, error)

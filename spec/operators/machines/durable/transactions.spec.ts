@@ -23,7 +23,12 @@ function transactionsOf(count: number, length: number, ms: number): number[] {
   const backlog = new Backlog()
   const payloads = Array.from({ length: count }, () => new Uint8Array(length))
   backlog.push([{ index: 1, term: 1, kind: 'command', count, bytes: pack(payloads) }])
-  const settings = { ...resolveSettings({ id: 'a', machine: store, scheduler }), codec: bytes }
+  const notices = { isObserved: false, report: () => undefined }
+  const settings = {
+    ...resolveSettings({ id: 'a', machine: store, scheduler }),
+    codec: bytes,
+    notices,
+  }
   const transactions = new Transactions(machine, settings, backlog)
   const journal = new Journal([], 0)
   const sizes: number[] = []

@@ -1,0 +1,51 @@
+import type { Members, NodeId } from '../../lib/types.ts'
+import { printable } from '../support/printable.ts'
+import type { Status } from '../types/node.ts'
+
+/**
+ * Explains why a server knows no leader, such as `no leader: reaches 1 of 3 voters, missing n2, n3`. `undefined` if it
+ * knows one. `node.tools.peer` helps to say who is reachable.
+ */
+export const whyLeaderless = (
+  { id, leader, members }: Pick<Status, 'id' | 'leader' | 'members'>,
+  isReachable: (id: NodeId) => boolean,
+): string | undefined =>
+  leader === undefined
+    ? printable(`no leader: ${leaderless(id, members, isReachable).reason}`)
+    : undefined
+
+export function leaderless(
+  id: NodeId,
+  { voters, outgoing }: Members,
+  isReachable: (id: NodeId) => boolean,
+): { readonly reason: string; readonly remedy: string } {
+  const all = [...new Set([...voters, ...outgoing])].sort()
+  if (all.length === 0) {
+    return {
+      reason: 'this server is in no cluster yet',
+      remedy: `Add it at the leader, with node.change({ voters: ['${id}'] })`,
+    }
+  }
+  const missing = all.filter((voter) => voter !== id && !isReachable(voter))
+  const reaches = `reaches ${countReachable(all, missing)}`
+  if (missing.length === 0) {
+    return {
+      reason: `${reaches}, and none is elected yet`,
+      remedy: 'Do all of them have the same option `members`?',
+    }
+  }
+  const isEnough = [voters, outgoing].every((some) => hasQuorum(some, missing))
+  const rest = isEnough ? ': enough to elect one, but none is elected yet' : ''
+  return {
+    reason: `${reaches}, missing ${missing.join(', ')}${rest}`,
+    remedy: 'Start them, or check the network between them',
+  }
+}
+
+const countReachable = (all: readonly NodeId[], missing: readonly NodeId[]): string =>
+  `${all.length - missing.length} of ${all.length} ${all.length === 1 ? 'voter' : 'voters'}`
+
+/** An empty list of voters is no configuration, and needs no quorum. */
+const hasQuorum = (voters: readonly NodeId[], missing: readonly NodeId[]): boolean =>
+  voters.length === 0 ||
+  2 * voters.filter((voter) => !missing.includes(voter)).length > voters.length
