@@ -18,7 +18,7 @@ export interface ClientCommandOptions {
 export function clientCommand(program: Command, usage: string, description: string): Command {
   const servers = new Option(
     '--servers <addresses>',
-    'addresses of servers or URLs of admin(), separated by commas',
+    'addresses of servers or URLs of admin(), separated by commas, to ask one after another',
   )
     .argParser(parseWith(parseContacts))
     .default(

@@ -24,7 +24,7 @@ export const credentialOptions = (): Option[] => [
   ).argParser(parseWith(readToken)),
   new Option(
     '--tls-ca <file>',
-    'authority that signed the certificates of https:// servers',
+    'authority that signed the certificates of https:// servers, as PEM; default: those that Node.js trusts',
   ).argParser(parseWith(readCertificates)),
   new Option('--tls-cert <file>', 'client certificate, instead of a token').argParser(
     parseWith(readCertificates),

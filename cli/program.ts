@@ -32,6 +32,17 @@ export async function run(args: readonly string[], io: Io, file: string): Promis
   const exit = (status: number): void => {
     code = status
   }
+  const program = createProgram(io, exit, file)
+  try {
+    await program.parseAsync(args, { from: 'user' })
+    return code
+  } catch (error) {
+    return reportError(error, io)
+  }
+}
+
+/** Declares all commands and their flags. The reference is generated from them. */
+export function createProgram(io: Io, exit: (code: number) => void, file: string): Command {
   const program = new Command('rxraft')
     .description('A replicated key-value store, and its client')
     .version(VERSION, '-V, --version', 'print the version')
@@ -61,10 +72,5 @@ export async function run(args: readonly string[], io: Io, file: string): Promis
   addRecoverCommand(program, io)
   addPromoteCommand(program, io)
   addTokenCommand(program, io)
-  try {
-    await program.parseAsync(args, { from: 'user' })
-    return code
-  } catch (error) {
-    return reportError(error, io)
-  }
+  return program
 }

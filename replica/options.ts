@@ -32,17 +32,32 @@ export interface ReplicaOptions<S, C, R, Q = never, A = never> extends Omit<
 > {
   /** Where this replica keeps its id and its log. Never copy it to a second replica. */
   readonly directory: string
-  /** Where the replicas are. Default: nowhere, so this is a cluster of one, without a port. */
+  /**
+   * Where the replicas are. See docs/guide/replicas.md#find-the-others. Default: nowhere, so this is a cluster of
+   * one, without a port.
+   */
   readonly discover?: Discover | undefined
-  /** The number of voters, 1 to 15. Counts until the cluster has stored it: later, use `resize()`. Default: 3. */
+  /**
+   * **Same.** The number of voters. Counts until the cluster has stored it: later, use `resize()`. Range: 1 to 15.
+   * Default: 3.
+   */
   readonly voters?: number | undefined
-  /** Empty replicas that it takes to begin a new cluster. Set `false`, for never, once the cluster exists. Default: `voters`. */
+  /**
+   * Empty replicas that it takes to begin a new cluster. Set `false`, for never, once the cluster exists. 1 needs a
+   * fixed list in `discover`. Default: `voters`.
+   */
   readonly bootstrap?: number | false | undefined
-  /** At least 16 random bytes that all replicas share. They authenticate and encrypt all traffic. */
+  /**
+   * **Same.** At least 16 random bytes that all replicas share. They authenticate and encrypt all traffic. With
+   * `discover`, this or `tls` is required unless `listen` is a loopback address.
+   */
   readonly secret?: string | Uint8Array | undefined
-  /** Instead of `secret`: one certificate for all replicas, whose URI has the cluster's name and the id `*`. */
+  /**
+   * **Same.** Instead of `secret`: one certificate for all replicas, whose URI has the cluster's name and the id
+   * `*`.
+   */
   readonly tls?: CertificateSource | undefined
-  /** The name of the cluster. Default: `rxraft`. */
+  /** **Same.** The name of the cluster. Default: `rxraft`. */
   readonly cluster?: string | undefined
   /** `HOST:PORT` for peers. Default: all interfaces, and the port in `discover` or else 7001. */
   readonly listen?: string | undefined
@@ -55,7 +70,10 @@ export interface ReplicaOptions<S, C, R, Q = never, A = never> extends Omit<
   readonly dnsServers?: readonly string[] | undefined
   /** The beginning of a new id. 64 random bits follow it. Default: the host name. */
   readonly name?: string | undefined
-  /** A fixed id. An empty directory takes it only if it cannot bootstrap with others. Default: the directory's, or a new one. */
+  /**
+   * A fixed id. An empty directory takes it only if it cannot bootstrap with others: with `discover`, it needs
+   * `bootstrap: false`. **Never give it to a second disk.** Default: the directory's, or a new one.
+   */
   readonly id?: NodeId | undefined
   /** More options for the storage. */
   readonly file?: Omit<FileOptions, 'cluster' | 'server'>

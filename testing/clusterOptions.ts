@@ -10,7 +10,7 @@ type Own = 'id' | 'members' | 'initialMembers$' | 'storage' | 'transport' | 'ran
 /** Options of a cluster: those of `raft()` and of the memory network, and faults of servers. */
 export interface ClusterOptions<S, C, R, Q = never, A = never>
   extends Omit<RaftOptions<S, C, R, Q, A>, Own>, Omit<NetworkOptions, 'scheduler'> {
-  /** Ids of the initial members. */
+  /** Ids of the initial members. `cluster(3, { … })` calls them `a`, `b`, `c`. */
   readonly ids: readonly NodeId[]
   /** Ids of servers that run, but are no members until a change adds them. Default: none. */
   readonly joining?: readonly NodeId[]
@@ -25,7 +25,7 @@ export interface ClusterOptions<S, C, R, Q = never, A = never>
   readonly restart$?: ObservableInput<NodeId>
   /** Seed of all random numbers. In virtual time, equal seeds give equal runs. Default: 1. */
   readonly seed?: number
-  /** Returns the random numbers of a server, from 0 to 1 (excluded). Replaces `seed`. */
+  /** Returns the random numbers of a server, from 0 to 1 (excluded). Default: drawn from `seed`. */
   readonly random?: (id: NodeId) => () => number
   /**
    * Clock for timers, turns and the network. Pass the same one to your own links and storages. Default:

@@ -58,17 +58,17 @@ export interface ServeClientsOptions<C = never, Q = never, R = unknown>
    * `tcp()`; a client's has `raft://CLUSTER%2Fclients/NAME`.
    */
   readonly tls?: CertificateSource
-  /** Clients that may be connected at a time, at least 1. Default: 4,096. */
+  /** Clients that may be connected at a time. Range: 1 or more. Default: 4,096. */
   readonly maxClients?: number
   /**
    * File descriptors that this process may have. An eighth of them, 24 to 256, is reserved for the log, its
-   * snapshots and the peers: clients that would need these are refused. Default: the limit on Linux (`ulimit
-   * -n`), elsewhere 4,096.
+   * snapshots and the peers: clients that would need these are refused. Range: 1 or more. Default: the limit on
+   * Linux (`ulimit -n`), elsewhere 4,096.
    */
   readonly maxDescriptors?: number
   /**
-   * Milliseconds without a sign of life after which a client is disconnected. It may take twice as long.
-   * Default: 120,000.
+   * Milliseconds without a sign of life after which a client is disconnected. It may take twice as long. Range: 20
+   * to 600,000. Default: 120,000.
    */
   readonly idleTimeout?: number
 }

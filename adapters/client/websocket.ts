@@ -49,7 +49,7 @@ export interface ServeWebSocketsOptions<C = never, Q = never, R = unknown>
   readonly server?: Server
   /** Without `server`: the address at which a new HTTP server listens, as `HOST:PORT`. */
   readonly listen?: string
-  /** With `listen`: the certificate and private key for `wss://`. Default: none, which means `ws://`. */
+  /** With `listen`: the certificate `cert` and its `key`, in PEM, for `wss://`. Default: none, which means `ws://`. */
   readonly https?: HttpsOptions
   /** The path of the WebSockets. Default: `/clients`. */
   readonly path?: string

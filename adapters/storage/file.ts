@@ -27,13 +27,13 @@ export { recoverCluster, type RecoverClusterOptions, type RecoverClusterResult }
 /** Options of {@link file}. */
 export interface FileOptions extends StrictOption {
   /**
-   * Size in bytes at which the log continues in a new file, 16 KiB to 1 GiB. A larger single save still fits.
-   * Opening the log rewrites the last file, so a small size starts faster. Default: 16 MiB.
+   * Size in bytes at which the log continues in a new file. A larger single save still fits. Opening the log
+   * rewrites the last file, so a small size starts faster. Range: 16 KiB to 1 GiB. Default: 16 MiB.
    */
   readonly segmentSize?: number
   /**
    * Number of log files to keep after a snapshot has covered them. They move to the subdirectory `kept`, and cost
-   * neither memory nor time at a start. Default: 0.
+   * neither memory nor time at a start. Range: 0 or more. Default: 0.
    */
   readonly keepSegments?: number
   /**
@@ -48,8 +48,9 @@ export interface FileOptions extends StrictOption {
    */
   readonly server?: string
   /**
-   * Acknowledges writes before they are on disk. If the machine loses power or its kernel crashes, committed
-   * entries and votes may be lost. If only the process dies, nothing is lost. Default: false.
+   * **Unsafe:** acknowledges writes before they are on disk. If the machine loses power or its kernel crashes,
+   * committed entries and votes may be lost, and the log may break. If only the process dies, nothing is lost. For
+   * tests and benchmarks. Default: `false`.
    */
   readonly unsafeNoFsync?: boolean
 }

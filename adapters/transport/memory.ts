@@ -36,15 +36,26 @@ export type Partition = readonly (readonly NodeId[])[] | undefined
 export type Cut = readonly [from: NodeId, to: NodeId]
 
 export interface NetworkOptions {
-  /** The link from one server to another, in that direction only. Default: every message passes at once. */
+  /**
+   * The link from one server to another, in that direction only: an operator such as `latency(5)`. Default: every
+   * message passes at once.
+   */
   readonly link?: (from: NodeId, to: NodeId) => LinkOperator
-  /** Partitions, each until the next one. Subscribed to while any server is on the network. */
+  /**
+   * Partitions, each until the next one: only servers of one group of ids reach each other, and `undefined` ends
+   * that. Subscribed to while any server is on the network.
+   */
   readonly partitions$?: ObservableInput<Partition>
-  /** Lists of cut directions, each until the next one. Subscribed to while any server is on the network. */
+  /**
+   * Lists of cut directions `[from, to]`, each until the next one. Subscribed to while any server is on the network.
+   */
   readonly cuts$?: ObservableInput<readonly Cut[]>
   /** Delivers the messages of each turn together. Default: `asapScheduler`. */
   readonly scheduler?: SchedulerLike
-  /** Emits the notice `peer-down` for a server that has left, as TCP does for a port that refuses. Default: `false`. */
+  /**
+   * Emits the notice `peer-down` for a server that has left, as TCP does for a port that refuses. `cluster()` turns
+   * it on. Default: `false`.
+   */
   readonly reportsCrashes?: boolean
 }
 

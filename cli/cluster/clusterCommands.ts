@@ -48,7 +48,11 @@ const parseNewAddress = (text: string): string =>
     : formatMemberAddresses(parseMemberAddresses(text))
 
 function addAdd(members: Command, io: Io): void {
-  clientCommand(members, 'add <id>', 'add a server, which votes once it has caught up')
+  clientCommand(
+    members,
+    'add <id>',
+    'add a server, which votes once it has caught up, or change its address',
+  )
     .argument(
       '<address>',
       'its addresses: HOST:PORT,http://HOST:PORT, or HOST:PORT in an application',
@@ -114,7 +118,7 @@ function addPriority(members: Command, io: Io): void {
 
 function addResize(members: Command, io: Io): void {
   clientCommand(members, 'resize', 'set the number of voters among replicas')
-    .argument('<voters>', 'such as 3 or 5', parseWith(parseInteger))
+    .argument('<voters>', '1 to 15, such as 3 or 5', parseWith(parseInteger))
     .action(async (voters: number, flags: ClientCommandOptions) => {
       const body = Buffer.from(JSON.stringify({ voters }))
       const options = { ...flags, timeout: PROGRESS_TIMEOUT }
@@ -175,12 +179,14 @@ interface Membership extends ChangeResponse {
 }
 
 function addListing(members: Command, io: Io): void {
-  clientCommand(members, 'list', 'list the members').action(async (flags: ClientCommandOptions) => {
-    const response = await request({ method: 'GET', path: '/members' }, flags)
-    print(io, flags, jsonIn<Membership>(response), ({ members, leader }) =>
-      members.map((member) => formatMember(member, leader)).join('\n'),
-    )
-  })
+  clientCommand(members, 'list', 'list the members and their addresses').action(
+    async (flags: ClientCommandOptions) => {
+      const response = await request({ method: 'GET', path: '/members' }, flags)
+      print(io, flags, jsonIn<Membership>(response), ({ members, leader }) =>
+        members.map((member) => formatMember(member, leader)).join('\n'),
+      )
+    },
+  )
 }
 
 function formatMember(

@@ -45,7 +45,7 @@ export function addCoordinationCommands(program: Command, io: Io): void {
   addList(jobs, io)
   addChanges(jobs, io)
   addBulkChanges(jobs, io)
-  addTable('schedules', 'list schedules with their next firing', SCHEDULE_COLUMNS)
+  addTable('schedules', 'list schedules with their last and next firing', SCHEDULE_COLUMNS)
   addTable('locks', 'list locks and leaders with their holders', LOCK_COLUMNS)
 }
 

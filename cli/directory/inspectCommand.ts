@@ -7,7 +7,7 @@ import { EXIT_FAILED, type Io } from '../io.ts'
 export function addInspectCommand(program: Command, io: Io, exit: (status: number) => void): void {
   program
     .command('inspect <directory>')
-    .description('print what the directory of a server contains; changes nothing')
+    .description('print what the directory of a stopped server contains; changes nothing')
     .option('--json', 'print JSON')
     .action(async (directory: string, { json }: { readonly json?: true }) => {
       const inspection = await inspect(directory)

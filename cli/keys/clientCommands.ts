@@ -208,19 +208,21 @@ const formatChange = (change: ChangeEvent): string =>
     : `${change.version} delete ${printable(change.key)}`
 
 function addLeader(program: Command, io: Io, exit: Exit): void {
-  clientCommand(program, 'leader', 'print the current leader').action(
-    async (flags: ClientCommandOptions) => {
-      const leader = leaderAmong(await clusterStatus(flags.servers, flags.credentials))
-      if (leader !== undefined) {
-        return print(
-          io,
-          flags,
-          leader,
-          ({ id, term, http }) => `${id} leads in term ${term}: ${http}`,
-        )
-      }
-      io.err('rxraft: no server knows a leader: run `rxraft status` to see why\n')
-      exit(EXIT_FAILED)
-    },
-  )
+  clientCommand(
+    program,
+    'leader',
+    'print the leader and its address; exit with 1 if none is known',
+  ).action(async (flags: ClientCommandOptions) => {
+    const leader = leaderAmong(await clusterStatus(flags.servers, flags.credentials))
+    if (leader !== undefined) {
+      return print(
+        io,
+        flags,
+        leader,
+        ({ id, term, http }) => `${id} leads in term ${term}: ${http}`,
+      )
+    }
+    io.err('rxraft: no server knows a leader: run `rxraft status` to see why\n')
+    exit(EXIT_FAILED)
+  })
 }

@@ -16,7 +16,7 @@ export interface Configuration {
   readonly warnings: readonly string[]
 }
 
-const REQUIRED = ['id', 'data', 'listen', 'http']
+export const REQUIRED = ['id', 'data', 'listen', 'http']
 const REQUIRED_OF_REPLICA = ['data', 'http']
 
 /**

@@ -1,6 +1,7 @@
 import { Option } from 'commander'
 import type { ServeOptions } from '../../kv/serveOptions.ts'
 import { parseWith } from '../optionParsers.ts'
+import { LIBRARY_DEFAULTS } from './libraryDefaults.ts'
 
 export type LimitFlags = Pick<ServeOptions, 'maxMemory' | 'maxDisk' | 'keepSegments'>
 
@@ -16,7 +17,7 @@ export const limitOptions = (): Option[] => [
   ).argParser(parseWith(parseLimit)),
   new Option(
     '--keep-segments <n>',
-    "number of old log files to keep for 'rxraft log'; default: 0",
+    `number of old log files to keep for 'rxraft log'; default: ${LIBRARY_DEFAULTS.keepSegments}`,
   ).argParser(parseWith(parseCount)),
 ]
 

@@ -2,6 +2,7 @@ import { Option } from 'commander'
 import { formatAddress, type Address, type MemberAddresses } from '../../admin/addresses.ts'
 import type { ServeOptions } from '../../kv/serveOptions.ts'
 import { parseInteger, parseWith, repeatableList } from '../optionParsers.ts'
+import { LIBRARY_DEFAULTS } from './libraryDefaults.ts'
 import { checkScheme, type Fail, type SecurityFlags } from './serveSecurity.ts'
 
 /** Flags of servers that find their cluster by themselves. */
@@ -21,13 +22,13 @@ export function replicaOptions(): Option[] {
   return [
     new Option(
       '--discover <name>',
-      'run as one of several equal replicas, and find the others: a DNS name such as peers:7001, an SRV name, or HOST:PORT of each',
+      `run as one of several equal replicas, and find the others: a DNS name such as peers:7001, an SRV name, or HOST:PORT of each. A name without a port takes that of --listen, or ${DEFAULT_PORT}`,
     )
       .argParser(repeatableList(parseList))
       .conflicts(['member', 'priority', 'existing', 'join', 'learner', 'witness']),
     new Option(
       '--voters <n>',
-      'with --discover: number of voters in a new cluster; default: 3',
+      `with --discover: number of voters, until the cluster has stored it; default: ${LIBRARY_DEFAULTS.voters}`,
     ).argParser(parseWith(parseInteger)),
     new Option(
       '--bootstrap <n|false>',
@@ -35,7 +36,7 @@ export function replicaOptions(): Option[] {
     ).argParser(parseWith(parseBootstrap)),
     new Option(
       '--dns-server <ip>',
-      "with --discover: DNS server to ask, as IP or IP:PORT; default: the system's resolver",
+      `with --discover: DNS server to ask, as IP or IP:PORT; repeat it for each one; default: ${LIBRARY_DEFAULTS.dnsServers}`,
     ).argParser(repeatableList(parseList)),
     new Option(
       '--wait-for-successor',
@@ -43,7 +44,7 @@ export function replicaOptions(): Option[] {
     ).conflicts('member'),
     new Option(
       '--leave-timeout <ms>',
-      'time in which a stopping replica passes its vote on; default: 20000',
+      `time in which a stopping replica passes its vote on; the snapshot and the stop take up to 5 s more each; default: ${LIBRARY_DEFAULTS.timeout}`,
     )
       .argParser(parseWith(parseInteger))
       .conflicts('member'),

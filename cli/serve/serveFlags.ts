@@ -19,7 +19,9 @@ import {
   parseWith,
 } from '../optionParsers.ts'
 import { LOG_FORMATS, type LogFlags } from './logger.ts'
+import { HIGHEST_PRIORITY } from '../../admin/http/memberChange.ts'
 import { LOG_LEVELS } from '../../admin/monitoring/logLine.ts'
+import { LIBRARY_DEFAULTS } from './libraryDefaults.ts'
 import { limitOptions, toLimitOptions, type LimitFlags } from './limitFlags.ts'
 import { replicaOptions, toReplicaOptions, type ReplicaFlags } from './replicaFlags.ts'
 import type { ServeOptions } from '../../kv/serveOptions.ts'
@@ -62,39 +64,62 @@ export interface Flags extends LimitFlags, Omit<LogFlags, 'id'>, ReplicaFlags, S
 }
 
 /** The options of a server. Each is also a variable, and a key of the configuration file. */
-export function serveFlags(): Option[] {
+export const serveFlags = (): Option[] => [
+  ...inGroup('This server:', [...serverOptions(), ...clientOptions()]),
+  ...inGroup('Cluster:', [...memberOptions(), ...joinOptions()]),
+  ...inGroup('Replicas:', replicaOptions()),
+  ...inGroup('Cluster:', [clusterOption()]),
+  ...inGroup('Security:', securityOptions()),
+  ...inGroup('Behaviour:', [...tuningOptions(), ...limitOptions()]),
+  ...inGroup('This server:', outputOptions()),
+]
+
+/** A group is a heading in `--help`, and a table in the reference. */
+const inGroup = (heading: string, options: readonly Option[]): Option[] =>
+  options.map((option) => option.helpGroup(heading))
+
+function serverOptions(): Option[] {
   return [
     new Option('--config <file>', 'file with any of these options, in JSON or TOML'),
     new Option('--id <id>', 'unique id of this server; with --discover, the beginning of a new id'),
-    new Option('--data <directory>', 'directory for its log and snapshots'),
+    new Option(
+      '--data <directory>',
+      'directory for its log and snapshots; it belongs to one id for ever',
+    ),
     new Option('--listen <host:port>', 'address to listen on for other servers').argParser(
       parseWith(parseAddress),
     ),
     new Option('--http <host:port>', 'address to listen on for the HTTP API').argParser(
       parseWith(parseAddress),
     ),
-    ...clientOptions(),
+  ]
+}
+
+function memberOptions(): Option[] {
+  return [
     new Option(
       '--member <member>',
-      'an initial member of the cluster, as ID=HOST:PORT,http://HOST:PORT; repeat it for each one, this server too. Append ,tcp://HOST:PORT for its --clients port, and ,witness for a voter without data',
+      'an initial member of the cluster, as ID=HOST:PORT,http://HOST:PORT; repeat it for each one, this server too, alike on all servers. Append ,tcp://HOST:PORT for its --clients port, and ,witness for a voter without data',
     ).argParser(repeatable(parseMember)),
     new Option(
       '--priority <id=number>',
-      'priority of an initial member (default: 0); those with a higher one lead if they can. Repeat it for each one, alike on all servers',
+      `priority of an initial member, 0 to ${HIGHEST_PRIORITY}; those with a higher one lead if they can. Repeat it for each one, alike on all servers; default: 0`,
     ).argParser(repeatable(parseMemberPriority)),
     new Option(
       '--existing',
-      'this server has been in the cluster before: refuse an empty directory',
+      'this server has been in the cluster before: refuse an empty directory. Set it once the cluster runs',
     ),
-    ...joinOptions(),
-    ...replicaOptions(),
-    new Option(
-      '--cluster <name>',
-      'name of the cluster; servers connect only to those with the same name',
-    ).default('rxraft'),
-    ...securityOptions(),
-    ...tuningOptions(),
-    ...limitOptions(),
+  ]
+}
+
+const clusterOption = (): Option =>
+  new Option(
+    '--cluster <name>',
+    'name of the cluster; servers connect only to those with the same name',
+  ).default('rxraft')
+
+function outputOptions(): Option[] {
+  return [
     new Option('--log-format <format>', 'format of the lines on standard error')
       .choices(LOG_FORMATS)
       .default('text'),
@@ -112,7 +137,7 @@ function clientOptions(): Option[] {
     ).argParser(parseWith(parseAddress)),
     new Option(
       '--max-descriptors <n>',
-      'maximum number of file descriptors, some of which are reserved for the server itself; default: ulimit -n',
+      `maximum number of file descriptors, some of which are reserved for the server itself; default: ${LIBRARY_DEFAULTS.maxDescriptors}`,
     ).argParser(parseWith(parseInteger)),
   ]
 }
@@ -126,22 +151,23 @@ function tuningOptions(): Option[] {
     ),
     new Option(
       '--election-timeout <min-max>',
-      'time without a leader before an election, in ms',
+      `time without a leader before an election, in ms; default: ${LIBRARY_DEFAULTS.electionTimeout}, more with a --max-value above 4 MiB`,
     ).argParser(parseWith(parseRange)),
-    new Option('--heartbeat <ms>', 'interval between heartbeats').argParser(
-      parseWith(parseInteger),
-    ),
+    new Option(
+      '--heartbeat <ms>',
+      `interval between heartbeats; default: ${LIBRARY_DEFAULTS.heartbeat}`,
+    ).argParser(parseWith(parseInteger)),
     new Option(
       '--adaptive-timeouts <ms>',
-      'derive the election timeout from round trips, but make it no shorter than this',
+      'derive the election timeout from round trips, but make it no shorter than this; alike on all servers; default: off',
     ).argParser(parseWith(parseInteger)),
     // Name of `--adaptive-timeouts` in version 0.1.
     new Option('--tuned <ms>').argParser(parseWith(parseInteger)).hideHelp(),
     new Option(
       '--disk-stall <ms>',
-      'a leader steps down if its disk does not respond for this long',
+      `a leader steps down if its disk does not respond for this long; default: ${LIBRARY_DEFAULTS.diskStall}`,
     ).argParser(parseWith(parseInteger)),
-    new Option('--max-value <bytes>', 'maximum size of a value')
+    new Option('--max-value <bytes>', 'maximum size of a value, alike on all servers')
       .argParser(parseWith(parseInteger))
       .default(1024 * 1024),
     ...logOptions(),
@@ -151,13 +177,18 @@ function tuningOptions(): Option[] {
 /** Options for snapshots and log files. */
 function logOptions(): Option[] {
   return [
-    new Option('--snapshot-entries <n>', 'number of entries between two snapshots').argParser(
-      parseWith(parseInteger),
-    ),
-    new Option('--segment <bytes>', 'size of each log file').argParser(parseWith(parseInteger)),
-    new Option('--snapshot-tail <bytes>', 'size of the log to keep before a snapshot').argParser(
-      parseWith(parseInteger),
-    ),
+    new Option(
+      '--snapshot-entries <n>',
+      `number of entries between two snapshots; default: ${LIBRARY_DEFAULTS.snapshotEntries}`,
+    ).argParser(parseWith(parseInteger)),
+    new Option(
+      '--segment <bytes>',
+      `size of each log file; default: ${LIBRARY_DEFAULTS.segmentSize}`,
+    ).argParser(parseWith(parseInteger)),
+    new Option(
+      '--snapshot-tail <bytes>',
+      `size of the log to keep before a snapshot; default: ${LIBRARY_DEFAULTS.snapshotTailBytes}`,
+    ).argParser(parseWith(parseInteger)),
   ]
 }
 
@@ -165,7 +196,7 @@ function joinOptions(): Option[] {
   return [
     new Option(
       '--join <url>',
-      'a server of the existing cluster to join; name several in case one is down',
+      'instead of --member: a server of the existing cluster to join; name several in case one is down. Refuses a directory of another cluster',
     )
       .argParser(repeatableList(parseContacts))
       .conflicts(['member', 'existing']),

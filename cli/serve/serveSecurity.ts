@@ -34,14 +34,20 @@ const TLS = ['tlsCa', 'tlsCert', 'tlsKey']
 
 export function securityOptions(): Option[] {
   return [
-    new Option('--secret-file <file>', 'file with a secret that all servers share').conflicts(TLS),
+    new Option(
+      '--secret-file <file>',
+      'file with a secret that all servers share; beyond one host, servers need this or certificates',
+    ).conflicts(TLS),
     new Option('--tls-ca <file>', 'authority that signed the certificates of the servers, as PEM'),
     new Option('--tls-cert <file>', "this server's certificate, as PEM"),
     new Option('--tls-key <file>', "the certificate's key, as PEM"),
-    new Option('--clients-secret-file <file>', 'file with a secret for clients that use rxraft/kv'),
+    new Option(
+      '--clients-secret-file <file>',
+      'file with a secret of 16 bytes or more for clients that use rxraft/kv',
+    ),
     new Option(
       '--clients-origin <origin>',
-      'web site whose pages may connect, such as https://shop.example; repeat it for each one',
+      'web site whose pages may connect, such as https://shop.example; repeat it for each one; default: its own',
     ).argParser(repeatable(parseOrigin)),
     ...httpOptions(),
   ]
@@ -55,7 +61,7 @@ function httpOptions(): Option[] {
     ).argParser(parseWith((path) => new AccessFile(path))),
     new Option(
       '--token-file <file>',
-      'file with a token for other servers; default: RXRAFT_TOKEN. Servers that share a secret need none',
+      'file with a token for other servers, if they share neither a secret nor certificates; default: RXRAFT_TOKEN',
     ).argParser(parseWith(readToken)),
     new Option('--http-tls', 'use TLS on the HTTP port, with the certificate of --tls-cert'),
     new Option(
@@ -65,9 +71,12 @@ function httpOptions(): Option[] {
     new Option('--http-key <file>', 'key of --http-cert, as PEM').conflicts('httpTls'),
     new Option(
       '--http-ca <file>',
-      'authority that signed the certificates of HTTP clients, as PEM',
+      'authority that signed the certificates of HTTP clients, as PEM; default: --tls-ca',
     ),
-    new Option('--http-open', 'let everybody who reaches the HTTP port do everything'),
+    new Option(
+      '--http-open',
+      'let everybody who reaches the HTTP port do everything, without a warning',
+    ),
     new Option(
       '--http-host <name>',
       "host name that browsers use for this server, such as kv.example.com, besides those in the members' addresses; repeat it for each one",

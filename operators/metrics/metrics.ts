@@ -8,7 +8,7 @@ import type { Metrics } from './types.ts'
 import { checkNames } from '../options/names.ts'
 
 export interface MetricsOptions {
-  /** Milliseconds between two emissions. Default: 1,000. */
+  /** Milliseconds between two emissions. Range: 1 or more. Default: 1,000. */
   readonly period?: Millis
   /** The clock of the node, if you gave it one. Default: the monotonic clock. */
   readonly scheduler?: SchedulerLike

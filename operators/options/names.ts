@@ -4,10 +4,11 @@ const PROTOCOL = `witnesses addresses priorities electionTimeout preVote checkQu
   leaseReads forward maxClockDrift maxAppendBytes maxInflightMessages maxInflightBytes
   maxUncommittedBytes snapshotEntries snapshotBytes snapshotTailBytes random`
 
+/** `npm run docs:reference` writes this list, because importing the declarations would load the engine. */
 const ENGINE = `machine storage codec adaptiveTimeouts tuned heartbeat maxCommandBytes slabBytes
-  maxConsumerLagBytes full$ maxSessions maxOpenProposals maxOpenQueries sessionEntries
-  fingerprintEntries autoUpgrade failEntries now
-  proposeTimeout queryTimeout log strict turnScheduler turns scheduler`
+  maxConsumerLagBytes full$ maxSessions maxOpenProposals maxOpenQueries
+  sessionEntries fingerprintEntries autoUpgrade failEntries now proposeTimeout
+  queryTimeout log strict turnScheduler turns scheduler`
 
 const CONNECTION =
   'cluster secret insecureTrustNetwork maxFrameBytes helloTimeout idleTimeout scheduler strict'

@@ -1,6 +1,6 @@
 // An option of `raft()` is a member of `RaftOptions` and a row of `DECLARATIONS`: the compiler demands both.
 // `npm run docs:reference` then writes the line with its range and default into its comment, its name into
-// `knownNames.ts`, and its row into the reference.
+// `names.ts`, and its row into the reference.
 
 import { asapScheduler, NEVER, type Observable, type SchedulerLike } from 'rxjs'
 import type { Notice } from '../../lib/storage.ts'
@@ -37,33 +37,47 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   /**
    * **Same.** The servers that bootstrap the cluster, this one included; `[]` for a server that joins a running
    * cluster. Counts at the first start only: later, use `node.change()`.
+   * Default: `[id]`.
    */
   readonly members?: readonly NodeId[]
   /**
    * **Same.** With `members: []`: emits `{ voters, addresses }` once they are known, as `replica()` does. The first
    * value counts like `members` and `addresses`.
+   * Default: never.
    */
   readonly initialMembers$?: Observable<InitialMembers>
   /**
    * **Same.** The initial members that vote and store neither commands nor state: at most half of `members`. See
    * docs/operate/members.md#witnesses.
+   * Default: `[]`.
    */
   readonly witnesses?: readonly NodeId[]
   /**
    * **Same.** Where the initial members are, as the transport writes it. Set it if servers will join later: they
    * find the others by it.
+   * Default: `{}`.
    */
   readonly addresses?: Readonly<Record<NodeId, string>>
   /**
    * **Same.** A server with a higher priority leads when it can. Change it if one server is closer to its clients.
    * See docs/operate/leadership.md#priorities.
+   * Range: a whole number from 0 to 100 for each initial member. Default: 0 each.
    */
   readonly priorities?: Readonly<Record<NodeId, number>>
-  /** Where the log is, such as `file(directory)`. Required unless `members` is just this server. */
+  /**
+   * Where the log is, such as `file(directory)`. Required unless `members` is just this server.
+   * Default: in memory, lost with the process.
+   */
   readonly storage?: Storage
-  /** How servers talk, such as `tcp(…)`. Required unless `members` is just this server. */
+  /**
+   * How servers talk, such as `tcp(…)`. Required unless `members` is just this server.
+   * Default: none.
+   */
   readonly transport?: Transport
-  /** **Same.** How commands become bytes. See docs/reference/codec.md. */
+  /**
+   * **Same.** How commands become bytes. See docs/reference/codec.md.
+   * Default: MessagePack.
+   */
   readonly codec?: Codec<C>
 
   // Elections
@@ -71,6 +85,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   /**
    * Time between two heartbeats of the leader. Raise it, with `electionTimeout`, to use less processor time while
    * idle.
+   * Range: 1 to 60,000. Default: 50.
    */
   readonly heartbeat?: number
   /**
@@ -79,22 +94,31 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    *
    * A server stands still while it copies a large command. So for each MiB of `maxCommandBytes` above 4 MiB, the
    * default `min` grows by 25 ms, and `max` is twice `min`. That does not apply if `diskStall` is set.
+   * Range: `min` from 2 × `heartbeat`, `max` above it and up to 600,000. Default: `[150, 300]`.
    */
   readonly electionTimeout?: readonly [min: number, max: number]
   /**
    * **Same.** Shortens election timeouts to what the measured round trips allow, never below `atLeast`. See
    * docs/operate/leadership.md#adaptive-timeouts.
+   * Range: `atLeast` from 2 × `heartbeat` to the `min` of `electionTimeout`. Default: `false`.
    */
   readonly adaptiveTimeouts?: false | { readonly atLeast: number }
   /** @deprecated Use `adaptiveTimeouts`. */
   readonly tuned?: false | { readonly atLeast: number }
-  /** A server asks for votes before it raises its term, so one that was cut off disrupts nobody. Leave it on. */
+  /**
+   * A server asks for votes before it raises its term, so one that was cut off disrupts nobody. Leave it on.
+   * Default: `true`.
+   */
   readonly preVote?: boolean
-  /** A leader that hears no majority for the longest election timeout steps down. Leave it on. */
+  /**
+   * A leader that hears no majority for the longest election timeout steps down. Leave it on.
+   * Default: `true`.
+   */
   readonly checkQuorum?: boolean
   /**
    * A leader whose disk does not answer for this long lets another server lead, if the others can commit without it.
    * It does not campaign before its disk answers. `Infinity` turns that off.
+   * Range: the longest election timeout to 3,600,000, or `Infinity`. Default: 10 × the longest election timeout.
    */
   readonly diskStall?: number
 
@@ -103,19 +127,30 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   /**
    * `propose` and `submit` on a follower forward the command to the leader, instead of failing with `NotLeader`.
    * `apply` always forwards.
+   * Default: `false`.
    */
   readonly forward?: boolean
-  /** `propose` and `apply` fail with `Timeout` after this time. */
+  /**
+   * `propose` and `apply` fail with `Timeout` after this time.
+   * Range: above 0 to 2,147,483,647, or `Infinity`. Default: 5,000.
+   */
   readonly proposeTimeout?: number
-  /** `query` fails with `Timeout`, `NotLeader` or `NotCaughtUp` after this time. */
+  /**
+   * `query` fails with `Timeout`, `NotLeader` or `NotCaughtUp` after this time.
+   * Range: above 0 to 2,147,483,647, or `Infinity`. Default: 5,000.
+   */
   readonly queryTimeout?: number
   /**
    * **Same.** The leader answers linearizable queries without a round trip, while no other server can be elected.
    * Needs `checkQuorum`. **Reads can be stale if clocks differ in speed by more than `maxClockDrift`.** See
    * docs/guide/reads.md#leases-linearizable-reads-without-a-round-trip.
+   * Default: `false`.
    */
   readonly leaseReads?: boolean
-  /** How much faster the fastest clock may run than the slowest, as a share. For `leaseReads`. */
+  /**
+   * How much faster the fastest clock may run than the slowest, as a share. For `leaseReads`.
+   * Range: 0 to 1. Default: 0.1.
+   */
   readonly maxClockDrift?: number
 
   // Limits
@@ -123,38 +158,53 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   /**
    * The longest encoded command, up to `maxAppendBytes`. A longer one fails with `CommandTooLarge`. Raise it for
    * large commands.
+   * Range: 1 byte to 64 MiB. Default: 1 MiB.
    */
   readonly maxCommandBytes?: number
-  /** Bytes of entries in one message. Raise it with `maxCommandBytes`. */
+  /**
+   * Bytes of entries in one message. Raise it with `maxCommandBytes`.
+   * Range: 1 KiB to 64 MiB. Default: 1 MiB.
+   */
   readonly maxAppendBytes?: number
   /**
    * Messages with entries on their way to one follower, or from a follower to its leader. Raise it if long round
    * trips limit the throughput.
+   * Range: 1 to 65,536. Default: 256.
    */
   readonly maxInflightMessages?: number
-  /** The same limit as `maxInflightMessages`, in bytes of entries. */
+  /**
+   * The same limit as `maxInflightMessages`, in bytes of entries.
+   * Range: 1 KiB to 4 GiB. Default: 16 MiB.
+   */
   readonly maxInflightBytes?: number
   /**
    * Proposals fail with `Overloaded` while more bytes than this wait at the leader to be saved, committed and
    * applied, or wait here for the leader's answer. A follower with more than this left to apply stops acknowledging.
    * Lower it to save memory, raise it for longer bursts.
+   * Range: 1 KiB to 4 GiB. Default: 64 MiB.
    */
   readonly maxUncommittedBytes?: number
   /**
    * The most memory that is allocated at once for proposals. Lower it to save memory; the garbage collector then
    * runs more often.
+   * Range: 64 KiB to 1 GiB. Default: 64 MiB.
    */
   readonly slabBytes?: number
   /**
    * Proposals of this server without a known outcome. Beyond that, a proposal fails with `Overloaded`. The cluster
    * remembers as many results for this server.
+   * Range: 1 to 1,000,000. Default: 65,536.
    */
   readonly maxOpenProposals?: number
-  /** Queries of this server that wait. Beyond that, a query fails with `Overloaded`. */
+  /**
+   * Queries of this server that wait. Beyond that, a query fails with `Overloaded`.
+   * Range: 1 to 1,000,000. Default: 65,536.
+   */
   readonly maxOpenQueries?: number
   /**
    * Emits whether this server is short of memory or of disk space. The leader's `status$` then names it in `full`,
    * so that your program can refuse what needs more. See docs/internals/backpressure.md#memory-and-disk.
+   * Default: never.
    */
   readonly full$?: Observable<boolean>
 
@@ -164,27 +214,37 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    * Takes a snapshot after this many applied entries. Lower it for faster starts and less memory; each snapshot
    * writes the whole state. Without this option and `snapshotBytes`, a reducer's snapshot also waits until the log
    * is larger than the last one. See docs/internals/snapshots.md.
+   * Range: 1 or more. Default: 1,000,000.
    */
   readonly snapshotEntries?: number
-  /** Takes a snapshot after this many bytes of applied entries. */
+  /**
+   * Takes a snapshot after this many bytes of applied entries.
+   * Range: 1 byte or more. Default: 64 MiB; 4 MiB for a durable machine.
+   */
   readonly snapshotBytes?: number
   /**
    * Keeps this many bytes of the log before a snapshot, for followers that are a little behind. Raise it if short
    * restarts make the leader send whole snapshots.
+   * Range: 0 or more. Default: 16 MiB.
    */
   readonly snapshotTailBytes?: number
   /**
    * How far a consumer of `consume` may fall behind and still hold back compaction, in bytes of the log, which is in
    * memory. A batch counts with 256 bytes more. Beyond it the consumer fails with `ConsumerBehind`. See
    * docs/guide/streams.md#how-far-it-may-fall-behind.
+   * Range: 0 or more. Default: 128 MiB.
    */
   readonly maxConsumerLagBytes?: number
   /**
    * Client sessions that the cluster remembers. When this server opens another, the least recently used one goes.
    * Raise it if you have more clients. See docs/guide/retries.md.
+   * Range: 1 to 1,000,000. Default: 10,000.
    */
   readonly maxSessions?: number
-  /** A session that this server opened ends after this many entries without a use. */
+  /**
+   * A session that this server opened ends after this many entries without a use.
+   * Range: 1 or more. Default: 100,000,000.
+   */
   readonly sessionEntries?: number
 
   // Development, logs and tests
@@ -192,6 +252,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   /**
    * Receives every notice. The default prints each warning once, such as a full disk or no leader. With `false`,
    * notices are in `trace$` only.
+   * Default: warnings to `stderr`.
    */
   readonly log?: false | ((notice: Notice) => void)
   /**
@@ -200,32 +261,46 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    * state in place, except with `NODE_ENV=production`. `false` turns that off.
    *
    * With `true`, an unknown option of the node or of its methods throws `ConfigError`. Otherwise it gives a warning.
+   * Default: a warning in development.
    */
   readonly strict?: boolean
-  /** **Same.** Compares the `fingerprint` of the state machines after this many entries. */
+  /**
+   * **Same.** Compares the `fingerprint` of the state machines after this many entries.
+   * Range: 1 or more. Default: 1,024.
+   */
   readonly fingerprintEntries?: number
   /**
    * The leader calls `upgrade()` as soon as all voters have its machine's version. **Then there is no way back to
    * the older code.** See docs/guide/deploying.md#the-safe-deploy.
+   * Default: `false`.
    */
   readonly autoUpgrade?: boolean
   /**
    * **Same.** Indexes of commands or upgrades that fail with `EntryFailed` instead of running. `'find'` logs the
    * index of each entry before it runs. See docs/operate/databases.md#an-entry-that-stops-every-server.
+   * Default: `[]`.
    */
   readonly failEntries?: readonly number[] | 'find'
   /**
    * The time that a leader writes into the log for a machine with `clock`, in milliseconds since 1970. See
    * docs/guide/state-machines.md#time-and-chance.
+   * Default: `Date.now`, or the time of `scheduler` if you set one.
    */
   readonly now?: () => number
-  /** Random numbers from 0 to below 1. Replace it in tests, to repeat a run. */
+  /**
+   * Random numbers from 0 to below 1. Replace it in tests, to repeat a run.
+   * Default: `Math.random`.
+   */
   readonly random?: () => number
-  /** All timers, on a clock in milliseconds that never jumps. Replace it in tests with virtual time. */
+  /**
+   * All timers, on a clock in milliseconds that never jumps. Replace it in tests with virtual time.
+   * Default: the monotonic clock.
+   */
   readonly scheduler?: SchedulerLike
   /**
    * Runs the end of a turn, where events that arrived together are reduced together. Virtual time runs
    * `asapScheduler` too, but no microtask.
+   * Default: a microtask, or `asapScheduler` if you set `scheduler`.
    */
   readonly turnScheduler?: SchedulerLike
   /** @deprecated Use `turnScheduler`. */

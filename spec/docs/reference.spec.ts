@@ -73,14 +73,6 @@ describe('docs/reference/options.md', () => {
     )
     expect(missing).toEqual([])
   })
-
-  it('names no option of raft() that there is not', () => {
-    const raft = exported.find((node) => node.name.text === 'RaftOptions')!
-    const options = raft.members.map((member) => member.name!.getText())
-    const section = sections.find((text) => text.startsWith('`raft()`'))!
-    const listed = rowsIn(section).flatMap(([cell]) => /^`(\w+)`$/.exec(cell!)?.[1] ?? [])
-    expect(listed.filter((option) => !options.includes(option))).toEqual([])
-  })
 })
 
 describe('docs/reference/errors.md', () => {

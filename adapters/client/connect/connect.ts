@@ -45,8 +45,9 @@ export interface ConnectOptions<
   | 'strict'
 > {
   /**
-   * Addresses at which servers listen to clients, at least one: `HOST:PORT`, or `ws://HOST:PORT/PATH` and
-   * `wss://…`, the only ones for browsers. The client learns the other servers' addresses from these.
+   * Addresses at which servers listen to clients, at least one: `HOST:PORT`, or `ws://HOST:PORT/PATH` and `wss://…`,
+   * the only ones for browsers. The client learns the other servers' addresses from these, if servers know
+   * `addressOf`.
    */
   readonly servers: readonly string[]
   /**
@@ -55,8 +56,8 @@ export interface ConnectOptions<
    */
   readonly token?: string
   /**
-   * For `ws://` and `wss://`: the `WebSocket` class, such as that of the package `ws`. Default: the
-   * runtime's.
+   * For `ws://` and `wss://`: the `WebSocket` class, such as that of the package `ws`, for Node.js before version
+   * 22. Default: the runtime's.
    */
   readonly WebSocket?: WebSocketConstructor
   /** The cluster's state machine. Only its types are used. Default: everything is `unknown`. */
@@ -67,17 +68,20 @@ export interface ConnectOptions<
    * Decodes results: the codec that the servers give to `serveClients` as `results`. Default: `msgpack()`.
    */
   readonly results?: Codec<R>
-  /** Milliseconds for a command or a query, all attempts together. Default: 10,000. */
+  /**
+   * Milliseconds for a command or a query, all attempts together. Range: above 0 to 2,147,483,647, or `Infinity`.
+   * Default: 10,000.
+   */
   readonly timeout?: number
-  /** Requests that may be in flight at a time, 1 to 16,384. Further ones wait. Default: 1,024. */
+  /** Requests that may be in flight at a time. Further ones wait. Range: 1 to 16,384. Default: 1,024. */
   readonly maxInFlight?: number
   /**
-   * Whether commands are applied in the order in which they were subscribed to, even if some are sent again.
-   * Servers of version 0.1 ignore this. With `false`, no command waits for an earlier one that a server
-   * refused. Default: true.
+   * Whether commands are applied in the order in which they were subscribed to, even if some are sent again. Servers
+   * of version 0.1 ignore this. With `false`, no command waits for an earlier one that a server refused. Default:
+   * `true`.
    */
   readonly ordered?: boolean
-  /** Requests that may wait to be sent, at least 1. Further ones error with `Overloaded`. Default: 65,536. */
+  /** Requests that may wait to be sent. Further ones error with `Overloaded`. Range: 1 or more. Default: 65,536. */
   readonly maxWaiting?: number
 }
 

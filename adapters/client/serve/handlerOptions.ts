@@ -11,9 +11,9 @@ export interface ClientHandlerOptions<C, Q, R = unknown> {
    */
   readonly addressOf?: (id: NodeId, members: Members) => string | undefined
   /**
-   * Returns why a client may not propose a command, or `undefined` if it may. `from` is the HTTP request that
-   * opened the client's WebSocket; over TCP there is none. Default: every command is allowed.
-   * The client gets a text as `InvalidRequest`, and an error of your own as `ServerError`.
+   * Returns why a client may not propose a command, or `undefined` if it may. `from` is the HTTP request that opened
+   * the client's WebSocket; over TCP there is none. The client gets a text as `InvalidRequest`, and an error of your
+   * own as `ServerError`. Default: every command is allowed.
    */
   readonly checkCommand?: (command: C, from?: IncomingMessage) => string | RaftError | undefined
   /**
@@ -35,7 +35,7 @@ export interface ClientHandlerOptions<C, Q, R = unknown> {
   /** Encodes results. Clients need the same codec. Default: `msgpack()`. */
   readonly results?: Codec<R>
   /**
-   * Requests of one client that may be in flight, at least 1. Further ones fail with `Overloaded`. Default:
+   * Requests of one client that may be in flight. Further ones fail with `Overloaded`. Range: 1 or more. Default:
    * 16,384.
    */
   readonly maxRequests?: number

@@ -36,22 +36,33 @@ export type DriverName = 'node:sqlite' | 'better-sqlite3' | 'libsql'
 export type Migration = string | ((db: Database) => void)
 
 export interface SqliteOptions<C, R, Q = never, A = never> extends StrictOption {
-  /** Changes of the schema, oldest first. Entries of the log apply them. Only ever add to the end. */
+  /**
+   * Changes of the schema, oldest first: SQL, or functions of `db`. Entries of the log apply them. Only ever add to
+   * the end. `migrationsIn` reads a folder. Default: `[]`.
+   */
   readonly migrations?: readonly Migration[]
   /**
-   * Returns the result of a command. A throw undoes this command alone. It can run twice for one command, so it must be
-   * synchronous and deterministic, and change nothing but the database.
+   * Gets `(db, command, { index, term, version, now, random })`, and returns the result of the command. A throw
+   * undoes this command alone. It can run twice for one command, so it must be synchronous and deterministic, and
+   * change nothing but the database.
    */
   apply(db: Database, command: C, context: SqliteContext): R
+  /** Gets `(db, query)`, and returns the result of the query. It can only read. */
   query?(db: ReadonlyDatabase, query: Q): A
-  /** Returns a short, cheap value that differs for different data: see `Machine.fingerprint`. */
+  /**
+   * Gets `db`, and returns a short, cheap value that differs for different data: see `Machine.fingerprint`. Servers
+   * compare it every `fingerprintEntries` entries.
+   */
   fingerprint?(db: ReadonlyDatabase): number | string
   /**
    * Milliseconds for which commands share a transaction. Queries never lag, but other programs that read the file do.
    * Default: 20.
    */
   readonly commitDelay?: number
-  /** Default: the one that the database last had, or else the first that is present of `node:sqlite`, `better-sqlite3` and `libsql`. */
+  /**
+   * The SQLite library: `'node:sqlite'`, `'better-sqlite3'` or `'libsql'`. Default: the one that the database last
+   * had, or else the first of these that is present.
+   */
   readonly driver?: DriverName
 }
 

@@ -29,7 +29,7 @@ export interface RecoverClusterOptions {
    * stored, and other servers need it in their own settings.
    */
   readonly address?: string
-  /** Reports what would change, and changes nothing. Default: false. */
+  /** Reports what would change, and changes nothing. Default: `false`. */
   readonly dryRun?: boolean
 }
 

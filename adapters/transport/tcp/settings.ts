@@ -21,9 +21,9 @@ import type { StrictOption } from '../../../operators/options/optionCheck.ts'
 
 /** Options of {@link tcp}: the addresses of a cluster's servers, and how they trust each other. */
 export interface TcpOptions extends StrictOption {
-  /** This server's id. */
+  /** The name of this server, as for `raft()`. Range: 1 to 255 bytes. */
   readonly id: NodeId
-  /** The cluster's name, the same on every server. Servers of other clusters are refused. */
+  /** **Same.** The cluster's name. Servers of other clusters are refused. Range: 1 to 255 bytes. */
   readonly cluster: string
   /** Where to listen, as `HOST:PORT`, or `[::1]:7000` for IPv6. Port 0 takes any free port. */
   readonly listen: string
@@ -41,60 +41,69 @@ export interface TcpOptions extends StrictOption {
    * cluster cannot grow without restarts. Default: `accept`.
    */
   readonly unknownPeers?: 'accept' | 'reject'
-  /** Servers that `peers` does not name, at most: 1 to 10,000. Default: 64. */
+  /** Servers that `peers` does not name, at most. Range: 1 to 10,000. Default: 64. */
   readonly maxUnknownPeers?: number
-  /** Returns the reply to a probe of `prober`, of at most 16 KiB, or `undefined` to hang up. Default: probes are refused. */
+  /**
+   * Returns the reply to a probe of `prober`, of at most 16 KiB, or `undefined` to hang up. `replica()` uses both.
+   * See docs/reference/peer-protocol.md#probes. Default: probes are refused.
+   */
   readonly answerProbe?: (text: string) => string | undefined
   /** @deprecated Use `unknownPeers`. */
   readonly strangers?: 'admit' | 'refuse'
   /**
-   * A secret of at least 16 bytes that all servers share, from which the keys for TLS 1.3 are derived. Use 32
-   * random bytes: a password can be guessed from one recorded handshake.
+   * **Same.** A secret of at least 16 bytes that all servers share, from which the keys for TLS 1.3 are derived. Use
+   * 32 random bytes: a password can be guessed from one recorded handshake.
    */
   readonly secret?: string | Uint8Array
   /**
-   * Instead of `secret`: certificates for TLS 1.3. Each server's has the URI `raft://CLUSTER/ID`, or all share
-   * one with the id `*`. To renew
-   * certificates without a restart, give a function: it is called for each connection, and returns the same
-   * object until they have changed.
+   * Instead of `secret`: certificates for TLS 1.3, `{ ca, cert, key }` in PEM. Each server's has the URI
+   * `raft://CLUSTER/ID`, or all share one with the id `*`. To renew certificates without a restart, give a function:
+   * it is called for each connection, and returns the same object until they have changed.
    */
   readonly tls?: Certificates | (() => Certificates)
   /**
-   * Allows addresses on other machines without `secret` and `tls`. Everybody who reaches a port can then read
-   * everything, and pose as any server. Default: false.
+   * Allows addresses on other machines without `secret` and `tls`. **Everybody who reaches a port can then read
+   * everything, and pose as any server.** Default: `false`.
    */
   readonly insecureTrustNetwork?: boolean
-  /** Bytes of the longest frame, 64 KiB to 1 GiB. It must hold a whole batch of entries. Default: 128 MiB. */
+  /** Bytes of the longest frame. It must hold `maxAppendBytes`. Range: 64 KiB to 1 GiB. Default: 128 MiB. */
   readonly maxFrameBytes?: number
   /**
-   * Bytes that may wait for one slow peer, 64 KiB to 1 GiB. Beyond that the oldest messages are dropped, but
-   * never the newest. For a disconnected peer the limit is 64 KiB. Default: 64 MiB.
+   * Bytes that may wait for one slow peer. Beyond that the oldest messages are dropped, but never the newest, and
+   * the leader sends them again. For a disconnected peer the limit is 64 KiB. Range: 64 KiB to 1 GiB. Default: 64
+   * MiB.
    */
   readonly maxQueueBytes?: number
-  /** The most memory that is allocated at once for the entries of a peer, 64 KiB to 1 GiB. Default: 64 MiB. */
+  /**
+   * The most memory that is allocated at once for the entries of a peer. Lower it to save memory. Range: 64 KiB to 1
+   * GiB. Default: 64 MiB.
+   */
   readonly slabBytes?: number
-  /** Milliseconds to connect, TLS handshake included. Default: 2,000. */
+  /**
+   * Milliseconds to connect, TLS handshake included. Raise it between distant hosts. Range: 1 to 600,000. Default:
+   * 2,000.
+   */
   readonly connectTimeout?: number
-  /** Milliseconds for the hello exchange on a new connection. Default: 1,000. */
+  /** Milliseconds for the hello exchange on a new connection. Range: 10 to 600,000. Default: 1,000. */
   readonly helloTimeout?: number
   /**
-   * Milliseconds without a sign of life after which a connection counts as dead. A silent peer gets a ping
-   * after a quarter of them. Default: 2,000.
+   * Milliseconds without a sign of life after which a connection counts as dead. A silent peer gets a ping after a
+   * quarter of them. Range: 20 to 600,000. Default: 2,000.
    */
   readonly idleTimeout?: number
   /**
-   * Shortest and longest delay between two dials, in milliseconds. It doubles after each failure. Default:
-   * [50, 2,000].
+   * Shortest and longest delay between two dials, in milliseconds. It doubles after each failure. Range: 1 to
+   * 600,000. Default: `[50, 2000]`.
    */
   readonly backoff?: readonly [min: number, max: number]
-  /** Returns random numbers from 0 to 1, 1 excluded. Default: the system's. */
+  /** Returns random numbers from 0 to 1, 1 excluded. For tests. Default: the system's. */
   readonly random?: () => number
   /**
-   * Tells this start of the server from earlier ones, and from another server with the same id. Default: a
-   * new UUID for each subscription.
+   * Tells this start of the server from earlier ones, and from another server with the same id. For tests. Range: 1
+   * to 255 bytes. Default: a new UUID for each subscription.
    */
   readonly incarnation?: string
-  /** Runs all delays and timeouts. Default: `asyncScheduler`. */
+  /** Runs all delays and timeouts. For tests. Default: `asyncScheduler`. */
   readonly scheduler?: SchedulerLike
 }
 

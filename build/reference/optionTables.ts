@@ -1,0 +1,33 @@
+import { basename } from 'node:path'
+import { optionsOf, type DocumentedOption } from './interfaces.ts'
+import { code, fill, table, type Row } from './markdown.ts'
+
+const HEAD = ['option', 'type and range', 'default', 'what it does, and when to change it']
+
+/** Fills each `<!-- generated: FILE#INTERFACE … -->` with the options of these interfaces. */
+export const withOptionTables = (page: string): string =>
+  fill(page, (places) => {
+    const options = places
+      .split(' ')
+      .flatMap((place) => optionsOf(place))
+      .filter((it) => !it.isDeprecated)
+    return [...new Set(options.map(({ group }) => group))]
+      .flatMap((group) => [
+        ...(group === undefined ? [] : [`### ${group}`]),
+        table(HEAD, options.filter((it) => it.group === group).map(rowOf)),
+      ])
+      .join('\n\n')
+  })
+
+function rowOf({ name, type, range, default: byDefault, text }: DocumentedOption): Row {
+  const values =
+    range === undefined ? code(type) : type === 'number' ? range : `${code(type)}: ${range}`
+  return [code(name), values, byDefault, withLinks(text)]
+}
+
+/** Comments name pages by their path, because a relative link would break in the package. */
+const withLinks = (text: string): string =>
+  text.replace(/docs\/([\w/-]+\.md)(?:#([\w-]+))?/g, (path, page: string, anchor?: string) => {
+    const title = (anchor ?? basename(page, '.md')).replaceAll('-', ' ')
+    return `[${title}](${path.replace('docs/reference/', '').replace('docs/', '../')})`
+  })

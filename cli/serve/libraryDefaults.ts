@@ -1,0 +1,22 @@
+/**
+ * Defaults of the library for the help of flags that only pass an option on. The library does not export them.
+ * Add a key below its interface: `npm run docs:reference` writes the value.
+ */
+export const LIBRARY_DEFAULTS = {
+  // operators/options/options.ts#RaftOptions
+  heartbeat: '50',
+  electionTimeout: '150-300',
+  diskStall: '10 × the longest election timeout',
+  snapshotEntries: '1000000',
+  snapshotTailBytes: '16777216',
+  // adapters/storage/file.ts#FileOptions
+  segmentSize: '16777216',
+  keepSegments: '0',
+  // adapters/client/server.ts#ServeClientsOptions
+  maxDescriptors: 'the limit on Linux (ulimit -n), elsewhere 4096',
+  // replica/options.ts#ReplicaOptions
+  voters: '3',
+  dnsServers: "the system's resolver",
+  // replica/node.ts#LeaveOptions
+  timeout: '20000',
+}

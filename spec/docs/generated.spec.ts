@@ -1,0 +1,27 @@
+import { readFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
+import { GENERATED, generate } from '../../build/reference/generated.ts'
+
+const read = (path: string): string => readFileSync(path, 'utf8')
+
+it.each(Object.keys(GENERATED))('%s agrees with the declarations', async (path) => {
+  expect(read(path), 'stale: run `npm run docs:reference`').toBe(await generate(path))
+})
+
+it.each([
+  ['operators/options/options.ts', /Default: 50\./, 'Default: 51.'],
+  ['operators/options/names.ts', /(?<=const ENGINE = `[^`]*) \w+`/, ' clock`'],
+  ['docs/reference/options.md', /^\| `heartbeat` .*\n/m, ''],
+  ['cli/serve/libraryDefaults.ts', /heartbeat: '50'/, "heartbeat: '51'"],
+  ['docs/reference/command-line.md', /^\| `--heartbeat .*\n/m, ''],
+])('a change by hand in %s is undone', async (path, part, change) => {
+  const changed = read(path).replace(part, change)
+  expect(changed).not.toBe(read(path))
+  expect(await generate(path, changed)).toBe(read(path))
+})
+
+it('a flag of serve without a table on the page is an error', async () => {
+  const path = 'docs/reference/command-line.md'
+  const page = read(path).replace('generated: serve, Security', 'nothing')
+  await expect(generate(path, page)).rejects.toThrow('--secret-file <file> needs a help group')
+})
