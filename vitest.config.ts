@@ -1,56 +1,41 @@
+import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { defineConfig, type TestUserConfig } from 'vitest/config'
 import { LIBRARY } from './build/entries.ts'
 import { constantImports } from './spec/support/constantImports.ts'
+import { LongestFirst } from './spec/support/longestFirst.ts'
 
-/** What runs in virtual time, without processes, files or globals of its own: those specs share what one has loaded. */
-const shared = [
-  'adapters/bytes',
-  'architecture',
-  'bugs',
-  'contracts',
-  'coordination',
-  'identity',
-  'kv/{changes,store}',
-  'lib',
-  'operators',
-  'paper',
-  'scenarios',
-  'testing',
-  'tools/{explore,mutants}',
-].map((folder) => `spec/${folder}/**/*.spec.ts`)
+const specs = (...names: string[]): string[] => names.map((name) => `spec/${name}.spec.ts`)
 
-/** What changes globals, or measures its own process: each of these specs gets a new one. */
-const apart = [
-  'adapters/client/client.webSocket',
-  'adapters/client/client.webSocket.{hostile,security}',
+/** What `npm test` leaves to `npm run test:all`: real processes, long sweeps, and tests of docs and tools. */
+const slow = specs(
+  '**/*.slow',
+  '{architecture,bench,docs,testing/simulation,tools}/**/*',
+  'adapters/client/client.{bounds,order}',
+  'adapters/storage/file{,.compaction,.crash,.damage,.full,.lock}',
+  'adapters/transport/tcp.{hostile,process}',
+  'admin/cluster',
+  // The README's three processes stay, so that `npm test` has a `kill -9`.
+  'e2e/!(readmeCounter)',
+  'fuzz/snapshots',
+  'identity/walks',
+  'kv/members',
+  'lib/schedules',
+)
+
+/** What changes globals, or measures its own process. Each of these specs gets a new one; all others share what it has loaded. */
+const apart = specs(
+  'adapters/client/client.webSocket{,.hostile,.security}',
   'adapters/core',
-  'admin/tunnels',
   'adapters/machine/files',
   'adapters/storage/file.{inspection,platforms}',
   'adapters/transport/{frame,parts,tcp.bounds}',
-  'bench/ports',
-  'fuzz/{frames,segments}',
+  'admin/tunnels',
   'cli/{configuration,terminal}',
+  'fuzz/{frames,segments}',
   'kv/{access/secured,churn,http/admission,overview/elections,overview/streams}',
   'operators/copies',
-].map((files) => `spec/${files}.spec.ts`)
-
-/** What takes longer than the rest together, and runs with `npm run test:all`. */
-const slow = [
-  'adapters/client/client.{bounds,order}.spec.ts',
-  'adapters/storage/file.{spec,compaction.spec,crash.spec,damage.spec,full.spec,lock.spec}.ts',
-  'adapters/transport/tcp.{hostile,process}.spec.ts',
-  'admin/cluster.spec.ts',
-  'docs/{cron,readme}.spec.ts',
-  'e2e/**/*.spec.ts',
-  'fuzz/snapshots.spec.ts',
-  'identity/walks.spec.ts',
-  'kv/members.spec.ts',
-  'lib/schedules.spec.ts',
-  'testing/simulation/{runProfile,simulate}.spec.ts',
-  'tools/{availability,sim}/**/*.spec.ts',
-].map((files) => `spec/${files}`)
+)
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
@@ -78,18 +63,18 @@ const project = (test: TestUserConfig) => ({
 export default defineConfig({
   test: {
     projects: [
-      project({ name: 'shared', include: shared, exclude: [...apart, ...slow], isolate: false }),
       project({
-        name: 'io',
-        include: ['spec/**/*.spec.ts'],
-        exclude: [...shared, ...apart, ...slow],
+        name: 'quick',
+        include: specs('**/*'),
+        exclude: [...apart, ...slow],
         isolate: false,
       }),
-      project({ name: 'apart', include: apart }),
+      project({ name: 'apart', include: apart, exclude: slow }),
       project({ name: 'slow', include: slow, testTimeout: 300_000 }),
     ],
-    // Vitest leaves one core idle by default, which is half of a small machine.
-    maxWorkers: '100%',
+    // Many specs wait for disks, sockets and elections. Each process has its own sixteenth of the ports.
+    maxWorkers: Math.min(availableParallelism() + 2, 16),
+    sequence: { sequencer: LongestFirst },
     reporters: process.env.CI ? ['default', ['json', { outputFile: results }]] : ['default'],
   },
 })

@@ -5,6 +5,8 @@ interface Options {
   readonly instead?: () => unknown
 }
 
+const LONGEST_PAUSE_MS = 50
+
 /**
  * Asks again and again until the answer is neither `undefined` nor `false`, and resolves with it.
  *
@@ -17,14 +19,17 @@ export async function eventually<T>(
   what = String(ask),
   { within = 15_000, instead }: Options = {},
 ): Promise<T> {
-  const deadline = performance.now() + within
+  const begun = performance.now()
   for (;;) {
     const found = await ask()
     if (found !== undefined && found !== false) return found
-    if (performance.now() > deadline) {
+    const waited = performance.now() - begun
+    if (waited > within) {
       const found = instead === undefined ? '' : `, but ${JSON.stringify(instead())}`
       throw new Error(`waited ${within} ms for ${what}${found}`)
     }
-    await new Promise((resolve) => setTimeout(resolve, 5))
+    // Asking can cost a request or a process, which must not take the processor from what it waits for.
+    const pause = Math.min(Math.max(5, waited / 10), LONGEST_PAUSE_MS)
+    await new Promise((resolve) => setTimeout(resolve, pause))
   }
 }
