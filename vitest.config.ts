@@ -23,7 +23,7 @@ const slow = specs(
   'lib/schedules',
 )
 
-/** What changes globals, or measures its own process. Each of these specs gets a new one; all others share what it has loaded. */
+/** What changes globals, or measures its own process. These run with the slow specs, which each get a new one. */
 const apart = specs(
   'adapters/client/client.webSocket{,.hostile,.security}',
   'adapters/core',
@@ -51,6 +51,8 @@ const project = (test: TestUserConfig) => ({
   plugins: [constantImports],
   resolve: { alias },
   test: {
+    // Simulated clusters allocate much, so a larger young generation saves them garbage collections.
+    execArgv: ['--max-semi-space-size=64'],
     setupFiles: ['spec/support/setup.ts'],
     // These limits only end what hangs, so they leave room for a busy machine and a slow disk.
     testTimeout: 120_000,
@@ -69,8 +71,7 @@ export default defineConfig({
         exclude: [...apart, ...slow],
         isolate: false,
       }),
-      project({ name: 'apart', include: apart, exclude: slow }),
-      project({ name: 'slow', include: slow, testTimeout: 300_000 }),
+      project({ name: 'slow', include: [...slow, ...apart], testTimeout: 300_000 }),
     ],
     // Many specs wait for disks, sockets and elections. Each process has its own sixteenth of the ports.
     maxWorkers: Math.min(availableParallelism() + 2, 16),

@@ -1,6 +1,6 @@
 import type { Plugin } from 'vitest/config'
 
-const NAMED_IMPORT = /^import \{([^}]*)\} from ("\.[^"]*\.ts");$/gm
+const NAMED_IMPORT = /^import \{([^}]*)\} from ("(?:\.[^"]*\.ts|rxjs|rxraft[^"]*)");$/gm
 
 /**
  * Binds imported names once. Vitest would call a getter at each use, which slows down the simulator.
