@@ -15,7 +15,7 @@
  * - Members change by joint consensus, several at once (paper §6). New voters catch up first.
  * - A snapshot moves in chunks, one at a time. No state ever holds a whole one.
  * - Witnesses vote and acknowledge entries, but get no commands (`membership/witnesses.ts`).
- * - A follower may forward proposals to its leader (`forwarding.ts`, `forwarded.ts`).
+ * - A follower may forward proposals to its leader (`requests/forwarding.ts`, `requests/forwarded.ts`).
  * - Servers compare what their state machines did, and one that differs serves no callers (`comparison/`).
  * - Sessions belong to the state machine: to the reducer, a request is a command like any other.
  */

@@ -1,5 +1,5 @@
 import { Observable, pipe } from 'rxjs'
-import type { RequestHeader } from '../lib/requests/sessions.ts'
+import type { RequestHeader, Session } from '../lib/requests/sessions.ts'
 import type { DurableMachine } from './types/durableMachine.ts'
 import { createBackup } from './features/backup/createBackup.ts'
 import { isDurable } from './options/checks.ts'
@@ -74,40 +74,57 @@ export function raft<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C
 /** Reducers have an overload of their own, so that TypeScript infers the parameters and the tuple of their `apply`. */
 type Options<S, C, R, Q, A> = RaftOptions<S, C, R, Q, A> | DurableRaftOptions<C, R, Q, A>
 
-function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A, S> {
-  checkNames('raft', options, options.strict)
+/** Joins the engine with its adapters, its state machine and the effects of features. */
+function assemble<S, C, R, Q, A>(
+  options: Options<S, C, R, Q, A>,
+  upgrade: () => Observable<number>,
+) {
   const given = resolveSettings(options as RaftOptions<S, C, R, Q, A>)
+  const { protocol, scheduler } = given
   const storage = closableStorage(given.storage)
-  const peers = new Peers(given.scheduler)
+  const peers = new Peers(scheduler)
   const notices = new Notices({ ...given, peer: peers.peer })
   const { log = warnings(given.id) } = options
   if (log !== false) notices.notice$.subscribe(log)
+
   const transport = peers.track(given.transport)
   const settings = { ...given, transport, storage: storage.storage, notices }
-  const { protocol, codec, scheduler, turnScheduler, proposeTimeout, queryTimeout } = settings
   const driver: MachineDriver<Q, A> = isDurable(options.machine)
     ? new DurableDriver(options.machine as DurableMachine<C, R, Q, A>, settings)
     : reducerDriver(settings, options.storage !== undefined)
-  const limits = sessionLimits(settings)
   // Only a reducer has its clock by now. A database may go back to version 0.2 until a caller seals it.
   const needsNoSeal = () => protocol.machine?.hasClock !== true || driver.deduplicator().isSealed
+
   const effects = [
     driver.apply,
     snapshotsAfterConsumers(driver, settings),
-    ...(settings.autoUpgrade ? [upgradeWhenReady(() => node.upgrade(), driver, scheduler)] : []),
+    ...(settings.autoUpgrade ? [upgradeWhenReady(upgrade, driver, scheduler)] : []),
     sealWhenReady(needsNoSeal, scheduler),
     secondCluster(scheduler),
   ]
   const watchers = [identityNotices(scheduler), differenceNotices(scheduler)]
-  const core = new Core<C, R>(
+  const loop = engine(settings, { storage: driver.storage, effects, watchers })
+
+  const limits = sessionLimits(settings)
+  const mayBeOpen = (session: Session) => driver.deduplicator().mayBeOpen(session, limits)
+  const core = new Core<C, R>(settings, pipe(loop, warnBeforeStop(settings)), mayBeOpen, notices)
+  return {
     settings,
-    pipe(
-      engine(settings, { storage: driver.storage, effects, watchers }),
-      warnBeforeStop(settings),
-    ),
-    (session) => driver.deduplicator().mayBeOpen(session, limits),
+    driver,
+    core,
+    storage,
     notices,
-  )
+    limits,
+    tools: createTools(core, given, peers),
+  }
+}
+
+/** Lists the streams and methods of a node. */
+function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A, S> {
+  checkNames('raft', options, options.strict)
+  const parts = assemble(options, () => node.upgrade())
+  const { settings, driver, core, notices, limits, tools } = parts
+  const { protocol, codec, scheduler, turnScheduler, proposeTimeout, queryTimeout } = settings
   const { proposals, deadlines, state$, notableState$, steps$, drain$ } = core
   const find = (request: RequestHeader) => reportable(driver.find(request), core)
   const requestIds = new RequestIds(limits, (...args) => proposals.openSession(...args))
@@ -148,7 +165,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
       overloaded: core.overloaded + requestIds.overloaded,
     }),
     codec,
-    tools: createTools(core, given, peers),
+    tools,
     snapshot: () => observeCall(core.snapshots, undefined),
     backup: createBackup({ core, driver, settings, readIndex: (read) => node.readIndex(read) }),
     transfer: (to) => observeCall(core.transfers, to),
@@ -160,10 +177,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     repair: createRepair(core, driver, scheduler),
     connect: () => core.connect(driver.released),
   }
-  return withCheckedNames(
-    withStop(node, { core, driver, storage, notices, handlers }),
-    settings.strict,
-  )
+  return withCheckedNames(withStop(node, { ...parts, handlers }), settings.strict)
 }
 
 /** A retry gets no result from a server that differs, and no failure that may not be on disk yet. */
