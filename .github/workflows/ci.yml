@@ -37,3 +37,26 @@ jobs:
       - if: matrix.os == 'ubuntu' && matrix.node == 22
         run: npm run check
       - run: npm test
+
+  slow:
+    name: slow tests, part ${{ matrix.shard }} of 3
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3]
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+          cache: npm
+      # The runner has Chrome for the dashboard. Metrics and alerts need promtool.
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends prometheus
+      - run: npm install
+      - run: npm run test:all -- --project slow --shard ${{ matrix.shard }}/3
+      - if: matrix.shard == 1
+        run: npm run sim -- --seeds 100

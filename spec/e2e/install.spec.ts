@@ -1,4 +1,4 @@
-import { execFile, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import {
   cpSync,
   existsSync,
@@ -11,8 +11,6 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { promisify } from 'node:util'
 import { gzipSync } from 'node:zlib'
 import ts from 'typescript'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
@@ -23,19 +21,11 @@ import { eventually } from '../support/eventually.ts'
 import { lacksBrowser, useBrowser } from './browser/dashboard.ts'
 import { BUNDLERS } from './bundlers.ts'
 import { exportEverything } from './inferredTypes.ts'
+import { execute, node, npm } from './npm.ts'
 import { operateShop } from './operateShop.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'rxraft-install-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
-
-const execute = promisify(execFile)
-
-/** Runs npm as a user does. Prefers packages in the cache. */
-async function npm(cwd: string, ...args: readonly string[]): Promise<string> {
-  const options = { cwd, shell: process.platform === 'win32', maxBuffer: 16 << 20 }
-  const { stdout } = await execute('npm', [...args, '--prefer-offline', '--no-audit'], options)
-  return stdout
-}
 
 /** Creates an empty application. */
 function application(name: string): string {
@@ -44,9 +34,6 @@ function application(name: string): string {
   writeFileSync(join(path, 'package.json'), JSON.stringify({ type: 'module', private: true }))
   return path
 }
-
-const node = async (cwd: string, ...args: readonly string[]): Promise<string> =>
-  (await execute(process.execPath, args, { cwd })).stdout
 
 const CLI = 'node_modules/rxraft/dist/kv/cli.js'
 
@@ -250,15 +237,6 @@ describe('the packed package', { timeout: 240_000 }, () => {
     const typed = compile(join(app, 'laws.cts'), JEST_TYPES)
     expect(ts.getPreEmitDiagnostics(typed).map(explain)).toEqual([])
   })
-})
-
-it('a global installation from git builds the package', { timeout: 600_000 }, async () => {
-  const place = ['--global', '--prefix', join(folder, 'global')]
-  await npm(folder, 'install', ...place, `git+${pathToFileURL(resolve('.')).href}`)
-  const installed = join((await npm(folder, 'root', ...place)).trim(), 'rxraft')
-  expect(await node(installed, 'dist/kv/cli.js', '--help')).toContain('Usage: rxraft')
-  const code = `import { raft } from 'rxraft'; console.log(typeof raft)`
-  expect(await node(installed, '--input-type=module', '--eval', code)).toBe('function\n')
 })
 
 /** Mixes both module systems: operators and error classes must work across them. */
