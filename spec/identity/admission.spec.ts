@@ -17,10 +17,10 @@ import {
   unconfirmed,
   directoryOf,
 } from './script.ts'
-import type { Member } from './world.ts'
+import type { Server } from '../lib/harness/server.ts'
 
 /** Starts a server of the cluster `SHOP`. */
-const shopServer = (id = 'a'): Member => started(id, 'abc', directoryOf(id, SHOP))
+const shopServer = (id = 'a'): Server => started(id, 'abc', directoryOf(id, SHOP))
 
 const LATER = START + 500
 
@@ -28,7 +28,7 @@ describe('a follower (rule 3)', () => {
   it('a follower learns from its leader that the identity is confirmed, and saves it', () => {
     const member = started('a', 'abc', directoryOf('a', unconfirmed(SHOP)))
     receive(member, 'b', unconfirmed(SHOP), heartbeat(1))
-    expect(member.pending).toEqual([])
+    expect(member.disk.pending).toEqual([])
     receive(member, 'b', SHOP, heartbeat(1))
     saveAll(member)
     expect(member.disk.identity).toMatchObject(SHOP)
@@ -150,7 +150,7 @@ describe.each([NONE, unconfirmed(BANK)])(
 )
 
 describe('a log that holds no command (rule 7)', () => {
-  const replaced = (): Member => started('a', 'abc', directoryOf('a', unconfirmed(BANK)))
+  const replaced = (): Server => started('a', 'abc', directoryOf('a', unconfirmed(BANK)))
 
   it('a log without commands is dropped when a leader with another identity appears', () => {
     const member = replaced()
@@ -160,7 +160,7 @@ describe('a log that holds no command (rule 7)', () => {
     expect(send).toEqual([])
     expect(member.state).toMatchObject({ commitIndex: 0, log: { lastIndex: 0 } })
     saveAll(member)
-    expect(member.disk.batches).toEqual([])
+    expect(member.disk.directory.batches).toEqual([])
   })
 
   it('a log without commands is off the disk before the new identity is accepted', () => {
@@ -172,7 +172,7 @@ describe('a log that holds no command (rule 7)', () => {
     saveAll(member)
     receive(member, 'b', SHOP, append(2, [0, 0], [firstEntry(SHOP)], 1))
     saveAll(member)
-    expect(member.disk).toMatchObject({ batches: [firstEntry(SHOP)], identity: SHOP })
+    expect(member.disk.directory).toMatchObject({ batches: [firstEntry(SHOP)], identity: SHOP })
   })
 
   it('a log without commands stays if the leader has the same identity, or if only a follower has another one', () => {
@@ -191,7 +191,7 @@ describe('a log that holds no command (rule 7)', () => {
 })
 
 describe('a server that another cluster lists as a member', () => {
-  const beat = (member: Member, ms: number) => receive(member, 'b', BANK, heartbeat(1), START + ms)
+  const beat = (member: Server, ms: number) => receive(member, 'b', BANK, heartbeat(1), START + ms)
 
   it('a server that another cluster lists stops after a second without a message from its own cluster', () => {
     const member = shopServer()

@@ -15,13 +15,14 @@ import {
   unconfirmed,
   directoryOf,
 } from './script.ts'
-import { EMPTY, type Member } from './world.ts'
+import { EMPTY } from '../lib/harness/disk.ts'
+import type { Server } from '../lib/harness/server.ts'
 
-const kindsOf = ({ state }: Member): string[] =>
+const kindsOf = ({ state }: Server): string[] =>
   state.log.batches.slice(0, state.log.length).map(({ kind }) => kind)
 
 /** Returns the first leader of a, b and c, with its first entry on disk. */
-function firstLeader(): Member {
+function firstLeader(): Server {
   const member = started('a', 'abc')
   elect(member, 'b', NONE)
   saveAll(member)
@@ -29,7 +30,7 @@ function firstLeader(): Member {
 }
 
 /** `b` acknowledges the first entry, which commits it. */
-const commit = (member: Member) =>
+const commit = (member: Server) =>
   receive(member, 'b', unconfirmed(member.state.cluster.identity), {
     type: 'appended',
     term: 1,
@@ -39,7 +40,7 @@ const commit = (member: Member) =>
 describe('the first leader (rule 1)', () => {
   it('the first leader writes an identity and the initial members into entry 1', () => {
     const member = firstLeader()
-    const naming = namingIn(member.disk.batches[0]!)
+    const naming = namingIn(member.disk.directory.batches[0]!)
     expect(naming).toEqual({
       identity: expect.stringMatching(/^[0-9a-f]{32}$/) as string,
       members: named('abc'),
@@ -76,7 +77,8 @@ describe('commands before the identity is confirmed (rule 2)', () => {
     expect(member.state.cluster.identity.isConfirmed).toBe(true)
     // After a crash at this point, another leader could still replace the log.
     expect(kindsOf(member)).toEqual(['noop'])
-    const { answers } = member.save(START)
+    member.now = START
+    const { answers } = member.save()
     expect(member.disk.identity?.isConfirmed).toBe(true)
     expect(kindsOf(member)).toEqual(['noop', 'command'])
     expect(answers).toEqual([{ type: 'accepted', ticket: 1, index: 2, term: 1 }])
@@ -131,7 +133,7 @@ describe('commands before the identity is confirmed (rule 2)', () => {
 })
 
 describe('the option `members` (rule 8)', () => {
-  const votersOf = ({ state }: Member): string => state.members.voters.join('')
+  const votersOf = ({ state }: Server): string => state.members.voters.join('')
 
   it('the option counts while the log is empty', () => {
     expect(votersOf(started('a', 'abc'))).toBe('abc')
@@ -157,7 +159,8 @@ describe('the option `members` (rule 8)', () => {
   it('the option makes no leader of a server that knows its cluster, but has no log yet', () => {
     const { identity } = directoryOf('a', SHOP)
     const member = started('a', 'a', { ...EMPTY, term: 1, identity: identity! })
-    member.turn({ type: 'electionTimeout', at: START + 500 })
+    member.now = START + 500
+    member.take({ type: 'electionTimeout' })
     saveAll(member)
     expect(member.state.role.type).toBe('follower')
     expect(member.state.term).toBe(1)

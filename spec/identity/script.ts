@@ -4,7 +4,9 @@ import type { Message } from '../../lib/messages.ts'
 import { namingEntry } from '../../lib/identity/naming.ts'
 import type { Step } from '../../lib/turn.ts'
 import type { Identity, Members, Millis, NodeId } from '../../lib/types.ts'
-import { EMPTY, Member, type Directory } from './world.ts'
+import { EMPTY, type Directory } from '../lib/harness/disk.ts'
+import { serverOn } from '../lib/harness/identities.ts'
+import type { Server } from '../lib/harness/server.ts'
 
 /** The identities of two clusters, and that of a server without a cluster. */
 export const SHOP: Identity = { id: 'aaaaaaaa'.repeat(4), isConfirmed: true }
@@ -43,9 +45,9 @@ export function earlierDirectory(learners = ''): Directory {
 }
 
 /** Starts a server on a directory. */
-export function started(id: NodeId, voters: string, disk: Directory = EMPTY): Member {
-  const member = new Member(id, voters, disk)
-  member.start(START)
+export function started(id: NodeId, voters: string, disk: Directory = EMPTY): Server {
+  const member = serverOn(id, voters, disk)
+  member.boot()
   return member
 }
 
@@ -53,26 +55,29 @@ export const START: Millis = 1_000
 
 /** Delivers a message from a server with this identity. An earlier version sends none. */
 export const receive = (
-  member: Member,
+  member: Server,
   from: NodeId,
   identity: Identity | undefined,
   message: Message,
   at = START,
 ): Step => {
   const envelope = { from, to: member.id, message, ...(identity !== undefined && { identity }) }
-  return member.turn({ type: 'received', at, envelope })
+  member.now = at
+  return member.take({ type: 'received', envelope })
 }
 
-export const saveAll = (member: Member, at = START): Step[] => {
+export const saveAll = (member: Server, at = START): Step[] => {
   const steps: Step[] = []
-  while (member.pending.length > 0) steps.push(member.save(at))
+  member.now = at
+  while (member.disk.pending.length > 0) steps.push(member.save())
   return steps
 }
 
 /** Makes the server win the next term with the votes of these servers. */
-export function elect(member: Member, voters: string, identity: Identity | undefined): void {
+export function elect(member: Server, voters: string, identity: Identity | undefined): void {
   const at = START + 500
-  member.turn({ type: 'electionTimeout', at })
+  member.now = at
+  member.take({ type: 'electionTimeout' })
   saveAll(member, at)
   const { term } = member.state
   for (const from of voters) {
@@ -81,9 +86,10 @@ export function elect(member: Member, voters: string, identity: Identity | undef
   if (member.state.role.type !== 'leader') throw new Error(`${member.id} is not elected`)
 }
 
-export const propose = (member: Member, ticket: number): Step => {
+export const propose = (member: Server, ticket: number): Step => {
   const { kind, count, bytes } = command(1, 1)
-  return member.turn({ type: 'proposed', at: START + 500, ticket, kind, count, bytes })
+  member.now = START + 500
+  return member.take({ type: 'proposed', ticket, kind, count, bytes })
 }
 
 /** Returns the messages to a server, or all messages. */

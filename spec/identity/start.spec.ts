@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { UnknownMembers, WrongServer } from '../../lib/errors.ts'
-import { EMPTY } from './world.ts'
+import { EMPTY } from '../lib/harness/disk.ts'
 import { earlierDirectory, SHOP, started, unconfirmed, directoryOf } from './script.ts'
 
 describe('the directory of a server', () => {
@@ -13,9 +13,9 @@ describe('the directory of a server', () => {
 
   it('a directory of an earlier version records its server at the first start', () => {
     const member = started('a', 'abc', earlierDirectory())
-    member.save(0)
+    member.save()
     expect(member.disk.identity).toMatchObject({ server: 'a', id: undefined, isConfirmed: false })
-    expect(() => started('b', 'abc', member.disk)).toThrow(WrongServer)
+    expect(() => started('b', 'abc', member.disk.directory)).toThrow(WrongServer)
   })
 })
 

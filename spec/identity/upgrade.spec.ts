@@ -15,12 +15,12 @@ import {
   START,
   unconfirmed,
 } from './script.ts'
-import type { Member } from './world.ts'
+import type { Server } from '../lib/harness/server.ts'
 
 const LATER = START + 500
 
 /** Returns a server of the new version that leads a cluster of an earlier one, with its empty entry on disk. */
-function leaderOf(learners = ''): Member {
+function leaderOf(learners = ''): Server {
   const member = started('a', 'abc', earlierDirectory(learners))
   elect(member, 'b', NONE)
   saveAll(member)
@@ -28,7 +28,7 @@ function leaderOf(learners = ''): Member {
 }
 
 /** `from` acknowledges all entries. An earlier version sends no identity. */
-function acknowledge(member: Member, from: string, isEarlier = false): void {
+function acknowledge(member: Server, from: string, isEarlier = false): void {
   const {
     term,
     log,
@@ -39,7 +39,7 @@ function acknowledge(member: Member, from: string, isEarlier = false): void {
   saveAll(member, LATER)
 }
 
-const namingOf = ({ state }: Member): Naming | undefined =>
+const namingOf = ({ state }: Server): Naming | undefined =>
   state.log.batches
     .slice(0, state.log.length)
     .map(namingIn)
@@ -89,7 +89,7 @@ describe('a cluster that an earlier version created', () => {
       receive(member, 'b', unconfirmed(identity), heartbeat(2 + i))
       saveAll(member)
       expect(member.disk.identity).toMatchObject(unconfirmed(identity))
-      expect(member.disk.batches).toHaveLength(2)
+      expect(member.disk.directory.batches).toHaveLength(2)
     }
   })
 

@@ -1,38 +1,40 @@
 import { describe, expect, it } from 'vitest'
-import { Member, World, type Directory } from './world.ts'
-import { walk, type Plan } from './walk.ts'
+import type { Directory } from '../lib/harness/disk.ts'
+import { Clusters, serverOn } from '../lib/harness/identities.ts'
+import { walk, type Plan } from '../lib/harness/walk.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 150)
 
 /** Creates the directory of a server whose cluster has these members and has committed commands. */
 function volumeOf(id: string, voters: string, commands = 2): Directory {
-  const world = new World([...voters].map((text) => new Member(text, voters)))
+  const world = new Clusters([...voters].map((text) => serverOn(text, voters)))
   for (const text of voters) world.start(text)
-  world.now += 500
-  world.timeout(id, 'electionTimeout')
-  world.settle()
+  world.pass(500)
+  world.timeout(id)
+  world.run()
   for (let i = 0; i < commands; i++) world.propose(id)
-  world.settle()
-  expect(world.member(id).disk.identity?.isConfirmed).toBe(true)
-  return world.member(id).disk
+  world.run()
+  expect(world.server(id).disk.identity?.isConfirmed).toBe(true)
+  return world.server(id).disk.directory
 }
 
 /** The same before the first entry was committed: the server has led alone. */
 function unconfirmedVolumeOf(id: string): Directory {
-  const [member, other] = [new Member(id, 'abc'), new Member(id === 'b' ? 'c' : 'b', 'abc')]
-  const world = new World([member, other])
-  for (const member of world.members) world.start(member.id)
-  world.now += 500
-  world.timeout(id, 'electionTimeout')
+  const [member, other] = [serverOn(id, 'abc'), serverOn(id === 'b' ? 'c' : 'b', 'abc')]
+  const world = new Clusters([member, other])
+  for (const member of world.servers) world.start(member.id)
+  world.pass(500)
+  world.timeout(id)
   for (let i = 0; i < 4; i++) {
-    while (member.pending.length > 0) world.save(id)
-    while (other.pending.length > 0 && member.state.role.type !== 'leader') world.save(other.id)
+    while (member.disk.pending.length > 0) world.save(id)
+    while (other.disk.pending.length > 0 && member.state.role.type !== 'leader')
+      world.save(other.id)
     if (member.state.role.type === 'leader') break
-    for (const envelope of world.wire.splice(0)) world.deliver(envelope)
+    world.deliver()
   }
-  while (member.pending.length > 0) world.save(id)
-  expect(member.disk.batches).toHaveLength(1)
-  return member.disk
+  while (member.disk.pending.length > 0) world.save(id)
+  expect(member.disk.directory.batches).toHaveLength(1)
+  return member.disk.directory
 }
 
 const abc = { a: 'abc', b: 'abc', c: 'abc' }
@@ -77,18 +79,18 @@ describe('random runs of clusters that bootstrap', () => {
   it('random runs bootstrap only one cluster, whatever happens', () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const world = walk({ servers: abc }, seed)
-      for (const member of world.members) if (!member.isUp) world.start(member.id)
+      for (const member of world.servers) if (!world.isUp(member.id)) world.start(member.id)
       for (let i = 0; i < 20 && !isWhole(world); i++) {
-        world.now += 1000
-        world.timeout('abc'[i % 3]!, 'electionTimeout')
-        world.settle()
+        world.pass(1000)
+        world.timeout('abc'[i % 3]!)
+        world.run()
       }
       expect(isWhole(world), `seed ${seed}`).toBe(true)
-      expect(world.clusters.length, `seed ${seed}`).toBeLessThanOrEqual(1)
+      expect(world.witness.clusters.length, `seed ${seed}`).toBeLessThanOrEqual(1)
     }
   })
 })
 
-const isWhole = ({ members }: World): boolean =>
+const isWhole = ({ servers: members }: Clusters): boolean =>
   members.every(({ disk }) => disk.identity?.isConfirmed === true) &&
   new Set(members.map(({ disk }) => disk.identity!.id)).size === 1

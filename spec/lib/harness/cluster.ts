@@ -4,8 +4,11 @@ import { initialState } from '../../../lib/state.ts'
 import type { Index, Millis, NodeId, MembershipChange, Term } from '../../../lib/types.ts'
 import { entriesIn, entriesOf, logOf, termsIn, type Entry } from './entries.ts'
 import { Machine } from './machine.ts'
-import { configOf, proposal, received, Server, type Fact, type Options } from './server.ts'
+import { configOf, proposal, Server, type Fact, type Options } from './server.ts'
 import { InvariantChecker } from './invariants.ts'
+
+type Checker = Pick<InvariantChecker, 'observe'> &
+  Partial<Pick<InvariantChecker, 'asked' | 'restarted'>>
 
 type Filter = (envelope: Envelope) => boolean
 
@@ -28,11 +31,9 @@ export const carrying =
 
 /**
  * Servers, their disks and the wire between them, moved by hand: nothing is delivered, saved or applied
- * until the script says so. Every step passes before a {@link InvariantChecker}.
+ * until the script says so. Every step passes before a checker.
  */
-export class Cluster {
-  readonly servers: readonly Server[]
-  readonly witness: InvariantChecker
+export class Scripted<W extends Checker> {
   /** What is on its way, in the order in which it was sent. */
   wire: readonly Envelope[] = []
   /** Everything answered so far. */
@@ -42,41 +43,32 @@ export class Cluster {
   #ticket = 0
 
   constructor(
-    ids: string,
-    options: Options = {},
-    logs: Readonly<Record<NodeId, readonly Term[]>> = {},
-    joiners = '',
-    witnesses = '',
-  ) {
-    const founding = [...witnesses].filter((id) => ids.includes(id)).join('')
-    this.servers = [
-      ...[...ids].map((id) => new Server(configOf(id, ids, options, founding))),
-      ...[...joiners].map((id) => new Server(configOf(id, '', options))),
-    ]
-    this.witness = new InvariantChecker(this.servers, witnesses)
-    for (const server of this.servers) {
-      const log = logs[server.id] ?? []
-      server.disk.ballot = { term: log.at(-1) ?? 0, vote: undefined }
-      server.disk.log = entriesOf(logOf(log))
-      this.#boot(server)
-    }
-  }
+    readonly servers: readonly Server[],
+    readonly witness: W,
+  ) {}
 
   server(id: NodeId): Server {
     return this.servers.find((server) => server.id === id)!
   }
 
   isUp(id: NodeId): boolean {
-    return !this.#down.has(id)
+    return !this.#down.has(id) && this.servers.some((server) => server.id === id)
   }
 
   /** One turn at `id` in which these things happen. */
   turn(id: NodeId, ...facts: readonly Fact[]): Step {
+    return this.#step(id, (server) => server.take(...facts))
+  }
+
+  #step(id: NodeId, act: (server: Server) => Step): Step {
     const server = this.server(id)
     const before = server.state
-    const step = server.take(...facts)
+    const step = act(server)
     this.witness.observe(server, before, step)
-    this.wire = [...this.wire, ...step.send]
+    const hasIdentity = server.config.identitySeed !== undefined
+    const identity = step.state.cluster.identityOnDisk
+    const sent = hasIdentity ? step.send.map((envelope) => ({ ...envelope, identity })) : step.send
+    this.wire = [...this.wire, ...sent]
     this.answers.push(...step.answers)
     this.machine(id).take(step)
     return step
@@ -118,7 +110,7 @@ export class Cluster {
   /** Somebody at `id` wants to read; the result is the read's ticket. */
   read(id: NodeId): number {
     const ticket = ++this.#ticket
-    this.witness.asked(ticket)
+    this.witness.asked?.(ticket)
     this.turn(id, { type: 'read', ticket })
     return ticket
   }
@@ -162,8 +154,8 @@ export class Cluster {
   }
 
   /** Hands an envelope to its receiver, unless that is down. */
-  hand({ from, to, message }: Envelope): void {
-    if (this.isUp(to)) this.turn(to, received(from, to, message))
+  hand(envelope: Envelope): void {
+    if (this.isUp(envelope.to)) this.turn(envelope.to, { type: 'received', envelope })
   }
 
   drop(filter: Filter = () => true): void {
@@ -237,7 +229,8 @@ export class Cluster {
 
   restart(id: NodeId): void {
     this.#down.delete(id)
-    this.#boot(this.server(id))
+    this.witness.restarted?.(this.server(id))
+    this.#step(id, (server) => server.boot())
   }
 
   /** The terms in the log of `id`. */
@@ -254,11 +247,28 @@ export class Cluster {
   commitIndex(id: NodeId): Index {
     return this.server(id).state.commitIndex
   }
+}
 
-  #boot(server: Server): void {
-    this.witness.restarted(server)
-    const before = server.state
-    const step = server.boot()
-    this.witness.observe(server, before, step)
+/** The running servers of one cluster, before an {@link InvariantChecker}. */
+export class Cluster extends Scripted<InvariantChecker> {
+  constructor(
+    ids: string,
+    options: Options = {},
+    logs: Readonly<Record<NodeId, readonly Term[]>> = {},
+    joiners = '',
+    witnesses = '',
+  ) {
+    const founding = [...witnesses].filter((id) => ids.includes(id)).join('')
+    const servers = [
+      ...[...ids].map((id) => new Server(configOf(id, ids, options, founding))),
+      ...[...joiners].map((id) => new Server(configOf(id, '', options))),
+    ]
+    super(servers, new InvariantChecker(servers, witnesses))
+    for (const server of this.servers) {
+      const log = logs[server.id] ?? []
+      server.disk.ballot = { term: log.at(-1) ?? 0, vote: undefined }
+      server.disk.log = entriesOf(logOf(log))
+      this.restart(server.id)
+    }
   }
 }

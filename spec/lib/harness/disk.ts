@@ -1,3 +1,4 @@
+import type { Batch } from '../../../lib/batch.ts'
 import type {
   ChunkRead,
   ChunkRefused,
@@ -10,7 +11,7 @@ import type {
   WriteChunk,
 } from '../../../lib/storage.ts'
 import type { Step } from '../../../lib/turn.ts'
-import type { Ballot, Index, SnapshotMeta, Position } from '../../../lib/types.ts'
+import type { Ballot, Index, SnapshotMeta, Position, SavedIdentity } from '../../../lib/types.ts'
 import { batchOf, entriesOf, type Entry } from './entries.ts'
 import { forget, nothing, replace, type Span } from './span.ts'
 
@@ -19,6 +20,14 @@ export interface Kept {
   readonly mark: SnapshotMeta
   readonly bytes: Uint8Array
 }
+
+/** The contents of a directory without a snapshot. */
+export interface Directory extends Ballot {
+  readonly batches: readonly Batch[]
+  readonly identity?: SavedIdentity
+}
+
+export const EMPTY: Directory = { term: 0, vote: undefined, batches: [] }
 
 /** Bytes of a snapshot that are read at once. */
 const PIECE = 150
@@ -33,11 +42,24 @@ export class Disk implements Span {
   base: Position = nothing.base
   log: readonly Entry[] = []
   snapshot: Kept | undefined
+  identity: SavedIdentity | undefined
   /** Saves that were handed over and are not durable yet, oldest first. */
   pending: readonly Save[] = []
   /** Everything else that is asked and not done, oldest first. */
   asked: readonly (WriteChunk | ReadChunk | Compact)[] = []
   #draft: Kept | undefined
+
+  static of({ term, vote, batches, identity }: Directory): Disk {
+    return Object.assign(new Disk(), { ballot: { term, vote }, log: entriesOf(batches), identity })
+  }
+
+  get directory(): Directory {
+    // One entry a batch: a storage need not keep the bounds of what it was given.
+    const batches = this.log.map(({ index, term, kind, text }) =>
+      batchOf(index, term, [text], kind),
+    )
+    return { ...this.ballot, batches, ...(this.identity && { identity: this.identity }) }
+  }
 
   take({ save, disk }: Step): void {
     if (save !== undefined) this.write(save)
@@ -76,7 +98,7 @@ export class Disk implements Span {
   /**
    * Loses what is not durable. Of the saves under way, the oldest `whole` happened to reach the disk,
    * and of the next one its ballot with the first `part` batches, when `part` is given; of what was asked
-   * besides, the oldest `done` was done.
+   * besides, the oldest `done` was done. A `part` of -1 keeps only the identity, which is written first.
    */
   crash(whole = 0, part?: number, done = 0): void {
     for (const save of this.pending.slice(0, whole)) this.#keep(save, save.batches.length)
@@ -89,15 +111,13 @@ export class Disk implements Span {
   }
 
   restored(): Loaded {
-    // One entry a batch: a storage need not keep the bounds of what it was given.
-    const batches = this.log.map(({ index, term, kind, text }) =>
-      batchOf(index, term, [text], kind),
-    )
     const { mark: snapshot } = this.snapshot ?? {}
-    return { type: 'restored', ...this.ballot, batches, ...(snapshot && { snapshot }) }
+    return { type: 'restored', ...this.directory, ...(snapshot && { snapshot }) }
   }
 
-  #keep({ term, vote, batches, reset }: Save, count: number): void {
+  #keep({ term, vote, batches, reset, identity }: Save, count: number): void {
+    this.identity = identity ?? this.identity
+    if (count < 0) return
     this.ballot = { term, vote }
     if (reset !== undefined) {
       if (reset.index > (this.snapshot?.mark.index ?? 0)) {

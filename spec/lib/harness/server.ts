@@ -46,9 +46,10 @@ export const configOf = (
 export class Server {
   state: State
   now: Millis = 1_000
+  #starts = 0
 
   constructor(
-    readonly config: ProtocolConfig,
+    public config: ProtocolConfig,
     readonly disk = new Disk(),
   ) {
     this.state = initialState(config)
@@ -88,6 +89,13 @@ export class Server {
   }
 
   boot(): Step {
+    if (this.config.identitySeed !== undefined) {
+      // Each start has a seed of its own, as in a real server.
+      const start = (++this.#starts).toString(16).padStart(4, '0')
+      const identitySeed = `${this.id.charCodeAt(0).toString(16)}${start}`.padStart(24, '0')
+      this.config = { ...this.config, identitySeed }
+      this.state = initialState(this.config)
+    }
     return this.take(this.disk.restored())
   }
 

@@ -1,16 +1,16 @@
 import { from } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import type { Event } from '../../../lib/events.ts'
 import type { Step } from '../../../lib/turn.ts'
 import { identityNotices } from '../../../operators/notices/identityNotices.ts'
-import { Member, World } from '../../identity/world.ts'
+import { Clusters, serverOn } from '../../lib/harness/identities.ts'
+import { Server, type Fact } from '../../lib/harness/server.ts'
 
 /** A server whose steps are kept. */
-class Recorded extends Member {
+class Recorded extends Server {
   readonly steps: Step[] = []
 
-  override turn(event: Event): Step {
-    const step = super.turn(event)
+  override take(...facts: readonly Fact[]): Step {
+    const step = super.take(...facts)
     this.steps.push(step)
     return step
   }
@@ -29,12 +29,14 @@ class Recorded extends Member {
 
 /** Servers of which the first ones have been elected. */
 function led(servers: Readonly<Record<string, string>>, ...leaders: readonly string[]) {
-  const members = Object.entries(servers).map(([id, voters]) => new Recorded(id, voters))
-  const world = new World(members)
+  const members = Object.entries(servers).map(
+    ([id, voters]) => new Recorded(serverOn(id, voters).config),
+  )
+  const world = new Clusters(members)
   for (const { id } of members) world.start(id)
-  world.now += 500
-  for (const id of leaders) world.timeout(id, 'electionTimeout')
-  world.settle()
+  world.pass(500)
+  for (const id of leaders) world.timeout(id)
+  world.run()
   return { world, members }
 }
 
@@ -57,8 +59,8 @@ describe('the notices about a cluster’s identity', () => {
     const message = { type: 'heartbeatReply', term: 0, round: 0 } as const
     const greeting = { from: 'b', to: 'a', identity: b.state.cluster.identityOnDisk, message }
     world.start('a')
-    world.deliver(greeting)
-    world.deliver(greeting)
+    world.hand(greeting)
+    world.hand(greeting)
     expect(a.notices()).toEqual([
       expect.stringMatching(/^other-cluster: b belongs to cluster \w{8}…, and a to cluster \w{8}…/),
     ])
@@ -68,9 +70,8 @@ describe('the notices about a cluster’s identity', () => {
     const { world, members } = led({ a: 'abc', b: 'abc', c: 'abc' }, 'a')
     const a = members[0]!
     const restart = (voters: string): string[] => {
-      a.voters = voters
       a.steps.length = 0
-      world.start('a')
+      world.start('a', voters)
       return a.notices()
     }
     expect(restart('abc')).toEqual([])
