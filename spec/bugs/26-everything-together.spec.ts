@@ -1,11 +1,15 @@
 import { describe, expect, it } from 'vitest'
-import { runFaultyCluster, type Operation, type RunResult } from './faultyCluster.ts'
+import {
+  readingAndWriting,
+  type Operation,
+  type RunResult,
+} from '../support/faulty/readingAndWriting.ts'
 
 const seeds = Array.from({ length: 12 }, (_, i) => i + 1)
 const results = new Map<number, RunResult>()
 
 function runOnce(seed: number): RunResult {
-  const result = results.get(seed) ?? runFaultyCluster(seed)
+  const result = results.get(seed) ?? readingAndWriting(seed)
   results.set(seed, result)
   return result
 }

@@ -1,6 +1,6 @@
-import type { Observable, Subscription } from 'rxjs'
+import { identity, type Observable } from 'rxjs'
 import {
-  raft,
+  Diverged,
   type Machine,
   type RaftNode,
   type RaftOptions,
@@ -8,8 +8,8 @@ import {
   type Storage,
 } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
-import { seeded, VirtualClock } from 'rxraft/testing'
-import { network } from 'rxraft/transport/memory'
+import { seeded, type VirtualClock } from 'rxraft/testing'
+import { VirtualCluster } from '../support/virtualCluster.ts'
 
 type Command = number | string
 export type Sum = Machine<number, Command, number, null, number>
@@ -36,54 +36,46 @@ export const buggy = refusing((by) => typeof by === 'string')
 
 /** Servers in virtual time, each with a release of its own. `a` leads at first. */
 export class Servers {
-  readonly clock = new VirtualClock()
+  readonly #cluster = new VirtualCluster<number, Command, number, null, number>({
+    link: () => identity,
+  })
   readonly nodes: Record<string, RaftNode<Command, number, null, number>> = {}
   /** Each with its server, such as `a diverged`. */
   readonly notices: string[] = []
-  readonly #network = network({ scheduler: this.clock })
   readonly #random = seeded(1)
   readonly #storages: ReadonlyMap<string, Storage>
-  readonly #running = new Map<string, Subscription>()
 
   constructor(
     machine: Sum,
     private readonly options: Options = {},
     storage = (_clock: VirtualClock) => memory(),
   ) {
-    this.#storages = new Map([...'abc'].map((id) => [id, storage(this.clock)]))
+    this.#storages = new Map([...'abc'].map((id) => [id, storage(this.#cluster.clock)]))
+    this.#cluster.failures$.subscribe(({ error }) => {
+      if (!(error instanceof Diverged)) throw error
+    })
     this.start(machine, ...(options.members ?? 'abc'))
   }
 
   start(machine: Sum, ...ids: string[]): void {
     for (const id of ids) {
-      this.stop(id)
-      const node = (this.nodes[id] = raft({
-        id,
+      this.nodes[id] = this.#cluster.restart(id, {
         members: [...'abc'],
         machine,
-        scheduler: this.clock,
-        turnScheduler: this.clock,
         storage: this.#storages.get(id)!,
-        transport: this.#network.join(id),
         random: this.#random,
         priorities: { a: 9 },
         forward: true,
         strict: false,
         log: ({ code }) => this.notices.push(`${id} ${code}`),
         ...this.options,
-      }))
-      this.#running.set(id, node.connect())
+      })
     }
     this.advance()
   }
 
-  stop(id: string): void {
-    this.#running.get(id)?.unsubscribe()
-  }
-
-  advance(ms = 1_000): void {
-    this.clock.runUntil(this.clock.now() + ms)
-  }
+  stop = this.#cluster.crash
+  advance = (ms = 1_000) => this.#cluster.pass(ms)
 
   /** Returns the last value or the error of a call, after some time. */
   finish(call$: Observable<unknown>, ms?: number): unknown {

@@ -1,6 +1,7 @@
 import { msgpack } from 'rxraft'
 import { coordination, type CoordinationCommand } from 'rxraft/coordination'
-import { describe, expect, it } from 'vitest'
+import { VirtualClock } from 'rxraft/testing'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createWorld, record } from './world.ts'
 
 const jobs = (length: number, value: unknown = 0) =>
@@ -118,10 +119,15 @@ it('many schedules that are due together fire once each, and let other commands 
 })
 
 it('schedules with one time share one timer', () => {
-  const { a, pass, scheduler } = createWorld()
+  const at = vi.spyOn(VirtualClock.prototype, 'at')
+  onTestFinished(() => at.mockRestore())
+  const { a, pass } = createWorld()
   for (let i = 0; i < 300; i++) record(a.schedule(`s${i}`, '0 0 * * *'))
   pass(100)
-  expect(scheduler.actions.length).toBeLessThan(100)
+  const timers = at.mock.results.filter(
+    ({ value }) => (value as { position: number }).position >= 0,
+  )
+  expect(timers.length).toBeLessThan(100)
 })
 
 it('a snapshot needs little memory beside large values and jobs', () => {

@@ -1,75 +1,52 @@
-import {
-  BehaviorSubject,
-  NEVER,
-  Subject,
-  VirtualTimeScheduler,
-  map,
-  timer,
-  type Observable,
-} from 'rxjs'
-import { combine } from 'rxraft'
+import { NEVER, VirtualTimeScheduler, map, timer, type Observable, type SchedulerLike } from 'rxjs'
+import { combine, type Machine } from 'rxraft'
 import { coordinate, coordination, type CoordinateOptions } from 'rxraft/coordination'
-import { cluster, seeded, type SizedOptions } from 'rxraft/testing'
+import { seeded, type SizedOptions } from 'rxraft/testing'
+import type { NetworkOptions } from 'rxraft/transport/memory'
 import { onTestFinished } from 'vitest'
+import { VirtualCluster } from '../support/virtualCluster.ts'
 
 type Options = Pick<
   SizedOptions<unknown, unknown, unknown>,
   'seed' | 'strict' | 'snapshotEntries' | 'snapshotTailBytes' | 'fingerprintEntries' | 'link'
 > & { readonly isSlow?: boolean; readonly absent?: string }
 
+/** Takes the types of the cluster from its machine. */
+const clusterFor = <S, C, R, Q, A>(_: Machine<S, C, R, Q, A>, links: NetworkOptions) =>
+  new VirtualCluster<S, C, R, Q, A>(links)
+
 export const SHORT_SESSION = { sessionTimeout: 400 }
 
 /** Three servers with the default timeouts, in virtual time that promises can follow. Without a seed, `a` leads. */
 export function createWorld(options: Options = {}, settings: CoordinateOptions = {}) {
-  const scheduler = new VirtualTimeScheduler()
-  const { isSlow, absent, ...rest } = options
+  const { isSlow, absent, seed, link, ...rest } = options
   const jitter = seeded(1)
-  const crash$ = new Subject<string>()
-  const restart$ = new Subject<string>()
-  const partitions$ = new BehaviorSubject<string[][] | undefined>(undefined)
-  const servers = cluster(3, {
-    machine: combine(coordination),
-    electionTimeout: [150, 300],
-    heartbeat: 50,
-    // Minutes of virtual time cost fewer heartbeats.
-    ...(isSlow && { electionTimeout: [1500, 3000] as const, heartbeat: 500 }),
-    // Nearly constant, for predictable elections; each incarnation still draws tickets of its own.
-    ...(options.seed === undefined && {
-      random: (id: string) => () => 'abc'.indexOf(id) / 3 + jitter() / 1000,
-    }),
-    ...{ scheduler, crash$, restart$, partitions$ },
-    ...rest,
+  const members = [...'abc']
+  const machine = combine(coordination)
+  const servers = clusterFor(machine, { reportsCrashes: true, ...(link && { link }) })
+  const { clock, pass, settle } = servers
+  // Coordination takes its wall clock and its turns only from a `VirtualTimeScheduler`.
+  const scheduler: SchedulerLike = Object.assign(new VirtualTimeScheduler(), {
+    now: () => clock.now(),
+    schedule: clock.schedule.bind(clock),
   })
-  const running = servers.connect()
-  if (absent !== undefined) partitions$.next([[absent]])
-  onTestFinished(() => running.unsubscribe())
-
-  /** Lets time pass. Promises settle only afterwards. */
-  function pass(ms: number): void {
-    scheduler.maxFrames = scheduler.frame + ms
-    scheduler.flush()
-    scheduler.frame = scheduler.maxFrames
+  for (const [i, id] of members.entries()) {
+    servers.add(id, {
+      ...{ members, machine, scheduler },
+      // Minutes of virtual time cost fewer heartbeats.
+      electionTimeout: isSlow ? [1500, 3000] : [150, 300],
+      heartbeat: isSlow ? 500 : 50,
+      // Nearly constant, for predictable elections; each incarnation still draws tickets of its own.
+      random:
+        seed === undefined
+          ? () => i / 3 + jitter() / 1000
+          : seeded(Math.imul(seed, 0x9e3779b1) + i),
+      ...rest,
+    })
   }
-
-  /** Lets time pass until the promise settles. */
-  async function settle<T>(promise: Promise<T>): Promise<T> {
-    let isSettled = false
-    void Promise.allSettled([promise]).then(() => (isSettled = true))
-    for (let ms = 0; !isSettled; ms++) {
-      if (ms > 30_000) throw new Error('the promise does not settle')
-      pass(1)
-      await new Promise(setImmediate)
-    }
-    return promise
-  }
-
-  /** Lets time pass, and promises settle meanwhile. */
-  async function flow(ms: number): Promise<void> {
-    for (let passed = 0; passed < ms; passed += 10) {
-      await new Promise(setImmediate)
-      pass(10)
-    }
-  }
+  members.forEach(servers.start)
+  if (absent !== undefined) servers.partition([[absent]])
+  onTestFinished(servers.stop)
 
   const on = (id: string, own = settings) => coordinate(servers.node(id), own)
   const [a, b, c] = [on('a'), on('b'), on('c')]
@@ -77,15 +54,16 @@ export function createWorld(options: Options = {}, settings: CoordinateOptions =
   for (const shop of [a, b, c]) shop.unschedule('-').catch(() => undefined)
   pass(isSlow ? 2000 : 400)
   return {
-    ...{ a, b, c, on, servers, scheduler, pass, settle, flow },
+    ...{ a, b, c, on, servers, scheduler, pass, settle },
+    flow: (ms: number) => servers.advance(ms, 10),
     /** Ignores every signal. */
     sleep: (ms: number) => new Promise<void>((resolve) => scheduler.schedule(() => resolve(), ms)),
     now: () => scheduler.now(),
     after: <T>(ms: number, value?: T) => timer(ms, scheduler).pipe(map(() => value)),
-    crash: (id: string) => crash$.next(id),
-    restart: (id: string) => restart$.next(id),
-    isolate: (...ids: string[]) => partitions$.next(ids.map((id) => [id])),
-    heal: () => partitions$.next(undefined),
+    crash: servers.crash,
+    restart: servers.start,
+    isolate: (...ids: string[]) => servers.partition(ids.map((id) => [id])),
+    heal: () => servers.partition(undefined),
     /** Work that never ends, and notes each of its starts. */
     endless<T extends { signal: AbortSignal }>() {
       const starts: (T & { at: number; abortedAt?: number })[] = []

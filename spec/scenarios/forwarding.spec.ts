@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { RaftError } from '../../lib/errors.ts'
 import type { ProposalProgress } from '../../operators/types/node.ts'
 import { marbles } from '../operators/support.ts'
-import { chaos, type End } from './chaos.ts'
+import { proposing, type End } from '../support/faulty/proposing.ts'
 import { retrying } from './retrying.ts'
 import { appliedBy, three } from './support.ts'
 
@@ -55,7 +55,7 @@ describe('a proposal to a follower that forwards it', () => {
 
 describe('forwarded proposals while servers crash, restart and are cut off', () => {
   const seeds = Array.from({ length: 25 }, (_, i) => i + 1)
-  const runs = new Map(seeds.map((seed) => [seed, chaos(seed, { forward: true })]))
+  const runs = new Map(seeds.map((seed) => [seed, proposing(seed, { forward: true })]))
 
   it.each(seeds)(
     'each proposal ends once, with its true outcome: seed %i [bug 50][F42][F1]',

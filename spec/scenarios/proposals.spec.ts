@@ -4,7 +4,7 @@ import { RaftError } from '../../lib/errors.ts'
 import type { NodeId } from '../../lib/types.ts'
 import type { ProposalProgress } from '../../operators/types/node.ts'
 import { marbles } from '../operators/support.ts'
-import { chaos, type End } from './chaos.ts'
+import { proposing, type End } from '../support/faulty/proposing.ts'
 import { appliedBy, sets, three, write } from './support.ts'
 
 describe('proposals to a leader that is cut off', () => {
@@ -86,7 +86,7 @@ describe('proposals while servers crash, restart and are cut off', () => {
   it.each(seeds)(
     'each proposal ends once, with its true outcome: seed %i [bug 50][F42]',
     (seed) => {
-      const { words, ends, logs, disagreements } = chaos(seed)
+      const { words, ends, logs, disagreements } = proposing(seed)
       expect(disagreements).toEqual([])
       const log = logs[0]!
       for (const other of logs) expect(other).toEqual(log)
@@ -103,7 +103,7 @@ describe('proposals while servers crash, restart and are cut off', () => {
   )
 
   it('every kind of outcome occurs', () => {
-    const ends = seeds.flatMap((seed) => [...chaos(seed).ends.values()].flat())
+    const ends = seeds.flatMap((seed) => [...proposing(seed).ends.values()].flat())
     const kinds = new Set(ends.map((end) => ('type' in end ? end.type : end.name)))
     expect([...kinds].sort()).toEqual(['NotLeader', 'Stopped', 'Timeout', 'abandoned', 'applied'])
   })

@@ -11,17 +11,15 @@ import {
   takeUntil,
   throwError,
   timer,
-  VirtualTimeScheduler,
   type Observable,
+  type SchedulerLike,
 } from 'rxjs'
 import { Stopped } from '../../lib/errors.ts'
 import type { ProposalProgress, RaftNode } from '../../operators/types/node.ts'
-import { cluster, seeded, type Cluster } from '../../testing/index.ts'
-import { QUIET_MS, FAULTY_MS, faultyOptions } from './faults.ts'
+import { QUIET_MS, FAULTY_MS, faultyCluster } from '../support/faulty/faultyCluster.ts'
 
 type Words = readonly string[]
 type Notebook = RaftNode<string, number, 'all', Words>
-type Servers = Cluster<string, number, 'all', Words>
 
 /** Appends words to a list. The result of a command is the position of its word. */
 const notebook = {
@@ -45,25 +43,22 @@ export interface Retrying {
  * the session of one server.
  */
 export function retrying(seed: number, { forward = false } = {}): Retrying {
-  const scheduler = new VirtualTimeScheduler()
-  const random = seeded(seed)
   const ids = ['a', 'b', 'c']
-  const servers: Servers = cluster({
-    ids,
-    machine: notebook,
-    forward,
-    electionTimeout: [30, 60],
-    heartbeat: 10,
-    snapshotEntries: 15,
-    snapshotTailBytes: 0,
-    ...faultyOptions({ ids, scheduler, random, crashEvery: 110 }),
-    scheduler,
+  const faulty = faultyCluster(
     seed,
-  })
+    { ids, crashEvery: 110 },
+    {
+      machine: notebook,
+      forward,
+      snapshotEntries: 15,
+      snapshotTailBytes: 0,
+    },
+  )
+  const { servers, clock: scheduler } = faulty
   let installs = 0
   for (const id of ids) servers.watch(id, (node) => node.restored$).subscribe(() => installs++)
   const answers = new Map<string, number | undefined>()
-  const pick = (): Notebook => servers.node(ids[Math.floor(random() * ids.length)]!)
+  const pick = (): Notebook => servers.node(faulty.pick())
   const write: Write = (word, attempt, isHopeless = () => false) => {
     answers.set(word, undefined)
     answered(attempt, isHopeless, scheduler).subscribe((place) => answers.set(word, place))
@@ -77,8 +72,7 @@ export function retrying(seed: number, { forward = false } = {}): Retrying {
       concatMap((id) => servers.node(id).query('all', { consistency: 'stale' })),
     )
     .subscribe((words) => (written = [...written, words]))
-  servers.connect(timer(FAULTY_MS + QUIET_MS, scheduler))
-  scheduler.flush()
+  faulty.run()
   return { answers, written, installs }
 }
 
@@ -89,7 +83,7 @@ type Write = (
 ) => void
 
 /** Writes words with a session of its own, each through any server. */
-function byAnybody(pick: () => Notebook, write: Write, scheduler: VirtualTimeScheduler): void {
+function byAnybody(pick: () => Notebook, write: Write, scheduler: SchedulerLike): void {
   const open = new Set<number>()
   const opened$ = timer(30, scheduler).pipe(
     switchMap(() => defer(() => pick().session())),
@@ -116,7 +110,7 @@ function byAnybody(pick: () => Notebook, write: Write, scheduler: VirtualTimeSch
 }
 
 /** Writes each word through a single run of one server, with retries. */
-function byOneServer(pick: () => Notebook, write: Write, scheduler: VirtualTimeScheduler): void {
+function byOneServer(pick: () => Notebook, write: Write, scheduler: SchedulerLike): void {
   timer(30, 7, scheduler)
     .pipe(takeUntil(timer(FAULTY_MS, scheduler)))
     .subscribe((i) => {
@@ -134,7 +128,7 @@ function byOneServer(pick: () => Notebook, write: Write, scheduler: VirtualTimeS
 const answered = (
   attempt: () => Observable<ProposalProgress<number>>,
   isHopeless: (error: unknown) => boolean,
-  scheduler: VirtualTimeScheduler,
+  scheduler: SchedulerLike,
 ): Observable<number> =>
   defer(attempt).pipe(
     last(),
@@ -148,7 +142,7 @@ const answered = (
   )
 
 /** Retries after a short delay, as long as another server may respond. */
-const again = <T>(scheduler: VirtualTimeScheduler, isHopeless = (_: unknown): boolean => false) =>
+const again = <T>(scheduler: SchedulerLike, isHopeless = (_: unknown): boolean => false) =>
   retry<T>({
     delay: (error: unknown) => (isHopeless(error) ? throwError(() => error) : timer(5, scheduler)),
   })

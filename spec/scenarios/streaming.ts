@@ -1,7 +1,6 @@
-import { catchError, EMPTY, map, take, tap, timer, VirtualTimeScheduler } from 'rxjs'
+import { catchError, EMPTY, map, take, tap, timer } from 'rxjs'
 import { propose } from '../../operators/propose.ts'
-import { cluster, seeded } from '../../testing/index.ts'
-import { QUIET_MS, FAULTY_MS, faultyOptions } from './faults.ts'
+import { QUIET_MS, FAULTY_MS, faultyCluster } from '../support/faulty/faultyCluster.ts'
 
 /** The values of a stream are numbered from 0. */
 export interface Value {
@@ -32,26 +31,24 @@ const PACES = [5, 11]
  * take snapshots all the time, and have low limits.
  */
 export function streaming(seed: number): Streaming {
-  const scheduler = new VirtualTimeScheduler()
   const ids = ['a', 'b', 'c']
-  const servers = cluster({
-    ids,
-    machine: {
-      initial: [] as Log,
-      apply: (log: Log, value: Value) => [[...log, value], log.length] as const,
-      query: (log: Log, _: 'all') => log,
-    },
-    forward: true,
-    electionTimeout: [30, 60],
-    heartbeat: 10,
-    snapshotEntries: 15,
-    snapshotTailBytes: 0,
-    maxUncommittedBytes: 1024,
-    maxAppendBytes: 1024,
-    ...faultyOptions({ ids, scheduler, random: seeded(seed), crashEvery: 110 }),
-    scheduler,
+  const faulty = faultyCluster(
     seed,
-  })
+    { ids, crashEvery: 110 },
+    {
+      machine: {
+        initial: [] as Log,
+        apply: (log: Log, value: Value) => [[...log, value], log.length] as const,
+        query: (log: Log, _: 'all') => log,
+      },
+      forward: true,
+      snapshotEntries: 15,
+      snapshotTailBytes: 0,
+      maxUncommittedBytes: 1024,
+      maxAppendBytes: 1024,
+    },
+  )
+  const { servers, clock: scheduler } = faulty
   const results = new Map<string, number>()
   const whole = new Map<string, number>()
   const errors: string[] = []
@@ -91,7 +88,6 @@ export function streaming(seed: number): Streaming {
     }
   }
   scheduler.schedule(readAll, FAULTY_MS + QUIET_MS - 1)
-  servers.connect(timer(FAULTY_MS + QUIET_MS, scheduler))
-  scheduler.flush()
+  faulty.run()
   return { logs, results, whole, errors, installs }
 }

@@ -7,7 +7,7 @@ import { reduce } from '../../../lib/step.ts'
 import type { Step } from '../../../lib/turn.ts'
 import { Broadcast } from '../../../operators/support/broadcast.ts'
 import { leader, members, role } from '../../../operators/node/views.ts'
-import { runFaultyCluster } from '../../bugs/faultyCluster.ts'
+import { readingAndWriting } from '../../support/faulty/readingAndWriting.ts'
 
 function valuesOf<T>(source: Observable<T>): T[] {
   const values: T[] = []
@@ -19,7 +19,7 @@ function valuesOf<T>(source: Observable<T>): T[] {
 function record(seed: number) {
   const nodes: { steps: Step[]; leaders: unknown[]; roles: unknown[]; members: unknown[] }[] = []
   const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
-  runFaultyCluster(seed, (node) =>
+  readingAndWriting(seed, (node) =>
     nodes.push({
       steps: valuesOf(
         node.trace$.pipe(

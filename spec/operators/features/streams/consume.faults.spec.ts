@@ -27,10 +27,10 @@ it('a consumer handles a command that failed on its leader alone', () => {
 })
 
 it('a consumer passes a failed command when no other server with a state runs', () => {
-  const { a, crash$, write, pass } = bank({ witnesses: ['c'] })
+  const { a, crash, write, pass } = bank({ witnesses: ['c'] })
   const handled: number[] = []
   a.consume('mailer', ({ command }) => handled.push(command)).subscribe()
-  crash$.next('b')
+  crash('b')
   pass(1000)
   write([1, -9, 3])
   pass(6000)

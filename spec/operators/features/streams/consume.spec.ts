@@ -30,7 +30,7 @@ it('a consumer continues on the next leader where the last one stopped', () => {
   const sent = mailer(world, () => timer(100, world.clock))
   world.write(upTo(20))
   world.run(world.a.transfer('b'))
-  world.crash$.next('b')
+  world.crash('b')
   world.pass(3000)
   expect([...new Set(sent)]).toEqual(upTo(20))
   expect(sent.length).toBeLessThanOrEqual(22)

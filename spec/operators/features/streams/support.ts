@@ -1,8 +1,7 @@
-import { noop, Subject, type Observable } from 'rxjs'
-import { latency } from '../../../../adapters/transport/memory.ts'
+import { noop, type Observable } from 'rxjs'
 import type { FollowEvent, Machine, Notice } from '../../../../operators/main.ts'
-import { cluster, type ClusterOptions } from '../../../../testing/index.ts'
-import { VirtualClock } from '../../../../testing/simulation/time/virtualClock.ts'
+import type { ClusterOptions } from '../../../../testing/index.ts'
+import { VirtualCluster } from '../../../support/virtualCluster.ts'
 
 /** A balance that refuses an overdraft. */
 export const account: Machine<number, number, number, 'digits', { digits: number }> = {
@@ -18,22 +17,22 @@ type Options = Partial<ClusterOptions<number, number, number, 'digits', { digits
 
 /** Three servers with an account, in virtual time. `a` leads first. */
 export function bank(options: Options = {}) {
-  const clock = new VirtualClock()
-  const [crash$, restart$] = [new Subject<string>(), new Subject<string>()]
-  const notices: Notice[] = []
-  const servers = cluster({
-    ids: ['a', 'b', 'c'],
-    machine: account,
-    random: (id) => () => 'abcd'.indexOf(id) / 4,
-    link: () => latency(1, clock),
-    scheduler: clock,
-    turnScheduler: clock,
-    log: (notice) => notices.push(notice),
-    crash$,
-    restart$,
-    ...options,
+  const { ids = ['a', 'b', 'c'], joining = [], storage, random, ...shared } = options
+  const servers = new VirtualCluster<number, number, number, 'digits', { digits: number }>({
+    reportsCrashes: true,
   })
-  const pass = (ms = 500): void => clock.runUntil(clock.now() + ms)
+  const notices: Notice[] = []
+  for (const id of [...ids, ...joining]) {
+    servers.add(id, {
+      machine: account,
+      members: joining.includes(id) ? [] : ids,
+      random: random?.(id) ?? (() => 'abcd'.indexOf(id) / 4),
+      log: (notice) => notices.push(notice),
+      ...(storage && { storage: storage(id) }),
+      ...shared,
+    })
+  }
+  const pass = (ms = 500): void => servers.pass(ms)
   /** Writes one batch for each amount. */
   const write = (amounts: readonly number[], id = 'a'): void => {
     for (const by of amounts) {
@@ -45,10 +44,10 @@ export function bank(options: Options = {}) {
     call$.subscribe()
     pass()
   }
-  const restart = (id: string): void => [crash$, restart$].forEach((fault$) => fault$.next(id))
-  servers.connect()
+  const { clock, crash, restart } = servers
+  servers.ids.forEach(servers.start)
   pass()
-  return { servers, a: servers.node('a'), clock, crash$, restart, notices, pass, write, run }
+  return { servers, a: servers.node('a'), clock, crash, restart, notices, pass, write, run }
 }
 
 /** Collects the values of a stream, and its error as the last one. */

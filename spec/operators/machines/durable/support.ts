@@ -1,19 +1,17 @@
-import { firstValueFrom, ignoreElements, type Subscription } from 'rxjs'
+import { filter, firstValueFrom, map, noop, type Subscription } from 'rxjs'
 import { onTestFinished } from 'vitest'
 import { memory, memoryDisk } from '../../../../adapters/storage/memory.ts'
-import { latency, network } from '../../../../adapters/transport/memory.ts'
-import { raft } from '../../../../operators/raft.ts'
 import { seeded } from '../../../../testing/seeded.ts'
 import {
   SimulatedDatabase,
   type DurableStore,
 } from '../../../../testing/simulation/durable/simulatedDatabase.ts'
-import { VirtualClock } from '../../../../testing/simulation/time/virtualClock.ts'
 import type {
   Command,
   StoreNode,
   StoreOptions,
 } from '../../../../testing/simulation/workload/store.ts'
+import { VirtualCluster } from '../../../support/virtualCluster.ts'
 
 export const append = (value: string): Command => ({ type: 'append', key: 'list', value })
 
@@ -21,30 +19,19 @@ type Options = Partial<Omit<StoreOptions, 'machine'>>
 
 /** Servers with durable machines, in virtual time. */
 export class Servers {
-  readonly clock = new VirtualClock()
-  readonly network = network({ scheduler: this.clock, link: () => latency(1, this.clock) })
+  readonly cluster = new VirtualCluster<unknown, Command, unknown>()
   readonly random = seeded(1)
+  readonly clock = this.cluster.clock
+  readonly settle = this.cluster.settle
+  readonly advance = this.cluster.advance
+
+  constructor() {
+    // Each test reads the failures that it expects from `Server.failure`.
+    this.cluster.failures$.subscribe(noop)
+  }
 
   add(id = 'a', options: Options = {}): Server {
     return new Server(this, { id, ...options })
-  }
-
-  /** Advances the clock until the promise settles. */
-  async settle<T>(promise: Promise<T>): Promise<T> {
-    let isSettled = false
-    void Promise.allSettled([promise]).then(() => (isSettled = true))
-    for (let ms = 0; !isSettled; ms++) {
-      if (ms > 20_000) throw new Error('the promise did not settle')
-      await this.advance(1)
-    }
-    return promise
-  }
-
-  async advance(ms: number): Promise<void> {
-    for (let i = 0; i < ms; i++) {
-      this.clock.runUntil(this.clock.now() + 1)
-      await Promise.resolve()
-    }
   }
 }
 
@@ -61,27 +48,24 @@ class Server {
     private readonly servers: Servers,
     private readonly options: Options & { readonly id: string },
   ) {
-    onTestFinished(() => this.running?.unsubscribe())
+    onTestFinished(() => servers.cluster.crash(options.id))
   }
 
   /** Starts or restarts the server. `change` replaces parts of its machine. */
   start(change: (machine: DurableStore) => Partial<DurableStore> = () => ({})): this {
-    const { clock, network, random } = this.servers
-    this.running?.unsubscribe()
-    const machine = this.database.machine()
-    this.node = raft({
-      machine: { ...machine, ...change(machine) },
-      storage: memory(this.disk),
-      transport: network.join(this.options.id),
-      scheduler: clock,
-      turnScheduler: clock,
-      random,
-      log: false,
-      ...this.options,
-    })
-    this.failure = firstValueFrom(this.node.trace$.pipe(ignoreElements())).catch(
-      (error: unknown) => error,
+    const { cluster, random } = this.servers
+    const { id } = this.options
+    const whole = this.database.machine()
+    const machine = { ...whole, ...change(whole) }
+    const options = { machine, storage: memory(this.disk), random, ...this.options }
+    this.failure = firstValueFrom(
+      cluster.failures$.pipe(
+        filter((failure) => failure.id === id),
+        map(({ error }) => error),
+      ),
     )
+    // The cluster is typed for reducers, and `raft()` takes both kinds of machines.
+    this.node = cluster.restart(id, options as never) as StoreNode
     this.running = this.node.connect()
     return this
   }

@@ -1,9 +1,8 @@
-import { firstValueFrom, lastValueFrom, type Subscription } from 'rxjs'
-import { combine, EntryFailed, raft, randomAt, type Machine, type RaftOptions } from 'rxraft'
-import { memory } from 'rxraft/storage/memory'
-import { cluster, machineLaws } from 'rxraft/testing'
+import { firstValueFrom, lastValueFrom } from 'rxjs'
+import { combine, EntryFailed, randomAt, type Machine, type RaftOptions } from 'rxraft'
+import { cluster, machineLaws, seeded } from 'rxraft/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { Servers } from '../durable/support.ts'
+import { VirtualCluster } from '../../../support/virtualCluster.ts'
 
 type Draw = readonly [now: number | undefined, chance: number | undefined]
 type Draws = readonly Draw[]
@@ -19,27 +18,21 @@ const draws: Machine<Draws, null, Draw, null, Draws> = {
   query: (state) => state,
 }
 
+class Servers extends VirtualCluster<Draws, null, Draw, null, Draws> {
+  readonly random = seeded(1)
+}
+
 /** Returns a function that starts or restarts one server. */
-function server({ clock, network, random }: Servers, id = 'a', members = [id]) {
-  const storage = memory()
-  let running: Subscription | undefined
-  onTestFinished(() => running?.unsubscribe())
-  return (options: Partial<RaftOptions<Draws, null, Draw, null, Draws>> = {}) => {
-    running?.unsubscribe()
-    const virtual = { scheduler: clock, turnScheduler: clock, random, transport: network.join(id) }
-    const node = raft({
-      id,
+function server(servers: Servers, id = 'a', members = [id]) {
+  onTestFinished(() => servers.crash(id))
+  return (options: Partial<RaftOptions<Draws, null, Draw, null, Draws>> = {}) =>
+    servers.restart(id, {
       members,
-      storage,
       machine: draws,
       strict: true,
-      log: false,
-      ...virtual,
+      random: servers.random,
       ...options,
     })
-    running = node.connect()
-    return node
-  }
 }
 
 describe('a reducer with a clock', () => {
