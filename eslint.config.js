@@ -1,12 +1,7 @@
 import eslint from '@eslint/js'
 import rxjs from 'eslint-plugin-rxjs-x'
 import tseslint from 'typescript-eslint'
-
-const banned = [
-  { selector: 'TSEnumDeclaration', message: 'Use a union of string literals.' },
-  { selector: 'TSModuleDeclaration:not([global=true])', message: 'Use a file.' },
-  { selector: 'ExportDefaultDeclaration', message: 'Export by name.' },
-]
+import { banned, layers } from './eslint.layers.js'
 
 export default tseslint.config(
   { ignores: ['dist/', 'data/', 'coverage/', 'docs/api/'] },
@@ -76,6 +71,7 @@ export default tseslint.config(
       ],
     },
   },
+  ...layers,
   {
     files: ['*.config.ts'],
     rules: { 'no-restricted-syntax': 'off' },

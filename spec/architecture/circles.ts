@@ -1,7 +1,31 @@
-import { readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import ts from 'typescript'
-import { projectFiles } from './rules.ts'
+
+export const FOLDERS = [
+  'lib',
+  'operators',
+  'adapters',
+  'coordination',
+  'replica',
+  'testing',
+  'admin',
+  'kv',
+  'cli',
+  'tools',
+  'examples',
+  'bench',
+  'spec',
+]
+
+/** Lists the TypeScript files of the project, with forward slashes. */
+function projectFiles(): string[] {
+  return FOLDERS.filter((folder) => existsSync(folder)).flatMap((folder) =>
+    readdirSync(folder, { recursive: true, encoding: 'utf8' })
+      .filter((file) => file.endsWith('.ts'))
+      .map((file) => posix.join(folder, file.replaceAll('\\', '/'))),
+  )
+}
 
 /** The files that each file imports. */
 export type ImportGraph = ReadonlyMap<string, readonly string[]>

@@ -1,18 +1,31 @@
+import { readFileSync } from 'node:fs'
+import { ESLint } from 'eslint'
 import { describe, expect, it } from 'vitest'
-import { unusedExceptions, projectFiles, violations } from './rules.ts'
+import { FOLDERS } from './circles.ts'
+
+/** The project's configuration, with only the rules that need no types. `npm run check:lint` applies it to every file. */
+const eslint = new ESLint({
+  overrideConfig: { languageOptions: { parserOptions: { projectService: false } } },
+  ruleFilter: ({ ruleId }) => /^(layers\/|no-restricted-)/.test(ruleId),
+})
+
+async function violations(filePath: string, text: string): Promise<string[]> {
+  const [result] = await eslint.lintText(text, { filePath })
+  return result!.messages.map(({ message }) => message)
+}
 
 describe('the layers of the project', () => {
-  it('every file keeps the rules of its layer', () => {
-    expect(projectFiles().flatMap((path) => violations(path))).toEqual([])
+  it.each(FOLDERS)('the rules look at %s', async (folder) => {
+    expect(await violations(`${folder}/a/b.ts`, `import 'rxraft/dist'`)).toHaveLength(1)
   })
 
-  it('the rules look at every layer', () => {
-    const folders = new Set(projectFiles().map((path) => path.split('/')[0]))
-    expect([...folders]).toEqual(expect.arrayContaining(['lib', 'operators', 'adapters', 'spec']))
-  })
-
-  it('every exception to the rules is still needed', () => {
-    expect(unusedExceptions()).toEqual([])
+  it('every exception to the rules is still needed', async () => {
+    const layers = new URL('../../eslint.layers.js', import.meta.url).href
+    const { EXCEPTIONS } = (await import(layers)) as { EXCEPTIONS: Record<string, string[]> }
+    for (const [path, names] of Object.entries(EXCEPTIONS)) {
+      const found = await violations('testing/a.ts', readFileSync(path, 'utf8'))
+      for (const name of names) expect(found.join(), path).toContain(`'${name}'`)
+    }
   })
 })
 
@@ -25,7 +38,7 @@ const refused = [
   ['lib/a.ts', `export { propose } from '../operators/propose.ts'`, '../operators/propose.ts'],
   ['lib/a.ts', `const late = import('../cli/index.ts')`, '../cli/index.ts'],
   ['lib/a.ts', `let it: import('rxjs').Observable<1>`, 'types from rxjs'],
-  ['lib/a.ts', `import { a } from './b.js'`, ''],
+  ['lib/a.ts', `import { a } from './b.js'`, './b.js'],
   ['operators/a.ts', `import { file } from '../adapters/storage/file.ts'`, 'adapters/storage'],
   ['operators/a.ts', `import { Packr } from 'msgpackr'`, 'values from msgpackr'],
   ['operators/a.ts', `import { hrtime } from 'node:process'`, 'node:process'],
@@ -40,27 +53,39 @@ const refused = [
   ['kv/a.ts', `import { step } from 'rxraft/lib/step'`, 'rxraft/lib/step'],
   ['examples/a.ts', `import { raft } from '../operators/main.ts'`, 'main.ts'],
   ['spec/a.ts', `import { step } from 'rxraft/dist/index.js'`, 'rxraft/dist'],
-  ['lib/a.ts', `const now = Date.now()`, 'uses Date'],
-  ['lib/a.ts', `const now = new Date()`, 'uses Date'],
-  ['lib/a.ts', `const x = { at: performance.now() }`, 'uses performance'],
-  ['lib/a.ts', `const roll = () => Math.random()`, 'uses Math.random'],
-  ['lib/a.ts', `console.log(1)`, 'uses console'],
-  ['lib/a.ts', `process.exit()`, 'uses process'],
-  ['lib/a.ts', `setTimeout(() => {}, 1)`, 'uses setTimeout'],
-  ['lib/a.ts', `let bytes: Buffer`, 'uses Buffer'],
-  ['operators/a.ts', `const roll = Math.random`, 'uses Math.random'],
-  ['operators/a.ts', `const now = { Date }`, 'uses Date'],
-  ['adapters/transport/a.ts', `setTimeout(() => {}, 1)`, 'uses setTimeout'],
-  ['testing/a.ts', `const now = () => Date.now()`, 'uses Date'],
-  ['lib/a.ts', `enum Role { Leader }`, 'enum Role'],
-  ['lib/a.ts', `export namespace Roles { export const a = 1 }`, 'namespace Roles'],
-  ['kv/a.ts', `export default 1`, 'export default'],
-  ['bench/a.ts', `export default function run() {}`, 'export default'],
+  ['lib/a.ts', `const now = Date.now()`, "'Date'"],
+  ['lib/a.ts', `const now = new Date()`, "'Date'"],
+  ['lib/a.ts', `const x = { at: performance.now() }`, "'performance'"],
+  ['lib/a.ts', `const roll = () => Math.random()`, "'Math.random'"],
+  ['lib/a.ts', `console.log(1)`, "'console'"],
+  ['lib/a.ts', `process.exit()`, "'process'"],
+  ['lib/a.ts', `setTimeout(() => {}, 1)`, "'setTimeout'"],
+  ['lib/a.ts', `let bytes: Buffer`, "'Buffer'"],
+  ['operators/a.ts', `const roll = Math.random`, "'Math.random'"],
+  ['operators/a.ts', `const now = { Date }`, "'Date'"],
+  ['adapters/transport/a.ts', `setTimeout(() => {}, 1)`, "'setTimeout'"],
+  ['testing/a.ts', `const now = () => Date.now()`, "'Date'"],
+  ['lib/a.ts', `enum Role { Leader }`, 'union of string'],
+  ['lib/a.ts', `export namespace Roles { export const a = 1 }`, 'Use a file'],
+  ['kv/a.ts', `export default 1`, 'Export by name'],
+  ['bench/a.ts', `export default function run() {}`, 'Export by name'],
+  ['operators/features/a/b.ts', `import { raft } from '../../raft.ts'`, 'raft.ts'],
+  ['operators/node/a.ts', `import type { A } from '../features/a.ts'`, 'types from'],
+  ['operators/machines/a.ts', `import { a } from '../node/a.ts'`, 'node/a.ts'],
+  ['operators/notices/a.ts', `import { a } from '../machines/a.ts'`, 'machines/a.ts'],
+  ['operators/engine/a.ts', `import { a } from '../notices/a.ts'`, 'notices/a.ts'],
+  ['operators/types/a.ts', `export type * from '../engine/a.ts'`, 'engine/a.ts'],
+  ['admin/a.ts', `import { a } from '../kv/a.ts'`, 'kv/a.ts'],
+  ['admin/a.ts', `import { a } from 'rxraft/kv'`, 'rxraft/kv'],
+  ['admin/a.ts', `import { a } from '../cli/a.ts'`, 'cli/a.ts'],
+  ['kv/a.ts', `import type { A } from '../cli/a.ts'`, 'cli/a.ts'],
+  ['replica/rules/a.ts', `let later: Promise<1>`, "'Promise'"],
+  ['operators/support/monotonic.ts', `Date.now()`, "'Date'"],
 ] as const
 
 describe('the rules refuse', () => {
-  it.each(refused)('in %s: %s', (path, text, message) => {
-    expect(violations(path, text)).toEqual([expect.stringContaining(message)])
+  it.each(refused)('in %s: %s', async (path, text, message) => {
+    expect(await violations(path, text)).toEqual([expect.stringContaining(message)])
   })
 })
 
@@ -77,10 +102,12 @@ const allowed = [
   ['kv/a.ts', `import { raft } from 'rxraft'; import { file } from 'rxraft/storage/file'`],
   ['kv/a.ts', `import { Hono } from 'hono'; import { store } from './store.ts'`],
   ['spec/a.ts', `import { step } from '../lib/step.ts'; const now = Date.now()`],
+  ['operators/node/a.ts', `import { a } from '../engine/a.ts'; import { b } from '../codec.ts'`],
+  ['operators/options/a.ts', `import type { A } from '../types/a.ts'`],
 ] as const
 
 describe('the rules allow', () => {
-  it.each(allowed)('in %s: %s', (path, text) => {
-    expect(violations(path, text)).toEqual([])
+  it.each(allowed)('in %s: %s', async (path, text) => {
+    expect(await violations(path, text)).toEqual([])
   })
 })

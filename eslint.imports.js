@@ -1,0 +1,53 @@
+import { posix, relative } from 'node:path'
+
+const PUBLIC =
+  /^rxraft(\/(admin|core|operators|coordination|replica|metrics|testing|client|client\/server|client\/websocket|kv|machine\/[a-z]+|storage\/[a-z]+|transport\/[a-z]+))?$/
+
+const isFile = (name) => name.startsWith('.')
+
+/** `*` stands for any text. A pattern names files from the root, as `./lib/*`, or else packages. */
+const matches = (patterns, name) =>
+  patterns.some(
+    (pattern) =>
+      isFile(pattern) === isFile(name) &&
+      new RegExp(`^${pattern.replaceAll('.', '\\.').replaceAll('*', '.*')}$`).test(name),
+  )
+
+const isTypeOnly = ({ importKind, exportKind, specifiers = [] }) =>
+  (importKind ?? exportKind) === 'type' || (specifiers.length > 0 && specifiers.every(isTypeOnly))
+
+const list = { type: 'array', items: { type: 'string' } }
+
+/** Like `no-restricted-imports`, which neither resolves relative paths nor sees `import()`. */
+export const restrictedImports = {
+  meta: {
+    schema: [
+      {
+        type: 'object',
+        properties: { allow: list, allowTypes: list, refuse: list },
+        additionalProperties: false,
+      },
+    ],
+    messages: { refused: 'This layer must not import {{kind}} from {{from}}.' },
+  },
+  create(context) {
+    const [{ allow, allowTypes = [], refuse = [] }] = context.options
+    const path = relative(import.meta.dirname, context.filename).replaceAll('\\', '/')
+    const check = (node, isType) => {
+      if (!node) return
+      const from = node.value ?? context.sourceCode.getText(node).replaceAll('`', '')
+      const name = isFile(from) ? `./${posix.join(posix.dirname(path), from)}` : from
+      const isAllowed = matches(allow, name) || (isType && matches(allowTypes, name))
+      const isPrivate = name.startsWith('rxraft') && !PUBLIC.test(name)
+      if (isAllowed && !isPrivate && !matches(refuse, name)) return
+      const data = { kind: isType ? 'types' : 'values', from }
+      context.report({ node, messageId: 'refused', data })
+    }
+    return {
+      'ImportDeclaration, ExportNamedDeclaration, ExportAllDeclaration': (node) =>
+        check(node.source, isTypeOnly(node)),
+      ImportExpression: (node) => check(node.source, false),
+      TSImportType: (node) => check(node.source ?? node.argument.literal, true),
+    }
+  },
+}
