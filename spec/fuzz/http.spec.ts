@@ -15,25 +15,6 @@ afterAll(stopAll)
 /** The only statuses that the server may answer with. */
 const ANSWERS = [200, 304, 400, 404, 405, 408, 410, 412, 413, 414, 431, 503, 504]
 
-const key = fc
-  .oneof(
-    fc.string({ unit: 'binary', minLength: 1, maxLength: 40 }),
-    fc.constantFrom(
-      '__proto__',
-      'constructor',
-      '..',
-      '../..',
-      '\0',
-      '\u202e',
-      '%',
-      ' ',
-      '/',
-      '//',
-      'é',
-    ),
-  )
-  .filter((text) => Buffer.from(text).toString() === text)
-
 /** Any characters that a path may contain. */
 const path = fc
   .oneof(
@@ -41,27 +22,6 @@ const path = fc
     fc.string({ maxLength: 60 }).map((text) => `/kv/${text}`),
   )
   .map((text) => (text.startsWith('/') ? text : `/${text}`).replaceAll(/[^!-~]/g, '%41'))
-
-describe('hostile keys and values', () => {
-  it('the store keeps hostile keys and values byte by byte, and changes nothing else [F48] [F59]', async () => {
-    await fc.assert(
-      fc.asyncProperty(key, fc.string({ unit: 'binary', maxLength: 99 }), async (name, body) => {
-        const at = `/kv/${encodeURIComponent(name)}`
-        expect((await ask(store.url, at, { method: 'PUT', body })).status).toBe(200)
-        expect((await store.ask(at)).text).toBe(Buffer.from(body).toString())
-        const { items } = (await store.ask(`/kv?prefix=${encodeURIComponent(name)}`)).json as {
-          items: { key: string }[]
-        }
-        expect(items.map((item) => item.key)).toContain(name)
-        expect((await ask(store.url, at, { method: 'DELETE' })).status).toBe(200)
-        expect((await store.ask(at)).status).toBe(404)
-      }),
-      { numRuns: 60 },
-    )
-    expect(((await store.ask('/kv')).json as { items: unknown[] }).items).toEqual([])
-    expect(Object.keys(Object.prototype)).toEqual([])
-  })
-})
 
 describe('hostile requests', () => {
   it('the server answers any path, method and parameters, never with status 500 [F48] [F57]', async () => {

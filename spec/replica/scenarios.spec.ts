@@ -1,12 +1,3 @@
-import { describe, it } from 'vitest'
-import { Fleet } from './fleet.ts'
-import { randomRun } from './randomRun.ts'
-import { scenarios } from './runs.ts'
+import { describeScenarios } from './scenariosSweep.ts'
 
-describe('replicas in virtual time', () => {
-  it.each(Object.entries(scenarios))('%s', (_, scenario) => scenario(new Fleet(1)))
-
-  it.each([1, 2, 3, 4, 5, 6, 7, 8])('survive the random faults of seed %i', (seed) =>
-    randomRun(new Fleet(seed)),
-  )
-})
+describeScenarios('quick')

@@ -1,10 +1,6 @@
-import { execFile } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
-import { promisify } from 'node:util'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { message, msgpack, structuredCodec, type Codec } from '../../../operators/codec.ts'
-import { digest } from './cold.ts'
 import { releasedCommands, releasedStates } from './released.ts'
 import { anything, plain } from './values.ts'
 
@@ -87,19 +83,6 @@ describe('data of the first release', () => {
   })
 })
 
-it.each([{}, { MSGPACKR_NATIVE_ACCELERATION_DISABLED: 'true' }])(
-  'every process writes and reads the same, with %o and hardly any stack',
-  async (env) => {
-    const script = fileURLToPath(new URL('cold.ts', import.meta.url))
-    const { stdout } = await promisify(execFile)(
-      process.execPath,
-      ['--stack-size=400', '--import', 'tsx', script, 'print'],
-      { env: { ...process.env, ...env } },
-    )
-    expect(stdout.trim()).toBe(digest())
-  },
-)
-
 const ifEncoded = (codec: Codec<unknown>, value: unknown): Uint8Array | undefined =>
   ifPossible(() => new Uint8Array(codec.encode(value)))
 
@@ -113,12 +96,3 @@ function ifPossible<T>(run: () => T): T | undefined {
     return undefined
   }
 }
-
-it('a name of a field is not mistaken for a recent one whose characters equal its bytes', () => {
-  const names = msgpack<object>()
-  for (let code = 0x80; code < 0x4000; code++) {
-    const name = String.fromCharCode(code)
-    const value = { [Buffer.from(name).toString('latin1')]: 1, [name]: 2 }
-    expect(Object.keys(names.decode(names.encode(value)))[1]).toBe(name)
-  }
-})

@@ -1,0 +1,3 @@
+import { describeEverythingTogether } from './everythingTogether.ts'
+
+describeEverythingTogether('slow')

@@ -1,0 +1,3 @@
+import { describeScenarios } from './scenariosSweep.ts'
+
+describeScenarios('slow')

@@ -1,0 +1,16 @@
+import { describe, it } from 'vitest'
+import { Fleet } from './fleet.ts'
+import { randomRun } from './randomRun.ts'
+import { scenarios } from './runs.ts'
+import { casesOf, type Part } from '../support/sweeps.ts'
+
+export function describeScenarios(part: Part): void {
+  describe('replicas in virtual time', () => {
+    it.each(casesOf(part, Object.entries(scenarios)))('%s', (_, scenario) => scenario(new Fleet(1)))
+
+    it.each(casesOf(part, [1, 2, 3, 4, 5, 6, 7, 8]))(
+      'survive the random faults of seed %i',
+      (seed) => randomRun(new Fleet(seed)),
+    )
+  })
+}

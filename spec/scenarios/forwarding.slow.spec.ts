@@ -1,0 +1,3 @@
+import { describeForwarding } from './forwardingSweep.ts'
+
+describeForwarding('slow')

@@ -1,0 +1,3 @@
+import { describeLinks } from './linksSweep.ts'
+
+describeLinks('slow')

@@ -1,0 +1,3 @@
+import { describeLoss } from './lossSweep.ts'
+
+describeLoss('slow')

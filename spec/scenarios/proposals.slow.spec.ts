@@ -1,0 +1,3 @@
+import { describeProposals } from './proposalsSweep.ts'
+
+describeProposals('slow')
