@@ -30,8 +30,8 @@ export type FollowEvent<S, C> = Reset<S> | FollowedCommit<C>
 /** Options of `follow`. */
 export interface FollowOptions {
   /**
-   * The `index` of the last event that you have handled; 0 for the whole log. If this server cannot continue there, it
-   * begins with a reset. Default: begin with a reset.
+   * The `index` of the last event that you have handled; 0 for the whole log. A server that lags waits for that entry.
+   * It begins with a reset if its log has dropped the next entry, or the cluster has not committed this one. Default: begin with a reset.
    */
   readonly after?: Index | undefined
   /** Also emits commands that failed, with `ok: false`. Default: `false`. */

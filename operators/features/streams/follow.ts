@@ -4,7 +4,8 @@ import { checkFollow } from './checks.ts'
 import { createFeed } from './feed.ts'
 import { readView } from './liveViews.ts'
 import { readPage, resumableAfter } from './pages.ts'
-import { sequence, settled, type Output, type Sequence } from './sequence.ts'
+import { reaches } from './reaches.ts'
+import { lastOf, sequence, settled, type Output, type Sequence } from './sequence.ts'
 import { isReadable, isRepairedAfter, Pace, whileRunning, type Source } from './source.ts'
 import type { Feed, FollowEvent, FollowOptions } from '../../types/streams.ts'
 
@@ -41,11 +42,21 @@ class LogFollower<S, C> {
 
   *run(): Sequence {
     yield* this.#pace.untilApplied(0)
-    if (this.#position > this.source.core.state.appliedIndex) yield* this.#reset()
+    if (!(yield* this.#reachesPosition())) yield* this.#reset()
     while (!this.output.closed) {
       yield* this.#pace.untilApplied(this.#position + 1)
       yield* this.#nextPage()
     }
+  }
+
+  /** The position may come from a server that is ahead of this one, or from another cluster. */
+  *#reachesPosition(): Sequence<boolean> {
+    const { source, options } = this
+    if (options.after === undefined) return false
+    if (options.after <= source.core.state.appliedIndex) return true
+    const isReached = yield* lastOf(reaches(source, options.after))
+    yield* this.#pace.untilApplied(0)
+    return isReached
   }
 
   *#nextPage(): Sequence {

@@ -24,6 +24,7 @@ import type { Sequence } from './sequence.ts'
 export interface Source<C = unknown> {
   readonly core: Pick<Core<C, unknown>, 'state' | 'state$' | 'notableState$'> & {
     readonly proposals: Pick<Core<C, unknown>['proposals'], 'note'>
+    readonly quorumReads: Pick<Core<C, unknown>['quorumReads'], 'submit'>
   }
   readonly handlers: Handlers
   readonly driver: MachineDriver<unknown, unknown>

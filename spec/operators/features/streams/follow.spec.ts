@@ -72,7 +72,6 @@ describe('follow', () => {
     write([1, 2])
     const after = a.history(1)[0]!.index
     expect(collect(a.follow({ after }), brief)).toEqual([2])
-    expect(collect(a.follow({ after: 1000 }), brief)).toEqual(['=3'])
     run(a.snapshot())
     expect(collect(a.follow({ after }), brief)).toEqual(['=3'])
   })
