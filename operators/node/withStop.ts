@@ -3,6 +3,7 @@ import {
   concat,
   defer,
   EMPTY,
+  finalize,
   from,
   lastValueFrom,
   retry,
@@ -49,28 +50,36 @@ interface StopContext extends Reporting {
 
 type Unstoppable<C, R, Q, A, S> = Omit<RaftNode<C, R, Q, A, S>, 'stop'>
 
-/** Adds `node.stop`. From its call on, new commands and queries fail without effect, so that those under way can end. */
+/**
+ * Adds `node.stop`. New commands and queries then fail without effect, so that those under way can end. They pass while
+ * the stop waits for a handler, because nothing tells the calls of that handler from others.
+ */
 export function withStop<C, R, Q, A, S>(
   node: Unstoppable<C, R, Q, A, S>,
   context: StopContext,
 ): RaftNode<C, R, Q, A, S> {
   let stopped: Promise<void> | undefined
+  let awaitsHandlers = true
+  const isRefusing = (): boolean =>
+    stopped !== undefined && !(awaitsHandlers && context.handlers.running.size > 0)
   const refusal = (): Stopped => new Stopped('none')
   return {
     ...node,
     apply: (command, options) =>
-      stopped ? Promise.reject(refusal()) : node.apply(command, options),
-    propose: (command, options) => (stopped ? throwError(refusal) : node.propose(command, options)),
-    query: (query, options) => (stopped ? throwError(refusal) : node.query(query, options)),
-    readIndex: (options) => (stopped ? throwError(refusal) : node.readIndex(options)),
+      isRefusing() ? Promise.reject(refusal()) : node.apply(command, options),
+    propose: (command, options) =>
+      isRefusing() ? throwError(refusal) : node.propose(command, options),
+    query: (query, options) => (isRefusing() ? throwError(refusal) : node.query(query, options)),
+    readIndex: (options) => (isRefusing() ? throwError(refusal) : node.readIndex(options)),
     submit: (command, observer, options) =>
-      stopped ? observer.failed(refusal()) : node.submit(command, observer, options),
+      isRefusing() ? observer.failed(refusal()) : node.submit(command, observer, options),
     stop: async ({ timeout = 5_000, snapshot = false } = {}) => {
       if (!(timeout > 0 && timeout <= MAX_TIMER_MS)) {
         throw new ConfigError('timeout', timeout, `more than 0 and at most ${MAX_TIMER_MS} ms`)
       }
       context.handlers.isStopping = true
-      stopped ??= lastValueFrom(stop(node, context, { timeout, snapshot }), {
+      const onCallsEnded = (): void => void (awaitsHandlers = false)
+      stopped ??= lastValueFrom(stop(node, context, { timeout, snapshot }, onCallsEnded), {
         defaultValue: undefined,
       })
       return stopped
@@ -83,6 +92,7 @@ function stop(
   node: Pick<RaftNode<never, never>, 'id' | 'scheduler' | 'transfer' | 'leader$' | 'snapshot'>,
   { core, driver, storage, notices, handlers }: StopContext,
   options: Required<StopOptions>,
+  onCallsEnded: () => void,
 ): Observable<never> {
   const { scheduler } = node
   const begun = scheduler.now()
@@ -112,7 +122,9 @@ function stop(
     )
   })
   return concat(
-    phase('finish its calls', 0.5, () => timer(0, POLL_MS, scheduler).pipe(takeWhile(isBusy))),
+    phase('finish its calls', 0.5, () =>
+      timer(0, POLL_MS, scheduler).pipe(takeWhile(isBusy), finalize(onCallsEnded)),
+    ),
     phase('transfer the leadership', 0.8, () =>
       isLeading() ? transfer(node, core.state.config.electionTimeoutMax) : EMPTY,
     ),

@@ -435,7 +435,7 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
   connect(): Subscription & AsyncDisposable
   /**
    * Stops the node in order: finishes the calls under way, transfers the leadership, and releases port, database and
-   * directory. New commands and queries fail with `Stopped`, without effect.
+   * directory. New commands and queries fail with `Stopped`, without effect, unless a consumer is still finishing its commit.
    *
    * Resolves within `timeout`, even without a majority: the notice `stop-cut-short` then says what is left undone.
    * A second call waits for the first.
