@@ -1,16 +1,15 @@
 import { checkConsumerName } from './checks.ts'
 import { createConsume } from './consume.ts'
 import { follow } from './follow.ts'
-import { liveQuery, select } from './liveViews.ts'
+import { createLiveQuery, createStateViews } from './liveViews.ts'
 import { proposePosition } from './positions.ts'
 import type { Source } from './source.ts'
 import type { FollowOptions, NodeStreams } from '../../types/streams.ts'
 
 /** Creates the streams of a node on which applications build. */
 export const createStreams = <S, C, Q, A>(source: Source<C>): NodeStreams<S, C, Q, A> => ({
-  state$: select(source, (state: S) => state),
-  select: (selector, isEqual) => select(source, selector, isEqual),
-  liveQuery: (query, isEqual) => liveQuery(source, query, isEqual),
+  ...createStateViews<S, C>(source),
+  liveQuery: createLiveQuery(source),
   follow: <T>(options?: FollowOptions) => follow<T, C>(source, options),
   consume: createConsume(source),
   consumers: () => Object.fromEntries(source.driver.deduplicator().consumers.positions),

@@ -1,8 +1,12 @@
-import { distinctUntilChanged, map, Observable, take } from 'rxjs'
+import { defer, distinctUntilChanged, map, Observable, take } from 'rxjs'
 import { ConfigError } from '../../../lib/errors.ts'
-import { structuredCodec } from '../../codec.ts'
 import { isDurable } from '../../options/checks.ts'
 import type { View } from '../../machines/driver.ts'
+import { copyState } from '../../machines/reducer/copyState.ts'
+import type { MachineStreams } from '../../types/streams.ts'
+import { distinctContent, withContent, type EncodedView } from './contents.ts'
+import { queryKey } from './queryKey.ts'
+import { SharedReads } from './sharedReads.ts'
 import { lastOf, sequence, type Sequence } from './sequence.ts'
 import { isRepairedAfter, Pace, whileRunning, type Source } from './source.ts'
 
@@ -22,13 +26,26 @@ export function* readView<C>(
   return isRepairedAfter(source, view.index) ? yield* readView(source, pace, of) : view
 }
 
-/** Implements `node.select`. */
-export const select = <S, C, T>(
+/** Creates `node.select` and `node.state$`. All their subscribers share one reader of the state. */
+export function createStateViews<S, C>(
   source: Source<C>,
-  selector: (state: S) => T,
-  isEqual: (a: T, b: T) => boolean = Object.is,
-): Observable<T> =>
-  sequence<S>(function* (output) {
+): Pick<MachineStreams<S, C, never, never>, 'state$' | 'select'> {
+  const state$ = new SharedReads(source.core).read(undefined, states(source)).pipe(
+    map(({ state }) => state as S),
+    distinctUntilChanged(),
+  )
+  return {
+    state$,
+    select: (selector, isEqual = Object.is) =>
+      state$.pipe(
+        map((state) => selector(state)),
+        distinctUntilChanged(isEqual),
+      ),
+  }
+}
+
+const states = <C>(source: Source<C>): Observable<View> =>
+  sequence<View>(function* (output) {
     if (isDurable(source.settings.machine)) {
       throw new ConfigError(
         'machine',
@@ -39,53 +56,49 @@ export const select = <S, C, T>(
     const pace = new Pace(source)
     for (let next = 0; ;) {
       yield* pace.untilApplied(next)
-      const { index, state } = yield* readView(source, pace, {})
-      next = index + 1
-      output.next(state as S)
+      const view = yield* readView(source, pace, {})
+      next = view.index + 1
+      output.next(view)
     }
-  }).pipe(
-    whileRunning(source),
-    distinctUntilChanged(),
-    map((state) => selector(state)),
-    distinctUntilChanged(isEqual),
-  )
+  }).pipe(whileRunning(source))
 
-/** Implements `node.liveQuery`. */
-export function liveQuery<C, A>(
+/** Creates `node.liveQuery`. Subscribers of equal queries share one reader. */
+export function createLiveQuery<C, Q, A>(
   source: Source<C>,
-  query: unknown,
-  isEqual?: (a: A, b: A) => boolean,
-): Observable<A> {
+): MachineStreams<unknown, C, Q, A>['liveQuery'] {
+  const plain = new SharedReads(source.core)
+  const encoded = new SharedReads<EncodedView>(source.core)
+  return (query, isEqual) =>
+    defer(() => {
+      const key = queryKey(query)
+      // The reader may outlive this subscriber, who is then free to change its query.
+      const results$ = results(source, key === query ? query : copyState(query))
+      const changes$ =
+        isEqual === undefined
+          ? encoded.read(key, results$.pipe(withContent)).pipe(distinctContent)
+          : plain.read(key, results$).pipe(distinctUntilChanged(isEqual, ({ state }) => state as A))
+      const reads = isEqual === undefined ? encoded : plain
+      // A subscriber may sort its rows in place.
+      return changes$.pipe(
+        map(({ state }) => (reads.isShared(key) ? copyState(state) : state) as A),
+      )
+    })
+}
+
+/** Each result includes the entry at its index, and perhaps later ones. */
+function results<C>(source: Source<C>, query: unknown): Observable<View> {
   const { core, driver, settings } = source
-  const results$ = sequence<A>(function* (output) {
+  return sequence<View>(function* (output) {
     const pace = new Pace(source)
     for (let next = 0; ;) {
       yield* pace.untilApplied(next)
-      next = core.state.appliedIndex + 1
+      const index = core.state.appliedIndex
+      next = index + 1
       const start = settings.scheduler.now()
-      output.next((yield new Observable((observer) => driver.query(query, observer))) as A)
+      const state = yield new Observable((observer) => driver.query(query, observer))
+      output.next({ index, state })
       const elapsed = settings.scheduler.now() - start
       if (elapsed > 0) yield* pace.pause(REST_FACTOR * elapsed)
     }
-  })
-  return results$.pipe(
-    whileRunning(source),
-    isEqual === undefined
-      ? distinctUntilChanged(isSameContent, (result: A) => contentOf(result))
-      : distinctUntilChanged(isEqual),
-  )
+  }).pipe(whileRunning(source))
 }
-
-const codec = structuredCodec()
-
-/** A result that cannot be encoded has no content to compare, and always counts as new. */
-function contentOf(result: unknown): Uint8Array | undefined {
-  try {
-    return codec.encode(result)
-  } catch {
-    return undefined
-  }
-}
-
-const isSameContent = (a: Uint8Array | undefined, b: Uint8Array | undefined): boolean =>
-  a !== undefined && a.length === b?.length && a.every((byte, i) => byte === b[i])
