@@ -45,6 +45,7 @@ export class Core<C, R> {
   readonly #steps = new Broadcast<Step>()
   readonly #states = new Broadcast<State>()
   #state: State
+  #appliedIndex: Index = 0
   #failure: ErrorOptions | undefined
   readonly #drain$ = new Subject<void>()
   readonly #ending$ = new ReplaySubject<void>(1)
@@ -157,6 +158,11 @@ export class Core<C, R> {
     return this.#state
   }
 
+  /** Ahead of `state` while a step answers its reads. */
+  get appliedIndex(): Index {
+    return this.#appliedIndex
+  }
+
   /** Commands that failed with `Overloaded` before the reducer saw them. */
   get overloaded(): number {
     return this.proposals.overloaded + this.ordered.overloaded + this.forwarded.overloaded
@@ -213,6 +219,7 @@ export class Core<C, R> {
       this.proposals.diverged = divergedError(step.state)
       this.proposals.logged.diverged = divergedError(step.state, 'unknown')
     }
+    this.#appliedIndex = step.state.appliedIndex
     // Reads come first: `readable` is an answer about the state that the machine has in this step.
     for (const answer of step.answers) this.#onAnswer(answer)
     if (step.state.catchUp === 'done') this.indexReads.onApplied(step.state.appliedIndex)

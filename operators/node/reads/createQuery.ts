@@ -62,12 +62,12 @@ export const createQuery =
 
 /** Creates `node.readIndex`. */
 export function createReadIndex(
-  node: QueryContext,
+  node: QueryContext & { readonly appliedIndex: Index },
   defaultTimeout: Millis,
   counts: Record<keyof ReadCounts, number>,
 ): RaftNode<never, never>['readIndex'] {
   const machine: Pick<MachineDriver<undefined, Index>, 'query'> = {
-    query: (_, subscriber) => void of(node.state.appliedIndex).subscribe(subscriber),
+    query: (_, subscriber) => void of(node.appliedIndex).subscribe(subscriber),
   }
   return (options) => createQuery(machine, node, defaultTimeout, counts)(undefined, options)
 }
