@@ -35,7 +35,6 @@ import { secondCluster, warnBeforeStop } from './features/secondCluster.ts'
 import { differenceNotices } from './notices/differenceNotices.ts'
 import { identityNotices } from './notices/identityNotices.ts'
 import { withCheckedNames } from './node/withCheckedNames.ts'
-import { markBacklog } from './node/leaderBacklog.ts'
 import { withStop } from './node/withStop.ts'
 import {
   commits,
@@ -138,7 +137,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     id: protocol.id,
     ...createStreams<S, C, Q, A>({ core, driver, settings, handlers }),
     leader$: notableState$.pipe(leader),
-    role$: notableState$.pipe(role, markBacklog(core)),
+    role$: notableState$.pipe(role),
     members$: notableState$.pipe(members),
     removed$: notableState$.pipe(removed),
     status$: state$.pipe(

@@ -2,20 +2,37 @@ import {
   distinctUntilChanged,
   EMPTY,
   endWith,
+  filter,
   map,
+  of,
   switchMap,
+  take,
+  type Observable,
   type ObservableInput,
   type OperatorFunction,
 } from 'rxjs'
-import { backlogApplied } from './node/leaderBacklog.ts'
-import type { RoleStatus } from './types/node.ts'
+import type { RaftNode, RoleStatus } from './types/node.ts'
 import type { Term } from '../lib/types.ts'
 
+type Work<T> = (term: Term) => ObservableInput<T>
+
+type Node = Pick<RaftNode<never, unknown>, 'role$' | 'status$' | 'tools'>
+
 /**
- * Runs `work` while this server leads, for a service that must run once in the cluster.
+ * Runs `work` while this server leads, for a service that must run once in the cluster. It begins once this server has
+ * applied every command that earlier leaders have acknowledged.
  *
- * On the values of `node.role$`, `work` begins once this server has applied every command that earlier leaders have
- * acknowledged. Copies of those values, and those of `status$`, begin it at the election.
+ * ```ts
+ * whileLeader(node, (term) => interval(1000)).subscribe()
+ * ```
+ *
+ * `work` gets the term as a fencing token, because another leader may begin its work a moment before this one is
+ * unsubscribed. Completes when the node stops, and errors with the node and with `work`.
+ */
+export function whileLeader<T>(node: Node, work: Work<T>): Observable<T>
+/**
+ * Runs `work` from each election of this server until it steps down. **The state may still lack the commands of the last
+ * leader.** If `work` reads the state, use `whileLeader(node, work)`.
  *
  * `work` gets the term as a fencing token. It only grows, so the systems that `work` writes to can refuse an older one.
  * They must: another leader may begin its work a moment before this one is unsubscribed.
@@ -29,19 +46,35 @@ import type { Term } from '../lib/types.ts'
  *
  * Completes with the roles. Errors if the roles or the work do; `retry()` begins again.
  */
+export function whileLeader<T>(work: Work<T>): OperatorFunction<RoleStatus, T>
 export function whileLeader<T>(
-  work: (term: Term) => ObservableInput<T>,
-): OperatorFunction<RoleStatus, T> {
+  ...args: [Node, Work<T>] | [Work<T>]
+): Observable<T> | OperatorFunction<RoleStatus, T> {
+  const [node, work] = args
+  if (typeof node === 'function') return duringTerms(node)
+  return node.role$.pipe(duringTerms((term) => logApplied(node).pipe(switchMap(() => work!(term)))))
+}
+
+/** Emits once the present log is applied. A leader's log has every committed entry (§5.4.1). */
+const logApplied = ({ status$, tools }: Node): Observable<unknown> =>
+  status$.pipe(
+    take(1),
+    switchMap(({ appliedIndex, lastIndex }) =>
+      appliedIndex >= lastIndex
+        ? of(undefined)
+        : // Steps come after states, so live views and `commits$` have those entries before the work begins.
+          tools.steps$.pipe(filter(({ state }) => state.appliedIndex >= lastIndex)),
+    ),
+    take(1),
+  )
+
+function duringTerms<T>(work: Work<T>): OperatorFunction<RoleStatus, T> {
   return (roles) =>
     roles.pipe(
-      map((status) => (status.role === 'leader' ? status : undefined)),
+      map(({ role, term }) => (role === 'leader' ? term : undefined)),
       // Without this, `switchMap` would let the work finish after the last role.
       endWith(undefined),
-      distinctUntilChanged((a, b) => a?.term === b?.term),
-      switchMap((status) =>
-        status === undefined
-          ? EMPTY
-          : backlogApplied(status).pipe(switchMap(() => work(status.term))),
-      ),
+      distinctUntilChanged(),
+      switchMap((term) => (term === undefined ? EMPTY : work(term))),
     )
 }

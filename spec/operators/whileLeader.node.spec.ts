@@ -1,10 +1,9 @@
-import { deepStrictEqual } from 'node:assert'
 import { map, NEVER, of, take, tap } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import type { RoleStatus } from '../../../operators/main.ts'
-import { whileLeader } from '../../../operators/whileLeader.ts'
-import { account, bank, collect } from '../features/streams/support.ts'
-import { Servers } from '../machines/durable/support.ts'
+import type { RoleStatus } from '../../operators/main.ts'
+import { whileLeader } from '../../operators/whileLeader.ts'
+import { account, bank, collect } from './features/streams/support.ts'
+import { Servers } from './machines/durable/support.ts'
 
 /** `a` acknowledges a command, and is cut off before the others learn that it is committed. */
 function cutAfterCommit(options: Parameters<typeof bank>[0] = {}) {
@@ -14,12 +13,12 @@ function cutAfterCommit(options: Parameters<typeof bank>[0] = {}) {
   return { ...world, b: world.servers.node('b') }
 }
 
-describe('work under whileLeader', () => {
+describe('work under whileLeader(node, work)', () => {
   it('begins once the new leader has applied the last acknowledged command', () => {
     const { b, pass } = cutAfterCommit()
     const [states, commits] = [collect(b.state$), collect(b.commits$, ({ command }) => command)]
     const look = () => of([collect(b.state$)[0], states.at(-1), commits.at(-1)])
-    const seen = collect(b.role$.pipe(whileLeader(look)))
+    const seen = collect(whileLeader(b, look))
     pass(2000)
     expect(seen).toEqual([[5, 5, 5]])
   })
@@ -30,12 +29,8 @@ describe('work under whileLeader', () => {
       if (role === 'leader') servers.partition([['a'], ['b'], ['c']])
     }
     const roles = collect(b.role$, ({ role }) => role)
-    const seen = collect(
-      b.role$.pipe(
-        tap(isolate),
-        whileLeader(() => of('begun')),
-      ),
-    )
+    collect(b.role$, isolate)
+    const seen = collect(whileLeader(b, () => of('begun')))
     pass(2000)
     expect([roles.includes('leader'), seen]).toEqual([true, []])
   })
@@ -46,7 +41,7 @@ describe('work under whileLeader', () => {
     const work$ = NEVER.pipe(
       tap({ subscribe: () => log.push('begin'), finalize: () => log.push('end') }),
     )
-    collect(b.role$.pipe(whileLeader(() => work$)))
+    collect(whileLeader(b, () => work$))
     pass(2000)
     servers.partition([['a'], ['b'], ['c']])
     pass(2000)
@@ -61,7 +56,7 @@ describe('work under whileLeader', () => {
     pass(2000)
     const b = servers.node('b')
     collect(servers.node('a').upgrade(), () => servers.partition([['a'], ['b', 'c']]))
-    const seen = collect(b.role$.pipe(whileLeader(() => b.state$.pipe(take(1)))))
+    const seen = collect(whileLeader(b, () => b.state$.pipe(take(1))))
     pass(3000)
     expect(seen).toEqual([100])
   })
@@ -73,9 +68,9 @@ describe('work under whileLeader', () => {
     write([2])
     const { index } = a.history(1).at(-1)!
     restart('a')
-    const { role$, status$ } = servers.node('a')
-    const hasIt$ = status$.pipe(map(({ appliedIndex }) => appliedIndex >= index))
-    const seen = collect(role$.pipe(whileLeader(() => hasIt$.pipe(take(1)))))
+    const node = servers.node('a')
+    const hasIt$ = node.status$.pipe(map(({ appliedIndex }) => appliedIndex >= index))
+    const seen = collect(whileLeader(node, () => hasIt$.pipe(take(1))))
     pass()
     expect(seen).toEqual([true])
   })
@@ -85,15 +80,21 @@ describe('work under whileLeader', () => {
     const server = world.add().start()
     await server.append('x')
     server.database.losePower(0)
-    const seen = collect(server.start().node.role$.pipe(whileLeader(() => of(server.list))))
+    const seen = collect(whileLeader(server.start().node, () => of(server.list)))
     await world.advance(1000)
     expect(seen).toEqual(['x'])
   })
 
-  it('leaves role$ as it is: plain values, at the election', () => {
-    const { b, pass } = cutAfterCommit()
-    const seen = collect(b.role$, (status) => [status, collect(b.state$)[0]])
-    pass(2000)
-    deepStrictEqual(seen.at(-1), [{ role: 'leader', term: 2 }, 0])
+  it('begins at once on a leader that has applied its log', () => {
+    const { a, write } = bank()
+    write([5])
+    expect(collect(whileLeader(a, () => a.state$))).toEqual([5])
   })
+})
+
+it('work under the operator begins at the election, so that marbles keep their columns', () => {
+  const { b, pass } = cutAfterCommit()
+  const seen = collect(b.role$.pipe(whileLeader(() => of(collect(b.state$)[0]))))
+  pass(2000)
+  expect(seen).toEqual([0])
 })
