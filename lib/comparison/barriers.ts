@@ -2,8 +2,10 @@ import { pack, unpack, type Batch } from '../batch.ts'
 import { isBootstrapping } from '../identity/identity.ts'
 import { appendProposal } from '../leader.ts'
 import { isStamp } from '../clock/stamps.ts'
-import { leaderOf } from '../state.ts'
+import { read } from '../log.ts'
+import { leaderOf, type State } from '../state.ts'
 import type { Turn } from '../turn.ts'
+import type { Index } from '../types.ts'
 import { sendNote } from '../notes.ts'
 
 /**
@@ -35,4 +37,11 @@ export function ticketIn(batch: Batch): number | undefined {
   if (batch.kind !== 'noop' || isStamp(batch)) return undefined
   const [, ticket] = PATTERN.exec(new TextDecoder().decode(unpack(batch)[0])) ?? []
   return ticket === undefined ? undefined : Number(ticket)
+}
+
+/** The committed barriers that directly follow entry `index`. They leave the state as it is. */
+export function barriersAfter({ log, commitIndex }: State, index: Index): readonly Batch[] {
+  const batches = index < log.base.index ? [] : read(log, index + 1, commitIndex)
+  const end = batches.findIndex((batch) => ticketIn(batch) === undefined)
+  return end < 0 ? batches : batches.slice(0, end)
 }

@@ -20,8 +20,8 @@ import { ASK_MS, NO_FINDING, type StateHash } from './state.ts'
 /** The pause between questions that serve only to learn versions. */
 const VERSIONS_MS = 5_000
 
-/** Calls of `verify` that can run at the same time. */
-export const MAX_HASHES = 8
+/** Servers that can call `verify` at the same time. */
+const MAX_HASHES = 32
 
 /** Runs at the end of every turn. Heartbeats make enough turns, so it needs no timer. */
 export function compareIfDue(turn: Turn): Turn {

@@ -145,13 +145,12 @@ const applyAndReport =
     const barriers$ = new Subject<Barrier>()
     const findBarrier = barrierFinder()
     const applyBatch = (batch: Batch) => {
-      const barrier = findBarrier(batch)
       // Nobody waits for a barrier in a replay, and a snapshot may have passed it.
-      if (
-        barrier &&
+      const isNew =
+        batch.kind === 'noop' &&
         batch.index > Math.max(application.view.index, failures.lastReplayed(batch.term))
-      )
-        barriers$.next(barrier)
+      const barrier = isNew ? findBarrier(batch) : undefined
+      if (barrier !== undefined) barriers$.next(barrier)
       return applyChecked(batch)
     }
     const withFailures = (event: Event): Event => {

@@ -418,7 +418,8 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
 
   /**
    * Compares the whole states of all servers after one entry, and emits which are equal. After `timeout` (default
-   * 30,000 ms) it emits what it has. Cold. Errors with `NoState`, `Stopped`, and `Timeout` without a quorum.
+   * 30,000 ms) it emits what it has. Cold, but calls that wait share the next comparison. Errors with `NoState`,
+   * `Stopped`, and `Timeout` without a quorum.
    */
   verify(options?: Pick<ProposeOptions, 'timeout'>): Observable<Verification>
 

@@ -124,8 +124,8 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     name: 'verify-sees-nothing',
     defect: 'All states have one hash.',
     file: 'operators/machines/common/hashes.ts',
-    find: 'hashValue(piece)',
-    replace: '1',
+    find: 'sum + step.value',
+    replace: 'sum + 1',
   },
   {
     name: 'upgrade-waits-for-nobody',

@@ -1,10 +1,10 @@
-import { defer, filter, map, merge, take } from 'rxjs'
+import { defer, filter, map, merge, subscribeOn, take } from 'rxjs'
 import { fullMembers, peerOf } from '../../../lib/comparison/judge.ts'
 import { UNHASHED, type StateHash } from '../../../lib/comparison/state.ts'
 import { NoState, Timeout } from '../../../lib/errors.ts'
 import { isStateless } from '../../../lib/membership/witnesses.ts'
 import { leaderOf, type State } from '../../../lib/state.ts'
-import type { Index, NodeId } from '../../../lib/types.ts'
+import type { Index, Millis, NodeId } from '../../../lib/types.ts'
 import type { RaftNode } from '../../types/node.ts'
 import type { EngineSettings } from '../../options/settings.ts'
 import { deadline, polling, type CallContext } from './calls.ts'
@@ -12,32 +12,65 @@ import type { Verification } from '../../types/comparison.ts'
 
 const DEFAULT_TIMEOUT_MS = 30_000
 
+/** A barrier, and the hashes at it. All calls that were made before its request share it. */
+interface Run {
+  request?: { readonly ticket: number; readonly at: Millis }
+  /** Servers keep only their latest hashes, and a call may wait long for the last server. */
+  readonly hashes: Map<NodeId, StateHash>
+}
+
 /** Creates `node.verify`. */
-export const createVerify =
-  (node: CallContext, { scheduler, random }: EngineSettings): RaftNode<never, never>['verify'] =>
-  ({ timeout = DEFAULT_TIMEOUT_MS } = {}) =>
-    defer(() => {
-      if (isStateless(node.state)) throw new NoState(leaderOf(node.state))
+export function createVerify(
+  node: CallContext,
+  { scheduler, random }: EngineSettings,
+): RaftNode<never, never>['verify'] {
+  let requested: Run | undefined
+  let waiting: Run | undefined
+  const ownHash = (run: Run) => hashIn(run, node.state, node.state.config.id)
+  // A run outlasts its callers, or calls with short timeouts would pile up barriers.
+  const isBusy = (run: Run): boolean =>
+    ownHash(run) === undefined && scheduler.now() - run.request!.at < DEFAULT_TIMEOUT_MS
+  const ticketFor = (run: Run): number | undefined => {
+    if (run.request === undefined) {
+      if (requested !== undefined && isBusy(requested)) return requested.request!.ticket
       // The index keeps tickets apart in tests, whose random numbers may be constant.
       const ticket = 1 + (Math.floor(random() * 2 ** 48 + node.state.commitIndex) % 2 ** 48)
-      const hashOf = (id: NodeId) => findHash(node.state, id, ticket)
-      const own = () => hashOf(node.state.config.id)
-      const complete$ = polling(node, scheduler, () => (own() ? undefined : ticket)).pipe(
-        filter(({ members }) => own() !== undefined && fullMembers(members).every(hashOf)),
+      run.request = { ticket, at: scheduler.now() }
+      requested = run
+      waiting = undefined
+    }
+    return ownHash(run) === undefined ? run.request.ticket : undefined
+  }
+  return ({ timeout = DEFAULT_TIMEOUT_MS } = {}) =>
+    defer(() => {
+      if (isStateless(node.state)) throw new NoState(leaderOf(node.state))
+      const run = (waiting ??= { hashes: new Map() })
+      const hashOf = (id: NodeId) => hashIn(run, node.state, id)
+      const complete$ = polling(node, scheduler, () => ticketFor(run)).pipe(
+        // Lets the other calls of this turn join.
+        subscribeOn(scheduler),
+        filter(({ members }) => {
+          const lacking = fullMembers(members).filter((id) => hashOf(id) === undefined)
+          return ownHash(run) !== undefined && lacking.length === 0
+        }),
       )
       return merge(deadline(timeout, scheduler), complete$).pipe(
         take(1),
         map(() => {
-          const index = own()?.index
+          const index = ownHash(run)?.index
           if (index === undefined) throw new Timeout(timeout, 'none')
           return summarize(index, fullMembers(node.state.members), hashOf)
         }),
       )
     })
+}
 
-function findHash(state: State, id: NodeId, ticket: number): StateHash | undefined {
+/** Returns the hash of a server, and keeps it in the run. */
+function hashIn(run: Run, state: State, id: NodeId): StateHash | undefined {
   const { hashes } = id === state.config.id ? state.comparison : peerOf(state, id)
-  return hashes.find((hash) => hash.ticket === ticket)
+  const found = run.hashes.get(id) ?? hashes.find(({ ticket }) => ticket === run.request?.ticket)
+  if (found !== undefined) run.hashes.set(id, found)
+  return found
 }
 
 function summarize(

@@ -1,8 +1,7 @@
-import { catchError, from, map, Observable, of, reduce, type SchedulerLike } from 'rxjs'
+import { catchError, map, Observable, of, type SchedulerLike } from 'rxjs'
 import type { Batch } from '../../../lib/batch.ts'
 import { ticketIn } from '../../../lib/comparison/barriers.ts'
-import { MAX_HASHES } from '../../../lib/comparison/compare.ts'
-import { hashValue } from '../../../lib/comparison/hashValue.ts'
+import { hashInSteps } from '../../../lib/comparison/hashValue.ts'
 import { UNHASHED, type StateHash } from '../../../lib/comparison/state.ts'
 import type { Event } from '../../../lib/events.ts'
 import type { SnapshotPieces } from '../reducer/chunks.ts'
@@ -10,15 +9,18 @@ import type { SnapshotPieces } from '../reducer/chunks.ts'
 /** Hashing pauses after this time, so that heartbeats and messages get their turn. */
 const MAX_HASH_MS = 5
 
+/** Callers repeat their barriers until they have a hash, so each forgotten ticket would cost hash after hash. */
+const MAX_TICKETS = 1024
+
 export type Barrier = Omit<StateHash, 'value'>
 
-/** Returns a function that finds the barriers among applied batches. Of a repeated one it finds the first. */
+/** Returns a function that finds the barriers among the batches that a server can hash. Of a repeated one it finds the first. */
 export function barrierFinder(): (batch: Batch) => Barrier | undefined {
   let seen: readonly number[] = []
   return (batch) => {
     const ticket = ticketIn(batch)
     if (ticket === undefined || seen.includes(ticket)) return undefined
-    seen = [...seen, ticket].slice(-MAX_HASHES)
+    seen = [...seen, ticket].slice(-MAX_TICKETS)
     return { ticket, index: batch.index }
   }
 }
@@ -29,31 +31,49 @@ export const hashState = (
   pieces: () => SnapshotPieces,
   scheduler: SchedulerLike,
 ): Observable<Event> =>
-  inSlices(pieces, scheduler).pipe(
-    reduce((sum: number, piece) => (sum + hashValue(piece)) >>> 0, 0),
+  sumOfPieces(pieces, scheduler).pipe(
     map((sum) => String(sum)),
     catchError(() => of(UNHASHED)),
     map((value) => ({ type: 'hashed', at: scheduler.now(), hash: { ...barrier, value } })),
   )
 
-const inSlices = (open: () => SnapshotPieces, scheduler: SchedulerLike): Observable<unknown> =>
+const sumOfPieces = (open: () => SnapshotPieces, scheduler: SchedulerLike): Observable<number> =>
   new Observable((subscriber) => {
     const pieces = open()
-    if (!(Symbol.iterator in pieces)) return from(pieces).subscribe(subscriber)
-    const iterator = pieces[Symbol.iterator]()
-    const emitSlice = (): void => {
-      const deadline = scheduler.now() + MAX_HASH_MS
+    const iterator =
+      Symbol.iterator in pieces ? pieces[Symbol.iterator]() : pieces[Symbol.asyncIterator]()
+    const fail = (error: unknown): void => subscriber.error(error)
+    let sum = 0
+    let deadline = 0
+    let steps: Iterator<void, number> | undefined
+    const begin = ({ done, value }: IteratorResult<unknown>): void => {
+      if (done !== true) return void (steps = hashInSteps(value))
+      subscriber.next(sum)
+      subscriber.complete()
+    }
+    const work = (): void => {
       try {
-        while (!subscriber.closed && scheduler.now() < deadline) {
-          const next = iterator.next()
-          if (next.done === true) return subscriber.complete()
-          subscriber.next(next.value)
+        while (!subscriber.closed) {
+          if (scheduler.now() >= deadline) return subscriber.add(scheduler.schedule(startSlice))
+          if (steps === undefined) {
+            const next = iterator.next()
+            if ('then' in next) return void next.then(begin).then(work, fail)
+            begin(next)
+          }
+          const step = steps?.next()
+          if (step?.done !== true) continue
+          sum = (sum + step.value) >>> 0
+          steps = undefined
         }
-        subscriber.add(scheduler.schedule(emitSlice))
       } catch (error) {
-        subscriber.error(error)
+        fail(error)
       }
     }
-    emitSlice()
-    return () => void iterator.return?.()
+    const startSlice = (): void => {
+      deadline = scheduler.now() + MAX_HASH_MS
+      work()
+    }
+    startSlice()
+    // An error of the generator's cleanup does not matter any more.
+    return () => void (async () => iterator.return?.())().catch(() => undefined)
   })

@@ -14,6 +14,7 @@ import {
   type Subscription,
 } from 'rxjs'
 import { lastIndexOf } from '../../../lib/batch.ts'
+import { barriersAfter } from '../../../lib/comparison/barriers.ts'
 import { evidenceOf } from '../../../lib/comparison/evidence.ts'
 import { DatabaseBehind, NotConnected, Stopped, UpgradeRefused } from '../../../lib/errors.ts'
 import type { Event, LoadedEvent } from '../../../lib/events.ts'
@@ -31,7 +32,7 @@ import type { FrozenState } from '../frozenState.ts'
 import { snapshots, type Capture } from '../../engine/effects/snapshots.ts'
 import type { RequestDeduplicator } from '../common/deduplication.ts'
 import type { MachineDriver, View } from '../driver.ts'
-import { barrierFinder } from '../common/hashes.ts'
+import { barrierFinder, type Barrier } from '../common/hashes.ts'
 import { MARKER } from '../common/marker.ts'
 import type { CommandResult } from '../common/sessions.ts'
 import { outgrowsWitness } from '../common/versions.ts'
@@ -337,16 +338,23 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     else this.#onCommitted()
     const { outcomes } = this.deduplicator()
     this.#events.next({ type: 'applied', at: scheduler.now(), index, batches, outcomes })
-    const barrier = this.#findBarrier(batch)
-    if (barrier?.index === this.#database.index) {
-      const hash = { ...barrier, value: yield* this.#database.hash() }
-      this.#events.next({ type: 'hashed', at: scheduler.now(), hash })
-    }
+    const barrier = batch.index === this.#database.index ? this.#findBarrier(batch) : undefined
+    if (barrier !== undefined) yield* this.#hash(barrier)
     const hasMore = this.#database.backlog.first !== undefined && !this.#events.closed
     // Steps during a transaction suggest a machine that does not block. But they can be microtasks, so it pauses too.
     if (hasMore && step !== this.#step && scheduler.now() - busySince < MAX_BUSY_MS) return
     this.#busySince = undefined
     if (hasMore) this.#pauseFor(0)
+  }
+
+  /** Commands wait for a hash, so it also serves the barriers that follow without a change between them. */
+  *#hash(first: Barrier): Task {
+    const later = barriersAfter(this.#step.state, first.index).map(this.#findBarrier)
+    const value = yield* this.#database.hash()
+    const at = this.settings.scheduler.now()
+    for (const barrier of [first, ...later]) {
+      if (barrier) this.#events.next({ type: 'hashed', at, hash: { ...barrier, value } })
+    }
   }
 
   *#restore(chunk: SnapshotChunk): Task {
