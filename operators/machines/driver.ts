@@ -13,6 +13,7 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import type { Batch } from '../../lib/batch.ts'
+import { UpgradeRefused } from '../../lib/errors.ts'
 import type { AppliedEvent, Event } from '../../lib/events.ts'
 import type { RequestHeader } from '../../lib/requests/sessions.ts'
 import type { Step } from '../../lib/turn.ts'
@@ -22,7 +23,7 @@ import type { FrozenState } from './frozenState.ts'
 import { apply } from '../engine/effects/apply.ts'
 import { snapshots } from '../engine/effects/snapshots.ts'
 import type { Reporting } from '../notices/notices.ts'
-import type { Settings } from '../options/settings.ts'
+import type { EngineSettings, Settings } from '../options/settings.ts'
 import { restored } from './common/restores.ts'
 import { createApplication, type Application } from './reducer/application.ts'
 import type { RequestDeduplicator } from './common/deduplication.ts'
@@ -32,7 +33,7 @@ import { barrierFinder, hashState, type Barrier } from './common/hashes.ts'
 import { createPurityCheck } from './reducer/purityCheck.ts'
 import type { CommandResult } from './common/sessions.ts'
 import { findUnrestorable } from './reducer/unrestorable.ts'
-import { outgrowsWitness } from './common/versions.ts'
+import { outgrowsWitness, reportFailedUpgrade } from './common/versions.ts'
 
 /** The state, or the result of a query, after exactly the entry at `index`. */
 export interface View {
@@ -94,12 +95,15 @@ export function reducerDriver<S, C, R, Q, A>(
     event.type === 'pieceRestored'
       ? { ...event, outcomes: application.deduplicator.outcomes }
       : event
+  const applyChecked = checkMutations(application, settings)
+  const applyBatch = (batch: Batch) => {
+    const applied = applyChecked(batch)
+    if (batch.index > failures.last) reportFailedUpgrade(applied, application.version, settings)
+    return applied
+  }
   return {
     storage,
-    apply: pipe(
-      tap(onStep),
-      applyAndReport(application, checkMutations(application, settings), scheduler),
-    ),
+    apply: pipe(tap(onStep), applyAndReport(application, applyBatch, scheduler)),
     snapshots: pipe(snapshots(application, scheduler, findObstacle), map(withOutcomes)),
     restored,
     deduplicator: () => application.deduplicator,
@@ -129,9 +133,25 @@ export function reducerDriver<S, C, R, Q, A>(
           pieces: pieces(),
         })
       }),
-    rehearse: (_version, done) => done(),
+    rehearse: rehearsalOf(application, machine.clock === true, settings),
   }
 }
+
+const rehearsalOf =
+  (
+    application: Pick<Application<never, unknown>, 'rehearse'>,
+    hasClock: boolean,
+    { now, drawSeed }: Pick<EngineSettings, 'now' | 'drawSeed'>,
+  ): MachineDriver<never, unknown>['rehearse'] =>
+  (version, done, fail) => {
+    const stamp = hasClock ? { now: Math.floor(now()), seed: drawSeed() } : undefined
+    try {
+      application.rehearse(version, stamp)
+    } catch (cause) {
+      return fail(new UpgradeRefused(version, cause))
+    }
+    done()
+  }
 
 /** Applies committed entries, and reports what servers compare: failures, and hashes at barriers. */
 const applyAndReport =

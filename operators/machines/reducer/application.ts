@@ -24,6 +24,7 @@ import { MARKER, matchesMarker } from '../common/marker.ts'
 import { appliedUpgrade, checkVersion, failedUpgrade } from '../common/versions.ts'
 import { reducerOf, type Reduced, type Reducer } from './reducer.ts'
 import { SavedFailures } from './savedFailures.ts'
+import { copyUpgradable, tryUpgrade, upgradeState } from './upgrades.ts'
 import type { Capture, Snapshots } from '../../engine/effects/snapshots.ts'
 
 /** The state machine with its present state. Nothing else in a node changes in place. */
@@ -37,6 +38,8 @@ export interface Application<Q, A> extends Required<Snapshots> {
    * batch that a restored snapshot covers already.
    */
   readonly apply: (batch: Batch) => AppliedBatch
+  /** Tries the upgrade to a version without an effect, and throws its error. */
+  readonly rehearse: (version: number, stamp: Stamp | undefined) => void
   /** Throws what the machine throws. */
   readonly query: (query: Q) => A
   /** The part of the replicated state that applies each request once. */
@@ -137,28 +140,47 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   }
 
   #applyOther(batch: Batch): AppliedBatch {
-    const { machine } = this
     this.isWitness ||= batch.kind === 'withheld'
     const version = versionIn(batch)
     if (version === undefined || this.isWitness) return appliedWithoutCommand(batch)
-    const { index, term } = batch
+    const { index } = batch
     const error = this.veto?.(index)
     if (error !== undefined) return failedUpgrade(batch, error)
-    checkVersion(machine, version, index)
+    // Code without the version passes a failed upgrade too, so the way back stays open.
+    if (this.failures.hasFailedBefore(index))
+      return failedUpgrade(batch, new Error('this upgrade failed before, and stays failed'))
+    checkVersion(this.machine, version, index)
+    return version > this.version
+      ? this.#upgrade(batch, version)
+      : appliedUpgrade(batch, this.version)
+  }
+
+  #upgrade(batch: Batch, to: number): AppliedBatch {
+    const { machine } = this
+    const { index, term } = batch
+    const isReplay = index <= this.failures.lastReplayed(term)
+    // A replayed upgrade may have succeeded before, and a new cluster has no old version to continue with.
+    const before = isReplay || index === 1 ? undefined : copyUpgradable(machine, this.#state)
     const context = withStamp({ index, term }, this.#stamp)
-    for (let next = this.version + 1; next <= version; next++) {
-      try {
-        if (machine.upgrade !== undefined) this.#state = machine.upgrade(this.#state, next, context)
-      } catch (cause) {
-        throw new MachineFailed(
-          `upgrade to version ${next} at entry ${batch.index}`,
-          batch.index,
-          cause,
-        )
+    try {
+      const upgrade = { from: this.version, to, context, mayErase: isReplay }
+      this.#state = upgradeState(machine, this.#state, upgrade) as S
+    } catch (cause) {
+      if (before === undefined) {
+        const entry = index === 1 ? undefined : index
+        throw new MachineFailed(`upgrade to version ${to} at entry ${index}`, index, cause, entry)
       }
-      this.version = next
+      this.#state = before.state as S
+      return failedUpgrade(batch, cause)
     }
-    return appliedUpgrade(batch, this.version)
+    this.version = to
+    return appliedUpgrade(batch, to)
+  }
+
+  readonly rehearse = (to: number, stamp: Stamp | undefined): void => {
+    if (this.isWitness || to <= this.version) return
+    const context = withStamp({ index: this.#position.index + 1, term: this.#position.term }, stamp)
+    tryUpgrade(this.machine, this.#state, { from: this.version, to, context })
   }
 
   /** Cuts the batch at the entries where a fingerprint is taken. */

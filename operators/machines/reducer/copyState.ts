@@ -7,6 +7,13 @@ import { isExactly, isInstance, isPlainObject, prototypeOf } from '../../../lib/
  */
 export const copyState = <T>(value: T): T => copy(value, new Map()) as T
 
+/** Whether a copy shares this object with its original, although it may change. */
+export const isOfClass = (value: object): boolean =>
+  !isPlainObject(value) &&
+  !ArrayBuffer.isView(value) &&
+  !isInstance(value, ArrayBuffer) &&
+  ![Array, Map, Set, Date].some((type) => isExactly<object>(value, type))
+
 type Copies = Map<unknown, unknown>
 
 function copy(value: unknown, copies: Copies): unknown {
@@ -46,19 +53,22 @@ function copyBinary(value: ArrayBufferView | ArrayBuffer): object {
 /** Copies getters as getters. */
 function copyProperties(value: object, copies: Copies): object {
   const isFrozen = Object.isFrozen(value)
-  const properties = Object.getOwnPropertyDescriptors(value) as Record<PropertyKey, Property>
   const made: object = Array.isArray(value) ? [] : (Object.create(prototypeOf(value)) as object)
   copies.set(value, made)
   let isSame = isFrozen
-  for (const key of Reflect.ownKeys(properties)) {
-    const property = properties[key]!
+  for (const key of Reflect.ownKeys(value)) {
+    const property: Property = Object.getOwnPropertyDescriptor(value, key)!
     const item = copy(property.value, copies)
-    if (item === property.value) continue
-    property.value = item
-    isSame = false
+    if (item !== property.value) {
+      property.value = item
+      isSame = false
+    }
+    // An assignment is several times as fast, but would call the setter of `__proto__`.
+    const isOrdinary = property.writable && property.enumerable && property.configurable
+    if (isOrdinary && !(key in made)) (made as Record<PropertyKey, unknown>)[key] = item
+    else Object.defineProperty(made, key, property)
   }
   if (isSame) return value
-  Object.defineProperties(made, properties)
   return isFrozen ? Object.freeze(made) : made
 }
 

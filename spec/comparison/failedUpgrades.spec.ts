@@ -1,0 +1,171 @@
+import { firstValueFrom } from 'rxjs'
+import { combine, type ApplyContext, type Machine, type RaftOptions } from 'rxraft'
+import { seeded } from 'rxraft/testing'
+import { describe, expect, it, vi } from 'vitest'
+import { VirtualCluster } from '../support/virtualCluster.ts'
+
+interface List {
+  items: string[]
+}
+type Lists = Machine<unknown, unknown, unknown, unknown, unknown>
+
+const first = {
+  initial: { items: [] as string[] },
+  apply: (list: List, item: string) => [{ ...list, items: [...list.items, item] }, null] as const,
+  query: ({ items }: List) => items.join(),
+}
+
+/** Changes the state in place, and throws halfway at the item `bad`. */
+const fragile = {
+  ...first,
+  version: 1,
+  upgrade: (list: List) => {
+    for (const [i, item] of list.items.entries()) {
+      if (item === 'bad') throw new Error('a bad item')
+      list.items[i] = `${item}!`
+    }
+    return list
+  },
+}
+const corrected = { ...fragile, upgrade: ({ items }: List) => ({ items: [...items, 'new'] }) }
+const erasing = { ...fragile, upgrade: () => undefined as never }
+
+function cluster(machine: object, options: Partial<RaftOptions<unknown, unknown, unknown>> = {}) {
+  const servers = new VirtualCluster<unknown, unknown, unknown, unknown, unknown>()
+  const events: string[] = []
+  servers.failures$.subscribe(({ id, error }) => events.push(`${id} ${String(error)}`))
+  const random = seeded(1)
+  const deploy = (release: object, ids = 'abc') => {
+    for (const id of ids) {
+      servers.restart(id, {
+        ...options,
+        members: [...'abc'],
+        machine: release as Lists,
+        priorities: { a: 9 },
+        random,
+        strict: false,
+        log: ({ code }) => code.startsWith('upgrade') && events.push(`${id} ${code}`),
+      })
+    }
+    servers.pass(1_500)
+  }
+  const finish = (call: Promise<unknown>) => servers.settle(call.catch((error: unknown) => error))
+  deploy(machine)
+  return {
+    ...servers,
+    events,
+    deploy,
+    apply: (command: unknown) => finish(servers.node('a').apply(command)),
+    upgrade: (id = 'a', force = false) =>
+      finish(firstValueFrom(servers.node(id).upgrade(undefined, { force }))),
+    readAll: (query: unknown = null) =>
+      finish(Promise.all([...'abc'].map((id) => firstValueFrom(servers.node(id).query(query))))),
+  }
+}
+
+const all = (value: string) => [value, value, value]
+const refused = (text: string) => ({
+  code: 'upgrade-refused',
+  message: expect.stringContaining(text) as string,
+})
+
+describe("a reducer's upgrade", () => {
+  it.each([
+    ['throws', fragile, 'a bad item'],
+    ['returns nothing', erasing, 'upgrade returned undefined'],
+  ])('that %s is refused before it reaches the log', async (_, release, text) => {
+    const servers = cluster(first)
+    for (const item of ['x', 'bad']) await servers.apply(item)
+    servers.deploy(release)
+    expect(await servers.upgrade()).toMatchObject(refused(text))
+    expect(await servers.readAll()).toEqual(all('x,bad'))
+    servers.deploy(first)
+    expect([await servers.readAll(), servers.events]).toEqual([all('x,bad'), []])
+  })
+
+  it('of a part is refused with those of all other parts', async () => {
+    const servers = cluster(combine({ one: first, two: first }))
+    await servers.apply(['one', 'x'])
+    servers.deploy(combine({ one: fragile, two: erasing }, { upgrades: { one: [1], two: [2] } }))
+    expect(await servers.upgrade()).toMatchObject(refused('part "two" returned undefined'))
+    expect(await servers.readAll(['one', null])).toEqual(all('x'))
+  })
+
+  it('changes a state in place only once, also one with objects of classes', async () => {
+    class Count {
+      value = 0
+    }
+    const servers = cluster(first)
+    await servers.apply('x')
+    servers.deploy(fragile)
+    await servers.upgrade()
+    expect(await servers.readAll()).toEqual(all('x!'))
+
+    const withClass = {
+      initial: {},
+      apply: () => [{ count: new Count() }, null],
+      query: ({ count }: { count: Count }) => String(count.value),
+    }
+    const others = cluster(withClass)
+    await others.apply('x')
+    const upgrade = (state: { count: Count }) => (state.count.value++, state)
+    others.deploy({ ...withClass, version: 1, upgrade })
+    await others.upgrade()
+    expect(await others.readAll()).toEqual(all('1'))
+  })
+
+  it('has time and chance in its trial', async () => {
+    const servers = cluster({ ...first, clock: true })
+    const upgrade = (list: List, _: number, { random }: ApplyContext) => (random!(), list)
+    servers.deploy({ ...fragile, clock: true, upgrade })
+    expect(await servers.upgrade()).toBe(1)
+  })
+
+  it('that fails at its entry stays failed with the old code and with corrected code', async () => {
+    const servers = cluster(first)
+    servers.deploy(fragile)
+    await servers.apply('x')
+    // The trial does not see this command, but the entry does.
+    servers.node('a').submit('bad', { applied: () => undefined, failed: () => undefined })
+    expect(await servers.upgrade('a', true)).toMatchObject(refused('a bad item'))
+    for (const release of [undefined, first, corrected]) {
+      if (release) servers.deploy(release)
+      expect(await servers.readAll()).toEqual(all('x,bad'))
+    }
+    expect(await servers.upgrade()).toBe(1)
+    expect(await servers.readAll()).toEqual(all('x,bad,new'))
+    expect(servers.events.sort()).toEqual([...'abc'].map((id) => `${id} upgrade-failed`))
+  })
+
+  it('that failed at its entry is tried again by autoUpgrade, after a restart', async () => {
+    const servers = cluster(first, { autoUpgrade: true })
+    const upgrade = vi.fn<(list: List) => List>(() => {
+      throw new Error('not in the trial')
+    })
+    servers.deploy({ ...fragile, upgrade: upgrade.mockImplementationOnce((list) => list) })
+    servers.pass(6_000)
+    expect(upgrade).toHaveBeenCalledTimes(4)
+    servers.deploy(corrected)
+    expect(await servers.readAll()).toEqual(all('new'))
+  })
+
+  it('stops a server that replays it with broken code, and a new cluster', async () => {
+    const servers = cluster(first)
+    await servers.apply('bad')
+    servers.deploy(corrected)
+    await servers.upgrade()
+    servers.pass(100)
+    servers.deploy(fragile, 'c')
+    expect(servers.events).toEqual([expect.stringMatching(/^c MachineFailed.*failEntries/)])
+    expect(cluster(erasing).events[0]).toMatch(/MachineFailed.*returned undefined/)
+  })
+
+  it('may return nothing in a replay, as it could under earlier releases', async () => {
+    const servers = cluster(first)
+    servers.deploy(corrected)
+    await servers.upgrade()
+    servers.pass(100)
+    servers.deploy({ ...erasing, query: (list: unknown) => typeof list })
+    expect(await servers.readAll()).toEqual(all('undefined'))
+  })
+})
