@@ -23,6 +23,7 @@ import type {
   Position,
   Term,
 } from './types.ts'
+import type { WantedUpgrade } from './versions/upgrades.ts'
 
 /** All events of a server, each with the time at which it came. */
 export type Event =
@@ -132,6 +133,7 @@ export type ComparisonEvent =
   | { readonly type: 'repairWanted'; readonly from: NodeId; readonly known: Index }
   | { readonly type: 'repairCancelled' }
   | { readonly type: 'sealWanted' }
+  | { readonly type: 'upgradeWanted'; readonly upgrade: WantedUpgrade }
   | { readonly type: 'datagramWanted'; readonly to: NodeId; readonly bytes: Uint8Array }
 
 export interface LoadedEvent extends Stamped<Loaded> {

@@ -2,10 +2,11 @@ import { pack, unpack } from './batch.ts'
 import type { Fingerprint } from './events.ts'
 import type { Forward, Message } from './messages.ts'
 import { send, type Turn } from './turn.ts'
-import type { Index, MachineTraits, Millis, NodeId } from './types.ts'
+import type { Index, MachineTraits, Millis, NodeId, Term } from './types.ts'
 import type { Changes } from './comparison/changes.ts'
 import type { Outcomes } from './comparison/outcomes.ts'
 import type { StateHash } from './comparison/state.ts'
+import type { WantedUpgrade } from './versions/upgrades.ts'
 
 /**
  * What servers tell each other outside the protocol. A note travels as a `forward` of term 0, which has no leader:
@@ -21,6 +22,7 @@ export type Note =
   | MembershipQuestion
   | Removal
   | SealRequest
+  | UpgradeRequest
   | StateNote
 
 /** The sender has lost its state. A receiver that has one replies with `whole`. */
@@ -31,6 +33,12 @@ interface StateNote {
 /** Asks the leader to append the seal. */
 interface SealRequest {
   readonly type: 'seal'
+}
+
+/** Asks the leader of this term to append an upgrade. */
+export interface UpgradeRequest extends WantedUpgrade {
+  readonly type: 'upgrade'
+  readonly term: Term
 }
 
 /** Bytes between the tools of two servers. The reducer only carries them. */
@@ -75,6 +83,8 @@ export interface Report {
   readonly hashes: readonly StateHash[]
   readonly changes?: Changes | undefined
   readonly machine?: MachineTraits | undefined
+  /** The sender knows the note `upgrade`, which earlier releases ignore. */
+  readonly takesUpgrades?: boolean
 }
 
 /** Asks the leader to append a barrier. */
@@ -172,6 +182,8 @@ function isValid(note: Note): boolean {
     case 'whole':
     case 'seal':
       return true
+    case 'upgrade':
+      return areCounts([note.version, note.term, note.after]) && areTexts(note.hashes ?? [])
     case 'removal':
       return areCounts([note.index, note.leaderTerm])
     case 'barrier':

@@ -59,6 +59,7 @@ import {
   type Step,
   type Turn,
 } from './turn.ts'
+import { requestUpgrade } from './versions/requests.ts'
 import type { NodeId } from './types.ts'
 import { isValidMessage } from './validate.ts'
 
@@ -108,6 +109,8 @@ function handle(turn: Turn, event: Event): Turn {
       return comparison.requestReports(turn, event.ticket)
     case 'sealWanted':
       return comparison.wantSeal(turn)
+    case 'upgradeWanted':
+      return requestUpgrade(turn, event.upgrade)
     case 'repairWanted':
       return repairs.startRepair(turn, event.from, event.known)
     case 'repairCancelled':

@@ -1,5 +1,6 @@
 import { firstValueFrom } from 'rxjs'
-import { ConfigError } from 'rxraft'
+import { ConfigError, NotLeader, UpgradeBlocked, UpgradeRefused } from 'rxraft'
+import { currentStatus } from '../currentStatus.ts'
 import { askMember, type AskingServices } from './askMember.ts'
 import { parseBody, rejectUnknownFields, serverIn } from './memberChange.ts'
 import { BODY_BYTES } from './memberRoutes.ts'
@@ -13,6 +14,7 @@ export const stateRoutes = (services: AskingServices): Routes =>
     '/snapshot': { POST: takeSnapshot },
     '/compare': { POST: compare },
     '/repair': { POST: repair },
+    '/upgrade': { POST: upgrade },
   })
 
 /** Takes a snapshot of this server, or has the server take one that `{ server }` names. */
@@ -54,3 +56,29 @@ async function repair(services: AskingServices, { body }: RequestContext): Promi
     throw error instanceof ConfigError ? refuse(400, 'bad-body', error.message) : error
   }
 }
+
+/** Switches all servers to `{ version }`, by default the highest that this server's code has. */
+async function upgrade(services: AskingServices, { body }: RequestContext): Promise<HttpReply> {
+  const { node } = services
+  const fields = parseBody(await body.read(BODY_BYTES, 'body'))
+  rejectUnknownFields(fields, ['version'])
+  const version = integerParam(
+    JSON.stringify(fields['version']),
+    'version',
+    0,
+    Number.MAX_SAFE_INTEGER,
+  )
+  try {
+    return json(200, { version: await firstValueFrom(node.upgrade(version)) })
+  } catch (error) {
+    // Clients would repeat a 503, and these need an operator.
+    if (error instanceof UpgradeRefused || error instanceof UpgradeBlocked)
+      throw refuse(409, error.code, error.message)
+    if (error instanceof NotLeader && error.leader !== undefined && isWitness(node))
+      return askMember(services, error.leader, '/upgrade', fields)
+    throw error instanceof ConfigError ? refuse(400, 'bad-body', error.message) : error
+  }
+}
+
+const isWitness = (node: AskingServices['node']): boolean =>
+  currentStatus(node).members.witnesses?.includes(node.id) === true

@@ -11,10 +11,10 @@ import {
 } from '../cliClient.ts'
 import { EXIT_FAILED, type Io } from '../io.ts'
 
-/** Seconds that a server has to fetch a state. */
-const REPAIR_SECONDS = 600
+/** Seconds that a server has to fetch or migrate a state. */
+const STATE_SECONDS = 600
 
-/** Adds the commands that compare and repair the states of the servers. */
+/** Adds the commands that compare, repair and upgrade the states of the servers. */
 export function addStateCommands(program: Command, io: Io, exit: (status: number) => void): void {
   clientCommand(
     program,
@@ -42,7 +42,7 @@ export function addStateCommands(program: Command, io: Io, exit: (status: number
           '/repair',
           { server, from },
           flags,
-          REPAIR_SECONDS,
+          STATE_SECONDS,
         )
         print(
           io,
@@ -52,6 +52,26 @@ export function addStateCommands(program: Command, io: Io, exit: (status: number
         )
       },
     )
+  clientCommand(
+    program,
+    'upgrade',
+    "switch all servers to a new version of an application's machine",
+  )
+    .addOption(
+      integerOption(
+        '--to <version>',
+        'the version; by default the highest that the asked server has',
+      ),
+    )
+    .action(async ({ to, ...flags }: ClientCommandOptions & { readonly to?: number }) => {
+      const result = await post<{ readonly version: number }>(
+        '/upgrade',
+        { version: to },
+        flags,
+        STATE_SECONDS,
+      )
+      print(io, flags, result, ({ version }) => `version ${version} is in force`)
+    })
 }
 
 async function post<T>(

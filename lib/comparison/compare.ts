@@ -12,6 +12,7 @@ import { fullMembers, fullVoters, judge, peerOf, updatePeer } from './judge.ts'
 import { readNote, sendNote, type Question, type Report } from '../notes.ts'
 import { outcomesAfter, type Outcomes } from './outcomes.ts'
 import { readForRepair, writeForRepair } from './repair.ts'
+import { appendUpgrade } from '../versions/requests.ts'
 import { appendSeal, requestSeal } from '../versions/seal.ts'
 import { ASK_MS, NO_FINDING, type StateHash } from './state.ts'
 
@@ -84,6 +85,8 @@ export function receiveNote(turn: Turn, from: NodeId, message: Forward): Turn {
       return appendBarrier(turn, note.ticket)
     case 'seal':
       return askForVersions(appendSeal(turn))
+    case 'upgrade':
+      return appendUpgrade(turn, note)
     case 'lost':
       return updatePeer(isLost ? turn : sendNote(turn, from, { type: 'whole' }), from, {
         isLost: true,
@@ -111,12 +114,13 @@ function report(turn: Turn, to: NodeId, question: Question): Turn {
     hashes: comparison.hashes,
     changes: comparison.changes && changesUpTo(comparison.changes, question.applied),
     machine: config.machine,
+    takesUpgrades: true,
   })
 }
 
 function handleReport(turn: Turn, from: NodeId, report: Report): Turn {
   const { state, at } = turn
-  const { askedAt, version, hashes, fingerprint, machine } = report
+  const { askedAt, version, hashes, fingerprint, machine, takesUpgrades } = report
   const peer = peerOf(state, from)
   // Reports can overtake each other, or answer an earlier incarnation.
   if (askedAt < Math.max(peer.askedAt, state.disk.loadedAt) || askedAt > at) return turn
@@ -138,7 +142,8 @@ function handleReport(turn: Turn, from: NodeId, report: Report): Turn {
       ? compareChanges(peer.changes, [own, report.changes], last, at)
       : peer.changes
   const found = { outcomes, fingerprints, changes }
-  const judged = judge(updatePeer(turn, from, { askedAt, version, machine, hashes, ...found }))
+  const reported = { askedAt, version, machine, takesUpgrades, hashes }
+  const judged = judge(updatePeer(turn, from, { ...reported, ...found }))
   return outcomes.agreed < peer.outcomes.agreed ? askPeer(judged, from) : judged
 }
 

@@ -34,6 +34,7 @@ export interface Peer {
   readonly fingerprints: Finding
   readonly changes: Finding
   readonly machine?: MachineTraits | undefined
+  readonly takesUpgrades?: boolean | undefined
   /** It waits for the state of another server. */
   readonly isLost?: boolean
   readonly hashes: readonly StateHash[]

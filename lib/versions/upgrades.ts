@@ -1,6 +1,7 @@
 import { unpack, type Batch } from '../batch.ts'
 import { namingIn } from '../identity/naming.ts'
 import { isStamp } from '../clock/stamps.ts'
+import type { Index } from '../types.ts'
 
 /**
  * An upgrade switches the state machines of all servers to a version, at the same entry. It is an empty entry with a
@@ -26,6 +27,19 @@ export const encodeUpgrade = (version: number, hashes?: readonly string[]): Uint
 export function versionIn(batch: Batch): number | undefined {
   const version = numberIn(batch)
   return version === SEAL ? undefined : version
+}
+
+/** Whether the batch is an upgrade to this version, or to a later one. */
+export const isUpgradeTo = (batch: Batch, version: number): boolean =>
+  (versionIn(batch) ?? -1) >= version
+
+/** An upgrade that a server wants from its leader. */
+export interface WantedUpgrade {
+  readonly version: number
+  readonly hashes: readonly string[] | undefined
+  readonly needsSeal: boolean
+  /** An upgrade after this entry fulfils the request. */
+  readonly after: Index
 }
 
 function numberIn(batch: Batch): number | undefined {

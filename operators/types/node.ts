@@ -399,7 +399,7 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
 
   /**
    * Switches the state machines of all servers to `version` at the same entry, and emits the version in force. Works on
-   * the leader. Default: the `version` of this server's machine. A version never goes back.
+   * any server but a witness. Default: the `version` of this server's machine. A version never goes back.
    *
    * Waits until all voters have the code of that version. A learner without it stops with `UnknownVersion`.
    *

@@ -1,8 +1,18 @@
-import { concat, defer, Observable } from 'rxjs'
-import { CommandFailed, ConfigError, Timeout, UpgradeRefused } from '../../../lib/errors.ts'
+import { catchError, concat, concatMap, defer, EMPTY, Observable, of, throwError } from 'rxjs'
+import {
+  CommandFailed,
+  ConfigError,
+  NotLeader,
+  RaftError,
+  Timeout,
+  UpgradeRefused,
+} from '../../../lib/errors.ts'
+import { isStateless } from '../../../lib/membership/witnesses.ts'
+import { leaderOf } from '../../../lib/state.ts'
 import type { Millis } from '../../../lib/types.ts'
-import { encodeUpgrade, SEAL } from '../../../lib/versions/upgrades.ts'
+import { encodeUpgrade, SEAL, type WantedUpgrade } from '../../../lib/versions/upgrades.ts'
 import type { CallContext } from '../comparison/calls.ts'
+import { askLeader } from './askLeader.ts'
 import { awaitVoters } from './versions.ts'
 import type { Core } from '../../node/core.ts'
 import type { MachineDriver } from '../../machines/driver.ts'
@@ -10,7 +20,9 @@ import type { RaftNode } from '../../types/node.ts'
 import type { EngineSettings } from '../../options/settings.ts'
 
 type Driver = Pick<MachineDriver<never, unknown>, 'rehearse' | 'version' | 'deduplicator'>
-type Context<C, R> = CallContext & Pick<Core<C, R>, 'proposals' | 'deadlines'>
+type Context<C, R> = CallContext &
+  Pick<Core<C, R>, 'proposals' | 'deadlines' | 'steps$' | 'isStarted'>
+type Upgrade = Omit<WantedUpgrade, 'after'>
 
 /** Creates `node.upgrade`. */
 export const createUpgrade =
@@ -19,6 +31,7 @@ export const createUpgrade =
     driver: Driver,
     core: Context<C, R>,
     { proposeTimeout, scheduler }: EngineSettings,
+    readIndex: RaftNode<C, R>['readIndex'],
   ): RaftNode<C, R>['upgrade'] =>
   (wanted, { timeout = proposeTimeout, force = false } = {}) =>
     defer(() => {
@@ -31,17 +44,57 @@ export const createUpgrade =
           `a whole number from 0 to ${known}, the version of this server's machine`,
         )
       }
-      const upgrade$ = proposeUpgrade(driver, core, version, timeout)
-      if (force || version <= driver.version()) return upgrade$
-      return concat(awaitVoters(core, version, timeout, scheduler), upgrade$)
+      const asksLeader = (): boolean => core.isStarted && core.state.role.type !== 'leader'
+      // A witness would never learn the result.
+      if (asksLeader() && isStateless(core.state)) throw new NotLeader(leaderOf(core.state))
+      const submit$ = defer(() => {
+        const upgrade = upgradeTo(version, driver, core)
+        if (!asksLeader()) return propose(core, upgrade, timeout)
+        if (version <= driver.version()) return of(driver.version())
+        return askLeader(core, driver, upgrade, timeout, scheduler)
+      })
+      const upgrade$ = defer(() =>
+        concat(
+          force || version <= driver.version()
+            ? EMPTY
+            : awaitVoters(core, version, timeout, scheduler),
+          rehearse(version, driver, core),
+          // A long trial can cost the leadership, and would do so again in another call.
+          submit$.pipe(
+            catchError((error: unknown) =>
+              isOfLeaderChange(error) ? submit$ : throwError(() => error),
+            ),
+          ),
+        ),
+      )
+      // The trial needs the present state, and an earlier failure must not count as this call's.
+      return asksLeader() ? readIndex({ timeout }).pipe(concatMap(() => upgrade$)) : upgrade$
     })
+
+const isOfLeaderChange = (error: unknown): boolean =>
+  error instanceof RaftError && ['not-leader', 'superseded'].includes(error.code)
+
+function upgradeTo(version: number, driver: Driver, { state }: CallContext): Upgrade {
+  const { machine } = state.config
+  const isNew = version > driver.version()
+  const hashes = isNew ? machine?.versionHashes?.slice(0, version) : undefined
+  const usesSeal = isNew && (hashes !== undefined || machine?.hasClock === true)
+  return { version, hashes, needsSeal: usesSeal && !driver.deduplicator().isSealed }
+}
+
+/** An upgrade with hashes may fail in the log, so it needs no trial. */
+const rehearse = (version: number, driver: Driver, core: CallContext & { isStarted: boolean }) =>
+  new Observable<never>((subscriber) => {
+    const done = (): void => subscriber.complete()
+    if (!core.isStarted || upgradeTo(version, driver, core).hashes !== undefined) return done()
+    driver.rehearse(version, done, (error) => subscriber.error(error))
+  })
 
 const UNOBSERVED = { applied: () => undefined, failed: () => undefined }
 
-const proposeUpgrade = <C, R>(
-  driver: Driver,
+const propose = <C, R>(
   core: Context<C, R>,
-  version: number,
+  { version, hashes, needsSeal }: Upgrade,
   timeout: Millis,
 ) =>
   new Observable<number>((subscriber) => {
@@ -53,26 +106,14 @@ const proposeUpgrade = <C, R>(
       subscriber.next(inForce)
       subscriber.complete()
     }
-    const { machine } = core.state.config
-    const isNew = version > driver.version()
-    const hashes = isNew ? machine?.versionHashes?.slice(0, version) : undefined
-    const propose = (): void => {
-      if (subscriber.closed) return
-      // A committed upgrade takes as long as it takes.
-      let isCommitted = false
-      const committed = (): void => void (isCommitted = true)
-      const onDeadline = (): void => {
-        if (!isCommitted) failed(new Timeout(timeout, 'unknown'))
-      }
-      subscriber.add(core.deadlines.set(timeout, { onDeadline }))
-      const needsSeal = isNew && (hashes !== undefined || machine?.hasClock === true)
-      // A leader that refuses the seal refuses the upgrade too, because they share a turn.
-      if (needsSeal && !driver.deduplicator().isSealed)
-        core.proposals.note(encodeUpgrade(SEAL), UNOBSERVED)
-      core.proposals.note(encodeUpgrade(version, hashes), { committed, applied, failed })
+    // A committed upgrade takes as long as it takes.
+    let isCommitted = false
+    const committed = (): void => void (isCommitted = true)
+    const onDeadline = (): void => {
+      if (!isCommitted) failed(new Timeout(timeout, 'unknown'))
     }
-    // Other servers refuse the proposal, so a trial would be wasted. A long trial would cost the leadership.
-    if (core.state.role.type === 'leader' && hashes === undefined)
-      driver.rehearse(version, propose, failed)
-    else propose()
+    subscriber.add(core.deadlines.set(timeout, { onDeadline }))
+    // A leader that refuses the seal refuses the upgrade too, because they share a turn.
+    if (needsSeal) core.proposals.note(encodeUpgrade(SEAL), UNOBSERVED)
+    core.proposals.note(encodeUpgrade(version, hashes), { committed, applied, failed })
   })

@@ -16,9 +16,9 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import { fullVoters, peerOf } from '../../../lib/comparison/judge.ts'
-import { NotLeader, UpgradeBlocked, UpgradeRefused } from '../../../lib/errors.ts'
+import { UpgradeBlocked, UpgradeRefused } from '../../../lib/errors.ts'
 import type { Event } from '../../../lib/events.ts'
-import { leaderOf, type State } from '../../../lib/state.ts'
+import type { State } from '../../../lib/state.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Millis, NodeId } from '../../../lib/types.ts'
 import { firstChanged } from '../../../lib/versions/upgrades.ts'
@@ -59,10 +59,7 @@ export const awaitVoters = (
       }),
     )
     return merge(polling(node, scheduler), late$).pipe(
-      first((state) => {
-        if (state.role.type !== 'leader') throw new NotLeader(leaderOf(state))
-        return lacking(state, version, since).length === 0
-      }),
+      first((state) => lacking(state, version, since).length === 0),
       ignoreElements(),
     )
   })

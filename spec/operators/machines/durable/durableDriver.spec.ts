@@ -196,10 +196,10 @@ describe('servers with durable machines', () => {
     return { a, b }
   }
 
-  it('begin with the version of their first leader, and switch only when a leader is asked to', async () => {
+  it('begin with the version of their first leader, and switch only when a server is asked to', async () => {
     const { a, b } = await withLearner({ version: 4 }, { version: 4 })
     expect([a.database.data.version, b.database.data.version]).toEqual([2, 2])
-    await expect(last(b.node.upgrade())).rejects.toMatchObject({ code: 'not-leader', leader: 'a' })
+    expect(await last(b.node.upgrade(3))).toBe(3)
     await expect(last(a.node.upgrade(5))).rejects.toThrow('from 0 to 4')
     expect(await last(a.node.upgrade())).toBe(4)
     expect(await last(a.node.upgrade(3))).toBe(4)

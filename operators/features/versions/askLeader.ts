@@ -1,0 +1,59 @@
+import { defer, filter, first, ignoreElements, interval, map, merge, startWith, tap } from 'rxjs'
+import type { Observable, SchedulerLike } from 'rxjs'
+import { peerOf } from '../../../lib/comparison/judge.ts'
+import { NotLeader, Timeout, UpgradeRefused } from '../../../lib/errors.ts'
+import { leaderOf } from '../../../lib/state.ts'
+import type { Step } from '../../../lib/turn.ts'
+import type { Index, Millis } from '../../../lib/types.ts'
+import { isUpgradeTo, type WantedUpgrade } from '../../../lib/versions/upgrades.ts'
+import { upgradeFailureIn } from '../../machines/common/deduplication.ts'
+import { deadline, polling, requestOrThrow, type CallContext } from '../comparison/calls.ts'
+
+const REPEAT_MS = 100
+
+/** Has the leader append an upgrade, and emits the version in force once this server has applied that entry. */
+export const askLeader = (
+  node: CallContext & { readonly steps$: Observable<Step> },
+  driver: { version(): number },
+  wanted: Omit<WantedUpgrade, 'after'>,
+  timeout: Millis,
+  scheduler: SchedulerLike,
+): Observable<number> =>
+  defer(() => {
+    const { version } = wanted
+    const since = scheduler.now()
+    const upgrade = { ...wanted, after: node.state.appliedIndex }
+    let entry: Index | undefined
+    const isDone = ({ state, committed, applied }: Step): boolean => {
+      if (driver.version() >= version) return true
+      const result = applied.find(({ batch }) => isUpgradeTo(batch, version))
+      entry ??= (result?.batch ?? committed.find((batch) => isUpgradeTo(batch, version)))?.index
+      if (entry === undefined || state.appliedIndex < entry) return false
+      // A server that has fetched a state knows no error.
+      const { error = `see the notice upgrade-failed of entry ${entry} on another server` } =
+        (result && upgradeFailureIn(result)) ?? {}
+      throw new UpgradeRefused(version, error)
+    }
+    const ask = (): void => {
+      const { state } = node
+      const leader = leaderOf(state)
+      const peer = leader === undefined ? undefined : peerOf(state, leader)
+      const isOld = peer !== undefined && peer.askedAt >= since && peer.takesUpgrades !== true
+      if (isOld || leader === state.config.id) throw new NotLeader(leader)
+      requestOrThrow(node, { type: 'upgradeWanted', upgrade })
+    }
+    // A committed upgrade takes as long as it takes.
+    const isOpen = (): boolean => entry === undefined
+    const late$ = deadline(timeout, scheduler).pipe(
+      filter(isOpen),
+      tap(() => {
+        throw new Timeout(timeout, 'unknown')
+      }),
+    )
+    const asking$ = interval(REPEAT_MS, scheduler).pipe(startWith(0), filter(isOpen), tap(ask))
+    const work$ = merge(polling(node, scheduler), late$, asking$).pipe(ignoreElements())
+    return merge(work$, node.steps$).pipe(
+      first(isDone),
+      map(() => driver.version()),
+    )
+  })
