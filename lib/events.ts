@@ -125,6 +125,8 @@ export interface StateLostEvent {
   readonly snapshot: Index | undefined
   /** Stops the server if no other one has a database. */
   readonly error: Error
+  /** Instead of stopping, the server then builds its database from the log. */
+  readonly canRebuild?: boolean
 }
 
 /** What callers of `verify`, `upgrade`, `seal` and `repair` want. */

@@ -20,7 +20,7 @@ const [FIRST_CHUNK_MS, NEXT_CHUNK_MS] = [3_000, 15_000]
 export const otherFullMembers = ({ members, config }: State): readonly NodeId[] =>
   fullMembers(members).filter((id) => id !== config.id)
 
-export function loseState(turn: Turn, { snapshot, error, at }: StateLostEvent): Turn {
+export function loseState(turn: Turn, { snapshot, error, canRebuild, at }: StateLostEvent): Turn {
   const { snapshots, commitIndex, config } = turn.state
   if (isStateless(turn.state)) throw error
   // Another snapshot is on its way into the machine.
@@ -31,12 +31,12 @@ export function loseState(turn: Turn, { snapshot, error, at }: StateLostEvent): 
     index: 0,
     askedAt: -Infinity,
     isCancelled: false,
-    loss: { error, heardAt: at },
+    loss: { error, canRebuild, snapshot: snapshots.restoring?.meta, heardAt: at },
   }
   return update(turn, { snapshots: { restoring: undefined }, comparison: { repair } })
 }
 
-/** Runs at the end of every turn. Throws the error of the loss if no member has a state. */
+/** Runs at the end of every turn. Throws the error of the loss if no member has a state, and the log cannot build one. */
 export function findSource(turn: Turn): Turn {
   const { state, at } = turn
   const { repair } = state.comparison
@@ -49,7 +49,11 @@ export function findSource(turn: Turn): Turn {
   const hasChunks = repair.index > 0
   const isSilent = at - loss.heardAt >= (hasChunks ? NEXT_CHUNK_MS : FIRST_CHUNK_MS)
   // It stays for a moment, so that the others learn of its loss and stop too.
-  if (sources.length === 0 && (isSilent || others.length === 0)) throw loss.error
+  if (sources.length === 0 && (isSilent || others.length === 0)) {
+    if (loss.canRebuild !== true) throw loss.error
+    const restoring = loss.snapshot && { meta: loss.snapshot, end: 0, isBusy: false }
+    return endRepair(update(turn, { snapshots: { restoring } }), repair)
+  }
   const from = nextSource(state, repair, sources, isSilent)
   if (hasChunks && from === repair.from) return turn
   const announced = others.reduce((next, id) => sendNote(next, id, { type: 'lost' }), turn)
@@ -58,6 +62,15 @@ export function findSource(turn: Turn): Turn {
   const changed = { ...repair, from, index: 0, loss: { ...loss, heardAt: at } }
   const dropped = state.snapshots.receiving?.term === 0 ? { receiving: undefined } : undefined
   return update(handed, { comparison: { repair: changed }, snapshots: dropped })
+}
+
+/** Drops a snapshot that the repair has begun to fetch. The others learn that a lost state is back. */
+export function endRepair(turn: Turn, { loss }: Repair): Turn {
+  const { state } = turn
+  const dropped = state.snapshots.receiving?.term === 0 ? { receiving: undefined } : undefined
+  const ended = update(turn, { comparison: { repair: undefined }, snapshots: dropped })
+  const peers = loss ? otherFullMembers(state) : []
+  return peers.reduce((next, id) => sendNote(next, id, { type: 'whole' }), ended)
 }
 
 /** This server's own id stands for no source. */

@@ -6,7 +6,7 @@ import { requestDisk, update, type Turn } from '../turn.ts'
 import type { Index, NodeId } from '../types.ts'
 import { NO_HASH, requestBarrier } from './barriers.ts'
 import { peerOf } from './judge.ts'
-import { otherFullMembers } from './lostState.ts'
+import { endRepair } from './lostState.ts'
 import { sendNote, type Chunk, type ChunkRequest } from '../notes.ts'
 import { ASK_MS, type Repair } from './state.ts'
 
@@ -46,12 +46,7 @@ export function continueRepair(turn: Turn): Turn {
   if (repair === undefined || isDiskBusy(state) || state.snapshots.restoring !== undefined)
     return turn
   // The snapshot is installed, or one of the leader has come between.
-  if (repair.isCancelled || state.applyingIndex > repair.after) {
-    const dropped = receiptOf(state) && { receiving: undefined }
-    const ended = update(setRepair(turn, undefined), { snapshots: dropped })
-    const peers = repair.loss ? otherFullMembers(state) : []
-    return peers.reduce((next, id) => sendNote(next, id, { type: 'whole' }), ended)
-  }
+  if (repair.isCancelled || state.applyingIndex > repair.after) return endRepair(turn, repair)
   if (at - repair.askedAt < ASK_MS) return turn
   const { from, after, index } = repair
   const asked = setRepair(turn, { ...repair, askedAt: at })

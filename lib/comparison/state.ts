@@ -1,4 +1,4 @@
-import type { Index, MachineTraits, Millis, NodeId, Term } from '../types.ts'
+import type { Index, MachineTraits, Millis, NodeId, SnapshotMeta, Term } from '../types.ts'
 import type { Changes } from './changes.ts'
 import { NO_OUTCOMES, type Outcomes } from './outcomes.ts'
 
@@ -109,6 +109,9 @@ export interface Repair {
 
 interface Loss {
   readonly error: Error
+  readonly canRebuild?: boolean | undefined
+  /** The snapshot whose restore the loss has ended. */
+  readonly snapshot?: SnapshotMeta | undefined
   /** When the source was chosen, or sent its last chunk. */
   readonly heardAt: Millis
 }

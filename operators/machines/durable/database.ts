@@ -22,7 +22,7 @@ import { rowsOfNewCluster } from './backups.ts'
 import { SnapshotSource } from './snapshotSource.ts'
 import { callMachine, wait, type Task } from './tasks.ts'
 import { Transactions } from './transactions.ts'
-import { findOtherCode } from './upgrades.ts'
+import { findOtherCode, type Obstacle } from './upgrades.ts'
 
 /** Each chunk costs a round trip, and ends the leader's open transaction. */
 const CHUNK_BYTES = 1024 * 1024
@@ -44,6 +44,7 @@ export class Database<C> {
   isWitness = false
   /** The identity of the log's cluster, once it is confirmed. */
   #cluster: string | undefined
+  #rebuildsUpTo: Index = 0
   #syncing: Awaitable<void> = undefined
 
   constructor(
@@ -117,14 +118,23 @@ export class Database<C> {
   }
 
   /** Returns why this server's code must not apply the first entry of the backlog. */
-  findObstacle(state: State): Error | undefined {
+  findObstacle(state: State): Obstacle | undefined {
     const batch = this.backlog.first!
     const { failEntries } = this.settings
     if (this.isWitness || batch.index <= this.index) return undefined
     if (failEntries !== 'find' && failEntries.includes(batch.index)) return undefined
-    const error = findOtherCode(this.machine, this.journal.version, batch, state)
-    this.isWitness = error !== undefined && isStateless(state)
-    return this.isWitness ? undefined : error
+    const obstacle = findOtherCode(this.machine, this.journal.version, batch, state)
+    this.isWitness = obstacle !== undefined && isStateless(state)
+    const isAccepted = obstacle?.canRebuild === true && batch.index <= this.#rebuildsUpTo
+    return this.isWitness || isAccepted ? undefined : obstacle
+  }
+
+  /** No server has a database to give, so this one takes up the log again. A snapshot that is restored brings its entries itself. */
+  rebuild({ log, commitIndex, applyingIndex, snapshots }: State): void {
+    if (this.index < log.base.index) throw new DatabaseBehind(this.index, log.base.index + 1)
+    this.#rebuildsUpTo = commitIndex
+    if (snapshots.restoring === undefined)
+      this.backlog.push(read(log, this.index + 1, applyingIndex))
   }
 
   /** Applies or skips the first entries of the backlog. */

@@ -45,6 +45,7 @@ import { Database } from './database.ts'
 import { Queries } from './queries.ts'
 import { Receivers } from './receivers.ts'
 import { runTask, TaskRunner, wait, type Task } from './tasks.ts'
+import type { Obstacle } from './upgrades.ts'
 
 /** Transactions of an asynchronous machine follow each other without a pause for this long. */
 const MAX_BUSY_MS = 20
@@ -83,7 +84,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   /** The last upgrade that has waited for a heartbeat. */
   #announced: Index = 0
   /** Why the log cannot bring the database up to date, while it waits for a snapshot. */
-  #loss: Error | undefined
+  #loss: Obstacle | undefined
   #reportedChanges: unknown
   #busySince: Millis | undefined
   /** Finishes this server's snapshot, unless a follower still needs the log. */
@@ -226,17 +227,21 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   }
 
   #onStep(step: Step): void {
-    const { difference } = (this.#step ?? step).state.comparison
+    const { difference, repair } = (this.#step ?? step).state.comparison
     const { state, committed, restore, disk } = (this.#step = step)
     const database = this.#database
+    const isRepairOver = repair?.loss !== undefined && state.comparison.repair === undefined
+    const rebuilds = isRepairOver && this.#loss?.canRebuild === true
     try {
       database.checkCluster(state)
+      if (rebuilds) database.rebuild(state)
       if (restore !== undefined) database.checkSnapshot(restore, state.log)
     } catch (error) {
       return this.#fail(error)
     }
     database.isWitness ||= outgrowsWitness(step, this.machine)
     if (this.#loss === undefined) database.backlog.push(committed)
+    if (rebuilds) this.#loss = undefined
     if (state.comparison.difference !== difference) this.#tasks.push(this.#saveEvidence())
     if (restore !== undefined) this.#chunks.push(restore)
     for (const request of disk) {
@@ -305,10 +310,10 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     yield* this.#database.saveEvidence(evidenceOf(this.settings.id, this.#step.state.comparison))
   }
 
-  #lose(error: Error, snapshot?: Index): void {
-    this.#loss = error
+  #lose(loss: Obstacle, snapshot?: Index): void {
+    this.#loss = loss
     this.#database.backlog.clear()
-    this.#events.next({ type: 'stateLost', at: this.settings.scheduler.now(), snapshot, error })
+    this.#events.next({ type: 'stateLost', at: this.settings.scheduler.now(), snapshot, ...loss })
   }
 
   #pauseFor(delay: Millis): void {
@@ -366,7 +371,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     if (this.#database.lacks(chunk) && !isWitness) {
       const { base } = this.#step.state.log
       return this.#lose(
-        this.#loss ?? new DatabaseBehind(this.#database.index, base.index + 1),
+        this.#loss ?? { error: new DatabaseBehind(this.#database.index, base.index + 1) },
         index,
       )
     }

@@ -3,6 +3,7 @@ import { otherFullMembers } from '../../../lib/comparison/lostState.ts'
 import { MachineFailed, MigrationChanged, UnknownVersion } from '../../../lib/errors.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
 import type { Stamp } from '../../../lib/clock/stamps.ts'
+import { read } from '../../../lib/log.ts'
 import type { State } from '../../../lib/state.ts'
 import { firstChanged, hashesIn, versionIn } from '../../../lib/versions/upgrades.ts'
 import type { DurableMachine } from '../../types/durableMachine.ts'
@@ -39,23 +40,39 @@ export function* applyUpgrade(
   return appliedUpgrade(batch, journal.version)
 }
 
+/** Why a server must not apply an entry. */
+export interface Obstacle {
+  readonly error: Error
+  /** Its code may be the entry's in another text. It runs that code if no other server has a database. */
+  readonly canRebuild?: boolean
+}
+
 /**
- * Returns an error if an upgrade names other code than this server has. It may have failed, and been corrected or taken
- * back since: only the database of a server that ran it can tell.
+ * Finds an upgrade that names other code than this server has. It may have failed, and been corrected or taken back
+ * since: only the database of a server that ran it can tell.
  */
 export function findOtherCode(
   { version: known = 0, versionHashes = [] }: Upgradable,
   inForce: number,
   batch: Batch,
   state: State,
-): Error | undefined {
+): Obstacle | undefined {
   const hashes = hashesIn(batch)
   if (hashes === undefined) return undefined
-  if (hashes.length > known) return new UnknownVersion(hashes.length, known, batch.index)
+  if (hashes.length > known) return { error: new UnknownVersion(hashes.length, known, batch.index) }
   const [wanted, own] = [hashes.slice(inForce), versionHashes.slice(inForce)]
+  const certain = firstChanged(wanted, own)
   const changed =
     otherFullMembers(state).length === 0
-      ? firstChanged(wanted, own)
+      ? certain
       : wanted.findIndex((hash, i) => hash !== own[i]) + 1
-  return changed ? new MigrationChanged(inForce + changed, batch.index) : undefined
+  if (!changed) return undefined
+  const error = new MigrationChanged(inForce + changed, batch.index)
+  return { error, canRebuild: certain === undefined && !wasCorrected(batch, hashes, state) }
 }
+
+/** A later upgrade with other code and no higher version shows that this one has failed. */
+const wasCorrected = ({ index }: Batch, hashes: readonly string[], { log }: State): boolean =>
+  read(log, Math.max(index, log.base.index) + 1, log.lastIndex)
+    .map(hashesIn)
+    .some((later) => later && later.length <= hashes.length && later.join() !== hashes.join())
