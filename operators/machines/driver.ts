@@ -33,7 +33,7 @@ import { barrierFinder, hashState, type Barrier } from './common/hashes.ts'
 import { createPurityCheck } from './reducer/purityCheck.ts'
 import type { CommandResult } from './common/sessions.ts'
 import { findUnrestorable } from './reducer/unrestorable.ts'
-import { outgrowsWitness, reportFailedUpgrade } from './common/versions.ts'
+import { outgrowsWitness } from './common/versions.ts'
 
 /** The state, or the result of a query, after exactly the entry at `index`. */
 export interface View {
@@ -95,15 +95,12 @@ export function reducerDriver<S, C, R, Q, A>(
     event.type === 'pieceRestored'
       ? { ...event, outcomes: application.deduplicator.outcomes }
       : event
-  const applyChecked = checkMutations(application, settings)
-  const applyBatch = (batch: Batch) => {
-    const applied = applyChecked(batch)
-    if (batch.index > failures.last) reportFailedUpgrade(applied, application.version, settings)
-    return applied
-  }
   return {
     storage,
-    apply: pipe(tap(onStep), applyAndReport(application, applyBatch, scheduler)),
+    apply: pipe(
+      tap(onStep),
+      applyAndReport(application, checkMutations(application, settings), scheduler),
+    ),
     snapshots: pipe(snapshots(application, scheduler, findObstacle), map(withOutcomes)),
     restored,
     deduplicator: () => application.deduplicator,

@@ -47,9 +47,9 @@ export interface Machine<S, C, R, Q = never, A = never> {
    */
   readonly version?: number
   /**
-   * Turns a state of `version - 1` into one of `version`. `initial` has version 0. If it throws or returns nothing,
-   * `node.upgrade()` fails with `UpgradeRefused`, and the old version stays. It also runs in a trial, so it must have no
-   * side effects. Default: the state stays as it is.
+   * Turns a state of `version - 1` into one of `version`. `initial` has version 0. `node.upgrade()` first tries it
+   * on a copy, so it must have no side effects. If it throws or returns nothing there, the call fails with `UpgradeRefused`.
+   * An error at the entry itself stops the node with `MachineFailed`. Default: the state stays as it is.
    */
   upgrade?(state: S, version: number, context?: ApplyContext): S
   /** Answers a query. Must not change the state. */

@@ -1,7 +1,7 @@
 import { firstValueFrom } from 'rxjs'
 import { combine, type ApplyContext, type Machine, type RaftOptions } from 'rxraft'
 import { seeded } from 'rxraft/testing'
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { VirtualCluster } from '../support/virtualCluster.ts'
 
 interface List {
@@ -30,12 +30,16 @@ const fragile = {
 const corrected = { ...fragile, upgrade: ({ items }: List) => ({ items: [...items, 'new'] }) }
 const erasing = { ...fragile, upgrade: () => undefined as never }
 
-function cluster(machine: object, options: Partial<RaftOptions<unknown, unknown, unknown>> = {}) {
+function cluster(machine: object) {
   const servers = new VirtualCluster<unknown, unknown, unknown, unknown, unknown>()
   const events: string[] = []
   servers.failures$.subscribe(({ id, error }) => events.push(`${id} ${String(error)}`))
   const random = seeded(1)
-  const deploy = (release: object, ids = 'abc') => {
+  const deploy = (
+    release: object,
+    ids = 'abc',
+    options: Pick<RaftOptions<never, never, never>, 'failEntries'> = {},
+  ) => {
     for (const id of ids) {
       servers.restart(id, {
         ...options,
@@ -121,35 +125,20 @@ describe("a reducer's upgrade", () => {
     expect(await servers.upgrade()).toBe(1)
   })
 
-  it('that fails at its entry stays failed with the old code and with corrected code', async () => {
+  it('that fails only at its entry names that entry, with which the old release starts again', async () => {
     const servers = cluster(first)
     servers.deploy(fragile)
     await servers.apply('x')
     // The trial does not see this command, but the entry does.
     servers.node('a').submit('bad', { applied: () => undefined, failed: () => undefined })
-    expect(await servers.upgrade('a', true)).toMatchObject(refused('a bad item'))
-    for (const release of [undefined, first, corrected]) {
-      if (release) servers.deploy(release)
-      expect(await servers.readAll()).toEqual(all('x,bad'))
-    }
-    expect(await servers.upgrade()).toBe(1)
-    expect(await servers.readAll()).toEqual(all('x,bad,new'))
-    expect(servers.events.sort()).toEqual([...'abc'].map((id) => `${id} upgrade-failed`))
+    await servers.upgrade('a', true)
+    servers.pass(3_000)
+    const [, index] = /MachineFailed.*failEntries: \[(\d+)\]/.exec(servers.events[0]!)!
+    servers.deploy(first, 'abc', { failEntries: [Number(index)] })
+    expect(await servers.readAll()).toEqual(all('x,bad'))
   })
 
-  it('that failed at its entry is tried again by autoUpgrade, after a restart', async () => {
-    const servers = cluster(first, { autoUpgrade: true })
-    const upgrade = vi.fn<(list: List) => List>(() => {
-      throw new Error('not in the trial')
-    })
-    servers.deploy({ ...fragile, upgrade: upgrade.mockImplementationOnce((list) => list) })
-    servers.pass(6_000)
-    expect(upgrade).toHaveBeenCalledTimes(4)
-    servers.deploy(corrected)
-    expect(await servers.readAll()).toEqual(all('new'))
-  })
-
-  it('stops a server that replays it with broken code, and a new cluster', async () => {
+  it('stops a server that replays it with broken code', async () => {
     const servers = cluster(first)
     await servers.apply('bad')
     servers.deploy(corrected)
@@ -157,7 +146,6 @@ describe("a reducer's upgrade", () => {
     servers.pass(100)
     servers.deploy(fragile, 'c')
     expect(servers.events).toEqual([expect.stringMatching(/^c MachineFailed.*failEntries/)])
-    expect(cluster(erasing).events[0]).toMatch(/MachineFailed.*returned undefined/)
   })
 
   it('may return nothing in a replay, as it could under earlier releases', async () => {

@@ -5,8 +5,8 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     name: 'failure-forgotten',
     defect: 'A replay applies a command that has failed.',
     file: 'operators/machines/reducer/application.ts',
-    find: 'hasFailed = this.failures.hasFailedBefore(index)',
-    replace: 'hasFailed = false',
+    find: 'this.failures.hasFailedBefore(index)',
+    replace: 'false',
   },
   {
     name: 'failure-reported-early',

@@ -11,8 +11,9 @@ import type { Index } from '../../../lib/types.ts'
 import { firstChanged } from '../../../lib/versions/upgrades.ts'
 import type { Codec } from '../../codec.ts'
 import type { Awaitable, DurableMachine, DurableRow } from '../../types/durableMachine.ts'
+import { upgradeFailureIn } from '../common/deduplication.ts'
 import { MARKER, matchesMarker } from '../common/marker.ts'
-import { checkVersion, reportFailedUpgrade } from '../common/versions.ts'
+import { checkVersion } from '../common/versions.ts'
 import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../options/settings.ts'
 import { Backlog } from './backlog.ts'
@@ -148,7 +149,11 @@ export class Database<C> {
       const applied = yield* this.#transactions.run(journal)
       const isMigrated = journal.version > version && this.machine.versionHashes !== undefined
       if (journal.deduplicator.outcomes !== outcomes || isMigrated) yield* this.#save()
-      reportFailedUpgrade(applied[0]!, version, this.settings)
+      const failure = upgradeFailureIn(applied[0]!)
+      if (failure !== undefined) {
+        const message = `the upgrade at entry ${this.index} failed, and version ${version} stays in force: ${messageOf(failure.error)}`
+        this.settings.notices.report('upgrade-failed', message, failure.error)
+      }
       return applied
     }
     const skipped: AppliedBatch[] = []

@@ -24,7 +24,7 @@ import { MARKER, matchesMarker } from '../common/marker.ts'
 import { appliedUpgrade, checkVersion, failedUpgrade } from '../common/versions.ts'
 import { reducerOf, type Reduced, type Reducer } from './reducer.ts'
 import { SavedFailures } from './savedFailures.ts'
-import { copyUpgradable, tryUpgrade, upgradeState } from './upgrades.ts'
+import { tryUpgrade } from './upgrades.ts'
 import type { Capture, Snapshots } from '../../engine/effects/snapshots.ts'
 
 /** The state machine with its present state. Nothing else in a node changes in place. */
@@ -140,41 +140,29 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   }
 
   #applyOther(batch: Batch): AppliedBatch {
+    const { machine } = this
     this.isWitness ||= batch.kind === 'withheld'
     const version = versionIn(batch)
     if (version === undefined || this.isWitness) return appliedWithoutCommand(batch)
-    const { index } = batch
+    const { index, term } = batch
     const error = this.veto?.(index)
     if (error !== undefined) return failedUpgrade(batch, error)
-    // Code without the version passes a failed upgrade too, so the way back stays open.
-    if (this.failures.hasFailedBefore(index))
-      return failedUpgrade(batch, new Error('this upgrade failed before, and stays failed'))
-    checkVersion(this.machine, version, index)
-    return version > this.version
-      ? this.#upgrade(batch, version)
-      : appliedUpgrade(batch, this.version)
-  }
-
-  #upgrade(batch: Batch, to: number): AppliedBatch {
-    const { machine } = this
-    const { index, term } = batch
-    const isReplay = index <= this.failures.lastReplayed(term)
-    // A replayed upgrade may have succeeded before, and a new cluster has no old version to continue with.
-    const before = isReplay || index === 1 ? undefined : copyUpgradable(machine, this.#state)
+    checkVersion(machine, version, index)
     const context = withStamp({ index, term }, this.#stamp)
-    try {
-      const upgrade = { from: this.version, to, context, mayErase: isReplay }
-      this.#state = upgradeState(machine, this.#state, upgrade) as S
-    } catch (cause) {
-      if (before === undefined) {
-        const entry = index === 1 ? undefined : index
-        throw new MachineFailed(`upgrade to version ${to} at entry ${index}`, index, cause, entry)
+    for (let next = this.version + 1; next <= version; next++) {
+      try {
+        if (machine.upgrade !== undefined) this.#state = machine.upgrade(this.#state, next, context)
+      } catch (cause) {
+        throw new MachineFailed(
+          `upgrade to version ${next} at entry ${batch.index}`,
+          batch.index,
+          cause,
+          index === 1 ? undefined : index,
+        )
       }
-      this.#state = before.state as S
-      return failedUpgrade(batch, cause)
+      this.version = next
     }
-    this.version = to
-    return appliedUpgrade(batch, to)
+    return appliedUpgrade(batch, this.version)
   }
 
   readonly rehearse = (to: number, stamp: Stamp | undefined): void => {

@@ -12,25 +12,26 @@ interface Upgradable {
 type States = Readonly<Record<string, unknown>>
 
 /** The upgrades of one entry. */
-export interface Upgrade {
+interface Upgrade {
   /** The version in force. */
   readonly from: number
   readonly to: number
   readonly context: ApplyContext
-  /** Lets `upgrade` return nothing, as it may have done when an earlier release applied the entry. */
-  readonly mayErase?: boolean
 }
 
-/** Returns the state after all upgrades. Throws what the machine throws, and `TypeError` if it returns nothing. */
-export function upgradeState(machine: Upgradable, before: unknown, upgrade: Upgrade): unknown {
-  if (machine.upgrade === undefined) return before
-  let state = before
+/**
+ * Runs the upgrades on a copy. Throws what the machine throws, and `TypeError` if it returns nothing. Does nothing if the
+ * trial could change the state itself.
+ */
+export function tryUpgrade(machine: Upgradable, present: unknown, upgrade: Upgrade): void {
+  const copy = machine.upgrade && separateCopy(machine, present)
+  if (machine.upgrade === undefined || copy === undefined) return
+  let { state } = copy
   for (let version = upgrade.from + 1; version <= upgrade.to; version++) {
     const next = machine.upgrade(state, version, upgrade.context)
-    if (upgrade.mayErase !== true) checkKept(machine, state, next, 'upgrade')
+    checkKept(machine, state, next, 'upgrade')
     state = next
   }
-  return state
 }
 
 function checkKept({ parts = {} }: Upgradable, before: unknown, after: unknown, name: string) {
@@ -43,27 +44,20 @@ function checkKept({ parts = {} }: Upgradable, before: unknown, after: unknown, 
   }
 }
 
-/** Runs the upgrades on a copy, and throws their error. Does nothing if that could change the state itself. */
-export function tryUpgrade(machine: Upgradable, state: unknown, upgrade: Upgrade): void {
-  let isSeparate = true
-  const copy = copyUpgradable(machine, state, (value) => {
-    isSeparate &&= findObject(value, isOfClass) === undefined
-    return copyState(value)
-  })
-  if (isSeparate && copy !== undefined) upgradeState(machine, copy.state, upgrade)
-}
-
-/** Copies what `upgrade` could change in place. Returns `undefined` for a state that is too deep or throws. */
-export function copyUpgradable(
+/** Copies what `upgrade` could change in place. Returns `undefined` if that has objects of classes, is too deep or throws. */
+function separateCopy(
   machine: Upgradable,
   state: unknown,
-  copy: (value: unknown) => unknown = copyState,
 ): { readonly state: unknown } | undefined {
   const copyOf = (part: Upgradable, value: unknown): unknown => {
     const { parts } = part
-    if (parts === undefined) return part.upgrade === undefined ? value : copy(value)
-    const entries = Object.entries(value as States)
-    return Object.fromEntries(entries.map(([name, own]) => [name, copyOf(parts[name]!, own)]))
+    if (parts !== undefined) {
+      const entries = Object.entries(value as States)
+      return Object.fromEntries(entries.map(([name, own]) => [name, copyOf(parts[name]!, own)]))
+    }
+    if (part.upgrade === undefined) return value
+    if (findObject(value, isOfClass) !== undefined) throw new TypeError('a copy would share it')
+    return copyState(value)
   }
   try {
     return { state: copyOf(machine, state) }
