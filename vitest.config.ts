@@ -7,32 +7,35 @@ import { LongestFirst } from './spec/support/longestFirst.ts'
 
 const specs = (...names: string[]): string[] => names.map((name) => `spec/${name}.spec.ts`)
 
-/** What `npm test` leaves to `npm run test:all`: real processes, long sweeps, and tests of docs and tools. */
+/** What `npm test` leaves to `npm run test:all`: real processes, long sweeps, and tests of the program, the docs and the tools. */
 const slow = specs(
   '**/*.slow',
-  '{architecture,bench,docs,testing/simulation,tools}/**/*',
-  'adapters/client/client.{bounds,order}',
+  '{architecture,bench,cli,docs,testing/simulation,tools}/**/*',
+  'adapters/client/client.order',
   'adapters/storage/file{,.compaction,.crash,.damage,.full,.lock}',
-  'adapters/transport/tcp.{hostile,process}',
+  'adapters/transport/tcp.process',
   'admin/cluster',
   // The README's three processes stay, so that `npm test` has a `kill -9`.
   'e2e/!(readmeCounter)',
   'fuzz/snapshots',
   'identity/walks',
-  'kv/members',
+  'kv/{backup,coordination,http/largeResponses,members,mistakes,twoClusters,witness}',
   'lib/schedules',
+  'operators/{codec/compatibility,engine/routine}',
 )
 
-/** What changes globals, or measures its own process. These run with the slow specs, which each get a new one. */
+/** What changes globals, or measures its own process. Each of these specs gets a new one, which is slow too. All others share what a process has loaded. */
 const apart = specs(
-  'adapters/client/client.webSocket{,.hostile,.security}',
+  'adapters/client/client.{bounds,webSocket,webSocket.hostile,webSocket.security}',
   'adapters/core',
   'adapters/machine/files',
   'adapters/storage/file.{inspection,platforms}',
-  'adapters/transport/{frame,parts,tcp.bounds}',
+  'adapters/transport/{frame,parts,tcp.bounds,tcp.hostile}',
   'admin/tunnels',
+  'bench/ports',
+  'contracts/restartMemory',
   'cli/{configuration,terminal}',
-  'fuzz/{frames,segments}',
+  'fuzz/{frames,segments}{,.slow}',
   'kv/{access/secured,churn,http/admission,overview/elections,overview/streams}',
   'operators/copies',
 )
@@ -71,7 +74,14 @@ export default defineConfig({
         exclude: [...apart, ...slow],
         isolate: false,
       }),
-      project({ name: 'slow', include: [...slow, ...apart], testTimeout: 300_000 }),
+      project({
+        name: 'slow',
+        include: slow,
+        exclude: apart,
+        isolate: false,
+        testTimeout: 300_000,
+      }),
+      project({ name: 'apart', include: apart, testTimeout: 300_000 }),
     ],
     // Many specs wait for disks, sockets and elections. Each process has its own sixteenth of the ports.
     maxWorkers: Math.min(availableParallelism() + 2, 16),

@@ -57,6 +57,6 @@ jobs:
       # The runner has Chrome for the dashboard. Metrics and alerts need promtool.
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends prometheus
       - run: npm install
-      - run: npm run test:all -- --project slow --shard ${{ matrix.shard }}/3
+      - run: npm run test:all -- --project slow --project apart --shard ${{ matrix.shard }}/3
       - if: matrix.shard == 1
         run: npm run sim -- --seeds 100

@@ -17,7 +17,7 @@ it('work under whileLeader on a replica has the last acknowledged command', () =
   const seen: unknown[] = []
   for (const { node } of fleet.voters.slice(1)) {
     const work = () => node!.state$.pipe(take(1))
-    node!.role$.pipe(whileLeader(work)).subscribe((writes) => seen.push(writes))
+    whileLeader(node!, work).subscribe((writes) => seen.push(writes))
   }
   leader.node!.propose(1).subscribe({ complete: () => fleet.kill(leader) })
   pass(5000)
