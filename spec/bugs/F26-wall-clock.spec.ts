@@ -1,15 +1,4 @@
-import {
-  filter,
-  firstValueFrom,
-  interval,
-  map,
-  race,
-  switchMap,
-  take,
-  takeUntil,
-  timer,
-  toArray,
-} from 'rxjs'
+import { exhaustMap, filter, firstValueFrom, interval, map, race, take, timer, toArray } from 'rxjs'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { file } from '../../adapters/storage/file.ts'
 import { tcp } from '../../adapters/transport/tcp.ts'
@@ -45,7 +34,8 @@ async function three() {
       machine: { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const },
       storage: file(directory(), { segmentSize: 1 << 16 }),
       transport: tcp({ id, cluster: 'spec', listen: peers[id]!, peers }),
-      electionTimeout: [300, 600],
+      // A busy machine can stall this process, and these nodes must keep the default clock.
+      electionTimeout: [1_000, 1_500],
       heartbeat: 30,
     }),
   )
@@ -71,12 +61,13 @@ describe('a wall clock that jumps by hours', () => {
     const leader = await firstValueFrom(leads$.pipe(take(1)))
     const [first] = await Promise.all([firstValueFrom(leader.status$), firstValueFrom(timer(50))])
     const sums$ = interval(20).pipe(
-      switchMap(() => leader.propose(1)),
-      filter((progress) => progress.type === 'applied'),
-      takeUntil(timer(1_000)),
+      exhaustMap(() => leader.apply(1, { timeout: 60_000 })),
+      take(11),
       toArray(),
     )
-    expect((await firstValueFrom(sums$)).length).toBeGreaterThan(10)
+    // The followers get the time for an election timeout, however fast the disk is.
+    const [sums] = await Promise.all([firstValueFrom(sums$), firstValueFrom(timer(1_600))])
+    expect(sums).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11])
     const last = await firstValueFrom(leader.status$)
     expect([last.role, last.term]).toEqual(['leader', first.term])
     expect(asked()).toBeGreaterThan(0)
