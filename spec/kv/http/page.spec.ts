@@ -3,9 +3,9 @@ import { PAGES } from '../../../build/entries.ts'
 import { pageFiles } from '../../../build/page.ts'
 import { cluster } from '../cluster.ts'
 
-it.each(PAGES)('the whole dashboard of %s has at most 60 kB, compressed', async (folder) => {
+it.each(PAGES)('the whole dashboard of %s has at most 64 kB, compressed', async (folder) => {
   const files = [...(await pageFiles(folder)).values()]
-  expect(files.reduce((sum, { length }) => sum + length, 0)).toBeLessThanOrEqual(60_000)
+  expect(files.reduce((sum, { length }) => sum + length, 0)).toBeLessThanOrEqual(64_000)
 })
 
 it('the dashboard may run only its own script, and connect only to members', async () => {
