@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 
 /** Programs and data of these releases must work with every later version. */
-const COMMITS = { '0.1': '96c7f8b', '0.2': '5dce99f' } as const
+const COMMITS = { '0.1': '96c7f8b', '0.2': '5dce99f', '101af34': '101af34' } as const
 
 export type Release = keyof typeof COMMITS
 
