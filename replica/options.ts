@@ -49,9 +49,10 @@ export interface ReplicaOptions<S, C, R, Q = never, A = never> extends Omit<
   readonly bootstrap?: number | false | undefined
   /**
    * **Same.** At least 16 random bytes that all replicas share. They authenticate and encrypt all traffic. With
-   * `discover`, this or `tls` is required unless `listen` is a loopback address.
+   * `discover`, this or `tls` is required unless `listen` is a loopback address. A list, such as `[old, next]`, rotates
+   * it: see docs/operate/security.md#rotate-the-secret.
    */
-  readonly secret?: string | Uint8Array | undefined
+  readonly secret?: string | Uint8Array | readonly (string | Uint8Array | undefined)[] | undefined
   /**
    * **Same.** Instead of `secret`: one certificate for all replicas, whose URI has the cluster's name and the id
    * `*`.

@@ -103,7 +103,7 @@ function ownSecurity(
   const cluster = clientClusterName(options.cluster)
   return selectSecurity(
     options,
-    (secret) => sharedSecret({ secret, id: SERVER_ALIAS, cluster }),
+    (secrets) => sharedSecret({ secrets, id: SERVER_ALIAS, cluster }),
     (tls) => {
       const own = trackCertificates(tls, (latest) => checkCertificates(latest, options.cluster, id))
       return certificates(own, { cluster, who: 'a client of this cluster' })

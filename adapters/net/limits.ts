@@ -63,3 +63,17 @@ export function checkSecret(secret: string | Uint8Array): Uint8Array<ArrayBuffer
   const shown = isInstance(bytes, Uint8Array) ? `${bytes.length} bytes long` : typeof secret
   throw new ConfigError('secret', shown, `at least ${SECRET_BYTES} random bytes, better 32`)
 }
+
+/** One secret, or a list during a rotation. An entry that is `undefined` or empty counts as left out. */
+export type Secrets = string | Uint8Array | readonly (string | Uint8Array | undefined)[]
+
+/** Each secret can cost a dial two handshakes. */
+const MAX_SECRETS = 4
+
+/** Returns copies of at least one secret. Throws `ConfigError`. */
+export function checkSecrets(given: Secrets): Uint8Array[] {
+  if (!Array.isArray(given)) return [checkSecret(given as string | Uint8Array)]
+  const secrets = given.filter((it) => it !== undefined && it !== '').map(checkSecret)
+  if (secrets.length >= 1 && secrets.length <= MAX_SECRETS) return secrets
+  throw new ConfigError('secret', `a list of ${secrets.length}`, `1 to ${MAX_SECRETS} secrets`)
+}

@@ -7,6 +7,8 @@ import { certifiedId } from 'rxraft/transport/tcp'
 export interface Credentials {
   /** Token of `rxraft token create`. */
   readonly token?: string | undefined
+  /** While servers rotate their secret: a server's pass by the secret that `token` does not prove. */
+  readonly secondPass?: string | undefined
   /**
    * Authority that signs the certificates of servers at `https://` addresses, as PEM. Default: the
    * authorities that Node.js trusts.
@@ -22,9 +24,14 @@ export interface Credentials {
 /** Credentials, or a function that returns the current ones. */
 export type CredentialSource = Credentials | (() => Credentials)
 
-/** Header with the token, if there is one. */
-export const authorization = ({ token }: Credentials): Record<string, string> =>
-  token === undefined ? {} : { authorization: `Bearer ${token}` }
+/** A header of its own, because earlier versions take only one pass in `Authorization`. */
+export const SECOND_PASS = 'rxraft-second-pass'
+
+/** Headers with the token and the second pass, as far as there are any. */
+export const authorization = ({ token, secondPass }: Credentials): Record<string, string> => ({
+  ...(token !== undefined && { authorization: `Bearer ${token}` }),
+  ...(secondPass !== undefined && { [SECOND_PASS]: secondPass }),
+})
 
 /** TLS options for a connection to a server. */
 export const tlsOptionsFor = ({

@@ -20,7 +20,7 @@ import {
   timer,
   type Observable,
 } from 'rxjs'
-import { tlsOptionsFor } from '../access/credentials.ts'
+import { SECOND_PASS, tlsOptionsFor } from '../access/credentials.ts'
 import type { AnyNode } from '../anyNode.ts'
 import type { LeaderAddress } from './replies.ts'
 import type { RequestContext } from './requestContext.ts'
@@ -159,7 +159,7 @@ export function mayForward({ headers, socket }: IncomingMessage): boolean {
 }
 
 /** Request headers that the leader needs. */
-const FORWARDED = ['authorization', 'accept', 'if-match', 'if-none-match', 'idempotency-key']
+const FORWARDED = ['authorization', SECOND_PASS, 'accept', 'if-match', 'if-none-match', 'idempotency-key']
 
 /** This server has already checked the origin and the content type. */
 function forwardedHeaders(

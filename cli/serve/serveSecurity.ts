@@ -22,6 +22,7 @@ export interface SecurityFlags {
   readonly httpCa?: string
   readonly httpOpen?: true
   readonly secretFile?: string
+  readonly secondSecretFile?: string
   readonly tlsCa?: string
   readonly tlsCert?: string
   readonly tlsKey?: string
@@ -30,6 +31,8 @@ export interface SecurityFlags {
 /** Ends the program with an error about the command line. */
 export type Fail = (message: string) => never
 
+const SECRET_BYTES = 16
+
 const TLS = ['tlsCa', 'tlsCert', 'tlsKey']
 
 export function securityOptions(): Option[] {
@@ -37,6 +40,10 @@ export function securityOptions(): Option[] {
     new Option(
       '--secret-file <file>',
       'file with a secret that all servers share; beyond one host, servers need this or certificates',
+    ).conflicts(TLS),
+    new Option(
+      '--second-secret-file <file>',
+      'file with another secret that servers may have, while you rotate that of --secret-file',
     ).conflicts(TLS),
     new Option('--tls-ca <file>', 'authority that signed the certificates of the servers, as PEM'),
     new Option('--tls-cert <file>', "this server's certificate, as PEM"),
@@ -127,10 +134,21 @@ export function toSecurityOptions(flags: SecurityFlags, fail: Fail): SecurityOpt
 
 /** How servers authenticate each other: with a secret, with certificates, or not at all. */
 function peerSecurity(
-  { secretFile, tlsCa: ca, tlsCert: cert, tlsKey: key }: SecurityFlags,
+  { secretFile, secondSecretFile, tlsCa: ca, tlsCert: cert, tlsKey: key }: SecurityFlags,
   fail: Fail,
-): { readonly secret?: string; readonly tls?: TlsFiles<string> } {
-  if (secretFile !== undefined) return { secret: secretIn('--secret-file', secretFile, fail) }
+): Pick<SecurityOptions, 'secret'> & { readonly tls?: TlsFiles<string> } {
+  if (secretFile !== undefined) {
+    const secret = secretIn('--secret-file', secretFile, fail)
+    if (secondSecretFile === undefined) return { secret }
+    const second = secretIn('--second-secret-file', secondSecretFile, fail)
+    // The library skips an empty secret in a list, and its error cannot name the flag.
+    const short = [secret, second].findIndex((it) => Buffer.byteLength(it) < SECRET_BYTES)
+    if (short < 0) return { secret: [secret, second] }
+    const flag = short === 0 ? '--secret-file' : '--second-secret-file'
+    return fail(`option '${flag}' is too short: expected at least ${SECRET_BYTES} random bytes`)
+  }
+  if (secondSecretFile !== undefined)
+    return fail("option '--secret-file' is missing: '--second-secret-file' needs it")
   if (ca === undefined && cert === undefined && key === undefined) return {}
   if (ca === undefined) return fail("option '--tls-ca' is missing")
   if (cert === undefined) return fail("option '--tls-cert' is missing")

@@ -102,6 +102,7 @@ export function credentialsOf(options: HttpSecurityOptions): () => Credentials {
     if (isPublic && authorities.length > 0) authorities.push(...rootCertificates)
     return {
       token: token ?? passes?.create(),
+      secondPass: token === undefined ? passes?.createSecond() : undefined,
       ...(authorities.length > 0 && { ca: authorities.join('\n') }),
       ...(own && { cert: own.cert, key: own.key }),
     }

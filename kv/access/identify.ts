@@ -3,6 +3,7 @@ import type { TLSSocket } from 'node:tls'
 import { tokenOf } from 'rxraft/client/websocket'
 import { refuse } from '../../admin/http/replies.ts'
 import { rightOfCertificate, rightOfToken, type AccessList } from '../../admin/access/accessList.ts'
+import { SECOND_PASS } from '../../admin/access/credentials.ts'
 import { FailedAttempts } from './failedAttempts.ts'
 import { holderOf } from './certificateNames.ts'
 import { ADMIN, type Identify } from '../../admin/access/guard.ts'
@@ -29,8 +30,10 @@ export interface IdentifyOptions {
  */
 export function createIdentify({ cluster, list, passes, report }: IdentifyOptions): Identify {
   const attempts = new FailedAttempts()
-  const byToken = (token: string): Right | undefined =>
-    passes?.isValid(token) ? ADMIN : list && rightOfToken(list(), token)
+  const byToken = (token: string, { headers }: IncomingMessage): Right | undefined =>
+    passes?.isValid(token) || passes?.isValid(String(headers[SECOND_PASS]))
+      ? ADMIN
+      : list && rightOfToken(list(), token)
   const byCertificate = (request: IncomingMessage): Right | undefined => {
     const holder = holderOf(request.socket as TLSSocket, cluster)
     if (holder === undefined) return undefined
@@ -39,7 +42,7 @@ export function createIdentify({ cluster, list, passes, report }: IdentifyOption
   }
   return (request) => {
     const token = tokenOf(request)
-    const right = token === undefined ? byCertificate(request) : byToken(token)
+    const right = token === undefined ? byCertificate(request) : byToken(token, request)
     if (right !== undefined) return { ...right, hasToken: token !== undefined }
     if (token === undefined) throw unknown(NOTHING_SHOWN)
     const host = request.socket.remoteAddress ?? ''

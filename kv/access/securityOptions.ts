@@ -3,8 +3,8 @@ import type { TlsFiles } from '../../admin/http/httpServer.ts'
 
 /** Who may connect to a server, and how both sides authenticate. */
 export interface SecurityOptions {
-  /** Secret that all servers share. */
-  readonly secret?: string
+  /** Secret that all servers share, or two during a rotation. */
+  readonly secret?: string | readonly string[]
   /** Reads the certificate for connections between servers. */
   readonly tls?: () => TlsFiles<string>
   /** Tokens and certificates that may use the HTTP port. */

@@ -14,21 +14,33 @@ export interface ServerPasses {
    * Creates a token. It is valid for a few minutes only, since it may be sent to a wrong address.
    */
   readonly create: () => string
+  /** The same by the second secret, if there is one. */
+  readonly createSecond: () => string | undefined
   readonly isValid: (token: string) => boolean
 }
 
-export function serverPasses(secret: string, cluster: string, now = Date.now): ServerPasses {
-  const key = Buffer.from(hkdfSync('sha256', secret, 'rxraft/1 http', cluster, 32))
-  const sign = (time: string): Buffer => createHmac('sha256', key).update(time).digest()
+export function serverPasses(
+  secrets: string | readonly string[],
+  cluster: string,
+  now = Date.now,
+): ServerPasses {
+  const keys = [secrets]
+    .flat()
+    .map((secret) => Buffer.from(hkdfSync('sha256', secret, 'rxraft/1 http', cluster, 32)))
+  const sign = (key: Buffer, time: string): Buffer =>
+    createHmac('sha256', key).update(time).digest()
+  const create = (key: Buffer): string => {
+    const time = String(now())
+    return `${PREFIX}${time}_${sign(key, time).toString('base64url')}`
+  }
   return {
-    create: () => {
-      const time = String(now())
-      return `${PREFIX}${time}_${sign(time).toString('base64url')}`
-    },
+    create: () => create(keys[0]!),
+    createSecond: () => keys[1] && create(keys[1]),
     isValid: (token) => {
       const [, time, proof] = /^server_(\d{1,15})_([\w-]{43})$/.exec(token) ?? []
       if (time === undefined || proof === undefined) return false
-      const isRight = timingSafeEqual(Buffer.from(proof, 'base64url'), sign(time))
+      const shown = Buffer.from(proof, 'base64url')
+      const isRight = keys.some((key) => timingSafeEqual(shown, sign(key, time)))
       return isRight && Math.abs(now() - Number(time)) <= VALID_MS
     },
   }

@@ -21,7 +21,9 @@ const node = await replica({
   listen: setting('LISTEN'),
   voters: Number(setting('VOTERS')),
   bootstrap: setting('BOOTSTRAP') === 'false' ? false : Number(setting('BOOTSTRAP')),
-  secret: readFileSync(setting('SECRET_FILE'), 'utf8').trim(),
+  secret: [setting('SECRET_FILE'), process.env['RXRAFT_SECOND_SECRET_FILE']].map(
+    (path) => path && readFileSync(path, 'utf8').trim(),
+  ),
 })
 // The log has the reason, and the supervisor starts a new process.
 node.role$.subscribe({ error: () => process.exit(1) })

@@ -81,6 +81,7 @@ describe('wrong usage', () => {
     [[...serve, ...members, '--max-value=99999999999'], '--max-value'],
     [[...serve, ...members, '--secret-file=/nowhere/secret'], '--secret-file'],
     [[...serve, ...members, `--secret-file=${secret}`, '--tls-ca=x'], '--secret-file'],
+    [[...serve, ...members, `--second-secret-file=${secret}`], "'--secret-file' is missing"],
     [[...serve, ...members, `--tls-ca=${secret}`], '--tls-cert'],
     [[...serve, ...members, '--access-file=/nowhere/access'], '/nowhere/access'],
     [[...serve, ...members, `--access-file=${secret}`], 'line 1 is ignored'],

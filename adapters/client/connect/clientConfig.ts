@@ -8,7 +8,8 @@ import { toHex } from '../protocol/hmacAuth.ts'
 
 /** Who a client is, how it proves that, and its limits. */
 export interface ClientConfig
-  extends ConnectionLimits, Pick<TcpOptions, 'secret' | 'tls' | 'insecureTrustNetwork'> {
+  extends ConnectionLimits, Pick<TcpOptions, 'tls' | 'insecureTrustNetwork'> {
+  readonly secret?: string | Uint8Array
   /** A random name, one for each client. */
   readonly id: string
   readonly cluster: string
@@ -17,7 +18,7 @@ export interface ClientConfig
 }
 
 export type ClientConfigOptions = Pick<
-  TcpOptions,
+  ClientConfig,
   'cluster' | 'secret' | 'tls' | 'insecureTrustNetwork'
 > &
   Partial<ConnectionLimits> & { readonly token?: string | undefined }

@@ -32,7 +32,6 @@ export interface ConnectOptions<
 > extends Pick<
   TcpOptions,
   | 'cluster'
-  | 'secret'
   | 'tls'
   | 'insecureTrustNetwork'
   | 'maxFrameBytes'
@@ -50,6 +49,8 @@ export interface ConnectOptions<
    * `addressOf`.
    */
   readonly servers: readonly string[]
+  /** The secret that the servers give to `serveClients` or `serveWebSockets`. */
+  readonly secret?: string | Uint8Array
   /**
    * For `ws://` and `wss://`: a token that lets this client in, such as one of `rxraft token create`.
    * Default: none.

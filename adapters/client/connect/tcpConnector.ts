@@ -27,7 +27,7 @@ export function tcpConnector(config: ClientConfig): ParseEndpoint {
       : certifiedClient(typeof tls === 'function' ? tls() : tls, cluster)
   const security = selectSecurity(
     config,
-    (secret) => sharedSecret({ secret, id, cluster: clientClusterName(cluster) }),
+    (secrets) => sharedSecret({ secrets, id, cluster: clientClusterName(cluster) }),
     (own) =>
       certificates(
         trackCertificates(own, (latest) => (certifiedClient(latest, cluster), latest)),

@@ -34,18 +34,20 @@ export function certificates(
     },
     authFailureHint: 'a certificate or its authority differs',
     acceptEvent: 'secureConnection',
-    connect: ({ host, port }, to) =>
-      connect({
-        ...contextOf(current().tls),
-        host,
-        port,
-        checkServerIdentity: (_host, certificate) => {
-          const id = certifiedId(certificate.subjectaltname, expected.cluster)
-          if (expected.isAny || to === ANONYMOUS)
-            return id === undefined ? wrongIdentity(id, expected.who) : undefined
-          return id === to || id === ANY_SERVER ? undefined : wrongIdentity(id, to)
-        },
-      }),
+    dials: ({ host, port }, to) => [
+      () =>
+        connect({
+          ...contextOf(current().tls),
+          host,
+          port,
+          checkServerIdentity: (_host, certificate) => {
+            const id = certifiedId(certificate.subjectaltname, expected.cluster)
+            if (expected.isAny || to === ANONYMOUS)
+              return id === undefined ? wrongIdentity(id, expected.who) : undefined
+            return id === to || id === ANY_SERVER ? undefined : wrongIdentity(id, to)
+          },
+        }),
+    ],
     connectEvent: 'secureConnect',
     authenticatedId: (socket) => certifiedPeer(socket as TLSSocket, expected),
   }

@@ -16,8 +16,8 @@ export interface Security {
   readonly authFailureHint: string
   /** The server's event for a connection that is ready. */
   readonly acceptEvent: 'connection' | 'secureConnection'
-  /** Begins to connect to the server `id`. */
-  readonly connect: (address: Address, id: string) => Socket
+  /** Functions that begin to connect to the server `id`. If the TLS handshake of one fails, the next may work. */
+  readonly dials: (address: Address, id: string) => readonly (() => Socket)[]
   /** The socket's event for a connection that is ready. */
   readonly connectEvent: 'connect' | 'secureConnect'
   /**

@@ -4,7 +4,7 @@ import { createSecureContext } from 'node:tls'
 import { ConfigError, messageOf } from '../../../lib/errors.ts'
 import { isInstance } from '../../../lib/support/values.ts'
 import { isLoopback, type Address } from '../address.ts'
-import { checkSecret } from '../limits.ts'
+import { checkSecrets, type Secrets } from '../limits.ts'
 import { certifiedId } from './certificates.ts'
 import { toPem, type Certificates, type CertificateSource } from './credentials.ts'
 import { ANY_SERVER, identityUri } from './identity.ts'
@@ -12,7 +12,7 @@ import type { Security } from './security.ts'
 
 /** The options that protect connections. `TcpOptions` explains them. */
 export interface Protection {
-  readonly secret?: string | Uint8Array
+  readonly secret?: Secrets
   readonly tls?: CertificateSource
   readonly insecureTrustNetwork?: boolean
 }
@@ -22,7 +22,7 @@ const plaintext: Security = {
   createServer: () => createServer({ noDelay: true }),
   authFailureHint: 'the other end expects TLS',
   acceptEvent: 'connection',
-  connect: ({ host, port }) => connect({ host, port }),
+  dials: ({ host, port }) => [() => connect({ host, port })],
   connectEvent: 'connect',
   authenticatedId: () => undefined,
 }
@@ -30,14 +30,14 @@ const plaintext: Security = {
 /** Returns TLS by certificates, TLS by secret, or plaintext, as the options say. Throws `ConfigError`. */
 export function selectSecurity(
   { secret, tls }: Protection,
-  bySecret: (secret: Uint8Array) => Security,
+  bySecret: (secrets: readonly Uint8Array[]) => Security,
   byCertificates: (tls: CertificateSource) => Security,
 ): Security {
   if (secret !== undefined && tls !== undefined) {
     throw new ConfigError('secret', 'given together with `tls`', 'one of the two')
   }
   if (tls !== undefined) return byCertificates(tls)
-  return secret === undefined ? plaintext : bySecret(checkSecret(secret))
+  return secret === undefined ? plaintext : bySecret(checkSecrets(secret))
 }
 
 export type CheckReach = (option: string, value: unknown, addresses: readonly Address[]) => void

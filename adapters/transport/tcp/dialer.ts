@@ -18,6 +18,7 @@ import {
   timeout,
   timer,
   withLatestFrom,
+  type MonoTypeOperatorFunction,
 } from 'rxjs'
 import { messageOf } from '../../../lib/errors.ts'
 import type { Address } from '../../net/address.ts'
@@ -97,15 +98,33 @@ function reconnectDelays(
   }
 }
 
+type SocketOptions = Pick<DialOptions, 'security' | 'connectTimeout' | 'scheduler'>
+
 /** Emits a socket to the peer that is ready, after the TLS handshake if there is one. */
-export function openSocket(
+export const openSocket = (
   peer: Pick<Peer, 'id'>,
   address: Address,
-  options: Pick<DialOptions, 'security' | 'connectTimeout' | 'scheduler'>,
-): Observable<Socket> {
+  options: SocketOptions,
+): Observable<Socket> =>
+  defer(() =>
+    options.security
+      .dials(address, peer.id)
+      .map((dial) => socketOf(dial, options))
+      .reduceRight((next$, socket$) => socket$.pipe(ifRefused(next$))),
+  )
+
+/** Tries another key. If that fails too, the first error counts: its key was the likeliest. */
+const ifRefused = (next$: Observable<Socket>): MonoTypeOperatorFunction<Socket> =>
+  catchError((error: unknown) => {
+    const error$ = throwError(() => error)
+    const isRefused = error instanceof ConnectionFailure && error.code === 'peer-refused'
+    return isRefused ? next$.pipe(catchError(() => error$)) : error$
+  })
+
+function socketOf(dial: () => Socket, options: SocketOptions): Observable<Socket> {
   const { security, connectTimeout, scheduler } = options
   return new Observable<Socket>((subscriber) => {
-    const socket = security.connect(address, peer.id)
+    const socket = dial()
     let isConnected = false
     let isKept = false
     socket.once('connect', () => (isConnected = true))

@@ -52,9 +52,10 @@ export interface TcpOptions extends StrictOption {
   readonly strangers?: 'admit' | 'refuse'
   /**
    * **Same.** A secret of at least 16 bytes that all servers share, from which the keys for TLS 1.3 are derived. Use
-   * 32 random bytes: a password can be guessed from one recorded handshake.
+   * 32 random bytes: a password can be guessed from one recorded handshake. A list, such as `[old, next]`, rotates it:
+   * two ends connect if they have one secret in common. See docs/operate/security.md#rotate-the-secret.
    */
-  readonly secret?: string | Uint8Array
+  readonly secret?: string | Uint8Array | readonly (string | Uint8Array | undefined)[]
   /**
    * Instead of `secret`: certificates for TLS 1.3, `{ ca, cert, key }` in PEM. Each server's has the URI
    * `raft://CLUSTER/ID`, or all share one with the id `*`. To renew certificates without a restart, give a function:
@@ -150,7 +151,7 @@ export function resolveSettings(options: TcpOptions): Settings {
     },
     security: selectSecurity(
       options,
-      (secret) => sharedSecret({ secret, id, cluster }),
+      (secrets) => sharedSecret({ secrets, id, cluster }),
       (tls) =>
         certificates(
           trackCertificates(tls, (latest) => checkCertificates(latest, cluster, id)),

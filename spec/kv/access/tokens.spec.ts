@@ -19,6 +19,8 @@ import { createGuard } from '../../../admin/access/guard.ts'
 import { createIdentify } from '../../../kv/access/identify.ts'
 import { revokeRequests } from '../../../kv/access/revocation.ts'
 import type { Right } from '../../../admin/access/rights.ts'
+import { authorization } from '../../../admin/access/credentials.ts'
+import { credentialsOf } from '../../../kv/access/httpSecurity.ts'
 import { serverPasses } from '../../../kv/access/serverPass.ts'
 import { createToken } from '../../../admin/access/tokens.ts'
 import { rxraft } from '../rxraft.ts'
@@ -194,6 +196,19 @@ describe('a server with an access file', () => {
     expect(at(901_000).isValid(pass)).toBe(false)
     expect(at(600_000, 'another secret').isValid(pass)).toBe(false)
     expect(at(600_000, 'a secret of servers', 'other').isValid(pass)).toBe(false)
+  })
+
+  it('a server that rotates its secret is recognised by either of the two', async () => {
+    const statusWith = async (secret: string[]) => {
+      const http = { host: '127.0.0.1', port: 1 }
+      const headers = authorization(credentialsOf({ cluster: 'rxraft', http, secret })())
+      return (await running.ask('/access', { headers })).status
+    }
+    expect(await statusWith(['a secret of servers', 'the next'])).toBe(200)
+    expect(await statusWith(['the last', 'a secret of servers'])).toBe(200)
+    expect(await statusWith(['the last', 'the next'])).toBe(401)
+    const rotating = serverPasses(['the last', 'a secret of servers'], 'rxraft')
+    expect(rotating.isValid(passes.create())).toBe(true)
   })
 
   it('removing a line from the access file revokes the token and ends its watches', async () => {
