@@ -29,7 +29,7 @@ import { createCalls } from './calls.ts'
 import { reportingFailure } from './failure.ts'
 import { loop, type World } from './loop.ts'
 import type { ReplicaNode } from './node.ts'
-import { crowdNotices, isMisleading, waitingNotices } from './notices.ts'
+import { aloneNotices, crowdNotices, isMisleading, waitingNotices } from './notices.ts'
 import { isReady } from './rules/lifecycle.ts'
 import type { Profile } from './rules/profile.ts'
 import type { ReplicaEvent, ReplicaState } from './rules/state.ts'
@@ -62,6 +62,7 @@ export function createReplica<S, C, R, Q, A>(
       notices$,
       waitingNotices(waiting$, node.scheduler),
       crowdNotices(state$),
+      aloneNotices(state$),
       loop(node, world, calls$),
     ),
   ).pipe(

@@ -12,6 +12,8 @@ import type { DurableReplicaOptions, ReplicaOptions } from './options.ts'
 import { firstSaved, newId } from './rules/profile.ts'
 import { MAX_ADDRESSES } from './rules/survey.ts'
 
+const CLUSTER_OPTIONS = ['secret', 'tls', 'bootstrap'] as const
+
 /**
  * Starts one of several equal processes, which form a cluster and keep it whole.
  *
@@ -116,6 +118,7 @@ function assemble<S, C, R, Q, A>(
     voters,
     bootstrap,
     isAlone: options.discover === undefined,
+    clusterOptions: CLUSTER_OPTIONS.filter((option) => options[option] !== undefined),
     address,
     advertise: typeof advertise === 'function' ? advertise : (own: string) => advertise ?? own,
   }

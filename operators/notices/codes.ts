@@ -98,6 +98,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'members-healed': INFO,
   'replica-waiting': INCIDENT,
   'many-replicas': INCIDENT,
+  'discover-missing': INCIDENT,
   'left-as-voter': INCIDENT,
 
   // `rxraft serve`

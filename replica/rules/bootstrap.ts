@@ -13,7 +13,7 @@ const RANK_MS = 2_000
 
 export type Obstacle =
   | { readonly type: 'forbidden' }
-  | { readonly type: 'silent'; readonly addresses: readonly string[] }
+  | { readonly type: 'silent' }
   | { readonly type: 'differs'; readonly profile: Profile }
   | { readonly type: 'few'; readonly found: number; readonly needed: number }
 
@@ -105,8 +105,7 @@ function decide(state: ReplicaState, others: readonly Profile[]): ReplicaState {
 export function obstacleOf(state: ReplicaState): Obstacle | undefined {
   const { bootstrap: needed } = state.settings
   if (needed === false) return { type: 'forbidden' }
-  const silent = listedAddresses(state).filter((address) => idAt(state, address) === undefined)
-  if (silent.length > 0) return { type: 'silent', addresses: silent }
+  if (silentAddresses(state).length > 0) return { type: 'silent' }
   const own = describeSettings(state.settings)
   const profile = listedOthers(state).find(({ settings }) => settings !== own)
   if (profile !== undefined) return { type: 'differs', profile }
@@ -115,9 +114,12 @@ export function obstacleOf(state: ReplicaState): Obstacle | undefined {
 }
 
 function idAt({ probes, peers, saved }: ReplicaState, address: string): NodeId | undefined {
-  const id = probes.get(address)?.id
+  const id = probes.get(address)?.found?.id
   return id !== undefined && (id === saved.id || peers.has(id)) ? id : undefined
 }
+
+export const silentAddresses = (state: ReplicaState): string[] =>
+  listedAddresses(state).filter((address) => idAt(state, address) === undefined)
 
 /** One replica may have several addresses. */
 export const listedIds = (state: ReplicaState): NodeId[] =>

@@ -2,7 +2,7 @@ import type { NodeId } from 'rxraft'
 import { leadOf } from './healing.ts'
 import type { Lead, Profile } from './profile.ts'
 import { leaderlessFor, save, type ReplicaState } from './state.ts'
-import { listedAddresses, running } from './survey.ts'
+import { isInLatestLookup, listedAddresses, running } from './survey.ts'
 import { isMember } from './view.ts'
 
 /** When a replica joins, is ready, and may stop: rules 11 to 13 of docs/internals/replicas.md. */
@@ -19,10 +19,12 @@ export function clusterToJoin(state: ReplicaState): string | undefined {
   if (!state.saved.knowsCluster) return undefined
   const hasAskedAll = listedAddresses(state).every((address) => {
     const probe = state.probes.get(address)
-    return (probe?.id ?? probe?.failure) !== undefined
+    return (probe?.found ?? probe?.failure) !== undefined
   })
-  const found = identities(state)
-  return state.lookup !== undefined && hasAskedAll && found.length === 1 ? found[0] : undefined
+  if (!hasAskedAll || identities(state).length > 1) return undefined
+  return listedAddresses(state)
+    .filter((address) => isInLatestLookup(state, address))
+    .flatMap((address) => state.probes.get(address)?.found?.identity ?? [])[0]
 }
 
 export const latestLead = (state: ReplicaState): Lead | undefined =>

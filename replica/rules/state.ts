@@ -8,6 +8,8 @@ export interface Settings {
   readonly bootstrap: number | false
   /** There is no `discover`. */
   readonly isAlone: boolean
+  /** The given options that only replicas with `discover` need. */
+  readonly clusterOptions: readonly string[]
   /** This replica's address, if its options name one. */
   readonly address: string | undefined
   /** Turns this replica's address into the text for the log. */
@@ -25,7 +27,11 @@ export interface Probe {
   readonly sentAt: Millis
   readonly news: string
   readonly isOpen: boolean
+  /** The latest lookup had the address when the probe left. */
+  readonly isListed: boolean
   readonly id?: NodeId | undefined
+  /** The reply, if the lookup has led to that replica. */
+  readonly found?: Profile | undefined
   readonly failure?: string | undefined
 }
 

@@ -1,5 +1,6 @@
 import type { Millis } from 'rxraft'
 import { advanceBootstrap, describeSettings, hear } from './bootstrap.ts'
+import { isInside } from './boundary.ts'
 import { heal, isLeaving, leadOf } from './healing.ts'
 import { advanceNewcomer, clusterToJoin, isReady } from './lifecycle.ts'
 import type { Profile } from './profile.ts'
@@ -45,11 +46,11 @@ function handle(state: ReplicaState, event: ReplicaEvent): ReplicaState {
     case 'probed':
       // This may be a late probe of an earlier incarnation. Only a reply proves that a copy runs.
       if (event.profile.id === state.saved.id) return state
-      return hear(noteProfile(state, event.profile), event.profile)
+      return receive(state, event.profile)
     case 'replied': {
       const { address, profile } = event
-      const located = noteOwnAddress(noteResult(state, address, { id: profile.id }), address, event)
-      return hear(noteProfile(located, profile), profile)
+      const located = noteOwnAddress(noteResult(state, address, { profile }), address, event)
+      return receive(located, profile)
     }
     case 'probeFailed':
       return noteResult(state, event.address, { failure: event.failure })
@@ -61,6 +62,9 @@ function handle(state: ReplicaState, event: ReplicaEvent): ReplicaState {
       return { ...state, action: undefined }
   }
 }
+
+const receive = (state: ReplicaState, profile: Profile): ReplicaState =>
+  isInside(state, profile) ? hear(noteProfile(state, profile), profile) : state
 
 /** Changes with each part of the profile for which another replica may be waiting. */
 function newsOf(state: ReplicaState): string {

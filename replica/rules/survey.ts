@@ -24,6 +24,14 @@ const isRecent = ({ now, probes }: ReplicaState, heardAt: Millis): boolean =>
 export const listedAddresses = ({ lookup, now }: ReplicaState): string[] =>
   [...(lookup?.listed ?? [])].filter(([, until]) => until > now).map(([address]) => address)
 
+/** An address that lingers, or is left from before a failure, may belong to another deployment by now. */
+export const isInLatestLookup = ({ lookup }: ReplicaState, address: string): boolean =>
+  lookup?.failure === undefined && lookup?.listed.get(address) === Infinity
+
+/** The replicas to which this one's own lookup has led, itself included. */
+export const foundProfiles = (state: ReplicaState): Profile[] =>
+  listedAddresses(state).flatMap((address) => state.probes.get(address)?.found ?? [])
+
 /** The other replicas that run, as far as this one knows. */
 export const running = (state: ReplicaState): Profile[] =>
   [...state.peers.values()]
@@ -72,11 +80,13 @@ export function noteProfile(state: ReplicaState, profile: Profile): ReplicaState
 export function noteResult(
   state: ReplicaState,
   address: string,
-  { id, failure }: Pick<Probe, 'id' | 'failure'>,
+  { profile, failure }: { readonly profile?: Profile; readonly failure?: string },
 ): ReplicaState {
   const probe = state.probes.get(address)
   if (probe === undefined) return state
-  const ended = { sentAt: probe.sentAt, news: probe.news, isOpen: false, id, failure }
+  const isFound = probe.isListed || probe.found?.incarnation === profile?.incarnation
+  const found = isFound ? profile : undefined
+  const ended: Probe = { ...probe, isOpen: false, id: profile?.id, found, failure }
   return { ...state, probes: new Map(state.probes).set(address, ended) }
 }
 
@@ -107,8 +117,10 @@ export function planProbes(state: ReplicaState, isWaiting: boolean): ReplicaStat
   const next = new Map(
     [...probes].filter(([address, { isOpen }]) => isOpen || targets.includes(address)),
   )
-  for (const address of due)
-    next.set(address, { ...probes.get(address), sentAt: now, news, isOpen: true })
+  for (const address of due) {
+    const isListed = isInLatestLookup(state, address)
+    next.set(address, { ...probes.get(address), sentAt: now, news, isOpen: true, isListed })
+  }
   return { ...state, probes: next, due }
 }
 

@@ -1,8 +1,10 @@
+import { peerAddress } from '../addresses.ts'
 import { describeSettings, listedOthers, obstacleOf, type Obstacle } from './bootstrap.ts'
+import { CHECK, doubtOf, list, lookupDoubt, silenceDoubt } from './doubts.ts'
 import { goneVoters } from './healing.ts'
 import { identities, latestLead, lostQuorum } from './lifecycle.ts'
 import { leaderlessFor, type ReplicaState } from './state.ts'
-import { listedAddresses, running } from './survey.ts'
+import { running } from './survey.ts'
 import { hasVote, isMember } from './view.ts'
 
 /** What a replica waits for. It may serve calls meanwhile: see `isReady$`. */
@@ -34,8 +36,7 @@ export interface Waiting {
 const QUORUM_MS = 5_000
 
 const NOTHING = 'This ends by itself'
-const CHECK =
-  'Check that all replicas run, reach each other, and have the same `secret` and `cluster`'
+const CHECK_DISKS = 'Check that each replica has its own `directory`, with its volume mounted'
 
 const waiting = (code: Waiting['code'], message: string, remedy: string): Waiting => ({
   code,
@@ -43,8 +44,29 @@ const waiting = (code: Waiting['code'], message: string, remedy: string): Waitin
   remedy,
 })
 
-const list = (names: readonly string[]): string =>
-  names.slice(0, 5).join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '')
+/** For a remedy that can lose data. While a harmless cause is in sight, it gives the remedy of that cause instead. */
+function lastResort(
+  state: ReplicaState,
+  code: Waiting['code'],
+  message: string,
+  remedy: string,
+): Waiting {
+  const doubt = doubtOf(state, state.view.members.voters.length || state.settings.voters)
+  if (doubt === undefined) return waiting(code, message, remedy)
+  const named = state.lookup?.failure === undefined ? code : 'lookup-failed'
+  return waiting(named, `${message}; ${doubt.cause}`, doubt.remedy)
+}
+
+function lookupFailed(state: ReplicaState): Waiting {
+  const { cause, remedy } = lookupDoubt(state)!
+  return waiting('lookup-failed', cause, remedy)
+}
+
+/** What may keep other replicas away, as the end of a message. */
+function seen(state: ReplicaState): string {
+  const doubt = lookupDoubt(state) ?? silenceDoubt(state)
+  return doubt === undefined ? '' : `; ${doubt.cause}`
+}
 
 export function waitingOf(state: ReplicaState): Waiting | undefined {
   const conflict = conflictOf(state)
@@ -58,15 +80,17 @@ function conflictOf(state: ReplicaState): Waiting | undefined {
   const others = running(state)
   const found = identities(state)
   if (found.length > 1) {
-    const all = [{ id: saved.id, identity: view.identity }, ...others]
+    const all = [{ id: saved.id, identity: view.identity, address: state.address }, ...others]
     const clusters = found.sort().map((identity) => {
-      const ids = all.filter((it) => it.identity === identity).map(({ id }) => id)
-      return `${identity.slice(0, 8)} (${list(ids.sort())})`
+      const names = all
+        .filter((it) => it.identity === identity)
+        .map(({ id, address }) => (address ? `${id} at ${peerAddress(address)}` : id))
+      return `${identity.slice(0, 8)} (${list(names.sort())})`
     })
     return waiting(
       'two-clusters',
-      `the replicas belong to different clusters, and new ones join none: ${list(clusters)}`,
-      'Choose the cluster to keep. Back up and stop the other replicas, empty their directories, and start them again',
+      `\`discover\` leads to different clusters, and new replicas join none: ${list(clusters)}`,
+      'Check that `discover` lists no replica of another deployment: this ends by itself once it does not. If all are of this deployment, see docs/guide/replicas.md#two-clusters',
     )
   }
   const twin = others.find(({ id }) => id === saved.id)
@@ -75,7 +99,7 @@ function conflictOf(state: ReplicaState): Waiting | undefined {
     waiting(
       'duplicate-id',
       `the replica at ${twin.address ?? 'another address'} has the id ${saved.id} too`,
-      'Stop the replica whose directory is a copy, and empty that directory',
+      'Stop the replica whose directory is a copy. Keep that directory, and start the replica on a new one',
     )
   )
 }
@@ -88,36 +112,37 @@ function forBootstrap(state: ReplicaState): Waiting {
   )
   if (stuck?.reservation !== undefined) {
     const { initiator } = stuck.reservation
-    return waiting(
+    return lastResort(
+      state,
       'reserved',
       `${stuck.id} has agreed to bootstrap a cluster with ${initiator}, which does not answer`,
-      `Start ${initiator}. If its disk is lost, check that no cluster exists, stop all replicas, and empty their directories`,
+      `Start ${initiator}. Only if its disk is lost for good and no cluster exists, stop all replicas, and empty their directories`,
     )
   }
+  if (lookup?.failure !== undefined) return lookupFailed(state)
   const obstacle = obstacleOf(state)
-  if (obstacle === undefined)
-    return waiting('bootstrapping', 'the replicas are agreeing on a new cluster', NOTHING)
-  if (lookup?.failure === undefined) return forObstacle(state, obstacle)
+  if (obstacle !== undefined) return forObstacle(state, obstacle)
   return waiting(
-    'lookup-failed',
-    `the lookup of \`discover\` fails: ${lookup.failure}`,
-    'Check the name. It must also list replicas that are not ready',
+    'bootstrapping',
+    'the replicas are agreeing on a new cluster',
+    'If that lasts, check that `discover` works on each replica, and lists all',
   )
 }
 
 function forObstacle(state: ReplicaState, obstacle: Obstacle): Waiting {
   switch (obstacle.type) {
     case 'forbidden':
-      return waiting(
+      return lastResort(
+        state,
         'no-cluster',
-        `no replica of a cluster answers, and \`bootstrap\` is false${failures(state)}`,
-        'Start a replica that has the data, or restore a backup. For a new, empty cluster, leave out `bootstrap`',
+        'no replica of a cluster answers, and `bootstrap` is false',
+        `Start a replica that has the data. ${CHECK_DISKS}. Only if the data is lost for good, restore a backup. If there never was any, leave out \`bootstrap\``,
       )
     case 'silent':
       return waiting(
         'silent-address',
-        `a new cluster needs an answer from ${list(obstacle.addresses)}${failures(state)}`,
-        `${CHECK}, or take the address out of \`discover\``,
+        `a new cluster needs every listed replica, because any may have data${seen(state)}`,
+        CHECK,
       )
     case 'differs': {
       const { id, address = id, settings } = obstacle.profile
@@ -130,20 +155,10 @@ function forObstacle(state: ReplicaState, obstacle: Obstacle): Waiting {
     case 'few':
       return waiting(
         'too-few-replicas',
-        `a new cluster needs ${obstacle.needed} replicas, and \`discover\` lists ${obstacle.found}`,
+        `a new cluster needs ${obstacle.needed} replicas, and \`discover\` lists ${obstacle.found}${seen(state)}`,
         'Start the replicas in parallel. The name must list the address of each, also before it is ready',
       )
   }
-}
-
-function failures(state: ReplicaState): string {
-  const all = listedAddresses(state)
-    .sort()
-    .flatMap((address) => {
-      const failure = state.probes.get(address)?.failure
-      return failure === undefined ? [] : `${address}: ${failure}`
-    })
-  return all.length === 0 ? '' : ` (${list(all)})`
 }
 
 function forLeader(state: ReplicaState): Waiting {
@@ -154,27 +169,32 @@ function forLeader(state: ReplicaState): Waiting {
       'this directory belongs to a cluster of several replicas',
       'Set `discover`',
     )
+  if (state.view.identity === undefined && state.lookup?.failure !== undefined)
+    return lookupFailed(state)
   const others = running(state)
   if (others.some(({ lead, leaderAddress }) => lead ?? leaderAddress))
     return waiting(
       'joining',
-      `the leader has not reached this replica at ${state.address ?? 'any address'} yet`,
+      `the leader has not reached this replica at ${state.address ?? 'any address'} yet${seen(state)}`,
       'If that lasts, check that the others can connect there, or set `advertise`. The leader must run as a replica too',
     )
   const lost = isLong ? lostQuorum(state) : undefined
   if (lost !== undefined)
-    return waiting(
+    return lastResort(
+      state,
       'no-quorum',
       `the cluster has no quorum without the voters ${list(lost.missing)}, which do not answer`,
-      `Start them with their disks. If those are lost, restore a backup, or run \`rxraft recover\` on ${lost.best}, which has the most complete log`,
+      `Start them with their disks. ${CHECK_DISKS}. Only if those disks are lost for good, restore a backup, or run \`rxraft recover\` on ${lost.best} alone, which has the most complete log`,
     )
-  if (isLong && [state.view, ...others].every(({ last }) => last.index === 0))
-    return waiting(
+  if (!isLong) return waiting('no-leader', `the cluster has no leader${seen(state)}`, NOTHING)
+  if ([state.view, ...others].every(({ last }) => last.index === 0))
+    return lastResort(
+      state,
       'no-cluster',
-      `this replica has heard of a cluster, but no replica with its data answers${failures(state)}`,
-      'Start those replicas. If their disks are lost, restore a backup, or stop all replicas and empty their directories',
+      'this replica has heard of a cluster, but no replica with its data answers',
+      `Start those replicas. ${CHECK_DISKS}. Only if their disks are lost for good, restore a backup, or stop all replicas and empty their directories`,
     )
-  return waiting('no-leader', 'the cluster has no leader', isLong ? CHECK : NOTHING)
+  return waiting('no-leader', `the cluster has no leader${seen(state)}`, CHECK)
 }
 
 function forMembers(state: ReplicaState): Waiting | undefined {
@@ -194,7 +214,7 @@ function forMembers(state: ReplicaState): Waiting | undefined {
     )
   if (saved.isNewcomer) {
     const { unsteady = [] } = latestLead(state) ?? {}
-    const names = unsteady.length === 0 ? '' : `: it waits for ${list(unsteady)}`
+    const names = unsteady.length === 0 ? '' : `: it waits for ${list(unsteady)}${seen(state)}`
     return waiting(
       'unsteady-voters',
       `a new replica is ready once every voter answers and none is leaving${names}`,
@@ -205,13 +225,13 @@ function forMembers(state: ReplicaState): Waiting | undefined {
   if (gone.length > 0)
     return waiting(
       'no-standby',
-      `no standby has taken the vote of the silent ${list(gone)}`,
+      `no standby has taken the vote of the silent ${list(gone)}${seen(state)}`,
       'Start the silent voters, or one more replica for each',
     )
   if (voters.length >= wantedVoters || state.settings.isAlone) return undefined
   return waiting(
     'no-standby',
-    `the cluster has ${voters.length} of ${wantedVoters} voters`,
+    `the cluster has ${voters.length} of ${wantedVoters} voters${seen(state)}`,
     'Start more replicas, or call resize()',
   )
 }

@@ -75,7 +75,7 @@ export const bootstrapScenarios: Scenarios = {
 
   async 'the lowest id sees too few, so the next one begins'(fleet) {
     const [lowest] = fleet.add(3)
-    fleet.lookup = (host) => (host === lowest ? [] : fleet.running)
+    fleet.lookup = (host) => (host === lowest ? fleet.running.slice(2) : fleet.running)
     await formsOne(fleet)
   },
 

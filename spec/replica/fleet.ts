@@ -4,7 +4,7 @@ import { map, take, timer, type Observable } from 'rxjs'
 import type { Members, Notice } from 'rxraft'
 import { memory, memoryDisk, type MemoryDisk } from 'rxraft/storage/memory'
 import { createReplica } from '../../replica/createReplica.ts'
-import type { LeaveOptions, ReplicaNode, ReplicaStatus } from '../../replica/index.ts'
+import type { LeaveOptions, ReplicaNode, ReplicaStatus, Waiting } from '../../replica/index.ts'
 import type { World } from '../../replica/loop.ts'
 import { firstSaved, newId, type Saved } from '../../replica/rules/profile.ts'
 import type { ReplicaEvent } from '../../replica/rules/state.ts'
@@ -40,6 +40,8 @@ export interface Host {
   saved: Saved | undefined
   node: ReplicaNode<number, null, null, Writes, Writes> | undefined
   isLeaving: boolean
+  /** The latest result of its lookup. */
+  listed?: readonly string[] | 'failed' | undefined
   readonly notices: Notice[]
 }
 
@@ -57,12 +59,13 @@ function present<T>(stream: Observable<T>): T {
 
 export const statusOf = ({ node }: Host): ReplicaStatus => present(node!.status$)
 export const isReady = ({ node }: Host): boolean => node !== undefined && present(node.isReady$)
+export const waitingOf = ({ node }: Host): Waiting | undefined => present(node!.waiting$)
 export const idOf = ({ saved }: Host): string => saved!.id
 
 /** Real engines and rules, on simulated time, disks, network and lookups. */
 export class Fleet {
-  readonly clock = new VirtualClock()
-  readonly network = new Network(this.clock)
+  readonly clock: VirtualClock
+  readonly network: Network
   readonly random: () => number
   readonly hosts: Host[] = []
   /** The initial members of each cluster that was ever decided. */
@@ -73,11 +76,20 @@ export class Fleet {
   lookup: (host: Host) => readonly Host[] | undefined = () => this.running
   /** Milliseconds between two writes, each at a random ready replica. */
   writeEvery = 500
+  /** Assertions that run after each step. */
+  readonly checkers: (() => void)[] = []
+  /** All deployments on this network. */
+  readonly #fleets: Fleet[]
   readonly #violations: unknown[] = []
   #addresses = 0
 
-  constructor(seed: number) {
+  /** With a neighbour, this is another deployment on the same network, with the same secret. */
+  constructor(seed: number, neighbour?: Fleet) {
     this.random = seeded(seed)
+    this.clock = neighbour?.clock ?? new VirtualClock()
+    this.network = neighbour?.network ?? new Network(this.clock)
+    this.#fleets = neighbour ? neighbour.#fleets : []
+    this.#fleets.push(this)
   }
 
   get running(): Host[] {
@@ -110,7 +122,7 @@ export class Fleet {
 
   /** Adds a host that does not run. */
   create(): Host {
-    const name = `h${this.hosts.length}`
+    const name = `${this.#fleets[0] === this ? 'h' : 'n'}${this.hosts.length}`
     const host: Host = {
       name,
       address: '',
@@ -146,7 +158,7 @@ export class Fleet {
       world,
       (answer) => network.transport(world.saved.id, host.address, answer),
     )
-    Object.assign(host, { node, isLeaving: false })
+    Object.assign(host, { node, isLeaving: false, listed: undefined })
     node.members$.subscribe({
       next: ({ voters, outgoing, wantedVoters }) => {
         if (voters.length < outgoing.length && voters.length !== wantedVoters)
@@ -164,6 +176,7 @@ export class Fleet {
     const hex = (): string => Math.floor(this.random() * 2 ** 32).toString(16)
     const lookUp = (): ReplicaEvent => {
       const addresses = this.lookup(host)?.map(({ address }) => address)
+      host.listed = addresses ?? 'failed'
       return addresses
         ? { type: 'listed', addresses }
         : { type: 'lookupFailed', failure: 'SERVFAIL' }
@@ -174,6 +187,7 @@ export class Fleet {
         voters,
         bootstrap,
         isAlone,
+        clusterOptions: [],
         address: undefined,
         advertise: (address) => address,
       },
@@ -197,7 +211,7 @@ export class Fleet {
   }
 
   move(host: Host): void {
-    host.address = `10.0.0.${++this.#addresses}:7001`
+    host.address = `10.0.${this.#fleets.indexOf(this)}.${++this.#addresses}:7001`
   }
 
   beginLeaving(host: Host, options?: LeaveOptions): void {
@@ -213,10 +227,13 @@ export class Fleet {
   async run(ms: number): Promise<void> {
     for (let left = ms; left > 0; left -= STEP_MS) {
       const now = this.clock.now()
-      if (now % this.writeEvery === 0) this.#write(now)
+      for (const fleet of this.#fleets) if (now % fleet.writeEvery === 0) fleet.#write(now)
       this.clock.runUntil(now + STEP_MS)
       await setImmediate()
-      assert.ifError(this.#violations[0])
+      for (const fleet of this.#fleets) {
+        assert.ifError(fleet.#violations[0])
+        for (const check of fleet.checkers) check()
+      }
     }
   }
 

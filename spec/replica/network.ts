@@ -19,6 +19,8 @@ export class Network {
   readonly #ports = new Map<string, Port>()
   /** These addresses reach only each other. */
   apart: readonly string[] = []
+  /** These addresses have another secret than the rest. */
+  otherSecret: readonly string[] = []
   /** Milliseconds for a probe or a reply. A probe also arrives after its sender has given up. */
   delayOf: (profile: Profile, to: string) => number = () => 2
   probes = 0
@@ -47,6 +49,7 @@ export class Network {
       this.probes++
       clock.after(this.delayOf(own, to), () => {
         if (!this.#ports.has(to)) return subscriber.error(REFUSED)
+        if (!this.#sharesSecret(from, to)) return subscriber.error(WRONG_SECRET)
         const profile = this.#reach(from, to)?.answer(own)
         if (profile === undefined) return
         clock.after(this.delayOf(profile, from), () => {
@@ -59,10 +62,20 @@ export class Network {
     })
   }
 
+  reaches(from: string, to: string): boolean {
+    return this.#reach(from, to) !== undefined
+  }
+
   #reach(from: string, to: string): Port | undefined {
-    return this.apart.includes(from) === this.apart.includes(to) ? this.#ports.get(to) : undefined
+    const isLinked = this.apart.includes(from) === this.apart.includes(to)
+    return isLinked && this.#sharesSecret(from, to) ? this.#ports.get(to) : undefined
+  }
+
+  #sharesSecret(from: string, to: string): boolean {
+    return this.otherSecret.includes(from) === this.otherSecret.includes(to)
   }
 }
 
 const REFUSED = new Error('refused')
+const WRONG_SECRET = new Error('the secrets differ')
 const LATE = new Error('no answer')

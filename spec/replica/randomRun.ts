@@ -1,3 +1,4 @@
+import { checkAdvice } from './checkers.ts'
 import { idOf, statusOf, type Fleet, type Host } from './fleet.ts'
 
 const FAULTS = 18
@@ -44,6 +45,7 @@ export async function randomRun(fleet: Fleet): Promise<void> {
     () => (network.apart = []),
   ]
 
+  checkAdvice(fleet)
   fleet.writeEvery = 1_000
   fleet.lookup = isLookupWhole ? () => hosts : partialLookups(fleet)
   const slowShare = random() * 0.15
@@ -73,13 +75,13 @@ function partialLookups(fleet: Fleet): Fleet['lookup'] {
       : visible.get(host)!.filter(({ node }) => random() < (node ? 0.8 : 0.03))
 }
 
-interface Loss {
+export interface Loss {
   readonly id: string
   readonly at: number
 }
 
 /** Only an operator helps after the loss of an initiator, or of two voters. */
-function mayLoseDisk(fleet: Fleet, { saved }: Host, lost: readonly Loss[]): boolean {
+export function mayLoseDisk(fleet: Fleet, { saved }: Host, lost: readonly Loss[]): boolean {
   if (saved === undefined || (saved.attempts > 0 && fleet.acknowledged.length === 0)) return false
   const { leader, clock } = fleet
   if (leader === undefined || lost.length === 0) return lost.length === 0

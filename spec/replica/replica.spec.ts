@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { config, filter, firstValueFrom, merge, Subject } from 'rxjs'
+import type { Notice } from 'rxraft'
 import { checkReplicaOptions, replica } from 'rxraft/replica'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { counter as machine, kept, newDirectory, places, secret, withVoters } from './support.ts'
@@ -19,6 +20,17 @@ describe('a replica without discover', () => {
     )
     expect((await withVoters(nodes[2]!, 3)).voters).toContain(alone.id)
     expect(await nodes[2]!.apply(1)).toBe(6)
+  })
+
+  it.each<[object, string[]]>([
+    [{ secret, bootstrap: 3 }, ['has `secret` and `bootstrap` but no `discover`']],
+    [{ secret: undefined, voters: 3 }, []],
+  ])('warns if its options %j are meant for a cluster', async (options, texts) => {
+    const warnings: string[] = []
+    const log = ({ code, message }: Notice) => code === 'discover-missing' && warnings.push(message)
+    const node = await kept(replica({ machine, directory: newDirectory(), log, ...options }))
+    await node.ready()
+    expect(warnings).toEqual(texts.map((text): unknown => expect.stringContaining(text)))
   })
 
   it('takes a new id when its log is gone', async () => {

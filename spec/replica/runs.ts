@@ -1,8 +1,15 @@
+import { adviceScenarios } from './adviceScenarios.ts'
 import { bootstrapScenarios } from './bootstrapScenarios.ts'
+import { boundaryScenarios } from './boundaryScenarios.ts'
 import { Fleet, type Scenarios } from './fleet.ts'
 import { healingScenarios } from './healingScenarios.ts'
 
-export const scenarios: Scenarios = { ...bootstrapScenarios, ...healingScenarios }
+export const scenarios: Scenarios = {
+  ...bootstrapScenarios,
+  ...healingScenarios,
+  ...boundaryScenarios,
+  ...adviceScenarios,
+}
 
 /** Runs scenarios with one seed, and yields those that fail. */
 export async function* failures(

@@ -1,5 +1,6 @@
 import { describe, it } from 'vitest'
 import { Fleet } from './fleet.ts'
+import { neighboursRun } from './neighboursRun.ts'
 import { randomRun } from './randomRun.ts'
 import { scenarios } from './runs.ts'
 import { casesOf, type Part } from '../support/sweeps.ts'
@@ -12,5 +13,10 @@ export function describeScenarios(part: Part): void {
       'survive the random faults of seed %i',
       (seed) => randomRun(new Fleet(seed)),
     )
+
+    if (part === 'slow')
+      it.each([3])('stay apart from another deployment with seed %i', (seed) =>
+        neighboursRun(new Fleet(seed)),
+      )
   })
 }

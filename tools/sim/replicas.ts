@@ -1,5 +1,6 @@
 /** `npm run sim:replicas -- [--seeds 1000] [--from 1] [--scenarios]`: random runs of replicas, or their scenarios. */
-import type { Fleet } from '../../spec/replica/fleet.ts'
+import type { Fleet, Scenarios } from '../../spec/replica/fleet.ts'
+import { neighboursRun } from '../../spec/replica/neighboursRun.ts'
 import { randomRun } from '../../spec/replica/randomRun.ts'
 import { failures, scenarios } from '../../spec/replica/runs.ts'
 import { parseOptions } from './options.ts'
@@ -18,8 +19,14 @@ async function counted(fleet: Fleet): Promise<void> {
   totals.virtualSeconds += Math.round(fleet.clock.now() / 1_000)
 }
 
+/** Two deployments cost twice as much as one. */
+const runsOf = (seed: number): Scenarios => ({
+  'random faults': counted,
+  ...(seed % 3 === 0 && { 'two deployments': neighboursRun }),
+})
+
 for (const seed of seeds) {
-  const runs = args.includes('--scenarios') ? scenarios : { 'random faults': counted }
+  const runs = args.includes('--scenarios') ? scenarios : runsOf(seed)
   for await (const { checker, message } of failures(runs, seed)) {
     console.log(`seed ${seed}, ${checker}: ${message}`)
     totals.failures++
