@@ -1,12 +1,10 @@
-import { createServer } from 'node:http'
 import { getHeapStatistics } from 'node:v8'
 import { share, Subscription, takeUntil, type Observable } from 'rxjs'
-import { ADMIN, type Guard } from '../access/guard.ts'
+import type { Guard } from '../access/guard.ts'
 import type { AnyNode } from '../anyNode.ts'
 import { latestOf } from '../currentStatus.ts'
 import { Forwarder } from '../http/forwarding.ts'
-import { send } from '../http/replies.ts'
-import { respond, type Router } from '../http/respond.ts'
+import type { Router } from '../http/respond.ts'
 import type { MeasuredLimits } from '../limitUsage.ts'
 import { listedMembers } from '../memberList.ts'
 import { Contacts } from '../monitoring/contacts.ts'
@@ -14,6 +12,7 @@ import { logLines } from '../monitoring/logLines.ts'
 import { Monitor } from '../monitoring/monitor.ts'
 import { createOverview } from '../overview/streams.ts'
 import { monitoringRoutes, nodeRoutes } from '../routes.ts'
+import { peerServer } from '../tunnel/peerServer.ts'
 import { createTunnels } from '../tunnel/tunnels.ts'
 import { detectJobs, namesIn, optionalJobRoutes } from './jobs.ts'
 import { page } from './page.ts'
@@ -72,7 +71,7 @@ function start(node: AnyNode, directory: string | undefined): Omit<NodeRouter, '
     }),
     ...optionalJobRoutes(node, hasJobs),
   }
-  const peers = peerServer({ node, routes, guard: () => ADMIN })
+  const peers = peerServer({ node, routes })
 
   const running = new Subscription()
   running.add(monitor.start())
@@ -82,14 +81,6 @@ function start(node: AnyNode, directory: string | undefined): Omit<NodeRouter, '
   tools.ending$.subscribe(() => running.unsubscribe())
   return { node, routes, isMember, forwarder: new Forwarder(node, undefined, tunnelTo) }
 }
-
-/** Answers members, which have checked the rights of their clients. It has no port. */
-const peerServer = (router: Router) =>
-  createServer((request, response) => {
-    respond(router, request, response)
-      .then((reply) => reply && send(response, reply.leader ? { ...reply, status: 307 } : reply))
-      .catch(() => response.destroy())
-  })
 
 /** Watching a node must not swallow a failure that would end the process. */
 function passive(node: AnyNode): AnyNode {

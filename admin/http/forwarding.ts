@@ -24,7 +24,7 @@ import { SECOND_PASS, tlsOptionsFor } from '../access/credentials.ts'
 import type { AnyNode } from '../anyNode.ts'
 import type { LeaderAddress } from './replies.ts'
 import type { RequestContext } from './requestContext.ts'
-import type { OpenTunnel } from '../tunnel/tunnels.ts'
+import { CALLER_ROLE, type OpenTunnel } from '../tunnel/tunnels.ts'
 
 /** Milliseconds in which the other servers usually elect a new leader. */
 const ELECTION_TIMEOUT = 1_000
@@ -96,7 +96,7 @@ export class Forwarder {
     body: Uint8Array = NOTHING,
   ): Promise<IncomingMessage | undefined> {
     return new Promise((resolve, reject) => {
-      const outgoing = this.#begin(leader, call)
+      const outgoing = this.#begin(leader, call, body.length)
       const ready = outgoing.protocol === 'https:' ? 'secureConnect' : 'connect'
       let isSent = false
       outgoing.on('socket', (socket) => {
@@ -116,10 +116,17 @@ export class Forwarder {
 
   #begin(
     { id, http: server = '' }: LeaderAddress,
-    { request: { method, headers, socket }, url: path }: RequestContext,
+    { request: { method, headers, socket }, url: path, right }: RequestContext,
+    length: number,
   ): ClientRequest {
-    const options = { method, path, headers: forwardedHeaders(headers, socket.remoteAddress) }
     const { tunnelTo } = this
+    const sent = {
+      ...forwardedHeaders(headers, socket.remoteAddress),
+      // Node.js sends no length with GET, HEAD and DELETE, so their body would be the next request.
+      'content-length': length,
+      ...(tunnelTo && { [CALLER_ROLE]: right?.role ?? 'read' }),
+    }
+    const options = { method, path, headers: sent }
     if (tunnelTo) return request({ ...options, createConnection: () => tunnelTo(id) })
     return server.startsWith('https:')
       ? requestSecurely(server, { ...options, agent: this.#secureAgent() })
@@ -159,7 +166,14 @@ export function mayForward({ headers, socket }: IncomingMessage): boolean {
 }
 
 /** Request headers that the leader needs. */
-const FORWARDED = ['authorization', SECOND_PASS, 'accept', 'if-match', 'if-none-match', 'idempotency-key']
+const FORWARDED = [
+  'authorization',
+  SECOND_PASS,
+  'accept',
+  'if-match',
+  'if-none-match',
+  'idempotency-key',
+]
 
 /** This server has already checked the origin and the content type. */
 function forwardedHeaders(

@@ -7,6 +7,9 @@ import { Tunnel } from './tunnel.ts'
 /** Opens a connection to the HTTP API of a member, through the transport of the node. */
 export type OpenTunnel = (to: NodeId) => Duplex
 
+/** The header in which a member names the role of the client whose request it relays. */
+export const CALLER_ROLE = 'rxraft-caller-role'
+
 /** With this many tunnels, a server accepts no more. */
 const MAX_TUNNELS = 256
 
