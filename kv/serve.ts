@@ -16,6 +16,7 @@ import { clientDescriptors } from 'rxraft/client/server'
 import { credentialsOf, createHttpSecurity, type HttpSecurity } from './access/httpSecurity.ts'
 import { createGuard } from '../admin/access/guard.ts'
 import { memberPages } from '../admin/access/memberPages.ts'
+import { clientsWarning } from './access/clientsWarning.ts'
 import { pageRules } from './access/ownNames.ts'
 import { revokeRequests } from './access/revocation.ts'
 import { formatAddress, type Member } from '../admin/addresses.ts'
@@ -180,6 +181,8 @@ function startServices(
   )
   server.on('error', error)
   running.add(security.notices$.subscribe({ next }))
+  const bypass = clientsWarning(options)
+  if (bypass !== undefined) next(logLine('access-file-bypassed', bypass))
 
   // A replica says itself why it has no leader, and what to do.
   const lines$ = logLines(node, contacts.isReachable, formatNotice).pipe(

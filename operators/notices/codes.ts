@@ -113,6 +113,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'http-open': WARNING,
   'access-file-read': INFO,
   'access-file-invalid': WARNING,
+  'access-file-bypassed': WARNING,
   'wrong-tokens': WARNING,
   'over-limit': ERROR,
   'below-limit': INFO,

@@ -191,6 +191,7 @@ describe('rxraft config check', () => {
     expect([code, err]).toEqual([2, expect.stringContaining(error)])
   })
 
+  const ACCESS = 'read certificate:shop'
   const secret = () => `--secret-file=${saved('s'.repeat(32))}`
 
   it.each<[() => string[], string]>([
@@ -199,6 +200,14 @@ describe('rxraft config check', () => {
     [() => ['--member=a=192.0.2.1:7001,a:8001', secret()], 'look for a at'],
     [() => [`--data=${saved('')}/data`], 'rxraft.toml is a file'],
     [() => ['--existing'], 'needs the data of an earlier start'],
+    [
+      () => [`--access-file=${saved(ACCESS)}`, '--clients=127.0.0.1:9001'],
+      "does not obey '--access-file': every process on this machine may read and write",
+    ],
+    [
+      () => [`--access-file=${saved(ACCESS)}`, secret().replace('--', '--clients-')],
+      "bypasses '--access-file': every client with that secret",
+    ],
   ])('warns about what fails here or between machines: %#', async (flags, warning) => {
     const { code, err } = await rxraft('config', 'check', saved(TOML), ...flags())
     expect([code, err]).toEqual([0, expect.stringContaining(warning)])

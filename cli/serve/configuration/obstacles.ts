@@ -3,6 +3,7 @@ import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { dirname, resolve } from 'node:path'
 import { formatAddress, parseAddress, type Address } from '../../../admin/addresses.ts'
+import { clientsWarning } from '../../../kv/access/clientsWarning.ts'
 import type { ServeOptions } from '../../../kv/serveOptions.ts'
 
 /** Says why a server or its cluster cannot start with these options, on any machine. */
@@ -16,6 +17,7 @@ export const findDoubts = (options: ServeOptions): string[] =>
     unreachableListener(options),
     wildcardAddress(options),
     unusableDirectory(options),
+    clientsWarning(options),
     ...(options.accessFile?.warnings ?? []),
   ].filter((doubt) => doubt !== undefined)
 

@@ -166,7 +166,10 @@ async function withToken(secret?: string) {
     http: { host: '127.0.0.1', port: http! },
     ...(secret !== undefined && { clientsSecret: secret }),
   }
-  run({ ...options, members: [{ id: 'a', ...place }] }, { accessFile: new AccessFile(path) })
+  const said = run(
+    { ...options, members: [{ id: 'a', ...place }] },
+    { accessFile: new AccessFile(path) },
+  )
 
   const servers = [`ws://127.0.0.1:${http}/clients`]
   const clientWith = (more: { readonly token?: string; readonly secret?: string }) => {
@@ -174,7 +177,7 @@ async function withToken(secret?: string) {
     life.add(() => client.close())
     return client
   }
-  return { path, token: out.trim(), clientWith, url: place.http }
+  return { path, token: out.trim(), clientWith, url: place.http, said }
 }
 
 it('a narrowed token loses its open watches and dashboards', async () => {
@@ -193,7 +196,8 @@ it('a narrowed token loses its open watches and dashboards', async () => {
 
 it('beside a secret for clients, a token works within its rights', async () => {
   const secret = 'long enough for clients'
-  const { token, clientWith } = await withToken(secret)
+  const { token, clientWith, said } = await withToken(secret)
+  expect(said).toContainEqual(containing("bypasses '--access-file'"))
   const put = (key: string, shown: Parameters<typeof clientWith>[0]) =>
     firstValueFrom(clientWith(shown).put(key, 'x'))
   expect(await put('b', { secret })).toBeGreaterThan(0)
