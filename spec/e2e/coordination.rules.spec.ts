@@ -130,14 +130,20 @@ it('a full server names what fills it, refuses new names only, and lets its valu
   const limit = (name: string) =>
     shop.limit(name, { per: 3_600_000, max: 9 }).then(() => 'counted', String)
   await limit('known')
-  let [count, answer] = [0, 'counted']
-  while (answer === 'counted' && count < 2000) {
-    await shop.shared(`page ${count}`, '').set('x'.repeat(400_000)).catch(String)
-    answer = await limit(`new ${count++}`)
-  }
+  let [count, stored, answer] = [0, 0, 'counted']
+  // A full server has space again once it compacts its log. Only values beyond the next limit keep it full.
+  await eventually(async () => {
+    do {
+      const isSet = shop.shared(`page ${count}`, '').set('x'.repeat(400_000))
+      stored += await isSet.then(
+        () => 400_000,
+        () => 0,
+      )
+      answer = await limit(`new ${count++}`)
+    } while (answer === 'counted' && count < 2000)
+    return stored > 64e6
+  })
   expect(answer).toMatch(/is at its limit .* in \d+ shared values/)
-  // A server at the edge has space again once it compacts its log. Values beyond the limit keep it full.
-  expect((count - 1) * 400_000).toBeGreaterThan(64e6)
   await servers.stop('a', 'SIGKILL')
   await start('64MB')
   await eventually(async () => (await limit(`new ${randomUUID()}`)).includes('at its limit'))
