@@ -2,6 +2,7 @@ import type { Batch, EntryKind } from './batch.ts'
 import type { Changes } from './comparison/changes.ts'
 import type { Outcomes } from './comparison/outcomes.ts'
 import type { Evidence, StateHash } from './comparison/state.ts'
+import type { Mark } from './marks.ts'
 import type { Envelope } from './messages.ts'
 import type { Stamp } from './clock/stamps.ts'
 import type {
@@ -94,7 +95,9 @@ export type Event =
       readonly isLast: boolean
       /** All failures so far: after the last chunk, those of the snapshot. */
       readonly outcomes?: Outcomes
-      /** The machine's database was as new as the snapshot, and stays. */
+      /** The latest ones of the restored state. */
+      readonly fingerprints?: readonly Fingerprint[]
+      /** The state is still this server's own: its database was as new as the snapshot, or the server has just started. */
       readonly isKept?: boolean
     }
   | AppliedEvent
@@ -136,6 +139,7 @@ export type ComparisonEvent =
   | { readonly type: 'repairCancelled' }
   | { readonly type: 'sealWanted' }
   | { readonly type: 'upgradeWanted'; readonly upgrade: WantedUpgrade }
+  | { readonly type: 'markWanted'; readonly mark: Mark }
   | { readonly type: 'datagramWanted'; readonly to: NodeId; readonly bytes: Uint8Array }
 
 export interface LoadedEvent extends Stamped<Loaded> {
@@ -143,6 +147,8 @@ export interface LoadedEvent extends Stamped<Loaded> {
   readonly machineVersion?: number | undefined
   readonly machine?: MachineTraits
   readonly evidence?: Evidence | undefined
+  /** The latest ones of a database. */
+  readonly fingerprints?: readonly Fingerprint[]
 }
 
 /** Callers propose commands: all those of one turn together, packed like a batch. */

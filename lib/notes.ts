@@ -1,5 +1,6 @@
 import { pack, unpack } from './batch.ts'
 import type { Fingerprint } from './events.ts'
+import { isMark, type Mark } from './marks.ts'
 import type { Forward, Message } from './messages.ts'
 import { send, type Turn } from './turn.ts'
 import type { Index, MachineTraits, Millis, NodeId, Term } from './types.ts'
@@ -23,6 +24,7 @@ export type Note =
   | Removal
   | SealRequest
   | UpgradeRequest
+  | MarkRequest
   | StateNote
 
 /** The sender has lost its state. A receiver that has one replies with `whole`. */
@@ -39,6 +41,12 @@ interface SealRequest {
 export interface UpgradeRequest extends WantedUpgrade {
   readonly type: 'upgrade'
   readonly term: Term
+}
+
+/** Asks the leader to append a mark. */
+interface MarkRequest {
+  readonly type: 'mark'
+  readonly mark: Mark
 }
 
 /** Bytes between the tools of two servers. The reducer only carries them. */
@@ -184,6 +192,8 @@ function isValid(note: Note): boolean {
       return true
     case 'upgrade':
       return areCounts([note.version, note.term, note.after]) && areTexts(note.hashes ?? [])
+    case 'mark':
+      return isMark(note.mark)
     case 'removal':
       return areCounts([note.index, note.leaderTerm])
     case 'barrier':

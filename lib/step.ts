@@ -20,7 +20,7 @@
  * - Sessions belong to the state machine: to the reducer, a request is a command like any other.
  */
 import * as comparison from './comparison/compare.ts'
-import { loadEvidence } from './comparison/evidence.ts'
+import { keepEvidence, loadEvidence } from './comparison/evidence.ts'
 import { findSource, loseState } from './comparison/lostState.ts'
 import { isNote, readNote, sendNote } from './notes.ts'
 import * as repairs from './comparison/repair.ts'
@@ -59,6 +59,7 @@ import {
   type Step,
   type Turn,
 } from './turn.ts'
+import { requestMark } from './requests/marking.ts'
 import { requestUpgrade } from './versions/requests.ts'
 import type { NodeId } from './types.ts'
 import { isValidMessage } from './validate.ts'
@@ -111,6 +112,8 @@ function handle(turn: Turn, event: Event): Turn {
       return comparison.wantSeal(turn)
     case 'upgradeWanted':
       return requestUpgrade(turn, event.upgrade)
+    case 'markWanted':
+      return requestMark(turn, event.mark)
     case 'repairWanted':
       return repairs.startRepair(turn, event.from, event.known)
     case 'repairCancelled':
@@ -120,7 +123,7 @@ function handle(turn: Turn, event: Event): Turn {
     // Disk
     case 'restored':
       if (turn.state.disk.isLoaded) throw new InvariantError('the storage was loaded twice')
-      return loadEvidence(restart(turn, event), event.evidence)
+      return loadEvidence(restart(turn, event), event)
     case 'saved':
       return handleSaved(turn, event)
     case 'space':
@@ -178,6 +181,7 @@ function endTurn(turn: Turn): Turn {
   ended = reads.answerReads(ended)
   ended = reads.noteCaughtUp(ended)
   ended = comparison.compareIfDue(ended)
+  ended = keepEvidence(ended)
   ended = abandonForwarded(ended)
   if (ended.state.disk.hasWithheldEntries) checkFormerWitness(ended.state)
   return ended

@@ -253,11 +253,12 @@ function buildSave(turn: Turn): Pick<Step, 'state' | 'save' | 'send'> {
 const isToBeSaved = ({ hasNewBallot, hasNewIdentity, reset, writes, failed }: Turn): boolean =>
   hasNewBallot || hasNewIdentity || reset !== undefined || writes.length > 0 || failed.length > 0
 
-const savedIdentity = ({ config, cluster }: State): SavedIdentity => ({
+const savedIdentity = ({ config, cluster, comparison: { saved } }: State): SavedIdentity => ({
   server: config.id,
   id: cluster.identity.id,
   isConfirmed: cluster.identity.isConfirmed,
   initialMembers: cluster.initialMembers,
+  ...(saved.text !== undefined && { findings: saved.text }),
 })
 
 /** Keeps only the highest of several acknowledgements to one leader, because it includes the others. */

@@ -95,6 +95,8 @@ export interface SavedIdentity extends Identity {
   readonly server: NodeId
   /** The initial members, from the options of the first start. They count only if the log does not name them. */
   readonly initialMembers: Members
+  /** What the server has found out about its own state. If a storage drops it, a restart can end a difference too early. */
+  readonly findings?: string
 }
 
 /** A server's term and vote, which are always saved together (§5.2). */

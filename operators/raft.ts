@@ -1,4 +1,4 @@
-import { Observable, pipe } from 'rxjs'
+import { defer, Observable, pipe } from 'rxjs'
 import type { RequestHeader, Session } from '../lib/requests/sessions.ts'
 import type { DurableMachine } from './types/durableMachine.ts'
 import { createBackup } from './features/backup/createBackup.ts'
@@ -7,6 +7,7 @@ import { closableStorage } from './node/closableStorage.ts'
 import { createRepair } from './features/comparison/createRepair.ts'
 import { createSeal, sealWhenReady } from './features/versions/createSeal.ts'
 import { createVerify } from './features/comparison/createVerify.ts'
+import { markFailedUpgrades } from './features/versions/markFailedUpgrades.ts'
 import { upgradeWhenReady } from './features/versions/versions.ts'
 import { Core } from './node/core.ts'
 import { createReady } from './node/createReady.ts'
@@ -93,12 +94,13 @@ function assemble<S, C, R, Q, A>(
     ? new DurableDriver(options.machine as DurableMachine<C, R, Q, A>, settings)
     : reducerDriver(settings, options.storage !== undefined)
   // Only a reducer has its clock by now. A database may go back to version 0.2 until a caller seals it.
-  const needsNoSeal = () => protocol.machine?.hasClock !== true || driver.deduplicator().isSealed
+  const needsNoSeal = () => protocol.machine?.hasClock !== true || driver.facts().isSealed
 
   const effects = [
     driver.apply,
     snapshotsAfterConsumers(driver, settings),
     ...(settings.autoUpgrade ? [upgradeWhenReady(upgrade, driver, scheduler)] : []),
+    ...(isDurable(options.machine) ? [] : [markFailedUpgrades(scheduler)]),
     sealWhenReady(needsNoSeal, scheduler),
     secondCluster(scheduler),
   ]
@@ -106,7 +108,7 @@ function assemble<S, C, R, Q, A>(
   const loop = engine(settings, { storage: driver.storage, effects, watchers })
 
   const limits = sessionLimits(settings)
-  const mayBeOpen = (session: Session) => driver.deduplicator().mayBeOpen(session, limits)
+  const mayBeOpen = (session: Session) => driver.facts().sessions.mayBeOpen(session, limits)
   const core = new Core<C, R>(settings, pipe(loop, warnBeforeStop(settings)), mayBeOpen, notices)
   return {
     settings,
@@ -135,14 +137,17 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
   const handlers = { isStopping: false, running: new Set<string>() }
   const node: Omit<RaftNode<C, R, Q, A, S>, 'stop'> = {
     id: protocol.id,
-    ...createStreams<S, C, Q, A>({ core, driver, settings, handlers }),
+    ...createStreams<S, C, Q, A, R>(
+      { core, driver, settings, handlers },
+      defer(() => node.readIndex()),
+    ),
     leader$: notableState$.pipe(leader),
     role$: notableState$.pipe(role),
     members$: notableState$.pipe(members),
     removed$: notableState$.pipe(removed),
     status$: state$.pipe(
       status(
-        () => driver.deduplicator().sessionCount,
+        () => driver.facts().sessions.size,
         () => driver.version(),
       ),
     ),
@@ -170,9 +175,9 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     backup: createBackup({ core, driver, settings, readIndex: (read) => node.readIndex(read) }),
     transfer: (to) => observeCall(core.transfers, to),
     change: (plan) => observeChange(core.changes, state$, plan),
-    history: (from, limit) => markedHistory(core.state, codec, driver.deduplicator(), from, limit),
+    history: (from, limit) => markedHistory(core.state, codec, driver.facts(), from, limit),
     upgrade: createUpgrade(options.machine, driver, core, settings, (read) => node.readIndex(read)),
-    seal: createSeal(core, () => driver.deduplicator().isSealed, scheduler),
+    seal: createSeal(core, () => driver.facts().isSealed, scheduler),
     verify: createVerify(core, settings),
     repair: createRepair(core, driver, scheduler),
     connect: () => core.connect(driver.released),

@@ -26,7 +26,7 @@ export function addChanges(
   changes: Changes,
   index: Index,
   hash: number | undefined,
-  isRegular: boolean,
+  isRegular = false,
 ): Changes {
   if (hash === undefined) return { ...changes, since: index, latest: [], regular: [] }
   const added: ChangeSum = [index, (sumOf(changes) + (hash >>> 0)) >>> 0]

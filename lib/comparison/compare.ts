@@ -12,6 +12,7 @@ import { fullMembers, fullVoters, judge, peerOf, updatePeer } from './judge.ts'
 import { readNote, sendNote, type Question, type Report } from '../notes.ts'
 import { outcomesAfter, type Outcomes } from './outcomes.ts'
 import { readForRepair, writeForRepair } from './repair.ts'
+import { appendMark } from '../requests/marking.ts'
 import { appendUpgrade } from '../versions/requests.ts'
 import { appendSeal, requestSeal } from '../versions/seal.ts'
 import { ASK_MS, NO_FINDING, type StateHash } from './state.ts'
@@ -87,6 +88,8 @@ export function receiveNote(turn: Turn, from: NodeId, message: Forward): Turn {
       return askForVersions(appendSeal(turn))
     case 'upgrade':
       return appendUpgrade(turn, note)
+    case 'mark':
+      return appendMark(turn, note.mark)
     case 'lost':
       return updatePeer(isLost ? turn : sendNote(turn, from, { type: 'whole' }), from, {
         isLost: true,

@@ -1,32 +1,92 @@
-import { update, type Turn } from '../turn.ts'
+import type { LoadedEvent } from '../events.ts'
+import { patchTurn, update, type Turn } from '../turn.ts'
 import type { NodeId } from '../types.ts'
 import { updatePeer } from './judge.ts'
-import type { Comparison, Evidence, Finding, Peer, Topic } from './state.ts'
+import {
+  TOPICS,
+  type Comparison,
+  type Evidence,
+  type Finding,
+  type Peer,
+  type Topic,
+} from './state.ts'
+
+/** What a server has found out about its own state goes to its disk, so that a restart forgets nothing of it. */
 
 export function evidenceOf(
   server: NodeId,
   { difference, peers }: Comparison,
 ): Evidence | undefined {
-  const findings = [...peers].map(([id, peer]) => [id, findingsOf(peer)] as const)
+  const findings = [...peers].map(([id, peer]) => [id, eachFinding(peer, timeless)] as const)
   return difference && { server, difference, findings }
 }
 
-const findingsOf = (peer: Peer): Pick<Peer, Topic> => ({
-  outcomes: timeless(peer.outcomes),
-  fingerprints: timeless(peer.fingerprints),
-  changes: timeless(peer.changes),
+/** Saved beside the identity: do not rename the fields. */
+interface Findings extends Partial<Evidence> {
+  readonly repairedAt?: number
+}
+
+/** Without a difference, only the distances between digests and the last repair matter. */
+function findingsOf(server: NodeId, comparison: Comparison): Findings {
+  const repairedAt = Math.max(comparison.repairedAt, comparison.repairedBefore)
+  const findings = [...comparison.peers]
+    .filter(([, peer]) => TOPICS.some((topic) => hasDistance(peer[topic])))
+    .map(([id, peer]) => [id, eachFinding(peer, distanceOnly)] as const)
+  return {
+    ...(evidenceOf(server, comparison) ?? (findings.length > 0 && { findings })),
+    ...(repairedAt > 0 && { repairedAt }),
+  }
+}
+
+const eachFinding = (peer: Peer, change: (finding: Finding) => Finding): Pick<Peer, Topic> => ({
+  outcomes: change(peer.outcomes),
+  fingerprints: change(peer.fingerprints),
+  changes: change(peer.changes),
 })
 
 /** The next incarnation has another clock. */
 const timeless = (finding: Finding): Finding => ({
   ...finding,
-  conflict: finding.conflict && { ...finding.conflict, foundAt: -Infinity },
+  conflict: finding.conflict && { ...finding.conflict, foundAt: -Number.MAX_SAFE_INTEGER },
 })
 
-export function loadEvidence(turn: Turn, evidence: Evidence | undefined): Turn {
-  if (evidence?.server !== turn.state.config.id) return turn
-  return evidence.findings.reduce(
-    (next, [id, findings]) => updatePeer(next, id, findings),
-    update(turn, { comparison: { difference: evidence.difference, isAlert: true } }),
+const hasDistance = ({ offset }: Finding): boolean =>
+  offset !== undefined && offset.since !== offset.own
+
+const distanceOnly = (finding: Finding): Finding =>
+  hasDistance(finding) ? { agreed: 0, offset: finding.offset! } : { agreed: 0 }
+
+/** Runs at the end of every turn. */
+export function keepEvidence(turn: Turn): Turn {
+  const { comparison, config } = turn.state
+  const { peers, difference, repairedAt, saved } = comparison
+  const isSame = peers === saved.peers && difference === saved.difference
+  if (isSame && repairedAt === saved.repairedAt) return turn
+  // The findings of a difference move with each entry, and the first ones do.
+  const isKnown = difference !== undefined && difference === saved.difference
+  const found = isKnown ? undefined : JSON.stringify(findingsOf(config.id, comparison))
+  const text = isKnown ? saved.text : found === '{}' ? undefined : found
+  const noted = update(turn, { comparison: { saved: { peers, difference, repairedAt, text } } })
+  return text === saved.text ? noted : patchTurn(noted, { hasNewIdentity: true })
+}
+
+/** A database has its own evidence, for storages that keep none. */
+export function loadEvidence(turn: Turn, loaded: LoadedEvent): Turn {
+  const { comparison, config, fingerprints } = turn.state
+  const text = loaded.identity?.findings
+  const saved = JSON.parse(text ?? '{}') as Findings
+  const { difference, findings = [] } =
+    loaded.evidence?.server === config.id ? loaded.evidence : saved
+  return findings.reduce(
+    (next, [id, found]) => updatePeer(next, id, found),
+    update(turn, {
+      fingerprints: { ...fingerprints, taken: loaded.fingerprints ?? fingerprints.taken },
+      comparison: {
+        difference,
+        isAlert: comparison.isAlert || difference !== undefined,
+        repairedBefore: saved.repairedAt ?? 0,
+        saved: { ...comparison.saved, text },
+      },
+    }),
   )
 }

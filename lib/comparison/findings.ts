@@ -17,8 +17,7 @@ export function compareOutcomes(
   if (last < Math.max(base, before.conflict?.index ?? 0)) return before
   const [own, other] = [outcomesAfter(sides[0], base), outcomesAfter(sides[1], base)]
   const distance = (own.digest - other.digest) >>> 0
-  const known = before.offset?.since === other.since ? before.offset.value : distance
-  const offset = { since: other.since, value: own.since === other.since ? 0 : known }
+  const offset = offsetOf(before, own.since, other.since, distance)
   const foundAt = before.conflict?.foundAt ?? at
   if (distance !== offset.value) {
     // The past has changed. The next question asks for the whole list, which may name the entry.
@@ -80,10 +79,15 @@ export function compareChanges(
   if (index < (before.conflict?.index ?? before.agreed)) return before
   const [ownSum, otherSum] = [ownSums.get(index)!, otherSums.get(index)!]
   const distance = (ownSum - otherSum) >>> 0
-  const known = before.offset?.since === other.since ? before.offset.value : distance
-  const offset = { since: other.since, value: own.since === other.since ? 0 : known }
+  const offset = offsetOf(before, own.since, other.since, distance)
   if (distance === offset.value) return { agreed: index, offset }
   return differs({ kind: 'changes', index, own: String(ownSum), other: String(otherSum) })
 }
 
 const sumsOf = ({ regular, latest }: Changes) => new Map([...regular, ...latest])
+
+/** Two sums that begin at different entries keep the distance that they had when they were first compared. */
+function offsetOf({ offset }: Finding, own: Index, since: Index, distance: number) {
+  const isKnown = offset?.since === since && (offset.own ?? own) === own
+  return { since, own, value: own === since ? 0 : isKnown ? offset.value : distance }
+}

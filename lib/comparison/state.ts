@@ -19,6 +19,12 @@ export interface Comparison {
   readonly repair: Repair | undefined
   /** The last snapshot that replaced a state which may have differed; otherwise 0. */
   readonly repairedAt: Index
+  /** `repairedAt` of the earlier starts. */
+  readonly repairedBefore: Index
+  /** The findings on disk, and what they were made of. */
+  readonly saved: Pick<Comparison, 'peers' | 'difference' | 'repairedAt'> & {
+    readonly text?: string | undefined
+  }
   /** When each server under repair last asked this one for a chunk. */
   readonly readers: ReadonlyMap<NodeId, Millis>
   /** The term in which this server has appended the seal. */
@@ -48,8 +54,8 @@ export interface Finding {
   /** Both servers are equal up to this entry. */
   readonly agreed: Index
   readonly conflict?: Conflict | undefined
-  /** The distance between the two digests, while that of the peer begins at `since`. */
-  readonly offset?: { readonly since: Index; readonly value: number }
+  /** The distance between the two digests, while that of the peer begins at `since`, and this server's at `own`. */
+  readonly offset?: { readonly since: Index; readonly own?: Index; readonly value: number }
 }
 
 export interface Conflict extends Omit<Difference, 'peers' | 'isOutvoted'> {
@@ -76,7 +82,7 @@ export interface Difference {
   readonly isOutvoted: boolean
 }
 
-/** Why a server differs. Its database stores this, so a restart ends no difference: do not rename the fields. */
+/** Why a server differs. Its disk stores this, so a restart ends no difference: do not rename the fields. */
 export interface Evidence {
   /** A database may be a copy of another server's. */
   readonly server: NodeId
@@ -127,15 +133,19 @@ export const UNKNOWN_PEER: Peer = {
   hashes: [],
 }
 
+const NO_PEERS: Comparison['peers'] = new Map()
+
 export const NO_COMPARISON: Comparison = {
   outcomes: NO_OUTCOMES,
   hashes: [],
-  peers: new Map(),
+  peers: NO_PEERS,
   askedAt: -Infinity,
   isAlert: false,
   difference: undefined,
   repair: undefined,
   repairedAt: 0,
+  repairedBefore: 0,
+  saved: { peers: NO_PEERS, difference: undefined, repairedAt: 0 },
   readers: new Map(),
 }
 

@@ -149,13 +149,14 @@ export function restoreChunk(turn: Turn, { index, offset, bytes, isLast }: Chunk
 /** The state machine has restored a chunk. */
 export function continueRestoring(
   turn: Turn,
-  { index, isLast, isKept }: Extract<Event, { type: 'pieceRestored' }>,
+  { index, isLast, isKept, fingerprints }: Extract<Event, { type: 'pieceRestored' }>,
 ): Turn {
   const { restoring } = turn.state.snapshots
   if (restoring?.meta.index !== index) return turn
   return isLast
     ? update(isKept === true ? turn : forgetFindings(turn, index), {
         snapshots: { restoring: undefined, latestBytes: restoring.end },
+        ...(fingerprints && { fingerprints: { taken: fingerprints, toCompare: undefined } }),
         applyingIndex: index,
         appliedIndex: Math.max(turn.state.appliedIndex, index),
       })

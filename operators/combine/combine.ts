@@ -46,7 +46,7 @@ export function combine(parts: Parts | DatabaseParts, options: AnyOptions = {}):
     host === undefined
       ? combineReducers(parts as Parts, options)
       : combineInDatabase(parts as DatabaseParts, host, options)
-  return Object.assign(machine, { parts, main: options.main })
+  return Object.assign(machine, { parts, main: options.main, upgrades: options.upgrades })
 }
 
 function checkParts(parts: object, { main, since = {}, upgrades = {} }: AnyOptions): void {

@@ -1,6 +1,13 @@
-import { defer, distinctUntilChanged, filter, map, type Observable } from 'rxjs'
+import { defer, distinctUntilChanged, filter, map, pipe, type Observable } from 'rxjs'
 import { createFeed } from '../features/streams/feed.ts'
-import type { FollowEvent, FollowOptions, MachineStreams } from '../types/streams.ts'
+import { pipeUnwatched } from '../features/streams/unwatched.ts'
+import type {
+  ConsumeOptions,
+  FollowedCommit,
+  FollowEvent,
+  FollowOptions,
+  MachineStreams,
+} from '../types/streams.ts'
 
 type Streams = MachineStreams<unknown, unknown, unknown, unknown>
 type AnyEvent = FollowEvent<unknown, unknown>
@@ -11,6 +18,8 @@ interface Lens {
   readonly unwrap: (command: unknown) => unknown
   readonly owns: (command: unknown) => boolean
   readonly stateOf: (states: unknown) => unknown
+  /** The version that the part's `apply` gets while the whole machine has this one. */
+  readonly versionAt: (version: number) => number
 }
 
 /** Narrows the streams of a node to one part. */
@@ -34,14 +43,22 @@ export function partStreams(node: Streams, lens: Lens): Streams {
         narrow(own, handle, (handleAny) => whole$.run(handleAny)),
       )
     },
-    consume: (name, handle, options) =>
-      narrow(lens, handle, (handleAny) => node.consume(name, handleAny, options)),
+    consume: <T extends FollowedCommit<unknown>>(
+      name: string,
+      handle: (commit: T) => unknown,
+      options?: ConsumeOptions,
+    ) =>
+      narrow(
+        lens,
+        handle,
+        (handleAny) => node.consume(name, handleAny as never, options) as Observable<T>,
+      ),
   }
 }
 
 /** Gives the handler and the subscriber only the events of the part, without its name. */
 function narrow<E extends AnyEvent>(
-  { owns, unwrap, stateOf }: Lens,
+  { owns, unwrap, stateOf, versionAt }: Lens,
   handle: (event: E) => unknown,
   run: (handle: (event: E) => unknown) => Observable<E>,
 ): Observable<E> {
@@ -49,9 +66,11 @@ function narrow<E extends AnyEvent>(
   const toOwn = (event: E): E =>
     event.type === 'reset'
       ? { ...event, state: stateOf(event.state) }
-      : { ...event, command: unwrap(event.command) }
-  return run((event) => (isOwn(event) ? handle(toOwn(event)) : undefined)).pipe(
-    filter(isOwn),
-    map(toOwn),
-  )
+      : {
+          ...event,
+          command: unwrap(event.command),
+          ...(event.version !== undefined && { version: versionAt(event.version) }),
+        }
+  const whole$ = run((event) => (isOwn(event) ? handle(toOwn(event)) : undefined))
+  return pipeUnwatched(whole$, pipe(filter(isOwn), map(toOwn)))
 }

@@ -1,8 +1,11 @@
 import { filter, map } from 'rxjs'
+import { isDurable } from '../options/checks.ts'
 import type { RaftNode } from '../types/node.ts'
 import type { MachineStreams } from '../types/streams.ts'
 import { partStreams } from './partStreams.ts'
+import { ownVersion } from './versions.ts'
 import type {
+  AnyOptions,
   AsReducer,
   CommandOf,
   DatabaseParts,
@@ -20,7 +23,7 @@ export type NodePart<T extends Part> = Pick<
   RaftNode<CommandOf<T>, ResultOf<T>, QueryOf<T>, QueryResultOf<T>>,
   'apply' | 'propose' | 'query' | 'commits$'
 > &
-  MachineStreams<StateOf<T>, CommandOf<T>, QueryOf<T>, QueryResultOf<T>>
+  MachineStreams<StateOf<T>, CommandOf<T>, QueryOf<T>, QueryResultOf<T>, ResultOf<T>>
 
 /**
  * Returns `apply`, `propose`, `query` and the streams of a node for each part of its machine. They add and remove the
@@ -42,7 +45,11 @@ export function partsOf<P extends DatabaseParts>(
 ): { readonly [K in keyof P]: NodePart<AsReducer<P[K]>> }
 export function partsOf<P extends Parts>(
   node: NodePart<Part>,
-  { parts, main }: { readonly parts: P; readonly main: keyof P | undefined },
+  {
+    parts,
+    main,
+    upgrades,
+  }: { readonly parts: P; readonly main: keyof P | undefined } & Pick<AnyOptions, 'upgrades'>,
 ): { readonly [K in keyof P]: NodePart<P[K]> } {
   const names = Object.keys(parts)
   const ownerOf = (command: unknown) =>
@@ -53,8 +60,13 @@ export function partsOf<P extends Parts>(
     const owns = (command: unknown): boolean => ownerOf(command) === name
     const stateOf = (states: unknown) =>
       name in (states as States) ? (states as States)[name] : parts[name]!.initial
+    const own =
+      upgrades?.[name] ??
+      (isDurable(parts[name]) || parts[name]!.version === undefined ? undefined : [])
+    const versionAt = (version: number) =>
+      own === undefined ? version : ownVersion({ upgrades: own }, version)
     return {
-      ...partStreams(node, { wrap, unwrap, owns, stateOf }),
+      ...partStreams(node, { wrap, unwrap, owns, stateOf, versionAt }),
       apply: (command, options) => node.apply(wrap(command), options),
       propose: (command, options) => node.propose(wrap(command), options),
       query: (query, options) => node.query(wrap(query), options),

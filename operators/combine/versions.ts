@@ -10,7 +10,7 @@ export interface Timeline {
 }
 
 /** Returns the part's own version while the whole machine has `version`. */
-export const ownVersion = ({ upgrades }: Timeline, version: number): number =>
+export const ownVersion = ({ upgrades }: Pick<Timeline, 'upgrades'>, version: number): number =>
   upgrades.findLastIndex((at) => at <= version) + 1
 
 export function sinceOf(name: string, options: AnyOptions): number {

@@ -26,14 +26,15 @@ import type { Reporting } from '../notices/notices.ts'
 import type { EngineSettings, Settings } from '../options/settings.ts'
 import { restored } from './common/restores.ts'
 import { createApplication, type Application } from './reducer/application.ts'
-import type { RequestDeduplicator } from './common/deduplication.ts'
+import type { Facts } from './common/facts.ts'
+import { saveFacts } from './common/travel.ts'
 import { vetoOf } from './common/failEntries.ts'
 import { checkMutations } from './reducer/mutationCheck.ts'
 import { barrierFinder, hashState, type Barrier } from './common/hashes.ts'
 import { createPurityCheck } from './reducer/purityCheck.ts'
 import type { CommandResult } from './common/sessions.ts'
 import { findUnrestorable } from './reducer/unrestorable.ts'
-import { outgrowsWitness } from './common/versions.ts'
+import { outgrowsWitness, reportFailedUpgrade } from './common/versions.ts'
 
 /** The state, or the result of a query, after exactly the entry at `index`. */
 export interface View {
@@ -53,7 +54,7 @@ export interface MachineDriver<Q, A> {
   readonly restored: OperatorFunction<Step, Index>
   /** Resolves when the node has stopped, and its database is closed. */
   readonly released?: Promise<void>
-  deduplicator(): RequestDeduplicator
+  facts(): Facts
   /** The version in force. */
   version(): number
   /** The last entry whose outcome this server has stored. It can be ahead of the log. */
@@ -83,31 +84,43 @@ export function reducerDriver<S, C, R, Q, A>(
     fingerprintEntries,
     createPurityCheck(settings),
     vetoOf(settings),
+    settings.maxConsumerLagBytes,
   )
   const { failures } = application
   const findObstacle = () =>
     keepsSnapshots ? findUnrestorable(machine, application.view.state) : undefined
+  let ownSnapshot: Index | undefined
   const onStep = (step: Step): void => {
-    for (const event of step.events) if (event.type === 'restored') failures.load(event)
+    for (const event of step.events) {
+      if (event.type !== 'restored') continue
+      failures.load(event)
+      ownSnapshot = event.snapshot?.index
+    }
+    failures.log = step.state.log
     if (step.committed.length > 0) application.isWitness ||= outgrowsWitness(step, machine)
   }
-  const withOutcomes = (event: Event): Event =>
-    event.type === 'pieceRestored'
-      ? { ...event, outcomes: application.deduplicator.outcomes }
-      : event
+  const withFacts = (event: Event): Event => {
+    if (event.type !== 'pieceRestored') return event
+    const { outcomes, fingerprints } = application.facts
+    return { ...event, outcomes, fingerprints, isKept: event.index === ownSnapshot }
+  }
+  const applyChecked = checkMutations(application, settings)
+  const applyBatch: typeof applyChecked = (batch) => {
+    const applied = applyChecked(batch)
+    if (batch.index > failures.last)
+      reportFailedUpgrade(applied, application.facts.version, settings)
+    return applied
+  }
   return {
     storage,
-    apply: pipe(
-      tap(onStep),
-      applyAndReport(application, checkMutations(application, settings), scheduler),
-    ),
-    snapshots: pipe(snapshots(application, scheduler, findObstacle), map(withOutcomes)),
+    apply: pipe(tap(onStep), applyAndReport(application, applyBatch, scheduler)),
+    snapshots: pipe(snapshots(application, scheduler, findObstacle), map(withFacts)),
     restored,
-    deduplicator: () => application.deduplicator,
-    version: () => application.version,
+    facts: () => application.facts,
+    version: () => application.facts.version,
     lastKnown: () => failures.last,
     find: (request) => {
-      const result = application.deduplicator.find(request)
+      const result = application.facts.sessions.find(request)
       return result !== undefined && failures.isUnsaved(result.index) ? undefined : result
     },
     query: (query, observer) => {
@@ -118,19 +131,24 @@ export function reducerDriver<S, C, R, Q, A>(
       const { index, state } = application.view
       observer.next({ index, state: 'query' in of ? application.query(of.query) : state })
     },
-    freeze: () =>
-      defer(() => {
-        const { view, version: machineVersion, pieces } = application
-        const obstacle = findUnrestorable(machine, view.state)
-        if (obstacle !== undefined) throw obstacle
-        return of({
-          machine: 'reducer' as const,
-          index: view.index,
-          machineVersion,
-          pieces: pieces(),
-        })
-      }),
+    freeze: () => defer(() => of(freeze(application, machine))),
     rehearse: rehearsalOf(application, machine.clock === true, settings),
+  }
+}
+
+function freeze(
+  { view, facts, pieces }: Pick<Application<never, unknown>, 'view' | 'facts' | 'pieces'>,
+  machine: Parameters<typeof findUnrestorable>[0],
+): FrozenState {
+  const obstacle = findUnrestorable(machine, view.state)
+  if (obstacle !== undefined) throw obstacle
+  return {
+    machine: 'reducer',
+    index: view.index,
+    machineVersion: facts.version,
+    waitingAfter: facts.outbox.base,
+    facts: saveFacts(facts),
+    pieces: pieces(),
   }
 }
 
@@ -172,7 +190,7 @@ const applyAndReport =
     }
     const withFailures = (event: Event): Event => {
       const { type, at, index, batches } = event as AppliedEvent
-      const { outcomes } = application.deduplicator
+      const { outcomes } = application.facts
       return { type, at, index, batches, outcomes, failed: failures.shift() }
     }
     return merge(

@@ -1,4 +1,5 @@
 import { filter, take, type Observable, type SchedulerLike } from 'rxjs'
+import { fullVoters, peerOf } from '../../lib/comparison/judge.ts'
 import { Stopped } from '../../lib/errors.ts'
 import { isStateless } from '../../lib/membership/witnesses.ts'
 import { leaderOf, type State } from '../../lib/state.ts'
@@ -10,7 +11,16 @@ import type { RaftNode } from '../types/node.ts'
 const isReady = (state: State): boolean =>
   leaderOf(state) !== undefined &&
   state.snapshots.restoring === undefined &&
-  (state.catchUp === 'done' || isStateless(state))
+  (isStateless(state) || (state.catchUp === 'done' && !awaitsJudgement(state)))
+
+/** A replay with corrected code may have ended the difference that this server had before its start. */
+function awaitsJudgement(state: State): boolean {
+  if (state.comparison.difference === undefined) return false
+  const voters = fullVoters(state.members)
+  const hasAnswered = (id: string) =>
+    id === state.config.id || peerOf(state, id).askedAt > -Infinity
+  return 2 * voters.filter(hasAnswered).length <= voters.length
+}
 
 /** Creates `node.ready`. */
 export const createReady =

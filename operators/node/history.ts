@@ -7,7 +7,7 @@ import { isStateless } from '../../lib/membership/witnesses.ts'
 import type { Codec } from '../codec.ts'
 import { commandsIn } from '../machines/commandsIn.ts'
 import type { Commit } from '../types/node.ts'
-import type { RequestDeduplicator } from '../machines/common/deduplication.ts'
+import type { Facts } from '../machines/common/facts.ts'
 import { SkippedEntries } from '../machines/common/skippedEntries.ts'
 
 /** Returns up to `limit` applied commands from `from` on, and an empty list only if there are no more. */
@@ -42,7 +42,7 @@ export function history<C>(
 export function markedHistory<C>(
   state: State,
   codec: Codec<C>,
-  { skipped, failed }: RequestDeduplicator,
+  { skipped, failed }: Facts,
   from: Index,
   limit?: number,
 ): Commit<C>[] {

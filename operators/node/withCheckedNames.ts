@@ -1,6 +1,6 @@
 import { checkNames } from '../options/names.ts'
 import type { RaftNode } from '../types/node.ts'
-import type { FollowOptions } from '../types/streams.ts'
+import type { ConsumeOptions, FollowOptions } from '../types/streams.ts'
 
 /** Makes each method of a node check the names of its options. */
 export function withCheckedNames<C, R, Q, A, S>(
@@ -12,6 +12,8 @@ export function withCheckedNames<C, R, Q, A, S>(
     return options
   }
   const follow = (options?: FollowOptions) => node.follow(checked('node.follow', options))
+  const consume = (name: string, handle: () => unknown, options?: ConsumeOptions) =>
+    node.consume(name, handle, checked('node.consume', options))
   return {
     ...node,
     apply: (command, options) => node.apply(command, checked('node.apply', options)),
@@ -22,8 +24,7 @@ export function withCheckedNames<C, R, Q, A, S>(
     submit: (command, observer, options) =>
       node.submit(command, observer, checked('node.submit', options)),
     follow: follow as typeof node.follow,
-    consume: (name, handle, options) =>
-      node.consume(name, handle, checked('node.consume', options)),
+    consume: consume as typeof node.consume,
     change: (plan) => node.change(checked('node.change', plan)),
     upgrade: (version, options) => node.upgrade(version, checked('node.upgrade', options)),
     backup: (options) => node.backup(checked('node.backup', options)),

@@ -93,6 +93,8 @@ export const CODES: Readonly<Record<string, Rule>> = {
   // Consumers
   'consumer-failed': quoting(WARNING, 'a consumer has failed, and repeats its entry'),
   'consumer-behind': WARNING,
+  'consumer-paused': FAILURE,
+  'backup-lacks-commits': INCIDENT,
 
   // Replicas
   'members-healed': INFO,

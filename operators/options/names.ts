@@ -34,7 +34,7 @@ export const OPTION_NAMES = {
   'node.query': 'consistency timeout',
   'node.submit': 'request encoded ordered forward',
   'node.follow': 'after includeFailed signal query',
-  'node.consume': 'after includeFailed retryDelay',
+  'node.consume': 'after includeFailed results retryDelay',
   'node.change': 'voters learners witnesses remove addresses priorities wantedVoters expected',
   'node.upgrade': 'timeout force',
   'node.backup': 'consistency timeout signal store',

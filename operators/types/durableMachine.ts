@@ -107,6 +107,8 @@ export interface DurableMachine<C, R, Q = never, A = never> {
    * earlier. Servers compare the sum over all transactions, which must not depend on where these end.
    */
   changes?(): Awaitable<number>
+  /** `changes` counts only entries with a `stamp`. Servers then compare the sums of databases from version 0.2 exactly. Read after `open`. */
+  readonly changesBeginAtSeal?: boolean
   /** Writes the rows in the open transaction, or in a new one, and commits it. Need not wait for the disk. */
   commit(rows: readonly DurableWrite[]): Awaitable<void>
   /** Puts all transactions on disk that were committed before the call. The node then compacts its log, or reports a failure. */

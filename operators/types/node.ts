@@ -247,7 +247,13 @@ export interface BackupOptions extends QueryOptions {
  * Its own streams are hot and shared. They complete when the node stops, and error only when it fails. Streams marked
  * **replayed** emit their latest value to each new subscriber; the others emit from the moment of subscription.
  */
-export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeStreams<S, C, Q, A> {
+export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeStreams<
+  S,
+  C,
+  Q,
+  A,
+  R
+> {
   readonly id: NodeId
   /** The leader, or `undefined` while none is known. **Replayed.** */
   readonly leader$: Observable<Leader | undefined>

@@ -1,7 +1,7 @@
 import type { Observable } from 'rxjs'
 import type { Index, Millis, Term } from '../../lib/types.ts'
 
-/** A command that `follow` or `consume` has read from the log. The log has no results. */
+/** A command of `follow` or `consume`. `contextOf` makes of it the context that `apply` had. */
 export interface FollowedCommit<C> {
   readonly type: 'commit'
   /** The same on every server and at every attempt, so it serves as an idempotency key. */
@@ -12,8 +12,20 @@ export interface FollowedCommit<C> {
   readonly ok: boolean
   /** Whether the command is older than this server's start: see `Commit.isReplay`. */
   readonly isReplay: boolean
+  /** The version in force at this entry, if the machine has a `version`. */
+  readonly version?: number
+  /** The time of the log at this entry, for a machine with `clock`. */
+  readonly now?: number
+  /** What `random` drew its numbers from, for a machine with `clock`. */
+  readonly seed?: string
   /** Set only if the codec cannot decode the command: `command` is then its bytes. */
   readonly error?: unknown
+}
+
+/** A commit of `consume` with the option `results`. */
+export interface CommitWithResult<C, R> extends FollowedCommit<C> {
+  /** What `apply` has returned, or a copy as `structuredClone` makes one. `undefined` unless `ok`. Do not change it. */
+  readonly result: R
 }
 
 /** Replaces all earlier events: build the projection anew from `state`. Commits continue after `index`. */
@@ -61,15 +73,39 @@ export interface ConsumeOptions {
   readonly after?: Index | 'now'
   /** Also handles commands that failed, with `ok: false`. Default: `false`. */
   readonly includeFailed?: boolean
+  /**
+   * Gives each commit its `result`. In a cluster with a past, a new consumer then needs `after: 'now'`, and begins
+   * when a leader first runs it. Default: `false`.
+   */
+  readonly results?: boolean
   /** Milliseconds until a handler that failed is called again. They double up to 64 times as many. Default: 250. */
   readonly retryDelay?: Millis
+}
+
+/** How far a consumer is, as far as this server knows. */
+export type ConsumerStatus = {
+  readonly name: string
+  /** The last entry that it has handled. */
+  readonly position: Index
+  /** About how many commits wait for it. */
+  readonly lag: number
+} & (
+  | { readonly state: 'running' }
+  /** `paused`: the commit at `blockedAt` has ended three leaders. `behind`: this server lacks the commits up to there. */
+  | { readonly state: 'paused' | 'behind'; readonly blockedAt: Index }
+)
+
+/** Options of `resumeConsumer`. */
+export interface ResumeOptions {
+  /** Gives up the commits up to this index, such as `blockedAt`. Default: none, so a paused consumer tries its commit again. */
+  readonly skip?: Index | undefined
 }
 
 /**
  * The state and the commits of a machine, as cold streams. They wait until this server has caught up, so you can
  * subscribe at any time. They complete when the node stops, and error when it fails.
  */
-export interface MachineStreams<S, C, Q, A> {
+export interface MachineStreams<S, C, Q, A, R = unknown> {
   /** The present state of a reducer, and then each new one: `select` for the whole state. */
   readonly state$: Observable<S>
   /**
@@ -103,6 +139,12 @@ export interface MachineStreams<S, C, Q, A> {
    * Throws `ConfigError` for an invalid option.
    */
   follow(options?: FollowOptions): Feed<FollowEvent<S, C>>
+  /** Like `consume` without `results`, but each commit has what `apply` returned, also after restarts and leader changes. */
+  consume(
+    name: string,
+    handle: (commit: CommitWithResult<C, R>) => unknown,
+    options: ConsumeOptions & { readonly results: true },
+  ): Observable<CommitWithResult<C, R>>
   /**
    * Handles each command **at least once** in the cluster, in order, and emits it afterwards. Subscribe on every
    * server: the leader does the work, and keeps the position of the consumer `name` in the log.
@@ -112,8 +154,9 @@ export interface MachineStreams<S, C, Q, A> {
    * ```
    *
    * Waits for the promise or Observable that `handle` returns. If that fails, the node logs it and tries the same
-   * commit again. Errors with `ConsumerBehind` rather than skip a commit: see the option `maxConsumerLagBytes`. Throws
-   * `ConfigError` for an invalid name or option.
+   * commit again. It skips no commit: if this server lacks one, it logs that and waits for `resumeConsumer`. A subscriber
+   * with a callback for errors, or behind a `pipe`, gets `ConsumerBehind` instead. Throws `ConfigError` for an invalid
+   * name or option.
    */
   consume(
     name: string,
@@ -123,9 +166,18 @@ export interface MachineStreams<S, C, Q, A> {
 }
 
 /** The streams of a node's whole machine, and its consumers. */
-export interface NodeStreams<S, C, Q, A> extends MachineStreams<S, C, Q, A> {
+export interface NodeStreams<S, C, Q, A, R = unknown> extends MachineStreams<S, C, Q, A, R> {
   /** Returns the position of each consumer, as far as this server knows: the last entry that it has handled. */
   consumers(): Readonly<Record<string, Index>>
+  /** Returns the position, the lag and the state of each consumer. */
+  consumerStatus(): readonly ConsumerStatus[]
+  /**
+   * Lets a consumer go on that is paused or behind, or whose handler keeps failing. Works on any server.
+   *
+   * Cold: each subscription asks once, and emits when it is done. Errors with `ConfigError` for an unknown name, with
+   * `Timeout`, and like `readIndex`.
+   */
+  resumeConsumer(name: string, options?: ResumeOptions): Observable<void>
   /**
    * Removes the position of a consumer that is out of use, so that it holds back no compaction. Works on the leader.
    *

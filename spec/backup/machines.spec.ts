@@ -151,7 +151,7 @@ describe.each([
   })
 })
 
-it('a consumer that was stuck reports the commits that it has missed', async () => {
+it('a consumer that was stuck gets its commits after a restore', async () => {
   const old = start(reducer())
   duringTest(
     old.consume('mailer', ({ command }) => (command === 2 ? firstValueFrom(NEVER) : undefined)),
@@ -163,8 +163,8 @@ it('a consumer that was stuck reports the commits that it has missed', async () 
   for await (const chunk of old.backup())
     if (chunks.push(chunk) === 1) await old.stop({ timeout: 1 })
   const node = start(reducer(), await restored(Buffer.concat(chunks)))
-  await expect(firstValueFrom(node.consume('mailer', () => undefined))).rejects.toMatchObject({
-    code: 'consumer-behind',
+  expect(await firstValueFrom(node.consume('mailer', () => undefined))).toMatchObject({
+    command: 2,
   })
 })
 

@@ -125,16 +125,68 @@ describe("a reducer's upgrade", () => {
     expect(await servers.upgrade()).toBe(1)
   })
 
-  it('that fails only at its entry names that entry, with which the old release starts again', async () => {
+  /** The trial does not see the last command, but the entry does. */
+  async function failAtEntry(servers: ReturnType<typeof cluster>) {
+    await servers.apply('x')
+    servers.node('a').submit('bad', { applied: () => undefined, failed: () => undefined })
+    return servers.upgrade('a', true)
+  }
+
+  it('that fails only at its entry changes nothing, and the old release starts again', async () => {
     const servers = cluster(first)
     servers.deploy(fragile)
+    expect(await failAtEntry(servers)).toMatchObject(refused('a bad item'))
+    expect(await servers.readAll()).toEqual(all('x,bad'))
+    servers.deploy(first)
+    expect(await servers.readAll()).toEqual(all('x,bad'))
+    expect(servers.events.sort()).toEqual([...'abc'].map((id) => `${id} upgrade-failed`))
+  })
+
+  it.each([
+    ['corrected code', corrected],
+    ['the old release', first],
+  ])(
+    'that has failed at its entry fails also on a server that comes later with %s',
+    async (_, release) => {
+      const servers = cluster(first)
+      servers.deploy(fragile)
+      servers.crash('c')
+      await failAtEntry(servers)
+      servers.pass(1_000)
+      servers.deploy(release)
+      expect(await servers.readAll()).toEqual(all('x,bad'))
+      servers.deploy(corrected)
+      expect(await servers.upgrade()).toBe(1)
+      expect(await servers.readAll()).toEqual(all('x,bad,new'))
+    },
+  )
+
+  it('has a trial on a state with objects of classes, which its own `restore` makes', async () => {
+    class Item {
+      constructor(public text: string) {}
+    }
+    const items = {
+      initial: [],
+      apply: (list: Item[], text: string) => [[...list, new Item(text)], null],
+      query: (list: Item[]) => list.map(({ text }) => text).join(),
+      snapshot: (list: Item[]) => list.map(({ text }) => text),
+      restore: (list: Item[], text: string) => [...list, new Item(text)],
+    }
+    const servers = cluster(items)
     await servers.apply('x')
-    // The trial does not see this command, but the entry does.
-    servers.node('a').submit('bad', { applied: () => undefined, failed: () => undefined })
-    await servers.upgrade('a', true)
+    servers.deploy({ ...items, version: 1, upgrade: ([item]: Item[]) => void (item!.text = '?') })
+    expect(await servers.upgrade()).toMatchObject(refused('returned undefined'))
+    expect([await servers.readAll(), servers.events]).toEqual([all('x'), []])
+  })
+
+  it('that cannot be undone names its entry, with which the old release starts again', async () => {
+    const withClass = { ...first, initial: { items: [], since: new URL('a:b') } }
+    const servers = cluster(withClass)
+    servers.deploy({ ...fragile, initial: withClass.initial })
+    await failAtEntry(servers)
     servers.pass(3_000)
     const [, index] = /MachineFailed.*failEntries: \[(\d+)\]/.exec(servers.events[0]!)!
-    servers.deploy(first, 'abc', { failEntries: [Number(index)] })
+    servers.deploy(withClass, 'abc', { failEntries: [Number(index)] })
     expect(await servers.readAll()).toEqual(all('x,bad'))
   })
 

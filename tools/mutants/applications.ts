@@ -19,7 +19,7 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     name: 'failure-not-synced',
     defect: 'A database reports a failure that a power cut can take back.',
     file: 'operators/machines/durable/database.ts',
-    find: 'journal.deduplicator.outcomes !== outcomes',
+    find: 'journal.facts.outcomes !== outcomes',
     replace: 'false',
   },
   {
@@ -32,16 +32,16 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
   {
     name: 'outcomes-not-in-snapshot',
     defect: 'A snapshot loses which commands failed.',
-    file: 'operators/machines/common/deduplication.ts',
-    find: 'outcomes: this.outcomes,',
-    replace: '',
+    file: 'operators/machines/common/ways.ts',
+    find: '({ outcomes }) => ({ outcomes })',
+    replace: '() => ({})',
   },
   {
     name: 'outcomes-not-in-journal',
     defect: 'A database loses the failures after its checkpoint.',
-    file: 'operators/machines/durable/journal.ts',
-    find: 'addFailures(deduplicator.outcomes, failed)',
-    replace: 'deduplicator.outcomes',
+    file: 'operators/machines/common/ways.ts',
+    find: 'addFailures(outcomes, failed)',
+    replace: 'outcomes',
   },
   {
     name: 'past-never-compared',

@@ -127,9 +127,9 @@ export const members: readonly Mutant[] = [
     name: 'sessions-not-in-snapshots',
     known: ['F43'],
     defect: 'A snapshot has no sessions in it.',
-    file: 'operators/machines/common/deduplication.ts',
+    file: 'operators/machines/common/travel.ts',
     find: 'yield* sessions',
-    replace: 'yield* new Sessions().pieces()',
+    replace: 'yield 0',
   },
   {
     name: 'repeats-are-applied',

@@ -68,6 +68,7 @@ export function localMachine<C, R, Q, A>(
     versionHashes: migrations.map(hashMigration),
     build: buildOf(driver),
     clock: true,
+    changesBeginAtSeal: true,
     location: { path: given, driver: driver.name },
     commitDelay: options.commitDelay ?? 20,
     open: () => open().catch((cause: unknown) => Promise.reject(openingError(given, cause))),

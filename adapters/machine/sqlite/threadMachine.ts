@@ -54,6 +54,7 @@ export function threadMachine<C, R, Q, A>(
       ).map(unpack<R>),
     upgrade: async (version, entry) => unpack<void>(await call(thread, 'upgrade', version, entry)),
     changes: () => call(thread, 'changes'),
+    changesBeginAtSeal: true,
     rehearse: (from, to) => call(thread, 'rehearse', from, to),
     commit: (rows) => call(thread, 'commit', rows),
     hash: () => call(thread, 'hash'),

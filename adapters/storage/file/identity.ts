@@ -27,8 +27,8 @@ export async function readIdentity(
 ): Promise<SavedIdentity | undefined> {
   const found = (await readLines(files, directory)).find((line) => line.cluster === cluster)
   if (found === undefined) return undefined
-  const { id, isConfirmed, server, initialMembers } = found
-  return { id, isConfirmed, server, initialMembers }
+  const { id, isConfirmed, server, initialMembers, findings } = found
+  return { id, isConfirmed, server, initialMembers, ...(findings !== undefined && { findings }) }
 }
 
 /**
@@ -75,8 +75,9 @@ async function readLines(files: FileSystem, directory: string): Promise<Identity
   return lines
 }
 
-function encodeLine({ cluster, server, id, isConfirmed, initialMembers }: IdentityLine): string {
-  const fields = { cluster, server, identity: id, confirmed: isConfirmed, initialMembers }
+function encodeLine(line: IdentityLine): string {
+  const { cluster, server, id, isConfirmed, initialMembers, findings } = line
+  const fields = { cluster, server, identity: id, confirmed: isConfirmed, initialMembers, findings }
   const text = JSON.stringify(fields).slice(0, -1)
   return `${text},"checksum":${crc32(text)}}\n`
 }
@@ -85,12 +86,11 @@ function encodeLine({ cluster, server, id, isConfirmed, initialMembers }: Identi
 function decodeLine(text: string): IdentityLine | undefined {
   const [, fields, checksum] = /^(.*),"checksum":(\d+)\}$/s.exec(text) ?? []
   if (fields === undefined || Number(checksum) !== crc32(fields)) return undefined
-  const { cluster, server, identity, confirmed, initialMembers } = JSON.parse(`${fields}}`) as {
-    readonly cluster?: string
-    readonly server: string
+  const line = JSON.parse(`${fields}}`) as Omit<IdentityLine, 'id' | 'isConfirmed'> & {
     readonly identity?: string
     readonly confirmed: boolean
-    readonly initialMembers: SavedIdentity['initialMembers']
   }
-  return { cluster, server, id: identity, isConfirmed: confirmed, initialMembers }
+  const { cluster, server, identity, confirmed, initialMembers, findings } = line
+  const found = findings !== undefined && { findings }
+  return { cluster, server, id: identity, isConfirmed: confirmed, initialMembers, ...found }
 }

@@ -19,7 +19,9 @@ import type { Core } from '../../node/core.ts'
 import type { MachineDriver } from '../../machines/driver.ts'
 import type { BackupOptions, QueryOptions } from '../../types/node.ts'
 import type { EngineSettings } from '../../options/settings.ts'
-import { BackupWriter } from './format.ts'
+import type { SavedFacts } from '../../machines/common/ways.ts'
+import type { Reporting } from '../../notices/notices.ts'
+import { BackupWriter, bodiesOfFacts } from './format.ts'
 import type { FrozenState } from '../../machines/frozenState.ts'
 import type { BackupHeader } from './types.ts'
 
@@ -34,8 +36,8 @@ interface BackupContext {
     'state' | 'state$' | 'isStarted' | 'isStopped' | 'diverged'
   >
   readonly readIndex: (options: QueryOptions) => Observable<Index>
-  readonly driver: Pick<MachineDriver<never, unknown>, 'freeze' | 'deduplicator'>
-  readonly settings: EngineSettings
+  readonly driver: Pick<MachineDriver<never, unknown>, 'freeze' | 'facts'>
+  readonly settings: EngineSettings & Reporting
 }
 
 type Wait = <T>(source: Observable<T>) => Promise<T>
@@ -64,19 +66,21 @@ async function* backup(context: BackupContext, options: BackupOptions): AsyncGen
     if (signal) held.add(fromEvent(signal, 'abort').subscribe(() => held.unsubscribe()))
     held.add(driver.freeze().subscribe(frozen$))
     // The first bytes leave before long waits, so that a client sees that the backup has begun.
-    await wait(merge(frozen$, timer(0, scheduler)))
-    yield writer.firstLine(store !== undefined)
+    const early = await wait(merge(frozen$, timer(0, scheduler)))
+    const facts = store === undefined && early !== 0 ? factsToCarry(early) : undefined
+    yield writer.firstLine(store ? 1 : facts ? 3 : 2)
     const frozen = await wait(frozen$)
     const createdAt = new Date().toISOString()
     const { index, machineVersion } = frozen
     const { term, config, cluster } = core.state
     const consumers = await wait(consumersAfter(context, index))
-    const { isSealed } = driver.deduplicator()
+    reportLeftOut(context, consumers, frozen)
+    const { isSealed } = driver.facts()
     const origin = { ...store, server: config.id, identity: cluster.identity.id, createdAt }
     const machine = store ? 'store' : frozen.machine
     yield writer.header({ ...origin, index, term, machine, machineVersion, isSealed, consumers })
     let busySince = scheduler.now()
-    for await (const body of bodiesOf(frozen, options)) {
+    for await (const body of bodiesOf(frozen, facts, options)) {
       yield writer.frame(body)
       checkSignal(signal)
       if (scheduler.now() - busySince < MAX_BUSY_MS) continue
@@ -105,12 +109,28 @@ const abortableBy =
     )
   }
 
-/** A backup has no log, so it waits until the consumers have handled the commits that its state contains. */
+/** A database has its facts within it. Without waiting commits, the header says all that a restore needs. */
+const factsToCarry = (frozen: FrozenState): SavedFacts | undefined =>
+  frozen.machine === 'reducer' && frozen.facts.outbox?.parcels?.length ? frozen.facts : undefined
+
+function reportLeftOut(
+  { settings }: BackupContext,
+  consumers: BackupHeader['consumers'],
+  { index, waitingAfter }: FrozenState,
+): void {
+  for (const [name, position] of consumers) {
+    if (position >= Math.min(index, waitingAfter)) continue
+    const message = `the backup lacks the entries ${position + 1} to ${waitingAfter}, which the consumer "${name}" has not handled: after a restore it cannot get them`
+    settings.notices.report('backup-lacks-commits', message)
+  }
+}
+
+/** Waits until the consumers have handled the commits in the state, so that a restore does not repeat them. */
 function consumersAfter(
   { core, driver, settings }: BackupContext,
   index: Index,
 ): Observable<BackupHeader['consumers']> {
-  const positions = () => [...driver.deduplicator().consumers.positions]
+  const positions = () => [...driver.facts().consumers.positions]
   const havePassed = (): boolean => positions().every(([, position]) => position >= index)
   const passed$ = core.state$.pipe(filter(havePassed), endWith(undefined))
   return merge(passed$, timer(CONSUMER_WAIT_MS, settings.scheduler)).pipe(
@@ -120,8 +140,10 @@ function consumersAfter(
 
 async function* bodiesOf(
   frozen: FrozenState,
+  facts: SavedFacts | undefined,
   { store }: BackupOptions,
 ): AsyncGenerator<Uint8Array> {
+  if (facts !== undefined) yield* bodiesOfFacts(facts)
   if (frozen.machine === 'durable') return void (yield* frozen.chunks)
   const codec = store ? msgpack() : structuredCodec()
   for await (const piece of frozen.pieces) yield codec.encode(piece)

@@ -3,7 +3,8 @@ import { writeU32 } from '../../../lib/support/integers.ts'
 import type { Position, SnapshotOrigin } from '../../../lib/types.ts'
 import { msgpack, structuredCodec } from '../../codec.ts'
 import type { SnapshotPieces } from '../../machines/reducer/chunks.ts'
-import { deduplicatorAt } from '../../machines/common/deduplication.ts'
+import { loadFacts, piecesOf, restoreFacts } from '../../machines/common/travel.ts'
+import type { SavedFacts } from '../../machines/common/ways.ts'
 import { MARKER } from '../../machines/common/marker.ts'
 import type { BackupHeader } from './types.ts'
 
@@ -19,6 +20,7 @@ export function snapshotOfBackup(
   position: Position,
   header: BackupHeader,
   bodies: Bytes,
+  saved: SavedFacts,
 ): FirstSnapshot {
   const { index, identity, machineVersion, consumers, isSealed = false } = header
   const origin = { index, identity, machineVersion, consumers, isSealed }
@@ -26,7 +28,7 @@ export function snapshotOfBackup(
     case 'durable':
       return snapshotOfDatabase(position, origin, bodies)
     case 'reducer':
-      return snapshotOfReducer(position, origin, bodies)
+      return snapshotOfReducer(position, origin, bodies, saved)
     case 'store':
       return snapshotOfReducer(position, origin, encoded(movedStore(position, bodies)))
   }
@@ -49,9 +51,11 @@ export function snapshotOfReducer(
   position: Position,
   origin: SnapshotOrigin,
   pieces: Bytes,
+  saved: SavedFacts = {},
 ): FirstSnapshot {
+  const facts = restoreFacts(loadFacts(saved, origin.index), origin, position.index)
   async function* bytes(): Bytes {
-    yield* withLengths(encoded(deduplicatorAt(position, origin).pieces(origin.machineVersion)))
+    yield* withLengths(encoded(piecesOf(facts)))
     yield* withLengths(pieces)
   }
   return { index: position.index, term: position.term, bytes: bytes() }

@@ -1,6 +1,7 @@
 import { ConfigError } from '../../../lib/errors.ts'
 import { readU32, writeU32 } from '../../../lib/support/integers.ts'
-import { msgpack } from '../../codec.ts'
+import { msgpack, structuredCodec } from '../../codec.ts'
+import type { SavedFacts } from '../../machines/common/ways.ts'
 import { crc32 } from '../../support/crc32.ts'
 import { checkNames } from '../../options/names.ts'
 import { ByteReader } from './byteReader.ts'
@@ -12,6 +13,9 @@ import type { BackupHeader, BackupSource, BackupSummary, ReadBackupOptions } fro
 /** Version 0.2 takes each backup of format 1 for a store, so other machines have format 2. */
 const STORE_LINE = 'rxraft backup 1\n'
 const MACHINE_LINE = 'rxraft backup 2\n'
+/** Format 3 has the node's facts before the state, which a reader of format 2 would take for a part of it. */
+const FACTS_LINE = 'rxraft backup 3\n'
+const FACT_FRAME_BYTES = 256 * 1024
 const FRAME_HEAD = 12
 const DIGEST_BYTES = 32
 
@@ -21,12 +25,22 @@ function sha256(): { update(bytes: Uint8Array): unknown; digest(): Uint8Array } 
   return hash
 }
 
+/** The bodies of the frames after the header of format 3. An empty one ends them. */
+export function* bodiesOfFacts(facts: SavedFacts): Generator<Uint8Array> {
+  const bytes = structuredCodec().encode(facts)
+  for (let at = 0; at < bytes.length; at += FACT_FRAME_BYTES)
+    yield bytes.subarray(at, at + FACT_FRAME_BYTES)
+  yield new Uint8Array()
+}
+
 /** Encodes a backup. Call its methods in this order, and `frame` for each part of the state. */
 export class BackupWriter {
   readonly #hash = sha256()
 
-  firstLine(isStore: boolean): Uint8Array {
-    return this.#hashed(new TextEncoder().encode(isStore ? STORE_LINE : MACHINE_LINE))
+  firstLine(format: 1 | 2 | 3): Uint8Array {
+    return this.#hashed(
+      new TextEncoder().encode([STORE_LINE, MACHINE_LINE, FACTS_LINE][format - 1]),
+    )
   }
 
   header(header: BackupHeader): Uint8Array {
@@ -74,6 +88,8 @@ export class BackupReader {
   readonly #hash = sha256()
   #header!: BackupHeader
   #keys: number | undefined
+  /** `header` reads them, if the backup has any. */
+  facts: SavedFacts = {}
 
   constructor(
     source: BackupSource,
@@ -97,14 +113,23 @@ export class BackupReader {
     const start = await this.#bytes.read(STORE_LINE.length)
     const line = String.fromCharCode(...start)
     if (line === STORE_LINE) this.#keys = 0
-    else if (line !== MACHINE_LINE) throw this.#invalid(whatElse(line))
+    else if (line !== MACHINE_LINE && line !== FACTS_LINE) throw this.#invalid(whatElse(line))
     this.#hash.update(start)
     const fields = JSON.parse(
       new TextDecoder().decode(await this.#frame()),
     ) as Partial<BackupHeader>
     this.#header = { machine: 'store', machineVersion: 0, consumers: [], ...fields } as BackupHeader
+    if (line === FACTS_LINE) this.facts = await this.#readFacts()
     this.options.onProgress?.(this.summary)
     return this.#header
+  }
+
+  async #readFacts(): Promise<SavedFacts> {
+    const parts: Uint8Array[] = []
+    for (let body = await this.#frame(); body.length > 0; body = await this.#frame())
+      parts.push(body)
+    const size = parts.reduce((sum, { length }) => sum + length, 0)
+    return structuredCodec().decode(await new ByteReader(parts).read(size)) as SavedFacts
   }
 
   /** Yields encoded pieces, or chunks of a database. Ends only if the whole backup is right. */
@@ -166,7 +191,7 @@ function whatElse(start: string): string {
   if (/^(\xff\xfer|\xef\xbb\xbfrxraft|rxraft backup \d\r)/.test(start)) {
     return "was saved as text, which damages it: give 'rxraft backup' a file name"
   }
-  return /^rxraft backup [3-9]/.test(start)
+  return /^rxraft backup [4-9]/.test(start)
     ? 'has a later format: use the version of rxraft that wrote it'
     : "is no backup: expected a file of 'rxraft backup'"
 }

@@ -52,7 +52,12 @@ export async function restoreCluster(storage: Storage, options: Options): Promis
   const reader = new BackupReader(options.backup, options)
   try {
     const header = await reader.header()
-    const snapshot = snapshotOfBackup(newPosition(at, header), header, reader.bodies())
+    const snapshot = snapshotOfBackup(
+      newPosition(at, header),
+      header,
+      reader.bodies(),
+      reader.facts,
+    )
     const servers = { ...options, id: options.id ?? header.server }
     const cluster = await writeCluster(storage, snapshot, servers, at)
     return { ...cluster, backup: reader.summary }

@@ -7,7 +7,7 @@ export interface BackupHeader extends Position {
   readonly machine: 'reducer' | 'durable' | 'store'
   /** The version of the machine that was in force. */
   readonly machineVersion: number
-  /** The position of each consumer. One below `index` had not handled all commits. */
+  /** The position of each consumer. One below `index` gets its waiting commits after a restore. */
   readonly consumers: readonly (readonly [name: string, position: Index])[]
   /** See `node.seal`. */
   readonly isSealed?: boolean

@@ -1,5 +1,5 @@
 import { ConfigError } from '../../../lib/errors.ts'
-import type { ConsumeOptions, FollowOptions } from '../../types/streams.ts'
+import type { ConsumeOptions, FollowOptions, ResumeOptions } from '../../types/streams.ts'
 
 const isIndex = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0
 
@@ -12,7 +12,7 @@ export function checkFollow(options: FollowOptions): void {
 export function checkConsume(handle: unknown, options: ConsumeOptions): void {
   if (typeof handle !== 'function')
     throw new ConfigError('handle', handle, 'a function of a commit')
-  checkKeys('consume', options, ['after', 'includeFailed', 'retryDelay'])
+  checkKeys('consume', options, ['after', 'includeFailed', 'results', 'retryDelay'])
   const { after = 0, retryDelay = 1 } = options
   if (after !== 'now' && !isIndex(after))
     throw new ConfigError('after', after, "'now', or a whole number from 0 on")
@@ -38,4 +38,10 @@ function checkKeys(call: string, options: unknown, known: readonly string[]): vo
   const unknown = Object.keys(options).find((key) => !known.includes(key))
   if (unknown !== undefined)
     throw new ConfigError(`an option of ${call}`, unknown, `one of ${names}`)
+}
+
+export function checkSkip(options: ResumeOptions): void {
+  checkKeys('resumeConsumer', options, ['skip'])
+  const { skip = 0 } = options
+  if (!isIndex(skip)) throw new ConfigError('skip', skip, 'the index of a commit')
 }

@@ -3,7 +3,7 @@ import type { Index } from '../../../lib/types.ts'
 import { checkFollow } from './checks.ts'
 import { createFeed } from './feed.ts'
 import { readView } from './liveViews.ts'
-import { readPage, resumableAfter } from './pages.ts'
+import { LogPages, resumableAfter } from './pages.ts'
 import { reaches } from './reaches.ts'
 import { lastOf, sequence, settled, type Output, type Sequence } from './sequence.ts'
 import { isReadable, isRepairedAfter, Pace, whileRunning, type Source } from './source.ts'
@@ -27,6 +27,7 @@ const aborted = (signal: AbortSignal | undefined): Observable<unknown> =>
 /** One subscription. It reads new commits from the log, like old ones, so there is no seam between them. */
 class LogFollower<S, C> {
   readonly #pace: Pace
+  readonly #pages: LogPages<C>
   /** The last entry that the subscriber has. */
   #position: Index
 
@@ -37,6 +38,7 @@ class LogFollower<S, C> {
     private readonly output: Output<FollowEvent<S, C>>,
   ) {
     this.#pace = new Pace(source)
+    this.#pages = new LogPages(source, options.includeFailed === true)
     this.#position = options.after ?? Infinity
   }
 
@@ -53,6 +55,9 @@ class LogFollower<S, C> {
   *#reachesPosition(): Sequence<boolean> {
     const { source, options } = this
     if (options.after === undefined) return false
+    // The subscriber may have what this server had wrong before its start.
+    if (options.after > 0 && options.after < source.core.state.comparison.repairedBefore)
+      return false
     if (options.after <= source.core.state.appliedIndex) return true
     const isReached = yield* lastOf(reaches(source, options.after))
     yield* this.#pace.untilApplied(0)
@@ -60,11 +65,11 @@ class LogFollower<S, C> {
   }
 
   *#nextPage(): Sequence {
-    const { source, options, output } = this
+    const { source, output } = this
     if (isRepairedAfter(source, this.#position)) return yield* this.#reset()
     if (resumableAfter(source, this.#position) > this.#position) return yield* this.#reset()
-    const page = readPage(source, this.#position, options.includeFailed === true)
-    if (page.hasUpgrade) return yield* this.#reset()
+    const page = this.#pages.read(this.#position)
+    if (page.needsReset) return yield* this.#reset()
     for (const commit of page.commits) {
       if (this.#pace.isPauseDue) yield* this.#pace.pause()
       if (output.closed || !isReadable(source.core.state)) return
@@ -76,6 +81,7 @@ class LogFollower<S, C> {
 
   *#reset(): Sequence {
     const { index, state } = yield* readView(this.source, this.#pace, this.options)
+    this.#pages.reset()
     yield* this.#emit({ type: 'reset', index, state: state as S })
   }
 

@@ -10,19 +10,15 @@ import {
   timer,
 } from 'rxjs'
 import { Timeout } from '../../../lib/errors.ts'
+import { encodeMark, type Mark } from '../../../lib/marks.ts'
 import type { Index } from '../../../lib/types.ts'
-import { encodePosition } from '../../machines/common/consumerPositions.ts'
 import { sequence, type Sequence } from './sequence.ts'
 import type { Source } from './source.ts'
 
-/** Puts the position of a consumer into the log, or removes the consumer with `null`. Emits once it is applied. */
-export const proposePosition = <C>(
-  { core, settings }: Source<C>,
-  name: string,
-  index: Index | null,
-): Observable<void> =>
+/** Puts a mark into the log, at the leader. Emits once it is applied. */
+export const proposeMark = <C>({ core, settings }: Source<C>, mark: Mark): Observable<void> =>
   new Observable<void>((subscriber) =>
-    core.proposals.note(encodePosition(name, index), {
+    core.proposals.note(encodeMark(mark), {
       applied: () => subscriber.next(),
       failed: (error) => subscriber.error(error),
     }),
@@ -51,7 +47,7 @@ export class ConsumerPosition<C> {
   }
 
   get #stored(): Index {
-    return this.source.driver.deduplicator().consumers.positions.get(this.name) ?? -1
+    return this.source.driver.facts().consumers.positions.get(this.name) ?? -1
   }
 
   moveTo(index: Index): void {
@@ -70,7 +66,7 @@ export class ConsumerPosition<C> {
     for (;;) {
       if (this.handled <= this.#stored) yield this.#moved$.pipe(take(1))
       else
-        yield proposePosition(source, name, this.handled).pipe(
+        yield proposeMark(source, { consumer: name, index: this.handled }).pipe(
           catchError(() => timer(heartbeat, scheduler)),
         )
     }
@@ -80,6 +76,9 @@ export class ConsumerPosition<C> {
   #storeLast(): void {
     const { core } = this.source
     if (this.handled <= this.#stored || core.state.role.type !== 'leader') return
-    core.proposals.note(encodePosition(this.name, this.handled), { applied: noop, failed: noop })
+    core.proposals.note(encodeMark({ consumer: this.name, index: this.handled }), {
+      applied: noop,
+      failed: noop,
+    })
   }
 }

@@ -17,7 +17,7 @@ type Positions = ReadonlyMap<string, Index>
  */
 export const snapshotsAfterConsumers =
   (
-    driver: Pick<MachineDriver<never, unknown>, 'snapshots' | 'deduplicator'>,
+    driver: Pick<MachineDriver<never, unknown>, 'snapshots' | 'facts'>,
     { maxConsumerLagBytes, scheduler }: EngineSettings,
   ): OperatorFunction<Step, Event> =>
   (steps$) =>
@@ -27,7 +27,7 @@ export const snapshotsAfterConsumers =
       let lastSave = 0
       const tryRelease = (): void => {
         if (held === undefined) return
-        const { positions } = driver.deduplicator().consumers
+        const { positions } = driver.facts().consumers
         // A start drops a log that ends before the snapshot, and with it the commits that consumers need.
         const isLogSaved = state.pendingSaves.every(({ sequence }) => sequence > lastSave)
         if (positions.size > 0 && !isLogSaved && !state.disk.isFull) return

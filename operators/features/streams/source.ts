@@ -22,14 +22,14 @@ import type { Sequence } from './sequence.ts'
 
 /** The parts of a node that its streams read. */
 export interface Source<C = unknown> {
-  readonly core: Pick<Core<C, unknown>, 'state' | 'state$' | 'notableState$'> & {
+  readonly core: Pick<Core<C, unknown>, 'state' | 'state$' | 'notableState$' | 'request'> & {
     readonly proposals: Pick<Core<C, unknown>['proposals'], 'note'>
     readonly quorumReads: Pick<Core<C, unknown>['quorumReads'], 'submit'>
   }
   readonly handlers: Handlers
   readonly driver: MachineDriver<unknown, unknown>
   readonly settings: EngineSettings &
-    Reporting & { readonly codec: Codec<C>; readonly machine: object }
+    Reporting & { readonly codec: Codec<C>; readonly machine: { readonly version?: number } }
 }
 
 /** Whether the application may see the state and the commits of this server. */

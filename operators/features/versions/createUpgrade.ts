@@ -19,7 +19,7 @@ import type { MachineDriver } from '../../machines/driver.ts'
 import type { RaftNode } from '../../types/node.ts'
 import type { EngineSettings } from '../../options/settings.ts'
 
-type Driver = Pick<MachineDriver<never, unknown>, 'rehearse' | 'version' | 'deduplicator'>
+type Driver = Pick<MachineDriver<never, unknown>, 'rehearse' | 'version' | 'facts'>
 type Context<C, R> = CallContext &
   Pick<Core<C, R>, 'proposals' | 'deadlines' | 'steps$' | 'isStarted'>
 type Upgrade = Omit<WantedUpgrade, 'after'>
@@ -79,7 +79,7 @@ function upgradeTo(version: number, driver: Driver, { state }: CallContext): Upg
   const isNew = version > driver.version()
   const hashes = isNew ? machine?.versionHashes?.slice(0, version) : undefined
   const usesSeal = isNew && (hashes !== undefined || machine?.hasClock === true)
-  return { version, hashes, needsSeal: usesSeal && !driver.deduplicator().isSealed }
+  return { version, hashes, needsSeal: usesSeal && !driver.facts().isSealed }
 }
 
 /** An upgrade with hashes may fail in the log, so it needs no trial. */

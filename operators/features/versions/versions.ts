@@ -90,10 +90,16 @@ export function upgradeWhenReady(
   }
   // Effects get a step before the node does, so the call waits for a moment.
   const attempt$ = pause(0).pipe(concatWith(defer(upgrade)), ignoreElements(), catchError(recover))
+  // A reducer replays the failures of earlier starts, whose code may have been corrected since.
+  let replayEnd = 0
+  const hasNewFailure = ({ events, state, applied }: Step): boolean => {
+    if (events.some(({ type }) => type === 'restored')) replayEnd = state.log.lastIndex
+    return applied.some((one) => one.batch.index > replayEnd && upgradeFailureIn(one))
+  }
   return (steps) =>
     steps.pipe(
       // Each further attempt would keep all servers busy again, so it needs a restart or a caller.
-      takeWhile(({ applied }) => !applied.some(upgradeFailureIn)),
+      takeWhile((step) => !hasNewFailure(step)),
       filter(isDue),
       exhaustMap(() => attempt$),
     )

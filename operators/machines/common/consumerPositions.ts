@@ -1,46 +1,47 @@
-import { lastIndexOf, unpack, type Batch } from '../../../lib/batch.ts'
+import { lastIndexOf, type Batch } from '../../../lib/batch.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
-import { isStamp } from '../../../lib/clock/stamps.ts'
-import type { Index } from '../../../lib/types.ts'
+import { markIn, type ConsumerMark } from '../../../lib/marks.ts'
+import type { Index, SnapshotOrigin, Term } from '../../../lib/types.ts'
+
+/** The leaders that have begun one commit, and have not been heard of since. */
+export interface Attempts {
+  readonly index: Index
+  readonly terms: readonly Term[]
+}
 
 /** The positions in a snapshot: do not rename the fields. */
 export interface ConsumerPositionsPiece {
   readonly lastCommand: Index
   readonly positions: readonly (readonly [name: string, index: Index])[]
+  readonly attempts?: readonly (readonly [name: string, attempts: Attempts])[]
 }
 
-const PATTERN = /^\{"consumer":"([^"]+)","index":(\d+|null)\}$/
-
-/** The payload of an empty entry that moves a consumer, or removes it with `null`. Earlier versions ignore it. */
-export const encodePosition = (consumer: string, index: Index | null): Uint8Array =>
-  new TextEncoder().encode(JSON.stringify({ consumer, index }))
-
-/** An applied entry without a command. A caller that proposed a position waits for its result. */
+/** An applied entry without a command. A caller that proposed a mark waits for its result. */
 export function appliedWithoutCommand(batch: Batch): AppliedBatch {
-  if (positionIn(batch) === undefined) return { batch, results: [] }
+  if (markIn(batch) === undefined) return { batch, results: [] }
   const entryResults = [{ index: batch.index, term: batch.term, ok: true, result: undefined }]
   return { batch, results: [], entryResults } as AppliedBatch
-}
-
-function positionIn(batch: Batch): { name: string; index: Index | null } | undefined {
-  if (batch.kind !== 'noop' || isStamp(batch)) return undefined
-  const [, name, index] = PATTERN.exec(new TextDecoder().decode(unpack(batch)[0])) ?? []
-  return name === undefined ? undefined : { name, index: index === 'null' ? null : Number(index) }
 }
 
 /** The last entry that each consumer has handled. Only log entries change it. */
 export class ConsumerPositions {
   readonly #positions: Map<string, Index>
+  readonly #attempts: Map<string, Attempts>
   /** No applied entry after this one has a command. */
   #lastCommand: Index
 
   constructor(piece?: ConsumerPositionsPiece) {
     this.#positions = new Map(piece?.positions)
+    this.#attempts = new Map(piece?.attempts)
     this.#lastCommand = piece?.lastCommand ?? 0
   }
 
   get positions(): ReadonlyMap<string, Index> {
     return this.#positions
+  }
+
+  get attempts(): ReadonlyMap<string, Attempts> {
+    return this.#attempts
   }
 
   apply(batch: Batch): void {
@@ -49,13 +50,34 @@ export class ConsumerPositions {
     if (batch.kind === 'command' || batch.kind === 'request') return this.addCommands(last)
     // A snapshot without consumers lacks `lastCommand`, and all servers must agree on it.
     if (positions.size === 0) this.addCommands(batch.index - 1)
-    const moved = positionIn(batch)
-    if (moved?.index === null) positions.delete(moved.name)
-    else if (moved) positions.set(moved.name, Math.max(moved.index, positions.get(moved.name) ?? 0))
+    const mark = markIn(batch)
+    if (mark !== undefined && 'consumer' in mark) this.#applyMark(mark, batch)
     // A consumer that is done passes such entries at once. Otherwise each position would call for another one.
     for (const [name, index] of positions) {
       if (index >= this.#lastCommand && index < last) positions.set(name, last)
     }
+  }
+
+  #applyMark(mark: ConsumerMark, { index: entry, term }: Batch): void {
+    const { consumer: name } = mark
+    if ('index' in mark) return this.#move(name, mark.index)
+    if ('isNew' in mark) return this.#move(name, this.#positions.get(name) ?? entry)
+    if ('begins' in mark) this.#move(name, mark.begins - 1)
+    const { index, terms } = this.#attempts.get(name) ?? { index: 0, terms: [] }
+    if ('survived' in mark) {
+      const left = terms.filter((one) => !mark.survived.includes(one))
+      if (left.length === 0) this.#attempts.delete(name)
+      else this.#attempts.set(name, { index, terms: left })
+    } else if (this.#positions.get(name)! < mark.begins) {
+      this.#attempts.set(name, { index: mark.begins, terms: [...new Set([...terms, term])] })
+    }
+  }
+
+  #move(name: string, index: Index | null): void {
+    if (index === null) this.#positions.delete(name)
+    else this.#positions.set(name, Math.max(index, this.#positions.get(name) ?? 0))
+    if (index === null || index >= (this.#attempts.get(name)?.index ?? Infinity))
+      this.#attempts.delete(name)
   }
 
   /** The entries up to `last` may have commands. */
@@ -63,9 +85,22 @@ export class ConsumerPositions {
     this.#lastCommand = last
   }
 
+  /** The consumers of a new cluster, whose log begins after `index`. One that was behind stays behind. */
+  restored(origin: SnapshotOrigin, index: Index): ConsumerPositions {
+    const restored = new ConsumerPositions({
+      lastCommand: index,
+      positions: [],
+      attempts: [...this.#attempts].filter(([name]) => origin.consumers.some(([n]) => n === name)),
+    })
+    for (const [name, position] of origin.consumers)
+      restored.#move(name, position < origin.index ? position : index)
+    return restored
+  }
+
   /** `undefined` without consumers. */
   piece(): ConsumerPositionsPiece | undefined {
     if (this.#positions.size === 0) return undefined
-    return { lastCommand: this.#lastCommand, positions: [...this.#positions] }
+    const piece = { lastCommand: this.#lastCommand, positions: [...this.#positions] }
+    return this.#attempts.size === 0 ? piece : { ...piece, attempts: [...this.#attempts] }
   }
 }

@@ -1,10 +1,12 @@
 import type { Batch } from '../../../lib/batch.ts'
-import { UnknownVersion } from '../../../lib/errors.ts'
+import { messageOf, UnknownVersion } from '../../../lib/errors.ts'
+import type { AppliedBatch } from '../../../lib/events.ts'
 import { isStateless } from '../../../lib/membership/witnesses.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index } from '../../../lib/types.ts'
 import { versionIn } from '../../../lib/versions/upgrades.ts'
-import type { AppliedRequests } from './deduplication.ts'
+import type { Reporting } from '../../notices/notices.ts'
+import { upgradeFailureIn, type AppliedRequests } from './deduplication.ts'
 
 /** Throws `UnknownVersion` if the machine's code lacks the version that is in force at `index`. */
 export function checkVersion(
@@ -36,3 +38,15 @@ export const failedUpgrade = (batch: Batch, error: unknown): AppliedRequests<nev
   results: [],
   entryResults: [{ index: batch.index, term: batch.term, ok: false, error }],
 })
+
+/** Does nothing for other batches. `version` is in force. */
+export function reportFailedUpgrade(
+  applied: AppliedBatch,
+  version: number,
+  { notices }: Reporting,
+): void {
+  const failure = upgradeFailureIn(applied)
+  if (failure === undefined) return
+  const message = `the upgrade at entry ${applied.batch.index} failed, and version ${version} stays in force: ${messageOf(failure.error)}`
+  notices.report('upgrade-failed', message, failure.error)
+}

@@ -2,7 +2,7 @@ import { Observable, type SchedulerLike, type Subscriber, type Subscription } fr
 import type { SnapshotMeta } from '../../../lib/types.ts'
 import type { DurableRow, DurableWrite } from '../../types/durableMachine.ts'
 import { BackupInterrupted } from '../../../lib/errors/backupErrors.ts'
-import { deduplicatorAt } from '../common/deduplication.ts'
+import { restoreFacts } from '../common/travel.ts'
 import type { FrozenState } from '../frozenState.ts'
 import { Journal } from './journal.ts'
 import type { FrozenDatabase, SnapshotSource } from './snapshotSource.ts'
@@ -48,7 +48,14 @@ class DatabaseBackup {
     this.subscriber.add(() => this.context.enqueue(source.release(frozen)))
     this.#awaitReader()
     const chunks = this.#chunks(frozen)
-    this.subscriber.next({ machine: 'durable', index, machineVersion: journal.version, chunks })
+    const { version: machineVersion, outbox } = journal.facts
+    this.subscriber.next({
+      machine: 'durable',
+      index,
+      machineVersion,
+      waitingAfter: outbox.base,
+      chunks,
+    })
   }
 
   async *#chunks(frozen: FrozenDatabase): AsyncGenerator<Uint8Array> {
@@ -99,10 +106,8 @@ export function rowsOfNewCluster(
   cluster: string | undefined,
 ): { readonly rows: readonly DurableRow[]; readonly writes: readonly DurableWrite[] } {
   const journal = new Journal([], 0)
-  journal.deduplicator = deduplicatorAt(position, origin!)
+  journal.facts = restoreFacts(new Journal(old, 0).facts, origin!, position.index)
   journal.setCluster(cluster)
-  journal.setVersion(origin!.machineVersion)
-  journal.recordHashes(new Journal(old, 0).changes.versionHashes)
   const rows = journal.finish(position) as DurableRow[]
   const deletions = old.map(([key]): DurableWrite => [key, undefined])
   return { rows, writes: [...new Map([...deletions, ...rows])] }

@@ -11,9 +11,8 @@ import type { Index } from '../../../lib/types.ts'
 import { firstChanged } from '../../../lib/versions/upgrades.ts'
 import type { Codec } from '../../codec.ts'
 import type { Awaitable, DurableMachine, DurableRow } from '../../types/durableMachine.ts'
-import { upgradeFailureIn } from '../common/deduplication.ts'
 import { MARKER, matchesMarker } from '../common/marker.ts'
-import { checkVersion } from '../common/versions.ts'
+import { checkVersion, reportFailedUpgrade } from '../common/versions.ts'
 import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../options/settings.ts'
 import { Backlog } from './backlog.ts'
@@ -81,7 +80,7 @@ export class Database<C> {
       return yield* this.close()
     }
     // The last process may have ended between the commit of a failure and its sync.
-    if (this.journal.deduplicator.outcomes.failed.length > 0) yield* this.sync()
+    if (this.journal.facts.outcomes.failed.length > 0) yield* this.sync()
   }
 
   /** Opens an empty database in place of the damaged one. */
@@ -95,10 +94,14 @@ export class Database<C> {
   }
 
   #load(rows: readonly DurableRow[]): void {
-    this.journal = new Journal(rows, Math.min(JOURNAL_BYTES, this.settings.snapshotBytes))
-    checkVersion(this.machine, this.journal.version, this.index)
+    const { snapshotBytes, maxConsumerLagBytes } = this.settings
+    this.journal = new Journal(rows, Math.min(JOURNAL_BYTES, snapshotBytes), maxConsumerLagBytes)
+    const { facts } = this.journal
+    // Such sums are 0 at the seal on all servers, wherever each began to keep them.
+    if (this.machine.changesBeginAtSeal === true) facts.changes = { ...facts.changes, since: 0 }
+    checkVersion(this.machine, this.journal.facts.version, this.index)
     const { versionHashes = [] } = this.machine
-    const changed = firstChanged(this.journal.changes.versionHashes, versionHashes)
+    const changed = firstChanged(this.journal.facts.changes.versionHashes, versionHashes)
     if (changed !== undefined) throw new MigrationChanged(changed)
     this.journal.recordHashes(versionHashes)
   }
@@ -124,7 +127,7 @@ export class Database<C> {
     const { failEntries } = this.settings
     if (this.isWitness || batch.index <= this.index) return undefined
     if (failEntries !== 'find' && failEntries.includes(batch.index)) return undefined
-    const obstacle = findOtherCode(this.machine, this.journal.version, batch, state)
+    const obstacle = findOtherCode(this.machine, this.journal.facts.version, batch, state)
     this.isWitness = obstacle !== undefined && isStateless(state)
     const isAccepted = obstacle?.canRebuild === true && batch.index <= this.#rebuildsUpTo
     return this.isWitness || isAccepted ? undefined : obstacle
@@ -144,16 +147,12 @@ export class Database<C> {
     this.isWitness ||= backlog.first!.kind === 'withheld'
     if (!this.isWitness && backlog.first!.index > this.index) {
       journal.setCluster(this.#cluster ?? journal.cluster)
-      const { outcomes } = journal.deduplicator
-      const { version } = journal
+      const { outcomes } = journal.facts
+      const { version } = journal.facts
       const applied = yield* this.#transactions.run(journal)
-      const isMigrated = journal.version > version && this.machine.versionHashes !== undefined
-      if (journal.deduplicator.outcomes !== outcomes || isMigrated) yield* this.#save()
-      const failure = upgradeFailureIn(applied[0]!)
-      if (failure !== undefined) {
-        const message = `the upgrade at entry ${this.index} failed, and version ${version} stays in force: ${messageOf(failure.error)}`
-        this.settings.notices.report('upgrade-failed', message, failure.error)
-      }
+      const isMigrated = journal.facts.version > version && this.machine.versionHashes !== undefined
+      if (journal.facts.outcomes !== outcomes || isMigrated) yield* this.#save()
+      reportFailedUpgrade(applied[0]!, version, this.settings)
       return applied
     }
     const skipped: AppliedBatch[] = []

@@ -30,7 +30,7 @@ import type { DurableMachine } from '../../types/durableMachine.ts'
 import { Fifo } from '../../../lib/support/fifo.ts'
 import type { FrozenState } from '../frozenState.ts'
 import { snapshots, type Capture } from '../../engine/effects/snapshots.ts'
-import type { RequestDeduplicator } from '../common/deduplication.ts'
+import { compact, type Facts } from '../common/facts.ts'
 import type { MachineDriver, View } from '../driver.ts'
 import { barrierFinder, type Barrier } from '../common/hashes.ts'
 import { MARKER } from '../common/marker.ts'
@@ -101,7 +101,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     this.snapshots = snapshots(
       {
         capture: () => this.#capture(),
-        forget: (before) => this.deduplicator().compact(before),
+        forget: (before) => compact(this.facts(), before),
       },
       settings.scheduler,
     )
@@ -136,12 +136,12 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
       this.#enqueue(this.#open())
     })
 
-  deduplicator(): RequestDeduplicator {
-    return this.#database.journal.deduplicator
+  facts(): Facts {
+    return this.#database.journal.facts
   }
 
   version(): number {
-    return this.#database.journal.version
+    return this.#database.journal.facts.version
   }
 
   lastKnown(): Index {
@@ -150,7 +150,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
 
   /** Hides the placeholders of commands that are being applied. */
   find(request: RequestHeader): CommandResult | undefined {
-    const result = this.deduplicator().find(request)
+    const result = this.facts().sessions.find(request)
     return result !== undefined && result.index <= this.#applied.index ? result : undefined
   }
 
@@ -219,7 +219,8 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     if (event.type === 'restored') {
       const { version: machineVersion, clock, versionHashes, build } = this.machine
       const machine = { hasClock: clock === true, versionHashes, build }
-      return { ...event, machineVersion, machine, evidence: this.#database.journal.evidence }
+      const { evidence, facts } = this.#database.journal
+      return { ...event, machineVersion, machine, evidence, fingerprints: facts.fingerprints }
     }
     // A database that is as new as the snapshot needs no more of it.
     const isCovered = event.type === 'chunkRead' && event.index <= this.#database.index
@@ -298,7 +299,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   }
 
   #reportChanges(): void {
-    const { changes } = this.#database.journal
+    const { changes } = this.#database.journal.facts
     if (this.machine.changes === undefined && this.machine.versionHashes === undefined) return
     if (changes === this.#reportedChanges) return
     this.#reportedChanges = changes
@@ -341,7 +342,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     this.#applied = { index, term: batch.term }
     if (this.#database.hasOpenTransaction) this.#delayCommit()
     else this.#onCommitted()
-    const { outcomes } = this.deduplicator()
+    const { outcomes } = this.facts()
     this.#events.next({ type: 'applied', at: scheduler.now(), index, batches, outcomes })
     const barrier = batch.index === this.#database.index ? this.#findBarrier(batch) : undefined
     if (barrier !== undefined) yield* this.#hash(barrier)
@@ -382,13 +383,14 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
       this.#loss = undefined
       this.#reportChanges()
     }
-    const { outcomes } = this.deduplicator()
+    const { outcomes, fingerprints } = this.facts()
     this.#events.next({
       type: 'pieceRestored',
       at: this.settings.scheduler.now(),
       index,
       isLast,
       outcomes,
+      fingerprints,
       isKept: journal === this.#database.journal,
     })
     this.#queries.resume()

@@ -1,19 +1,15 @@
-import { addChanges, NO_CHANGES, sumOf, type Changes } from '../../../lib/comparison/changes.ts'
+import type { Stamp } from '../../../lib/clock/stamps.ts'
+import { addChanges, type Changes } from '../../../lib/comparison/changes.ts'
 import type { Evidence } from '../../../lib/comparison/state.ts'
-import { addFailures, outcomesSince } from '../../../lib/comparison/outcomes.ts'
 import { WrongDatabase } from '../../../lib/errors.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
 import type { Index, Position, Term } from '../../../lib/types.ts'
-import { isSeal } from '../../../lib/versions/upgrades.ts'
 import { structuredCodec } from '../../codec.ts'
 import type { DurableRow, DurableWrite } from '../../types/durableMachine.ts'
-import { ConsumerPositions, type ConsumerPositionsPiece } from '../common/consumerPositions.ts'
-import {
-  DeduplicatorReader,
-  RequestDeduplicator,
-  type AppliedRequests,
-  type TermStamp,
-} from '../common/deduplication.ts'
+import { applyRequests, type AppliedRequests } from '../common/deduplication.ts'
+import { noFacts, record, type Facts } from '../common/facts.ts'
+import { FactsReader, needsCheckpoint, piecesOf, replayRow, rowOf } from '../common/travel.ts'
+import type { FactsRow } from '../common/ways.ts'
 import { batchOf, rangesOf, type RequestIdRange } from './requestIdRanges.ts'
 
 /** Databases contain these fields: do not rename them. */
@@ -31,10 +27,11 @@ type TransactionRow = readonly [
   index: Index,
   term: Term,
   requests: readonly Requests[],
-  failed?: readonly Index[],
-  consumers?: ConsumerPositionsPiece | undefined,
-  stamp?: TermStamp | undefined,
-  changeSum?: number | undefined,
+  failed?: FactsRow['failed'],
+  consumers?: FactsRow['consumers'],
+  stamp?: FactsRow['stamp'],
+  changeSum?: FactsRow['changeSum'],
+  others?: FactsRow,
 ]
 
 /** `values` has the result or error of each request that was applied, and `failed` the indexes of the errors. */
@@ -66,7 +63,7 @@ export function areWhole(rows: readonly DurableRow[]): boolean {
 const codec = structuredCodec()
 
 /**
- * What a node keeps in the database of its machine: cluster, position, version, sessions and results.
+ * What a node keeps in the database of its machine: its cluster, its position and its facts.
  *
  * Each transaction adds one row, however many sessions it touches. When these rows outgrow the last checkpoint, a new
  * checkpoint replaces them all. It has only the results that a session can still ask for.
@@ -74,11 +71,13 @@ const codec = structuredCodec()
 export class Journal {
   /** The last entry that the database has applied. Its transaction may still be open. */
   position: Position = { index: 0, term: 0 }
-  deduplicator = new RequestDeduplicator()
-  changes = NO_CHANGES
+  facts = noFacts()
+  /** The facts at the last checkpoint. */
+  #saved: Facts = { ...this.facts }
+  /** The last entry that has a row. */
+  #written: Index = 0
   #evidence: Evidence | undefined
   #cluster: string | undefined
-  #version = 0
   /** The requests of the open transaction. */
   #requests: Requests[] = []
   /** Its entries that failed, with a request id or without. */
@@ -93,6 +92,7 @@ export class Journal {
     rows: readonly DurableRow[],
     /** Bytes of rows below which no checkpoint is due. */
     private readonly minBytes: number,
+    private readonly maxLagBytes = Infinity,
   ) {
     const values = new Map(rows)
     if (values.size === 0) return
@@ -105,6 +105,7 @@ export class Journal {
     }
     this.#loadCheckpoint(read(CHECKPOINT))
     while (this.#rows < values.size - 1) this.#replay(read(keyOf(this.#rows)))
+    this.#written = this.position.index
   }
 
   /** The identity of the cluster whose entries the database has. */
@@ -112,31 +113,23 @@ export class Journal {
     return this.#cluster
   }
 
-  get version(): number {
-    return this.#version
-  }
-
   setCluster(cluster: string | undefined): void {
     this.#needsCheckpoint ||= cluster !== this.#cluster
     this.#cluster = cluster
   }
 
-  setVersion(version: number): void {
-    this.#version = version
-    this.#needsCheckpoint = true
-  }
-
   /** Records the hashes of the versions in force that have none yet. */
   recordHashes(ofCode: readonly string[] = []): void {
-    const known = this.changes.versionHashes
-    const added = ofCode.slice(known.length, this.#version)
+    const { changes, version } = this.facts
+    const known = changes.versionHashes
+    const added = ofCode.slice(known.length, version)
     if (added.length === 0) return
-    this.changes = { ...this.changes, versionHashes: [...known, ...added] }
+    this.facts.changes = { ...changes, versionHashes: [...known, ...added] }
     this.#needsCheckpoint = true
   }
 
   addChanges(index: Index, hash: number | undefined, isRegular = false): void {
-    this.changes = addChanges(this.changes, index, hash, isRegular)
+    this.facts.changes = addChanges(this.facts.changes, index, hash, isRegular)
   }
 
   get evidence(): Evidence | undefined {
@@ -150,7 +143,7 @@ export class Journal {
 
   /** A recovered cluster skips `count` indexes. */
   skip(count: number): void {
-    this.deduplicator.skip(count)
+    this.facts.sessions.skip(count)
     this.#needsCheckpoint = true
   }
 
@@ -166,33 +159,45 @@ export class Journal {
   }
 
   /** Call it for each applied batch of any kind, in order. */
-  record(applied: AppliedBatch): void {
-    for (const index of this.deduplicator.record(applied)) this.#failed.push(index)
-    this.#needsCheckpoint ||= isSeal(applied.batch)
+  record(applied: AppliedBatch, stamp?: Stamp): void {
+    const { facts } = this
+    const hadConsumers = facts.consumers.positions.size > 0
+    facts.outbox.added ??= []
+    for (const index of record(facts, applied, stamp, this.maxLagBytes)) this.#failed.push(index)
+    // No row has the commits from before the first consumer.
+    this.#needsCheckpoint ||= !hadConsumers && facts.consumers.positions.size > 0
   }
 
   /** Returns the rows of the open transaction, which ends with the entry at `position`. */
   finish(position: Position): DurableWrite[] {
+    const { facts } = this
     const requests = this.#requests
     this.#requests = []
-    const failed = this.#failed.splice(0)
-    const consumers = this.deduplicator.consumers.piece()
-    const { stamp } = this.deduplicator
-    const changeSum = this.changes.latest.at(-1)?.[1]
+    const transaction = { first: this.#written + 1, last: position.index, failed: this.#failed }
+    this.#failed = []
+    this.#written = position.index
+    // A checkpoint would only copy the commits that still wait.
+    const liveBytes = Math.max(this.minBytes, this.#checkpointBytes, 2 * this.#waitingBytes)
     const isDue =
-      this.#needsCheckpoint || this.#bytes > Math.max(this.minBytes, this.#checkpointBytes)
-    const row = isDue
-      ? undefined
-      : tryEncode([position.index, position.term, requests, failed, consumers, stamp, changeSum])
+      this.#needsCheckpoint || needsCheckpoint(facts, this.#saved) || this.#bytes > liveBytes
+    const row = isDue ? undefined : tryEncode(position, requests, rowOf(facts, transaction))
+    facts.outbox.added = undefined
     if (row === undefined) return this.#checkpoint(position)
     this.#bytes += ROW_BYTES + row.length
     return [[keyOf(this.#rows++), row]]
   }
 
+  /** Without consumers, the outbox stays in memory. */
+  get #waitingBytes(): number {
+    const { consumers, outbox } = this.facts
+    return consumers.positions.size === 0 ? 0 : outbox.size
+  }
+
   #checkpoint({ index, term }: Position): DurableWrite[] {
-    const { cluster, version, changes, evidence } = this
-    const sessions = [...this.deduplicator.pieces()]
-    const format = this.deduplicator.isSealed ? SEALED_FORMAT : FORMAT
+    const { cluster, evidence, facts } = this
+    const { version, changes } = facts
+    const sessions = [...piecesOf(facts, { changes: undefined })]
+    const format = facts.isSealed ? SEALED_FORMAT : FORMAT
     const checkpoint: Checkpoint = {
       format,
       cluster,
@@ -209,8 +214,7 @@ export class Journal {
       undefined,
     ])
     this.#rows = this.#bytes = 0
-    this.#checkpointBytes = bytes.length
-    this.#needsCheckpoint = false
+    this.#onCheckpoint(bytes)
     return [...deleted, [CHECKPOINT, bytes]]
   }
 
@@ -223,35 +227,29 @@ export class Journal {
         `the database has format ${format}, and this rxraft reads formats up to ${SEALED_FORMAT}: upgrade rxraft`,
       )
     }
-    const reader = new DeduplicatorReader(index)
+    const reader = new FactsReader()
     for (const piece of sessions) reader.add(piece)
-    this.deduplicator = reader.deduplicator
+    this.facts = reader.facts(index, { sealedVersion: version, changes })
     this.position = { index, term }
     this.#cluster = cluster
-    this.#version = version
-    this.changes = changes ?? { ...NO_CHANGES, since: index }
     this.#evidence = evidence
-    this.#checkpointBytes = bytes.length
+    this.#onCheckpoint(bytes)
+  }
+
+  #onCheckpoint({ length }: Uint8Array): void {
+    this.#saved = { ...this.facts }
+    this.#checkpointBytes = Math.max(0, length - this.#waitingBytes)
     this.#needsCheckpoint = false
   }
 
   #replay(row: Uint8Array): void {
-    const [index, term, requests, failed, consumers, stamp, changeSum] = codec.decode(
+    const [index, term, requests, failed, consumers, stamp, changeSum, others] = codec.decode(
       row,
     ) as TransactionRow
     for (const batch of requests) this.#replayRequests(batch)
-    const { deduplicator } = this
-    if (stamp !== undefined) deduplicator.stamp = stamp
-    this.addChanges(index, changeSum === undefined ? undefined : changeSum - sumOf(this.changes))
-    if (failed === undefined) {
-      deduplicator.failed.compact(index + 1)
-      deduplicator.outcomes = outcomesSince(index)
-      deduplicator.consumers.addCommands(index)
-    } else {
-      deduplicator.failed.add(this.position.index + 1, failed)
-      deduplicator.outcomes = addFailures(deduplicator.outcomes, failed)
-      deduplicator.consumers = new ConsumerPositions(consumers)
-    }
+    const span = { first: this.position.index + 1, last: index }
+    this.facts = replayRow(this.facts, { ...others, failed, consumers, stamp, changeSum }, span)
+    this.facts.outbox.trim(this.facts.consumers.positions, index, this.maxLagBytes)
     this.position = { index, term }
     this.#rows++
     this.#bytes += ROW_BYTES + row.length
@@ -262,7 +260,7 @@ export class Journal {
     const batch = batchOf(first, term, ids)
     const errors = new Set(failed)
     let next = 0
-    this.deduplicator.apply(batch, (_bytes, _start, _end, index) =>
+    applyRequests(this.facts, batch, (_bytes, _start, _end, index) =>
       errors.has(index)
         ? { index, term, command: undefined, ok: false, error: values[next++] }
         : { index, term, command: undefined, ok: true, result: values[next++] },
@@ -272,7 +270,12 @@ export class Journal {
 }
 
 /** Returns `undefined` if a result cannot be encoded. A checkpoint can leave out that result alone. */
-function tryEncode(row: TransactionRow): Uint8Array | undefined {
+function tryEncode(
+  { index, term }: Position,
+  requests: readonly Requests[],
+  { failed, consumers, stamp, changeSum, ...others }: FactsRow,
+): Uint8Array | undefined {
+  const row: TransactionRow = [index, term, requests, failed, consumers, stamp, changeSum, others]
   try {
     return codec.encode(row)
   } catch {

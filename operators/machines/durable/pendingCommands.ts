@@ -4,7 +4,7 @@ import type { Stamp } from '../../../lib/clock/stamps.ts'
 import type { Codec } from '../../codec.ts'
 import type { DurableEntry, DurableResult } from '../../types/durableMachine.ts'
 import { undecodable } from '../commandsIn.ts'
-import type { AppliedRequests, Apply } from '../common/deduplication.ts'
+import { applyRequests, type AppliedRequests, type Apply } from '../common/deduplication.ts'
 import type { Veto } from '../common/failEntries.ts'
 import type { Journal } from './journal.ts'
 
@@ -26,6 +26,7 @@ export class PendingCommands<C> {
   readonly entries: DurableEntry<C>[] = []
   readonly #placeholders: Placeholder[] = []
   readonly #batches: AppliedBatch[] = []
+  readonly #stamps: (Stamp | undefined)[] = []
   /** Where the log has each of `entries`. */
   readonly #sources: (readonly [bytes: Uint8Array, start: number, end: number])[] = []
   /** Binary values are views, so commands come from a copy of their batch: `apply` must not reach the log. */
@@ -45,11 +46,12 @@ export class PendingCommands<C> {
 
   /** Adds commands, or the stamp between them. */
   add(batch: Batch, stamp: Stamp | undefined): void {
+    this.#stamps.push(stamp)
     if (batch.kind === 'noop') return void this.#batches.push({ batch, results: [] })
     this.#stamp = stamp
     this.#copy = new Uint8Array(batch.bytes)
     if (batch.kind === 'request') {
-      this.#batches.push(this.journal.deduplicator.apply(batch, this.#addOne))
+      this.#batches.push(applyRequests(this.journal.facts, batch, this.#addOne))
       return
     }
     const results = mapPayloads(batch, (bytes, start, end, index) =>
@@ -75,7 +77,7 @@ export class PendingCommands<C> {
     return placeholder
   }
 
-  /** Fills in one result for each of `entries`, and adds the requests to the journal. */
+  /** Fills in one result for each of `entries`, and adds the batches to the journal. */
   finish(results: readonly DurableResult<unknown>[]): readonly AppliedBatch[] {
     this.#placeholders.forEach((placeholder, i) => {
       const result = results[i]!
@@ -89,6 +91,7 @@ export class PendingCommands<C> {
       for (const result of requests.results) fill(entryResults[result.index - batch.index]!, result)
       this.journal.add(requests)
     }
+    this.#batches.forEach((applied, i) => this.journal.record(applied, this.#stamps[i]))
     return this.#batches
   }
 }

@@ -7,6 +7,8 @@ import { versionIn } from '../../../lib/versions/upgrades.ts'
 import { rangeDecoder, type Codec } from '../../codec.ts'
 import type { DurableMachine, DurableResult } from '../../types/durableMachine.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
+import { addFingerprint } from '../common/facts.ts'
+import { advanceClock } from '../common/logClock.ts'
 import { vetoOf, type Veto } from '../common/failEntries.ts'
 import { fingerprintIndexAfter, toFingerprint } from '../common/fingerprints.ts'
 import { failedUpgrade } from '../common/versions.ts'
@@ -71,7 +73,7 @@ export class Transactions<C> {
     const applied = areCommands
       ? yield* this.#applyCommands(journal, open, fingerprintAt)
       : [yield* this.#applyOther(journal, backlog.shift())]
-    for (const batch of applied) journal.record(batch)
+    if (!areCommands) journal.record(applied[0]!)
     const last = applied.at(-1)!
     const index = lastIndexOf(last.batch)
     open.last = { index, term: last.batch.term }
@@ -82,7 +84,8 @@ export class Transactions<C> {
     const value = yield* callMachine(`take a fingerprint after entry ${index}`, index + 1, () =>
       machine.fingerprint!(),
     )
-    return [...applied.slice(0, -1), { ...last, fingerprints: [toFingerprint(index, value)] }]
+    const fingerprint = addFingerprint(journal.facts, toFingerprint(index, value))
+    return [...applied.slice(0, -1), { ...last, fingerprints: [fingerprint] }]
   }
 
   /** Commits the open transaction, if there is one, together with the journal's rows. */
@@ -128,11 +131,11 @@ export class Transactions<C> {
       while (hasMore(to)) {
         const batch = backlog.shift(to - backlog.first!.index + 1, MAX_BYTES - open.bytes)
         open.bytes += batch.bytes.length
-        pending.add(batch, journal.deduplicator.advanceClock(batch))
+        pending.add(batch, advanceClock(journal.facts, batch))
         // A stamp is no work for the machine.
         if (batch.kind === 'noop' && to < limit) to++
       }
-      const results = yield* this.#callApply(pending, journal.version, open.first)
+      const results = yield* this.#callApply(pending, journal.facts.version, open.first)
       applied.push(...pending.finish(results))
       // A commit here would report results in two turns, and their callers would go on in ever smaller batches.
       if (lastIndexOf(applied.at(-1)!.batch) === hashAt)
@@ -181,12 +184,7 @@ export class Transactions<C> {
     if (versionIn(batch) === undefined) return appliedWithoutCommand(batch)
     const error = this.#veto?.(batch.index)
     if (error !== undefined) return failedUpgrade(batch, error)
-    return yield* applyUpgrade(
-      this.machine,
-      journal,
-      batch,
-      journal.deduplicator.advanceClock(batch),
-    )
+    return yield* applyUpgrade(this.machine, journal, batch, advanceClock(journal.facts, batch))
   }
 }
 

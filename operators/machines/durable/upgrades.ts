@@ -23,7 +23,7 @@ export function* applyUpgrade(
   const { index, term } = batch
   const version = versionIn(batch)!
   checkVersion(machine, version, index)
-  for (let next = journal.version + 1; next <= version; next++) {
+  for (let next = journal.facts.version + 1; next <= version; next++) {
     try {
       const result = yield* wait(machine.upgrade?.(next, { index, term, stamp }))
       if (result?.ok !== false) continue
@@ -35,9 +35,9 @@ export function* applyUpgrade(
       throw new MachineFailed(`upgrade to version ${next} at entry ${index}`, index, cause, entry)
     }
   }
-  if (version > journal.version) journal.setVersion(version)
+  if (version > journal.facts.version) journal.facts.version = version
   journal.recordHashes(machine.versionHashes)
-  return appliedUpgrade(batch, journal.version)
+  return appliedUpgrade(batch, journal.facts.version)
 }
 
 /** Why a server must not apply an entry. */

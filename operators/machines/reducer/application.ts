@@ -7,12 +7,10 @@ import { ImpureReducer, MachineFailed, WrongDatabase } from '../../../lib/errors
 import { versionIn } from '../../../lib/versions/upgrades.ts'
 import { rangeDecoder, type Codec } from '../../codec.ts'
 import type { Machine } from '../../types/machine.ts'
-import {
-  RequestDeduplicator,
-  DeduplicatorReader,
-  type AppliedRequests,
-  type Apply,
-} from '../common/deduplication.ts'
+import { applyRequests, type AppliedRequests, type Apply } from '../common/deduplication.ts'
+import { addFingerprint, compact, noFacts, record, type Facts } from '../common/facts.ts'
+import { advanceClock } from '../common/logClock.ts'
+import { FactsReader, piecesOf } from '../common/travel.ts'
 import { undecodable } from '../commandsIn.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
 import { copyState } from './copyState.ts'
@@ -24,13 +22,11 @@ import { MARKER, matchesMarker } from '../common/marker.ts'
 import { appliedUpgrade, checkVersion, failedUpgrade } from '../common/versions.ts'
 import { reducerOf, type Reduced, type Reducer } from './reducer.ts'
 import { SavedFailures } from './savedFailures.ts'
-import { tryUpgrade } from './upgrades.ts'
+import { separateCopy, tryUpgrade } from './upgrades.ts'
 import type { Capture, Snapshots } from '../../engine/effects/snapshots.ts'
 
 /** The state machine with its present state. Nothing else in a node changes in place. */
 export interface Application<Q, A> extends Required<Snapshots> {
-  /** The version in force. */
-  readonly version: number
   /** The present state, and the last entry in it. */
   readonly view: { readonly index: Index; readonly state: unknown }
   /**
@@ -42,8 +38,7 @@ export interface Application<Q, A> extends Required<Snapshots> {
   readonly rehearse: (version: number, stamp: Stamp | undefined) => void
   /** Throws what the machine throws. */
   readonly query: (query: Q) => A
-  /** The part of the replicated state that applies each request once. */
-  readonly deduplicator: RequestDeduplicator
+  readonly facts: Facts
   isWitness: boolean
   readonly failures: SavedFailures
   /** The pieces of the present state. */
@@ -56,6 +51,7 @@ export const createApplication = <S, C, R, Q, A>(
   fingerprintEntries = Infinity,
   examine: (reduce: Reducer<S, C, R>) => Reducer<S, C, R> = (reduce) => reduce,
   veto?: Veto,
+  maxLagBytes = Infinity,
 ): Application<Q, A> =>
   new AppliedMachine(
     machine,
@@ -63,15 +59,15 @@ export const createApplication = <S, C, R, Q, A>(
     machine.fingerprint === undefined ? Infinity : fingerprintEntries,
     examine(reducerOf(machine)),
     veto,
+    maxLagBytes,
   )
 
 class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
-  version = 0
   readonly failures = new SavedFailures()
   /** A witness has no state to upgrade. */
   isWitness = false
   #state: S
-  #deduplicator = new RequestDeduplicator()
+  #facts = noFacts()
   #position: Position = { index: 0, term: 0 }
   #restoring: RestoringState<S> | undefined
   /** The `run` of the commands that are being applied: see `ApplyContext`. */
@@ -89,6 +85,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     private readonly fingerprintInterval: number,
     private readonly reduce: Reducer<S, C, R>,
     private readonly veto: Veto | undefined,
+    private readonly maxLagBytes: number,
   ) {
     this.#hasVersions = machine.version !== undefined
     this.#decode = rangeDecoder(codec)
@@ -96,8 +93,8 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     this.#state = copyState(machine.initial)
   }
 
-  get deduplicator(): RequestDeduplicator {
-    return this.#deduplicator
+  get facts(): Facts {
+    return this.#facts
   }
 
   get view(): Application<Q, A>['view'] {
@@ -106,9 +103,9 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
 
   readonly apply = (batch: Batch): AppliedBatch => {
     if (lastIndexOf(batch) <= this.#position.index) return { batch, results: [] }
-    this.#stamp = this.#deduplicator.advanceClock(batch)
+    this.#stamp = advanceClock(this.#facts, batch)
     const applied = this.#applyNew(batch)
-    this.failures.add(applied, this.#deduplicator.record(applied))
+    this.failures.add(applied, record(this.#facts, applied, this.#stamp, this.maxLagBytes))
     return applied
   }
 
@@ -121,7 +118,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   /** Entries that a recovered cluster skips. They age no session, and need no fingerprint. */
   #skip(batch: Batch): AppliedBatch {
     const index = lastIndexOf(batch)
-    this.#deduplicator.skip(index - this.#position.index)
+    this.#facts.sessions.skip(index - this.#position.index)
     this.#position = { index, term: batch.term }
     this.#nextFingerprintAt = fingerprintIndexAfter(index, this.fingerprintInterval)
     return { batch, results: [] }
@@ -131,7 +128,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     const { term, kind } = batch
     this.#position = { index: lastIndexOf(batch), term }
     this.#run = {}
-    if (kind === 'request') return this.#deduplicator.apply(batch, this.#applyOne)
+    if (kind === 'request') return applyRequests(this.#facts, batch, this.#applyOne)
     if (kind !== 'command') return this.#applyOther(batch)
     const results = mapPayloads(batch, (bytes, start, end, index) =>
       this.#applyOne(bytes, start, end, index, term),
@@ -140,35 +137,45 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   }
 
   #applyOther(batch: Batch): AppliedBatch {
-    const { machine } = this
     this.isWitness ||= batch.kind === 'withheld'
     const version = versionIn(batch)
     if (version === undefined || this.isWitness) return appliedWithoutCommand(batch)
-    const { index, term } = batch
+    const { index } = batch
     const error = this.veto?.(index)
     if (error !== undefined) return failedUpgrade(batch, error)
-    checkVersion(machine, version, index)
+    // Code without the version passes a failed upgrade too, so the way back stays open.
+    if (this.failures.hasFailedUpgrade(index))
+      return failedUpgrade(batch, new Error('this upgrade failed before, and stays failed'))
+    checkVersion(this.machine, version, index)
+    const inForce = this.#facts.version
+    return version > inForce ? this.#upgrade(batch, version) : appliedUpgrade(batch, inForce)
+  }
+
+  #upgrade(batch: Batch, to: number): AppliedBatch {
+    const { machine } = this
+    const { index, term } = batch
+    // A replayed upgrade may have succeeded before, and a new cluster has no old version to continue with.
+    const canFail = index > Math.max(1, this.failures.lastReplayed(term))
+    const before = canFail ? separateCopy(machine, this.#state) : undefined
     const context = withStamp({ index, term }, this.#stamp)
-    for (let next = this.version + 1; next <= version; next++) {
+    for (let next = this.#facts.version + 1; next <= to; next++) {
       try {
         if (machine.upgrade !== undefined) this.#state = machine.upgrade(this.#state, next, context)
       } catch (cause) {
-        throw new MachineFailed(
-          `upgrade to version ${next} at entry ${batch.index}`,
-          batch.index,
-          cause,
-          index === 1 ? undefined : index,
-        )
+        const action = `upgrade to version ${next} at entry ${index}`
+        if (!before) throw new MachineFailed(action, index, cause, index === 1 ? undefined : index)
+        this.#state = before.state as S
+        return failedUpgrade(batch, cause)
       }
-      this.version = next
     }
-    return appliedUpgrade(batch, this.version)
+    this.#facts.version = to
+    return appliedUpgrade(batch, to)
   }
 
   readonly rehearse = (to: number, stamp: Stamp | undefined): void => {
-    if (this.isWitness || to <= this.version) return
+    if (this.isWitness || to <= this.#facts.version) return
     const context = withStamp({ index: this.#position.index + 1, term: this.#position.term }, stamp)
-    tryUpgrade(this.machine, this.#state, { from: this.version, to, context })
+    tryUpgrade(this.machine, this.#state, { from: this.#facts.version, to, context })
   }
 
   /** Cuts the batch at the entries where a fingerprint is taken. */
@@ -187,7 +194,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
 
   #fingerprint(index: Index): Fingerprint {
     this.#nextFingerprintAt = index + this.fingerprintInterval
-    return toFingerprint(index, this.machine.fingerprint!(this.#state))
+    return addFingerprint(this.#facts, toFingerprint(index, this.machine.fingerprint!(this.#state)))
   }
 
   readonly #applyOne: Apply<C, R> = (bytes, start, end, index, term) => {
@@ -203,7 +210,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     // In a run of its own, the command changes nothing in place.
     if (hasFailed) this.#run = {}
     const plain = this.#hasVersions
-      ? { index, term, run: this.#run, version: this.version }
+      ? { index, term, run: this.#run, version: this.#facts.version }
       : { index, term, run: this.#run }
     const context = withStamp(plain, this.#stamp)
     try {
@@ -230,9 +237,15 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
 
   readonly capture = (): Capture => {
     const pieces = this.pieces()
-    const encoder = new ChunkEncoder(concatPieces(this.#deduplicator.pieces(this.version), pieces))
+    const encoder = new ChunkEncoder(concatPieces(piecesOf(this.#facts, this.#probe()), pieces))
     const next: Capture['next'] = (give, fail) => encoder.next(give, fail)
     return { position: this.#position, next, close: () => encoder.close() }
+  }
+
+  /** Stored fingerprints count only while the code gives the same ones. */
+  #probe(): Partial<Probe> {
+    const isNeeded = this.#facts.fingerprints.length > 0
+    return isNeeded ? { probe: String(this.machine.fingerprint?.(this.#state)) } : {}
   }
 
   readonly restore = (chunk: SnapshotChunk): void => {
@@ -243,20 +256,20 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
       )
     }
     if (offset === 0 || this.#restoring === undefined) {
-      this.#restoring = beginRestore(copyState(this.machine.initial), mark.index)
+      this.#restoring = beginRestore(copyState(this.machine.initial))
     }
     const restoring = this.#restoring
-    const { decoder, deduplicatorReader } = restoring
+    const { decoder, factsReader } = restoring
     for (const piece of decoder.decode(bytes)) {
-      if (deduplicatorReader.isDone) restoring.state = this.#restoreOne(restoring.state, piece)
-      else deduplicatorReader.add(piece)
-      checkVersion(this.machine, deduplicatorReader.version, mark.index)
+      if (factsReader.isDone) restoring.state = this.#restoreOne(restoring.state, piece)
+      else factsReader.add(piece)
+      checkVersion(this.machine, factsReader.version, mark.index)
     }
     if (!isLast) return
     this.#restoring = undefined
     this.#state = restoring.state
-    this.#deduplicator = deduplicatorReader.deduplicator
-    this.version = deduplicatorReader.version
+    this.#facts = factsReader.facts(mark.index)
+    if (this.#probe().probe !== factsReader.first?.probe) this.#facts.fingerprints = []
     this.isWitness = offset + bytes.length === 0
     this.#position = mark
     this.#nextFingerprintAt = fingerprintIndexAfter(mark.index, this.fingerprintInterval)
@@ -266,7 +279,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     return this.machine.restore === undefined ? (piece as S) : this.machine.restore(state, piece)
   }
 
-  readonly forget = (before: Index): void => this.#deduplicator.compact(before)
+  readonly forget = (before: Index): void => compact(this.#facts, before)
 }
 
 /** Joins the results of the parts of a batch. */
@@ -283,17 +296,22 @@ function joinResults(batch: Batch, parts: readonly AppliedBatch[]): AppliedBatch
 const concatAll = <T>(lists: readonly (readonly T[])[]): readonly T[] =>
   ([] as T[]).concat(...lists)
 
-/** A state that is being restored. The pieces of the deduplicator come first. */
+/** A state that is being restored. The pieces of the facts come first. */
 interface RestoringState<S> {
   state: S
   readonly decoder: ChunkDecoder
-  readonly deduplicatorReader: DeduplicatorReader
+  readonly factsReader: FactsReader<Probe>
 }
 
-const beginRestore = <S>(state: S, index: Index): RestoringState<S> => ({
+/** The fingerprint of the state in a snapshot: do not rename the field. */
+interface Probe {
+  readonly probe: string
+}
+
+const beginRestore = <S>(state: S): RestoringState<S> => ({
   state,
   decoder: new ChunkDecoder(),
-  deduplicatorReader: new DeduplicatorReader(index),
+  factsReader: new FactsReader(),
 })
 
 /** Stays synchronous if both sources are. */

@@ -1,5 +1,7 @@
 import { lastIndexOf } from '../../../lib/batch.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
+import { emptyLog } from '../../../lib/log.ts'
+import { isMarkedAsFailed } from '../../../lib/marks.ts'
 import type { Loaded } from '../../../lib/storage.ts'
 import type { Index, Term } from '../../../lib/types.ts'
 import type { AppliedRequests } from '../common/deduplication.ts'
@@ -8,6 +10,8 @@ import type { AppliedRequests } from '../common/deduplication.ts'
 export class SavedFailures {
   #loaded: ReadonlySet<Index> = new Set()
   #last: Index = 0
+  /** The node's present log. */
+  log = emptyLog()
   /** The end of the log at the start. */
   #replay = { index: 0, term: 0 }
   /** Failures in a replay. They may have been successes before, which a broken release must not undo for good. */
@@ -28,6 +32,11 @@ export class SavedFailures {
 
   hasFailedBefore(index: Index): boolean {
     return index <= this.#last && this.#loaded.has(index)
+  }
+
+  /** Another server may have seen it fail, with other code. */
+  hasFailedUpgrade(index: Index): boolean {
+    return this.hasFailedBefore(index) || isMarkedAsFailed(this.log, index)
   }
 
   /** The last entry that may have been applied before the start, for an entry of this term. */

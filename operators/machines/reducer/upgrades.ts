@@ -1,3 +1,4 @@
+import { structuredCodec } from '../../codec.ts'
 import type { ApplyContext } from '../../types/machine.ts'
 import { copyState, isOfClass } from './copyState.ts'
 import { findObject } from './findObject.ts'
@@ -6,6 +7,8 @@ import { findObject } from './findObject.ts'
 interface Upgradable {
   readonly initial?: unknown
   upgrade?(state: unknown, version: number, context?: ApplyContext): unknown
+  snapshot?(state: unknown): Iterable<unknown> | AsyncIterable<unknown>
+  restore?(state: unknown, piece: unknown): unknown
   readonly parts?: Readonly<Record<string, Upgradable>>
 }
 
@@ -44,8 +47,8 @@ function checkKept({ parts = {} }: Upgradable, before: unknown, after: unknown, 
   }
 }
 
-/** Copies what `upgrade` could change in place. Returns `undefined` if that has objects of classes, is too deep or throws. */
-function separateCopy(
+/** Copies what `upgrade` could change in place. Returns `undefined` if no copy would be separate, or if copying throws. */
+export function separateCopy(
   machine: Upgradable,
   state: unknown,
 ): { readonly state: unknown } | undefined {
@@ -56,12 +59,23 @@ function separateCopy(
       return Object.fromEntries(entries.map(([name, own]) => [name, copyOf(parts[name]!, own)]))
     }
     if (part.upgrade === undefined) return value
-    if (findObject(value, isOfClass) !== undefined) throw new TypeError('a copy would share it')
-    return copyState(value)
+    return hasClasses(value) ? copyThroughPieces(part, value) : copyState(value)
   }
   try {
     return { state: copyOf(machine, state) }
   } catch {
     return undefined
   }
+}
+
+const hasClasses = (value: unknown): boolean => findObject(value, isOfClass) !== undefined
+
+/** Only the machine can make objects of its classes. */
+function copyThroughPieces(machine: Upgradable, state: unknown): unknown {
+  const pieces = machine.restore && !hasClasses(machine.initial) && machine.snapshot?.(state)
+  if (!pieces || !(Symbol.iterator in pieces)) throw new TypeError('a copy would share objects')
+  const codec = structuredCodec()
+  let copy = copyState(machine.initial)
+  for (const piece of pieces) copy = machine.restore!(copy, codec.decode(codec.encode(piece)))
+  return copy
 }

@@ -116,7 +116,7 @@ export class Server {
       new Journal(
         rows.map((row) => Object.values(row) as never),
         0,
-      ).changes,
+      ).facts.changes,
     )
   }
 

@@ -70,9 +70,9 @@ describe('requests', () => {
     ])
     const later = app.apply(requests(5, 7, [named(0), 'x']))
     expect(later).toMatchObject({ results: [], entryResults: [first] })
-    expect(app.deduplicator.find(named(0))).toEqual(first)
+    expect(app.facts.sessions.find(named(0))).toEqual(first)
     expect(app.query('all')).toEqual(['x', 'y'])
-    expect(app.deduplicator.skipped.piece()).toEqual({ base: 0, indexes: [3, 5] })
+    expect(app.facts.skipped.piece()).toEqual({ base: 0, indexes: [3, 5] })
   })
 
   it('the repetition of a failed request gets the same error, without another call of the reducer', () => {
@@ -92,14 +92,14 @@ describe('requests', () => {
       requests(2, 2, [named(0, 0, unknown), 'x'], [named(0, 0, namesake), 'y']),
     )
     expect(applied).toMatchObject({ results: [], entryResults: [undefined, undefined] })
-    expect(app.deduplicator.find(named(0, 0, namesake))).toBeUndefined()
+    expect(app.facts.sessions.find(named(0, 0, namesake))).toBeUndefined()
     expect(app.query('all')).toEqual([])
   })
 
   it('requests below the first outstanding number are forgotten, and not applied again', () => {
     const app = running()
     app.apply(requests(1, 1, roomy, [named(0), 'x'], [named(1), 'y'], [named(2, 2), 'z']))
-    expect([0, 1, 2].map((number) => app.deduplicator.find(named(number))?.index)).toEqual([
+    expect([0, 1, 2].map((number) => app.facts.sessions.find(named(number))?.index)).toEqual([
       undefined,
       undefined,
       4,
@@ -159,12 +159,12 @@ describe('requests', () => {
     const other = moved(app, () => {
       app.apply(requests(4, 1, [named(1, 1), 'y'], [named(1, 1), 'y']))
     })
-    expect(other.deduplicator.find(named(0))).toMatchObject({ index: 2 })
-    expect(other.deduplicator.find(named(1))).toBeUndefined()
-    expect(other.deduplicator.skipped.piece()).toEqual({ base: 0, indexes: [3] })
+    expect(other.facts.sessions.find(named(0))).toMatchObject({ index: 2 })
+    expect(other.facts.sessions.find(named(1))).toBeUndefined()
+    expect(other.facts.skipped.piece()).toEqual({ base: 0, indexes: [3] })
     other.apply(requests(4, 1, [named(1, 1), 'y'], [named(1, 1), 'y']))
     expect(other.query('all')).toEqual(app.query('all'))
-    expect(other.deduplicator.skipped.piece()).toEqual(app.deduplicator.skipped.piece())
+    expect(other.facts.skipped.piece()).toEqual(app.facts.skipped.piece())
   })
 
   it('requests whose results cannot be encoded are not applied again after a snapshot', () => {

@@ -1,0 +1,23 @@
+import type { Batch } from '../../../lib/batch.ts'
+import { stampIn, type Stamp } from '../../../lib/clock/stamps.ts'
+import { namingIn } from '../../../lib/identity/naming.ts'
+import type { Term } from '../../../lib/types.ts'
+
+/** The latest stamp, and the term in which it counts. */
+export type TermStamp = readonly [term: Term, stamp: Stamp]
+
+export interface LogClock {
+  readonly isSealed: boolean
+  stamp: TermStamp | undefined
+}
+
+/**
+ * Call it before each batch. Returns the time and chance of its entries. They have none before the seal, because a
+ * server of version 0.2 may apply them.
+ */
+export function advanceClock(clock: LogClock, batch: Batch): Stamp | undefined {
+  if (batch.index === 1) return namingIn(batch)?.stamp
+  const found = stampIn(batch)
+  if (found !== undefined && clock.isSealed) clock.stamp = [batch.term, found]
+  return clock.stamp?.[0] === batch.term ? clock.stamp[1] : undefined
+}
