@@ -1,6 +1,7 @@
 import { churn } from './churn.ts'
 import { client } from './client.ts'
 import { codec } from './codec.ts'
+import { dates } from './dates.ts'
 import { engineSuite } from './compareEngines.ts'
 import { storeSuite } from './compareStores.ts'
 import { election } from './election.ts'
@@ -88,6 +89,7 @@ export const suites: readonly Suite[] = [
   slowFollower,
   snapshot,
   machine,
+  dates,
   flat,
   soak,
   jobs,

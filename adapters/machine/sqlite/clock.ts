@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { DurableUpgrade } from '../../../operators/types/durableMachine.ts'
+import { commonDate } from './commonDates.ts'
 import type { Connection, Driver, Statement } from './drivers.ts'
 import { SqlError } from './errors.ts'
 import { DATE_FUNCTIONS, PRESENT, TIME_ZONE, ZONE_REMEDY } from './rules.ts'
@@ -68,6 +69,8 @@ export class SqlClock {
   }
 
   #date(name: string, given: readonly SqlValue[]): SqlValue {
+    const common = commonDate(name, given)
+    if (common !== undefined) return common
     if (!this.hasStamp) return this.#call(name, given)
     const place = DATE_FUNCTIONS.get(name)!
     const values = (given.length === place ? [...given, 'now'] : given).flatMap((value, i) => {
