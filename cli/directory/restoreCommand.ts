@@ -11,8 +11,9 @@ import { file } from 'rxraft/storage/file'
 import { fillDirectory } from './restore.ts'
 import { shellWord } from '../../admin/printable.ts'
 import { formatBackup, formatSize } from '../cluster/backupCommands.ts'
-import { integerOption, print } from '../cliClient.ts'
+import { print } from '../cliClient.ts'
 import type { Io } from '../io.ts'
+import { parseWith } from '../optionParsers.ts'
 import { progressPrinter, readFrom } from '../streams.ts'
 
 interface Flags extends Partial<RestoredServers> {
@@ -38,11 +39,10 @@ export function addRestoreCommand(program: Command, io: Io): void {
       ids.split(',').map((id) => id.trim()),
     )
     .option('--at <time>', 'with --members: when the restore began, the same for each server')
-    .addOption(
-      integerOption(
-        '--migrations <n>',
-        'the file is a SQLite database or dump, and has n migrations already',
-      ),
+    .option(
+      '--migrations <n>',
+      'the file is a SQLite database or dump, and has n migrations already',
+      parseWith(parseCount),
     )
     .option('--json', 'print JSON')
     .action(async (path: string, flags: Flags, command: Command) => {
@@ -59,6 +59,11 @@ export function addRestoreCommand(program: Command, io: Io): void {
         [`Restored ${what}`, ...nextSteps(restored, flags)].join('\n'),
       )
     })
+}
+
+function parseCount(text: string): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text)
+  throw new Error(`"${text}" should be a whole number, 0 or more`)
 }
 
 function fromBackup(path: string, draft: string, flags: Flags, io: Io): Promise<Restored> {

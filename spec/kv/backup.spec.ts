@@ -107,6 +107,21 @@ describe('rxraft backup and restore', () => {
     },
   )
 
+  it('restore takes a dump that has had no migration', async () => {
+    const restore = [
+      'restore',
+      fileWith('create table t (v)'),
+      '--data',
+      newDirectory(),
+      '--id',
+      'a',
+    ]
+    expect(await rxraft(...restore, '--migrations', '1.5')).toMatchObject({
+      err: containing('0 or more'),
+    })
+    expect(await rxraft(...restore, '--migrations', '0')).toMatchObject({ code: 0 })
+  })
+
   it('a backup that breaks off leaves the older file as it is', async () => {
     const server = createServer((_request, response) =>
       response.write(readFileSync(saved).subarray(0, 200), () => response.destroy()),
