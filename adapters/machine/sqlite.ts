@@ -26,7 +26,7 @@ export type * from './sqlite/types.ts'
  * ```
  *
  * With the URL of a module that exports the options, or `machine` as a function of the path, the machine runs in a worker thread. Throws `ConfigError`,
- * `SqlError` for a migration that breaks a rule, and `Unsupported` without a driver.
+ * and `Unsupported` without a driver.
  */
 export function sqlite<C, R, Q = never, A = never>(
   path: string,

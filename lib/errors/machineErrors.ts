@@ -63,9 +63,10 @@ export class MigrationChanged extends RaftError {
     readonly version: number,
     /** The entry of the upgrade, if the database has yet to apply it. */
     readonly index?: Index,
+    name = String(version),
   ) {
     super(
-      `migration ${version} of this server's code is not the one that ` +
+      `migration ${name} of this server's code is not the one that ` +
         (index === undefined
           ? 'its database has had: undo the edit, and add a new migration. If the database is wrong, move it away'
           : `entry ${index} names: undo the edit. If that entry succeeded nowhere, start all servers with the option failEntries: [${index}]`),

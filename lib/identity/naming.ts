@@ -39,7 +39,7 @@ export function namingEntry(
   { identity, members, version = 0, stamp }: Naming,
 ): Batch {
   const text = new TextDecoder().decode(encodeMembers(members))
-  const digits = `${stamp ? digitsOf(stamp) : ''}${version}`
+  const digits = `${stamp ? `${digitsOf(stamp)}0` : ''}${version}`
   const upgrade = digits === '0' ? '' : `,"version":${digits}`
   const payload = new TextEncoder().encode(`{"identity":"${identity}"${upgrade},"members":${text}}`)
   return { ...noop(index, term), bytes: pack([payload]) }
@@ -59,6 +59,12 @@ export function namingIn(batch: Batch): Naming | undefined {
   return version === undefined
     ? { identity, members }
     : { identity, members, ...readVersion(version) }
+}
+
+/** Whether a release after 101af34 wrote this entry 1. It puts a zero before the version, which that release reads past. */
+export function hasPresentUpgrades(batch: Batch): boolean {
+  const [, , digits = ''] = PATTERN.exec(new TextDecoder().decode(unpack(batch)[0])) ?? []
+  return /^0\d/.test(STAMPED.exec(digits)?.[3] ?? '')
 }
 
 /** The initial members, if these batches begin with an entry 1 that names them. */

@@ -23,7 +23,10 @@ export interface DurableContext<C> {
 }
 
 /** The entry of an upgrade. A node always passes it. */
-export type DurableUpgrade = Omit<DurableEntry<never>, 'command'>
+export interface DurableUpgrade extends Omit<DurableEntry<never>, 'command'> {
+  /** The log has this upgrade under its hash in `formerHashes`. */
+  readonly isFormer?: boolean
+}
 
 /** The result of a command. A retry after a restart gets a copy of it, as `structuredClone` makes one. */
 export type DurableResult<R> =
@@ -76,6 +79,13 @@ export interface DurableMachine<C, R, Q = never, A = never> {
    * has. Read after `open`.
    */
   readonly versionHashes?: readonly string[]
+  /**
+   * The `versionHashes` that release 101af34 gave the same code. Where one differs, the machine can still run that
+   * upgrade as it ran there, and does so for an entry with `isFormer`. Read after `open`.
+   */
+  readonly formerHashes?: readonly string[]
+  /** What errors call the upgrade to each version, such as the name of its file. Read after `open`. */
+  readonly versionNames?: readonly string[]
   /** Names the database's software. Servers warn if theirs differ. Read after `open`. */
   readonly build?: string
   /**

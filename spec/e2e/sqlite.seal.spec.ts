@@ -1,23 +1,7 @@
-import { copyFileSync, symlinkSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
 import { lastValueFrom } from 'rxjs'
 import { expect, it } from 'vitest'
 import { startAll, threeServers, type Release } from '../adapters/machine/servers.ts'
-import { temporaryPath } from '../adapters/machine/support.ts'
-import { released } from './released.ts'
-import type * as present from './sqliteLibrary.ts'
-
-/** The bundle looks for its driver beside itself. */
-async function oldLibrary(): Promise<typeof present> {
-  const path = `${temporaryPath()}.mjs`
-  copyFileSync(
-    await released(fileURLToPath(new URL('sqliteLibrary.ts', import.meta.url)), '0.2'),
-    path,
-  )
-  symlinkSync(resolve('node_modules'), join(dirname(path), 'node_modules'), 'junction')
-  return (await import(pathToFileURL(path).href)) as typeof present
-}
+import { oldLibrary } from './oldSqlite.ts'
 
 const release: Release = {
   apply: (db, _, { now }) => db.run('insert into t (v) values (?)', now ?? 0),
@@ -25,7 +9,7 @@ const release: Release = {
 }
 
 it('a cluster of 0.2 gets the time only at its seal, where a server of 0.2 stops with whole data', async () => {
-  const old = { ...release, library: await oldLibrary() }
+  const old = { ...release, library: await oldLibrary('0.2') }
   const servers = threeServers('libsql')
   const [a, b, c] = servers
   await startAll(servers, old)
@@ -56,7 +40,7 @@ it('a server of 0.2 applies nothing of a new cluster', async () => {
   const [a, b, c] = threeServers('libsql')
   await startAll([a, b], release)
   await a.node.apply('')
-  await c.start({ ...release, library: await oldLibrary() })
+  await c.start({ ...release, library: await oldLibrary('0.2') })
   expect(await c.failure).toMatchObject({ code: 'unknown-version', index: 1 })
   await c.start(release)
   expect(await c.select()).toEqual([{ v: 5 }])

@@ -7,6 +7,7 @@ import { nodeFileSystem, syncDirectory, syncFile } from '../../storage/file/file
 import { unobserved } from '../../unobserved.ts'
 import { Checkpointer } from './checkpointer.ts'
 import type { Driver } from './drivers.ts'
+import { releaseFiles } from './releaseFiles.ts'
 
 /** The first bytes of a file. */
 interface Prefix {
@@ -101,11 +102,12 @@ async function sizesIn(staged: string): Promise<[main: number, wal: number]> {
 }
 
 /** Puts a sealed database in place, and drops an unsealed one. The database must be closed. */
-export async function completeRestore(path: string): Promise<void> {
+export async function completeRestore(path: string, driver: Driver): Promise<void> {
   const remove = (...endings: string[]) =>
     Promise.all(endings.map((ending) => fs.rm(path + ending, { force: true })))
   await remove('-staged', '-staged-wal', '-staged-shm')
   if (!existsSync(`${path}-restored`)) return
+  if (existsSync(path)) await releaseFiles(driver.name)
   const syncNames = () => syncDirectory(nodeFileSystem, dirname(path))
   await syncNames()
   // SQLite would apply the old WAL to the new file.

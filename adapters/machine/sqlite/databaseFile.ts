@@ -43,7 +43,7 @@ const FRAME_HEADER_BYTES = 24
 function checkNeedsNoClock(connection: Connection, path: string): void {
   const schema = "select name, sql from sqlite_schema where type in ('table', 'trigger')"
   for (const [name, sql] of connection.prepare(schema).rows([]) as [string, string][]) {
-    const use = clockUseOf(statementsOf(sql).flat())
+    const use = clockUseOf(statementsOf(sql).flat(), true)
     if (use !== undefined) throw new Unsupported(`in ${name} of ${path}, ${use}${DRIVER_REMEDY}`)
   }
 }
@@ -64,7 +64,7 @@ export class DatabaseFile<C, R> {
     driver: Driver,
     options: SqliteOptions<C, R, never, unknown>,
   ): Promise<DatabaseFile<C, R>> {
-    await completeRestore(path)
+    await completeRestore(path, driver)
     await checkNoDamage(path)
     const lastWrite = lastWriteOf(path)
     const opened: { close(): unknown }[] = []
@@ -106,7 +106,7 @@ export class DatabaseFile<C, R> {
     options: SqliteOptions<C, R, never, unknown>,
   ) {
     this.writer = new Writer(writing, path, options, driver)
-    this.#reader = new Guard(reading, 'query')
+    this.#reader = new Guard(reading)
     this.#files = new OpenFiles(path)
     this.#shrinker = new Shrinker(writing)
     const checkpointer = new Checkpointer(driver, path)

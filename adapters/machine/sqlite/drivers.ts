@@ -90,7 +90,7 @@ export function loadDriver(wanted?: DriverName): Driver {
     try {
       const driver = name === 'node:sqlite' ? builtinDriver() : packageDriver(name)
       // A package can be installed without its binary, which only the first connection loads.
-      driver.connect(':memory:').close()
+      checkVersion(driver.connect(':memory:'))
       return driver
     } catch (error) {
       reasons.push(`${name}: ${messageOf(error).split('\n')[0]}`)
@@ -99,6 +99,18 @@ export function loadDriver(wanted?: DriverName): Driver {
   throw new Unsupported(
     `cannot load a SQLite driver (${reasons.join('; ')}): use Node.js 22.16 or later, or install better-sqlite3 or libsql`,
   )
+}
+
+/** The hash of changes needs `octet_length`. */
+const MIN_VERSION = '3.43'
+
+function checkVersion(connection: Connection): void {
+  const version = connection.prepare('select sqlite_version()').rows([])[0]![0] as string
+  connection.close()
+  if (version.localeCompare(MIN_VERSION, 'en', { numeric: true }) < 0)
+    throw new Error(
+      `it has SQLite ${version}, and rxraft needs ${MIN_VERSION} or later, as in better-sqlite3 8.6`,
+    )
 }
 
 function builtinDriver(): Driver {
@@ -128,6 +140,9 @@ function builtinDriver(): Driver {
   return { name: 'node:sqlite', module: 'node:sqlite', hasClock: true, connect }
 }
 
+const columnsOf = (native: PackageStatement): string[] =>
+  native.reader ? native.columns().map(({ name }) => name) : []
+
 function packageDriver(name: DriverName): Driver {
   const load = loader()
   const Database = load(name) as Package
@@ -138,21 +153,36 @@ function packageDriver(name: DriverName): Driver {
     const database = new Database(path)
     const define: Define = (name, options, call) =>
       database.function(name, { ...options, safeIntegers: true }, call)
+    // Callers keep their statements, and each native one would keep libsql's files open.
+    let natives = new WeakMap<Statement, PackageStatement>()
+    const nativeOf = (statement: Statement): PackageStatement => {
+      const native = natives.get(statement)
+      if (native === undefined) throw new TypeError('the database connection is not open')
+      return native
+    }
+    const wrap = (): Statement => {
+      const statement: Statement = {
+        columns: () => columnsOf(nativeOf(statement)),
+        run: (values) => Number(nativeOf(statement).run(...argumentsOf(values)).changes),
+        rows: (values) => nativeOf(statement).all(...argumentsOf(values)),
+      }
+      return statement
+    }
     return {
       exec: (sql) => void database.exec(sql),
-      close: () => void database.close(),
+      close: () => {
+        natives = new WeakMap()
+        database.close()
+      },
       isInTransaction: () => database.inTransaction,
       allowSchemaWrites: () => void (name === 'better-sqlite3' && database.unsafeMode(true)),
       define: hasClock ? define : undefined,
       abortsOnInvalidText: name === 'libsql',
       prepare: (sql) => {
-        const statement = database.prepare(sql)
-        if (statement.reader) statement.safeIntegers(true).raw(true)
-        return {
-          columns: () => (statement.reader ? statement.columns().map(({ name }) => name) : []),
-          run: (values) => Number(statement.run(...argumentsOf(values)).changes),
-          rows: (values) => statement.all(...argumentsOf(values)),
-        }
+        const [native, statement] = [database.prepare(sql), wrap()]
+        if (native.reader) native.safeIntegers(true).raw(true)
+        natives.set(statement, native)
+        return statement
       },
     }
   }

@@ -2,8 +2,9 @@ import { createReadStream } from 'node:fs'
 import { pipeline, type Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import type { Connection } from './drivers.ts'
+import { errorOfPrepare, errorOfUse, withSingleQuotes } from './doubleQuotes.ts'
 import { messageOf } from './errors.ts'
-import { hasAt, statementsOf, type Token } from './tokens.ts'
+import { hasAt, hasOneAt, lineEndsIn, statementsOf, type Token } from './tokens.ts'
 
 const NO_SQL = 'expected a SQLite file, or SQL in UTF-8 or UTF-16'
 
@@ -13,7 +14,7 @@ export async function runDump(connection: Connection, path: string, start: Buffe
   const run = (statements: readonly Token[][]): void => {
     for (const tokens of statements) {
       try {
-        if (!isLeftOut(tokens)) connection.exec(portable(text, tokens))
+        if (!isLeftOut(tokens)) runStatement(connection, portable(text, tokens), tokens)
       } catch (cause) {
         const at = line + lineEndsIn(text.slice(0, tokens[0]!.start))
         throw new Error(`line ${at}: ${messageOf(cause)}`, { cause })
@@ -36,7 +37,17 @@ export async function runDump(connection: Connection, path: string, start: Buffe
   if (connection.isInTransaction()) throw new Error('the dump is cut off before its COMMIT')
 }
 
-const lineEndsIn = (text: string): number => text.split('\n').length - 1
+function runStatement(connection: Connection, sql: string, tokens: readonly Token[]): void {
+  if (hasAt(tokens, 0, 'create') && hasOneAt(tokens, 1, ['view', 'trigger']))
+    return connection.exec(withSingleQuotes(sql, (text) => errorOfUse(connection, text)))
+  try {
+    connection.exec(sql)
+  } catch (error) {
+    const mended = withSingleQuotes(sql, (text) => errorOfPrepare(connection, text))
+    if (mended === sql) throw error
+    connection.exec(mended)
+  }
+}
 
 const isOpenQuote = ({ kind, text }: Token): boolean => kind === 'symbol' && `'"\`[`.includes(text)
 

@@ -10,6 +10,7 @@ import { loadDriver, readNumber, type Connection, type Driver } from './drivers.
 import { runDump } from './dump.ts'
 import { messageOf, SqlError } from './errors.ts'
 import { checkSchema } from './parse.ts'
+import { releaseFiles } from './releaseFiles.ts'
 import type { DriverName } from './types.ts'
 
 /** Options of `existingDatabase`. */
@@ -56,6 +57,7 @@ async function* chunksOf(
   } catch (cause) {
     throw new SqlError(`cannot begin a cluster with ${path}: ${messageOf(cause)}`, { cause })
   } finally {
+    await releaseFiles(driver.name)
     await fs.rm(directory, { recursive: true, force: true, maxRetries: 5 })
   }
 }
@@ -68,7 +70,14 @@ async function copyData(path: string, copy: string, driver: Driver): Promise<voi
       // In this case the pragma changes the copy alone.
       if (readNumber(connection.prepare('pragma auto_vacuum')) === 0) connection.exec(SHRINKABLE)
       // Unlike a copy of the file, this includes the WAL. Unlike a plain `vacuum`, it keeps all rowids.
-      connection.exec(`vacuum into '${copy.replaceAll("'", "''")}'`)
+      try {
+        connection.exec(`vacuum into '${copy.replaceAll("'", "''")}'`)
+      } catch (cause) {
+        if (!messageOf(cause).startsWith('no such column')) throw cause
+        const remedy =
+          'its schema has a text in double quotes: restore the output of `sqlite3 FILE .dump`'
+        throw new Error(`${remedy} (${messageOf(cause)})`, { cause })
+      }
     })
   }
   await withConnection(driver, copy, (connection) => {

@@ -36,16 +36,18 @@ export function unknownFunctions(connection: Connection): ReadonlySet<string> {
 
 const BEFORE_A_TABLE = ['into', 'table', 'view', 'exists', 'references', 'as', '.']
 
-/** The names that a statement calls. A table with its columns looks like a call, and is left out. */
-export function callsIn(tokens: readonly Token[]): string[] {
+/** A table with its columns looks like a call, and is none. */
+export function isCallAt(tokens: readonly Token[], at: number): boolean {
+  const { kind } = tokens[at]!
+  if ((kind !== 'word' && kind !== 'quoted') || !hasAt(tokens, at + 1, '(')) return false
+  if (BEFORE_A_TABLE.some((word) => hasAt(tokens, at - 1, word))) return false
   const isIndex = hasAt(tokens, 1, 'index') || hasAt(tokens, 1, 'unique', 'index')
-  const isCall = ({ kind }: Token, at: number): boolean => {
-    if ((kind !== 'word' && kind !== 'quoted') || !hasAt(tokens, at + 1, '(')) return false
-    if (BEFORE_A_TABLE.some((word) => hasAt(tokens, at - 1, word))) return false
-    if (isIndex && hasAt(tokens, at - 1, 'on')) return false
-    // In `with name (a, b) as (`, each column is one token.
-    const end = at + 2 + 2 * argumentsAt(tokens, at).length
-    return !['(', 'materialized', 'not'].some((next) => hasAt(tokens, end - 1, ')', 'as', next))
-  }
-  return tokens.filter(isCall).map(({ text }) => text)
+  if (isIndex && hasAt(tokens, at - 1, 'on')) return false
+  // In `with name (a, b) as (`, each column is one token.
+  const end = at + 2 + 2 * argumentsAt(tokens, at).length
+  return !['(', 'materialized', 'not'].some((next) => hasAt(tokens, end - 1, ')', 'as', next))
 }
+
+/** The names that a statement calls. */
+export const callsIn = (tokens: readonly Token[]): string[] =>
+  tokens.filter((_, at) => isCallAt(tokens, at)).map(({ text }) => text)

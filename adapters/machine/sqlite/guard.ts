@@ -3,8 +3,8 @@ import { programCalls, type SqlClock } from './clock.ts'
 import { resultCodeOf, type Connection, type Statement } from './drivers.ts'
 import { ConstraintViolated, messageOf, SqlError } from './errors.ts'
 import { isCorruption, isRepeatable } from './faults.ts'
-import { parse, refuse, split, type Parsed, type Purpose } from './parse.ts'
-import { DRIVER_REMEDY, PRESENT, SEAL_REMEDY } from './rules.ts'
+import { parse, refuse, split, type Parsed } from './parse.ts'
+import { DRIVER_REMEDY, PRESENT, SEAL_REMEDY, type Rules } from './rules.ts'
 import { prepareSafely } from './safeText.ts'
 import type { Database, SqlParameters, SqlValue } from './types.ts'
 import { bind, fromSql, toRow } from './values.ts'
@@ -41,14 +41,22 @@ export class Guard {
   /** Fails the running command, even if it catches the error. */
   #refusal: SqlError | undefined
   #isLent = false
+  #rules: Rules = { purpose: 'query', isExact: false }
   readonly #cache = new Map<string, Prepared>()
 
   constructor(
     private readonly connection: Connection,
-    /** Clear the cache when you change it. */
-    public purpose: Purpose,
     private readonly writing?: Writing,
   ) {}
+
+  get purpose(): Rules['purpose'] {
+    return this.#rules.purpose
+  }
+
+  setRules(rules: Rules): void {
+    if (rules.purpose !== this.purpose || rules.isExact !== this.#rules.isExact) this.clearCache()
+    this.#rules = rules
+  }
 
   /** Calls a function of the application, which can use the database until it returns. */
   lend<X, Y, R>(use: (db: Database, x: X, y: Y) => R, x: X, y: Y): R {
@@ -141,7 +149,7 @@ export class Guard {
     this.#checkUsable()
     const cached = this.#cache.get(sql)
     if (cached !== undefined) return cached
-    const parsed = parse(sql, this.purpose)
+    const parsed = parse(sql, this.#rules)
     try {
       const statement = parsed.framing ? NO_STATEMENT : prepareSafely(this.connection, parsed.sql)
       let columns = statement.columns()

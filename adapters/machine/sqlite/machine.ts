@@ -14,8 +14,9 @@ import { DatabaseDamaged, messageOf, SqlError } from './errors.ts'
 import { isCorruption } from './faults.ts'
 import { discard, driverFor, recordDriver } from './localFiles.ts'
 import { lock } from './lock.ts'
-import { checkMigrations, hashMigration } from './migrations.ts'
+import { checkMigrations, traitsOf } from './migrations.ts'
 import type { Located } from './reader.ts'
+import { releaseFiles } from './releaseFiles.ts'
 import { Stage } from './stage.ts'
 import type { ReadonlyDatabase, SqliteOptions } from './types.ts'
 import type { Writer } from './writer.ts'
@@ -28,7 +29,7 @@ export function localMachine<C, R, Q, A>(
   checkOptions(options)
   const driver = driverFor(given, options.driver)
   const { migrations = [] } = options
-  checkMigrations(migrations, driver)
+  checkMigrations(migrations)
   const stage = new Stage()
   let path = given
   let file: DatabaseFile<C, R> | undefined
@@ -65,14 +66,14 @@ export function localMachine<C, R, Q, A>(
 
   return {
     version: migrations.length,
-    versionHashes: migrations.map(hashMigration),
+    ...traitsOf(migrations),
     build: buildOf(driver),
     clock: true,
     changesBeginAtSeal: true,
     location: { path: given, driver: driver.name },
     commitDelay: options.commitDelay ?? 20,
     open: () => open().catch((cause: unknown) => Promise.reject(openingError(given, cause))),
-    discard: () => discard(path),
+    discard: () => releaseFiles(driver.name).then(() => discard(path)),
     apply: (entries, context) => current().write((writer) => writer.apply(entries, context)),
     upgrade: (version, entry) => current().write((writer) => tryUpgrade(writer, version, entry)),
     changes: () => current().write((writer) => writer.changes()),

@@ -3,10 +3,13 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ConfigError } from '../../../lib/errors.ts'
 import { messageOf } from './errors.ts'
+import { migrationOf } from './migrationText.ts'
+import { lineCommentsOf } from './tokens.ts'
 
 /**
- * Reads the migrations of a folder: its `.sql` files, and the `migration.sql` of each subfolder. They are in the order
- * of drizzle-kit's journal, or else of their names. Throws `ConfigError`.
+ * Reads the migrations of a folder: its `.sql` files, and the `migration.sql` or `up.sql` of each subfolder. They are in
+ * the order of drizzle-kit's journal, or else of their names. Files and parts that undo a migration do not run. Throws
+ * `ConfigError`.
  *
  * ```ts
  * const migrations = migrationsIn(new URL('./drizzle', import.meta.url))
@@ -17,8 +20,7 @@ export function migrationsIn(folder: string | URL): string[] {
     const path = typeof folder === 'string' ? folder : fileURLToPath(folder.href)
     const names = namesInJournal(path) ?? sortedNames(path)
     if (names.length === 0) throw new Error('it has none')
-    // Git changes line ends on Windows, and all servers need the same texts.
-    return names.map((name) => readText(join(path, name)).replaceAll('\r\n', '\n'))
+    return names.map((name) => migrationOf(name, readSql(join(path, name))))
   } catch (error) {
     throw new ConfigError('folder', String(folder), `a folder of .sql files (${messageOf(error)})`)
   }
@@ -39,15 +41,35 @@ function namesInJournal(folder: string): string[] | undefined {
 const sortKey = (name: string): string =>
   `${name.replace(/\d+/g, (n) => n.padStart(24, '0'))} ${name}`
 
-const sortedNames = (folder: string): string[] =>
-  readdirSync(folder)
-    .filter((name) => !/^\.|\.down\.sql$/i.test(name))
+function sortedNames(folder: string): string[] {
+  const names = readdirSync(folder)
+  return names
+    .filter((name) => !name.startsWith('.') && !isUndo(name, names))
     .sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
     .flatMap((name) => {
-      const nested = join(name, 'migration.sql')
-      if (existsSync(join(folder, nested))) return [nested]
-      return /\.sql$/i.test(name) ? [name] : []
+      const nested = [`${name}/migration.sql`, `${name}/up.sql`]
+      const found = nested.find((path) => existsSync(join(folder, path)))
+      return found ?? (/\.sql$/i.test(name) ? name : [])
     })
+}
+
+/** Knows the names of golang-migrate, yoyo, Postgrator, Flyway and db-migrate. */
+function isUndo(name: string, names: readonly string[]): boolean {
+  if (/\.(down|rollback)\.sql$|^\d+\.undo\./i.test(name)) return true
+  const flyway = /^U([\d._]+?__)/.exec(name)?.[1]
+  if (flyway !== undefined) return names.some((other) => other.startsWith(`V${flyway}`))
+  // Without its counterpart, a name such as `7_scale_down.sql` is an ordinary one.
+  const up = name.replace(/(^|[-_])down(\.sql)$/i, '$1up$2').toLowerCase()
+  return names.some((other) => other !== name && other.toLowerCase() === up)
+}
+
+function readSql(path: string): string {
+  // Git changes line ends on Windows, and all servers need the same texts.
+  const text = readText(path).replaceAll('\r\n', '\n')
+  if (lineCommentsOf(text).some((comment) => /\r\s*[^\s-]/.test(comment.text)))
+    throw new Error(`${path} ends lines with CR, which ends no comment in SQL: save it with LF`)
+  return text
+}
 
 const ENCODINGS: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' }
 

@@ -1,30 +1,41 @@
 import { createHash } from 'node:crypto'
 import { ConfigError } from '../../../lib/errors.ts'
-import type { Connection, Driver } from './drivers.ts'
-import { ConstraintViolated, messageOf, SqlError } from './errors.ts'
-import { parse, refuse, split, type Parsed } from './parse.ts'
-import { DRIVER_REMEDY } from './rules.ts'
+import type { Connection } from './drivers.ts'
+import { ConstraintViolated } from './errors.ts'
+import { fileOf, withDownPart } from './migrationText.ts'
+import type { Parsed } from './parse.ts'
+import { hasRandomRowIds } from './rules.ts'
 import { statementsOf } from './tokens.ts'
 import type { Migration } from './types.ts'
 
-/** Refuses a migration that breaks a rule, before any node runs it. */
-export function checkMigrations(migrations: unknown, driver: Driver): void {
+/** The rules apply only when a migration runs: the data may have it already. */
+export function checkMigrations(migrations: unknown): void {
   if (!Array.isArray(migrations))
     throw new ConfigError('migrations', migrations, 'an array, such as migrationsIn(folder)')
   for (const [i, migration] of migrations.entries()) {
-    if (typeof migration === 'function') continue
-    if (typeof migration !== 'string')
+    if (typeof migration !== 'string' && typeof migration !== 'function')
       throw new ConfigError(`migrations[${i}]`, migration, 'a string of SQL, or a function')
-    try {
-      for (const sql of split(migration)) {
-        const { clockUse } = parse(sql, 'migration')
-        if (clockUse !== undefined && !driver.hasClock) refuse(clockUse + DRIVER_REMEDY, sql)
-      }
-    } catch (error) {
-      throw new SqlError(`migration ${i + 1}: ${messageOf(error)}`)
-    }
   }
 }
+
+export const nameOf = (migration: Migration, version: number): string =>
+  (typeof migration === 'string' ? fileOf(migration) : undefined) ?? String(version)
+
+/** A migration that release 101af34 ran in another way has two hashes, so that the log says which way counts. */
+export function traitsOf(migrations: readonly Migration[]) {
+  const versionHashes = migrations.map((migration) => {
+    const isRefused = typeof migration === 'string' && statementsOf(migration).some(hasRandomRowIds)
+    return hashMigration(migration) + (isRefused ? '!' : '')
+  })
+  return {
+    versionHashes,
+    formerHashes: migrations.map((migration) => hashMigration(formerOf(migration))),
+    versionNames: migrations.map((migration, i) => nameOf(migration, i + 1)),
+  }
+}
+
+export const formerOf = (migration: Migration): Migration =>
+  typeof migration === 'string' ? withDownPart(migration) : migration
 
 const shortHash = (text: string): string =>
   createHash('sha256').update(text).digest('hex').slice(0, 12)

@@ -8,10 +8,9 @@ import {
   refusalInCommand,
   refusalInQuery,
   SCHEMA_VERBS,
+  type Rules,
 } from './rules.ts'
 import { argumentsAt, hasAt, statementsOf, type Token } from './tokens.ts'
-
-export type Purpose = 'command' | 'migration' | 'query'
 
 /** A statement that keeps the rules. */
 export interface Parsed {
@@ -33,7 +32,7 @@ export interface Parsed {
   readonly drops: string | undefined
 }
 
-/** An insert that names its columns, and changes no other row. Names are in lower case. */
+/** An insert that names its columns, changes no other row, and does the same with and without a trigger. Names are in lower case. */
 export interface Insert {
   readonly table: string
   readonly columns: readonly string[]
@@ -59,7 +58,7 @@ export function refuse(reason: string, sql: string): never {
   throw new SqlError(`${reason} (in: ${excerpt}${excerpt === line ? '' : '…'})`)
 }
 
-function checkedStatements(sql: string): Token[][] {
+export function checkedStatements(sql: string): Token[][] {
   if (typeof sql !== 'string') throw new SqlError(`SQL must be a string, not ${typeof sql}`)
   if (sql.includes('\0'))
     throw new SqlError('SQL contains U+0000: if its file is UTF-16, decode it as that')
@@ -70,23 +69,24 @@ function checkedStatements(sql: string): Token[][] {
 export const split = (script: string): string[] =>
   checkedStatements(script).map((tokens) => script.slice(tokens[0]!.start, tokens.at(-1)!.end))
 
-export function parse(sql: string, purpose: Purpose): Parsed {
+export function parse(sql: string, rules: Rules): Parsed {
+  const { purpose, isExact } = rules
   const statements = checkedStatements(sql)
   if (statements.length !== 1) {
     refuse(`expected 1 statement, got ${statements.length}: db.exec runs several`, sql)
   }
   const tokens = statements[0]!
-  const refusal = purpose === 'query' ? refusalInQuery(tokens) : refusalInCommand(tokens)
+  const refusal = purpose === 'query' ? refusalInQuery(tokens) : refusalInCommand(tokens, rules)
   const framing = purpose === 'migration' ? framingOf(tokens) : undefined
   if (refusal !== undefined && framing === undefined) refuse(refusal, sql)
   return {
     sql: wellFormed(withPlainParameters(sql, tokens)),
     changes: changesOf(tokens),
-    ...slotsOf(sql, tokens, new Map(purpose === 'query' ? [] : dateInputsOf(tokens))),
+    ...slotsOf(sql, tokens, new Map(purpose === 'query' ? [] : dateInputsOf(tokens, isExact))),
     verb: tokens[0]!.text,
     makesTable: hasAt(tokens, 0, 'create', 'table'),
     calls: callsIn(tokens),
-    clockUse: clockUseOf(tokens),
+    clockUse: clockUseOf(tokens, isExact),
     framing,
     insert: insertOf(tokens),
     drops: hasAt(tokens, 0, 'drop', 'table') ? tokens.at(-1)!.text : undefined,
@@ -98,14 +98,20 @@ export function checkSchema(connection: Connection): void {
   const schema = "select sql from sqlite_schema where sql not null and name not glob '_rxraft*'"
   const unknown = unknownFunctions(connection)
   for (const [sql] of connection.prepare(schema).rows([]) as [string][]) {
-    const name = parse(sql, 'command').calls.find((call) => unknown.has(call))
+    const { calls } = parse(sql, { purpose: 'migration', isExact: true })
+    const name = calls.find((call) => unknown.has(call))
     if (name !== undefined) refuse(`${name}() is not known to be the same on all servers`, sql)
   }
 }
 
+const MAY_DRAW = ['random', 'randomblob', 'select', 'in']
+
 function insertOf(tokens: readonly Token[]): Insert | undefined {
   if (!hasAt(tokens, 0, 'insert', 'into') || !hasAt(tokens, 3, '(')) return undefined
   if (tokens.some((_, at) => hasAt(tokens, at, 'on', 'conflict'))) return undefined
+  // With a trigger, SQLite computes all rows before it inserts one, and so draws in another order. A view can draw too.
+  if (tokens.some(({ kind, text }) => kind !== 'string' && MAY_DRAW.includes(text)))
+    return undefined
   const names = [tokens[2]!, ...argumentsAt(tokens, 2).flat()].map(({ text }) => text)
   return names.every((name) => /^\w+$/.test(name))
     ? { table: names[0]!, columns: names.slice(1) }

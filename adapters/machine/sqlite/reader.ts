@@ -2,6 +2,7 @@ import { StorageError } from '../../../lib/errors.ts'
 import type { Awaitable, DurableMachine } from '../../../operators/types/durableMachine.ts'
 import { loadDriver, readNumber } from './drivers.ts'
 import { Guard } from './guard.ts'
+import { releaseFiles } from './releaseFiles.ts'
 import { tempStore } from './space.ts'
 import type { DriverName, ReadonlyDatabase, SqliteMachine } from './types.ts'
 
@@ -18,7 +19,7 @@ function connect({ path, driver }: Location) {
   connection.exec(
     `pragma busy_timeout = 1000; pragma query_only = on; pragma temp_store = ${tempStore()}`,
   )
-  const guard = new Guard(connection, 'query')
+  const guard = new Guard(connection)
   const schemaVersion = connection.prepare('pragma schema_version')
   let cachedSchema = 0
   const read = <T>(use: (db: ReadonlyDatabase) => T): T => {
@@ -57,10 +58,20 @@ export function withReader<C, R, Q, A>(machine: Located<C, R, Q, A>): SqliteMach
     if (!canRead) throw new StorageError('the database is not open: connect its node first')
     return (reader ??= connect(machine.location!)).read(use)
   }
+  // A worker thread cannot release the files that this one has read.
+  const release = async () => machine.location && releaseFiles(machine.location.driver)
+  const close = async (): Promise<void> => {
+    await inner.close()
+    // The application may delete the files next, which only Windows refuses while they are open.
+    if (process.platform === 'win32') await release()
+  }
   return Object.assign(machine, {
     read,
     open: () => exchange(() => inner.open(), true),
-    restore: () => exchange(() => inner.restore(), true),
-    close: () => exchange(() => inner.close(), false),
+    restore: () => {
+      const restore = () => inner.restore()
+      return exchange(reader === undefined ? restore : () => release().then(restore), true)
+    },
+    close: () => exchange(close, false),
   })
 }

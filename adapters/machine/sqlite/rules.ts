@@ -1,6 +1,14 @@
 // The rules read the text of a statement, because its `explain` differs between versions of SQLite. They also cover
 // defaults, triggers and views: the statement that creates one passes through here.
+import { isCompared, isLookalike } from './lookalikes.ts'
 import { argumentsAt, hasAt, type Token } from './tokens.ts'
+
+/** Which rules a statement has to keep. */
+export interface Rules {
+  readonly purpose: 'command' | 'migration' | 'query'
+  /** Without it, a statement gets the verdict of release 101af34, as its logs need. */
+  readonly isExact: boolean
+}
 
 const READ_VERBS = ['select', 'values', 'with']
 export const SCHEMA_VERBS = ['create', 'alter', 'drop', 'reindex', 'analyze']
@@ -48,24 +56,36 @@ export function refusalInQuery(tokens: readonly Token[]): string | undefined {
 }
 
 /** Returns why this statement could make the databases differ, or affect other commands of its transaction. */
-export function refusalInCommand(tokens: readonly Token[]): string | undefined {
+export function refusalInCommand(tokens: readonly Token[], rules: Rules): string | undefined {
   const verbs = [...READ_VERBS, ...WRITE_VERBS]
   const verb = tokens[0]!.text
   if (!verbs.includes(verb)) {
     return `a command is part of a transaction and cannot run "${verb}": expected one of ${verbs.join(', ')}`
   }
+  const { isExact } = rules
+  if (isExact && hasRandomRowIds(tokens))
+    return 'each server would choose other row ids: remove "random rowid"'
   for (let at = 0; at < tokens.length; at++) {
-    const refusal = refusalOfKeywords(tokens, at) ?? refusalOfName(tokens, at)
-    if (refusal !== undefined) return refusal
+    const refusal = refusalOfKeywords(tokens, at, rules) ?? refusalOfName(tokens, at, isExact)
+    if (refusal !== undefined && !(isExact && isLookalike(tokens, at))) return refusal
   }
   return undefined
 }
 
-function refusalOfKeywords(tokens: readonly Token[], at: number): string | undefined {
+/** An option of libsql, which follows the columns of a table. */
+export function hasRandomRowIds(tokens: readonly Token[]): boolean {
+  if (!hasAt(tokens, 0, 'create') || tokens.some((_, at) => hasAt(tokens, at, 'select')))
+    return false
+  const end = tokens.findLastIndex((_, at) => hasAt(tokens, at, ')'))
+  return tokens.some((_, at) => at > end && hasAt(tokens, at, 'random', 'rowid'))
+}
+
+function refusalOfKeywords(tokens: readonly Token[], at: number, rules: Rules): string | undefined {
   const has = (...texts: string[]): boolean => hasAt(tokens, at, ...texts)
   if (has('or', 'rollback') || has('conflict', 'rollback') || has('raise', '(', 'rollback')) {
     return '"rollback" would undo other commands too: use "abort"'
   }
+  if (rules.isExact && rules.purpose === 'migration') return undefined
   if (has('initially', 'deferred')) {
     return 'a deferred foreign key would fail other commands too: remove "initially deferred"'
   }
@@ -77,7 +97,7 @@ function refusalOfKeywords(tokens: readonly Token[], at: number): string | undef
   return undefined
 }
 
-function refusalOfName(tokens: readonly Token[], at: number): string | undefined {
+function refusalOfName(tokens: readonly Token[], at: number, isExact: boolean): string | undefined {
   const { kind, text } = tokens[at]!
   if (kind !== 'word' && kind !== 'quoted') return undefined
   if (LOCAL_NAMES.test(text)) return `${text} differs between servers: read it in a query`
@@ -85,7 +105,7 @@ function refusalOfName(tokens: readonly Token[], at: number): string | undefined
   if (LOCAL_FUNCTIONS.has(text) && hasAt(tokens, at + 2, ')')) {
     return `${text}() differs between servers: ${LOCAL_FUNCTIONS.get(text)}`
   }
-  const readsZone = dateInputsAt(tokens, at)?.some(
+  const readsZone = dateInputsAt(tokens, at, isExact)?.some(
     ([token, forbidden]) =>
       token.kind === 'string' && forbidden.test(token.text) && TIME_ZONE.test(token.text),
   )
@@ -93,10 +113,12 @@ function refusalOfName(tokens: readonly Token[], at: number): string | undefined
 }
 
 /** Returns why this statement cannot run without time and chance from the log. */
-export const clockUseOf = (tokens: readonly Token[]): string | undefined =>
-  tokens.map((_, at) => clockUseAt(tokens, at)).find((use) => use !== undefined)
+export const clockUseOf = (tokens: readonly Token[], isExact: boolean): string | undefined =>
+  tokens
+    .map((_, at) => clockUseAt(tokens, at, isExact))
+    .find((use, at) => use !== undefined && !(isExact && isLookalike(tokens, at)))
 
-function clockUseAt(tokens: readonly Token[], at: number): string | undefined {
+function clockUseAt(tokens: readonly Token[], at: number, isExact: boolean): string | undefined {
   const { kind, text } = tokens[at]!
   if (kind === 'word' && /^current_(time|date|timestamp)$/.test(text))
     return `${text} ${CLOCK_REMEDY}`
@@ -104,9 +126,9 @@ function clockUseAt(tokens: readonly Token[], at: number): string | undefined {
   if (text === 'randomblob' || (text === 'random' && hasAt(tokens, at + 2, ')'))) {
     return `${text}() differs between servers: put random values into the command`
   }
-  const inputs = dateInputsAt(tokens, at)
+  const inputs = dateInputsAt(tokens, at, isExact)
   const readsClock =
-    inputs?.length === 0 ||
+    dateInputsAt(tokens, at, false)?.length === 0 ||
     inputs?.some(([token, forbidden]) => token.kind === 'string' && forbidden.test(token.text))
   return readsClock ? `${text}() ${CLOCK_REMEDY}` : undefined
 }
@@ -118,18 +140,24 @@ export const TIME_ZONE = /^(localtime|utc)$/i
 export const PRESENT = /^(now|subsec|subsecond)$/i
 const LOCAL_MODIFIER = /^(now|localtime|utc)$/i
 
-function dateInputsAt(tokens: readonly Token[], at: number): DateInput[] | undefined {
+function dateInputsAt(
+  tokens: readonly Token[],
+  at: number,
+  isExact: boolean,
+): DateInput[] | undefined {
   const place = DATE_FUNCTIONS.get(tokens[at]!.text)
   if (place === undefined || !hasAt(tokens, at + 1, '(')) return undefined
   return argumentsAt(tokens, at)
     .slice(place)
     .flatMap((argument, i) =>
-      argument.map((token): DateInput => [token, i === 0 ? PRESENT : LOCAL_MODIFIER]),
+      argument
+        .filter((_, j) => !(isExact && isCompared(argument, j)))
+        .map((token): DateInput => [token, i === 0 ? PRESENT : LOCAL_MODIFIER]),
     )
 }
 
-export const dateInputsOf = (tokens: readonly Token[]): DateInput[] =>
-  tokens.flatMap((_, at) => dateInputsAt(tokens, at) ?? [])
+export const dateInputsOf = (tokens: readonly Token[], isExact: boolean): DateInput[] =>
+  tokens.flatMap((_, at) => dateInputsAt(tokens, at, isExact) ?? [])
 
 /** What generators put around a migration. The machine runs none of it: it has its own transaction and check. */
 export function framingOf(tokens: readonly Token[]): 'keys off' | 'ignored' | undefined {

@@ -34,6 +34,14 @@ function* tokensOf(sql: string): Generator<Token> {
   }
 }
 
+/** The comments that begin with `--`, and where each begins. */
+export const lineCommentsOf = (sql: string): { text: string; start: number }[] =>
+  [...sql.matchAll(TOKEN)].flatMap(({ 0: text, index: start }) =>
+    text.startsWith('--') ? [{ text, start }] : [],
+  )
+
+export const lineEndsIn = (text: string): number => text.split('\n').length - 1
+
 /** Whether these keywords and symbols stand at `at`. */
 export const hasAt = (tokens: readonly Token[], at: number, ...texts: string[]): boolean =>
   texts.every((text, i) => {
@@ -52,8 +60,14 @@ export function statementsOf(script: string): Token[][] {
   return statements.filter((tokens) => tokens.length > 0)
 }
 
+/** Whether one of these keywords and symbols stands at `at`. */
+export const hasOneAt = (tokens: readonly Token[], at: number, texts: readonly string[]): boolean =>
+  texts.some((text) => hasAt(tokens, at, text))
+
 const isWithinTrigger = (tokens: readonly Token[]): boolean =>
-  hasAt(tokens, 0, 'create', 'trigger') && !hasAt(tokens, tokens.length - 2, ';', 'end')
+  hasAt(tokens, 0, 'create') &&
+  hasAt(tokens, hasOneAt(tokens, 1, ['temp', 'temporary']) ? 2 : 1, 'trigger') &&
+  !hasAt(tokens, tokens.length - 2, ';', 'end')
 
 /** Returns the tokens of each argument, for a function whose name stands at `at`. */
 export function argumentsAt(tokens: readonly Token[], at: number): Token[][] {

@@ -42,7 +42,8 @@ const methods = {
   open: async () => {
     const rows = await machine.open()
     const { version = 0, commitDelay = 0, clock, versionHashes, build } = machine
-    const traits = { version, commitDelay, clock, versionHashes, build }
+    const { formerHashes, versionNames } = machine
+    const traits = { version, commitDelay, clock, versionHashes, formerHashes, versionNames, build }
     return { rows, traits, hasFingerprint: 'fingerprint' in machine }
   },
   apply: async (bytes: Uint8Array, version: number | undefined) => {

@@ -10,14 +10,16 @@ import type {
 } from '../../../operators/types/durableMachine.ts'
 import { Changes } from './changes.ts'
 import { SqlClock } from './clock.ts'
+import { DeferredKeys } from './deferredKeys.ts'
 import { readNumber, type Connection, type Driver } from './drivers.ts'
 import { DatabaseInUse, messageOf, SqlError } from './errors.ts'
 import { isRepeatable } from './faults.ts'
 import { unknownFunctions } from './functions.ts'
 import { Guard } from './guard.ts'
 import { recordDamage } from './localFiles.ts'
-import { checkForeignKeys, dropsParent } from './migrations.ts'
+import { checkForeignKeys, dropsParent, formerOf, nameOf } from './migrations.ts'
 import type { Parsed } from './parse.ts'
+import { dropTemporaryObjects, runScript } from './script.ts'
 import type { Database, Migration, SqliteContext, SqliteOptions } from './types.ts'
 import { fromSql } from './values.ts'
 
@@ -67,8 +69,8 @@ const NO_ENTRY: DurableUpgrade = { index: 0, term: 0 }
 export class Writer<C, R> {
   #isInTransaction = false
   #areKeysOff = false
-  /** The first version to which the open transaction upgrades. */
-  #firstUpgrade: number | undefined
+  /** The versions to which the open transaction upgrades. */
+  readonly #upgrades = new Map<number, DurableUpgrade>()
   /** The hash of its text stands for the changes of a migration in SQL. */
   #isInScript = false
   /** The hash of the changes that the transaction has summed up so far. */
@@ -77,6 +79,7 @@ export class Writer<C, R> {
   #dataVersion: number | undefined
   readonly #changes: Changes
   readonly #clock: SqlClock
+  readonly #deferredKeys: DeferredKeys
   readonly #guard: Guard
   readonly #sql: ReturnType<typeof prepareAll>
 
@@ -88,7 +91,8 @@ export class Writer<C, R> {
   ) {
     this.#changes = new Changes(connection)
     this.#clock = new SqlClock(connection, driver)
-    this.#guard = new Guard(connection, 'command', {
+    this.#deferredKeys = new DeferredKeys(connection)
+    this.#guard = new Guard(connection, {
       clock: this.#clock,
       unknownFunctions: unknownFunctions(connection),
       beforeWrite: (statement) => this.#beforeWrite(statement),
@@ -110,6 +114,7 @@ export class Writer<C, R> {
   apply(entries: readonly DurableEntry<C>[], context?: DurableContext<C>): DurableResult<R>[] {
     this.#begin()
     const version = context?.version ?? readNumber(this.connection.prepare('pragma user_version'))
+    this.#guard.setRules({ purpose: 'command', isExact: false })
     const results = this.#attempt(entries, version)
     if (entries.length === 1 || !results.isUndone) return results.list
     return entries.map((entry, i) => {
@@ -134,14 +139,12 @@ export class Writer<C, R> {
       const entry = entries[i]!
       this.#clock.set(entry)
       const { writes } = guard
-      try {
-        const context = contextOf(entry, version)
-        list.push({ ok: true, result: guard.lend(this.#applyOne, entry.command, context) })
-      } catch (error) {
-        list.push({ ok: false, error })
-        isUndone = guard.writes !== writes
-      }
+      const result = this.#resultOf(entry, version)
       if (guard.failure !== undefined) throw Object.assign(guard.failure, { entry: entry.index })
+      const hasWritten = guard.writes !== writes
+      const error = result.ok && hasWritten ? this.#deferredKeys.findViolation() : undefined
+      list.push(error === undefined ? result : { ok: false, error })
+      isUndone = hasWritten && !list[i]!.ok
     }
     if (isUndone) {
       this.#sql.undo.run([])
@@ -150,6 +153,15 @@ export class Writer<C, R> {
     if (guard.schemaWrites !== schemaWrites) guard.clearCache()
     this.#sql.release.run([])
     return { list, isUndone }
+  }
+
+  #resultOf(entry: DurableEntry<C>, version: number): DurableResult<R> {
+    try {
+      const context = contextOf(entry, version)
+      return { ok: true, result: this.#guard.lend(this.#applyOne, entry.command, context) }
+    } catch (error) {
+      return { ok: false, error }
+    }
   }
 
   readonly #applyOne = (db: Database, command: C, context: SqliteContext): R =>
@@ -168,7 +180,7 @@ export class Writer<C, R> {
 
   /** Throws `SqlError` if the migration fails on every server, after a rollback of the transaction. */
   upgrade(version: number, entry = NO_ENTRY): void {
-    const first = (this.#firstUpgrade ??= version)
+    const upgrades = [...this.#upgrades.set(version, entry)]
     try {
       this.#migrate(version, entry)
     } catch (error) {
@@ -176,7 +188,7 @@ export class Writer<C, R> {
       if (error !== NEEDS_KEYS_OFF) throw error
       this.connection.exec('pragma foreign_keys = off')
       this.#areKeysOff = true
-      for (let next = first; next <= version; next++) this.upgrade(next, entry)
+      for (const upgrade of upgrades) this.upgrade(...upgrade)
     }
   }
 
@@ -189,19 +201,23 @@ export class Writer<C, R> {
     const guard = this.#guard
     const migration = this.options.migrations![version - 1]!
     const failed = (cause: unknown) =>
-      new SqlError(`migration ${version} failed: ${messageOf(cause)}`, { cause })
+      new SqlError(`migration ${nameOf(migration, version)} failed: ${messageOf(cause)}`, { cause })
     this.#begin()
     this.changes()
     this.#changes.suspend()
     this.#clock.set(entry, version)
     try {
-      this.#run(migration)
+      this.#run(entry.isFormer ? formerOf(migration) : migration, entry)
     } catch (cause) {
       throw guard.failure ?? failed(cause)
     }
     this.#throwIfFailed()
     try {
+      dropTemporaryObjects(this.connection)
+      this.#deferredKeys.forgetSchema()
       if (this.#areKeysOff) checkForeignKeys(this.connection)
+      const violation = this.#deferredKeys.findViolation()
+      if (violation !== undefined) throw violation
     } catch (cause) {
       throw isRepeatable(cause, this.connection, '', []) ? failed(cause) : cause
     }
@@ -209,18 +225,21 @@ export class Writer<C, R> {
     this.connection.exec(`pragma user_version = ${version}`)
   }
 
-  #run(migration: Migration): void {
+  #run(migration: Migration, { index, isFormer }: DurableUpgrade): void {
     const guard = this.#guard
-    guard.purpose = 'migration'
-    this.#isInScript = typeof migration === 'string'
+    const isScript = typeof migration === 'string'
+    // Earlier releases do not start with a script that their rules refuse, so their logs have none.
+    guard.setRules({ purpose: 'migration', isExact: isScript && !isFormer })
+    // They stop if entry 1 fails. At a later entry, a failure is a result that must stay.
+    const mending = index === 1 ? this.connection : undefined
+    this.#isInScript = isScript
     try {
       guard.lend(
-        (db) => (typeof migration === 'string' ? db.exec(migration) : migration(db)),
+        (db) => (isScript ? runScript(db, migration, mending) : migration(db)),
         undefined,
         undefined,
       )
     } finally {
-      guard.purpose = 'command'
       guard.clearCache()
       this.#isInScript = false
     }
@@ -248,6 +267,7 @@ export class Writer<C, R> {
     this.#guard.failure = undefined
     this.#guard.clearCache()
     this.#changes.suspend()
+    this.#deferredKeys.forgetSchema()
     this.#end()
   }
 
@@ -274,7 +294,7 @@ export class Writer<C, R> {
   #end(): void {
     if (this.#areKeysOff) this.connection.exec('pragma foreign_keys = on')
     this.#isInTransaction = this.#areKeysOff = false
-    this.#firstUpgrade = undefined
+    this.#upgrades.clear()
     this.#sum = 0
   }
 

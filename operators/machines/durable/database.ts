@@ -22,7 +22,7 @@ import { rowsOfNewCluster } from './backups.ts'
 import { SnapshotSource } from './snapshotSource.ts'
 import { callMachine, wait, type Task } from './tasks.ts'
 import { Transactions } from './transactions.ts'
-import { findOtherCode, type Obstacle } from './upgrades.ts'
+import { findOtherCode, hashesBeside, type Obstacle } from './upgrades.ts'
 
 /** Each chunk costs a round trip, and ends the leader's open transaction. */
 const CHUNK_BYTES = 1024 * 1024
@@ -100,9 +100,11 @@ export class Database<C> {
     // Such sums are 0 at the seal on all servers, wherever each began to keep them.
     if (this.machine.changesBeginAtSeal === true) facts.changes = { ...facts.changes, since: 0 }
     checkVersion(this.machine, this.journal.facts.version, this.index)
-    const { versionHashes = [] } = this.machine
-    const changed = firstChanged(this.journal.facts.changes.versionHashes, versionHashes)
-    if (changed !== undefined) throw new MigrationChanged(changed)
+    const { versionHashes = [], versionNames } = this.machine
+    const recorded = facts.changes.versionHashes
+    const changed = firstChanged(recorded, hashesBeside(this.machine, recorded))
+    if (changed !== undefined)
+      throw new MigrationChanged(changed, undefined, versionNames?.[changed - 1])
     this.journal.recordHashes(versionHashes)
   }
 

@@ -3,6 +3,7 @@ import { otherFullMembers } from '../../../lib/comparison/lostState.ts'
 import { MachineFailed, MigrationChanged, UnknownVersion } from '../../../lib/errors.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
 import type { Stamp } from '../../../lib/clock/stamps.ts'
+import { hasPresentUpgrades } from '../../../lib/identity/naming.ts'
 import { read } from '../../../lib/log.ts'
 import type { State } from '../../../lib/state.ts'
 import { firstChanged, hashesIn, versionIn } from '../../../lib/versions/upgrades.ts'
@@ -11,7 +12,21 @@ import { appliedUpgrade, checkVersion, failedUpgrade } from '../common/versions.
 import type { Journal } from './journal.ts'
 import { wait, type Task } from './tasks.ts'
 
-type Upgradable = Pick<DurableMachine<never, unknown>, 'version' | 'versionHashes' | 'upgrade'>
+type Upgradable = Pick<
+  DurableMachine<never, unknown>,
+  'version' | 'versionHashes' | 'formerHashes' | 'versionNames' | 'upgrade'
+>
+
+/** The machine's hashes, with the former one wherever a log or a database has that. */
+export const hashesBeside = (
+  { versionHashes = [], formerHashes = [] }: Upgradable,
+  recorded: readonly string[] = [],
+): string[] =>
+  versionHashes.map((hash, i) => (recorded[i] === formerHashes[i] ? (recorded[i] ?? hash) : hash))
+
+/** Only earlier releases write an upgrade without hashes, except in entry 1. */
+const hashesFor = (machine: Upgradable, batch: Batch): string[] =>
+  hashesBeside(machine, hashesIn(batch) ?? (hasPresentUpgrades(batch) ? [] : machine.formerHashes))
 
 /** Runs all upgrades of an entry, or none. */
 export function* applyUpgrade(
@@ -23,9 +38,12 @@ export function* applyUpgrade(
   const { index, term } = batch
   const version = versionIn(batch)!
   checkVersion(machine, version, index)
+  const hashes = hashesFor(machine, batch)
   for (let next = journal.facts.version + 1; next <= version; next++) {
+    const isFormer = hashes[next - 1] !== machine.versionHashes?.[next - 1]
     try {
-      const result = yield* wait(machine.upgrade?.(next, { index, term, stamp }))
+      const entry = { index, term, stamp, ...(isFormer && { isFormer }) }
+      const result = yield* wait(machine.upgrade?.(next, entry))
       if (result?.ok !== false) continue
       // Without hashes, a server with corrected code could not tell that the entry failed on the others.
       if (hashesIn(batch) === undefined) throw result.error
@@ -36,7 +54,7 @@ export function* applyUpgrade(
     }
   }
   if (version > journal.facts.version) journal.facts.version = version
-  journal.recordHashes(machine.versionHashes)
+  journal.recordHashes(hashes)
   return appliedUpgrade(batch, journal.facts.version)
 }
 
@@ -52,22 +70,24 @@ export interface Obstacle {
  * since: only the database of a server that ran it can tell.
  */
 export function findOtherCode(
-  { version: known = 0, versionHashes = [] }: Upgradable,
+  machine: Upgradable,
   inForce: number,
   batch: Batch,
   state: State,
 ): Obstacle | undefined {
   const hashes = hashesIn(batch)
   if (hashes === undefined) return undefined
+  const { version: known = 0, versionNames } = machine
   if (hashes.length > known) return { error: new UnknownVersion(hashes.length, known, batch.index) }
-  const [wanted, own] = [hashes.slice(inForce), versionHashes.slice(inForce)]
+  const [wanted, own] = [hashes.slice(inForce), hashesBeside(machine, hashes).slice(inForce)]
   const certain = firstChanged(wanted, own)
   const changed =
     otherFullMembers(state).length === 0
       ? certain
       : wanted.findIndex((hash, i) => hash !== own[i]) + 1
   if (!changed) return undefined
-  const error = new MigrationChanged(inForce + changed, batch.index)
+  const version = inForce + changed
+  const error = new MigrationChanged(version, batch.index, versionNames?.[version - 1])
   return { error, canRebuild: certain === undefined && !wasCorrected(batch, hashes, state) }
 }
 

@@ -25,6 +25,32 @@ describe.each(drivers.filter((name) => name !== 'libsql'))('time and chance with
     expect(inMemory(driver).apply(draw, draw, fail).slice(0, 2)).toEqual(drawn)
   })
 
+  it.each([
+    'insert into u (a) select random() from t',
+    'insert into u (a) values (random()), (random())',
+    'insert into u (a) select * from chance',
+    'insert into w (a) select random() * 0 from t',
+  ])('do not depend on what a server has run since its start: %s', (sql) => {
+    const drawnAfter = (earlier: string) => {
+      const { writer, apply, run } = inMemory(driver, [
+        `${TABLE}; insert into t (v) values (1), (2), (3); create view chance as select random() from t;
+        create table u (a, b default (random())); create table w (a unique)`,
+      ])
+      writer.upgrade(1, STAMPED)
+      run(earlier)
+      const [next] = apply((db) => {
+        try {
+          db.run(sql)
+        } catch {
+          // The draws of a failed statement count too.
+        }
+        return db.values('select random()')
+      })
+      return [next, run('select * from u')]
+    }
+    expect(drawnAfter('select 1')).toEqual(drawnAfter('update t set v = v'))
+  })
+
   it('stay out of an index', () => {
     const { run } = inMemory(driver)
     run(`create table t (v, w default (date('now')))`)

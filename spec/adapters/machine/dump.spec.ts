@@ -52,6 +52,23 @@ describe.each(drivers)('a dump with %s', (driver) => {
     expect(await select("select x from words where x match 'tea'")).toEqual([{ x: 'green tea' }])
   })
 
+  it('can have texts in double quotes, and deferred keys', async () => {
+    const { transact, select } = await begunWith(`
+      create table t (id integer primary key, "v" check ("v" <> "bad"));
+      insert into t values (1, "v");
+      create table u (t references t deferrable initially deferred, note);
+      create index i on t (v) where v = "new";
+      create view w as select "v" || "!" as "text" from t order by "text";
+      create trigger x after update of v on t begin insert into u values (new.id, "changed"); end;`)
+    const results = await transact(
+      "update t set v = v || '2'",
+      "update t set v = 'bad'",
+      'delete from t',
+    )
+    expect(results.map(String).join()).toMatch(/^undefined,.*CHECK.*,.*FOREIGN KEY/)
+    expect(await select('select * from w, u')).toEqual([{ text: 'v2!', t: 1, note: 'changed' }])
+  })
+
   it('can be the output of .schema', async () => {
     const schema =
       'create table t (id integer primary key autoincrement); CREATE TABLE sqlite_sequence(name,seq);'

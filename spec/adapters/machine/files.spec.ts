@@ -1,18 +1,21 @@
 import {
   copyFileSync,
   readdirSync,
+  readlinkSync,
   readFileSync,
   rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
+import { createRequire } from 'node:module'
 import { dirname } from 'node:path'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { ConfigError } from 'rxraft'
 import { ConstraintViolated, DatabaseInUse, sqlite, SqlError } from 'rxraft/machine/sqlite'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import type Libsql from 'libsql'
 import { sealStaged } from '../../../adapters/machine/sqlite/copies.ts'
 import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
 import { WAL_BYTES } from '../../../adapters/machine/sqlite/wal.ts'
@@ -201,6 +204,27 @@ describe.each(drivers)('a database with %s', (driver) => {
     expect(await (await opened(driver, crashImage(path))).ids()).toEqual([1, 2, 3])
   })
 
+  it.runIf(process.platform === 'linux')(
+    'has closed the file that a restore replaces',
+    async () => {
+      const { machine, path } = await withRow(1)
+      await machine.read((db) => db.all('select * from t'))
+      const snapshot = await machine.snapshot()
+      await stageAll(snapshot, machine)
+      await snapshot.close()
+      await machine.restore()
+      const open = readdirSync('/proc/self/fd').flatMap((fd) => {
+        try {
+          return readlinkSync(`/proc/self/fd/${fd}`)
+        } catch {
+          return []
+        }
+      })
+      expect(open).toContain(path)
+      expect(open.filter((name) => name.startsWith(path) && name.endsWith('(deleted)'))).toEqual([])
+    },
+  )
+
   it('stays as it is if the staged bytes are no whole snapshot', async () => {
     const { machine, ids } = await withRow(1)
     await machine.stage(new Uint8Array(100), 0)
@@ -225,10 +249,20 @@ describe('sqlite()', () => {
     expect(create).toThrow(`${option} is`)
   })
 
-  it('refuses a migration that reads the clock with libsql, before any node runs', () => {
-    const migrations = ['create table t (at default current_timestamp)']
-    expect(() => sqlite('a.db', { apply, migrations, driver: 'libsql' })).toThrow(
-      'put the time into the command, or use the driver node:sqlite or better-sqlite3',
+  it('refuses a migration that breaks a rule only when it runs, because the data may have it', async () => {
+    const { machine } = await opened('libsql', undefined, ['vacuum', '\nselect current_timestamp'])
+    expect(() => machine.upgrade!(2)).toThrow(
+      /use the driver node:sqlite or better-sqlite3.*line 2/,
     )
+  })
+
+  it('refuses a driver whose SQLite is too old', () => {
+    const { prototype } = createRequire(import.meta.url)('libsql') as typeof Libsql
+    const prepare = Reflect.get(prototype, 'prepare')
+    const old = vi.spyOn(prototype, 'prepare').mockImplementation(function (this: Libsql.Database) {
+      return prepare.call(this, "select '3.42.0'")
+    })
+    onTestFinished(() => old.mockRestore())
+    expect(() => sqlite('a.db', { apply, driver: 'libsql' })).toThrow('it has SQLite 3.42.0')
   })
 })

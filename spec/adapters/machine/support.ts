@@ -1,6 +1,6 @@
-import { mkdtempSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { DurableMachine, DurableResult, DurableSnapshot, DurableUpgrade } from 'rxraft'
 import {
   sqlite,
@@ -33,6 +33,15 @@ export function temporaryPath(): string {
   const directory = mkdtempSync(join(tmpdir(), 'rxraft-sqlite-'))
   onTestFinished(() => removeDirectory(directory))
   return join(directory, 'test.db')
+}
+
+export function folderWith(files: Record<string, string | Buffer>): string {
+  const folder = dirname(temporaryPath())
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
+    writeFileSync(join(folder, name), content)
+  }
+  return folder
 }
 
 export type Command = (db: Database) => unknown

@@ -1,0 +1,17 @@
+import { copyFileSync, symlinkSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { temporaryPath } from '../adapters/machine/support.ts'
+import { released, type Release } from './released.ts'
+import type * as present from './sqliteLibrary.ts'
+
+/** The bundle looks for its driver beside itself. */
+export async function oldLibrary(release: Release): Promise<typeof present> {
+  const path = `${temporaryPath()}.mjs`
+  copyFileSync(
+    await released(fileURLToPath(new URL('sqliteLibrary.ts', import.meta.url)), release),
+    path,
+  )
+  symlinkSync(resolve('node_modules'), join(dirname(path), 'node_modules'), 'junction')
+  return (await import(pathToFileURL(path).href)) as typeof present
+}

@@ -1,0 +1,51 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { migrationsIn } from 'rxraft/machine/sqlite'
+import { expect, it } from 'vitest'
+import { Server, upgrade } from '../adapters/machine/servers.ts'
+import { folderWith } from '../adapters/machine/support.ts'
+import { oldLibrary } from './oldSqlite.ts'
+
+const step = (name: string): string =>
+  `-- migrate:up\ncreate table ${name} (v); create index ${name}_v on ${name} (v);\n-- migrate:down\ndrop index ${name}_v;`
+
+const INDEXES = "select name from sqlite_schema where name glob '?_v'"
+
+it('down parts that 101af34 has run keep their effect, and later ones do not run', async () => {
+  const library = await oldLibrary('101af34')
+  const folder = folderWith({ '1.sql': step('a') })
+  const server = new Server('a', 'libsql')
+  const startOld = () => server.start({ library, migrations: library.machine.migrationsIn(folder) })
+  const startNew = () => server.start({ migrations: migrationsIn(folder) })
+  await startOld()
+  await server.select(INDEXES)
+  writeFileSync(join(folder, '2.sql'), step('b'))
+  await startOld()
+  await upgrade([server])
+
+  writeFileSync(join(folder, '3.sql'), step('c'))
+  await startNew()
+  await upgrade([server])
+  expect(await server.select(INDEXES)).toEqual([{ name: 'c_v' }])
+  await server.stop()
+  server.removeDatabase()
+  await startNew()
+  expect(await server.select(INDEXES)).toEqual([{ name: 'c_v' }])
+
+  await startOld()
+  expect(await server.failure).toMatchObject({ code: 'migration-changed', version: 3 })
+  writeFileSync(join(folder, '2.sql'), step('d'))
+  await startNew()
+  expect(String(await server.failure)).toContain('migration 2.sql of')
+})
+
+it('a new cluster runs no down part, and 101af34 reads its first entry', async () => {
+  const library = await oldLibrary('101af34')
+  const server = new Server('a', 'libsql')
+  await server.start({ migrations: migrationsIn(folderWith({ '1.sql': step('a') })) })
+  expect(await server.select(INDEXES)).toEqual([{ name: 'a_v' }])
+  await server.stop()
+  server.removeDatabase()
+  await server.start({ library, migrations: [step('a').split('-- migrate:down')[0]!] })
+  expect(await server.select(INDEXES)).toEqual([{ name: 'a_v' }])
+})
