@@ -187,7 +187,9 @@ function forLeader(state: ReplicaState): Waiting {
       `Start them with their disks. ${CHECK_DISKS}. Only if those disks are lost for good, restore a backup, or run \`rxraft recover\` on ${lost.best} alone, which has the most complete log`,
     )
   if (!isLong) return waiting('no-leader', `the cluster has no leader${seen(state)}`, NOTHING)
-  if ([state.view, ...others].every(({ last }) => last.index === 0))
+  // The initial members have no log until their first election.
+  const isBeginning = [state.saved, ...others].some(({ initialMembers }) => initialMembers)
+  if (!isBeginning && [state.view, ...others].every(({ last }) => last.index === 0))
     return lastResort(
       state,
       'no-cluster',

@@ -33,6 +33,14 @@ export const adviceScenarios: Scenarios = {
       assertHarmless(host, 'no-quorum', 'lists 1 of 3')
   },
 
+  async 'a replica that has waited long gives no drastic advice before the first election'(fleet) {
+    const [first] = fleet.add(1) as [Host]
+    fleet.checkers.push(() => assert.doesNotMatch(waitingOf(first)?.remedy ?? '', DRASTIC))
+    await fleet.run(6_000)
+    fleet.add(2)
+    await fleet.whole()
+  },
+
   async 'a failing handshake is named, and nobody advises a recovery or a restore'(fleet) {
     await formed(fleet, 5)
     const [refused, ...others] = fleet.voters as [Host, Host, Host]

@@ -117,15 +117,19 @@ export const bootstrapScenarios: Scenarios = {
     mend(fleet)
     fleet.start(c)
     fleet.network.probe(a.address, c.address, early!).subscribe()
-    fleet.add(2)
+    const [newcomer] = fleet.add(2) as [Host]
+    let found: Profile | undefined
+    fleet.network.delayOf = (profile) => {
+      if (profile.id === idOf(newcomer)) found = profile
+      return 2
+    }
     await staysWithout(fleet, 1)
     const rival = {
-      ...early!,
-      id: 'rival',
+      ...found!,
       attempts: 1,
-      reservation: { initiator: 'rival', number: 1 },
+      reservation: { initiator: idOf(newcomer), number: 1 },
     }
-    fleet.network.probe(a.address, c.address, rival).subscribe()
+    fleet.network.probe(newcomer.address, c.address, rival).subscribe()
     await fleet.run(100)
     assert.equal(c.saved?.reservation?.initiator, idOf(a))
     fleet.start(a)

@@ -244,6 +244,14 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     setting: { replicas: 'whose lookup fails' },
   },
   {
+    name: 'replica-16-first-election',
+    defect: 'A cluster before its first election counts as lost.',
+    file: 'replica/rules/waiting.ts',
+    find: '!isBeginning && ',
+    replace: '',
+    setting: { replicas: 'first election' },
+  },
+  {
     name: 'replica-16-silence-ignored',
     defect: 'Advice ignores a listed address that does not answer.',
     file: 'replica/rules/doubts.ts',
