@@ -82,6 +82,7 @@ export type {
   SubmitObserver,
   Status,
   StopOptions,
+  StopTask,
   SubmitOptions,
   Trace,
 } from './types/node.ts'

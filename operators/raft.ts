@@ -36,7 +36,9 @@ import { secondCluster, warnBeforeStop } from './features/secondCluster.ts'
 import { differenceNotices } from './notices/differenceNotices.ts'
 import { identityNotices } from './notices/identityNotices.ts'
 import { withCheckedNames } from './node/withCheckedNames.ts'
+import { withSignals } from './node/withSignals.ts'
 import { withStop } from './node/withStop.ts'
+import { Work } from './node/work.ts'
 import {
   commits,
   leader,
@@ -110,6 +112,7 @@ function assemble<S, C, R, Q, A>(
   const limits = sessionLimits(settings)
   const mayBeOpen = (session: Session) => driver.facts().sessions.mayBeOpen(session, limits)
   const core = new Core<C, R>(settings, pipe(loop, warnBeforeStop(settings)), mayBeOpen, notices)
+  const work = new Work(core, notices, scheduler)
   return {
     settings,
     driver,
@@ -117,7 +120,8 @@ function assemble<S, C, R, Q, A>(
     storage,
     notices,
     limits,
-    tools: createTools(core, given, peers),
+    work,
+    tools: createTools(core, given, peers, work),
   }
 }
 
@@ -125,7 +129,7 @@ function assemble<S, C, R, Q, A>(
 function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A, S> {
   checkNames('raft', options, options.strict)
   const parts = assemble(options, () => node.upgrade())
-  const { settings, driver, core, notices, limits, tools } = parts
+  const { settings, driver, core, notices, limits, tools, work } = parts
   const { protocol, codec, scheduler, turnScheduler, proposeTimeout, queryTimeout } = settings
   const { proposals, deadlines, state$, notableState$, steps$, drain$ } = core
   const find = (request: RequestHeader) => reportable(driver.find(request), core)
@@ -134,11 +138,10 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
   const reads = { linearizable: 0, within: 0, atLeast: 0, stale: 0 }
   const retryDelay = settings.heartbeat
   const proposeSettings = { timeout: proposeTimeout, retryDelay, deadlines, scheduler }
-  const handlers = { isStopping: false, running: new Set<string>() }
-  const node: Omit<RaftNode<C, R, Q, A, S>, 'stop'> = {
+  const node: Omit<RaftNode<C, R, Q, A, S>, 'stop' | 'onStop'> = {
     id: protocol.id,
     ...createStreams<S, C, Q, A, R>(
-      { core, driver, settings, handlers },
+      { core, driver, settings, handlers: work },
       defer(() => node.readIndex()),
     ),
     leader$: notableState$.pipe(leader),
@@ -182,7 +185,10 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     repair: createRepair(core, driver, scheduler),
     connect: () => core.connect(driver.released),
   }
-  return withCheckedNames(withStop(node, { ...parts, handlers }), settings.strict)
+  return withSignals(
+    withCheckedNames(withStop(node, parts), settings.strict),
+    settings.handleSignals,
+  )
 }
 
 /** A retry gets no result from a server that differs, and no failure that may not be on disk yet. */

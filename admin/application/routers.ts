@@ -62,8 +62,10 @@ function start(node: AnyNode, directory: string | undefined): Omit<NodeRouter, '
   const limits = heapLimits(() => latestOf(node.status$)?.full.includes(node.id) === true)
   const certificates = () => certificatesOf(node)
   const services = { ...own, contacts, monitor, overview, page, tunnelTo, limits, certificates }
+  let isStopping = false
+  node.onStop(() => (isStopping = true))
   const routes = {
-    ...nodeRoutes(services),
+    ...nodeRoutes({ ...services, isStopping: () => isStopping }),
     ...monitoringRoutes({
       ...services,
       machineMetrics: async (prefix) =>

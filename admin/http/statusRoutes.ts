@@ -22,6 +22,8 @@ export interface StatusServices extends DiagnosisSources, PeerAccess {
   /** What clients must show. */
   readonly access?: Access
   readonly limits?: MeasuredLimits
+  /** Whether the node is finishing its work before it stops. */
+  readonly isStopping?: () => boolean
 }
 
 export const statusRoutes = (services: StatusServices): Routes =>
@@ -75,7 +77,7 @@ async function statusAfter(node: AnyNode, index: number): Promise<Status> {
   return firstValueFrom(applied$).catch(() => currentStatus(node))
 }
 
-async function readiness({ node, contacts }: StatusServices): Promise<HttpReply> {
+async function readiness({ node, contacts, isStopping }: StatusServices): Promise<HttpReply> {
   const { commitIndex } = currentStatus(node)
   const now = await statusAfter(node, commitIndex)
   const isReady = latestOf(node.isReady$)
@@ -93,5 +95,6 @@ async function readiness({ node, contacts }: StatusServices): Promise<HttpReply>
     return unavailable('behind', `applied ${appliedIndex} of ${commitIndex} committed entries`)
   }
   if (isReady === false) return unavailable('waiting', 'this replica is joining or leaving')
+  if (isStopping?.()) return unavailable('waiting', 'this server is stopping')
   return json(200, { ok: true })
 }

@@ -5,6 +5,7 @@ import type { Described, Storage, Transport } from '../types/adapterTypes.ts'
 import type { Core } from './core.ts'
 import { emitEach } from '../support/emitEach.ts'
 import type { Datagram, NodeTools } from '../types/toolTypes.ts'
+import type { Work } from './work.ts'
 
 /** Creates `node.tools`. */
 export const createTools = (
@@ -14,6 +15,7 @@ export const createTools = (
     transport,
   }: { readonly storage: Storage & Described; readonly transport: Transport & Described },
   { connected, peer }: Pick<NodeTools, 'connected' | 'peer'>,
+  work: Pick<Work, 'finish'>,
 ): NodeTools => ({
   describe: () => ({ ...storage.describe?.(), ...transport.describe?.() }),
   connected,
@@ -22,6 +24,7 @@ export const createTools = (
   send: (to, bytes) => void core.request({ type: 'datagramWanted', to, bytes }),
   received$: core.steps$.pipe(datagrams, takeUntil(core.ending$)),
   ending$: core.ending$.pipe(take(1)),
+  finishWork: (timeout) => work.finish(timeout),
 })
 
 const datagrams = emitEach<Step, Datagram>(({ events, state }, output) => {

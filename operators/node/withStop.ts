@@ -3,11 +3,12 @@ import {
   concat,
   defer,
   EMPTY,
-  finalize,
+  filter,
   from,
   lastValueFrom,
   retry,
   switchMap,
+  take,
   takeUntil,
   takeWhile,
   throwError,
@@ -17,26 +18,21 @@ import {
   ignoreElements,
   type Observable,
 } from 'rxjs'
-import { ConfigError, messageOf, Stopped, TransferFailed } from '../../lib/errors.ts'
+import { messageOf, Stopped, TransferFailed } from '../../lib/errors.ts'
 import { otherVoters } from '../../lib/state.ts'
 import type { Millis } from '../../lib/types.ts'
 import type { ClosableStorage } from './closableStorage.ts'
 import type { Core } from './core.ts'
-import { MAX_TIMER_MS } from '../support/deadlines.ts'
 import type { MachineDriver } from '../machines/driver.ts'
 import type { RaftNode, StopOptions } from '../types/node.ts'
 import type { Reporting } from '../notices/notices.ts'
+import { checkStopTimeout, POLL_MS, type Work } from './work.ts'
 
-/** How often a stopping node looks whether its calls have ended. */
-const POLL_MS = 5
+/** The steps after the work get half of the timeout, and at most this. It is also the default timeout. */
+const CLOSE_MS = 5_000
 
-/** Lets `node.stop` wait for the commits that consumers have in hand. */
-export interface Handlers {
-  /** No handler begins any more. */
-  isStopping: boolean
-  /** The consumers whose handler runs. */
-  readonly running: Set<string>
-}
+/** A leader whose work takes longer than this transfers the leadership meanwhile. */
+const HAND_OVER_MS = 250
 
 interface StopContext extends Reporting {
   readonly core: Pick<
@@ -45,23 +41,28 @@ interface StopContext extends Reporting {
   >
   readonly driver: Pick<MachineDriver<never, unknown>, 'released' | 'hasQueries'>
   readonly storage: ClosableStorage
-  readonly handlers: Handlers
+  readonly work: Work
 }
 
-type Unstoppable<C, R, Q, A, S> = Omit<RaftNode<C, R, Q, A, S>, 'stop'>
+type Stopping = Pick<
+  RaftNode<never, never>,
+  'id' | 'scheduler' | 'transfer' | 'leader$' | 'snapshot'
+>
+
+type Unstoppable<C, R, Q, A, S> = Omit<RaftNode<C, R, Q, A, S>, 'stop' | 'onStop'>
 
 /**
- * Adds `node.stop`. New commands and queries then fail without effect, so that those under way can end. They pass while
- * the stop waits for a handler, because nothing tells the calls of that handler from others.
+ * Adds `node.stop` and `node.onStop`. New commands and queries then fail without effect, so that those under way can end. They pass while
+ * the stop waits for work, because nothing tells the calls of that work from others.
  */
 export function withStop<C, R, Q, A, S>(
   node: Unstoppable<C, R, Q, A, S>,
   context: StopContext,
 ): RaftNode<C, R, Q, A, S> {
   let stopped: Promise<void> | undefined
-  let awaitsHandlers = true
-  const isRefusing = (): boolean =>
-    stopped !== undefined && !(awaitsHandlers && context.handlers.running.size > 0)
+  let isStopping = false
+  const { work } = context
+  const isRefusing = (): boolean => isStopping && !work.isAwaited
   const refusal = (): Stopped => new Stopped('none')
   return {
     ...node,
@@ -73,13 +74,15 @@ export function withStop<C, R, Q, A, S>(
     readIndex: (options) => (isRefusing() ? throwError(refusal) : node.readIndex(options)),
     submit: (command, observer, options) =>
       isRefusing() ? observer.failed(refusal()) : node.submit(command, observer, options),
-    stop: async ({ timeout = 5_000, snapshot = false } = {}) => {
-      if (!(timeout > 0 && timeout <= MAX_TIMER_MS)) {
-        throw new ConfigError('timeout', timeout, `more than 0 and at most ${MAX_TIMER_MS} ms`)
-      }
-      context.handlers.isStopping = true
-      const onCallsEnded = (): void => void (awaitsHandlers = false)
-      stopped ??= lastValueFrom(stop(node, context, { timeout, snapshot }, onCallsEnded), {
+    transfer: (to) => work.afterHandlers(node.transfer(to)),
+    change: (plan) => work.afterHandlers(node.change(plan)),
+    onStop: (task) => work.add(task),
+    stop: async ({ timeout = CLOSE_MS, snapshot = false } = {}) => {
+      checkStopTimeout(timeout)
+      // A task may call `stop()` while the first call begins it.
+      if (isStopping) return Promise.resolve().then(() => stopped)
+      isStopping = true
+      stopped = lastValueFrom(stop(node, context, { timeout, snapshot }), {
         defaultValue: undefined,
       })
       return stopped
@@ -87,12 +90,42 @@ export function withStop<C, R, Q, A, S>(
   }
 }
 
-/** Each phase must end by its share of the time, so that one that hangs leaves time for the others. */
 function stop(
-  node: Pick<RaftNode<never, never>, 'id' | 'scheduler' | 'transfer' | 'leader$' | 'snapshot'>,
-  { core, driver, storage, notices, handlers }: StopContext,
+  node: Stopping,
+  context: StopContext,
+  { timeout, snapshot }: Required<StopOptions>,
+): Observable<never> {
+  const { core, work } = context
+  const { scheduler } = node
+  const deadline = scheduler.now() + timeout
+  // The consumers of the whole cluster pause while a stopping node leads, so long work must not keep the leadership here.
+  const handOver$ = timer(HAND_OVER_MS, POLL_MS, scheduler).pipe(
+    filter(() => work.isAwaited && !work.hasCommitInHand && mayTransfer(core)),
+    take(1),
+    switchMap(() => node.transfer()),
+    ignoreElements(),
+    catchError(() => EMPTY),
+  )
+  return concat(
+    work.finish(timeout - Math.min(CLOSE_MS, timeout / 2)).pipe(takeUntil(handOver$)),
+    defer(() => {
+      work.close()
+      return close(node, context, { timeout: Math.max(1, deadline - scheduler.now()), snapshot })
+    }),
+  )
+}
+
+const mayTransfer = (core: StopContext['core']): boolean =>
+  core.isStarted &&
+  !core.isStopped &&
+  core.state.role.type === 'leader' &&
+  otherVoters(core.state).length > 0
+
+/** Each phase must end by its share of the time, so that one that hangs leaves time for the others. */
+function close(
+  node: Stopping,
+  { core, driver, storage, notices }: StopContext,
   options: Required<StopOptions>,
-  onCallsEnded: () => void,
 ): Observable<never> {
   const { scheduler } = node
   const begun = scheduler.now()
@@ -108,10 +141,7 @@ function stop(
     )
   const { isStarted } = core
   const isRunning = (): boolean => isStarted && !core.isStopped
-  const isBusy = (): boolean =>
-    isRunning() && (core.isAwaited || handlers.running.size > 0 || driver.hasQueries?.() === true)
-  const isLeading = (): boolean =>
-    isRunning() && core.state.role.type === 'leader' && otherVoters(core.state).length > 0
+  const isBusy = (): boolean => isRunning() && (core.isAwaited || driver.hasQueries?.() === true)
   const close$ = defer(() => {
     const closeStorage$ = storage.detach()
     core.disconnect()
@@ -122,11 +152,9 @@ function stop(
     )
   })
   return concat(
-    phase('finish its calls', 0.5, () =>
-      timer(0, POLL_MS, scheduler).pipe(takeWhile(isBusy), finalize(onCallsEnded)),
-    ),
+    phase('finish its calls', 0.5, () => timer(0, POLL_MS, scheduler).pipe(takeWhile(isBusy))),
     phase('transfer the leadership', 0.8, () =>
-      isLeading() ? transfer(node, core.state.config.electionTimeoutMax) : EMPTY,
+      mayTransfer(core) ? transfer(node, core.state.config.electionTimeoutMax) : EMPTY,
     ),
     phase('take a snapshot', 0.8, () =>
       options.snapshot && isRunning() ? node.snapshot() : EMPTY,

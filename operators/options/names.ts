@@ -8,7 +8,7 @@ const PROTOCOL = `witnesses addresses priorities electionTimeout preVote checkQu
 const ENGINE = `machine storage codec adaptiveTimeouts tuned heartbeat maxCommandBytes slabBytes
   maxConsumerLagBytes full$ maxSessions maxOpenProposals maxOpenQueries
   sessionEntries fingerprintEntries autoUpgrade failEntries now proposeTimeout
-  queryTimeout log strict turnScheduler turns scheduler`
+  queryTimeout log strict turnScheduler turns scheduler handleSignals`
 
 const CONNECTION =
   'cluster secret insecureTrustNetwork maxFrameBytes helloTimeout idleTimeout scheduler strict'

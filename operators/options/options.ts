@@ -9,6 +9,7 @@ import type { Storage, Transport } from '../types/adapterTypes.ts'
 import { msgpack, type Codec } from '../codec.ts'
 import type { DurableMachine } from '../types/durableMachine.ts'
 import type { Machine } from '../types/machine.ts'
+import type { RaftNode } from '../types/node.ts'
 import { microtaskScheduler } from '../support/microtasks.ts'
 import { monotonicScheduler } from '../support/monotonic.ts'
 import * as rules from './checks.ts'
@@ -79,6 +80,13 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    * Default: MessagePack.
    */
   readonly codec?: Codec<C>
+  /**
+   * On `SIGTERM` and `SIGINT`, calls `stop()` with a timeout of 25 s, and then ends the process. A function replaces that
+   * call. See docs/guide/lifecycle.md#signals.
+   * Default: `false`.
+   */
+  readonly handleSignals?:
+    boolean | ((node: Pick<RaftNode<never, never>, 'stop'>) => PromiseLike<unknown>)
 
   // Elections
 
@@ -383,6 +391,13 @@ export const DECLARATIONS: {
   leaseReads: { default: false, check: is.aBoolean },
   forward: { default: false, check: is.aBoolean },
   autoUpgrade: { default: false, check: is.aBoolean },
+  handleSignals: {
+    default: false,
+    check: is.value(
+      'true, false or a function',
+      (it) => typeof it === 'boolean' || typeof it === 'function',
+    ),
+  },
   failEntries: { default: [], check: is.indexesOrFind, next: rules.checkMachine },
   members: { derive: ({ id }) => [id], shown: '`[id]`', check: { assert: rules.checkMembers } },
   witnesses: { default: [], check: { assert: rules.checkWitnesses } },

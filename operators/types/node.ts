@@ -176,11 +176,17 @@ export interface ApplyOptions {
 
 /** Options of `node.stop`. */
 export interface StopOptions {
-  /** Milliseconds for the whole stop. The calls under way get half of them. Default: 5,000. */
+  /** Milliseconds for the whole stop. The last 5,000, or the last half, are kept for the steps after the work. Default: 5,000. */
   readonly timeout?: number
   /** Takes a snapshot, so that the next start replays no log. Default: `false`. */
   readonly snapshot?: boolean
 }
+
+/**
+ * Ends a part of the application. Returns a promise, an Observable, or the server whose `close()` it has called. The
+ * signal aborts when the time is nearly up.
+ */
+export type StopTask = (signal: AbortSignal) => unknown
 
 /** Identifies a command over all attempts to propose it. Plain data: you can store it and send it. */
 export interface RequestId {
@@ -441,8 +447,20 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
    */
   connect(): Subscription & AsyncDisposable
   /**
-   * Stops the node in order: finishes the calls under way, transfers the leadership, and releases port, database and
-   * directory. New commands and queries fail with `Stopped`, without effect, unless a consumer is still finishing its commit.
+   * Registers a task that `stop()` and a replica's `leave()` begin at once, and wait for. The node serves calls meanwhile.
+   *
+   * ```ts
+   * node.onStop(() => server.close())
+   * ```
+   *
+   * All tasks run side by side. One that you register during a stop begins at once. Unsubscribing removes the task, and
+   * ends the waiting for it. A task must not wait for `stop()` or `leave()`.
+   */
+  onStop(task: StopTask): Subscription
+  /**
+   * Stops the node in order. First it serves calls while its work ends: jobs, locks, consumers and the tasks of `onStop`.
+   * Then new commands and queries fail with `Stopped`, without effect. It finishes the calls under way, transfers the
+   * leadership, and releases port, database and directory.
    *
    * Resolves within `timeout`, even without a majority: the notice `stop-cut-short` then says what is left undone.
    * A second call waits for the first.

@@ -65,16 +65,20 @@ export class ConsumerPosition<C> {
     const { heartbeat, scheduler } = source.settings
     for (;;) {
       if (this.handled <= this.#stored) yield this.#moved$.pipe(take(1))
-      else
+      else {
+        source.handlers.storing.add(name)
         yield proposeMark(source, { consumer: name, index: this.handled }).pipe(
           catchError(() => timer(heartbeat, scheduler)),
         )
+        source.handlers.storing.delete(name)
+      }
     }
   }
 
   /** If this fails, the next consumer repeats some commits. */
   #storeLast(): void {
-    const { core } = this.source
+    const { core, handlers } = this.source
+    handlers.storing.delete(this.name)
     if (this.handled <= this.#stored || core.state.role.type !== 'leader') return
     core.proposals.note(encodeMark({ consumer: this.name, index: this.handled }), {
       applied: noop,

@@ -17,7 +17,7 @@ import type { Core } from '../../node/core.ts'
 import type { MachineDriver } from '../../machines/driver.ts'
 import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../options/settings.ts'
-import type { Handlers } from '../../node/withStop.ts'
+import type { Handlers } from '../../node/work.ts'
 import type { Sequence } from './sequence.ts'
 
 /** The parts of a node that its streams read. */

@@ -1,0 +1,54 @@
+import type { RaftOptions } from '../options/options.ts'
+import type { RaftNode } from '../types/node.ts'
+
+const SIGNALS = ['SIGTERM', 'SIGINT'] as const
+
+/** Kubernetes kills a process 30 s after its signal. */
+const STOP_TIMEOUT_MS = 25_000
+
+/** What ends each running node with `handleSignals`. The process exits after the last one. */
+const endings = new Set<() => unknown>()
+let isExiting = false
+
+/** Carries out the option `handleSignals`, from `connect()` to the end of the node. */
+export function withSignals<C, R, Q, A, S>(
+  node: RaftNode<C, R, Q, A, S>,
+  handleSignals: NonNullable<RaftOptions<S, C, R>['handleSignals']>,
+): RaftNode<C, R, Q, A, S> {
+  if (handleSignals === false) return node
+  const end = (): unknown =>
+    handleSignals === true ? node.stop({ timeout: STOP_TIMEOUT_MS }) : handleSignals(node)
+  return {
+    ...node,
+    connect: () => {
+      listen(end)
+      node.tools.ending$.subscribe(() => forget(end))
+      return node.connect()
+    },
+  }
+}
+
+function listen(end: () => unknown): void {
+  if (endings.size === 0) for (const signal of SIGNALS) globalThis.process?.on(signal, onSignal)
+  endings.add(end)
+}
+
+/** The listeners outlast the nodes during an exit, because a second signal must not cut it short. */
+function forget(end: () => unknown): void {
+  endings.delete(end)
+  if (endings.size > 0 || isExiting) return
+  for (const signal of SIGNALS) globalThis.process?.off(signal, onSignal)
+}
+
+function onSignal(): void {
+  if (isExiting) return
+  isExiting = true
+  void Promise.allSettled([...endings].map(async (end) => await end())).then((results) => {
+    for (const result of results) {
+      if (result.status === 'fulfilled') continue
+      console.error(result.reason)
+      globalThis.process.exitCode = 1
+    }
+    globalThis.process.exit()
+  })
+}

@@ -1,0 +1,178 @@
+import {
+  concat,
+  defer,
+  EMPTY,
+  finalize,
+  from,
+  ignoreElements,
+  interval,
+  isObservable,
+  merge,
+  Subject,
+  Subscription,
+  takeUntil,
+  takeWhile,
+  tap,
+  timer,
+  type Observable,
+  type SchedulerLike,
+} from 'rxjs'
+import { ConfigError, messageOf } from '../../lib/errors.ts'
+import type { Millis } from '../../lib/types.ts'
+import type { Reporting } from '../notices/notices.ts'
+import { assertOption, has } from '../options/values.ts'
+import { MAX_TIMER_MS } from '../support/deadlines.ts'
+import type { StopTask } from '../types/node.ts'
+import { isServer, whenClosed } from './closingServer.ts'
+import type { Core } from './core.ts'
+
+/** How often a stopping node looks whether its handlers and calls have ended. */
+export const POLL_MS = 5
+
+/** Aborted tasks get this long to give back what they hold, and at most a tenth of the time. */
+const ABORT_MS = 1_000
+
+/** Lets a stop wait for the commits that consumers have in hand. */
+export interface Handlers {
+  /** No handler begins any more. */
+  readonly isStopping: boolean
+  /** The consumers whose handler runs. */
+  readonly running: Set<string>
+  /** The consumers whose position is on its way into the log. */
+  readonly storing: Set<string>
+}
+
+export function checkStopTimeout(timeout: Millis): void {
+  if (timeout > 0 && timeout <= MAX_TIMER_MS) return
+  throw new ConfigError('timeout', timeout, `more than 0 and at most ${MAX_TIMER_MS} ms`)
+}
+
+/** What runs on this node, and may finish before it stops: the handlers of consumers, and the tasks of `onStop`. */
+export class Work implements Handlers {
+  readonly running = new Set<string>()
+  readonly storing = new Set<string>()
+  #phase: 'working' | 'finishing' | 'over' = 'working'
+  readonly #registered = new Map<Subscription, StopTask>()
+  readonly #begun = new Map<Subscription, AbortController>()
+  readonly #taskEnded$ = new Subject<void>()
+  #isAborted = false
+  #handOverBy: Millis = -Infinity
+
+  constructor(
+    private readonly core: Pick<Core<never, never>, 'isStarted' | 'isStopped' | 'ending$'>,
+    private readonly notices: Reporting['notices'],
+    private readonly scheduler: SchedulerLike,
+  ) {
+    core.ending$.subscribe(() => this.#abort())
+  }
+
+  get isStopping(): boolean {
+    return this.#phase !== 'working'
+  }
+
+  /** Whether a stop waits for work. */
+  get isAwaited(): boolean {
+    return this.#phase === 'finishing' && this.#begun.size + this.running.size > 0
+  }
+
+  /** Whether a new leader would repeat a commit of a consumer. */
+  get hasCommitInHand(): boolean {
+    return this.running.size + this.storing.size > 0
+  }
+
+  add(task: StopTask): Subscription {
+    assertOption('the task of onStop', task, typeof task === 'function', 'a function')
+    const registration = new Subscription(() => {
+      this.#registered.delete(registration)
+      if (this.#begun.delete(registration)) this.#taskEnded$.next()
+    })
+    if (this.isStopping) this.#begin(registration, task)
+    else this.#registered.set(registration, task)
+    return registration
+  }
+
+  /** Begins the tasks, and completes when no work is left or the time is up. Without work, that is at once. */
+  finish(timeout: Millis): Observable<never> {
+    checkStopTimeout(timeout)
+    const { core, scheduler } = this
+    return defer(() => {
+      if (!this.isStopping) this.#beginAll(timeout)
+      if (!this.isAwaited || !core.isStarted || core.isStopped) return EMPTY
+      const abort$ = timer(timeout - Math.min(ABORT_MS, timeout / 10), scheduler).pipe(
+        tap(() => this.#onLateTasks()),
+      )
+      const deadline$ = timer(timeout, scheduler).pipe(tap(() => this.#onDeadline()))
+      return merge(this.#taskEnded$, timer(0, POLL_MS, scheduler), abort$, deadline$).pipe(
+        takeWhile(() => this.isAwaited),
+        takeUntil(core.ending$),
+        ignoreElements(),
+      )
+    })
+  }
+
+  /** From now on nothing is awaited, and a new task gets a signal that is aborted. */
+  close(): void {
+    this.#phase = 'over'
+    this.#abort()
+  }
+
+  /** Delays a call that may end the leadership of a finishing node until its consumers are done, for half of its time. */
+  afterHandlers<T>(call$: Observable<T>): Observable<T> {
+    const mustWait = (): boolean => this.hasCommitInHand && this.scheduler.now() < this.#handOverBy
+    return defer(() =>
+      mustWait()
+        ? concat(
+            interval(POLL_MS, this.scheduler).pipe(takeWhile(mustWait), ignoreElements()),
+            call$,
+          )
+        : call$,
+    )
+  }
+
+  #beginAll(timeout: Millis): void {
+    this.#phase = 'finishing'
+    this.#handOverBy = this.scheduler.now() + timeout / 2
+    for (const [registration, task] of this.#registered) this.#begin(registration, task)
+  }
+
+  #begin(registration: Subscription, task: StopTask): void {
+    const controller = new AbortController()
+    if (this.#isAborted) controller.abort()
+    this.#begun.set(registration, controller)
+    registration.add(
+      defer(() => endOf(task(controller.signal)))
+        .pipe(finalize(() => registration.unsubscribe()))
+        .subscribe({
+          error: (error: unknown) => this.#report('a task of onStop', messageOf(error)),
+        }),
+    )
+  }
+
+  #onLateTasks(): void {
+    const { size } = this.#begun
+    if (size > 0 && !this.#isAborted)
+      this.#report(`the work of ${size} of its workers, locks and tasks`, 'the time was up')
+    this.#abort()
+  }
+
+  #onDeadline(): void {
+    for (const name of this.running)
+      this.#report(`the commit of the consumer "${name}"`, 'the time was up')
+    this.close()
+  }
+
+  #abort(): void {
+    this.#isAborted = true
+    for (const controller of [...this.#begun.values()]) controller.abort()
+  }
+
+  #report(what: string, reason: string): void {
+    this.notices.report('stop-cut-short', `the node stops, but could not finish ${what}: ${reason}`)
+  }
+}
+
+function endOf(result: unknown): Observable<unknown> {
+  if (isObservable(result)) return result
+  if (has(result, 'then')) return from(result as PromiseLike<unknown>)
+  return isServer(result) ? whenClosed(result) : EMPTY
+}
