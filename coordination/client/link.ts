@@ -19,6 +19,7 @@ import {
   of,
   retry,
   share,
+  Subscription,
   takeUntil,
   throwError,
   timeout,
@@ -29,7 +30,7 @@ import {
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
-import { ConfigError, isRaftError, Timeout } from 'rxraft'
+import { ConfigError, isRaftError, Timeout, type StopTask } from 'rxraft'
 import { wallClock } from '../ambient.ts'
 import { checkCommand, checkQuery } from '../checks.ts'
 import { Observers } from '../observers.ts'
@@ -214,6 +215,12 @@ export class Link {
           this.stopped$ === NEVER ? identity : takeUntil(this.stopped$),
         ),
       )
+  }
+
+  /** Registers a task with the stop of the node. A client has no such stop. */
+  onStop(task: StopTask): Subscription {
+    const { target } = this
+    return ('submit' in target ? target.onStop?.(task) : undefined) ?? Subscription.EMPTY
   }
 
   atEndOfTurn(work: () => void): void {

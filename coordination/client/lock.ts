@@ -1,4 +1,12 @@
-import { distinctUntilChanged, filter, map, Observable, Subscription, type Subscriber } from 'rxjs'
+import {
+  distinctUntilChanged,
+  filter,
+  map,
+  NEVER,
+  Observable,
+  Subscription,
+  type Subscriber,
+} from 'rxjs'
 import { Stopped } from 'rxraft'
 import * as check from '../checks.ts'
 import { ClaimLost, LockBusy } from '../errors.ts'
@@ -114,6 +122,8 @@ class LockClaim<T> implements ClaimObserver {
   #controller: AbortController | undefined
   /** The waiting for the lock, or for the confirmation. */
   #phase = new Subscription()
+  /** Keeps a stopping node waiting, from the start of the work until the lock is given back. */
+  #stopTask = Subscription.EMPTY
 
   constructor(
     private readonly context: LockContext,
@@ -155,6 +165,10 @@ class LockClaim<T> implements ClaimObserver {
 
   #startWork(fence: number): void {
     this.#endPhase()
+    const stopTask = this.context.link.onStop((signal) => this.#onNodeStop(signal))
+    // A node that is stopping has just ended the claim, if it is too late for it.
+    if (this.#fence === undefined) return stopTask.unsubscribe()
+    this.#stopTask = stopTask
     const { signal } = (this.#controller = new AbortController())
     this.#run = new Run()
     this.#run.start(() => this.work({ fence, signal }), {
@@ -163,6 +177,14 @@ class LockClaim<T> implements ClaimObserver {
       resolve: (value) => this.#finish(fence, [value]),
       complete: () => this.#finish(fence, []),
     })
+  }
+
+  /** A service has no end of its own, so it ends at once. The work of a lock may use all the time. */
+  #onNodeStop(signal: AbortSignal): Observable<never> {
+    if (this.context.kind === 'leader') this.#release()
+    else if (signal.aborted) this.#onStop()
+    else signal.addEventListener('abort', this.#onStop)
+    return NEVER
   }
 
   #finish(fence: number, results: readonly T[]): void {
@@ -186,12 +208,16 @@ class LockClaim<T> implements ClaimObserver {
   #release(reason?: ClaimLost): void {
     const { session } = this.context
     const [fence, run, controller] = [this.#fence, this.#run, this.#controller]
+    const stopTask = this.#stopTask
     this.#fence = this.#run = this.#controller = undefined
+    this.#stopTask = Subscription.EMPTY
     // A caller that loses its place in the line keeps the deadline of `wait`.
     if (reason === undefined) this.#endPhase()
-    if (fence === undefined) return
-    const release = (): void => session.release([fence])
-    if (run === undefined) return release()
+    const release = (): void => {
+      session.release(fence === undefined ? [] : [fence])
+      stopTask.unsubscribe()
+    }
+    if (fence === undefined || run === undefined) return release()
     this.#inContext(() => {
       run.stop((ending) => session.graces.await(this.#resource, ending, release))
       controller?.abort(reason)

@@ -4,10 +4,12 @@ import {
   EMPTY,
   endWith,
   filter,
+  finalize,
   merge,
   switchMap,
   ignoreElements,
   mergeMap,
+  NEVER,
   of,
   repeat,
   takeUntil,
@@ -127,6 +129,8 @@ export function firings(
     ignoreElements(),
   )
   return defer(() => {
+    let isStopping = false
+    const stopTask = link.onStop(() => (isStopping = true))
     let after = 0
     let next: number | undefined
     const advance = (result: ResultOf<'fire'>): void => {
@@ -139,6 +143,8 @@ export function firings(
         mergeMap(({ fence }) => (fence === undefined ? EMPTY : of({ due: new Date(due), fence }))),
       )
     const step$ = defer(() => {
+      // A stopping node leaves the next firings to others, because each is emitted only once.
+      if (isStopping) return NEVER
       const now = link.wallClock()
       if (next !== undefined && next <= now) next = timetable.nextWanted(after, now)
       if (next === undefined) return of(undefined)
@@ -148,7 +154,10 @@ export function firings(
       register(false).pipe(tap(advance), ignoreElements()),
       step$.pipe(repeat()),
     )
-    return merge(defended$, steps$).pipe(takeWhile((firing) => firing !== undefined))
+    return merge(defended$, steps$).pipe(
+      takeWhile((firing) => firing !== undefined),
+      finalize(() => stopTask.unsubscribe()),
+    )
   }).pipe(link.untilStopped(), takeUntil(whenClosed(link, name)))
 }
 

@@ -16,7 +16,8 @@ export interface WorkOptions extends AbortOptions {
   readonly timeout?: number
   /** When this emits, the worker takes no more jobs, finishes those that run, and completes. Default: never. */
   readonly until$?: ObservableInput<unknown>
-  /** Milliseconds after `until$` at which running jobs are aborted and given back, or `Infinity`. Default: 30,000. */
+  /** Milliseconds after `until$` or the begin of a stop at which running jobs are aborted and given back, or `Infinity`.
+   * Default: 30,000, and in a stop the time of the node. */
   readonly drainTimeout?: number
   /**
    * When a voter that the majority depends on leaves the jobs of dead processes to others, for up to 5 minutes.

@@ -1,4 +1,13 @@
-import { from, NEVER, take, type ObservableInput, type Subscriber } from 'rxjs'
+import {
+  EMPTY,
+  from,
+  NEVER,
+  Subscription,
+  take,
+  type Observable,
+  type ObservableInput,
+  type Subscriber,
+} from 'rxjs'
 import { ClaimLost } from '../errors.ts'
 import type { Command, Report, ResultOf, Retention, TakenJob } from '../protocol.ts'
 import type { Risk } from '../server/majority.ts'
@@ -43,6 +52,10 @@ export class Worker<T, R> implements AttemptOwner<T, R> {
   #phase: 'working' | 'draining' | 'leaving' = 'working'
   /** A command is in flight, or is about to be. */
   #isBusy = false
+  /** Without `until$`, the subscriber completes with the node, even if the worker has ended before. */
+  #isUntilOver = false
+  /** Keeps a stopping node waiting until the cluster has heard of each attempt. */
+  #stopTask = Subscription.EMPTY
 
   constructor(
     { link, session, name, turns$ }: QueueContext,
@@ -61,12 +74,13 @@ export class Worker<T, R> implements AttemptOwner<T, R> {
   open(until: ObservableInput<unknown> = NEVER): void {
     const { subscriber, link, name } = this
     const error = (error: unknown): void => subscriber.error(error)
+    this.#stopTask = link.onStop((signal) => this.#onStop(signal))
     subscriber.add(() => this.#leave())
     subscriber.add(link.presence.risk$.subscribe((risk) => this.#onRisk(risk)))
     subscriber.add(
       from(until)
         .pipe(take(1))
-        .subscribe({ next: () => this.#drain(), error }),
+        .subscribe({ next: () => this.#onUntil(), error }),
     )
     subscriber.add(
       link
@@ -92,8 +106,24 @@ export class Worker<T, R> implements AttemptOwner<T, R> {
     if (this.#phase === 'working') this.#admission.skipSuspects(isFeared[protectMajority])
   }
 
-  #drain(): void {
-    const { drainTimeout = DRAIN_TIMEOUT } = this.options
+  #onUntil(): void {
+    this.#isUntilOver = true
+    this.#drain(this.options.drainTimeout ?? DRAIN_TIMEOUT)
+    if (this.#phase === 'leaving') this.#requestCommand()
+  }
+
+  /** An idle worker holds up no stop, so the node refuses calls at once. */
+  #onStop(signal: AbortSignal): Observable<never> {
+    const isIdle = !this.#isBusy && this.#running.size === 0
+    signal.addEventListener('abort', () =>
+      this.#leave(new ClaimLost('the job did not end before its node stopped')),
+    )
+    this.#drain(this.options.drainTimeout ?? Infinity)
+    return isIdle ? EMPTY : NEVER
+  }
+
+  #drain(drainTimeout: number): void {
+    if (this.#phase === 'leaving') return
     this.#admission.skipSuspects(true)
     if (this.#running.size === 0) return this.#leave()
     this.#phase = 'draining'
@@ -111,7 +141,7 @@ export class Worker<T, R> implements AttemptOwner<T, R> {
     this.#phase = 'leaving'
     this.#admission.skipSuspects(true)
     for (const attempt of [...this.#running]) attempt.lose(reason)
-    subscriber.add(link.scheduler.schedule(() => subscriber.complete(), link.timeout))
+    subscriber.add(link.scheduler.schedule(() => this.#complete(), link.timeout))
     this.#requestCommand()
   }
 
@@ -130,7 +160,12 @@ export class Worker<T, R> implements AttemptOwner<T, R> {
     const demand = this.#admission.demand(free, used === 0, ended.length > 0)
     if (demand !== undefined) return this.#send(ended, demand)
     this.#isBusy = false
-    if (this.#phase === 'leaving' && used === 0) this.subscriber.complete()
+    if (this.#phase === 'leaving' && used === 0) this.#complete()
+  }
+
+  #complete(): void {
+    this.#stopTask.unsubscribe()
+    if (this.#isUntilOver) this.subscriber.complete()
   }
 
   #giveBack(fences: readonly number[]): void {

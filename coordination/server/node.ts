@@ -7,7 +7,7 @@ export type CoordinationNode = Pick<
   RaftNode<unknown, unknown, unknown, unknown>,
   'id' | 'scheduler' | 'submit' | 'query' | 'commits$' | 'restored$' | 'leader$'
 > &
-  Partial<Pick<RaftNode<unknown, unknown>, 'status$' | 'members$' | 'trace$' | 'seal'>>
+  Partial<Pick<RaftNode<unknown, unknown>, 'status$' | 'members$' | 'trace$' | 'seal' | 'onStop'>>
 
 /** Like `node.apply`, but without a promise, which would not settle in virtual time. */
 export const submitTo = (node: CoordinationNode, command: Command): Observable<Result> =>
