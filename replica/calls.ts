@@ -1,41 +1,29 @@
 import {
   catchError,
   defer,
-  EMPTY,
   filter,
   finalize,
   firstValueFrom,
   fromEvent,
-  lastValueFrom,
   map,
   NEVER,
   race,
-  takeUntil,
-  takeWhile,
   throwError,
   throwIfEmpty,
   timeout,
-  timer,
   type Observable,
 } from 'rxjs'
-import { ConfigError, Stopped, Timeout, type Notice, type RaftNode } from 'rxraft'
+import { ConfigError, Stopped, Timeout } from 'rxraft'
 import { checkCount, checkNames, MAX_VOTERS } from './checks.ts'
-import type { LeaveOptions, ReplicaNode } from './node.ts'
-import { leftAsVoter } from './notices.ts'
-import { isReady, mayStop } from './rules/lifecycle.ts'
-import type { ReplicaEvent, ReplicaState } from './rules/state.ts'
-import { hasVote } from './rules/view.ts'
+import { leave, type LeaveContext } from './leave.ts'
+import type { ReplicaNode } from './node.ts'
+import { isReady } from './rules/lifecycle.ts'
+import type { ReplicaState } from './rules/state.ts'
 
 const TIMEOUT_MS = 20_000
 
-interface CallContext {
-  readonly node: Pick<RaftNode<never, never>, 'scheduler' | 'stop'>
-  /** Replays the latest state while the node runs. */
-  readonly state$: Observable<ReplicaState>
-  readonly send: (event: ReplicaEvent) => void
-  readonly report: (notice: Notice) => void
+interface CallContext extends LeaveContext {
   readonly isStrict: boolean | undefined
-  readonly isAlone: boolean
 }
 
 /** Creates the methods that a replica adds to its node. */
@@ -43,6 +31,7 @@ export function createCalls(
   context: CallContext,
 ): Pick<ReplicaNode<never, never>, 'ready' | 'resize' | 'leave'> {
   let left: Promise<void> | undefined
+  let isLeaving = false
   let resized: Promise<unknown> = Promise.resolve()
   return {
     ready: async (options = {}) => {
@@ -61,8 +50,12 @@ export function createCalls(
     },
     leave: async (options = {}) => {
       checkNames('node.leave', options, context.isStrict)
-      checkCount('timeout', options.timeout ?? TIMEOUT_MS, 2 ** 31 - 1)
-      await (left ??= leave(context, options))
+      const { timeout = TIMEOUT_MS, waitForSuccessor = false, snapshot = false } = options
+      checkCount('timeout', timeout, 2 ** 31 - 1)
+      // A task of `onStop` may call `leave()` while the first call begins it.
+      if (isLeaving) return Promise.resolve().then(() => left)
+      isLeaving = true
+      await (left = leave(context, { timeout, waitForSuccessor, snapshot }))
     },
   }
 }
@@ -105,20 +98,4 @@ function resize(context: CallContext, voters: number): Observable<unknown> {
     }),
     finalize(() => send({ type: 'resize', voters: undefined })),
   )
-}
-
-async function leave(
-  { node, state$, send, report, isAlone }: CallContext,
-  options: LeaveOptions,
-): Promise<void> {
-  const { timeout = TIMEOUT_MS, waitForSuccessor = false, snapshot = false } = options
-  send({ type: 'leave', needsSuccessor: Boolean(waitForSuccessor) })
-  const leaving$ = state$.pipe(
-    takeWhile((state) => !mayStop(state), true),
-    catchError(() => EMPTY),
-    takeUntil(timer(timeout, node.scheduler)),
-  )
-  const last = await lastValueFrom(leaving$, { defaultValue: undefined })
-  if (last !== undefined && hasVote(last.view, last.saved.id) && !isAlone) report(leftAsVoter())
-  await node.stop({ snapshot })
 }

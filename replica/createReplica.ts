@@ -27,9 +27,11 @@ import {
 import { peerAddress } from './addresses.ts'
 import { createCalls } from './calls.ts'
 import { reportingFailure } from './failure.ts'
+import { leavingOnSignal } from './leave.ts'
 import { loop, type World } from './loop.ts'
 import type { ReplicaNode } from './node.ts'
 import { aloneNotices, crowdNotices, isMisleading, waitingNotices } from './notices.ts'
+import type { ReplicaOptions } from './options.ts'
 import { isReady } from './rules/lifecycle.ts'
 import type { Profile } from './rules/profile.ts'
 import type { ReplicaEvent, ReplicaState } from './rules/state.ts'
@@ -42,7 +44,8 @@ export type CreateTransport = (answer: (probe: Profile) => Profile | undefined) 
 
 /** Joins a node with the rules. They run as a part of its transport, so they start, stop and fail with it. */
 export function createReplica<S, C, R, Q, A>(
-  options: Omit<RaftOptions<S, C, R, Q, A>, 'id'>,
+  options: Omit<RaftOptions<S, C, R, Q, A>, 'id' | 'handleSignals'> &
+    Pick<ReplicaOptions<S, C, R, Q, A>, 'handleSignals'>,
   world: World,
   createTransport: CreateTransport,
 ): ReplicaNode<C, R, Q, A, S> {
@@ -81,6 +84,7 @@ export function createReplica<S, C, R, Q, A>(
     ...options,
     id,
     members: [],
+    handleSignals: leavingOnSignal(options.handleSignals, () => replica),
     initialMembers$: state$.pipe(
       map(({ saved }) => saved.initialMembers),
       filter((members) => members !== undefined),
@@ -95,11 +99,9 @@ export function createReplica<S, C, R, Q, A>(
   const report = (notice: Notice): void => notices$.next(notice)
   const { state$: running$, ...streams } = streamsOf(node, latest$, waiting$)
   const { isAlone } = world.settings
-  return {
-    ...node,
-    ...streams,
-    ...createCalls({ node, state$: running$, send, report, isStrict, isAlone }),
-  }
+  const own = createCalls({ node, state$: running$, send, report, isStrict, isAlone })
+  const replica: ReplicaNode<C, R, Q, A, S> = { ...node, ...streams, ...own }
+  return replica
 }
 
 /** The streams for callers, which end with the node. */

@@ -4,7 +4,7 @@ import type { Waiting } from './rules/waiting.ts'
 
 /** Options of `node.leave`. */
 export interface LeaveOptions {
-  /** Milliseconds to pass the vote on. The stop after that takes up to 5,000 more. Default: 20,000. */
+  /** Milliseconds to pass the vote on, and for the work to end. The stop after that takes up to 5,000 more. Default: 20,000. */
   readonly timeout?: number
   /** Waits even if no standby runs yet. Use it if the disk goes with the replica. Default: `false`. */
   readonly waitForSuccessor?: boolean
@@ -41,8 +41,9 @@ export interface ReplicaNode<C, R, Q = never, A = never, S = unknown> extends Ra
    */
   resize(voters: number): Promise<void>
   /**
-   * Passes the leadership and the vote on, then calls `stop()`. Serves calls until then. Without a standby it stops at
-   * once, and remains a voter. A second call waits for the first.
+   * Turns unready, and passes the leadership and the vote on. Meanwhile it serves calls while its work ends: jobs, locks,
+   * consumers and the tasks of `onStop`. Then it calls `stop()`. Without a standby it waits only for its work, and remains
+   * a voter. A second call waits for the first.
    */
   leave(options?: LeaveOptions): Promise<void>
 }

@@ -29,6 +29,7 @@ export interface ReplicaOptions<S, C, R, Q = never, A = never> extends Omit<
   | 'priorities'
   | 'storage'
   | 'transport'
+  | 'handleSignals'
 > {
   /** Where this replica keeps its id and its log. Never copy it to a second replica. */
   readonly directory: string
@@ -76,6 +77,12 @@ export interface ReplicaOptions<S, C, R, Q = never, A = never> extends Omit<
    * `bootstrap: false`. **Never give it to a second disk.** Default: the directory's, or a new one.
    */
   readonly id?: NodeId | undefined
+  /**
+   * On `SIGTERM` and `SIGINT`, calls `leave()`, and then ends the process. A function replaces that call. See
+   * docs/guide/lifecycle.md#signals. Default: `false`.
+   */
+  readonly handleSignals?:
+    boolean | ((node: Pick<ReplicaNode<never, never>, 'leave' | 'stop'>) => PromiseLike<unknown>)
   /** More options for the storage. */
   readonly file?: Omit<FileOptions, 'cluster' | 'server'>
   /** More options for the transport. */

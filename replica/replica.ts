@@ -18,8 +18,7 @@ const CLUSTER_OPTIONS = ['secret', 'tls', 'bootstrap'] as const
  * Starts one of several equal processes, which form a cluster and keep it whole.
  *
  * ```ts
- * const node = await replica({ machine, directory: '/data', discover: 'app-peers:7001', secret })
- * process.once('SIGTERM', () => node.leave())
+ * const node = await replica({ machine, directory: '/data', discover: 'app-peers:7001', secret, handleSignals: true })
  * await node.ready()
  * ```
  *

@@ -107,6 +107,10 @@ function transferTarget(state: ReplicaState): NodeId | undefined {
   )
 }
 
+/** Who can lead in place of a leaving leader that no standby relieves yet. */
+export const nextLeader = (state: ReplicaState): NodeId | undefined =>
+  state.leaving !== undefined && isIdleLeader(state) ? transferTarget(state) : undefined
+
 export const goneVoters = (state: ReplicaState): NodeId[] =>
   state.view.members.voters.filter((id) => isGone(state, id, VOTER_SILENCE_MS))
 

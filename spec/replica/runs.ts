@@ -1,6 +1,7 @@
 import { adviceScenarios } from './adviceScenarios.ts'
 import { bootstrapScenarios } from './bootstrapScenarios.ts'
 import { boundaryScenarios } from './boundaryScenarios.ts'
+import { drainingScenarios } from './draining.ts'
 import { Fleet, type Scenarios } from './fleet.ts'
 import { healingScenarios } from './healingScenarios.ts'
 
@@ -9,6 +10,7 @@ export const scenarios: Scenarios = {
   ...healingScenarios,
   ...boundaryScenarios,
   ...adviceScenarios,
+  ...drainingScenarios,
 }
 
 /** Runs scenarios with one seed, and yields those that fail. */

@@ -1,4 +1,5 @@
 import { describe, it } from 'vitest'
+import { randomDraining } from './draining.ts'
 import { Fleet } from './fleet.ts'
 import { neighboursRun } from './neighboursRun.ts'
 import { randomRun } from './randomRun.ts'
@@ -17,6 +18,11 @@ export function describeScenarios(part: Part): void {
     if (part === 'slow')
       it.each([3])('stay apart from another deployment with seed %i', (seed) =>
         neighboursRun(new Fleet(seed)),
+      )
+
+    if (part === 'slow')
+      it.each([1])('drain under a grace period with seed %i', (seed) =>
+        randomDraining(new Fleet(seed)),
       )
   })
 }

@@ -1,4 +1,5 @@
 /** `npm run sim:replicas -- [--seeds 1000] [--from 1] [--scenarios]`: random runs of replicas, or their scenarios. */
+import { randomDraining } from '../../spec/replica/draining.ts'
 import type { Fleet, Scenarios } from '../../spec/replica/fleet.ts'
 import { neighboursRun } from '../../spec/replica/neighboursRun.ts'
 import { randomRun } from '../../spec/replica/randomRun.ts'
@@ -22,6 +23,7 @@ async function counted(fleet: Fleet): Promise<void> {
 /** Two deployments cost twice as much as one. */
 const runsOf = (seed: number): Scenarios => ({
   'random faults': counted,
+  'random draining': randomDraining,
   ...(seed % 3 === 0 && { 'two deployments': neighboursRun }),
 })
 

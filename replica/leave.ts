@@ -1,0 +1,83 @@
+import {
+  catchError,
+  concat,
+  defer,
+  EMPTY,
+  endWith,
+  filter,
+  ignoreElements,
+  lastValueFrom,
+  map,
+  merge,
+  switchMap,
+  take,
+  takeUntil,
+  takeWhile,
+  timer,
+  type Observable,
+} from 'rxjs'
+import type { Notice, RaftNode } from 'rxraft'
+import type { LeaveOptions, ReplicaNode } from './node.ts'
+import { leftAsVoter } from './notices.ts'
+import type { ReplicaOptions } from './options.ts'
+import { nextLeader } from './rules/healing.ts'
+import { mayStop } from './rules/lifecycle.ts'
+import type { ReplicaEvent, ReplicaState } from './rules/state.ts'
+import { hasVote } from './rules/view.ts'
+
+export interface LeaveContext {
+  readonly node: Pick<RaftNode<never, never>, 'scheduler' | 'stop' | 'transfer' | 'tools'>
+  /** Replays the latest state while the node runs. */
+  readonly state$: Observable<ReplicaState>
+  readonly send: (event: ReplicaEvent) => void
+  readonly report: (notice: Notice) => void
+  readonly isAlone: boolean
+}
+
+/** Rule 11 of docs/internals/replicas.md: the work ends while the vote moves, and the node stops after both. */
+export async function leave(context: LeaveContext, options: Required<LeaveOptions>): Promise<void> {
+  const { node, state$, send, report, isAlone } = context
+  const { timeout, waitForSuccessor, snapshot } = options
+  const { scheduler } = node
+  const deadline = scheduler.now() + timeout
+  const finished$ = node.tools.finishWork(timeout)
+  // A release from before the end of the work is worth nothing: a standby may have come since.
+  const released$ = defer(() =>
+    state$.pipe(
+      takeWhile((state) => !mayStop(state), true),
+      catchError(() => EMPTY),
+      takeUntil(timer(Math.max(0, deadline - scheduler.now()), scheduler)),
+    ),
+  )
+  const announced$ = defer(() => {
+    send({ type: 'leave', needsSuccessor: Boolean(waitForSuccessor) })
+    return handOver(context)
+  })
+  // The work comes first in the merge, so that a transfer finds the consumers paused.
+  const states$ = merge(concat(finished$, released$).pipe(endWith(undefined)), announced$).pipe(
+    takeWhile((state) => state !== undefined),
+  )
+  const last = await lastValueFrom(states$, { defaultValue: undefined })
+  if (last !== undefined && hasVote(last.view, last.saved.id) && !isAlone) report(leftAsVoter())
+  await node.stop({ snapshot })
+}
+
+/** The consumers of the whole cluster pause while this replica leads. It tries once, because a priority may undo it. */
+const handOver = ({ node, state$ }: LeaveContext): Observable<never> =>
+  state$.pipe(
+    map(nextLeader),
+    filter((to) => to !== undefined),
+    take(1),
+    switchMap((to) => node.transfer(to)),
+    ignoreElements(),
+    catchError(() => EMPTY),
+  )
+
+/** Turns the option `handleSignals` of a replica into that of its node, which also refuses a wrong value. */
+export function leavingOnSignal(
+  given: ReplicaOptions<never, never, never>['handleSignals'] = false,
+  replica: () => Pick<ReplicaNode<never, never>, 'leave' | 'stop'>,
+): false | (() => PromiseLike<unknown>) {
+  if (given === true) return () => replica().leave()
+  return typeof given === 'function' ? () => given(replica()) : given
+}
