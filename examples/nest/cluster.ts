@@ -1,4 +1,4 @@
-import { Logger, type OnApplicationShutdown, type Provider } from '@nestjs/common'
+import { Logger, type Provider } from '@nestjs/common'
 import { partsOf } from 'rxraft'
 import { coordinate, type Coordinator } from 'rxraft/coordination'
 import { replica } from 'rxraft/replica'
@@ -14,10 +14,12 @@ const start = ({ DATA, DISCOVER, LISTEN, SECRET, BOOTSTRAP } = process.env) =>
     listen: LISTEN,
     secret: SECRET,
     bootstrap: BOOTSTRAP === 'false' ? false : undefined,
+    // In place of `enableShutdownHooks()`: the vote must move before Nest waits for requests.
+    handleSignals: true,
   })
 
 /** This process's replica. Inject it wherever you need the shared state. */
-export class Cluster implements OnApplicationShutdown {
+export class Cluster {
   readonly parts
   readonly coordinator: Coordinator
 
@@ -31,11 +33,6 @@ export class Cluster implements OnApplicationShutdown {
         process.exit(1)
       },
     })
-  }
-
-  /** Nest calls this hook last, when the HTTP server has answered its requests. */
-  onApplicationShutdown(): Promise<void> {
-    return this.node.leave()
   }
 }
 

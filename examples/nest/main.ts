@@ -6,6 +6,7 @@ import { Cluster } from './cluster.ts'
 const { PORT = 3000, HOST = '127.0.0.1', RXRAFT_TOKEN } = process.env
 
 const app = await NestFactory.create(App)
-app.enableShutdownHooks()
-app.use('/raft', admin(app.get(Cluster).node, { token: RXRAFT_TOKEN }))
+const { node } = app.get(Cluster)
+node.onStop(() => app.close())
+app.use('/raft', admin(node, { token: RXRAFT_TOKEN }))
 await app.listen(PORT, HOST)

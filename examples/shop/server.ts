@@ -23,6 +23,8 @@ const node = await replica({
   bootstrap: false,
   // Migrates as soon as every voter runs the new code.
   autoUpgrade: true,
+  // Requests and mails under way end before the process does.
+  handleSignals: true,
 })
 
 // A job can run twice, so its id names the file.
@@ -77,4 +79,4 @@ app.delete<Route>('/orders/:id', async ({ params: { id } }, reply) => {
 })
 
 await app.listen({ port: Number(PORT), host: '127.0.0.1' })
-process.once('SIGTERM', () => void app.close().then(() => node.leave()))
+node.onStop(() => app.close())

@@ -1,7 +1,6 @@
 #!/usr/bin/env node
 // A replicated counter that runs with the other files of this folder, in place of `rxraft serve`.
 // `POST /count` asks for no token. Set RXRAFT_TOKEN for the dashboard, metrics and backups.
-import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { messageOf } from 'rxraft'
@@ -24,6 +23,7 @@ const node = await replica({
   secret: [setting('SECRET_FILE'), process.env['RXRAFT_SECOND_SECRET_FILE']].map(
     (path) => path && readFileSync(path, 'utf8').trim(),
   ),
+  handleSignals: true,
 })
 // The log has the reason, and the supervisor starts a new process.
 node.role$.subscribe({ error: () => process.exit(1) })
@@ -37,7 +37,4 @@ const server = createServer((request, response) => {
     (error: unknown) => response.writeHead(503).end(messageOf(error)),
   )
 }).listen(Number(port), host)
-
-await once(process, 'SIGTERM')
-server.close()
-await node.leave()
+node.onStop(() => server.close())

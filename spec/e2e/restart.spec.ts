@@ -90,7 +90,7 @@ it(
       promisify(execFile)('npx', ['--yes', 'pm2@6.0.14', ...line.split(' ')], { cwd: folder, env })
     const pids = async () => (await pm2('pid server')).stdout.trim().split('\n')
     onTestFinished(async () => void (await pm2('kill')))
-    await pm2('start server.mjs --instances 3 --kill-timeout 10000')
+    await pm2('start server.mjs --instances 3 --kill-timeout 30000')
     const { count, underLoad, responses, lost } = counter()
     await eventually(() => count(port))
     const before = await pids()
