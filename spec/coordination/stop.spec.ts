@@ -26,7 +26,7 @@ describe('a node that stops', () => {
   it.each([
     [{}, {}, 2250],
     [{ timeout: 400 }, {}, 180],
-    [{ timeout: 60_000 }, {}, 54_000],
+    [{ timeout: 16_000 }, {}, 10_000],
     [{}, { drainTimeout: 0 }, 0],
   ])('with %j and %j gives an endless job back after %i ms', async (stop, work, ms) => {
     const { a, b, servers, endless, now, pass, settle } = createWorld({ isSlow: true })

@@ -120,7 +120,7 @@ it('a stop waits for a closing server and its kept connections, unready, and clo
 it('a node listens for signals only while it runs, and refuses a wrong `handleSignals`', () => {
   const count = () => process.listenerCount('SIGTERM') + process.listenerCount('SIGINT')
   const before = count()
-  const node = raft({ id: 'a', machine: account, handleSignals: true })
+  const node = raft({ id: 'a', machine: account, handleSignals: true, log: false })
   expect(count()).toBe(before)
   const running = node.connect()
   expect(count()).toBe(before + 2)
