@@ -137,7 +137,7 @@ export type ComparisonEvent =
   | { readonly type: 'reportsWanted'; readonly ticket: number | undefined }
   | { readonly type: 'repairWanted'; readonly from: NodeId; readonly known: Index }
   | { readonly type: 'repairCancelled' }
-  | { readonly type: 'sealWanted' }
+  | { readonly type: 'sealWanted'; readonly level?: number }
   | { readonly type: 'upgradeWanted'; readonly upgrade: WantedUpgrade }
   | { readonly type: 'markWanted'; readonly mark: Mark }
   | { readonly type: 'datagramWanted'; readonly to: NodeId; readonly bytes: Uint8Array }

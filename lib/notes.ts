@@ -7,7 +7,7 @@ import type { Index, MachineTraits, Millis, NodeId, Term } from './types.ts'
 import type { Changes } from './comparison/changes.ts'
 import type { Outcomes } from './comparison/outcomes.ts'
 import type { StateHash } from './comparison/state.ts'
-import type { WantedUpgrade } from './versions/upgrades.ts'
+import { LATEST_SEAL, type WantedUpgrade } from './versions/upgrades.ts'
 
 /**
  * What servers tell each other outside the protocol. A note travels as a `forward` of term 0, which has no leader:
@@ -35,6 +35,8 @@ interface StateNote {
 /** Asks the leader to append the seal. */
 interface SealRequest {
   readonly type: 'seal'
+  /** Default: 1. Release 101af34 ignores it. */
+  readonly level?: number
 }
 
 /** Asks the leader of this term to append an upgrade. */
@@ -78,6 +80,8 @@ export interface Question {
   readonly after: Index
   /** Asks for the last fingerprint up to this entry. */
   readonly applied: Index
+  /** The highest seal that the sender passes. Default: 1. */
+  readonly seal?: number
 }
 
 /** The reply to a {@link Question}. */
@@ -93,6 +97,7 @@ export interface Report {
   readonly machine?: MachineTraits | undefined
   /** The sender knows the note `upgrade`, which earlier releases ignore. */
   readonly takesUpgrades?: boolean
+  readonly seal?: number
 }
 
 /** Asks the leader to append a barrier. */
@@ -170,12 +175,15 @@ const MAX_SUMS = 1024
 function isValid(note: Note): boolean {
   switch (note.type) {
     case 'question':
-      return Number.isFinite(note.askedAt) && areCounts([note.version, note.after, note.applied])
+      return (
+        Number.isFinite(note.askedAt) &&
+        areCounts([note.version, note.after, note.applied, note.seal ?? 1])
+      )
     case 'report': {
       const { since, base, digest, failed } = note.outcomes
       return (
         Number.isFinite(note.askedAt) &&
-        areCounts([note.version, note.applied, since, base, digest]) &&
+        areCounts([note.version, note.applied, since, base, digest, note.seal ?? 1]) &&
         areCounts(failed) &&
         areTexts([note.machine?.build ?? '']) &&
         areTexts(note.machine?.versionHashes ?? []) &&
@@ -188,8 +196,9 @@ function isValid(note: Note): boolean {
     case 'membership':
     case 'lost':
     case 'whole':
-    case 'seal':
       return true
+    case 'seal':
+      return note.level === undefined || note.level === 1 || note.level === LATEST_SEAL
     case 'upgrade':
       return areCounts([note.version, note.term, note.after]) && areTexts(note.hashes ?? [])
     case 'mark':

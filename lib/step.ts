@@ -109,7 +109,7 @@ function handle(turn: Turn, event: Event): Turn {
     case 'reportsWanted':
       return comparison.requestReports(turn, event.ticket)
     case 'sealWanted':
-      return comparison.wantSeal(turn)
+      return comparison.wantSeal(turn, event.level ?? 1)
     case 'upgradeWanted':
       return requestUpgrade(turn, event.upgrade)
     case 'markWanted':

@@ -14,7 +14,8 @@ import { outcomesAfter, type Outcomes } from './outcomes.ts'
 import { readForRepair, writeForRepair } from './repair.ts'
 import { appendMark } from '../requests/marking.ts'
 import { appendUpgrade } from '../versions/requests.ts'
-import { appendSeal, requestSeal } from '../versions/seal.ts'
+import { appendSeal, requestSeal, sealOfPeer } from '../versions/seal.ts'
+import { LATEST_SEAL } from '../versions/upgrades.ts'
 import { ASK_MS, NO_FINDING, type StateHash } from './state.ts'
 
 /** Servers ask each other what their state machines have done. docs/internals/comparison.md explains the rules. */
@@ -43,12 +44,13 @@ export function compareIfDue(turn: Turn): Turn {
 export const requestReports = (turn: Turn, ticket: number | undefined): Turn =>
   ask(ticket === undefined ? turn : requestBarrier(turn, ticket), fullMembers(turn.state.members))
 
-export const wantSeal = (turn: Turn): Turn => askForVersions(requestSeal(turn))
+export const wantSeal = (turn: Turn, level: number): Turn =>
+  askForVersions(requestSeal(turn, level), level)
 
-/** A leader asks the members that have named no version. */
-function askForVersions(turn: Turn): Turn {
+/** A leader asks the members that are not known to pass a seal. */
+function askForVersions(turn: Turn, level: number): Turn {
   const { state } = turn
-  const isUnknown = (id: NodeId): boolean => peerOf(state, id).version === undefined
+  const isUnknown = (id: NodeId): boolean => sealOfPeer(state, id) < level
   return state.role.type === 'leader'
     ? ask(turn, fullMembers(state.members).filter(isUnknown))
     : turn
@@ -66,6 +68,7 @@ function askPeer(turn: Turn, id: NodeId): Turn {
     isAlert: comparison.isAlert,
     after: peerOf(turn.state, id).outcomes.agreed,
     applied: appliedIndex,
+    seal: LATEST_SEAL,
   })
 }
 
@@ -85,7 +88,7 @@ export function receiveNote(turn: Turn, from: NodeId, message: Forward): Turn {
     case 'barrier':
       return appendBarrier(turn, note.ticket)
     case 'seal':
-      return askForVersions(appendSeal(turn))
+      return askForVersions(appendSeal(turn, note.level ?? 1), note.level ?? 1)
     case 'upgrade':
       return appendUpgrade(turn, note)
     case 'mark':
@@ -107,7 +110,8 @@ function report(turn: Turn, to: NodeId, question: Question): Turn {
   const { config, comparison, appliedIndex, fingerprints } = turn.state
   const { taken } = fingerprints
   const alerted = update(turn, { comparison: { isAlert: comparison.isAlert || question.isAlert } })
-  return sendNote(updatePeer(alerted, to, { version: question.version, isLost: false }), to, {
+  const { version, seal } = question
+  return sendNote(updatePeer(alerted, to, { version, seal, isLost: false }), to, {
     type: 'report',
     askedAt: question.askedAt,
     version: config.machineVersion ?? 0,
@@ -118,12 +122,13 @@ function report(turn: Turn, to: NodeId, question: Question): Turn {
     changes: comparison.changes && changesUpTo(comparison.changes, question.applied),
     machine: config.machine,
     takesUpgrades: true,
+    seal: LATEST_SEAL,
   })
 }
 
 function handleReport(turn: Turn, from: NodeId, report: Report): Turn {
   const { state, at } = turn
-  const { askedAt, version, hashes, fingerprint, machine, takesUpgrades } = report
+  const { askedAt, version, hashes, fingerprint, machine, takesUpgrades, seal } = report
   const peer = peerOf(state, from)
   // Reports can overtake each other, or answer an earlier incarnation.
   if (askedAt < Math.max(peer.askedAt, state.disk.loadedAt) || askedAt > at) return turn
@@ -145,7 +150,7 @@ function handleReport(turn: Turn, from: NodeId, report: Report): Turn {
       ? compareChanges(peer.changes, [own, report.changes], last, at)
       : peer.changes
   const found = { outcomes, fingerprints, changes }
-  const reported = { askedAt, version, machine, takesUpgrades, hashes }
+  const reported = { askedAt, version, machine, takesUpgrades, seal, hashes }
   const judged = judge(updatePeer(turn, from, { ...reported, ...found }))
   return outcomes.agreed < peer.outcomes.agreed ? askPeer(judged, from) : judged
 }

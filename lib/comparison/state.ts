@@ -27,8 +27,8 @@ export interface Comparison {
   }
   /** When each server under repair last asked this one for a chunk. */
   readonly readers: ReadonlyMap<NodeId, Millis>
-  /** The term in which this server has appended the seal. */
-  readonly sealedTerm?: Term
+  /** The latest seal that this server has appended. */
+  readonly sealed?: { readonly term: Term; readonly level: number }
 }
 
 export interface Peer {
@@ -41,6 +41,8 @@ export interface Peer {
   readonly changes: Finding
   readonly machine?: MachineTraits | undefined
   readonly takesUpgrades?: boolean | undefined
+  /** The highest seal that its code passes. */
+  readonly seal?: number | undefined
   /** It waits for the state of another server. */
   readonly isLost?: boolean
   readonly hashes: readonly StateHash[]

@@ -16,8 +16,20 @@ const PATTERN = /^\{"version":(\d+)(?:,"hashes":(\[.*\]))?\}$/s
  */
 export const SEAL = 3_000_000_000_000_000
 
-export const isSeal = (batch: Batch): boolean =>
-  numberIn(batch) === SEAL || (batch.index === 1 && namingIn(batch)?.stamp !== undefined)
+/** The seal of level 2 is the next version. Release 101af34 stops at it too. */
+export const LATEST_SEAL = 2
+
+export const versionOfSeal = (level: number): number => SEAL + level - 1
+
+/** 0 for any other version. A level that this release lacks counts as a version, and stops it. */
+const sealOfVersion = (version = 0): number =>
+  version >= SEAL && version <= versionOfSeal(LATEST_SEAL) ? version - SEAL + 1 : 0
+
+/** The level of the seal in a batch, or 0. */
+export const sealIn = (batch: Batch): number =>
+  batch.index === 1 && namingIn(batch)?.stamp !== undefined ? 1 : sealOfVersion(numberIn(batch))
+
+export const isSeal = (batch: Batch): boolean => sealIn(batch) > 0
 
 /** The payload of an upgrade. Version 0.2 would ignore one with hashes, so the seal must come first. */
 export const encodeUpgrade = (version: number, hashes?: readonly string[]): Uint8Array =>
@@ -26,7 +38,7 @@ export const encodeUpgrade = (version: number, hashes?: readonly string[]): Uint
 /** The version to which a batch upgrades. `undefined` if it is no upgrade. */
 export function versionIn(batch: Batch): number | undefined {
   const version = numberIn(batch)
-  return version === SEAL ? undefined : version
+  return sealOfVersion(version) > 0 ? undefined : version
 }
 
 /** Whether the batch is an upgrade to this version, or to a later one. */

@@ -423,10 +423,11 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
   /**
    * Keeps servers of rxraft 0.2 out for good: they stop at the log, snapshots and databases of a sealed cluster. Waits
    * until every member runs a later release, and emits when this server has applied the seal. Coordination calls it.
+   * `level` 2 keeps out release 101af34 too. Default: 1.
    *
    * Cold, and asking again is safe. Works on any server. Errors with `NotConnected`, `Stopped`.
    */
-  seal(): Observable<void>
+  seal(level?: 1 | 2): Observable<void>
 
   /**
    * Compares the whole states of all servers after one entry, and emits which are equal. After `timeout` (default

@@ -14,8 +14,10 @@ import {
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
+import { ConfigError } from '../../../lib/errors.ts'
 import type { Event } from '../../../lib/events.ts'
 import type { Step } from '../../../lib/turn.ts'
+import { LATEST_SEAL } from '../../../lib/versions/upgrades.ts'
 import { requestOrThrow, statesOf, type CallContext } from '../comparison/calls.ts'
 
 /** Old and new servers may run side by side for days. */
@@ -24,19 +26,21 @@ const REPEAT_MS = 250
 /** Creates `node.seal`. */
 export function createSeal(
   node: CallContext,
-  isSealed: () => boolean,
+  appliedLevel: () => number,
   scheduler: SchedulerLike,
-): () => Observable<void> {
-  const asking$ = interval(REPEAT_MS, scheduler).pipe(
-    startWith(0),
-    tap(() => requestOrThrow(node, { type: 'sealWanted' })),
-    ignoreElements(),
-  )
-  return () =>
-    merge(statesOf(node), asking$).pipe(
-      first(isSealed),
+): (level?: number) => Observable<void> {
+  return (level = 1) => {
+    if (level !== 1 && level !== LATEST_SEAL) throw new ConfigError('level', level, '1 or 2')
+    const asking$ = interval(REPEAT_MS, scheduler).pipe(
+      startWith(0),
+      tap(() => requestOrThrow(node, { type: 'sealWanted', level })),
+      ignoreElements(),
+    )
+    return merge(statesOf(node), asking$).pipe(
+      first(() => appliedLevel() >= level),
       map(() => undefined),
     )
+  }
 }
 
 /** The effect by which a leader seals its cluster as soon as that stops no member. */

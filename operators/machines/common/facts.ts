@@ -4,7 +4,7 @@ import { NO_CHANGES, type Changes } from '../../../lib/comparison/changes.ts'
 import { addFailures, NO_OUTCOMES, type Outcomes } from '../../../lib/comparison/outcomes.ts'
 import type { AppliedBatch, Fingerprint } from '../../../lib/events.ts'
 import type { Index } from '../../../lib/types.ts'
-import { isSeal, versionIn } from '../../../lib/versions/upgrades.ts'
+import { isSeal, sealIn, versionIn } from '../../../lib/versions/upgrades.ts'
 import { ConsumerPositions } from './consumerPositions.ts'
 import { upgradeFailureIn } from './deduplication.ts'
 import { FailedEntries } from './failedEntries.ts'
@@ -27,6 +27,7 @@ export interface Facts {
   version: number
   /** See `node.seal`. */
   isSealed: boolean
+  hasSecondSeal: boolean
   /** No later entry has changed the version or the seal. */
   switchedAt: Index
   stamp: TermStamp | undefined
@@ -46,6 +47,7 @@ export const noFacts = (): Facts => ({
   failed: new FailedEntries(),
   version: 0,
   isSealed: false,
+  hasSecondSeal: false,
   switchedAt: 0,
   stamp: undefined,
   consumers: new ConsumerPositions(),
@@ -54,6 +56,9 @@ export const noFacts = (): Facts => ({
   fingerprints: [],
   changes: NO_CHANGES,
 })
+
+/** The level of `node.seal`, or 0. */
+export const sealOf = ({ isSealed, hasSecondSeal }: Facts): number => (hasSecondSeal ? 2 : Number(isSealed))
 
 /** Call it for each applied batch of any kind, in order. Returns the entries that failed. */
 export function record(
@@ -71,6 +76,7 @@ export function record(
   if (isSeal(batch) || versionIn(batch) !== undefined) {
     facts.switchedAt = batch.index
     facts.isSealed ||= isSeal(batch)
+    facts.hasSecondSeal ||= sealIn(batch) === 2
   }
   consumers.apply(batch)
   if (results.length > 0 && outbox.isWanted(consumers.positions))

@@ -7,7 +7,7 @@ import {
 } from '../../../lib/comparison/outcomes.ts'
 import type { Fingerprint } from '../../../lib/events.ts'
 import type { Index, SnapshotOrigin } from '../../../lib/types.ts'
-import { SEAL } from '../../../lib/versions/upgrades.ts'
+import { SEAL, versionOfSeal } from '../../../lib/versions/upgrades.ts'
 import { ConsumerPositions, type ConsumerPositionsPiece } from './consumerPositions.ts'
 import type { Facts } from './facts.ts'
 import { FailedEntries, UNKNOWN_FAILURES, type FailedEntriesPiece } from './failedEntries.ts'
@@ -24,6 +24,8 @@ export interface SavedFacts extends Partial<SkippedEntriesPiece> {
   readonly version?: number
   /** The machine's version, if `version` is the seal. */
   readonly sealedVersion?: number
+  /** The machine's version, if `sealedVersion` is the second seal. */
+  readonly twiceSealedVersion?: number
   readonly failed?: FailedEntriesPiece
   readonly outcomes?: Outcomes
   readonly stamp?: TermStamp
@@ -100,7 +102,7 @@ export const WAYS: { readonly [Name in keyof Facts]: Ways<Facts[Name]> } = {
   version: {
     save: ({ version, isSealed }) =>
       isSealed ? { sealedVersion: version } : version > 0 ? { version } : {},
-    load: ({ sealedVersion, version = 0 }) => sealedVersion ?? version,
+    load: ({ twiceSealedVersion, sealedVersion, version = 0 }) => twiceSealedVersion ?? sealedVersion ?? version,
     row: 'checkpoint',
     restore: (_, { machineVersion }) => machineVersion,
   },
@@ -111,6 +113,15 @@ export const WAYS: { readonly [Name in keyof Facts]: Ways<Facts[Name]> } = {
     row: 'checkpoint',
     // No server of version 0.2 has run in the new cluster, so its first command can have a time.
     restore: () => true,
+  },
+  hasSecondSeal: {
+    // Release 101af34 stops in the same way, at the field that it takes for the machine's version.
+    save: ({ hasSecondSeal, version }) =>
+      hasSecondSeal ? { sealedVersion: versionOfSeal(2), twiceSealedVersion: version } : {},
+    load: ({ twiceSealedVersion }) => twiceSealedVersion !== undefined,
+    row: 'checkpoint',
+    // The state may have rules that need it.
+    restore: (hasSecondSeal) => hasSecondSeal,
   },
   switchedAt: {
     save: () => ({}),

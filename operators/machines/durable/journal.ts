@@ -4,10 +4,11 @@ import type { Evidence } from '../../../lib/comparison/state.ts'
 import { WrongDatabase } from '../../../lib/errors.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
 import type { Index, Position, Term } from '../../../lib/types.ts'
+import { LATEST_SEAL } from '../../../lib/versions/upgrades.ts'
 import { structuredCodec } from '../../codec.ts'
 import type { DurableRow, DurableWrite } from '../../types/durableMachine.ts'
 import { applyRequests, type AppliedRequests } from '../common/deduplication.ts'
-import { noFacts, record, type Facts } from '../common/facts.ts'
+import { noFacts, record, sealOf, type Facts } from '../common/facts.ts'
 import { FactsReader, needsCheckpoint, piecesOf, replayRow, rowOf } from '../common/travel.ts'
 import type { FactsRow } from '../common/ways.ts'
 import { batchOf, rangesOf, type RequestIdRange } from './requestIdRanges.ts'
@@ -43,9 +44,9 @@ type Requests = readonly [
   failed: readonly Index[],
 ]
 
+/** Each level of the seal adds one, with the same contents: the releases that it keeps out refuse the number. */
 const FORMAT = 1
-/** The same contents in a sealed cluster. Version 0.2 refuses this number. */
-const SEALED_FORMAT = 2
+const LATEST_FORMAT = FORMAT + LATEST_SEAL
 const CHECKPOINT = 'checkpoint'
 /** Sorts in the order of the transactions, so that a database appends each row. */
 const keyOf = (row: number): string => `journal/${String(row).padStart(8, '0')}`
@@ -197,7 +198,7 @@ export class Journal {
     const { cluster, evidence, facts } = this
     const { version, changes } = facts
     const sessions = [...piecesOf(facts, { changes: undefined })]
-    const format = facts.isSealed ? SEALED_FORMAT : FORMAT
+    const format = FORMAT + sealOf(facts)
     const checkpoint: Checkpoint = {
       format,
       cluster,
@@ -222,9 +223,9 @@ export class Journal {
     const { format, cluster, version, index, term, sessions, changes, evidence } = codec.decode(
       bytes,
     ) as Checkpoint
-    if (format !== FORMAT && format !== SEALED_FORMAT) {
+    if (!(format >= FORMAT && format <= LATEST_FORMAT)) {
       throw new WrongDatabase(
-        `the database has format ${format}, and this rxraft reads formats up to ${SEALED_FORMAT}: upgrade rxraft`,
+        `the database has format ${format}, and this rxraft reads formats up to ${LATEST_FORMAT}: upgrade rxraft`,
       )
     }
     const reader = new FactsReader()
