@@ -6,7 +6,14 @@ import { isPromise } from '../machines/durable/tasks.ts'
 import type { NestedCommit } from '../types/machine.ts'
 import { collectNested } from './nested.ts'
 import { createRouter, noQuery, serviceOf, unwrapperFor } from './routes.ts'
-import type { AnyOptions, DatabaseHandlers, DatabasePart, DatabaseParts, Service } from './types.ts'
+import type {
+  AnyOptions,
+  DatabaseHandlers,
+  DatabasePart,
+  DatabaseParts,
+  Service,
+  Undoable,
+} from './types.ts'
 import { sinceOf } from './versions.ts'
 
 /** Carries nested commits through the database's machine, which knows only results. */
@@ -63,6 +70,7 @@ function joinHandlers(
         (name, inner) =>
           serviceOf(services, name, context.version).handlers.apply(db, inner, context),
         (calling) => own.apply(db, unwrap(command), calling),
+        (forget) => (db as Partial<Undoable>).onUndo?.(forget),
       )
       // The database must see a promise, to refuse it.
       return nested.length === 0 || isPromise(result) ? result : new WithNested(result, nested)

@@ -10,11 +10,15 @@ export interface PartContext extends Position, Partial<Clock> {
   readonly callService?: (name: string, command: unknown) => unknown
 }
 
-/** Runs a command that may call services, and returns its value with those calls. */
+/**
+ * Runs a command that may call services, and returns its value with those calls. `onUndo` registers what must happen if
+ * the database undoes the latest call, and the command goes on.
+ */
 export function collectNested<X extends Position, T>(
   context: X,
   applyService: (name: string, command: unknown) => unknown,
   apply: (context: X & PartContext) => T,
+  onUndo?: (forget: () => void) => void,
 ): readonly [value: T, nested: readonly NestedCommit[]] {
   const nested: NestedCommit[] = []
   let isOpen = true
@@ -24,6 +28,7 @@ export function collectNested<X extends Position, T>(
     }
     const result = applyService(name, command)
     nested.push({ command: [name, command], result })
+    onUndo?.(() => nested.pop())
     return result
   }
   try {

@@ -14,6 +14,12 @@ export interface DatabaseHandlers {
   query?(db: unknown, query: unknown): unknown
 }
 
+/** A `db` whose commands can undo a part of their work. */
+export interface Undoable {
+  /** Calls `forget` if a transaction that is open now is undone, and the command goes on. */
+  onUndo(forget: () => void): void
+}
+
 /** A part that commands of other parts can call, such as coordination. Beside a database, it keeps its rows there. */
 export interface Service {
   readonly inDatabase: DatabaseHandlers

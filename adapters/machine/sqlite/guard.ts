@@ -1,4 +1,5 @@
 import { isInstance } from '../../../lib/support/values.ts'
+import type { Undoable } from '../../../operators/combine/types.ts'
 import { programCalls, type SqlClock } from './clock.ts'
 import { resultCodeOf, type Connection, type Statement } from './drivers.ts'
 import { ConstraintViolated, messageOf, SqlError } from './errors.ts'
@@ -42,6 +43,8 @@ export class Guard {
   #refusal: SqlError | undefined
   #isLent = false
   #rules: Rules = { purpose: 'query', isExact: false }
+  /** The callbacks of `onUndo` in the running command. */
+  readonly #undone: (() => void)[] = []
   readonly #cache = new Map<string, Prepared>()
 
   constructor(
@@ -67,6 +70,7 @@ export class Guard {
       return result
     } finally {
       this.#isLent = false
+      if (this.#undone.length > 0) this.#undone.length = 0
       this.#refusal = undefined
     }
   }
@@ -89,7 +93,8 @@ export class Guard {
     this.#cache.clear()
   }
 
-  readonly #db: Database = {
+  readonly #db: Database & Undoable = {
+    onUndo: (forget) => void this.#undone.push(forget),
     run: (sql, ...parameters) => {
       const prepared = this.#prepare(sql)
       const result = this.#execute(prepared, parameters)
@@ -118,12 +123,14 @@ export class Guard {
 
   #transaction<T>(work: () => T): T {
     const { schemaWrites } = this
+    const kept = this.#undone.length
     this.#control('savepoint nested')
     try {
       return this.#synchronous(work())
     } catch (error) {
       this.#control('rollback to nested')
       this.writing?.afterUndo()
+      for (const forget of this.#undone.splice(kept)) forget()
       if (this.schemaWrites !== schemaWrites) this.clearCache()
       throw error
     } finally {
