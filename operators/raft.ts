@@ -2,6 +2,7 @@ import { defer, Observable, pipe } from 'rxjs'
 import type { RequestHeader, Session } from '../lib/requests/sessions.ts'
 import type { DurableMachine } from './types/durableMachine.ts'
 import { createBackup } from './features/backup/createBackup.ts'
+import { restoreBefore } from './features/backup/newPosition.ts'
 import { isDurable } from './options/checks.ts'
 import { closableStorage } from './node/closableStorage.ts'
 import { createRepair } from './features/comparison/createRepair.ts'
@@ -15,6 +16,7 @@ import { DurableDriver } from './machines/durable/durableDriver.ts'
 import { engine } from './engine/engine.ts'
 import { markedHistory } from './node/history.ts'
 import { reducerDriver, type MachineDriver } from './machines/driver.ts'
+import { sealOf } from './machines/common/facts.ts'
 import type { CommandResult } from './machines/common/sessions.ts'
 import type { RaftNode } from './types/node.ts'
 import { Notices } from './notices/notices.ts'
@@ -36,6 +38,7 @@ import { secondCluster, warnBeforeStop } from './features/secondCluster.ts'
 import { differenceNotices } from './notices/differenceNotices.ts'
 import { identityNotices } from './notices/identityNotices.ts'
 import { withCheckedNames } from './node/withCheckedNames.ts'
+import { withLateParts } from './node/withLateParts.ts'
 import { withSignals } from './node/withSignals.ts'
 import { withStop } from './node/withStop.ts'
 import { Work } from './node/work.ts'
@@ -121,7 +124,16 @@ function assemble<S, C, R, Q, A>(
     notices,
     limits,
     work,
-    tools: createTools(core, given, peers, work),
+    tools: createTools(
+      core,
+      given,
+      {
+        ...peers,
+        report: (code, message) => notices.report(code, message),
+        restoredAt: () => restoreBefore(core.state.term),
+      },
+      work,
+    ),
   }
 }
 
@@ -180,13 +192,14 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     change: (plan) => observeChange(core.changes, state$, plan),
     history: (from, limit) => markedHistory(core.state, codec, driver.facts(), from, limit),
     upgrade: createUpgrade(options.machine, driver, core, settings, (read) => node.readIndex(read)),
-    seal: createSeal(core, () => driver.facts().isSealed, scheduler),
+    seal: createSeal(core, () => sealOf(driver.facts()), scheduler),
     verify: createVerify(core, settings),
     repair: createRepair(core, driver, scheduler),
     connect: () => core.connect(driver.released),
   }
+  const guarded = withLateParts(node, options.machine, parts)
   return withSignals(
-    withCheckedNames(withStop(node, parts), settings.strict),
+    withCheckedNames(withStop(guarded, parts), settings.strict),
     settings.handleSignals,
   )
 }

@@ -46,7 +46,9 @@ export function combine(parts: Parts | DatabaseParts, options: AnyOptions = {}):
     host === undefined
       ? combineReducers(parts as Parts, options)
       : combineInDatabase(parts as DatabaseParts, host, options)
-  return Object.assign(machine, { parts, main: options.main, upgrades: options.upgrades })
+  const late = Object.entries(options.since ?? {}).filter(([, version = 0]) => version > 0)
+  const since = late.length > 0 && { since: Object.fromEntries(late) }
+  return Object.assign(machine, { parts, main: options.main, upgrades: options.upgrades }, since)
 }
 
 function checkParts(parts: object, { main, since = {}, upgrades = {} }: AnyOptions): void {

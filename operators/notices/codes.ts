@@ -96,6 +96,11 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'consumer-paused': FAILURE,
   'backup-lacks-commits': INCIDENT,
 
+  // Jobs
+  'job-failed': quoting(INCIDENT, 'jobs have failed for good'),
+  'job-lost': quoting(INCIDENT, 'jobs have lost their workers'),
+  'done-jobs-removed': WARNING,
+
   // Replicas
   'members-healed': INFO,
   'replica-waiting': INCIDENT,

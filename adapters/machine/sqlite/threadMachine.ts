@@ -1,6 +1,7 @@
 import { realpathSync } from 'node:fs'
 import { Worker } from 'node:worker_threads'
 import { StorageError } from '../../../lib/errors.ts'
+import type { LateParts } from '../../../operators/types/machine.ts'
 import { Calls } from './calls.ts'
 import { discard } from './localFiles.ts'
 import { decode, encode, encodeEntries, unpack, type Packed, type WorkerData } from './messages.ts'
@@ -27,7 +28,8 @@ export function threadMachine<C, R, Q, A>(
   workerData: WorkerData,
 ): Located<C, R, Q, A> {
   let thread: Thread | undefined
-  const machine: Located<C, R, Q, A> = {
+  const machine: Located<C, R, Q, A> & LateParts = {
+    since: 'unknown',
     open: async () => {
       const started: Thread = new Calls(
         new Worker(source, { eval: true, workerData, argv: process.argv.slice(2) }),

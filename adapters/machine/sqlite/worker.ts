@@ -7,6 +7,7 @@ import type {
   DurableUpgrade,
   DurableWrite,
 } from '../../../operators/types/durableMachine.ts'
+import type { LateParts } from '../../../operators/types/machine.ts'
 import { localMachine } from './machine.ts'
 import { decode, decodeEntries, encode, encodeResults, pack, type WorkerData } from './messages.ts'
 import type { Located } from './reader.ts'
@@ -42,8 +43,8 @@ const methods = {
   open: async () => {
     const rows = await machine.open()
     const { version = 0, commitDelay = 0, clock, versionHashes, build } = machine
-    const { formerHashes, versionNames } = machine
-    const traits = { version, commitDelay, clock, versionHashes, formerHashes, versionNames, build }
+    const { formerHashes, versionNames, since } = machine as AnyMachine & LateParts
+    const traits = { version, commitDelay, clock, versionHashes, formerHashes, versionNames, build, since }
     return { rows, traits, hasFingerprint: 'fingerprint' in machine }
   },
   apply: async (bytes: Uint8Array, version: number | undefined) => {

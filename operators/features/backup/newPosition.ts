@@ -1,5 +1,5 @@
 import { ConfigError } from '../../../lib/errors.ts'
-import type { Millis, Position } from '../../../lib/types.ts'
+import type { Millis, Position, Term } from '../../../lib/types.ts'
 import type { BackupHeader, RestoredServers } from './types.ts'
 
 // Clients use indexes as versions, ids and fences. The old cluster went on after the backup, and so did each cluster
@@ -28,6 +28,10 @@ export function newPosition(
   }
   return { index: next('index'), term: next('term') }
 }
+
+/** The time of the latest restore, as a term of the cluster shows it. */
+export const restoreBefore = (term: Term): Millis | undefined =>
+  term < GAP.term ? undefined : EPOCH + (term - GAP.term) / PER_MS.term
 
 /** Refuses an old time, such as a constant in a script: it would use the indexes of an earlier restore again. */
 export function timeOfRestore({ at, members = [] }: Partial<RestoredServers>): Millis {
