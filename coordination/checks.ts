@@ -197,7 +197,7 @@ const command = byType<CommandType>({
     hasWaited: optional(flag),
     process: optional(name),
   }),
-  upgrade: fields({ rules: oneOf(RULES) }),
+  upgrade: fields({ rules: oneOf(RULES.first, RULES.second) }),
   gone: fields({ process: name }),
   retryAll: fields({ name, upTo: optional(count) }),
   removeAll: fields({ name, state, upTo: optional(count) }),
@@ -209,6 +209,11 @@ const command = byType<CommandType>({
 
 const page = fields({ name, state, limit: whole(1, 10_000), offset: optional(count) })
 
+const cursor = expecting(
+  'the `cursor` of a listed job',
+  (value) => typeof value === 'string' && /^\d(\.\d{1,16}){2}$/.test(value),
+)
+
 const query = byType<QueryType>({
   clock: object,
   overview: fields({ name: text(0, 1024) }),
@@ -216,10 +221,12 @@ const query = byType<QueryType>({
   job: fields(jobAddress),
   jobs: page,
   laterJobs: page,
+  jobsAfter: both(page, fields({ after: cursor })),
   holder: fields({ name, kind }),
   shared: fields({ name }),
   origins: object,
   space: object,
+  surplus: object,
   grows: fields({ command }),
 })
 

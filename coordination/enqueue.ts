@@ -45,7 +45,7 @@ export function enqueue<T>(
   const command: Command = { type: 'add', name: queue, jobs, ...(now !== undefined && { at: now }) }
   // The rules of 0.2 would drop these options, and no server of 0.2 can apply this command.
   if (now === undefined && (options?.jitter ?? options?.maxLosses) !== undefined) {
-    context.callService(PART, { type: 'upgrade', rules: RULES })
+    context.callService(PART, { type: 'upgrade', rules: RULES.first })
   }
   return (context.callService(PART, command) as Result<'add'>).value[0]!
 }

@@ -4,7 +4,7 @@
 export const PART = 'coordination'
 
 /** The rules that the command `upgrade` switches to. Those of version 0.2 have no number. */
-export const RULES = 1
+export const RULES = { first: 1, second: 2 } as const
 
 /** At most `max` in a window of `per` ms. */
 export interface Rate {
@@ -113,6 +113,10 @@ export interface JobInfo<T = unknown, R = unknown, P = unknown> {
   readonly startedAt?: number | undefined
   /** When the job was done, or failed for good. */
   readonly finishedAt?: number | undefined
+  /** When the delay or backoff of a delayed job ends, by the clock of a server. Only `get` and `jobs` give it. */
+  readonly dueAt?: number
+  /** Its place in a list of `jobs`, for the option `after`. */
+  readonly cursor?: string
 }
 
 /** An error as plain data. Long texts and deep causes are cut. */
@@ -151,6 +155,19 @@ export interface QueueTotals {
   readonly errors: number
   /** Attempts whose process died or fell silent. */
   readonly losses: number
+  /** Jobs that failed for good. Absent before the first one. */
+  readonly failures?: number
+}
+
+/** Jobs of a queue that have failed for good in one command, or attempts that were lost. */
+export interface Trouble {
+  readonly kind: 'failed' | 'lost'
+  readonly queue: string
+  readonly count: number
+  /** The latest of these jobs. */
+  readonly id: number
+  /** The start of its error, or the label of its worker. */
+  readonly detail: string
 }
 
 /** An estimate of the memory that a queue, or all rows of another kind, take. */
@@ -177,6 +194,12 @@ export interface QueueInfo extends Readonly<Record<JobState, number>> {
   readonly isPaused: boolean
   /** When the oldest job at the head of a priority or behind a key was added, in ms since 1970. */
   readonly oldestAddedAt?: number
+  /** Since when a job could have started. Its delay does not count, and neither does a pause of the queue while it lasts. */
+  readonly waitingSince?: number
+  /** Jobs could start, but none runs. If that lasts, the queue has no worker. */
+  readonly isUnattended?: boolean
+  /** When the latest attempt was lost with its process. */
+  readonly lostAt?: number
   /** Absent until a job has started. */
   readonly totals?: QueueTotals
 }
@@ -287,7 +310,7 @@ interface Commands {
   ]
   progress: [JobAddress & { fence: number; progress: Uint8Array }, undefined]
   observe: [JobAddress, JobChange]
-  retry: [JobAddress, boolean]
+  retry: [JobAddress & Dated, boolean]
   remove: [JobAddress, boolean]
   pause: [Named & { isPaused: boolean }, undefined]
   limit: [Named & Rate & { cost: number }, LimitResult]
@@ -317,7 +340,7 @@ interface Commands {
   /** A server has evidence that a process is dead. */
   gone: [{ process: string }, undefined]
   /** `upTo` of the first result leaves out the jobs that come meanwhile. */
-  retryAll: [Named & { upTo?: number | undefined }, Portion & { upTo: number }]
+  retryAll: [Named & Dated & { upTo?: number | undefined }, Portion & { upTo: number }]
   removeAll: [Named & { state: JobState; upTo?: number | undefined }, Portion & { upTo: number }]
   deleteQueue: [Named, Portion]
   deleteShared: [Named, boolean]
@@ -337,12 +360,18 @@ interface Queries {
   job: [JobAddress, { job: EncodedJob | undefined }]
   jobs: [Named & { state: JobState; limit: number; offset?: number }, EncodedJob[]]
   laterJobs: Queries['jobs']
+  jobsAfter: [
+    Named & { state: JobState; limit: number; offset?: number; after: string },
+    EncodedJob[],
+  ]
   holder: [Named & { kind: LockKind }, { lock: LockInfo | undefined }]
   shared: [Named, Versioned]
   /** Of all sessions. */
   origins: [object, Origin[]]
   /** The largest first. */
   space: [object, SpaceUse[]]
+  /** The done jobs that a full server can do without, as fields of `removeAll`. */
+  surplus: [object, { name: string; upTo: number }[]]
   /** Whether the command would store more, and so should wait on a full server. */
   grows: [{ command: Command }, boolean]
 }
@@ -395,6 +424,7 @@ export interface Result<T extends CommandType = CommandType> {
   readonly clock?: Clock
   /** Absent under the rules of version 0.2. */
   readonly rules?: number
+  readonly troubles?: readonly Trouble[]
 }
 
 /** Whether a command, query or topic is one for coordination. */

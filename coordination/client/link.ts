@@ -25,13 +25,12 @@ import {
   timeout,
   timer,
   finalize,
-  VirtualTimeScheduler,
   type MonoTypeOperatorFunction,
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
 import { ConfigError, isRaftError, Timeout, type StopTask } from 'rxraft'
-import { wallClock } from '../ambient.ts'
+import { isVirtual, wallClock } from '../ambient.ts'
 import { checkCommand, checkQuery } from '../checks.ts'
 import { Observers } from '../observers.ts'
 import {
@@ -60,6 +59,8 @@ import { createWindow } from './window.ts'
 const RETRY_DELAY = 50
 /** The same while a server is at its limit. */
 const FULL_RETRY_DELAY = 1000
+/** The same while the cluster waits for the version that brings coordination, as during a deploy. */
+const PENDING_DELAY = 250
 /** Commands of schedules and workers in flight. Thousands at once would delay renewals and heartbeats. */
 const WINDOW = 128
 /** Topics have no history, and count from here. A client opens watches with an index in bursts that a server can bear. */
@@ -94,6 +95,8 @@ export class Link {
   isUpgraded = false
   /** The first commands wait for this. */
   #probed$: Observable<unknown> | undefined
+  /** The latest refusal, while the machine has not reached the version that brings coordination. */
+  #pending: Error | undefined
 
   constructor(
     private readonly target: CoordinationNode | CoordinationClient,
@@ -106,8 +109,9 @@ export class Link {
     this.stopped$ = 'submit' in target ? serverOf(target).stopped$ : NEVER
     this.presence = presenceOf(target)
     this.closed$ = this.presence.state$.pipe(filter((state) => state === 'closed'))
-    if ('submit' in target && serverOf(target).isUpgraded) return
-    this.#probed$ = firstProbes(this.#probe(), Math.floor(timeout / 2), this.scheduler)
+    if ('submit' in target && serverOf(target).rules$.value > 0) return
+    const hasBegun = () => this.#pending === undefined
+    this.#probed$ = firstProbes(this.#probe(), Math.floor(timeout / 2), this.scheduler, hasBegun)
   }
 
   /** Applies a command once. */
@@ -121,6 +125,7 @@ export class Link {
       if (this.#probed$ === undefined) return this.#propose(command, ms)
       const deadline = this.scheduler.now() + ms
       return this.#probed$.pipe(
+        ms === Infinity ? identity : takeUntil(this.#failIfPending(ms)),
         concatMap(() => {
           this.#probed$ = undefined
           return this.#propose(
@@ -225,7 +230,7 @@ export class Link {
 
   atEndOfTurn(work: () => void): void {
     const { scheduler } = this
-    ;(scheduler instanceof VirtualTimeScheduler ? scheduler : asapScheduler).schedule(work)
+    ;(isVirtual(scheduler) ? scheduler : asapScheduler).schedule(work)
   }
 
   wallClock(): number {
@@ -234,7 +239,22 @@ export class Link {
 
   #probe(): Observable<Result> {
     return defer(() => this.#propose(PROBE, Infinity)).pipe(
-      map((result) => this.#noteRules(result)),
+      retry({
+        delay: (error: Error) => {
+          this.#pending = isPending(error) ? error : undefined
+          return this.#pending ? timer(PENDING_DELAY, this.scheduler) : throwError(() => error)
+        },
+      }),
+      map((result) => {
+        this.#pending = undefined
+        return this.#noteRules(result)
+      }),
+    )
+  }
+
+  #failIfPending(ms: number): Observable<never> {
+    return timer(ms, this.scheduler).pipe(
+      concatMap(() => (this.#pending ? throwError(() => this.#pending) : EMPTY)),
     )
   }
 
@@ -289,6 +309,10 @@ export class Link {
 
 const isTransient = (error: unknown): boolean =>
   isRaftError(error) && (error.retryable || error.code === 'session-expired')
+
+/** A server refuses the commands of a part before its `since` in this way. */
+const isPending = (error: unknown): boolean =>
+  isRaftError(error) && error.code === 'command-failed' && error.retryable
 
 const isFull = (error: unknown): boolean =>
   isRaftError(error) && 'kind' in error && error.kind === 'over-limit'

@@ -29,7 +29,7 @@ const OPTIONS_OF = {
   repeat: `${SCHEDULE} ${JOB}`,
   'a job of addAll': `value ${JOB} runAt`,
   addAll: 'signal',
-  jobs: 'limit offset signal',
+  jobs: 'limit offset after signal',
   hold: 'wait signal',
   'the run of a leader': 'signal',
   limit: 'per max cost signal',

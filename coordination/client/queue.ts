@@ -90,10 +90,17 @@ export interface Queue<T, R = unknown> {
   /** Emits each change of a job's state, from a moment after subscribing on. A lost connection loses events. Cold. */
   readonly events$: Observable<QueueEvent>
   get(id: number, options?: AbortOptions): Promise<JobInfo<T, R> | undefined>
-  /** Lists the jobs in a state, after the first `offset`: at most `limit` (default 100), and about 1 MiB. */
+  /**
+   * Lists the jobs in a state: at most `limit` (default 100), and about 1 MiB. The list begins behind the job whose
+   * `cursor` is `after`, even if that job has left. `offset` leaves out that many jobs, and takes time to count them.
+   */
   jobs(
     state: JobState,
-    options?: AbortOptions & { readonly limit?: number; readonly offset?: number },
+    options?: AbortOptions & {
+      readonly limit?: number
+      readonly offset?: number
+      readonly after?: string | undefined
+    },
   ): Promise<JobInfo<T, R>[]>
   /** The jobs in each state, the age of the oldest, and totals for metrics. */
   counts(options?: AbortOptions): Promise<QueueInfo>
@@ -186,16 +193,24 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
     },
     async jobs(state, options = {}) {
       checkNames('jobs', options)
-      const { limit = 100, offset = 0 } = options
+      const { limit = 100, offset = 0, after } = options
       // A server of version 0.2 would ignore the offset, but refuses the other type.
       const type = offset === 0 ? 'jobs' : 'laterJobs'
-      const jobs = await toPromise(link.query({ type, name, state, limit, offset }), options)
+      const page = { name, state, limit, offset }
+      const jobs = await toPromise(
+        after === undefined
+          ? link.query({ type, ...page })
+          : link.query({ type: 'jobsAfter', ...page, after }),
+        options,
+      )
       return jobs.map(decodeJob<T, R>)
     },
     counts: (options) => call('counts', link.query({ type: 'counts', name }), options),
-    retry: (id, options) => call('retry', link.send({ type: 'retry', name, id }), options),
+    retry: (id, options) =>
+      call('retry', link.send({ type: 'retry', name, id, at: link.wallClock() }), options),
     remove: (id, options) => call('remove', link.send({ type: 'remove', name, id }), options),
-    retryAll: (options) => call('retryAll', link.sendAll({ type: 'retryAll', name }), options),
+    retryAll: (options) =>
+      call('retryAll', link.sendAll({ type: 'retryAll', name, at: link.wallClock() }), options),
     removeAll: (state, options) =>
       call('removeAll', link.sendAll({ type: 'removeAll', name, state }), options),
     delete: (options) => call('delete', link.sendAll({ type: 'deleteQueue', name }), options),

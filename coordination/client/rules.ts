@@ -3,6 +3,7 @@ import {
   concatMap,
   EMPTY,
   endWith,
+  filter,
   from,
   ignoreElements,
   of,
@@ -29,13 +30,12 @@ const LATER_DELAY = 250
 
 const untilUpgraded = (
   probes: Observable<Result>,
-  ms: number,
-  scheduler: SchedulerLike,
+  end$: Observable<unknown>,
 ): Observable<unknown> =>
   probes.pipe(
     takeWhile(({ rules }) => rules === undefined),
     ignoreElements(),
-    takeUntil(timer(ms, scheduler)),
+    takeUntil(end$),
     endWith(true),
   )
 
@@ -44,6 +44,8 @@ export const firstProbes = (
   probe: Observable<Result>,
   ms: number,
   scheduler: SchedulerLike,
+  /** The time runs out only once the machine takes commands of coordination. */
+  hasBegun: () => boolean,
 ): Observable<unknown> =>
   untilUpgraded(
     from(FIRST_DELAYS).pipe(
@@ -53,8 +55,7 @@ export const firstProbes = (
       // The caller's own command will meet the same error.
       catchError(() => EMPTY),
     ),
-    ms,
-    scheduler,
+    timer(ms, LATER_DELAY, scheduler).pipe(filter(hasBegun)),
   ).pipe(share())
 
 /** Emits after the switch, or after `ms`. */
@@ -63,4 +64,7 @@ export const laterProbes = (
   ms: number,
   scheduler: SchedulerLike,
 ): Observable<unknown> =>
-  untilUpgraded(probe.pipe(repeat({ delay: () => timer(LATER_DELAY, scheduler) })), ms, scheduler)
+  untilUpgraded(
+    probe.pipe(repeat({ delay: () => timer(LATER_DELAY, scheduler) })),
+    timer(ms, scheduler),
+  )

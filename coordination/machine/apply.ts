@@ -21,7 +21,8 @@ import { work } from './workers.ts'
 export function applyCommand(tables: Tables, command: Command, context: PartContext): Result {
   const tx = new Transaction(tables, context)
   // Only a sealed log has times, so the first job of `enqueue` need not wait for the switch.
-  if (!tx.isUpgraded && context.now !== undefined) applyRule(tx, { type: 'upgrade', rules: RULES })
+  if (!tx.isUpgraded && context.now !== undefined)
+    applyRule(tx, { type: 'upgrade', rules: RULES.first })
   const isCurrent = tx.isUpgraded || command?.type === 'upgrade'
   if (isCurrent) checkCommand(command)
   return tx.finish(applyRule(tx, isCurrent ? command : asVersion02(command)))
@@ -31,7 +32,8 @@ const applyRule = <T extends CommandType>(tx: Transaction, command: Command<T>):
   RULE_OF[command.type](tx, command)
 
 const RULE_OF: { [T in CommandType]: (tx: Transaction, command: Command<T>) => ResultOf<T> } = {
-  upgrade: (tx, { rules }) => void (tx.counters = { ...tx.counters, rules }),
+  upgrade: (tx, { rules }) =>
+    void (tx.counters = { ...tx.counters, rules: Math.max(rules, tx.counters.rules ?? 0) }),
   tick: (tx, command) => tick(tx, command, (subject) => onTimer(tx, subject)),
   renew: (tx, { session }) => renew(tx, session),
   gone: (tx, { process }) => markGone(tx, process),
@@ -42,7 +44,7 @@ const RULE_OF: { [T in CommandType]: (tx: Transaction, command: Command<T>) => R
   progress: setProgress,
   observe: observeJob,
   listen: (tx, { name }) => listen(tx, name),
-  retry: (tx, { name, id }) => retryJob(tx, name, id),
+  retry: (tx, { name, id, at }) => retryJob(tx, name, id, at),
   remove: (tx, { name, id }) => removeJob(tx, name, id),
   retryAll: changeAll,
   removeAll: changeAll,

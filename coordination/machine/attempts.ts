@@ -1,5 +1,6 @@
 // How attempts end.
 
+import { LONE_SURROGATE } from '../checks.ts'
 import type { Command, QueueTotals, Report, ReportedState } from '../protocol.ts'
 import { releaseRemoved, replaceJob } from './jobs.ts'
 import { trim } from './retention.ts'
@@ -14,7 +15,7 @@ const MAX_LOSSES_02 = 10
 const SUSPECT_BACKOFF = 5000
 
 /** What one command adds to the totals of its queue. */
-export type Tally = Writable<QueueTotals>
+export type Tally = Writable<Omit<QueueTotals, 'failures'>>
 
 export const NO_TOTALS: QueueTotals = {
   started: 0,
@@ -29,6 +30,7 @@ export function addTotals(tx: Transaction, queue: QueueRow, tally: Tally): void 
   if (!tx.isUpgraded) return
   const { totals = NO_TOTALS } = queue
   queue.totals = {
+    ...totals,
     started: totals.started + tally.started,
     waitTime: totals.waitTime + tally.waitTime,
     ended: totals.ended + tally.ended,
@@ -98,8 +100,18 @@ function fail(
   }
   replaceJob(tx, queue, job, { ...job, state, session: undefined, errors, error, ...details })
   if (state === 'delayed') setTimerAfter(tx, ['job', queue.name, job.id], retryAfter)
+  else if (tx.hasSecondRules) {
+    const { totals = NO_TOTALS } = queue
+    queue.totals = { ...totals, failures: (totals.failures ?? 0) + 1 }
+    tx.report({ kind: 'failed', queue: queue.name, id: job.id, detail: excerptOf(error) })
+  }
   return state
 }
+
+const EXCERPT_LENGTH = 200
+
+/** Sessions keep results, so a text in one must be short, and end with a whole character. */
+const excerptOf = (text = ''): string => text.slice(0, EXCERPT_LENGTH).replace(LONE_SURROGATE, '')
 
 const doubled = (backoff: number, times: number): number =>
   Math.max(backoff, Math.min(backoff * (1 << Math.min(times, 30)), MAX_BACKOFF))
@@ -123,6 +135,11 @@ export function loseJob(tx: Transaction, name: string, id: number): void {
   const { maxLosses = tx.isUpgraded ? MAX_LOSSES : MAX_LOSSES_02 } = job
   const losses = job.losses + 1
   addTotals(tx, queue, { ...NO_TOTALS, losses: 1 })
+  if (tx.hasSecondRules) {
+    queue.lostAt = tx.clock.wall
+    const worker = tx.tables.sessions.get([job.session!])?.label
+    tx.report({ kind: 'lost', queue: name, id, detail: excerptOf(worker) })
+  }
   if (losses >= maxLosses) {
     const workers = losses === 1 ? 'a worker' : `${losses} workers`
     const error = `${workers} died during this job, or blocked for longer than their sessionTimeout`

@@ -19,10 +19,11 @@ export function changeAll(
 ): ResultOf<'removeAll'> {
   const { name, upTo = queueOf(tx.tables, name).lastOrder } = command
   const isRetry = command.type === 'retryAll'
-  const change = isRetry ? retryJob : removeJob
+  const change = (id: number) =>
+    isRetry ? retryJob(tx, name, id, command.at) : removeJob(tx, name, id)
   let count = 0
   for (const { id, order } of candidates(tx.tables, name, isRetry ? 'failed' : command.state)) {
-    if (order <= upTo && change(tx, name, id) && ++count === PORTION) break
+    if (order <= upTo && change(id) && ++count === PORTION) break
   }
   return { count, hasMore: count === PORTION, upTo }
 }

@@ -1,5 +1,6 @@
 // The states of a job, and the tables that follow from them.
 
+import { ConfigError } from 'rxraft'
 import { MAX_PRIORITY } from '../checks.ts'
 import type { EncodedJob, JobChange, JobState, Suspicion } from '../protocol.ts'
 import type { JobRow, Key, QueueRow, RemovedJob, StoredState, Tables } from './tables.ts'
@@ -65,6 +66,41 @@ export const jobsIn = (
   state: StoredState,
   limit: number,
 ): JobRow[] => idsIn(tables, queue, state, limit).map((id) => tables.jobs.get([queue, id])!)
+
+/** Returns the ids of the jobs from a place on. It counts from the nearer end. */
+export function idsAt(
+  { jobOrder }: Tables,
+  queue: QueueRow,
+  state: StoredState,
+  offset: number,
+  limit: number,
+): number[] {
+  const prefix = [queue.name, STATE_CODES[state]]
+  const length = Math.min(limit, queue[state] - offset)
+  if (length <= 0) return []
+  const behind = queue[state] - offset - length
+  if (offset <= behind) return jobOrder.page(prefix, length, offset, false)
+  return jobOrder.page(prefix, length, behind, true).reverse()
+}
+
+/** Names the place of a job, and stays valid when the job leaves it. */
+export const cursorOf = (job: JobRow): string => orderOf('', job).slice(1).join('.')
+
+/** Returns the ids of the jobs behind a cursor. Throws `ConfigError` unless it is of one of these states. */
+export function idsAfter(
+  tables: Tables,
+  queue: string,
+  states: readonly StoredState[],
+  cursor: string,
+  limit: number,
+): number[] {
+  const [code, rank, order] = cursor.split('.').map(Number) as [number, number, number]
+  const at = states.findIndex((state) => STATE_CODES[state] === code)
+  if (at < 0) throw new ConfigError('after', cursor, `the cursor of a ${states[0]} job`)
+  const ids = tables.jobOrder.scan([queue, code], limit, [queue, code, rank, order + 1])
+  const later = states.slice(at + 1)
+  return ids.concat(later.flatMap((state) => idsIn(tables, queue, state, limit - ids.length)))
+}
 
 function count(queue: QueueRow, job: JobRow, by: 1 | -1): void {
   const { state } = job

@@ -70,6 +70,19 @@ class MemoryTable implements Table<unknown> {
     return rows
   }
 
+  page(prefix: Key, limit: number, offset: number, isFromEnd: boolean): unknown[] {
+    const end = [...prefix, Infinity]
+    const entries = isFromEnd ? this.#tree.entriesReversed(end, []) : this.#tree.entries(prefix, [])
+    const rows: unknown[] = []
+    let skipped = 0
+    for (const [key, row] of entries) {
+      if (skipped++ < offset) continue
+      if (rows.length === limit || prefix.some((part, i) => part !== key[i])) break
+      rows.push(row)
+    }
+    return rows
+  }
+
   entries(): Iterable<[Key, unknown]> {
     return this.#tree.entries()
   }

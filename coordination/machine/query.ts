@@ -1,10 +1,18 @@
 import { checkQuery } from '../checks.ts'
 import type { EncodedJob, LockInfo, Overview, Query, QueryResult, QueueInfo } from '../protocol.ts'
-import { describeJob, idsIn, jobsIn, sizeOf, waitingByPriority } from './jobs.ts'
+import {
+  cursorOf,
+  describeJob,
+  idsAfter,
+  idsAt,
+  jobsIn,
+  sizeOf,
+  waitingByPriority,
+} from './jobs.ts'
 import { sharedOf } from './shared.ts'
-import { grows, spaceUses } from './space.ts'
-import type { Key, QueueRow, Tables } from './tables.ts'
-import { countersOf, queueOf } from './transaction.ts'
+import { grows, spaceUses, surplus } from './space.ts'
+import type { JobRow, Key, QueueRow, Tables } from './tables.ts'
+import { countersOf, hasWork, queueOf } from './transaction.ts'
 
 /** A list of jobs ends after about this many bytes, so that it fits into a response. */
 const MAX_LIST_BYTES = 1024 * 1024
@@ -22,10 +30,11 @@ export function answerQuery(tables: Tables, query: Query): QueryResult {
       return describeQueue(tables, queueOf(tables, query.name))
     case 'job': {
       const job = tables.jobs.get([query.name, query.id])
-      return { job: job && describeJob(tables, job) }
+      return { job: job && showJob(tables, query.name, job) }
     }
     case 'jobs':
     case 'laterJobs':
+    case 'jobsAfter':
       return listJobs(tables, query)
     case 'holder':
       return { lock: listLocks(tables, [query.kind, query.name])[0] }
@@ -37,6 +46,8 @@ export function answerQuery(tables: Tables, query: Query): QueryResult {
         .flatMap(({ origin, isGone }) => (origin && !isGone ? [origin] : []))
     case 'space':
       return spaceUses(tables)
+    case 'surplus':
+      return surplus(tables)
     case 'grows':
       return grows(tables, query.command)
   }
@@ -58,34 +69,70 @@ function overview(tables: Tables, prefix: string): Overview {
 
 function describeQueue(tables: Tables, queue: QueueRow): QueueInfo {
   const { name, waiting, blocked, delayed, running, done, failed, completed, isPaused } = queue
-  const oldestAddedAt = waiting + blocked > 0 ? oldestIn(tables, name) : Infinity
+  const heads = waiting > 0 ? headsOf(tables, name) : []
+  const behindKeys = blocked > 0 ? jobsIn(tables, name, 'blocked', 1) : []
+  const oldestAddedAt = earliest([...heads, ...behindKeys].map(({ addedAt }) => addedAt))
+  const waitingSince = earliest(heads.map(({ readyAt, addedAt }) => readyAt ?? addedAt))
+  // While the window of a worker's limit is open, the jobs may wait for its end.
+  const isUnattended =
+    hasWork(queue) && running === 0 && tables.windows.get(['rate', name]) === undefined
   return {
     ...{ name, waiting: waiting + blocked, delayed, running, done, failed, completed, isPaused },
     ...(oldestAddedAt < Infinity && { oldestAddedAt }),
+    ...(waitingSince < Infinity && !isPaused && { waitingSince }),
+    ...(isUnattended && { isUnattended }),
+    ...(queue.lostAt !== undefined && { lostAt: queue.lostAt }),
     ...(queue.totals && { totals: { ...queue.totals } }),
   }
 }
 
-function oldestIn(tables: Tables, name: string): number {
-  const heads = jobsIn(tables, name, 'blocked', 1)
+const earliest = (times: (number | undefined)[]): number =>
+  Math.min(...times.map((time) => time ?? Infinity))
+
+/** The first waiting job of each priority. */
+function headsOf(tables: Tables, name: string): JobRow[] {
+  const heads: JobRow[] = []
   for (const job of waitingByPriority(tables, name, 1)) if (heads.push(job) > MAX_PRIORITIES) break
-  return Math.min(...heads.map(({ addedAt = Infinity }) => addedAt))
+  return heads
 }
 
-function listJobs(
-  tables: Tables,
-  { name, state, limit, offset = 0 }: Query<'jobs' | 'laterJobs'>,
-): EncodedJob[] {
-  const ids = idsIn(tables, name, state, offset + limit)
-  const blocked =
-    state === 'waiting' ? idsIn(tables, name, 'blocked', offset + limit - ids.length) : []
+/** Adds what no result of a command may contain, since the rules fix those. */
+function showJob(tables: Tables, name: string, job: JobRow): EncodedJob {
+  const dueAt = job.state === 'delayed' ? dueAtOf(tables, name, job) : undefined
+  return { ...describeJob(tables, job), ...(dueAt !== undefined && { dueAt }) }
+}
+
+function dueAtOf(tables: Tables, name: string, job: JobRow): number | undefined {
+  const { isStarted, time } = tables.timers.get(['job', name, job.id])!
+  const { now, wall } = countersOf(tables).clock
+  if (isStarted) return wall === undefined ? undefined : wall + time - now
+  // The next tick starts the timer. Until then, only the first delay has a known beginning.
+  return job.attempt === 0 && job.addedAt !== undefined ? job.addedAt + time : undefined
+}
+
+type Page = Query<'jobs' | 'laterJobs' | 'jobsAfter'>
+
+function idsOfPage(tables: Tables, page: Page): number[] {
+  const { name, state, limit, offset = 0 } = page
+  if (page.type === 'jobsAfter') {
+    const states = state === 'waiting' ? ([state, 'blocked'] as const) : [state]
+    return idsAfter(tables, name, states, page.after, offset + limit).slice(offset)
+  }
+  const queue = queueOf(tables, name)
+  const ids = idsAt(tables, queue, state, offset, limit)
+  if (state !== 'waiting') return ids
+  const amongBlocked = Math.max(0, offset - queue.waiting)
+  return ids.concat(idsAt(tables, queue, 'blocked', amongBlocked, limit - ids.length))
+}
+
+function listJobs(tables: Tables, page: Page): EncodedJob[] {
   const jobs: EncodedJob[] = []
   let bytes = 0
-  for (const id of ids.concat(blocked).slice(offset)) {
-    const job = tables.jobs.get([name, id])!
+  for (const id of idsOfPage(tables, page)) {
+    const job = tables.jobs.get([page.name, id])!
     bytes += sizeOf(job)
     if (bytes > MAX_LIST_BYTES && jobs.length > 0) break
-    jobs.push(describeJob(tables, job))
+    jobs.push({ ...showJob(tables, page.name, job), cursor: cursorOf(job) })
   }
   return jobs
 }

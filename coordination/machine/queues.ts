@@ -97,10 +97,15 @@ export function listen(tx: Transaction, name: string): undefined {
 
 export function endDelay(tx: Transaction, name: string, id: number): void {
   const job = tx.tables.jobs.get([name, id])!
-  replaceJob(tx, tx.queue(name), job, { ...job, state: readyState(tx, name, id, job.key) })
+  const state = readyState(tx, name, id, job.key)
+  replaceJob(tx, tx.queue(name), job, { ...job, state, ...readyAt(tx) })
 }
 
-export function retryJob(tx: Transaction, name: string, id: number): boolean {
+/** The first rules accept a retry with any `at`, so no check has seen it. */
+const readyAt = ({ hasSecondRules, clock }: Transaction, at?: number) =>
+  hasSecondRules && { readyAt: Number.isSafeInteger(at) ? at : clock.wall }
+
+export function retryJob(tx: Transaction, name: string, id: number, at?: number): boolean {
   const job = tx.tables.jobs.get([name, id])
   if (job?.state !== 'failed') return false
   const queue = tx.queue(name)
@@ -113,6 +118,7 @@ export function retryJob(tx: Transaction, name: string, id: number): boolean {
     errors: 0,
     losses: 0,
     ...cleared,
+    ...readyAt(tx, at),
   })
   return true
 }

@@ -1,11 +1,11 @@
 // What a server at its limit needs to know.
 
-import type { Command, SpaceUse } from '../protocol.ts'
-import { jobsIn, sizeOf } from './jobs.ts'
+import type { Command, JobState, QueryResult, SpaceUse } from '../protocol.ts'
+import { idsAt, jobsIn, sizeOf } from './jobs.ts'
 import { windowOf } from './limits.ts'
 import { isBusy } from './schedules.ts'
 import type { QueueRow, Tables } from './tables.ts'
-import { queueOf } from './transaction.ts'
+import { countersOf, queueOf } from './transaction.ts'
 
 /** Roughly the memory of a row with its keys, without the data of users. */
 const ROW_BYTES = 500
@@ -39,15 +39,18 @@ const useOf = <T>(kind: SpaceUse['kind'], rows: T[], size: (row: T) => number): 
   bytes: rows.reduce((sum, row) => sum + ROW_BYTES + size(row), 0),
 })
 
-function usesOfQueue(tables: Tables, queue: QueueRow): SpaceUse[] {
-  return (['waiting', 'delayed', 'running', 'done', 'failed'] as const).flatMap((state) => {
-    const count = queue[state] + (state === 'waiting' ? queue.blocked : 0)
-    if (count === 0) return []
-    const jobs = jobsIn(tables, queue.name, queue[state] > 0 ? state : 'blocked', SAMPLE)
-    const { kind, bytes } = useOf(`${state} jobs`, jobs, sizeOf)
-    return { kind, queue: queue.name, count, bytes: Math.round((bytes / jobs.length) * count) }
-  })
+function useOfState(tables: Tables, queue: QueueRow, state: JobState): SpaceUse {
+  const count = queue[state] + (state === 'waiting' ? queue.blocked : 0)
+  const jobs =
+    count === 0 ? [] : jobsIn(tables, queue.name, queue[state] > 0 ? state : 'blocked', SAMPLE)
+  const { kind, bytes } = useOf(`${state} jobs`, jobs, sizeOf)
+  return { kind, queue: queue.name, count, bytes: Math.round((bytes / (jobs.length || 1)) * count) }
 }
+
+const usesOfQueue = (tables: Tables, queue: QueueRow): SpaceUse[] =>
+  (['waiting', 'delayed', 'running', 'done', 'failed'] as const).map((state) =>
+    useOfState(tables, queue, state),
+  )
 
 export function spaceUses(tables: Tables): SpaceUse[] {
   const { queues, shared, timers, schedules } = tables
@@ -61,4 +64,24 @@ export function spaceUses(tables: Tables): SpaceUse[] {
     .filter(({ count }) => count > 0)
     .sort((a, b) => b.bytes - a.bytes)
     .slice(0, MAX_USES)
+}
+
+/** Done jobs below this size are not why a server is full, and their results may still be awaited. */
+const MIN_SURPLUS_BYTES = 2 ** 20
+
+/** The older half of the done jobs, in the queues where they take the most space. */
+export function surplus(tables: Tables): QueryResult<'surplus'> {
+  const uses = tables.queues
+    .scan([])
+    .filter(({ done }) => done > 1)
+    .map((queue) => ({ queue, bytes: useOfState(tables, queue, 'done').bytes }))
+  const total = uses.reduce((sum, { bytes }) => sum + bytes, 0)
+  // Version 0.2 has no `removeAll`.
+  if (total < MIN_SURPLUS_BYTES || countersOf(tables).rules === undefined) return []
+  return uses
+    .filter(({ bytes }) => bytes >= total / uses.length)
+    .map(({ queue }) => {
+      const [id] = idsAt(tables, queue, 'done', Math.floor(queue.done / 2) - 1, 1)
+      return { name: queue.name, upTo: tables.jobs.get([queue.name, id!])!.order }
+    })
 }

@@ -37,6 +37,8 @@ const statementsFor = (table: string) => ({
   delete: `delete from ${table} where key = ?`,
   // SQLite would compile the statement again for each value of a bare parameter as limit.
   scan: `select value from ${table} where key >= ? and key < ? order by key limit ? + 0`,
+  page: `select value from ${table} where key >= ? and key < ? order by key limit ? + 0 offset ? + 0`,
+  pageFromEnd: `select value from ${table} where key >= ? and key < ? order by key desc limit ? + 0 offset ? + 0`,
 })
 
 type Statements = ReturnType<typeof statementsFor>
@@ -71,6 +73,12 @@ class SqliteTable implements Table<unknown> {
     return this.db.all<Row>(this.sql.scan, ...range, limit).map(({ value }) => codec.decode(value))
   }
 
+  page(prefix: Key, limit: number, offset: number, isFromEnd: boolean): unknown[] {
+    const [sql, from] = [isFromEnd ? this.sql.pageFromEnd : this.sql.page, this.#encode(prefix)]
+    const rows = this.db.all<Row>(sql, from, from + END, limit, offset)
+    return rows.map(({ value }) => codec.decode(value))
+  }
+
   #encode(key: Key): string {
     return `${this.name}/${key.map(encodePart).join('')}`
   }
@@ -95,7 +103,13 @@ function addTables(db: Database): Tables {
   return tablesOf(db, COMBINED)
 }
 
-const EMPTY: Table<unknown> = { get: () => undefined, scan: () => [], set() {}, delete() {} }
+const EMPTY: Table<unknown> = {
+  get: () => undefined,
+  scan: () => [],
+  page: () => [],
+  set() {},
+  delete() {},
+}
 
 /** Coordination in the database of an application, for `combine`. */
 export const inDatabase: DatabaseHandlers = {

@@ -20,6 +20,8 @@ export interface Table<V> {
   delete(key: Key): void
   /** Returns the first rows whose keys begin with `prefix`, from the key `from` on. Default: all of them. */
   scan(prefix: Key, limit?: number, from?: Key): V[]
+  /** Like `scan` where numbers follow the prefix, but skips rows without reading them, and can count from the end. */
+  page(prefix: Key, limit: number, offset: number, isFromEnd: boolean): V[]
 }
 
 /** The row of each table, with its key. Snapshots and databases store these names and fields. Version 0.2 has no optional ones. */
@@ -30,6 +32,8 @@ interface Rows {
   timers: Timer
   /** `[0, number]` until a tick starts the timer, then `[1, due, number]` */
   timerOrder: Timer
+  /** `[...lane, ...key in timerOrder]`, for timers that were set under the second rules: see `timers.ts`. */
+  laneOrder: Timer
   /** `[session]` */
   sessions: SessionRow
   /** `[session, 'held', 'waiting' or 'removed', fence]` */
@@ -82,6 +86,7 @@ export const TABLE_NAMES: readonly TableName[] = [
   'windows',
   'shared',
   'schedules',
+  'laneOrder',
 ]
 
 export function createTables(create: (name: TableName) => Table<unknown>): Tables {
@@ -180,6 +185,7 @@ export interface QueueRow extends Record<StoredState, number> {
   idle?: readonly string[]
   totals?: QueueTotals
   hasListeners?: boolean
+  lostAt?: number | undefined
 }
 
 export interface JobRow {
@@ -213,4 +219,6 @@ export interface JobRow {
   readonly addedAt?: number | undefined
   readonly startedAt?: number | undefined
   readonly finishedAt?: number | undefined
+  /** When its latest delay ended, or an operator retried it. */
+  readonly readyAt?: number | undefined
 }

@@ -1,9 +1,11 @@
 import type { Command } from '../protocol.ts'
-import type { Key, Timer, TimerSubject } from './tables.ts'
+import type { Key, Table, Timer, TimerSubject } from './tables.ts'
 import type { Transaction } from './transaction.ts'
 
 /** A tick starts and fires at most this many timers, so that no command takes long. */
 const TIMERS_PER_TICK = 1000
+/** Under the second rules, it fires this many in the order of their times, and about as many by lanes. */
+const TIMERS_PER_TURN = 200
 /** New timers within this many ms share the tick that starts them. */
 const START_INTERVAL = 10
 /** Milliseconds between ticks while a limit is open: the precision of `retryAfter`. */
@@ -18,6 +20,14 @@ const STARTED = [1]
 
 const orderOf = ({ isStarted, time, number }: Timer): Key =>
   isStarted ? [...STARTED, time, number] : [...NEW, number]
+
+const SHARED_LANES = ['session', 'limit', 'rate']
+
+/** A lane lists timers once more, so that a tick finds them behind a million others. Cleaning up can wait, and has none. */
+function laneOf([type, name]: TimerSubject): Key | undefined {
+  if (type === 'job') return [type, name]
+  return SHARED_LANES.includes(type) ? [type] : undefined
+}
 
 /** The clock is as old as the latest tick. So the timer starts with the next one, and never fires early. */
 export function setTimerAfter(tx: Transaction, subject: TimerSubject, delay: number): void {
@@ -36,16 +46,24 @@ function setTimer(tx: Transaction, subject: TimerSubject, isStarted: boolean, ti
   tx.clock = { ...tx.clock, timers: timers + 1, wakeAt: Math.min(wakeAt, neededAt) }
 }
 
-function store({ tables }: Transaction, timer: Timer): void {
+function store({ tables, hasSecondRules }: Transaction, timer: Timer): void {
   tables.timers.set(timer.subject, timer)
   tables.timerOrder.set(orderOf(timer), timer)
+  const lane = hasSecondRules && laneOf(timer.subject)
+  if (lane) tables.laneOrder.set([...lane, ...orderOf(timer)], timer)
 }
 
-export function cancelTimer({ tables }: Transaction, subject: TimerSubject): void {
-  const timer = tables.timers.get(subject)
-  if (timer === undefined) return
-  tables.timers.delete(subject)
+function unlist({ tables, hasSecondRules }: Transaction, timer: Timer): void {
   tables.timerOrder.delete(orderOf(timer))
+  const lane = hasSecondRules && laneOf(timer.subject)
+  if (lane) tables.laneOrder.delete([...lane, ...orderOf(timer)])
+}
+
+export function cancelTimer(tx: Transaction, subject: TimerSubject): void {
+  const timer = tx.tables.timers.get(subject)
+  if (timer === undefined) return
+  tx.tables.timers.delete(subject)
+  unlist(tx, timer)
 }
 
 export function timeLeft({ tables, clock }: Transaction, subject: TimerSubject): number {
@@ -61,21 +79,67 @@ export function tick(
   fire: (subject: TimerSubject) => void,
 ): undefined {
   if (ticks !== tx.clock.ticks || term !== tx.position.term || now < tx.clock.now) return
-  const { timerOrder } = tx.tables
   tx.clock = { ...tx.clock, now, ticks: ticks + 1, ...(wall !== undefined && { wall }) }
-  for (const timer of timerOrder.scan(NEW, TIMERS_PER_TICK)) {
-    // The server read its clock before it knew of this timer.
-    if (timer.number > timers) break
-    timerOrder.delete(orderOf(timer))
+  const { timerOrder } = tx.tables
+  // The server read its clock before it knew of later timers.
+  const isKnown = ({ number }: Timer): boolean => number <= timers
+  const isDue = ({ time }: Timer): boolean => time <= now
+  const start = (timer: Timer): void => {
+    unlist(tx, timer)
     store(tx, { ...timer, isStarted: true, time: now + timer.time })
   }
-  for (let fired = 0; fired < TIMERS_PER_TICK; fired++) {
-    const [timer] = timerOrder.scan(STARTED, 1)
-    if (timer === undefined || timer.time > now) break
-    cancelTimer(tx, timer.subject)
-    fire(timer.subject)
+  const end = ({ subject }: Timer): void => {
+    cancelTimer(tx, subject)
+    fire(subject)
   }
+  const most = tx.hasSecondRules ? TIMERS_PER_TURN : TIMERS_PER_TICK
+  timerOrder.scan(NEW, TIMERS_PER_TICK).filter(isKnown).forEach(start)
+  serveLanes(tx, NEW, isKnown, start)
+  serveFirst(timerOrder, STARTED, most, isDue, end)
+  serveLanes(tx, STARTED, isDue, end)
   tx.clock = { ...tx.clock, wakeAt: nextTickAt(tx) }
+}
+
+/** Reads one timer at a time, because serving it can cancel or set others. */
+function serveFirst(
+  table: Table<Timer>,
+  prefix: Key,
+  most: number,
+  isReady: (timer: Timer) => boolean,
+  serve: (timer: Timer) => void,
+): void {
+  for (let served = 0; served < most; served++) {
+    const [timer] = table.scan(prefix, 1)
+    if (timer === undefined || !isReady(timer)) return
+    serve(timer)
+  }
+}
+
+/** While more timers are ready than a tick takes, each lane gets an equal share of a further turn. */
+function serveLanes(
+  tx: Transaction,
+  stage: Key,
+  isReady: (timer: Timer) => boolean,
+  serve: (timer: Timer) => void,
+): void {
+  const { timerOrder, laneOrder, queues } = tx.tables
+  if (!tx.hasSecondRules || !timerOrder.scan(stage, 1).some(isReady)) return
+  const ofQueues = queues
+    .scan([])
+    .flatMap(({ name, delayed }) => (delayed > 0 ? [['job', name]] : []))
+  const heads = [...SHARED_LANES.map((type) => [type]), ...ofQueues]
+    .flatMap((lane) => laneOrder.scan([...lane, ...stage], 1))
+    .filter(isReady)
+    .sort((a, b) => a.number - b.number)
+  const share = Math.ceil(TIMERS_PER_TURN / heads.length)
+  for (const { subject } of heads) {
+    const lane = laneOf(subject)!
+    serveFirst(laneOrder, [...lane, ...stage], share, isReady, (timer) => {
+      // Release 101af34 can restore a backup, and then leaves the lanes as they were.
+      if (timerOrder.get(orderOf(timer)) !== undefined) serve(timer)
+      else laneOrder.delete([...lane, ...orderOf(timer)])
+    })
+  }
 }
 
 function nextTickAt({

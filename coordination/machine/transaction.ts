@@ -1,5 +1,13 @@
 import type { Position } from 'rxraft'
-import type { Change, Clock, QueueEvent, Result, Topics } from '../protocol.ts'
+import {
+  RULES,
+  type Change,
+  type Clock,
+  type QueueEvent,
+  type Result,
+  type Topics,
+  type Trouble,
+} from '../protocol.ts'
 import type { Counters, QueueRow, Tables } from './tables.ts'
 
 const INITIAL: Counters = { clock: { now: 0, ticks: 0, timers: 0, wakeAt: Infinity }, fence: 0 }
@@ -46,6 +54,7 @@ export class Transaction {
   /** `finish` adds the clock and the fence. */
   counters: Counters
   #events: Map<string, QueueEvent[]> | undefined
+  #troubles: Map<string, Trouble> | undefined
   #fence: number
   readonly #before: Counters
   readonly #changes: Change[] = []
@@ -63,6 +72,11 @@ export class Transaction {
   /** False under the rules of version 0.2. */
   get isUpgraded(): boolean {
     return this.counters.rules !== undefined
+  }
+
+  /** False while servers of release 101af34 may apply the same log. */
+  get hasSecondRules(): boolean {
+    return this.counters.rules === RULES.second
   }
 
   /** Never below the index, so fences skip ahead with the log of a recovered cluster. */
@@ -100,6 +114,13 @@ export class Transaction {
     this.#changes.push({ type, name, detail })
   }
 
+  /** All troubles of one kind in a queue become one. */
+  report(trouble: Omit<Trouble, 'count'>): void {
+    const key = `${trouble.kind} ${trouble.queue}`
+    this.#troubles ??= new Map()
+    this.#troubles.set(key, { ...trouble, count: (this.#troubles.get(key)?.count ?? 0) + 1 })
+  }
+
   finish(value: Result['value']): Result {
     for (const { before, draft } of this.#queues.values()) {
       this.tables.queues.set([draft.name], draft)
@@ -114,6 +135,7 @@ export class Transaction {
     if (this.#changes.length > 0) result.changes = this.#changes
     if (hasNewClock) result.clock = clock
     if (counters.rules !== undefined) result.rules = counters.rules
+    if (this.#troubles !== undefined) result.troubles = [...this.#troubles.values()]
     return result
   }
 }

@@ -7,7 +7,12 @@ export type CoordinationNode = Pick<
   RaftNode<unknown, unknown, unknown, unknown>,
   'id' | 'scheduler' | 'submit' | 'query' | 'commits$' | 'restored$' | 'leader$'
 > &
-  Partial<Pick<RaftNode<unknown, unknown>, 'status$' | 'members$' | 'trace$' | 'seal' | 'onStop'>>
+  Partial<
+    Pick<
+      RaftNode<unknown, unknown>,
+      'status$' | 'members$' | 'trace$' | 'seal' | 'onStop' | 'tools'
+    >
+  >
 
 /** Like `node.apply`, but without a promise, which would not settle in virtual time. */
 export const submitTo = (node: CoordinationNode, command: Command): Observable<Result> =>
@@ -33,7 +38,10 @@ export const ignoreError = <T>(source: Observable<T> = EMPTY): Observable<T> =>
   source.pipe(catchError(() => EMPTY))
 
 /** Asks this server's own state, once it has caught up after its start. */
-export const readLocal = <T extends 'clock' | 'origins'>(node: CoordinationNode, type: T) =>
+export const readLocal = <T extends 'clock' | 'origins' | 'surplus'>(
+  node: CoordinationNode,
+  type: T,
+) =>
   ignoreError(
     node.query([PART, { type }], { consistency: 'stale', timeout: Infinity }),
   ) as Observable<QueryResult<T>>

@@ -5,6 +5,7 @@ import {
   ignoreElements,
   merge,
   share,
+  Subject,
   switchMap,
   take,
   takeUntil,
@@ -16,11 +17,20 @@ import { ConfigError } from 'rxraft'
 import type { LogEvent, WatchSource } from 'rxraft/client/server'
 import * as check from '../checks.ts'
 import { Observers } from '../observers.ts'
-import { isForPart, PART, type Command, type Result, type Topic } from '../protocol.ts'
+import {
+  isForPart,
+  PART,
+  type Command,
+  type Result,
+  type Topic,
+  type Trouble,
+} from '../protocol.ts'
 import { DeathWatch } from './deaths.ts'
 import { risks, type Risk } from './majority.ts'
 import { ignoreError, readLocal, type CoordinationNode } from './node.ts'
+import { removeSurplus } from './surplus.ts'
 import { Timekeeper } from './timekeeper.ts'
+import { describeTroubles } from './troubles.ts'
 import { upgradeRules } from './upgrade.ts'
 
 /** Changes that wait for a slow client, at most. After more, the client reads the state again. */
@@ -36,8 +46,9 @@ class Server {
   readonly deaths: DeathWatch
   readonly #risk$ = new BehaviorSubject<Risk>(undefined)
   readonly risk$ = this.#risk$.asObservable()
-  /** Whether a command was applied under today's rules. */
-  isUpgraded = false
+  /** Those of the latest command. 0 stands for the rules of version 0.2. */
+  readonly rules$ = new BehaviorSubject(0)
+  readonly #troubles$ = new Subject<Trouble>()
   readonly #timekeeper: Timekeeper
   #upgrade: Subscription | undefined
 
@@ -52,10 +63,15 @@ class Server {
       deaths.onLeader(leader)
     })
     leader$.pipe(filter(Boolean), take(1)).subscribe(() => deaths.onStart())
+    restored$.subscribe(() => timekeeper.onRestore())
     merge(leader$.pipe(filter(Boolean)), restored$)
       .pipe(switchMap(() => readLocal(node, 'clock')))
       .subscribe((clock) => timekeeper.onRead(clock))
     restored$.subscribe(() => this.#observers.notifyAll(null))
+    ignoreError(removeSurplus(node).pipe(takeUntil(this.stopped$))).subscribe()
+    ignoreError(
+      this.#troubles$.pipe(describeTroubles(node.scheduler), takeUntil(this.stopped$)),
+    ).subscribe(([code, message]) => node.tools?.report(code, message))
     const notices$ = ignoreError(node.trace$).pipe(
       filter((trace) => trace.type === 'notice'),
       share(),
@@ -67,20 +83,20 @@ class Server {
     ignoreError(node.commits$).subscribe((commit) => {
       if (!commit.ok) return
       for (const { command, result } of commit.nested ?? [commit]) {
-        // Before `since`, the main part gets these commands, and may return nothing.
-        if (isForPart(command) && result) this.#onCommit(command[1] as Command, result as Result)
+        // An earlier release lets these commands reach the main part before `since`.
+        if (!isForPart(command) || !isResult(result)) continue
+        this.#onCommit(command[1] as Command, result)
+        if (commit.isReplay !== true) result.troubles?.forEach((it) => this.#troubles$.next(it))
       }
     })
   }
 
-  #onCommit(command: Command, { clock, changes = [], rules }: Result): void {
-    this.isUpgraded = rules !== undefined
-    // A cluster that never uses coordination gets no entry of it.
-    if (this.isUpgraded) this.#upgrade?.unsubscribe()
-    else
-      this.#upgrade ??= ignoreError(
-        upgradeRules(this.node).pipe(takeUntil(this.stopped$)),
-      ).subscribe()
+  #onCommit(command: Command, { clock, changes = [], rules = 0 }: Result): void {
+    if (rules !== this.rules$.value) this.rules$.next(rules)
+    // A cluster that never uses coordination gets no entry of it. One from a backup has its rules, but needs the seal.
+    this.#upgrade ??= ignoreError(
+      upgradeRules(this.node, this.rules$).pipe(takeUntil(this.stopped$)),
+    ).subscribe()
     if (clock !== undefined) this.#timekeeper.onClock(clock)
     const origin = 'session' in command && command.session?.origin
     if (origin) this.deaths.onCommandOf(origin)
@@ -92,6 +108,9 @@ class Server {
     return this.#observers.of(topicKey(topic)).pipe(takeUntil(this.stopped$))
   }
 }
+
+const isResult = (value: unknown): value is Result =>
+  typeof value === 'object' && value !== null && 'value' in value
 
 const servers = new WeakMap<CoordinationNode, Server>()
 

@@ -8,7 +8,7 @@ import { submitTo, type CoordinationNode } from './node.ts'
 const STANDBY_DELAY = 250
 /** Milliseconds before another tick, after one that had no effect. */
 const RETRY_DELAY = 20
-/** A restart counts as at most this many ms, which bounds the harm of a wall clock that is ahead. */
+/** A restart counts as at most this many ms, which bounds the harm of a wall clock that is ahead. A restore adds the age of its backup. */
 const MAX_DOWNTIME = 86_400_000
 
 /**
@@ -36,14 +36,20 @@ export class Timekeeper {
     this.#schedule()
   }
 
+  /** A repair can bring a state with fewer timers than this server has seen. */
+  onRestore(): void {
+    this.#clock = { ...this.#clock, timers: 0 }
+  }
+
   /** Takes the clock as a query has found it. The first one may be from before this server's start. */
   onRead(clock: Clock): void {
     this.onClock(clock)
     if (this.#isStarted) return
     this.#isStarted = true
-    const { scheduler } = this.node
+    const { scheduler, tools } = this.node
     const { now, wall = Infinity } = this.#clock
-    const downtime = Math.min(wallClock(scheduler) - wall, MAX_DOWNTIME)
+    const untilRestore = Math.max(0, (tools?.restoredAt() ?? 0) - wall)
+    const downtime = Math.min(wallClock(scheduler) - wall, untilRestore + MAX_DOWNTIME)
     this.#startOffset = now + downtime - scheduler.now()
     this.#schedule()
   }

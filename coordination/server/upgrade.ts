@@ -1,13 +1,41 @@
-import { concatMap, EMPTY, retry, timer, type Observable } from 'rxjs'
+import {
+  concatMap,
+  EMPTY,
+  filter,
+  map,
+  merge,
+  retry,
+  takeUntil,
+  takeWhile,
+  timer,
+  type BehaviorSubject,
+  type Observable,
+} from 'rxjs'
 import { RULES } from '../protocol.ts'
 import { submitTo, type CoordinationNode } from './node.ts'
 
 /** Milliseconds before another attempt. */
 const RETRY_DELAY = 1000
 
-/** Switches the machine to today's rules. A server of 0.2 would ignore the switch, so the seal comes first. */
-export const upgradeRules = (node: CoordinationNode): Observable<unknown> =>
-  (node.seal?.() ?? EMPTY).pipe(
-    concatMap(() => submitTo(node, { type: 'upgrade', rules: RULES })),
+/**
+ * Switches the machine to the latest rules that all members have. An earlier release would ignore the switch, so the
+ * seal of the same number comes first. The higher one leads, which spares a new cluster the entries of the other.
+ */
+export function upgradeRules(
+  node: CoordinationNode,
+  inForce$: BehaviorSubject<number>,
+): Observable<unknown> {
+  const sealed = (level: 1 | 2) => (node.seal?.(level) ?? EMPTY).pipe(map(() => level))
+  return merge(
+    sealed(RULES.second),
+    inForce$.value < RULES.first ? sealed(RULES.first) : EMPTY,
+  ).pipe(
+    takeWhile((rules) => rules < RULES.second, true),
+    concatMap((rules) =>
+      submitTo(node, { type: 'upgrade', rules }).pipe(
+        takeUntil(inForce$.pipe(filter((inForce) => inForce >= rules))),
+      ),
+    ),
     retry({ delay: () => timer(RETRY_DELAY, node.scheduler) }),
   )
+}

@@ -81,5 +81,6 @@ const FOR_SERVERS: Partial<Record<string, string>> = {
   gone: 'only servers report deaths',
   origins: 'only servers list processes',
   space: 'only servers measure their space',
+  surplus: 'only servers measure their space',
   grows: 'only servers measure their space',
 }

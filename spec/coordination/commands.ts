@@ -22,7 +22,11 @@ export function tickOf({ tables }: CoordinationState, ms: number, term = 1): Com
   return { type: 'tick', now: now + ms, ticks, timers, term, wall: now }
 }
 
-function randomCommand(state: CoordinationState, random: () => number, term: number): Command {
+export function randomCommand(
+  state: CoordinationState,
+  random: () => number,
+  term: number,
+): Command {
   const pick = <T>(...items: T[]): T => items[Math.floor(random() * items.length)]!
   const name = pick(...NAMES)
   const session = sessionOf(pick(...NAMES))
@@ -93,19 +97,20 @@ function randomCommand(state: CoordinationState, random: () => number, term: num
       session,
       fences: [pick(0, ...state.tables.claims.scan([]).map(({ fence }) => fence))],
     },
-    { type: pick('retry', 'remove', 'observe'), name, id },
+    { type: pick('retry', 'remove', 'observe'), name, id, at },
     pick<Command>({ type: 'renew', session }, { type: 'limit', name, ...limit, cost: 1 }),
   )
 }
 
 /** Applies random commands, and returns each with its result and the state after it. */
-export function randomHistory(seed: number, length: number, upgradeAt = Infinity) {
+export function randomHistory(seed: number, length: number, ...upgradesAt: number[]) {
   const random = seeded(seed)
   let state = machine.initial
   return Array.from({ length }, (_, i) => {
     const term = 1 + Math.floor(i / 150)
-    const command: Command =
-      i === upgradeAt ? { type: 'upgrade', rules: 1 } : randomCommand(state, random, term)
+    const command: Command = upgradesAt.includes(i)
+      ? { type: 'upgrade', rules: upgradesAt.indexOf(i) + 1 }
+      : randomCommand(state, random, term)
     const entry = { index: i + 1, term, command }
     const [next, result] = machine.apply(state, entry.command, entry)
     return { ...entry, result, state: (state = next) }

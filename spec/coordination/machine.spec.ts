@@ -26,7 +26,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
 const piecesOf = (state: CoordinationState) => [...machine.snapshot(state)]
 
 describe('the machine of coordination', () => {
-  const history = randomHistory(1, 1000, 300)
+  const history = randomHistory(1, 1000, 300, 500)
 
   it('gives the same results on SQLite as in memory', async () => {
     const durable = sqlite(join(folder, 'same.db'), sqliteCoordination)
@@ -98,6 +98,7 @@ describe('the machine of coordination', () => {
         return {
           get: (key) => (rows.push(key), table.get(key)),
           scan: (prefix, limit) => table.scan(prefix, limit).filter((row) => rows.push(row)),
+          page: (...range) => table.page(...range).filter((row) => rows.push(row)),
           set: (key, row) => table.set(key, row),
           delete: (key) => table.delete(key),
         }

@@ -1,4 +1,4 @@
-import { NEVER, VirtualTimeScheduler, map, timer, type Observable, type SchedulerLike } from 'rxjs'
+import { NEVER, map, timer, type Observable } from 'rxjs'
 import { combine, type Machine } from 'rxraft'
 import { coordinate, coordination, type CoordinateOptions } from 'rxraft/coordination'
 import { seeded, type SizedOptions } from 'rxraft/testing'
@@ -24,12 +24,7 @@ export function createWorld(options: Options = {}, settings: CoordinateOptions =
   const members = [...'abc']
   const machine = combine(coordination)
   const servers = clusterFor(machine, { reportsCrashes: true, ...(link && { link }) })
-  const { clock, pass, settle } = servers
-  // Coordination takes its wall clock and its turns only from a `VirtualTimeScheduler`.
-  const scheduler: SchedulerLike = Object.assign(new VirtualTimeScheduler(), {
-    now: () => clock.now(),
-    schedule: clock.schedule.bind(clock),
-  })
+  const { clock: scheduler, pass, settle } = servers
   for (const [i, id] of members.entries()) {
     servers.add(id, {
       ...{ members, machine, scheduler },

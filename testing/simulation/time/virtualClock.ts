@@ -13,6 +13,8 @@ const MAX_EVENTS_PER_INSTANT = 1_000_000
  * after everything that is due already. So it also marks the end of a turn.
  */
 export class VirtualClock implements SchedulerLike {
+  /** Tells coordination to take its wall clock and its turns from here. */
+  readonly isVirtual = true
   readonly #heap = new EventHeap()
   #now: Millis = 0
   #left = Infinity

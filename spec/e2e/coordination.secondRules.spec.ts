@@ -1,0 +1,145 @@
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import * as engine from 'rxraft'
+import * as today from 'rxraft/coordination'
+import * as database from 'rxraft/machine/sqlite'
+import { file } from 'rxraft/storage/file'
+import { network } from 'rxraft/transport/memory'
+import { firstValueFrom, lastValueFrom } from 'rxjs'
+import { expect, it, onTestFinished } from 'vitest'
+import { temporaryPath } from '../adapters/machine/support.ts'
+import { randomHistory, tickOf, value } from '../coordination/commands.ts'
+import { record } from '../coordination/world.ts'
+import { eventually } from '../support/eventually.ts'
+import { released } from './released.ts'
+
+const load = async <T>(source: string) =>
+  (await import(pathToFileURL(await released(source, '101af34')).href)) as T
+const NEW = { engine, parts: today }
+const OLD = {
+  engine: await load<typeof engine>('operators/engine/index.ts'),
+  parts: await load<typeof today>('coordination/index.ts'),
+}
+const [machine, own] = [OLD.parts.coordination.coordination, today.coordination.coordination]
+const codec = engine.msgpack<unknown>()
+const bytesOf = (value: unknown) => Buffer.from(codec.encode(value)).toString('latin1')
+
+it.each([1, 2])(
+  "before the second switch, today's commands give the bytes of 101af34: seed %i",
+  (seed) => {
+    let state = machine.initial
+    for (const entry of randomHistory(seed, 1500, 100)) {
+      const [next, result] = machine.apply(state, entry.command, entry)
+      state = next
+      expect(bytesOf(entry.result)).toBe(bytesOf(result))
+      if (entry.index % 50 > 0) continue
+      expect(bytesOf([...own.snapshot(entry.state)])).toBe(bytesOf([...machine.snapshot(state)]))
+      expect(own.fingerprint(entry.state)).toBe(machine.fingerprint(state))
+    }
+  },
+)
+
+it('so does a backlog of timers', () => {
+  let [theirs, ours, index] = [machine.initial, own.initial, 0]
+  const apply = (command: today.CoordinationCommand) => {
+    const context = { index: ++index, term: 1 }
+    const [old, now] = [machine.apply(theirs, command, context), own.apply(ours, command, context)]
+    ;[theirs, ours] = [old[0], now[0]]
+    expect(
+      bytesOf([now[1], ...own.snapshot(ours)]) === bytesOf([old[1], ...machine.snapshot(theirs)]),
+    ).toBe(true)
+  }
+  apply({ type: 'upgrade', rules: 1 })
+  apply({
+    type: 'add',
+    name: 'news',
+    jobs: Array.from({ length: 2100 }, () => ({ value, delay: 1 })),
+  })
+  apply({ type: 'add', name: 'sms', jobs: [{ value, delay: 2 }] })
+  for (let i = 0; i < 4; i++) apply(tickOf(ours, 5))
+})
+
+type Node = engine.RaftNode<unknown, unknown, unknown, unknown>
+
+function start(release: typeof NEW, path: string, isDatabase: boolean, options: object) {
+  const { raft, combine } = release.engine
+  const machine = isDatabase
+    ? database.sqlite(path, release.parts.sqliteCoordination)
+    : combine(release.parts.coordination)
+  const storage = file(join(path, '..', 'log'))
+  const node = raft({ id: 'a', machine: machine as never, storage, log: false, ...options }) as Node
+  const status = record(node.status$)
+  node.connect()
+  onTestFinished(() => node.stop())
+  return { node, status, shop: release.parts.coordinate(node, { timeout: 60_000 }) }
+}
+
+async function rulesOf(node: Node): Promise<unknown> {
+  const result = await node.apply(['coordination', { type: 'unschedule', name: '-' }], {
+    timeout: 60_000,
+  })
+  return (result as today.CoordinationResult).rules
+}
+
+it.each([
+  ['log', /version 3000000000000001/],
+  ['snapshot', /version 3000000000000001/],
+  ['database', /format 3.*upgrade rxraft/],
+])('after the second switch, 101af34 stops at the %s, and harms nothing', async (kind, refusal) => {
+  const path = temporaryPath()
+  const on = (release: typeof NEW) => start(release, path, kind === 'database', {})
+  const first = on(OLD)
+  await first.shop.queue('q').addOnce('kept', { once: 'x', delay: 3_600_000 })
+  await first.node.stop()
+
+  const { node } = on(NEW)
+  await eventually(async () => (await rulesOf(node)) === 2)
+  if (kind === 'snapshot') await lastValueFrom(node.snapshot())
+  await node.stop()
+
+  const rolledBack = on(OLD)
+  await eventually(() => rolledBack.status.error !== undefined)
+  expect(String(rolledBack.status.error)).toMatch(refusal)
+  await rolledBack.node.stop()
+
+  const again = on(NEW)
+  expect(await again.shop.queue('q').get(1)).toMatchObject({ value: 'kept', state: 'delayed' })
+  expect(again.status.values.at(-1)).toMatchObject({ machineVersion: kind === 'database' ? 1 : 0 })
+})
+
+it('servers of 101af34 apply the same beside new ones, can come back, and all switch with the last', async () => {
+  const [members, net] = [[...'abc'], network()]
+  const paths = members.map(temporaryPath)
+  const on = (release: typeof NEW, i: number) =>
+    start(release, paths[i]!, true, {
+      id: members[i],
+      members,
+      transport: net.join(members[i]!),
+      electionTimeout: [500, 1000],
+    })
+  const servers = members.map((_, i) => on(OLD, i))
+  const exercise = async (i: number) => {
+    const queue = servers[i]!.shop.queue('q')
+    const worker = record(queue.work(() => Promise.reject(new Error('planned'))))
+    const id = await queue.add(1, { delay: 5, attempts: 1 })
+    await expect(queue.result(id)).rejects.toThrow('planned')
+    worker.stop()
+    await queue.retry(id)
+  }
+  for (const [release, i, rules] of [
+    [NEW, 0, 1],
+    [NEW, 1, 1],
+    [OLD, 0, 1],
+    [NEW, 2, 1],
+    [NEW, 0, 2],
+  ] as const) {
+    await servers[i]!.node.stop()
+    const { node } = (servers[i] = on(release, i))
+    await exercise(i)
+    await eventually(async () => (await rulesOf(node)) === rules)
+    expect(await firstValueFrom(node.verify({ timeout: 60_000 }))).toMatchObject({ isEqual: true })
+  }
+  expect(servers.map(({ status }) => [status.error, status.values.at(-1)!.difference])).toEqual(
+    members.map(() => [undefined, undefined]),
+  )
+})
