@@ -20,6 +20,7 @@ export const USAGE = `npm run bench -- [SUITE…] [options]
   --clients N[,N…]  numbers of clients of \`client\` and \`etcd\` (default 1,16,64,256,1000)
   --bytes N[,N…]  sizes of the values that these clients write (default 64,4096)
   --megabytes N[,N…]  sizes of the large databases of \`machine\` (default 100,2000)
+  --jobs N[,N…]   numbers of jobs of \`backlog\` (default 100000,1000000)
   --entries N     number of commands of \`flat\` (default 10000000)
   --json FILE     also write the results to this file
   --dir DIR       working directory, on a real disk (default data/bench)
@@ -51,6 +52,7 @@ export function parse(args: string[]): Options | undefined {
       clients: { type: 'string' },
       bytes: { type: 'string' },
       megabytes: { type: 'string' },
+      jobs: { type: 'string' },
       entries: { type: 'string', default: '10000000' },
       json: { type: 'string' },
       dir: { type: 'string', default: 'data/bench' },
@@ -76,6 +78,7 @@ export function parse(args: string[]): Options | undefined {
     ),
     bytes: wholeNumbers('--bytes', values.bytes ?? (values.quick ? '64' : '64,4096')),
     megabytes: wholeNumbers('--megabytes', values.megabytes ?? (values.quick ? '20' : '100,2000')),
+    jobs: wholeNumbers('--jobs', values.jobs ?? (values.quick ? '10000' : '100000,1000000')),
     entries: wholeNumber('--entries', values.entries),
     command: commandOf(tokens),
     json: values.json,

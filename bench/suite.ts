@@ -35,6 +35,8 @@ export interface Effort {
   readonly bytes: readonly number[]
   /** Sizes of the large databases of `machine`. */
   readonly megabytes: readonly number[]
+  /** Numbers of jobs of `backlog`. */
+  readonly jobs: readonly number[]
   /** Number of commands of `flat`. */
   readonly entries: number
 }

@@ -1,3 +1,4 @@
+import { backlog } from './backlog.ts'
 import { churn } from './churn.ts'
 import { client } from './client.ts'
 import { codec } from './codec.ts'
@@ -93,6 +94,7 @@ export const suites: readonly Suite[] = [
   flat,
   soak,
   jobs,
+  backlog,
   churn,
   growth,
   largeValues,
