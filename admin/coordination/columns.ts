@@ -74,12 +74,18 @@ export const JOB_COLUMNS: readonly Column<JobInfo>[] = [
   ['Value', ({ value }) => shortJson(value)],
   [
     'Worker or error',
-    ({ holder, progress, error = '' }) =>
+    ({ holder, progress, error, dueAt }, now) =>
       holder === undefined
-        ? error
+        ? [dueAt && formatDue(dueAt, now), error].filter(Boolean).join(': ')
         : holder + (progress === undefined ? '' : `, at ${shortJson(progress)}`),
   ],
 ]
+
+/** Such as `due in 5 minutes, at 12:07:06`, or with the date if it is further away. */
+function formatDue(at: number, now: number): string {
+  const day = at - now < 86_400_000 ? '' : `${new Date(at).toDateString().slice(4)} `
+  return at > now ? `due in ${formatDuration(at - now)}, at ${day}${formatClock(at)}` : 'due now'
+}
 
 const MAX_VALUE_LENGTH = 48
 

@@ -23,6 +23,7 @@ const COUNTERS: readonly (readonly [name: string, help: string, read: Read])[] =
   ['completed', 'Jobs that were done.', ({ completed }) => completed],
   ['errors', 'Attempts that ended with an error.', ({ totals }) => totals?.errors],
   ['losses', 'Attempts whose process died or fell silent.', ({ totals }) => totals?.losses],
+  ['failures', 'Jobs that failed for good.', ({ totals }) => totals?.failures],
 ]
 
 /** The queues as this server has them. Those whose names the client may not read count together, without a name. */
@@ -61,6 +62,18 @@ function familiesOf(groups: readonly Group[], now: number): Family[] {
       type: 'gauge',
       help: 'Time since the oldest job that waits was added.',
       samples: samples(({ oldestAddedAt = now }) => (now - oldestAddedAt) / 1000, {}, Math.max),
+    },
+    {
+      name: 'rxraft_jobs_waiting_seconds',
+      type: 'gauge',
+      help: 'Time for which the oldest job could have started.',
+      samples: samples(({ waitingSince = now }) => (now - waitingSince) / 1000, {}, Math.max),
+    },
+    {
+      name: 'rxraft_jobs_unattended',
+      type: 'gauge',
+      help: 'Jobs that wait in a queue where some could start, and none runs.',
+      samples: samples(({ isUnattended, waiting }) => (isUnattended ? waiting : 0)),
     },
     ...COUNTERS.map(([name, help, read]): Family => ({
       name: `rxraft_jobs_${name}_total`,

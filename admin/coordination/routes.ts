@@ -1,5 +1,5 @@
 import { firstValueFrom } from 'rxjs'
-import { ConfigError, msgpack } from 'rxraft'
+import { ConfigError, isRaftError, msgpack } from 'rxraft'
 import { coordinate } from 'rxraft/coordination'
 import type {
   CoordinationQuery,
@@ -54,13 +54,20 @@ async function listJobs(
   const state = choiceParam(params, 'state', JOB_STATES)
   const limit = integerParam(params.get('limit'), 'limit', 1, 10_000) ?? 100
   const offset = integerParam(params.get('offset'), 'offset', 0) ?? 0
+  const list = (page: { limit: number; offset?: number }, after: string | null | undefined) =>
+    ask<'jobs' | 'jobsAfter'>(service, STALE, {
+      ...{ name, state, ...page },
+      ...(after ? { type: 'jobsAfter', after } : { type: 'jobs' }),
+    }).catch((error: unknown) => {
+      throw isRaftError(error) && error.code === 'config'
+        ? refuse(400, 'bad-parameter', error.message)
+        : error
+    })
   await ask<'counts'>(service, params, { type: 'counts', name })
   return sendLarge(response, async () => {
-    const [jobs, counts] = await Promise.all([
-      ask<'jobs'>(service, STALE, { type: 'jobs', name, state, limit, offset }),
-      ask<'counts'>(service, STALE, { type: 'counts', name }),
-    ])
-    return json(200, { jobs: jobs.map(decodeJob), more: counts[state] > offset + jobs.length })
+    const jobs = await list({ limit, offset }, params.get('after'))
+    const more = jobs.length > 0 && (await list({ limit: 1 }, jobs.at(-1)!.cursor)).length > 0
+    return json(200, { jobs: jobs.map(decodeJob), more })
   })
 }
 
@@ -73,7 +80,10 @@ const changeJob =
     // A job proves that coordination is in use, and so that all members know the command.
     const { job } = await ask<'job'>(service, params, { type: 'job', name, id })
     if (job === undefined) throw missing()
-    const result: unknown = await service.node.apply(['coordination', { type, name, id }])
+    const result: unknown = await service.node.apply([
+      'coordination',
+      { type, name, id, at: Date.now() },
+    ])
     if ((result as CoordinationResult<typeof type>).value) return json(200, { queue: name, id })
     if (type === 'remove') throw missing()
     throw refuse(

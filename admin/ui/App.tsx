@@ -41,6 +41,9 @@ export function App({ pages, connection, view, visitor }: AppProps) {
       ) : (
         <ClusterPage
           view={view}
+          notice={pages.map(
+            ({ Notice, isShown }) => Notice && isShown?.(view) !== false && <Notice {...props} />,
+          )}
           actsOn={(server) => <ServerActs {...props} server={server} />}
           addServer={<AddServer {...props} />}
         />

@@ -7,6 +7,8 @@ export interface Page {
   readonly name: string
   readonly title: string
   readonly Content: FunctionComponent<PageProps>
+  /** What the page of the cluster shows of it, below the headline. */
+  readonly Notice?: FunctionComponent<PageProps>
   /** Default: always. */
   readonly isShown?: (view: PageProps['view'] | undefined) => boolean
 }

@@ -144,3 +144,32 @@ groups:
         annotations:
           summary: 'A certificate of {{ $labels.instance }} ends within 14 days.'
           description: Replace the files. `GET /status` names the certificate, and the server needs no restart.
+
+      # All servers have the same count. A queue that is new to Prometheus begins at 0, which `increase` would miss.
+      - alert: RxraftJobsFailed
+        expr: max by (job, queue) (rxraft_jobs_failures_total)
+          - (max by (job, queue) (last_over_time(rxraft_jobs_failures_total[1d] offset 15m))
+          or 0 * max by (job, queue) (rxraft_jobs_failures_total)) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Jobs of {{ or $labels.queue "other queues" }} in {{ $labels.job }} failed for good in the last 15 minutes.'
+          description: Run `rxraft jobs list QUEUE` for the errors. Mend their cause, and run `rxraft jobs retry-all QUEUE`.
+
+      - alert: RxraftJobsWithoutWorker
+        expr: min by (job, queue) (rxraft_jobs_unattended) > 0
+          and max by (job, queue) (increase(rxraft_jobs_attempts_total[5m])) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'No worker takes the jobs of {{ or $labels.queue "other queues" }} in {{ $labels.job }}.'
+          description: Start a process that calls `work` on this queue, and compare the spelling of its name. If the jobs are meant to wait, pause the queue.
+
+      - alert: RxraftJobsWaiting
+        expr: min by (job, queue) (rxraft_jobs_waiting_seconds) > 900
+          unless min by (job, queue) (rxraft_jobs_unattended) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Jobs of {{ or $labels.queue "other queues" }} in {{ $labels.job }} have waited for more than 15 minutes.'
+          description: Run `rxraft jobs list QUEUE`, and look for a job that hangs. Otherwise add workers, or raise their concurrency or limit.

@@ -1,10 +1,11 @@
 import { JobsPage } from '../../admin/ui/jobs/JobsPage.tsx'
+import { JobTrouble } from '../../admin/ui/jobs/JobTrouble.tsx'
 import { start } from '../../admin/ui/start.tsx'
 import { KeysPage } from './keys/KeysPage.tsx'
 
 start([
   { name: 'keys', title: 'Keys', Content: KeysPage },
-  { name: 'jobs', title: 'Jobs', Content: JobsPage },
+  { name: 'jobs', title: 'Jobs', Content: JobsPage, Notice: JobTrouble },
 ])
 
 addEventListener('keydown', (event) => {

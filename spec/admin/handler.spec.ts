@@ -4,10 +4,12 @@ import { createRequire } from 'node:module'
 import type { AddressInfo } from 'node:net'
 import { fastify } from 'fastify'
 import { config, Subject } from 'rxjs'
-import { raft } from 'rxraft'
+import { combine, raft } from 'rxraft'
 import { admin, type Admin } from 'rxraft/admin'
+import { coordination } from 'rxraft/coordination'
 import { file } from 'rxraft/storage/file'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import type { AnyNode } from '../../admin/anyNode.ts'
 import { ask, containing } from '../kv/support.ts'
 import { counter, newDirectory } from '../replica/support.ts'
 import { cli, connected, headers, served, three, token } from './support.ts'
@@ -102,9 +104,9 @@ describe('admin()', () => {
     })
     const nodes = [
       (await three(() => counter)).nodes[0]!,
-      connected(raft({ id: 'a', machine: counter, log: false, storage, transport })),
+      connected(raft({ id: 'a', machine: combine(coordination), log: false, storage, transport })),
     ]
-    const urls = await Promise.all(nodes.map((node) => served(admin(node, { token }))))
+    const urls = await Promise.all(nodes.map((node) => served(admin(node as AnyNode, { token }))))
     const names = readFileSync('kv/deploy/alerts.yaml', 'utf8').match(/\brxraft_\w+/g)!
     const missing = async () => {
       const replies = await Promise.all(urls.map((url) => ask(url, '/metrics', { headers })))

@@ -120,13 +120,11 @@ it.each(seeds)(
       const shop = version < SINCE ? undefined : coordinate(node, { timeout: 2 ** 30 })
       const workers = (shop ? NAMES : []).map((name) =>
         record(
-          shop!
-            .queue(name)
-            .work(({ id }) => void ran.add(`${name} ${id}`), {
-              concurrency: 9,
-              keep: 0,
-              onceFor: 0,
-            }),
+          shop!.queue(name).work(({ id }) => void ran.add(`${name} ${id}`), {
+            concurrency: 9,
+            keep: 0,
+            onceFor: 0,
+          }),
         ),
       )
       return { node, shop: shop!, workers }

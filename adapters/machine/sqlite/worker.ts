@@ -44,7 +44,16 @@ const methods = {
     const rows = await machine.open()
     const { version = 0, commitDelay = 0, clock, versionHashes, build } = machine
     const { formerHashes, versionNames, since } = machine as AnyMachine & LateParts
-    const traits = { version, commitDelay, clock, versionHashes, formerHashes, versionNames, build, since }
+    const traits = {
+      version,
+      commitDelay,
+      clock,
+      versionHashes,
+      formerHashes,
+      versionNames,
+      build,
+      since,
+    }
     return { rows, traits, hasFingerprint: 'fingerprint' in machine }
   },
   apply: async (bytes: Uint8Array, version: number | undefined) => {

@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { Band } from './Band.tsx'
 import { Events } from './Events.tsx'
@@ -5,7 +6,7 @@ import { Legend } from './Legend.tsx'
 import { Stream, type StreamProps } from './Stream.tsx'
 import { Why } from './Why.tsx'
 
-export function ClusterPage(props: StreamProps) {
+export function ClusterPage(props: StreamProps & { readonly notice?: ComponentChildren }) {
   const { view } = props
   const [hasLegend, setLegend] = useState(false)
   return (
@@ -13,6 +14,7 @@ export function ClusterPage(props: StreamProps) {
       <Band health={view.health} />
       {view.servers.length > 0 && (
         <div class="content">
+          {props.notice}
           <Stream {...props} />
           <div class="panels">
             <Why view={view} />

@@ -13,11 +13,12 @@ interface Polled<T> {
   readonly failure?: string
 }
 
-/** Reads once a second while the tab is visible. The reads are stale, so they work without a majority. */
+/** Reads once a second, by default, while the tab is visible. The reads are stale, so they work without a majority. */
 export function usePolled<T>(
   connection: Connection,
   path: string,
   params: Record<string, string> = {},
+  interval = INTERVAL,
 ): Polled<T> {
   const url = `${path}?${new URLSearchParams({ ...params, consistency: 'stale' })}`
   const polled$ = useMemo(() => {
@@ -32,7 +33,7 @@ export function usePolled<T>(
         return { ...last, failure: reasonOf(error) }
       }
     }
-    return defer(read).pipe(repeat({ delay: INTERVAL }))
+    return defer(read).pipe(repeat({ delay: interval }))
   }, [connection, url])
   return useObservable(polled$, {})
 }

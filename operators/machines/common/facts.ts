@@ -58,7 +58,8 @@ export const noFacts = (): Facts => ({
 })
 
 /** The level of `node.seal`, or 0. */
-export const sealOf = ({ isSealed, hasSecondSeal }: Facts): number => (hasSecondSeal ? 2 : Number(isSealed))
+export const sealOf = ({ isSealed, hasSecondSeal }: Facts): number =>
+  hasSecondSeal ? 2 : Number(isSealed)
 
 /** Call it for each applied batch of any kind, in order. Returns the entries that failed. */
 export function record(

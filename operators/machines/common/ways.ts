@@ -102,7 +102,8 @@ export const WAYS: { readonly [Name in keyof Facts]: Ways<Facts[Name]> } = {
   version: {
     save: ({ version, isSealed }) =>
       isSealed ? { sealedVersion: version } : version > 0 ? { version } : {},
-    load: ({ twiceSealedVersion, sealedVersion, version = 0 }) => twiceSealedVersion ?? sealedVersion ?? version,
+    load: ({ twiceSealedVersion, sealedVersion, version = 0 }) =>
+      twiceSealedVersion ?? sealedVersion ?? version,
     row: 'checkpoint',
     restore: (_, { machineVersion }) => machineVersion,
   },

@@ -253,3 +253,71 @@ tests:
         eval_time: 30m
         exp_samples:
           - { labels: '{alertname="RxraftTwoClusters"}', value: 1 }
+
+  - name: jobs that fail raise an alert for 15 minutes, also in a new queue
+    interval: 1m
+    input_series:
+      - series: rxraft_server_info{job="shop"}
+        values: 1x60
+      - series: rxraft_jobs_failures_total{job="shop",queue="mails"}
+        values: 7x25 9x34
+      - series: rxraft_jobs_failures_total{job="shop",queue="new"}
+        values: _x26 200x33
+      - series: rxraft_jobs_failures_total{job="shop",queue="quiet"}
+        values: 7x60
+    promql_expr_test:
+      - expr: count by (alertname, queue) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+      - expr: count by (alertname, queue) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="RxraftJobsFailed",queue="mails"}', value: 1 }
+          - { labels: '{alertname="RxraftJobsFailed",queue="new"}', value: 1 }
+      - expr: count by (alertname, queue) (ALERTS{alertstate="firing"})
+        eval_time: 45m
+        exp_samples: []
+
+  - name: a queue without a worker raises one alert, and a slow queue another
+    interval: 1m
+    input_series:
+      - series: rxraft_server_info{job="shop"}
+        values: 1x60
+      - series: rxraft_jobs_unattended{job="shop",queue="mails"}
+        values: 3x60
+      - series: rxraft_jobs_attempts_total{job="shop",queue="mails"}
+        values: 0x60
+      - series: rxraft_jobs_waiting_seconds{job="shop",queue="mails"}
+        values: 0+60x60
+      - series: rxraft_jobs_unattended{job="shop",queue="video"}
+        values: 0x60
+      - series: rxraft_jobs_attempts_total{job="shop",queue="video"}
+        values: 0x60
+      - series: rxraft_jobs_waiting_seconds{job="shop",queue="video"}
+        values: 0+60x60
+    promql_expr_test:
+      - expr: count by (alertname, queue) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RxraftJobsWithoutWorker",queue="mails"}', value: 1 }
+      - expr: count by (alertname, queue) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="RxraftJobsWithoutWorker",queue="mails"}', value: 1 }
+          - { labels: '{alertname="RxraftJobsWaiting",queue="video"}', value: 1 }
+
+  - name: jobs that each scrape finds just before their start raise no alert
+    interval: 1m
+    input_series:
+      - series: rxraft_server_info{job="shop"}
+        values: 1x60
+      - series: rxraft_jobs_unattended{job="shop",queue="mails"}
+        values: 1x60
+      - series: rxraft_jobs_attempts_total{job="shop",queue="mails"}
+        values: 0+1x60
+      - series: rxraft_jobs_waiting_seconds{job="shop",queue="mails"}
+        values: 0.01x60
+    promql_expr_test:
+      - expr: count by (alertname, queue) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
