@@ -9,6 +9,8 @@ import {
   ReplaySubject,
   Subscription,
   timer,
+  zip,
+  take,
   type Observable,
 } from 'rxjs'
 import { NotConnected, Stopped } from '../../../lib/errors.ts'
@@ -27,8 +29,8 @@ import type { BackupHeader } from './types.ts'
 
 /** Encoding pauses after this time, so that heartbeats and messages get their turn. */
 const MAX_BUSY_MS = 4
-/** A consumer that is stuck must not prevent backups. */
-const CONSUMER_WAIT_MS = 10_000
+/** A consumer that is stuck must not prevent backups. It gets longer if the backup would lack its commits. */
+const CONSUMER_WAIT_MS = { carried: 1_000, lacking: 10_000 }
 
 interface BackupContext {
   readonly core: Pick<
@@ -73,7 +75,7 @@ async function* backup(context: BackupContext, options: BackupOptions): AsyncGen
     const createdAt = new Date().toISOString()
     const { index, machineVersion } = frozen
     const { term, config, cluster } = core.state
-    const consumers = await wait(consumersAfter(context, index))
+    const consumers = await wait(consumersAfter(context, frozen))
     reportLeftOut(context, consumers, frozen)
     const { isSealed } = driver.facts()
     const origin = { ...store, server: config.id, identity: cluster.identity.id, createdAt }
@@ -128,12 +130,21 @@ function reportLeftOut(
 /** Waits until the consumers have handled the commits in the state, so that a restore does not repeat them. */
 function consumersAfter(
   { core, driver, settings }: BackupContext,
-  index: Index,
+  { index, waitingAfter }: FrozenState,
 ): Observable<BackupHeader['consumers']> {
   const positions = () => [...driver.facts().consumers.positions]
-  const havePassed = (): boolean => positions().every(([, position]) => position >= index)
-  const passed$ = core.state$.pipe(filter(havePassed), endWith(undefined))
-  return merge(passed$, timer(CONSUMER_WAIT_MS, settings.scheduler)).pipe(
+  const waitFor = (last: Index, ms: number) =>
+    merge(
+      core.state$.pipe(
+        filter(() => positions().every(([, position]) => position >= last)),
+        endWith(undefined),
+      ),
+      timer(ms, settings.scheduler),
+    ).pipe(take(1))
+  return zip(
+    waitFor(index, CONSUMER_WAIT_MS.carried),
+    waitFor(Math.min(index, waitingAfter), CONSUMER_WAIT_MS.lacking),
+  ).pipe(
     map(() => positions().map(([name, position]) => [name, Math.min(position, index)] as const)),
   )
 }

@@ -1,0 +1,74 @@
+import { Diverged } from 'rxraft'
+import { expect, it } from 'vitest'
+import { repaired, Servers, type Sum } from './servers.ts'
+
+const honest: Sum = { ...repaired, fingerprint: (sum) => sum }
+const greedy: Sum = {
+  ...honest,
+  apply: (sum, by, context) => repaired.apply(sum, by === 500 ? 501 : by, context),
+}
+
+/** `c` has one cent too much, and knows it. */
+function differing(): Servers {
+  const servers = new Servers(honest, { fingerprintEntries: 4, snapshotTailBytes: 0 })
+  servers.start(greedy, 'c')
+  for (const by of [500, 1, 1, 1, 1]) servers.apply(by)
+  expect(servers.read('c')).toBeInstanceOf(Diverged)
+  return servers
+}
+
+const snapshotOf = (servers: Servers, id: string) => servers.finish(servers.nodes[id]!.snapshot())
+
+it.each(['c', 'abc'])(
+  'a server that differs refuses after a restart of %s from snapshots',
+  (ids) => {
+    const servers = differing()
+    for (const id of ids) snapshotOf(servers, id)
+    servers.start(honest, ...ids)
+    servers.advance(5_000)
+    expect(servers.readAll()).toEqual([504, 504, expect.any(Diverged)])
+    servers.repair('c', 'a')
+    servers.start(honest, 'c')
+    expect(servers.readAll()).toEqual([504, 504, 504])
+  },
+)
+
+it('a server that differs refuses after a restart, before any other one has answered', () => {
+  const servers = differing()
+  snapshotOf(servers, 'c')
+  for (const id of 'ab') servers.stop(id)
+  servers.start(honest, 'c')
+  const stale$ = servers.nodes['c']!.query(null, { consistency: 'stale' })
+  expect(servers.finish(stale$)).toBeInstanceOf(Diverged)
+})
+
+it('a replay with corrected code ends a difference, and `ready` waits for that', async () => {
+  const servers = differing()
+  servers.stop('c')
+  for (const id of 'ab') snapshotOf(servers, id)
+  servers.start(honest, 'c')
+  await servers.nodes['c']!.ready()
+  expect(servers.readAll()).toEqual([504, 504, 504])
+})
+
+it('a projection from before a repair gets a reset, also after a restart', () => {
+  const servers = new Servers(honest, { fingerprintEntries: 4 })
+  servers.start(greedy, 'c')
+  servers.apply(500)
+  const after = servers.status('c').appliedIndex
+  for (const by of [1, 1, 1, 1]) servers.apply(by)
+  servers.repair('c', 'a')
+  servers.start(honest, 'c')
+  const events: unknown[] = []
+  servers.nodes['c']!.follow({ after }).subscribe((event) => events.push(event))
+  expect(events).toMatchObject([{ type: 'reset', state: 504 }])
+})
+
+it('a deploy of another `fingerprint` on all servers at once makes no difference', () => {
+  const servers = new Servers(honest, { fingerprintEntries: 4 })
+  for (const by of [1, 1, 1, 1, 1]) servers.apply(by)
+  for (const id of 'ab') snapshotOf(servers, id)
+  servers.start({ ...honest, fingerprint: (sum) => `new-${sum}` }, ...'abc')
+  servers.advance(5_000)
+  expect(servers.readAll()).toEqual([5, 5, 5])
+})
