@@ -238,7 +238,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   readonly snapshotTailBytes?: number
   /**
    * How far a consumer of `consume` may fall behind and still hold back compaction, in bytes of the log, which is in
-   * memory. A batch counts with 256 bytes more. Beyond it the consumer fails with `ConsumerBehind`. See
+   * memory. A batch counts with 256 bytes more. Snapshots and backups carry as many waiting commits. See
    * docs/guide/streams.md#how-far-it-may-fall-behind.
    * Range: 0 or more. Default: 128 MiB.
    */

@@ -49,7 +49,7 @@ export interface Machine<S, C, R, Q = never, A = never> {
   /**
    * Turns a state of `version - 1` into one of `version`. `initial` has version 0. `node.upgrade()` first tries it
    * on a copy, so it must have no side effects. If it throws or returns nothing there, the call fails with `UpgradeRefused`.
-   * An error at the entry itself stops the node with `MachineFailed`. Default: the state stays as it is.
+   * So it does after an error at the entry itself, if the state can be copied. Default: the state stays as it is.
    */
   upgrade?(state: S, version: number, context?: ApplyContext): S
   /** Answers a query. Must not change the state. */

@@ -7,6 +7,7 @@ import {
   restoreCluster,
   verifyBackup,
   type DurableMachine,
+  type Notice,
   type RaftNode,
   type Storage,
 } from 'rxraft'
@@ -166,6 +167,19 @@ it('a consumer that was stuck gets its commits after a restore', async () => {
   expect(await firstValueFrom(node.consume('mailer', () => undefined))).toMatchObject({
     command: 2,
   })
+})
+
+it('a backup names the commits that it lacks', async () => {
+  const notices: string[] = []
+  const log = ({ code, message }: Notice) => notices.push(`${code}: ${message}`)
+  const node = start(reducer(), memory(), { maxConsumerLagBytes: 0, log })
+  duringTest(node.consume('mailer', () => NEVER))
+  await eventually(() => 'mailer' in node.consumers())
+  await node.apply(1)
+  const chunks: Uint8Array[] = []
+  for await (const chunk of node.backup())
+    if (chunks.push(chunk) === 1) await node.stop({ timeout: 1 })
+  expect(notices).toContainEqual(expect.stringMatching(/^backup-lacks-commits.*"mailer"/))
 })
 
 it('a first start that fails after unpacking is repeated, and a newer database is not overwritten', async () => {

@@ -1,3 +1,4 @@
+import { firstValueFrom } from 'rxjs'
 import { Diverged } from 'rxraft'
 import { expect, it } from 'vitest'
 import { repaired, Servers, type Sum } from './servers.ts'
@@ -42,12 +43,11 @@ it('a server that differs refuses after a restart, before any other one has answ
   expect(servers.finish(stale$)).toBeInstanceOf(Diverged)
 })
 
-it('a replay with corrected code ends a difference, and `ready` waits for that', async () => {
+it('a replay with corrected code ends a difference', () => {
   const servers = differing()
   servers.stop('c')
   for (const id of 'ab') snapshotOf(servers, id)
   servers.start(honest, 'c')
-  await servers.nodes['c']!.ready()
   expect(servers.readAll()).toEqual([504, 504, 504])
 })
 
@@ -71,4 +71,13 @@ it('a deploy of another `fingerprint` on all servers at once makes no difference
   servers.start({ ...honest, fingerprint: (sum) => `new-${sum}` }, ...'abc')
   servers.advance(5_000)
   expect(servers.readAll()).toEqual([5, 5, 5])
+})
+
+it('`ready` waits until the others have judged a server that differed', async () => {
+  const servers = differing()
+  servers.advance = () => undefined
+  servers.start(honest, 'c')
+  const c = servers.nodes['c']!
+  const status = c.ready().then(() => firstValueFrom(c.status$))
+  expect(await servers.settle(status)).toMatchObject({ difference: undefined })
 })

@@ -75,6 +75,7 @@ export class Servers {
   }
 
   stop = this.#cluster.crash
+  settle = this.#cluster.settle
   advance = (ms = 1_000) => this.#cluster.pass(ms)
 
   /** Returns the last value or the error of a call, after some time. */

@@ -45,3 +45,20 @@ it('a server of 0.2 applies nothing of a new cluster', async () => {
   await c.start(release)
   expect(await c.select()).toEqual([{ v: 5 }])
 })
+
+it('a database from 0.2 that goes wrong while it catches up differs', async () => {
+  const servers = threeServers('libsql')
+  const [a, b, c] = servers
+  await startAll(servers, { ...release, library: await oldLibrary('0.2') })
+  // So each database begins its sums at another entry.
+  for (const server of [c, b, a]) {
+    await server.node.apply('')
+    await server.start(release)
+  }
+  await lastValueFrom(a.node.seal())
+  await c.stop()
+  await a.node.apply('')
+  await c.start({ ...release, apply: (db) => db.run('insert into t (v) values (-1)') })
+  await c.until(({ difference }) => difference?.kind === 'changes')
+  await expect(c.select()).rejects.toMatchObject({ code: 'diverged' })
+})

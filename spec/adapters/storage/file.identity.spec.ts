@@ -41,6 +41,12 @@ describe('the file identity', () => {
     })
   })
 
+  it('keeps the findings of its server', async () => {
+    const identity = { ...confirmed, findings: '{"repairedAt":7}' }
+    const { path } = await identified({}, identity)
+    expect((await reopen(of(path))).identity).toEqual(identity)
+  })
+
   it('the identity is on disk before the save that depends on it', async () => {
     const path = directory()
     let identity: string | undefined
