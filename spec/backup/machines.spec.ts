@@ -109,7 +109,7 @@ describe.each([
     const finished = new Promise<void>((resolve) => (finish = resolve))
     duringTest(old.consume('mailer', ({ command }) => (command === 2 ? finished : undefined)))
     await old.apply(1)
-    await eventually(() => 'mailer' in old.consumers())
+    await eventually(() => old.consumerStatus()[0]?.lag === 0)
     await old.apply(2)
     const session = await firstValueFrom(old.session())
     const chunks: Uint8Array[] = []
@@ -158,7 +158,7 @@ it('a consumer that was stuck gets its commits after a restore', async () => {
     old.consume('mailer', ({ command }) => (command === 2 ? firstValueFrom(NEVER) : undefined)),
   )
   await old.apply(1)
-  await eventually(() => 'mailer' in old.consumers())
+  await eventually(() => old.consumerStatus()[0]?.lag === 0)
   await old.apply(2)
   const chunks: Uint8Array[] = []
   for await (const chunk of old.backup())
