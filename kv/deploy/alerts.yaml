@@ -41,6 +41,26 @@ groups:
           summary: 'The state of {{ $labels.instance }} differs from that of other servers.'
           description: Run `rxraft compare`, and `rxraft repair` for the server that is wrong.
 
+      # Consumers run at the leader. Another server may lack commits, and that blocks nothing.
+      - alert: RxraftConsumerBlocked
+        expr: max by (job, consumer, reason) (rxraft_consumer_blocked == 1 and on (job, instance) rxraft_is_leader == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The consumer {{ $labels.consumer }} of {{ $labels.job }} is {{ $labels.reason }}, and handles no commits.'
+          description: Run `rxraft consumers`. It names the entry, and the commands that retry or skip it.
+
+      - alert: RxraftConsumerStalled
+        expr:
+          max by (job, consumer) (rxraft_consumer_lag_commits > 0 and on (job, instance) rxraft_is_leader == 1)
+          unless max by (job, consumer) (rxraft_consumer_position) > max by (job, consumer) (rxraft_consumer_position offset 2m)
+          unless on (job, consumer) (rxraft_consumer_blocked == 1 and on (job, instance) rxraft_is_leader == 1)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Commits wait for the consumer {{ $labels.consumer }} of {{ $labels.job }}, which has handled none for 10 minutes.'
+          description: Look for `consumer-failed` in the log of the leader, or for a handler that hangs. If no server runs this consumer any more, call `node.forgetConsumer`.
+
       - alert: RxraftNoSpareServer
         expr: min by (job) (rxraft_spare_servers) == 0
         for: 5m

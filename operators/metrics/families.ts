@@ -18,7 +18,7 @@ export type Labels = Readonly<Record<string, string>>
 
 /** Gives the metrics the names and units of Prometheus. */
 export const familiesOf = (metrics: Metrics): Family[] =>
-  [gauges, counters, histograms, ofPeers].flatMap((some) => some(metrics))
+  [gauges, counters, histograms, ofPeers, ofConsumers].flatMap((some) => some(metrics))
 
 const family =
   (type: Family['type'], suffix: string) =>
@@ -92,6 +92,22 @@ function ofPeers({ peers }: Metrics): Family[] {
     gauge('peer_lag_seconds', 'Age of the first entry that a follower lacks.', ages),
     gauge('peer_last_contact_seconds', 'Time since the last message of a peer.', contacts),
     histogram('peer_ack_duration', 'From a proposal until a follower acknowledges it.', acks),
+  ]
+}
+
+function ofConsumers({ consumers = [] }: Metrics): Family[] {
+  const each = (field: 'position' | 'lag'): Sample[] =>
+    consumers.map((it) => ({ labels: { consumer: it.name }, value: it[field] }))
+  const blocked = consumers.flatMap(({ name, state }) =>
+    ['paused', 'behind'].map((reason) => ({
+      labels: { consumer: name, reason },
+      value: Number(state === reason),
+    })),
+  )
+  return [
+    gauge('consumer_position', 'The last entry that a consumer has handled.', each('position')),
+    gauge('consumer_lag_commits', 'Commits that wait for a consumer.', each('lag')),
+    gauge('consumer_blocked', 'Whether a consumer is paused, or its commits are gone.', blocked),
   ]
 }
 

@@ -28,7 +28,8 @@ const TIMER_PERIOD = 50
  * Each subscription counts from 0. Share one if several parts of your program need the metrics.
  */
 export function metrics(
-  node: Pick<RaftNode<never, unknown>, 'status$' | 'trace$' | 'callCounts'>,
+  node: Pick<RaftNode<never, unknown>, 'status$' | 'trace$' | 'callCounts'> &
+    Partial<Pick<RaftNode<never, unknown>, 'consumerStatus'>>,
   options: MetricsOptions = {},
 ): Observable<Metrics> {
   checkNames('metrics', options)
@@ -43,7 +44,11 @@ export function metrics(
       const status = latestStatus(node)
       if (status === undefined) return
       const calls = callsSince(node.callCounts(), earlierCalls)
-      subscriber.next(meter.read(status, calls, asyncScheduler.now(), clock.now()))
+      const measured = meter.read(status, calls, asyncScheduler.now(), clock.now())
+      // A witness sees no commands, so each consumer would seem to make progress there.
+      const isWitness = status.members.witnesses?.includes(status.id) === true
+      const consumers = isWitness ? [] : node.consumerStatus?.()
+      subscriber.next({ ...measured, ...(consumers && { consumers }) })
     }
     subscriber.add(
       node.trace$.subscribe({

@@ -1,5 +1,6 @@
 import type { Index, Millis, NodeId, Term } from '../../lib/types.ts'
 import type { ReadCounts, RoleName } from '../types/node.ts'
+import type { ConsumerStatus } from '../types/streams.ts'
 
 /**
  * What a node has done, and how it is now. Plain values: ready for JSON and for `structuredClone`. Counters begin at 0
@@ -44,6 +45,8 @@ export interface Metrics {
   /** Sessions whose results this server remembers. */
   readonly sessions: number
   readonly isDiskFull: boolean
+  /** How far each consumer is. Empty at a witness. Missing if the object that `metrics` got has no `consumerStatus`. */
+  readonly consumers?: readonly ConsumerStatus[]
   /** How late the event loop runs its timers. */
   readonly eventLoopDelay: Histogram
 }

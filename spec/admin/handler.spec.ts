@@ -12,6 +12,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import type { AnyNode } from '../../admin/anyNode.ts'
 import { ask, containing } from '../kv/support.ts'
 import { counter, newDirectory } from '../replica/support.ts'
+import { duringTest } from '../support/duringTest.ts'
 import { cli, connected, headers, served, three, token } from './support.ts'
 
 const express = createRequire(import.meta.url)('express') as Record<
@@ -107,6 +108,7 @@ describe('admin()', () => {
       connected(raft({ id: 'a', machine: combine(coordination), log: false, storage, transport })),
     ]
     const urls = await Promise.all(nodes.map((node) => served(admin(node as AnyNode, { token }))))
+    duringTest((nodes[0] as AnyNode).consume('mailer', () => undefined))
     const names = readFileSync('kv/deploy/alerts.yaml', 'utf8').match(/\brxraft_\w+/g)!
     const missing = async () => {
       const replies = await Promise.all(urls.map((url) => ask(url, '/metrics', { headers })))

@@ -75,6 +75,8 @@ describe('a cluster from one configuration file', () => {
     const served = namesIn(await metricsOfLeader()).add(
       'rxraft_certificate_expiry_timestamp_seconds',
     )
+    // The store has no consumers: spec/admin/consumers.slow.spec.ts shows these.
+    for (const name of ['position', 'lag_commits', 'blocked']) served.add(`rxraft_consumer_${name}`)
     expect(namesIn(readFileSync('docs/reference/metrics.md', 'utf8'))).toEqual(served)
     for (const file of ['alerts.yaml', 'grafana.json']) {
       const used = [...namesIn(readFileSync(`kv/deploy/${file}`, 'utf8'))]

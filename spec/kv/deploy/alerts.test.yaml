@@ -51,6 +51,47 @@ tests:
         eval_time: 30m
         exp_samples: []
 
+  - name: a consumer that is blocked at the leader, or lags without progress, raises one alert
+    interval: 1m
+    input_series:
+      - series: rxraft_is_leader{job="shop",instance="a"}
+        values: 1x30
+      - series: rxraft_is_leader{job="shop",instance="b"}
+        values: 0x30
+      - series: rxraft_consumer_position{job="shop",instance="a",consumer="paused"}
+        values: 7x30
+      - series: rxraft_consumer_lag_commits{job="shop",instance="a",consumer="paused"}
+        values: 3x30
+      - series: rxraft_consumer_position{job="shop",instance="a",consumer="stalled"}
+        values: 1+1x5 6x25
+      - series: rxraft_consumer_lag_commits{job="shop",instance="a",consumer="stalled"}
+        values: 3x30
+      - series: rxraft_consumer_position{job="shop",instance="a",consumer="slow"}
+        values: 1 1 1 1 1 1 1 1 2x7 3x7 4x7
+      - series: rxraft_consumer_lag_commits{job="shop",instance="a",consumer="slow"}
+        values: 500+100x30
+      - series: rxraft_consumer_position{job="shop",instance="a",consumer="idle"}
+        values: 7x30
+      - series: rxraft_consumer_lag_commits{job="shop",instance="a",consumer="idle"}
+        values: 0x30
+      - series: rxraft_consumer_blocked{job="shop",instance="a",consumer="paused",reason="paused"}
+        values: 1x30
+      # What a follower lacks neither raises an alert nor hides one.
+      - series: rxraft_consumer_blocked{job="shop",instance="b",consumer="stalled",reason="behind"}
+        values: 1x30
+      - series: rxraft_consumer_lag_commits{job="shop",instance="b",consumer="idle"}
+        values: 9x30
+    promql_expr_test:
+      - expr: count by (alertname, consumer) (ALERTS{alertstate="firing",consumer!=""})
+        eval_time: 12m
+        exp_samples:
+          - { labels: '{alertname="RxraftConsumerBlocked",consumer="paused"}', value: 1 }
+      - expr: count by (alertname, consumer) (last_over_time(ALERTS{alertstate="firing",consumer!=""}[30m]))
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="RxraftConsumerBlocked",consumer="paused"}', value: 1 }
+          - { labels: '{alertname="RxraftConsumerStalled",consumer="stalled"}', value: 1 }
+
   - name: a job of another program raises no alert
     interval: 1m
     input_series:

@@ -48,6 +48,18 @@ function after(
 }
 
 describe('the metrics of a node', () => {
+  it('need no more of a node than its status, its trace and its counts', () => {
+    after(50, ({ a }, scheduler) => {
+      const { status$, trace$ } = a!
+      const part = { status$, trace$, callCounts: () => a!.callCounts() }
+      const seen: Metrics[] = []
+      metrics(part, { scheduler })
+        .pipe(take(1))
+        .subscribe((latest) => seen.push(latest))
+      expect(prometheusText(seen[0]!)).not.toContain('consumer')
+    })
+  })
+
   it('count commands and elections, and measure how long a command takes', () => {
     const { a, b } = after(300, ({ a }, scheduler) => {
       timer(50, 10, scheduler)
