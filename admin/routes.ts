@@ -1,4 +1,5 @@
 import { backupRoutes, type BackupServices } from './http/backupRoute.ts'
+import { consumerRoutes } from './http/consumerRoutes.ts'
 import { memberRoutes, type MemberServices } from './http/memberRoutes.ts'
 import { pageRoutes, type PageServices } from './http/pageRoutes.ts'
 import { stateRoutes } from './http/stateRoutes.ts'
@@ -17,6 +18,7 @@ export const nodeRoutes = (services: NodeServices): Routes => ({
   ...memberRoutes(services),
   ...votersRoute(services),
   ...stateRoutes(services),
+  ...consumerRoutes(services),
   ...backupRoutes(services),
 })
 

@@ -1,4 +1,4 @@
-import { Option, type Command } from 'commander'
+import { Option, type Command, type CommandOptions } from 'commander'
 import { credentialsIn, credentialOptions } from './credentialFlags.ts'
 import type { Credentials } from '../admin/access/credentials.ts'
 import { DEMO_MEMBERS, parseContacts } from '../admin/addresses.ts'
@@ -15,7 +15,12 @@ export interface ClientCommandOptions {
   readonly json?: true
 }
 
-export function clientCommand(program: Command, usage: string, description: string): Command {
+export function clientCommand(
+  program: Command,
+  usage: string,
+  description: string,
+  options: CommandOptions = {},
+): Command {
   const servers = new Option(
     '--servers <addresses>',
     'addresses of servers or URLs of admin(), separated by commas, to ask one after another',
@@ -27,7 +32,7 @@ export function clientCommand(program: Command, usage: string, description: stri
     )
   // Ignore a variable that is set to an empty string.
   const isSet = (process.env['RXRAFT_SERVERS'] ?? '').trim() !== ''
-  const command = program.command(usage).description(description)
+  const command = program.command(usage, options).description(description)
   command.hook('preAction', () => {
     const fail = (message: string): never => command.error(`error: ${message}`)
     command.setOptionValue('credentials', credentialsIn(command.opts(), fail))

@@ -3,6 +3,7 @@ import { addTokenCommand } from './serve/tokenCommand.ts'
 import { addClientCommands } from './keys/clientCommands.ts'
 import { addClusterCommands } from './cluster/clusterCommands.ts'
 import { addConfigCommand } from './serve/configCommand.ts'
+import { addConsumerCommands } from './cluster/consumerCommands.ts'
 import { addDebugCommand } from './cluster/debugCommand.ts'
 import { addCoordinationCommands } from './cluster/coordinationCommands.ts'
 import { addDemoCommand } from './serve/demoCommand.ts'
@@ -59,6 +60,7 @@ export function createProgram(io: Io, exit: (code: number) => void, file: string
   addStatusCommand(program, io, exit)
   addTopCommand(program, io)
   addCoordinationCommands(program, io)
+  addConsumerCommands(program, io)
   addClusterCommands(program, io, exit)
   addStateCommands(program, io, exit)
   addDebugCommand(program, io)

@@ -36,6 +36,7 @@ const READABLE = [
   '/status',
   '/metrics',
   '/members',
+  '/consumers',
   '/clients',
   '/access',
   '/overview',

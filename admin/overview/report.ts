@@ -1,4 +1,4 @@
-import type { Index, NodeId, Term, NoticeLevel } from 'rxraft'
+import type { ConsumerStatus, Index, NodeId, Term, NoticeLevel } from 'rxraft'
 import type { MemberInfo } from '../memberList.ts'
 import type { Waiting } from '../anyNode.ts'
 
@@ -46,6 +46,11 @@ export interface Facts {
   readonly waiting: Waiting | null
   /** The first entry at which its state differs from that of others. */
   readonly differsAt: Index | null
+  readonly blockedConsumers: readonly BlockedConsumer[]
+  /** The version of the machine that is in force. */
+  readonly machineVersion: number
+  /** The highest version in the code of this server, and of each member that has named its own. */
+  readonly versions: Readonly<Record<NodeId, number>>
   /** Number of keys. */
   readonly keys: number
   /** Median time of a disk write, in ms. */
@@ -69,6 +74,9 @@ export interface Facts {
   /** What this server knows about the other servers. */
   readonly peers: readonly PeerFacts[]
 }
+
+/** A consumer that is paused or behind. */
+export type BlockedConsumer = Exclude<ConsumerStatus, { readonly state: 'running' }>
 
 /** What a server has run out of: its disk, or what one of two options allows. */
 export type Shortage = 'disk' | '--max-disk' | '--max-memory'

@@ -1,4 +1,5 @@
 import type { NodeId, Term } from 'rxraft'
+import type { BlockedConsumer } from './report.ts'
 
 /** Milliseconds since 1970, on the clock of the server that gathers the view. */
 type Time = number
@@ -35,6 +36,10 @@ export interface ClusterView {
   readonly election: ElectionView | undefined
   /** What an operator can do during an outage. `undefined` when there is none. */
   readonly remedies: RemediesView | undefined
+  /** Consumers that wait for an operator. */
+  readonly blockedConsumers: readonly BlockedConsumer[]
+  /** `undefined` unless the servers have a higher version of the machine than the one in force. */
+  readonly upgrade: UpgradeView | undefined
   /** What happened, newest first. */
   readonly events: readonly EventView[]
   /** Such as `41,208 keys`, `log entry 84,112,907`. */
@@ -190,6 +195,11 @@ export interface ElectionView {
 export interface RemediesView {
   readonly detail: string
   readonly steps: readonly { readonly text: string; readonly command?: string }[]
+}
+
+export interface UpgradeView {
+  readonly from: number
+  readonly to: number
 }
 
 export interface EventView {

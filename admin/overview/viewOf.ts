@@ -1,6 +1,7 @@
 import { historyOf, type Overview } from './overview.ts'
 import { claimsIn, comparingClusters, withoutStrangers, type Claim } from './view/clusters.ts'
 import { commitsViewOf, writeViewOf } from './view/commits.ts'
+import { blockedConsumersOf } from './view/consumers.ts'
 import { electionOf } from './view/election.ts'
 import { changesOfLeader, eventsOf } from './view/events.ts'
 import { formatBytes, formatCount } from './view/format.ts'
@@ -8,6 +9,7 @@ import { healthOf, unreachable } from './view/health.ts'
 import { situationOf, type Situation } from './view/members.ts'
 import { outageOf } from './view/outages.ts'
 import { serverViewOf } from './view/servers.ts'
+import { upgradeOf } from './view/upgrade.ts'
 import type { ClusterView } from './view.ts'
 
 /** Milliseconds without a message after which no server counts as answering. */
@@ -45,6 +47,8 @@ export function viewOf(
     write: writeViewOf(situation),
     election,
     remedies: isSilent ? undefined : outage?.remedies,
+    blockedConsumers: blockedConsumersOf(situation),
+    upgrade: upgradeOf(situation),
     events: eventsOf(situation, election),
     totals: totalsOf(situation),
   }

@@ -1,6 +1,8 @@
 import type { ClusterView } from '../overview/view.ts'
 import { AddServer } from './acts/AddServer.tsx'
+import { BlockedConsumers } from './acts/BlockedConsumers.tsx'
 import { ServerActs } from './acts/ServerActs.tsx'
+import { Upgrade } from './acts/Upgrade.tsx'
 import { Announcer } from './Announcer.tsx'
 import { ClusterPage } from './cluster/ClusterPage.tsx'
 import type { ClusterConnection } from './connection/connect.ts'
@@ -41,9 +43,16 @@ export function App({ pages, connection, view, visitor }: AppProps) {
       ) : (
         <ClusterPage
           view={view}
-          notice={pages.map(
-            ({ Notice, isShown }) => Notice && isShown?.(view) !== false && <Notice {...props} />,
-          )}
+          notice={
+            <>
+              <BlockedConsumers {...props} />
+              {pages.map(
+                ({ Notice, isShown }) =>
+                  Notice && isShown?.(view) !== false && <Notice {...props} />,
+              )}
+              <Upgrade {...props} />
+            </>
+          }
           actsOn={(server) => <ServerActs {...props} server={server} />}
           addServer={<AddServer {...props} />}
         />

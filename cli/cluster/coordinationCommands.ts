@@ -146,7 +146,7 @@ async function ask<T>(
   }
 }
 
-function formatTable<T>(columns: readonly Column<T>[], rows: readonly T[]): string {
+export function formatTable<T>(columns: readonly Column<T>[], rows: readonly T[]): string {
   const now = Date.now()
   const padded = columns.map(([heading, cell]) => {
     const texts = [heading, ...rows.map((row) => printable(cell(row, now)))]

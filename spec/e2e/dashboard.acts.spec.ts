@@ -7,7 +7,10 @@ import { NEVER, throwError } from 'rxjs'
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { WebSocket } from 'ws'
 import type { StatusBody } from '../../admin/httpClient/clusterStatus.ts'
+import { mailingCluster } from '../admin/blockedConsumer.ts'
+import { token, urlOf } from '../admin/support.ts'
 import { rxraft } from '../kv/rxraft.ts'
+import { counter } from '../replica/support.ts'
 import { duringTest } from '../support/duringTest.ts'
 import { eventually } from '../support/eventually.ts'
 import { lacksBrowser, openRow, shows, useBrowser } from './browser/dashboard.ts'
@@ -227,6 +230,39 @@ describe.skipIf(lacksBrowser)('acts in the dashboard', () => {
     await field(page, 'Type c to go on').fill('c')
     await answer(page, 'Remove c')
     await hasMembers('a voter,b voter')
+  })
+
+  it('an admin of an application skips a commit and upgrades, and reads why an upgrade fails', async () => {
+    const { pauseAt, handled } = mailingCluster()
+    let isCorrected = false
+    const upgrade = (count: number) => {
+      if (!isCorrected) throw new Error('<b>no such column</b>')
+      return count
+    }
+    const { nodes, index } = await pauseAt(13, {
+      ...counter,
+      version: 1,
+      upgrade,
+    } as typeof counter)
+    await nodes[0]!.apply(1)
+    const page = await browse((await Promise.all(nodes.map(urlOf)))[1]!)
+    await page.locator('.sign-in input').fill(token)
+    await page.keyboard.press('Enter')
+    await shows(page, 'A consumer is blocked.')
+    await button(page, 'Retry').click()
+    await shows(page, 'rxraft consumers retry mailer')
+    await answer(page, 'Not now')
+    await button(page, 'Skip').click()
+    await answer(page, `Skip entry ${index}`)
+    await shows(page, 'Healthy.')
+    await eventually(() => handled.includes(1))
+
+    await button(page, 'Upgrade').click()
+    await button(page, 'Upgrade to version 1').click()
+    await page.getByRole('alert').getByText('changed nothing: <b>no such column</b>').waitFor()
+    isCorrected = true
+    await answer(page, 'Upgrade to version 1')
+    await button(page, 'Upgrade').waitFor({ state: 'detached' })
   })
 
   it('without a majority there are no acts on members, and the keys can still be read', async () => {

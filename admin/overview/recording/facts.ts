@@ -80,6 +80,9 @@ export function watchFacts(
         isCaughtUp,
         waiting: latestOf(node.waiting$) ?? null,
         differsAt: status.difference?.index ?? null,
+        blockedConsumers: node.consumerStatus().filter((it) => it.state !== 'running'),
+        machineVersion: status.machineVersion,
+        versions: status.versions,
         whyNoLeader: whyLeaderless(status, (id) => isReachable(node.tools.peer(id))) ?? null,
         full: shortageOf(step, limits),
         peers: listed.flatMap(({ id }) =>

@@ -1,5 +1,6 @@
 import { spareServers as countSpare } from 'rxraft/metrics'
 import type { Health, MarbleView, QuorumView, Sentence } from '../view.ts'
+import { blockedConsumersOf } from './consumers.ts'
 import {
   capitalize,
   formatClock,
@@ -49,6 +50,12 @@ export function healthOf(situation: Situation, outage: Outage | undefined): Heal
   }
   if (CONFLICTS.includes(situation.waiting?.code)) {
     return state('warning', 'Working. Replicas conflict.', waitingFor(situation), '')
+  }
+  const blocked = blockedConsumersOf(situation).length
+  // The next failure would stop writes, which is worse.
+  if (blocked > 0 && (spareServers > 0 || voters.length === 1)) {
+    const who = blocked === 1 ? 'A consumer is' : 'Consumers are'
+    return state('warning', `Working. ${who} blocked.`, attention(situation), '')
   }
   if (voters.length === 1) {
     return state('fine', 'Healthy. This is the only server.', attention(situation), '')
@@ -143,7 +150,9 @@ function attention(situation: Situation): Sentence {
     (it) => it.copying ?? (it.isAnswering && !it.isGood && voters.includes(it)),
   )
   const them = down.length === 1 ? 'it' : 'them'
+  const blocked = formatList(blockedConsumersOf(situation).map(({ name }) => name))
   const parts = [
+    ...(blocked ? [[{ strong: `Commits wait for ${blocked}:` }, ' run rxraft consumers.']] : []),
     ...down.map(({ id, lostAt }): Sentence =>
       lostAt === undefined
         ? [{ strong: `${id} does not answer.` }]

@@ -36,6 +36,26 @@ describe('the first sentence about a cluster', () => {
     ])
   })
 
+  it('a blocked consumer counts if it is paused, or behind at the leader', () => {
+    const mailer = { name: 'mailer', position: 4, lag: 3, blockedAt: 5, state: 'behind' } as const
+    const story = new Story().led('b', 12, 3 * DAY)
+    story.report('a', { facts: { blockedConsumers: [mailer] } })
+    expect(story.view().health.level).toBe('fine')
+    story.report('b', { facts: { blockedConsumers: [mailer] } })
+    expect(bandOf(story.view()).slice(0, 3)).toEqual([
+      'warning',
+      'Working. A consumer is blocked.',
+      '**Commits wait for mailer:** run rxraft consumers. **b has led** for 3 days, in term 12.',
+    ])
+    expect(bandOf(story.lost('c').view()).slice(1, 3)).toEqual([
+      'Working. No server to spare.',
+      expect.stringContaining('Commits wait for mailer'),
+    ])
+    expect(story.lost('b').view().blockedConsumers).toEqual([])
+    story.report('a', { facts: { blockedConsumers: [{ ...mailer, state: 'paused' }] } })
+    expect(story.view().blockedConsumers).toHaveLength(1)
+  })
+
   it('one server', () => {
     expect(bandOf(new Story(members('a')).led('a', 2, 3 * DAY).view())).toEqual([
       'fine',
