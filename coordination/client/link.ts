@@ -110,8 +110,13 @@ export class Link {
     this.presence = presenceOf(target)
     this.closed$ = this.presence.state$.pipe(filter((state) => state === 'closed'))
     if ('submit' in target && serverOf(target).rules$.value > 0) return
-    const hasBegun = () => this.#pending === undefined
+    const hasBegun = () => !this.isPending
     this.#probed$ = firstProbes(this.#probe(), Math.floor(timeout / 2), this.scheduler, hasBegun)
+  }
+
+  /** No command has been sent, because the machine does not have coordination yet. */
+  get isPending(): boolean {
+    return this.#pending !== undefined
   }
 
   /** Applies a command once. */

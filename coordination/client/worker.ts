@@ -114,7 +114,7 @@ export class Worker<T, R> implements AttemptOwner<T, R> {
 
   /** An idle worker holds up no stop, so the node refuses calls at once. */
   #onStop(signal: AbortSignal): Observable<never> {
-    const isIdle = !this.#isBusy && this.#running.size === 0
+    const isIdle = this.link.isPending || (!this.#isBusy && this.#running.size === 0)
     signal.addEventListener('abort', () =>
       this.#leave(new ClaimLost('the job did not end before its node stopped')),
     )

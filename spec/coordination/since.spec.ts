@@ -83,3 +83,17 @@ it('a server that does not know its version yet keeps the order of all parts', a
   await settle(Promise.all(commands.map((command) => node('c').apply(command))))
   expect(commits.values.map(({ command }) => command)).toEqual(commands)
 })
+
+it('callers that wait for the version hold up no stop', async () => {
+  const { start, pass, settle, clock } = deployed()
+  pass(1000)
+  const node = start('c', next)
+  const shop = coordinate(node)
+  record(shop.queue('mails').work(() => null))
+  record(shop.leader('indexer').run(() => null))
+  record(shop.schedule('report', '* * * * *').run(() => null))
+  pass(1000)
+  const begun = clock.now()
+  await settle(node.stop())
+  expect(clock.now() - begun).toBeLessThan(1000)
+})
