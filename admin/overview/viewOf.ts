@@ -37,7 +37,7 @@ export function viewOf(
     servedBy: overview.by,
     isStale: isSilent,
     isApplication: situation.source.facts.host === 'application',
-    hasReplicas: situation.source.facts.isReplica === true,
+    hasReplicas: situation.hasReplicas,
     hasJobs: members.some(({ history }) => history.facts.hasJobs),
     health: isSilent ? unreachable(health, overview.receivedAt) : health,
     leader,

@@ -1,4 +1,5 @@
 import type { ClusterView } from '../overview/view.ts'
+import { shortId } from '../overview/view/format.ts'
 import { pageAt, type Page } from './route.ts'
 import type { Visitor } from './types.ts'
 
@@ -34,7 +35,7 @@ export function TopBar({ pages, view, visitor, signOut }: TopBarProps) {
       </nav>
       {view?.isStale === false && visitor && (
         <span class="second">
-          Served by {view.servedBy}. {RIGHTS[visitor.role]}
+          Served by {shortId(view.servedBy)}. {RIGHTS[visitor.role]}
         </span>
       )}
       {signOut && (

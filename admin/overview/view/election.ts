@@ -1,5 +1,5 @@
 import type { ElectionView } from '../view.ts'
-import { formatTaken } from './format.ts'
+import { formatTaken, shortId } from './format.ts'
 import type { MemberState, Situation } from './members.ts'
 
 /** The votes of the candidate with the highest term, while one can win. */
@@ -25,9 +25,9 @@ export function electionOf({
     at,
     term,
     candidate,
-    text: `${candidate} asks for votes in term ${term}`,
+    text: `${shortId(candidate)} asks for votes in term ${term}`,
     headline: `Votes for term ${term}`,
-    detail: `${candidate} leads as soon as ${majority} of ${voters.length} have voted for it.`,
+    detail: `${shortId(candidate)} leads as soon as ${majority} of ${voters.length} have voted for it.`,
     votes: [...voters]
       .sort((a, b) => Number(b.id === candidate) - Number(a.id === candidate))
       .map((voter) => ({ id: voter.id, isGranted: votes.get(voter.id), text: voteOf(voter) })),

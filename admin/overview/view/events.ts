@@ -1,17 +1,13 @@
 import type { NodeId } from 'rxraft'
 import type { ServerEvent, Time } from '../report.ts'
 import type { ElectionView, EventView, LeaderChangeView, Sentence } from '../view.ts'
-import { formatList, formatTaken, possessive } from './format.ts'
+import { formatList, formatTaken, possessive, shortId } from './format.ts'
 import { hasSlowDisk } from './health.ts'
+import { isNear, memberEventsOf, TOGETHER } from './memberEvents.ts'
 import type { MemberState, Situation } from './members.ts'
 
-/** Milliseconds in which several servers report the same thing, or start together. */
-const TOGETHER = 3_000
-
-/** Events that several servers report. */
-const SHARED = ['peerLost', 'peerFound', 'joined', 'changed', 'removed']
-
-const isNear = (a: Time, b: Time): boolean => Math.abs(a - b) < TOGETHER
+/** Events that both ends of a connection report. */
+const SHARED = ['peerLost', 'peerFound']
 
 /** What happened, newest first. */
 export function eventsOf(
@@ -30,7 +26,7 @@ export function eventsOf(
         : []
     }),
   ])
-  all.push(...startsOf(situation))
+  all.push(...startsOf(situation), ...memberEventsOf(situation))
   if (election !== undefined) {
     const { at, candidate, term } = election
     all.push({
@@ -50,8 +46,12 @@ export function eventsOf(
   return all
     .sort((a, b) => a.at - b.at)
     .filter(isFirst)
+    .map((event) => ({ ...event, text: withShortIds(event.text) }))
     .reverse()
 }
+
+const withShortIds = (sentence: Sentence): Sentence =>
+  sentence.map((it) => (typeof it === 'string' ? shortId(it) : { strong: shortId(it.strong) }))
 
 const isAbsent = ({ absences }: MemberState, at: Time, margin = 0): boolean =>
   absences.some(({ from, to }) => from - margin <= at && at < to + margin)
@@ -117,6 +117,8 @@ function aboutItself(
         },
       ]
     case 'notice':
+      // The changes themselves are events.
+      if (event.code === 'members-healed') return undefined
       // Each server fails to connect to one that is down.
       if (members.some((it) => it.id === event.about && isAbsent(it, event.at))) return undefined
       return event.level === 'warn' || event.level === 'error'
@@ -155,11 +157,9 @@ function aboutPeer(
     case 'peerInStep':
       return [`${peer} is in step again`]
     case 'joined':
-      return [{ strong: `${peer} joined` }, `, as a ${event.role}`]
     case 'changed':
-      return [`${peer} became a ${event.role}`]
     case 'removed':
-      return [{ strong: `${peer} was removed` }]
+      return undefined
   }
 }
 
@@ -179,8 +179,9 @@ const changeBy = (
   term,
   leader,
   voters: votes,
-  text:
+  text: shortId(
     from === undefined
       ? `${leader} leads in term ${term}, elected in ${formatTaken(took)}`
       : `${from} hands over to ${leader}, in ${formatTaken(took)}`,
+  ),
 })

@@ -80,9 +80,16 @@ export const possessive = (id: NodeId): string => `${id}’s`
 export const formatSentence = (text: string): string =>
   `${text.replace(/^(a|the|this|no) /, capitalize).replace(/`|\.$/g, '')}.`
 
-/** Shortens the id of a replica for a narrow column. Host names differ most at their end. */
-export function shortId(id: string): string {
-  const [, host, disk] = /^(.*)-([\da-f]{4})[\da-f]{12}$/.exec(id) ?? []
-  if (host === undefined) return id
-  return `${host.length > 8 ? `…${host.slice(-7)}` : host}-${disk}`
-}
+/** The id of a replica: a host name, and 16 digits for its disk. In a path or in quotes, it must stay whole. */
+const REPLICA_ID = /(?<![\w./'"-])([\w.-]+)-([\da-f]{4})[\da-f]{12}(?![\w-])/g
+
+/** Shortens the ids of replicas in a text. Host names differ most at their end, where a pod has five random characters. */
+export const shortId = (text: string): string =>
+  text.replace(REPLICA_ID, (_, host: string, disk: string) => {
+    const end = /-([a-z\d]{5})$/.exec(host)?.[1] ?? `…${host.slice(-7)}`
+    return `${host.length > 8 ? end : host}-${disk}`
+  })
+
+/** Replicas call a learner a standby. */
+export const roleName = (role: string, hasReplicas: boolean): string =>
+  hasReplicas && role === 'learner' ? 'standby' : role

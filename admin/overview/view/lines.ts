@@ -1,6 +1,6 @@
 import type { Time } from '../report.ts'
 import type { LineView } from '../view.ts'
-import { formatClock, formatCount } from './format.ts'
+import { formatClock, formatCount, shortId } from './format.ts'
 import type { MemberState, Situation } from './members.ts'
 
 type Span = LineView['spans'][number]
@@ -35,7 +35,7 @@ function noteOf(member: MemberState, { now, source, hasMajority }: Situation): s
   }
   if (lostAt === undefined || now - lostAt < DOWN) return undefined
   const what = absences.at(-1)?.wasStopped ? 'was stopped' : 'stopped answering'
-  return hasMajority ? `${id} ${what}` : `${what} at ${formatClock(lostAt)}`
+  return hasMajority ? `${shortId(id)} ${what}` : `${what} at ${formatClock(lostAt)}`
 }
 
 function spansOf(

@@ -19,6 +19,8 @@ export interface Situation {
   readonly source: ServerHistory
   /** What the server that gathers, or else another replica, waits for. */
   readonly waiting: Waiting | undefined
+  /** The cluster adds and removes its members by itself. */
+  readonly hasReplicas: boolean
   /** All members, in the order of their ids. */
   readonly members: readonly MemberState[]
   readonly voters: readonly MemberState[]
@@ -90,6 +92,7 @@ export function situationOf(overview: Overview, now: Time): Situation {
     now,
     source,
     waiting: own.facts.waiting ?? members.flatMap(waitingOf)[0],
+    hasReplicas: source.facts.isReplica === true,
     members,
     voters,
     majority,

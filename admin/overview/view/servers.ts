@@ -1,6 +1,14 @@
 import type { CellView, ServerView } from '../view.ts'
 import type { Usage } from '../report.ts'
-import { formatBytes, formatCount, formatDuration, formatMillis, formatShareOf } from './format.ts'
+import {
+  formatBytes,
+  formatCount,
+  formatDuration,
+  formatMillis,
+  formatShareOf,
+  roleName,
+  shortId,
+} from './format.ts'
 import { hasSlowDisk } from './health.ts'
 import { DOWN, lineOf } from './lines.ts'
 import type { MemberState, Situation } from './members.ts'
@@ -15,7 +23,7 @@ export function serverViewOf(member: MemberState, situation: Situation): ServerV
     id,
     kind,
     state,
-    label: labelOf(kind, state),
+    label: labelOf(kind, state, situation),
     line: lineOf(member, situation),
     behind: behindCell(member, situation),
     diskWrite: diskWriteCell(member),
@@ -40,9 +48,13 @@ function stateOf(
   return hasMajority && history.roles.at(-1)?.role === 'candidate' ? 'campaigns' : 'leaderless'
 }
 
-function labelOf(kind: ServerView['kind'], state: ServerView['state']): string {
+function labelOf(
+  kind: ServerView['kind'],
+  state: ServerView['state'],
+  { hasReplicas }: Situation,
+): string {
   if (state === 'follows' && kind === 'witness') return 'witness, no data'
-  if (state === 'follows' && kind === 'learner') return 'learner, no vote'
+  if (state === 'follows' && kind === 'learner') return `${roleName(kind, hasReplicas)}, no vote`
   return LABELS[state]
 }
 
@@ -100,6 +112,7 @@ function factsOf({ history, isAnswering, ...member }: MemberState, { now }: Situ
     history.facts
   const runs = startedAt === undefined ? '' : `, for ${formatDuration(now - startedAt)}`
   const all: readonly (readonly [string, string | undefined])[] = [
+    ['Id', shortId(member.id) === member.id ? undefined : member.id],
     ['Applied', appliedIndex === undefined ? undefined : formatCount(appliedIndex)],
     ['Last answer', history.at === 0 ? undefined : `${formatDuration(now - history.at)} ago`],
     ['Last snapshot', snapshotAt ? `${formatDuration(now - snapshotAt)} ago` : undefined],

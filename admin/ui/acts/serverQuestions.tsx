@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { formatWord } from '../../overview/view/format.ts'
+import { formatWord, roleName } from '../../overview/view/format.ts'
 import type { ServerActsProps } from '../types.ts'
 import { votersOf, without, withVoter, type Afterwards } from './afterwards.ts'
 import { Comparison } from './Comparison.tsx'
@@ -49,7 +49,7 @@ export function Promote({ server: { id }, view, connection, onClose }: Props) {
         ` Each write then needs ${formatWord(after.needed.length)} servers.`,
       ]}
       command={['members', 'promote', id]}
-      no="Keep it a learner"
+      no={`Keep it a ${roleName('learner', view.hasReplicas)}`}
       yes={`Give ${id} a vote`}
       act={() => post(connection, '/members', { voters: [id] })}
       onClose={onClose}

@@ -28,7 +28,7 @@ export function ClusterPage(props: StreamProps & { readonly notice?: ComponentCh
               How to read this page
             </button>
           </footer>
-          {hasLegend && <Legend />}
+          {hasLegend && <Legend hasReplicas={view.hasReplicas} />}
         </div>
       )}
     </main>

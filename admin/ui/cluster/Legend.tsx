@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact'
+import { roleName } from '../../overview/view/format.ts'
 import { copyBar, dots, head, line, mark } from './shapes.tsx'
 
 const DOTS = [8, 20, 32, 44, 56]
@@ -12,7 +13,7 @@ const entry = (text: string, ...shapes: ComponentChildren[]) => (
   </li>
 )
 
-export function Legend() {
+export function Legend({ hasReplicas }: { readonly hasReplicas: boolean }) {
   return (
     <ul class="legend">
       {entry('leads', line('leader', 0, 64), dots('hole', DOTS))}
@@ -30,7 +31,7 @@ export function Legend() {
       )}
       {entry('knows no leader', line('leaderless', 0, 64))}
       {entry('witness: votes, keeps no data', line('witness', 0, 64))}
-      {entry('learner: has the data, no vote', line('learner', 2, 64))}
+      {entry(`${roleName('learner', hasReplicas)}: has the data, no vote`, line('learner', 2, 64))}
       <li>
         {copyBar(0.6)}
         <small>joins: how much it has copied</small>

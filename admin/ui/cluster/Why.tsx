@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import type { ClusterView, ElectionView, RemediesView, WriteView } from '../../overview/view.ts'
+import { shortId } from '../../overview/view/format.ts'
 
 /** A step that ends this many times later than the answer fades out. */
 const MAX_OVERHANG = 2
@@ -14,7 +15,10 @@ export function Why({
   if (election) return panel(election.headline, election.detail, votes(election))
   if (write) return panel(write.headline, write.detail, times(write))
   return leader
-    ? panel('No write measured yet', `${leader.id} has not reported how long a write takes.`)
+    ? panel(
+        'No write measured yet',
+        `${shortId(leader.id)} has not reported how long a write takes.`,
+      )
     : panel('Votes', 'No server asks for votes yet.')
 }
 
@@ -40,7 +44,7 @@ const steps = (remedies: RemediesView) => (
 function votes({ votes: all, needed }: ElectionView) {
   let granted = 0
   const rows = all.map(({ id, isGranted = false, text }) => ({
-    name: id,
+    name: shortId(id),
     from: isGranted ? granted : 0,
     to: isGranted ? ++granted : 0,
     isNeeded: isGranted,
