@@ -8,7 +8,16 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { ConfigError, messageOf, StorageError, WrongServer, type NodeId } from 'rxraft'
+import {
+  ConfigError,
+  defaultLog,
+  DirectoryLocked,
+  messageOf,
+  StorageError,
+  WrongServer,
+  type NodeId,
+  type Notice,
+} from 'rxraft'
 import { inspect, waitForDirectory } from 'rxraft/storage/file'
 import { firstSaved, parseSaved, type Saved } from './rules/profile.ts'
 
@@ -20,12 +29,30 @@ export interface Found {
   readonly cluster?: string | undefined
 }
 
+/** Longer than supervisors let a process stop. */
+const WAIT_MS = 60_000
+
+/** Waits for the process that this one replaces: `pm2 reload` starts the new one first. */
+export async function awaitDirectory(
+  directory: string,
+  log: ((notice: Notice) => void) | false = defaultLog('replica'),
+): Promise<void> {
+  try {
+    await waitForDirectory(directory, { timeout: 0 })
+  } catch (error) {
+    if (!(error instanceof DirectoryLocked) || error.isHere) throw error
+    const message = `${directory} is in use by another process. This replica waits up to ${WAIT_MS / 1_000} s until that one stops`
+    if (typeof log === 'function')
+      log({ type: 'notice', source: 'storage', code: 'replica-waiting', level: 'warn', message })
+    await waitForDirectory(directory, { timeout: WAIT_MS })
+  }
+}
+
 /** Reads whose directory this is. It may come from `raft()`, a restore or a recovery. */
 export async function readDirectory(
   directory: string,
   givenId: NodeId | undefined,
 ): Promise<Found> {
-  await waitForDirectory(directory, { timeout: 0 })
   if (!existsSync(directory)) return {}
   const { logId, identity, term, cluster } = await inspect(directory)
   // The votes of an id are in its log, so the id is lost with it.

@@ -5,7 +5,7 @@ import { ConfigError, Stopped, type Transport } from 'rxraft'
 import { file } from 'rxraft/storage/file'
 import { checkCount, checkNames, MAX_VOTERS, PASSED_ON } from './checks.ts'
 import { createReplica } from './createReplica.ts'
-import { readDirectory, writeSaved, type Found } from './directory.ts'
+import { awaitDirectory, readDirectory, writeSaved, type Found } from './directory.ts'
 import { createNetwork, DEFAULT_CLUSTER } from './network.ts'
 import type { ReplicaNode } from './node.ts'
 import type { DurableReplicaOptions, ReplicaOptions } from './options.ts'
@@ -23,7 +23,7 @@ const CLUSTER_OPTIONS = ['secret', 'tls', 'bootstrap'] as const
  * ```
  *
  * Resolves once directory and port are open, before a cluster exists. Rejects with `ConfigError`, `ListenError`, and
- * the errors of the storage `file`.
+ * the errors of the storage `file`. If another process has the directory, it waits up to 60 s for it.
  */
 export function replica<S, C, R, Q = never, A = never>(
   options: ReplicaOptions<S, C, R, Q, A>,
@@ -37,6 +37,7 @@ export async function replica<S, C, R, Q, A>(
 ): Promise<ReplicaNode<C, R, Q, A, S>> {
   const options = given as ReplicaOptions<S, C, R, Q, A>
   checkOwnOptions(options)
+  await awaitDirectory(options.directory, options.log)
   const found = await readDirectory(options.directory, options.id)
   if (options.discover !== undefined) checkFound(options, found)
   const node = assemble(options, found)

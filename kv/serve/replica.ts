@@ -17,6 +17,7 @@ import {
 } from 'rxjs'
 import { ConfigError, type NodeId, type Transport } from 'rxraft'
 import { checkReplicaOptions, replica, type ReplicaNode, type Waiting } from 'rxraft/replica'
+import { waitForDirectory } from 'rxraft/storage/file'
 import {
   formatAddress,
   formatMemberAddresses,
@@ -93,10 +94,15 @@ const launch =
         )
         left$.subscribe(subscriber)
       }
-      replica({ ...toReplicaOptions(options, settings, parts), id, beforeStart: attach }).then(
-        (node) => subscriber.add(node.connect()),
-        (error: unknown) => subscriber.error(error),
-      )
+      // A server does not wait for its directory: it could not react to a signal meanwhile.
+      waitForDirectory(options.data, { timeout: 0 })
+        .then(() =>
+          replica({ ...toReplicaOptions(options, settings, parts), id, beforeStart: attach }),
+        )
+        .then(
+          (node) => subscriber.add(node.connect()),
+          (error: unknown) => subscriber.error(error),
+        )
     })
 
 /** A stopping node refuses requests, also forwarded ones. So the transfer and the snapshot come first. */

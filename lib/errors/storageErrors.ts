@@ -53,7 +53,7 @@ export class DirectoryLocked extends StorageError {
     /** The lock belongs to another user, so nobody can tell whether its process still runs. */
     isUnsure = false,
     /** Another node of this process uses the directory. */
-    isHere = false,
+    readonly isHere = false,
   ) {
     const remedy = isHere
       ? '. Stop that node first, also before a module that starts one is loaded again'
