@@ -198,7 +198,8 @@ function startServices(
       error,
     }),
   )
-  server.listen(options.http)
+  // Without a host, Node.js listens on `::`, and on `0.0.0.0` if the machine has no IPv6.
+  server.listen(options.http.host === '::' ? { port: options.http.port } : options.http)
   running.add(() => close(server))
   return running
 }

@@ -1,4 +1,3 @@
-import { networkInterfaces } from 'node:os'
 import { asyncScheduler, map, NEVER } from 'rxjs'
 import { ConfigError, type NodeId } from 'rxraft'
 import { prober, tcp, type TcpOptions } from 'rxraft/transport/tcp'
@@ -89,14 +88,11 @@ function tcpOptions(options: NetworkOptions, id: NodeId, listen: string): TcpOpt
   }
 }
 
-/** `::` takes IPv4 too, but a machine without IPv6 refuses it. */
+/** `::` takes IPv4 too. */
 function defaultListen([port = DEFAULT_PORT, ...others]: readonly number[]): string {
   if (others.length > 0)
     throw new ConfigError('listen', undefined, 'given, because `discover` has several ports')
-  const hasIPv6 = Object.values(networkInterfaces())
-    .flat()
-    .some((it) => it?.family === 'IPv6')
-  return joinAddress(hasIPv6 ? '::' : '0.0.0.0', port)
+  return joinAddress('::', port)
 }
 
 const isWildcard = (host: string): boolean => host === '::' || host === '0.0.0.0'

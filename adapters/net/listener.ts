@@ -74,11 +74,14 @@ export function acceptConnections(
       subscriber.next({ socket, host: hostOf(socket), release: limiter.releaseFor(socket) })
     })
     // Workers of a `node:cluster`, as under pm2, must not share the port of one server.
-    server.listen({ ...address, exclusive: who === 'peers' })
+    server.listen({ ...listenOptions(address), exclusive: who === 'peers' })
     subscriber.add(() => server.close())
     subscriber.add(() => limiter.clear())
   })
 }
+
+/** Without a host, Node.js listens on `::`, and on `0.0.0.0` if the machine has no IPv6. */
+const listenOptions = ({ host, port }: Address) => (host === '::' ? { port } : { host, port })
 
 const hostOf = ({ remoteAddress }: Socket): string => remoteAddress ?? 'an unknown address'
 

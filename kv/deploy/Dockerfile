@@ -17,12 +17,13 @@ RUN npm install --prefix /app --omit=dev --no-audit --no-fund /package/*.tgz
 FROM ${BASE}
 COPY --from=build /app/node_modules /app/node_modules
 RUN mkdir -p /var/lib/rxraft && chown 1000:1000 /var/lib/rxraft
+# [::] takes IPv4 and IPv6, or IPv4 alone on a host without IPv6.
 # Variables win over a configuration file: set one to "" if your file has that option.
 ENV NODE_ENV=production \
     PATH=/app/node_modules/.bin:$PATH \
     RXRAFT_DATA=/var/lib/rxraft/data \
-    RXRAFT_LISTEN=0.0.0.0:7001 \
-    RXRAFT_HTTP=0.0.0.0:8001 \
+    RXRAFT_LISTEN=[::]:7001 \
+    RXRAFT_HTTP=[::]:8001 \
     HEALTH_URL=http://127.0.0.1:8001/healthz
 # A number, because Kubernetes cannot check `runAsNonRoot` by a name.
 USER 1000:1000

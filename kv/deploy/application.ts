@@ -29,12 +29,15 @@ const node = await replica({
 node.role$.subscribe({ error: () => process.exit(1) })
 
 const operate = admin(node, { token: process.env['RXRAFT_TOKEN'] })
-const [host, port] = setting('HTTP').split(':')
+const [, host, port] = /^\[?(.*?)]?:(\d+)$/.exec(setting('HTTP')) ?? []
+if (port === undefined) throw new Error('RXRAFT_HTTP should be HOST:PORT, such as [::]:8001')
 const server = createServer((request, response) => {
   if (request.method !== 'POST' || request.url !== '/count') return operate(request, response)
   node.apply(1).then(
     (sum) => response.end(String(sum)),
     (error: unknown) => response.writeHead(503).end(messageOf(error)),
   )
-}).listen(Number(port), host)
+})
+// Without a host, Node.js listens on `::`, and on `0.0.0.0` if the machine has no IPv6.
+server.listen(Number(port), host === '::' ? undefined : host)
 node.onStop(() => server.close())

@@ -21,7 +21,7 @@ x-server: &server
     # Set it to 'false' once the cluster runs: empty volumes then never begin a second one.
     RXRAFT_BOOTSTRAP: '3'
     RXRAFT_DATA: /var/lib/rxraft/data
-    RXRAFT_CLIENTS: 0.0.0.0:9001
+    RXRAFT_CLIENTS: '[::]:9001'
     RXRAFT_SECRET_FILE: /run/secrets/rxraft/cluster.secret
     RXRAFT_CLIENTS_SECRET_FILE: /run/secrets/rxraft/clients.secret
     RXRAFT_ACCESS_FILE: /run/secrets/rxraft/access.txt

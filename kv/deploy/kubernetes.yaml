@@ -18,6 +18,7 @@ kind: Service
 metadata:
   name: rxraft
 spec:
+  ipFamilyPolicy: PreferDualStack
   selector: { app.kubernetes.io/name: rxraft }
   ports:
     - { name: http, port: 8001 }
@@ -78,7 +79,7 @@ spec:
             # Set it to 'false' once the cluster runs: empty volumes then never begin a second one.
             - { name: RXRAFT_BOOTSTRAP, value: '3' }
             - { name: RXRAFT_DATA, value: /var/lib/rxraft/data }
-            - { name: RXRAFT_CLIENTS, value: '0.0.0.0:9001' }
+            - { name: RXRAFT_CLIENTS, value: '[::]:9001' }
             - { name: RXRAFT_SECRET_FILE, value: /run/secrets/rxraft/cluster.secret }
             - { name: RXRAFT_CLIENTS_SECRET_FILE, value: /run/secrets/rxraft/clients.secret }
             - { name: RXRAFT_ACCESS_FILE, value: /run/secrets/rxraft/access.txt }

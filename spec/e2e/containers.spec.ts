@@ -1,6 +1,7 @@
 // Runs the commands and environments of kv/deploy as processes: hosts become ports, and mounts become folders.
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { networkInterfaces } from 'node:os'
 import { join, resolve } from 'node:path'
 import { transformSync } from 'esbuild'
 import { connect } from 'rxraft/client'
@@ -46,6 +47,11 @@ const KUBERNETES: Variables = Object.fromEntries(
 )
 
 const ALL = [0, 1, 2]
+const hasIPv6 = Object.values(networkInterfaces())
+  .flat()
+  .some((it) => it?.address === '::1')
+/** A host without IPv6 shows that the same files work there. */
+const IPV6_LOOPBACK = hasIPv6 ? '[::1]' : '127.0.0.1'
 const NEVER_BOOTSTRAP = { RXRAFT_BOOTSTRAP: 'false' }
 const block = (word: string): string =>
   codeIn('containers', 'sh').find((code) => code.includes(word))!
@@ -68,14 +74,19 @@ describe('as processes', () => {
   let folder: Folder
   let ports: readonly number[]
 
-  const addressOf = (i: number, port: number): string =>
-    `127.0.0.1:${ports[3 * [7001, 8001, 9001].indexOf(port) + i]}`
+  /** The network of the containers. */
+  let loopback: string
+
+  const addressOf = (i: number, port: number, host = loopback): string =>
+    `${host}:${ports[3 * [7001, 8001, 9001].indexOf(port) + i]}`
   const urlOf = (i: number): string => `http://${addressOf(i, 8001)}`
 
   /** Translates what container number `self` sees. */
   const local = (text: string, self: number): string =>
     text
-      .replaceAll(/([\w.-]+):([789]001)\b/g, (_, host: string, port) => {
+      .replaceAll(/([\w.-]+|\[::]):([789]001)\b/g, (_, host: string, port) => {
+        if (['[::]', '0.0.0.0', '127.0.0.1'].includes(host))
+          return addressOf(self, Number(port), host)
         const hosts = { 'rxraft-peers': ALL, a: [0], b: [1], c: [2] }[host] ?? [self]
         return hosts.map((i) => addressOf(i, Number(port))).join(',')
       })
@@ -83,6 +94,7 @@ describe('as processes', () => {
       .replace('/var/lib/', `${self}/`)
 
   beforeEach(async () => {
+    loopback = '127.0.0.1'
     folder = new Folder()
     ports = await freePorts(9)
     await folder.run(block('openssl'))
@@ -121,7 +133,8 @@ describe('as processes', () => {
     expect(packed.toSorted()).toEqual(files.toSorted())
   })
 
-  it('under Compose an app adds a job, a restore brings it back, and a token is revoked', async () => {
+  it('under Compose on IPv6 an app adds a job, a restore brings it back, and a token is revoked', async () => {
+    loopback = IPV6_LOOPBACK
     const servers = await Promise.all(ALL.map((i) => start(COMPOSE, i)))
     // It asks for readiness, which each election interrupts.
     await folder.until(() => folder.run(HEALTHCHECK, servers[0]!.variables).then(() => true))
@@ -162,7 +175,8 @@ describe('as processes', () => {
     expect(await rxraft('get greeting', 2)).toBe('hello')
   })
 
-  it('an application runs in place of the program', async () => {
+  it('an application runs in place of the program, on IPv6', async () => {
+    loopback = IPV6_LOOPBACK
     const { code } = transformSync(read('application.ts'), { loader: 'ts' })
     folder.write('node_modules/counter.mjs', code)
     symlinkSync(resolve('.'), join(folder.path, 'node_modules/rxraft'))
