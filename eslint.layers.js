@@ -69,6 +69,7 @@ export const EXCEPTIONS = {
   'coordination/client/link.ts': ['performance'],
   // These files turn given times into dates.
   'adapters/machine/sqlite/clock.ts': ['Date'],
+  'adapters/machine/sqlite/commonDates.ts': ['Date'],
   'coordination/protocol.ts': ['Date'],
   'coordination/client/schedule.ts': ['Date'],
   'coordination/client/timetable.ts': ['Date'],

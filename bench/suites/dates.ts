@@ -34,7 +34,7 @@ async function measure(rows: number, runs: number, directory: string): Promise<R
   const machine = sqlite(join(directory, `${rows}.db`), options)
   const timeouts = { proposeTimeout: 300_000, queryTimeout: 300_000 }
   const node = raft({ id: 'a', machine, storage: memory(), log: false, ...timeouts })
-  await using _ = node.connect()
+  node.connect()
   const results: Result[] = []
   for (const call of CALLS) {
     const [values, inQuery] = [[] as number[], [] as number[]]
@@ -46,6 +46,7 @@ async function measure(rows: number, runs: number, directory: string): Promise<R
     const named = { suite: 'dates', case: `${call}, ${rows} rows`, metric: 'cpu', unit: 'ms' }
     results.push(summarize({ ...named, values, baseline, aim: { atMost: 2 } }))
   }
+  await node.stop()
   return results
 }
 

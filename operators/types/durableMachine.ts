@@ -18,6 +18,8 @@ export interface DurableEntry<C> {
 export interface DurableContext<C> {
   /** The version in force. The node's rows store it, so the machine need not. */
   readonly version: number
+  /** The level of `node.seal` in force, or 0. A rule may change with it. */
+  readonly seal?: number
   /** Decodes the command of `entries[i]` again. Use it for a second run: the first may have changed the command. */
   readonly decode: (i: number) => C
 }
@@ -26,6 +28,8 @@ export interface DurableContext<C> {
 export interface DurableUpgrade extends Omit<DurableEntry<never>, 'command'> {
   /** The log has this upgrade under its hash in `formerHashes`. */
   readonly isFormer?: boolean
+  /** The level of `node.seal` in force, or 0. */
+  readonly seal?: number
 }
 
 /** The result of a command. A retry after a restart gets a copy of it, as `structuredClone` makes one. */

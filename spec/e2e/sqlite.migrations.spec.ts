@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { lastValueFrom } from 'rxjs'
 import { migrationsIn } from 'rxraft/machine/sqlite'
 import { expect, it } from 'vitest'
 import { Server, upgrade } from '../adapters/machine/servers.ts'
@@ -48,4 +49,19 @@ it('a new cluster runs no down part, and 101af34 reads its first entry', async (
   server.removeDatabase()
   await server.start({ library, migrations: [step('a').split('-- migrate:down')[0]!] })
   expect(await server.select(INDEXES)).toEqual([{ name: 'a_v' }])
+})
+
+it('a command that 101af34 has refused fails in a replay, and runs after the second seal', async () => {
+  const server = new Server('a', 'libsql')
+  const command = 'insert into t (v) select 1 as dbstat'
+  await server.start({ library: await oldLibrary('101af34') })
+  await expect(server.node.apply(command)).rejects.toThrow('dbstat differs')
+  await server.start()
+  await expect(server.node.apply(command)).rejects.toThrow('node.seal(2)')
+  await lastValueFrom(server.node.seal(2))
+  await server.node.apply(command)
+  await server.stop()
+  server.removeDatabase()
+  await server.start()
+  expect(await server.select()).toEqual([{ v: 1 }])
 })

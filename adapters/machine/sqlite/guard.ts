@@ -27,6 +27,21 @@ interface Writing {
 
 const CACHED_STATEMENTS = 512
 
+const EXACT_REMEDIES = {
+  command: '. This statement is safe, and runs once you have called node.seal(2)',
+  migration: '. This statement is safe, and runs in a migration that is SQL',
+  query: '',
+}
+
+function isAccepted(sql: string, rules: Rules): boolean {
+  try {
+    parse(sql, rules)
+    return true
+  } catch {
+    return false
+  }
+}
+
 const NO_STATEMENT: Statement = { columns: () => [], run: () => 0, rows: () => [] }
 
 /** Stands between the application and a connection, so that a statement has the same result on every server. */
@@ -41,6 +56,8 @@ export class Guard {
   corruption: Error | undefined
   /** Fails the running command, even if it catches the error. */
   #refusal: SqlError | undefined
+  /** The latest refusal that the exact rules would not make. */
+  #inexact: SqlError | undefined
   #isLent = false
   #rules: Rules = { purpose: 'query', isExact: false }
   /** The callbacks of `onUndo` in the running command. */
@@ -68,7 +85,13 @@ export class Guard {
       const result = this.#synchronous(use(this.#db, x, y))
       if (this.#refusal !== undefined) throw this.#refusal
       return result
+    } catch (error) {
+      // Within the command, the error keeps the text that servers of 101af34 give it.
+      if (this.#inexact !== undefined && error === this.#inexact)
+        this.#inexact.message += EXACT_REMEDIES[this.purpose]
+      throw error
     } finally {
+      this.#inexact = undefined
       this.#isLent = false
       if (this.#undone.length > 0) this.#undone.length = 0
       this.#refusal = undefined
@@ -156,7 +179,7 @@ export class Guard {
     this.#checkUsable()
     const cached = this.#cache.get(sql)
     if (cached !== undefined) return cached
-    const parsed = parse(sql, this.#rules)
+    const parsed = this.#parse(sql)
     try {
       const statement = parsed.framing ? NO_STATEMENT : prepareSafely(this.connection, parsed.sql)
       let columns = statement.columns()
@@ -171,6 +194,15 @@ export class Guard {
       return prepared
     } catch (error) {
       throw this.#classify(error, sql)
+    }
+  }
+
+  #parse(sql: string): Parsed {
+    try {
+      return parse(sql, this.#rules)
+    } catch (error) {
+      if (isAccepted(sql, { ...this.#rules, isExact: true })) this.#inexact = error as SqlError
+      throw error
     }
   }
 

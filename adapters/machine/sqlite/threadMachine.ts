@@ -52,7 +52,9 @@ export function threadMachine<C, R, Q, A>(
     discard: () => discard(realpathSync(machine.location!.path)),
     apply: async (entries, context) =>
       (
-        decode(await call(thread, 'apply', encodeEntries(entries), context?.version)) as Packed[]
+        decode(
+          await call(thread, 'apply', encodeEntries(entries), context?.version, context?.seal),
+        ) as Packed[]
       ).map(unpack<R>),
     upgrade: async (version, entry) => unpack<void>(await call(thread, 'upgrade', version, entry)),
     changes: () => call(thread, 'changes'),

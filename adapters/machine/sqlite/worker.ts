@@ -56,12 +56,12 @@ const methods = {
     }
     return { rows, traits, hasFingerprint: 'fingerprint' in machine }
   },
-  apply: async (bytes: Uint8Array, version: number | undefined) => {
+  apply: async (bytes: Uint8Array, version: number | undefined, seal = 0) => {
     // Binary values can be views of what they were decoded from.
     const entries = () => decodeEntries(new Uint8Array(bytes))
     let fresh: DurableEntry<unknown>[] | undefined
     const again = (i: number) => (fresh ??= entries())[i]!.command
-    const context = version === undefined ? undefined : { version, decode: again }
+    const context = version === undefined ? undefined : { version, seal, decode: again }
     return encodeResults(await machine.apply(entries(), context))
   },
   upgrade: async (version: number, entry: DurableUpgrade | undefined) =>

@@ -63,6 +63,9 @@ function contextOf({ index, term, stamp }: DurableUpgrade, version: number): Sql
 /** Ends the first try of an upgrade: SQLite switches foreign keys off only between transactions. */
 const NEEDS_KEYS_OFF = new Error('the migration starts again without foreign keys')
 
+/** From this level of the seal on, no server of 101af34 applies a command. */
+const EXACT_SEAL = 2
+
 const NO_ENTRY: DurableUpgrade = { index: 0, term: 0 }
 
 /** Runs the transactions of a node on one connection. */
@@ -114,7 +117,7 @@ export class Writer<C, R> {
   apply(entries: readonly DurableEntry<C>[], context?: DurableContext<C>): DurableResult<R>[] {
     this.#begin()
     const version = context?.version ?? readNumber(this.connection.prepare('pragma user_version'))
-    this.#guard.setRules({ purpose: 'command', isExact: false })
+    this.#guard.setRules({ purpose: 'command', isExact: (context?.seal ?? 0) >= EXACT_SEAL })
     const results = this.#attempt(entries, version)
     if (entries.length === 1 || !results.isUndone) return results.list
     return entries.map((entry, i) => {
@@ -225,11 +228,11 @@ export class Writer<C, R> {
     this.connection.exec(`pragma user_version = ${version}`)
   }
 
-  #run(migration: Migration, { index, isFormer }: DurableUpgrade): void {
+  #run(migration: Migration, { index, isFormer, seal = 0 }: DurableUpgrade): void {
     const guard = this.#guard
     const isScript = typeof migration === 'string'
     // Earlier releases do not start with a script that their rules refuse, so their logs have none.
-    guard.setRules({ purpose: 'migration', isExact: isScript && !isFormer })
+    guard.setRules({ purpose: 'migration', isExact: isScript ? !isFormer : seal >= EXACT_SEAL })
     // They stop if entry 1 fails. At a later entry, a failure is a result that must stay.
     const mending = index === 1 ? this.connection : undefined
     this.#isInScript = isScript

@@ -7,7 +7,7 @@ import { versionIn } from '../../../lib/versions/upgrades.ts'
 import { rangeDecoder, type Codec } from '../../codec.ts'
 import type { DurableMachine, DurableResult } from '../../types/durableMachine.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
-import { addFingerprint } from '../common/facts.ts'
+import { addFingerprint, sealOf, type Facts } from '../common/facts.ts'
 import { advanceClock } from '../common/logClock.ts'
 import { vetoOf, type Veto } from '../common/failEntries.ts'
 import { fingerprintIndexAfter, toFingerprint } from '../common/fingerprints.ts'
@@ -135,7 +135,7 @@ export class Transactions<C> {
         // A stamp is no work for the machine.
         if (batch.kind === 'noop' && to < limit) to++
       }
-      const results = yield* this.#callApply(pending, journal.facts.version, open.first)
+      const results = yield* this.#callApply(pending, journal.facts, open.first)
       applied.push(...pending.finish(results))
       // A commit here would report results in two turns, and their callers would go on in ever smaller batches.
       if (lastIndexOf(applied.at(-1)!.batch) === hashAt)
@@ -146,14 +146,18 @@ export class Transactions<C> {
 
   *#callApply(
     { entries, decodeAgain: decode }: PendingCommands<C>,
-    version: number,
+    facts: Facts,
     first: Index,
   ): Task<readonly DurableResult<unknown>[]> {
     if (entries.length === 0) return []
     const { scheduler } = this.settings
     const start = scheduler.now()
     try {
-      const returned = this.machine.apply(entries, { version, decode })
+      const returned = this.machine.apply(entries, {
+        version: facts.version,
+        seal: sealOf(facts),
+        decode,
+      })
       // An async function can block, too, before it returns its promise.
       const isBlocking = !isPromise(returned) || scheduler.now() - start > MAX_MS
       const results = isPromise(returned) ? yield returned : returned

@@ -8,6 +8,7 @@ import { read } from '../../../lib/log.ts'
 import type { State } from '../../../lib/state.ts'
 import { firstChanged, hashesIn, versionIn } from '../../../lib/versions/upgrades.ts'
 import type { DurableMachine } from '../../types/durableMachine.ts'
+import { sealOf } from '../common/facts.ts'
 import { appliedUpgrade, checkVersion, failedUpgrade } from '../common/versions.ts'
 import type { Journal } from './journal.ts'
 import { wait, type Task } from './tasks.ts'
@@ -42,7 +43,7 @@ export function* applyUpgrade(
   for (let next = journal.facts.version + 1; next <= version; next++) {
     const isFormer = hashes[next - 1] !== machine.versionHashes?.[next - 1]
     try {
-      const entry = { index, term, stamp, ...(isFormer && { isFormer }) }
+      const entry = { index, term, stamp, seal: sealOf(journal.facts), isFormer }
       const result = yield* wait(machine.upgrade?.(next, entry))
       if (result?.ok !== false) continue
       // Without hashes, a server with corrected code could not tell that the entry failed on the others.
