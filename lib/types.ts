@@ -78,6 +78,7 @@ export interface SnapshotOrigin {
   readonly identity?: string | undefined
   readonly machineVersion: number
   readonly isSealed?: boolean
+  readonly hasSecondSeal?: boolean
   readonly consumers: readonly (readonly [name: string, position: Index])[]
 }
 

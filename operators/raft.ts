@@ -153,7 +153,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
   const node: Omit<RaftNode<C, R, Q, A, S>, 'stop' | 'onStop'> = {
     id: protocol.id,
     ...createStreams<S, C, Q, A, R>(
-      { core, driver, settings, handlers: work },
+      { core, driver, settings, handlers: work, shortfalls: new Map() },
       defer(() => node.readIndex()),
     ),
     leader$: notableState$.pipe(leader),

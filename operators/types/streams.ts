@@ -169,10 +169,10 @@ export interface MachineStreams<S, C, Q, A, R = unknown> {
 export interface NodeStreams<S, C, Q, A, R = unknown> extends MachineStreams<S, C, Q, A, R> {
   /** Returns the position of each consumer, as far as this server knows: the last entry that it has handled. */
   consumers(): Readonly<Record<string, Index>>
-  /** Returns the position, the lag and the state of each consumer. */
+  /** Returns the position, the lag and the state of each consumer. A witness knows none. */
   consumerStatus(): readonly ConsumerStatus[]
   /**
-   * Lets a consumer go on that is paused or behind, or whose handler keeps failing. Works on any server.
+   * Lets a consumer go on that is paused or behind, or whose handler keeps failing. Works on any server but a witness.
    *
    * Cold: each subscription asks once, and emits when it is done. Errors with `ConfigError` for an unknown name, with
    * `Timeout`, and like `readIndex`.

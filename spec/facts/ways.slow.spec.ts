@@ -44,6 +44,7 @@ async function look(journey: Journey, node: Node): Promise<Seen> {
   await node.ready()
   const trace = firstValueFrom(node.trace$.pipe(filter((it) => it.type === 'step')))
   const consumers = node.consumers()['mailer'] === journey.position
+  let hasSecondSeal = false
   const next = await node.apply('next')
   const { comparison, fingerprints, appliedIndex } = (await trace).step.state
   const followed = await firstValueFrom(node.follow({ after: appliedIndex }))
@@ -52,6 +53,11 @@ async function look(journey: Journey, node: Node): Promise<Seen> {
     .catch(codeOf)
   const inLog = (command: string) =>
     typeof log === 'string' ? log : log.filter((it) => it.command === command).map(({ ok }) => ok)
+  // A cluster that has the seal says so at once.
+  node
+    .seal(2)
+    .subscribe(() => (hasSecondSeal = true))
+    .unsubscribe()
   await lead(journey, node)
   const retry$ = node.propose('again', { request: journey.request })
   const outbox$ = node.consume('mailer', noop, { results: true, includeFailed: true }).pipe(
@@ -65,6 +71,7 @@ async function look(journey: Journey, node: Node): Promise<Seen> {
     failed: inLog('throws'),
     version: next.split(' in ')[1],
     isSealed: !next.includes('undefined'),
+    hasSecondSeal,
     switchedAt: followed.type === 'commit' && [followed.version, followed.now],
     stamp: next.split(' ')[2],
     consumers,
@@ -90,6 +97,7 @@ const WHOLE: Seen = {
   failed: [false],
   version: '2',
   isSealed: true,
+  hasSecondSeal: true,
   switchedAt: [2, NOW],
   stamp: String(NOW),
   consumers: true,
@@ -102,10 +110,10 @@ const WHOLE: Seen = {
 /** These facts describe entries of the log, and go with them. */
 const NO_LOG = { skipped: 'compacted', failed: 'compacted' }
 const NEW_CLUSTER = { ...NO_LOG, sessions: 'session-expired', outcomes: false, fingerprints: false }
-/** That release keeps no results. */
-const NO_RESULTS = { outbox: 'consumer-behind' }
+/** An import and that release have neither. */
+const NO_LATER_FACTS = { outbox: 'consumer-behind', hasSecondSeal: false }
 /** A way of that release may bring no fingerprint. The next one comes after `fingerprintEntries`. */
-const OLD = { ...NO_RESULTS, fingerprints: expect.any(Boolean) as unknown }
+const OLD = { ...NO_LATER_FACTS, fingerprints: expect.any(Boolean) as unknown }
 
 /** What each way may lose. */
 const LOST: Record<Way, (kind: Kind) => Partial<Seen>> = {
@@ -115,12 +123,16 @@ const LOST: Record<Way, (kind: Kind) => Partial<Seen>> = {
   repair: () => NO_LOG,
   'fetched database': () => NO_LOG,
   'backup and restore': () => NEW_CLUSTER,
-  import: () => ({ ...NEW_CLUSTER, ...NO_RESULTS, consumers: false }),
+  import: () => ({ ...NEW_CLUSTER, ...NO_LATER_FACTS, consumers: false }),
   recovery: () => ({}),
   'directory of 101af34': () => OLD,
-  'backup of 101af34': () => ({ ...NEW_CLUSTER, ...NO_RESULTS }),
+  'backup of 101af34': () => ({ ...NEW_CLUSTER, ...NO_LATER_FACTS }),
   'snapshot from 101af34': () => ({ ...NO_LOG, ...OLD }),
-  'snapshot for 101af34': (kind) => ({ ...NO_LOG, ...(kind === 'SQLite' && NO_RESULTS) }),
+  'snapshot for 101af34': (kind) => ({
+    ...NO_LOG,
+    hasSecondSeal: false,
+    ...(kind === 'SQLite' && NO_LATER_FACTS),
+  }),
 }
 
 const KINDS: readonly Kind[] = ['reducer', 'SQLite']

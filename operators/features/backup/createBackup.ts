@@ -77,10 +77,11 @@ async function* backup(context: BackupContext, options: BackupOptions): AsyncGen
     const { term, config, cluster } = core.state
     const consumers = await wait(consumersAfter(context, frozen))
     reportLeftOut(context, consumers, frozen)
-    const { isSealed } = driver.facts()
+    const { isSealed, hasSecondSeal } = driver.facts()
+    const seals = { isSealed, ...(hasSecondSeal && { hasSecondSeal }) }
     const origin = { ...store, server: config.id, identity: cluster.identity.id, createdAt }
     const machine = store ? 'store' : frozen.machine
-    yield writer.header({ ...origin, index, term, machine, machineVersion, isSealed, consumers })
+    yield writer.header({ ...origin, index, term, machine, machineVersion, ...seals, consumers })
     let busySince = scheduler.now()
     for await (const body of bodiesOf(frozen, facts, options)) {
       yield writer.frame(body)

@@ -22,8 +22,9 @@ export function snapshotOfBackup(
   bodies: Bytes,
   saved: SavedFacts,
 ): FirstSnapshot {
-  const { index, identity, machineVersion, consumers, isSealed = false } = header
-  const origin = { index, identity, machineVersion, consumers, isSealed }
+  const { index, identity, machineVersion, consumers, isSealed = false, hasSecondSeal } = header
+  const seals = { isSealed, ...(hasSecondSeal && { hasSecondSeal }) }
+  const origin = { index, identity, machineVersion, consumers, ...seals }
   switch (header.machine) {
     case 'durable':
       return snapshotOfDatabase(position, origin, bodies)

@@ -11,6 +11,8 @@ export interface BackupHeader extends Position {
   readonly consumers: readonly (readonly [name: string, position: Index])[]
   /** See `node.seal`. */
   readonly isSealed?: boolean
+  /** Set after `node.seal(2)`. */
+  readonly hasSecondSeal?: true
   readonly server: NodeId
   /** The identity of the cluster. Backups of version 0.2 have none. */
   readonly identity?: string | undefined

@@ -9,7 +9,9 @@ import {
   tap,
   type Observable,
 } from 'rxjs'
-import { ConfigError, Timeout } from '../../../lib/errors.ts'
+import { ConfigError, NoState, Timeout } from '../../../lib/errors.ts'
+import { isStateless } from '../../../lib/membership/witnesses.ts'
+import { leaderOf } from '../../../lib/state.ts'
 import type { Mark } from '../../../lib/marks.ts'
 import type { Index } from '../../../lib/types.ts'
 import type { ConsumerStatus } from '../../types/streams.ts'
@@ -26,12 +28,17 @@ export const deliverableAfter = (source: Source, position: Index): Index =>
 
 /** Implements `node.consumerStatus`. */
 export function consumerStatus(source: Source): readonly ConsumerStatus[] {
+  // A witness sees no commands, so its consumers seem to be done.
+  if (isStateless(source.core.state)) return []
   const { consumers, outbox } = source.driver.facts()
   const { base } = source.core.state.log
   return [...consumers.positions].map(([name, position]) => {
     const inLog = Math.max(0, outbox.base - Math.max(position, base.index))
     const status = { name, position, lag: inLog + outbox.countAfter(position) }
-    const [after, paused] = [deliverableAfter(source, position), pausedAt(source, name)]
+    const shortfall = source.shortfalls.get(name)
+    const lacking = shortfall?.position === position ? shortfall.after : 0
+    const after = Math.max(deliverableAfter(source, position), lacking)
+    const paused = pausedAt(source, name)
     if (after > position) return { ...status, state: 'behind', blockedAt: after }
     if (paused !== undefined) return { ...status, state: 'paused', blockedAt: paused }
     return { ...status, state: 'running' }
@@ -73,6 +80,7 @@ export const resumeConsumer = (
   )
 
 function checkResume({ core, driver }: Source, name: string, skip = 0): void {
+  if (isStateless(core.state)) throw new NoState(leaderOf(core.state))
   const names = [...driver.facts().consumers.positions.keys()]
   if (!names.includes(name)) {
     const expected =

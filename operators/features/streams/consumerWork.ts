@@ -81,6 +81,7 @@ function checkDeliverable<C>(consumer: Consumer<C>, position: Index): void {
 
 function behind<C>({ source, name }: Consumer<C>, position: Index, after: Index, lacks: Lack) {
   const error = new ConsumerBehind(name, position, after, lacks)
+  source.shortfalls.set(name, error)
   source.settings.notices.report('consumer-behind', error.message)
   return error
 }

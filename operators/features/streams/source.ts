@@ -27,6 +27,8 @@ export interface Source<C = unknown> {
     readonly quorumReads: Pick<Core<C, unknown>['quorumReads'], 'submit'>
   }
   readonly handlers: Handlers
+  /** The last error of each consumer that has lacked commits here. */
+  readonly shortfalls: Map<string, { readonly position: Index; readonly after: Index }>
   readonly driver: MachineDriver<unknown, unknown>
   readonly settings: EngineSettings &
     Reporting & { readonly codec: Codec<C>; readonly machine: { readonly version?: number } }

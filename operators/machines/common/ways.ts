@@ -122,7 +122,7 @@ export const WAYS: { readonly [Name in keyof Facts]: Ways<Facts[Name]> } = {
     load: ({ twiceSealedVersion }) => twiceSealedVersion !== undefined,
     row: 'checkpoint',
     // The state may have rules that need it.
-    restore: (hasSecondSeal) => hasSecondSeal,
+    restore: (hasSecondSeal, origin) => hasSecondSeal || origin.hasSecondSeal === true,
   },
   switchedAt: {
     save: () => ({}),

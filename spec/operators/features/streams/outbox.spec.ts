@@ -1,6 +1,12 @@
 import { merge, NEVER, noop, of } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import { combine, ConfigError, ConsumerBehind, partsOf } from '../../../../operators/main.ts'
+import {
+  combine,
+  ConfigError,
+  ConsumerBehind,
+  NoState,
+  partsOf,
+} from '../../../../operators/main.ts'
 import { account, bank, collect, upTo } from './support.ts'
 
 type World = ReturnType<typeof bank>
@@ -50,6 +56,8 @@ describe('a consumer with results', () => {
     const sent = collect(world.servers.node('a').consume('mailer', noop, { results: true }))
     expect(sent).toEqual([expect.any(ConsumerBehind)])
     expect(String(sent[0])).toMatch(/results of the entries.*after: 'now'/)
+    world.pass()
+    expect(world.servers.node('a').consumerStatus()).toMatchObject([{ state: 'behind' }])
   })
 
   it('gets a backlog of several parcels whole, also from a snapshot', () => {
@@ -214,4 +222,13 @@ it('resumeConsumer refuses an unknown name, and an index that the log lacks', ()
     expect.stringContaining('one of mailer'),
     expect.stringContaining('that the log has reached'),
   ])
+})
+
+it('a witness knows no consumer', () => {
+  const { a, servers, pass } = bank({ witnesses: ['c'] })
+  a.consume('mailer', noop).subscribe()
+  pass()
+  const refusal = collect(servers.node('c').resumeConsumer('mailer'))
+  pass()
+  expect([servers.node('c').consumerStatus(), refusal]).toEqual([[], [expect.any(NoState)]])
 })
