@@ -3,7 +3,7 @@ import { VirtualClock } from 'rxraft/testing'
 import { describe, expect, it, vi } from 'vitest'
 import { hashInSteps, hashValue } from '../../lib/comparison/hashValue.ts'
 import { hashState } from '../../operators/machines/common/hashes.ts'
-import { delayed } from '../../testing/simulation/durable/durableRun.ts'
+import { delayed } from '../../testing/simulation/durable/databaseFaults.ts'
 import { Servers as Databases } from '../operators/machines/durable/support.ts'
 import { repaired, Servers } from './servers.ts'
 

@@ -45,6 +45,12 @@ interface ServerSummary {
   appliedIndex: number
 }
 
+/** What the application of a run causes by itself. Its own checkers judge that. */
+export interface Expected {
+  readonly differences?: boolean
+  readonly isError?: (id: NodeId, error: unknown) => boolean
+}
+
 /** Records all events: writes the trace, calls the checkers and counts. It never influences the run. */
 export class SimulationRecorder implements ClusterObserver, FaultObserver {
   readonly traceLog: TraceLog
@@ -62,6 +68,7 @@ export class SimulationRecorder implements ClusterObserver, FaultObserver {
     private readonly membership: MembershipTracker,
     checkers: readonly CheckerFactory[],
     keepsLines: boolean,
+    private readonly expected: Expected = {},
   ) {
     this.traceLog = new TraceLog(keepsLines)
     this.#checkers = checkers.map((make) => {
@@ -88,7 +95,8 @@ export class SimulationRecorder implements ClusterObserver, FaultObserver {
     const stopped = { type: 'stopped', at: this.now(), id, life: incarnation } as const
     this.#observe(error === undefined ? stopped : { ...stopped, error })
     const cause = error instanceof MachineFailed ? error.cause : error
-    if (error !== undefined && !(cause instanceof StorageError)) {
+    const isExpected = cause instanceof StorageError || this.expected.isError?.(id, error) === true
+    if (error !== undefined && !isExpected) {
       this.violate('engine', `${id} stopped with an error: ${messageOf(error)}`)
     }
   }
@@ -112,7 +120,7 @@ export class SimulationRecorder implements ClusterObserver, FaultObserver {
     }
     for (const [peer, known] of step.state.comparison.peers) {
       const index = this.violations.length === 0 ? conflictWith(known)?.index : undefined
-      if (index !== undefined)
+      if (index !== undefined && this.expected.differences !== true)
         this.violate('engine', `${id} differs from ${peer} at entry ${index}`)
     }
     if (step.restore !== undefined) this.#log(`${id} restores ${describeChunk(step.restore)}`)

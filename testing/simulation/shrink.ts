@@ -12,17 +12,33 @@ export function shrink(
   fails: (schedule: readonly FaultEvent[]) => boolean,
   tries = 200,
 ): readonly FaultEvent[] {
+  const search = candidates(schedule, tries)
+  let next = search.next()
+  while (next.done !== true) next = search.next(fails(next.value))
+  return next.value
+}
+
+type Schedule = readonly FaultEvent[]
+
+/** The search of {@link shrink}, for runs that are asynchronous. Yields each schedule to try, and gets whether it fails. */
+export function* candidates(
+  schedule: Schedule,
+  tries = 200,
+): Generator<Schedule, Schedule, boolean> {
   let smallest = schedule
   let left = tries
-  const isEnough = (part: readonly FaultEvent[]): boolean => {
-    if (left-- <= 0 || !fails(part)) return false
-    smallest = part
-    return true
+  function* isAnyEnough(parts: readonly Schedule[]): Generator<Schedule, boolean, boolean> {
+    for (const part of parts) {
+      if (left-- <= 0 || !(yield part)) continue
+      smallest = part
+      return true
+    }
+    return false
   }
-  if (isEnough([])) return smallest
+  if (yield* isAnyEnough([[]])) return smallest
   for (let parts = 2; parts <= smallest.length && left > 0;) {
     const size = Math.ceil(smallest.length / parts)
-    const isSmaller = without(smallest, size).some(isEnough)
+    const isSmaller = yield* isAnyEnough(without(smallest, size))
     if (isSmaller) parts = Math.max(2, parts - 1)
     else if (size === 1) break
     else parts = Math.min(smallest.length, parts * 2)

@@ -4,6 +4,7 @@
  */
 import { simulate } from '../../testing/simulation/simulate.ts'
 import { failures, scenarios } from '../../spec/replica/runs.ts'
+import { simulateEverything } from '../sim/everything/everything.ts'
 import type { Setting } from './mutant.ts'
 
 /** What to look through. */
@@ -45,6 +46,14 @@ function hunt({ seeds, nodes, seconds, setting }: Hunt): Catch | null {
   return null
 }
 
+async function huntEverything({ seeds, nodes, seconds }: Hunt): Promise<Catch | null> {
+  for (const seed of seeds) {
+    const [first] = (await simulateEverything({ seed, nodes, duration: seconds * 1000 })).violations
+    if (first !== undefined) return { seed, checker: first.checker, message: first.message }
+  }
+  return null
+}
+
 async function huntReplicas(seeds: readonly number[], words: string): Promise<Catch | null> {
   const named = Object.fromEntries(
     Object.entries(scenarios).filter(([name]) => name.includes(words)),
@@ -54,5 +63,8 @@ async function huntReplicas(seeds: readonly number[], words: string): Promise<Ca
 }
 
 const asked = JSON.parse(process.argv[2]!) as Hunt
-const { replicas } = asked.setting
-console.log(JSON.stringify(replicas ? await huntReplicas(asked.seeds, replicas) : hunt(asked)))
+const { replicas, everything } = asked.setting
+const huntSeeds = everything === true ? huntEverything : hunt
+console.log(
+  JSON.stringify(await (replicas ? huntReplicas(asked.seeds, replicas) : huntSeeds(asked))),
+)

@@ -33,6 +33,8 @@ export interface Setting {
   readonly application?: boolean
   /** Whether the servers have slow and throwing subscribers. */
   readonly subscribers?: boolean
+  /** Whether all features are on at once. Such a run reads only `nodes` and `seconds`. */
+  readonly everything?: boolean
   /** Runs the scenarios of `spec/replica` with these words in their names instead. */
   readonly replicas?: string
   /** Virtual seconds of faults. */

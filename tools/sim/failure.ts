@@ -1,8 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { FaultEvent } from '../../testing/simulation/faults/faults.ts'
-import { shrink } from '../../testing/simulation/shrink.ts'
-import { simulate, type Report, type Simulation } from '../../testing/simulation/simulate.ts'
+import { candidates } from '../../testing/simulation/shrink.ts'
+import type { Report } from '../../testing/simulation/simulate.ts'
+import { profiles, type Profile, type ProfileName, type Run } from './profiles.ts'
 
 /** Time limit for shrinking one seed, in real ms. */
 const SHRINK_TIMEOUT_MS = 60_000
@@ -11,22 +12,30 @@ const SHRINK_TIMEOUT_MS = 60_000
  * Describes a failing seed: the command that repeats it, the smallest set of faults that still fails, and a
  * file with the trace of that run.
  */
-export function explain(simulation: Simulation): string {
-  const { seed, nodes, duration } = simulation
-  const report = simulate(simulation)
-  const ownRun = (['application', 'subscribers'] as const).find((kind) => simulation[kind])
-  if (ownRun !== undefined) {
-    const again = `npm run sim -- --${ownRun} --seed ${seed} --nodes ${nodes} --seconds ${duration / 1000}`
-    return `seed ${seed} fails: ${messages(report).join('; ')}\n  again:  ${again}`
-  }
-  const end = Date.now() + SHRINK_TIMEOUT_MS
-  const stillFails = (schedule: readonly FaultEvent[]): boolean =>
-    Date.now() < end && isSameFailure(report, simulate({ ...simulation, faults: schedule }))
-  const smallest = shrink(report.schedule, stillFails)
-  const shortest = simulate({ ...simulation, faults: smallest, trace: true })
-  return [
+export async function explain(
+  name: ProfileName,
+  run: Run,
+  { simulate, canShrink }: Profile = profiles[name],
+): Promise<string> {
+  const { seed, nodes, duration } = run
+  const report = await simulate(run)
+  const head = [
     `seed ${seed} fails: ${messages(report).join('; ')}`,
-    `  again:  npm run sim -- --seed ${seed} --nodes ${nodes} --seconds ${duration / 1000}${simulation.durable === true ? ' --durable' : ''}`,
+    `  again:  npm run sim -- --${name} --seed ${seed} --nodes ${nodes} --seconds ${duration / 1000}`,
+  ]
+  if (!canShrink) return head.join('\n')
+  const end = Date.now() + SHRINK_TIMEOUT_MS
+  const stillFails = async (faults: readonly FaultEvent[]): Promise<boolean> =>
+    Date.now() < end && isSameFailure(report, await simulate({ ...run, faults }))
+  const search = candidates(report.schedule)
+  let next = search.next()
+  while (next.done !== true) next = search.next(await stillFails(next.value))
+  const smallest = next.value
+  // A schedule alone may not repeat the failure.
+  const faults = smallest === report.schedule ? {} : { faults: smallest }
+  const shortest = await simulate({ ...run, ...faults, trace: true })
+  return [
+    ...head,
     `  faults: ${report.schedule.length}, shrunk to ${smallest.length}`,
     ...smallest.map((event) => `    ${JSON.stringify(event)}`),
     `  trace:  ${writeTrace(shortest)}`,

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url'
 import { explain } from './failure.ts'
 import { parseOptions, USAGE, type Options } from './options.ts'
 import { add, json, emptyTotals, table, type Totals } from './totals.ts'
-import { shareSeeds, runWorker, simulationOf } from './workers.ts'
+import { shareSeeds, runWorker, runOf } from './workers.ts'
 
 /** Further failing seeds are only listed. */
 const MAX_EXPLAINED = 3
@@ -37,7 +37,7 @@ async function run(options: Options): Promise<number> {
   const ms = performance.now() - begun
   failing.sort((a, b) => a - b)
   for (const seed of failing.slice(0, MAX_EXPLAINED)) {
-    console.log(explain(simulationOf({ ...options, seed })))
+    console.log(await explain(options.profile, runOf({ ...options, seed })))
   }
   if (failing.length > MAX_EXPLAINED) console.log(`failing seeds: ${failing.join(' ')}`)
   console.log(table(totals, ms))

@@ -1,25 +1,22 @@
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { databases } from './durable.ts'
+import { profiles, type ProfileName } from './profiles.ts'
 
 export interface Options {
   readonly seeds: readonly number[]
   readonly nodes: number
   readonly seconds: number
-  /** Whether the servers have durable machines. */
-  readonly durable: boolean
-  /** Whether the faults are those of an application. */
-  readonly application: boolean
-  /** Whether the servers have slow and throwing subscribers. */
-  readonly subscribers: boolean
+  readonly profile: ProfileName
   /** Number of processes. */
   readonly jobs: number
   /** Whether the last line is the result as JSON. */
   readonly json: boolean
 }
 
-export const USAGE = `npm run sim -- [--seeds 1000] [--from 1] [--nodes 5] [--seconds 30] [--jobs n] [--json]
-npm run sim -- --seed 42 [--nodes 5] [--seconds 30]     repeats one seed
+export const USAGE = `npm run sim -- [--seeds 1000] [--from 1] [--nodes 3] [--seconds 4] [--jobs n] [--json]
+npm run sim -- --seed 42 [--nodes 3] [--seconds 4]      repeats one seed
+npm run sim -- --everything                             all features at once: the default
+npm run sim -- --protocol [--nodes 5] [--seconds 30]    long runs of Raft alone
 npm run sim -- --application [--nodes 3] [--seconds 1]  short runs of changing code
 npm run sim -- --subscribers [--nodes 3] [--seconds 1]  short runs of projections and consumers
 npm run sim -- --durable [--nodes 3] [--seconds 1]      short runs of durable machines`
@@ -34,6 +31,8 @@ export function parseOptions(args: readonly string[]): Options {
       from: { type: 'string', default: '1' },
       nodes: { type: 'string' },
       seconds: { type: 'string' },
+      everything: { type: 'boolean', default: false },
+      protocol: { type: 'boolean', default: false },
       durable: { type: 'boolean', default: false },
       application: { type: 'boolean', default: false },
       subscribers: { type: 'boolean', default: false },
@@ -43,18 +42,16 @@ export function parseOptions(args: readonly string[]): Options {
   })
   const from = whole('seed', values.seed ?? values.from, 0, Number.MAX_SAFE_INTEGER)
   const count = values.seed === undefined ? whole('seeds', values.seeds, 1, 1e9) : 1
-  const { nodes, seconds } =
-    values.durable || values.application || values.subscribers
-      ? databases
-      : { nodes: 5, seconds: 30 }
+  const named = (Object.keys(profiles) as ProfileName[]).filter((name) => values[name])
+  if (named.length > 1) throw new Error(`--${named.join(' and --')} are profiles: choose one`)
+  const [profile = 'everything'] = named
+  const { nodes, seconds } = profiles[profile]
   return {
     seeds: Array.from({ length: count }, (_, i) => from + i),
     nodes: whole('nodes', values.nodes ?? String(nodes), 1, 9),
     seconds: whole('seconds', values.seconds ?? String(seconds), 0, 86_400),
     jobs: Math.min(count, whole('jobs', values.jobs, 1, 1024)),
-    durable: values.durable,
-    application: values.application,
-    subscribers: values.subscribers,
+    profile,
     json: values.json,
   }
 }

@@ -1,41 +1,29 @@
 import { fork } from 'node:child_process'
-import { simulate, type Simulation } from '../../testing/simulation/simulate.ts'
-import { durableOptions } from './durable.ts'
 import type { Options } from './options.ts'
+import { profiles, type Run } from './profiles.ts'
 import { summaryOf, type Summary } from './totals.ts'
 
 /** A worker runs one seed at a time. */
-type Task = Pick<Options, 'nodes' | 'seconds' | 'durable' | 'application' | 'subscribers'> & {
-  readonly seed: number
-}
+type Task = Pick<Options, 'nodes' | 'seconds' | 'profile'> & { readonly seed: number }
 
-export const simulationOf = ({
+export const runOf = ({ seed, nodes, seconds }: Task): Run => ({
   seed,
   nodes,
-  seconds,
-  durable,
-  application,
-  subscribers,
-}: Task): Simulation => ({
-  nodes,
-  seed,
   duration: seconds * 1000,
-  application,
-  subscribers,
-  ...(durable && durableOptions),
 })
 
 /** Runs the seeds that the parent process sends, until it disconnects. */
 export function runWorker(): void {
-  process.on('message', (task: Task) => {
-    process.send!(summaryOf(simulate(simulationOf(task))))
-  })
+  const answer = async (task: Task): Promise<void> => {
+    process.send!(summaryOf(await profiles[task.profile].simulate(runOf(task))))
+  }
+  process.on('message', (task: Task) => void answer(task))
 }
 
 /** Distributes the seeds over processes of `program`, which call {@link runWorker}. */
 export async function shareSeeds(
   program: string,
-  { seeds, nodes, seconds, durable, application, subscribers, jobs }: Options,
+  { seeds, nodes, seconds, profile, jobs }: Options,
   onSummary: (summary: Summary) => void,
 ): Promise<void> {
   const waiting = seeds[Symbol.iterator]()
@@ -46,14 +34,7 @@ export async function shareSeeds(
       const serve = (): void => {
         const next = waiting.next()
         if (next.done !== true) {
-          worker.send({
-            seed: next.value,
-            nodes,
-            seconds,
-            durable,
-            application,
-            subscribers,
-          } satisfies Task)
+          worker.send({ seed: next.value, nodes, seconds, profile } satisfies Task)
           return
         }
         isDone = true

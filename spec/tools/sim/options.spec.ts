@@ -4,8 +4,10 @@ import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import type { CheckerFactory } from '../../../testing/checkers/observation.ts'
 import { simulate } from '../../../testing/simulation/simulate.ts'
+import { simulateEverything } from '../../../tools/sim/everything/everything.ts'
 import { explain } from '../../../tools/sim/failure.ts'
 import { parseOptions } from '../../../tools/sim/options.ts'
+import { profiles, type Run } from '../../../tools/sim/profiles.ts'
 import { add, emptyTotals, summaryOf } from '../../../tools/sim/totals.ts'
 
 const run = (...args: string[]) =>
@@ -29,6 +31,7 @@ const noCrash: CheckerFactory = (violate) => {
 describe('the command line of the simulator', () => {
   it('runs seeds in several processes, and ends with one line of JSON', async () => {
     const { stdout } = await run(
+      '--protocol',
       '--seeds',
       '4',
       '--from',
@@ -56,8 +59,8 @@ describe('the command line of the simulator', () => {
   })
 
   it('gives the same hash for a seed in another process', async () => {
-    const { stdout } = await run('--seed', '5', '--nodes', '3', '--seconds', '3')
-    const { hash } = simulate({ nodes: 3, seed: 5, duration: 3_000 })
+    const { stdout } = await run('--seed', '5', '--seconds', '2')
+    const { hash } = await simulateEverything({ nodes: 3, seed: 5, duration: 2_000 })
     expect(stdout).toContain(`seed 5, hash ${hash}\n`)
   })
 
@@ -68,26 +71,29 @@ describe('the command line of the simulator', () => {
     })
   })
 
-  it('defaults to a long run', () => {
-    expect(parseOptions(['--jobs', '2'])).toMatchObject({ nodes: 5, seconds: 30, jobs: 2 })
+  it('defaults to many runs with everything on', () => {
+    expect(parseOptions(['--jobs', '2'])).toMatchObject({ profile: 'everything', jobs: 2 })
+    expect(parseOptions(['--protocol'])).toMatchObject({ nodes: 5, seconds: 30 })
+    expect(() => parseOptions(['--protocol', '--durable'])).toThrow('choose one')
     expect(parseOptions(['--jobs', '2']).seeds).toHaveLength(1000)
     expect(parseOptions(['--seed', '42'])).toMatchObject({ seeds: [42], jobs: 1 })
   })
 
-  it('explains a failing seed by the command to repeat it, the smallest set of faults, and a trace in a file', () => {
+  it('explains a failing seed by the command to repeat it, the smallest set of faults, and a trace in a file', async () => {
     const seed = 999_999_999
     const file = `data/sim/seed-${seed}.txt`
     rmSync(file, { force: true })
-    const explanation = explain({
-      nodes: 3,
-      seed,
-      duration: 3_000,
-      faults: { kinds: ['crash', 'pause'], every: 100 },
-      administration: { changes: Infinity, transfers: Infinity },
-      earlier: 'none',
-      checkers: [noCrash],
-    })
-    expect(explanation).toContain(`npm run sim -- --seed ${seed} --nodes 3 --seconds 3\n`)
+    const withCrashes = (run: Run) =>
+      simulate({
+        faults: { kinds: ['crash', 'pause'], every: 100 },
+        administration: { changes: Infinity, transfers: Infinity },
+        earlier: 'none',
+        checkers: [noCrash],
+        ...run,
+      })
+    const profile = { ...profiles.protocol, simulate: withCrashes }
+    const explanation = await explain('protocol', { nodes: 3, seed, duration: 3_000 }, profile)
+    expect(explanation).toContain(`sim -- --protocol --seed ${seed} --nodes 3 --seconds 3\n`)
     expect(explanation).toMatch(/shrunk to 1\n {4}\{.*"type":"crash"/)
     expect(existsSync(file)).toBe(true)
     rmSync(file)

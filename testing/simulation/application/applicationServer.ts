@@ -6,7 +6,7 @@ import type { CommandResult } from '../../../operators/machines/common/sessions.
 import type { RaftOptions } from '../../../operators/options/options.ts'
 import { raft } from '../../../operators/raft.ts'
 import { SimulatedDisk } from '../disk/simulatedDisk.ts'
-import { delayed } from '../durable/durableRun.ts'
+import { delayed } from '../durable/databaseFaults.ts'
 import { SimulatedDatabase, type Perform } from '../durable/simulatedDatabase.ts'
 import { Prng } from '../profile/prng.ts'
 import type { SimulatedNetwork } from '../simulatedNetwork.ts'

@@ -1,48 +1,25 @@
-import { AsyncSubject } from 'rxjs'
 import { fullVoters } from '../../../lib/comparison/judge.ts'
-import { StorageError } from '../../../lib/errors.ts'
 import type { Millis, NodeId } from '../../../lib/types.ts'
 import type { CheckerFactory } from '../../checkers/observation.ts'
 import { snapshotBytesMatch } from '../../checkers/snapshots/snapshotBytesMatch.ts'
 import { snapshotMatchesReplay } from '../../checkers/snapshots/snapshotMatchesReplay.ts'
 import { Prng } from '../profile/prng.ts'
 import type { SimulatedCluster } from '../simulatedCluster.ts'
-import type { SimulatedServer } from '../simulatedServer.ts'
+import { DatabaseFaults } from './databaseFaults.ts'
 import { ReferenceStore } from './referenceStore.ts'
-import {
-  SimulatedDatabase,
-  type Call,
-  type DurableStore,
-  type Perform,
-} from './simulatedDatabase.ts'
+import { SimulatedDatabase, type DurableStore } from './simulatedDatabase.ts'
 
-/** The highest probability of a fault during a call. Rare calls have more, so that each is hit in many runs. */
-const FAULT_RATES: Partial<Record<Call, number>> = {
-  open: 0.05,
-  apply: 0.01,
-  upgrade: 0.05,
-  commit: 0.04,
-  sync: 0.05,
-  snapshot: 0.05,
-  read: 0.02,
-  stage: 0.1,
-  restore: 0.6,
-}
-
-/** The longest time that a server is down after such a fault, and between two upgrades. */
-const [DOWN_MS, UPGRADE_MS] = [150, 1_000]
+/** The longest time between two upgrades. */
+const UPGRADE_MS = 1_000
 
 const VERSION_HASHES = Array.from({ length: 100 }, (_, i) => String(i))
 
 /** Gives the servers of a simulation durable machines, with faults of their own, and checks their databases. */
 export class DurableRun {
   readonly #databases = new Map<NodeId, SimulatedDatabase>()
-  readonly #starts = new Map<NodeId, number>()
   readonly #reference = new ReferenceStore()
   readonly #chance: Prng
-  /** The longest half of a call, in ms. 0 for a synchronous machine. */
-  readonly #latency: Millis
-  readonly #faultRate: number
+  readonly #faults: DatabaseFaults
   readonly #commitDelay: Millis
   /** Every second run has stamps and hashes, and may lose one database. */
   readonly #hasHashes: boolean
@@ -58,8 +35,7 @@ export class DurableRun {
     private readonly countEffect: (kind: string) => void,
   ) {
     const chance = (this.#chance = new Prng(seed, 'databases'))
-    this.#latency = chance.is(0.3) ? 0 : 0.1 * 40 ** chance.next()
-    this.#faultRate = chance.next()
+    this.#faults = new DatabaseFaults(chance, end, countEffect)
     this.#commitDelay = chance.pick([0, 2, 20])
     this.#hasHashes = this.#mayLoseDatabase = seed % 2 === 1
   }
@@ -75,7 +51,7 @@ export class DurableRun {
     if (database.data.lastCommand > server.disk.image.lastIndex)
       this.countEffect('logBehindDatabase')
     const machine = {
-      ...database.machine(this.#perform(cluster, server)),
+      ...database.machine(this.#faults.perform(cluster, server)),
       commitDelay: this.#commitDelay,
       ...(this.#hasHashes && {
         clock: true,
@@ -151,55 +127,4 @@ export class DurableRun {
         if (difference !== undefined) violate(`${seen.id} ${difference}`)
     },
   })
-
-  #perform(cluster: SimulatedCluster, server: SimulatedServer): Perform {
-    const chance = this.#chance
-    const incarnation = (this.#starts.get(server.id) ?? 0) + 1
-    this.#starts.set(server.id, incarnation)
-    return <T>(call: Call, effect: () => T) => {
-      const latency = call === 'sync' ? 10 * this.#latency : this.#latency
-      const isStruck = chance.is(this.#faultRate * (FAULT_RATES[call] ?? 0))
-      const fails = isStruck && chance.is(0.25)
-      if (isStruck && !fails) {
-        cluster.clock.after(chance.between(0, latency), () => {
-          if (this.#strike(cluster, server, `powerCut:${call}`))
-            server.crash(chance.pick([0, chance.next()]))
-        })
-      }
-      const attempt = (): T => {
-        // A call that was under way in a crash must not write behind the back of the next incarnation.
-        if (this.#starts.get(server.id) !== incarnation)
-          throw new StorageError(`${call} after a crash`)
-        if (fails && this.#strike(cluster, server, 'failDatabase'))
-          throw new StorageError(`${call} failed`)
-        return effect()
-      }
-      if (latency === 0) return attempt()
-      return delayed(attempt, (run) => server.clock.after(chance.between(0, latency), run))
-    }
-  }
-
-  /** Returns whether a fault may strike now. If so, counts it and schedules the restart. */
-  #strike(cluster: SimulatedCluster, server: SimulatedServer, kind: string): boolean {
-    if (server.node === undefined || cluster.clock.now() + DOWN_MS >= this.end) return false
-    this.countEffect(kind)
-    cluster.clock.after(this.#chance.between(1, DOWN_MS), () => cluster.start(server))
-    return true
-  }
-}
-
-/** A promise in virtual time, without chaining. One delay comes before the effect, and one after it. */
-export function delayed<T>(effect: () => T, later: (run: () => void) => void): PromiseLike<T> {
-  const result$ = new AsyncSubject<T>()
-  later(() => {
-    try {
-      result$.next(effect())
-      later(() => result$.complete())
-    } catch (error) {
-      result$.error(error)
-    }
-  })
-  const then = (next: (value: T) => void, error: (cause: unknown) => void): unknown =>
-    result$.subscribe({ next, error })
-  return { then } as PromiseLike<T>
 }

@@ -1,0 +1,149 @@
+import { noop } from 'rxjs'
+import { CommandFailed, RaftError } from '../../../lib/errors.ts'
+import type { Session } from '../../../lib/requests/sessions.ts'
+import type { Index } from '../../../lib/types.ts'
+import type { ProposalProgress, RequestId } from '../../../operators/types/node.ts'
+import { indexOf, PARTS, type Command } from './books.ts'
+import type { Running, Stage } from './stage.ts'
+import type { States } from './states.ts'
+
+const TIMEOUT_MS = 400
+
+/** Sends commands and queries to any server, in each way that a node has, and checks what comes back. */
+export class Callers {
+  /** The last entry whose result a caller has. */
+  acknowledged: Index
+  /** The orders that a server has refused without an effect. */
+  readonly #refused = new Set<number>()
+  #session: Session | undefined
+
+  constructor(
+    private readonly stage: Stage,
+    private readonly states: States,
+  ) {
+    this.acknowledged = stage.model.base
+  }
+
+  start(): void {
+    const { stage } = this
+    const { chance } = stage
+    stage.repeat(90, () =>
+      stage.atAny((at) => {
+        for (let left = chance.whole(1, 3); left > 0; left--) this.#write(at)
+      }),
+    )
+    stage.repeat(150, () => stage.atAny((at) => this.#repeatRequest(at)))
+    stage.repeat(120, () => stage.atAny((at) => this.#read(at)))
+  }
+
+  /** Call it at the end. */
+  checkOnce(): void {
+    const seen = new Set(this.#refused)
+    for (const { index, command } of this.stage.model.commits) {
+      const { id } = command[1]
+      this.stage.demand(
+        !seen.has(id),
+        'at most once',
+        () => `order ${id} takes effect at entry ${index}, after a refusal or another entry`,
+      )
+      seen.add(id)
+    }
+  }
+
+  nextCommand(invalidShare = 0.12): Command {
+    const { chance, world, recorder } = this.stage
+    recorder.operations++
+    return [chance.pick(PARTS), { id: world.orders++, isInvalid: chance.is(invalidShare) }]
+  }
+
+  #write(at: Running): void {
+    const { chance } = this.stage
+    const command = this.nextCommand()
+    const applied = (word: string): void => this.#onResult(at, command, word)
+    const failed = (error: unknown): void => {
+      const isRefusal = error instanceof RaftError && error.outcome === 'none'
+      if (isRefusal && !(error instanceof CommandFailed)) this.#refused.add(command[1].id)
+      this.#onError(at, command, error)
+    }
+    switch (chance.pick(['submit', 'apply', 'propose', 'request'] as const)) {
+      case 'submit':
+        return at.node.submit(command, { applied, failed })
+      case 'apply':
+        return void at.node.apply(command, { timeout: TIMEOUT_MS }).then(applied, failed)
+      case 'propose':
+        return this.#propose(at, command, undefined, chance.whole(1, 2))
+      case 'request':
+        return this.#request(at, command)
+    }
+  }
+
+  #request(at: Running, command: Command): void {
+    const { requests } = this.stage.world
+    const session = this.#session
+    if (session === undefined) {
+      const next = (opened: Session): void => void (this.#session ??= opened)
+      return void at.node.session().subscribe({ next, error: noop })
+    }
+    const request = { session, sequence: requests.length, lowest: 0 }
+    requests.push({ command, request })
+    this.#propose(at, command, request)
+  }
+
+  /** The first attempt may be long ago, and even in the cluster before a restore. */
+  #repeatRequest(at: Running): void {
+    const { chance, world } = this.stage
+    if (world.requests.length === 0) return
+    const { command, request } = chance.pick(world.requests)
+    this.#propose(at, command, request)
+  }
+
+  #propose(at: Running, command: Command, request: RequestId | undefined, attempts = 1): void {
+    const progress$ = at.node.propose(command, { timeout: TIMEOUT_MS, ...(request && { request }) })
+    const next = (progress: ProposalProgress<string>): void => {
+      if (progress.type === 'applied') this.#onResult(at, command, progress.result)
+    }
+    const error = (cause: unknown): void => {
+      const isExpired = cause instanceof RaftError && cause.code === 'session-expired'
+      this.stage.demand(
+        !isExpired || request === undefined || request.session.index <= this.stage.model.base,
+        'sessions last',
+        () => `${at.id} has forgotten request ${JSON.stringify(request)}`,
+      )
+      this.#onError(at, command, cause)
+    }
+    for (let i = 0; i < attempts; i++) progress$.subscribe({ next, error })
+  }
+
+  #onResult({ id }: Running, [, order]: Command, word: string): void {
+    const index = indexOf(word)
+    this.states.checkOutcome(id, 'a caller', index, true, word)
+    this.stage.demand(
+      this.stage.model.commitAt(index)?.command[1].id === order.id,
+      'results follow from the log',
+      () => `${id} answers order ${order.id} with "${word}"`,
+    )
+    this.acknowledged = Math.max(this.acknowledged, index)
+  }
+
+  #onError({ id }: Running, [, order]: Command, error: unknown): void {
+    if (!(error instanceof CommandFailed)) return
+    const { commits } = this.stage.model
+    const index = commits.find(({ command }) => command[1].id === order.id)?.index ?? 0
+    this.states.checkOutcome(id, `the caller of order ${order.id}`, index, false)
+    this.states.reportedFailure(id, index)
+  }
+
+  #read({ id, node }: Running): void {
+    const { chance, recorder } = this.stage
+    const part = chance.pick(PARTS)
+    const { acknowledged } = this
+    const consistency = chance.pick(['linearizable', 'stale', { atLeast: acknowledged }] as const)
+    const atLeast = consistency === 'stale' ? 0 : acknowledged
+    const what = `a read (${JSON.stringify(consistency)})`
+    recorder.operations++
+    node.query([part, null], { consistency, timeout: TIMEOUT_MS }).subscribe({
+      next: (text) => this.states.served(id, what, { [part]: text }, { atLeast }),
+      error: noop,
+    })
+  }
+}

@@ -1,0 +1,116 @@
+import { catchError, defer, throwError, type Observable } from 'rxjs'
+import type { Index, Millis } from '../../../lib/types.ts'
+import { ConsumerBehind } from '../../../operators/features/streams/consumerBehind.ts'
+import type { FollowedCommit } from '../../../operators/types/streams.ts'
+import type { Command } from './books.ts'
+import { keepRunning, work } from './handlers.ts'
+import type { ModelCommit } from './model.ts'
+import type { Running, Stage } from './stage.ts'
+import type { States } from './states.ts'
+
+const NAMES = ['mailer', 'auditor'] as const
+type Name = (typeof NAMES)[number]
+
+/** The entries that each consumer has handled, on any server. */
+export type Handled = Readonly<Record<Name, Set<Index>>>
+
+export const copyHandled = (handled?: Handled): Handled => ({
+  mailer: new Set(handled?.mailer),
+  auditor: new Set(handled?.auditor),
+})
+
+/** Two consumers on each server. The auditor also takes failed commands, and the mailer's receiver has outages. */
+export class Consumers {
+  #outageUntil: Millis = 0
+  /** Whether a leader has been the only voter, so that nobody could contradict it. */
+  #wasAlone = false
+
+  constructor(
+    private readonly stage: Stage,
+    private readonly states: States,
+    readonly handled: Handled,
+  ) {
+    stage.started$.subscribe((at) => {
+      for (const name of NAMES) keepRunning(stage, at, this.#consume(at, name, 'now'))
+    })
+    stage.step$.subscribe(({ step: { state } }) => {
+      this.#wasAlone ||= state.role.type === 'leader' && state.members.voters.length === 1
+    })
+  }
+
+  /** Consumers owe nothing for commands before they have a position. */
+  get haveBegun(): boolean {
+    const positions = this.stage.leader?.node.consumers() ?? {}
+    return NAMES.every((name) => name in positions)
+  }
+
+  start(): void {
+    const { stage } = this
+    stage.repeat(2_000, () => {
+      stage.count('consumerOutage')
+      this.#outageUntil = stage.now + stage.chance.between(0, 800)
+    })
+  }
+
+  missing(): string | undefined {
+    const [name] = NAMES.filter((name) => this.#firstOwed(name) !== undefined)
+    return name && `the ${name} has not handled entry ${this.#firstOwed(name)!.index}`
+  }
+
+  #consume(at: Running, name: Name, after: Index | 'now'): Observable<unknown> {
+    const options = { after, retryDelay: 5, includeFailed: name === 'auditor' }
+    return defer(() =>
+      at.node.consume(name, (commit) => this.#handle(at, name, commit), options),
+    ).pipe(
+      catchError((error: unknown) =>
+        error instanceof ConsumerBehind && this.#giveUp(at, name, error)
+          ? this.#consume(at, name, error.after)
+          : throwError(() => error),
+      ),
+    )
+  }
+
+  /** A server that began with a backup or with another server's snapshot may lack commits. */
+  #giveUp({ id, server }: Running, name: Name, { after }: ConsumerBehind): boolean {
+    const { model, world } = this.stage
+    if (world.orders > 0 && model.base === 0 && server.disk.snapshots.installed === 0) return false
+    this.stage.act('consumerBehind', `${name} at ${id}`)
+    for (const { index } of model.commits) if (index <= after) this.handled[name].add(index)
+    return true
+  }
+
+  #handle(at: Running, name: Name, commit: FollowedCommit<Command>): Observable<void> {
+    const { stage, states } = this
+    const { index, ok } = commit
+    const owed = this.#firstOwed(name)?.index ?? Infinity
+    states.servedCommit(at.id, `a commit to the ${name}`)
+    states.checkOutcome(at.id, `the ${name}`, index, ok)
+    stage.demand(
+      index <= owed,
+      'consume skips nothing',
+      () => `the ${name} of ${at.id} handles entry ${index} before ${owed}`,
+    )
+    stage.demand(
+      ok || name === 'auditor',
+      'consume adds nothing',
+      () => `the ${name} of ${at.id} handles the failed entry ${index}`,
+    )
+    if (name === 'mailer' && stage.hasFaults && stage.now < this.#outageUntil)
+      throw new Error('the receiver is down')
+    return work(stage, at, () => this.handled[name].add(index))
+  }
+
+  #firstOwed(name: Name): ModelCommit | undefined {
+    return this.stage.model.commits.find(
+      (commit) =>
+        !this.handled[name].has(commit.index) && (name === 'auditor' || this.#isDue(commit)),
+    )
+  }
+
+  /** A command that has failed on one server is due, unless that server's state may have become the majority's. */
+  #isDue({ index, word }: ModelCommit): boolean {
+    const { model } = this.stage
+    const mayHaveWon = this.#wasAlone || this.states.spread.has(index) || index <= model.base
+    return word !== undefined && !(model.struck.has(index) && mayHaveWon)
+  }
+}

@@ -1,0 +1,140 @@
+import { noop } from 'rxjs'
+import { UnknownVersion } from '../../../lib/errors.ts'
+import type { NodeId } from '../../../lib/types.ts'
+import type { Verification } from '../../../operators/types/comparison.ts'
+import { LAST_RELEASE } from './books.ts'
+import { LEARNER, type Running, type Stage } from './stage.ts'
+import type { States } from './states.ts'
+
+/** Calls fail often during faults. */
+const IGNORE = { error: noop }
+
+/** Deploys, upgrades, verifies and repairs during the faults, and lets machines go wrong. */
+export class Operator {
+  /** The servers that have voted all the time. No upgrade may stop them. */
+  #steadyVoters: readonly NodeId[]
+  #mayLoseDatabase: boolean
+
+  constructor(
+    private readonly stage: Stage,
+    private readonly states: States,
+  ) {
+    this.#steadyVoters = stage.cluster.options.initialMembers
+    this.#mayLoseDatabase = stage.world.rules.isDurable && stage.chance.is(0.3)
+    stage.step$.subscribe(({ step: { state } }) => {
+      if (state.role.type === 'leader')
+        this.#steadyVoters = this.#steadyVoters.filter((id) => state.members.voters.includes(id))
+    })
+    stage.stopped$.subscribe(({ id, error }) => {
+      if (error instanceof UnknownVersion) this.#onOldCode(id, error)
+    })
+  }
+
+  start(): void {
+    const { stage } = this
+    const { chance } = stage
+    this.#addLearner()
+    stage.repeat(1_800, () => this.#deploy())
+    stage.repeat(500, () => stage.atAny((at) => this.#upgrade(at)))
+    stage.repeat(700, () => stage.atAny(({ id }) => this.restart(id)))
+    stage.repeat(900, () => stage.atAny(({ node }) => node.snapshot().subscribe(IGNORE)))
+    stage.repeat(1_200, () => stage.atAny((at) => this.#verify(at)))
+    stage.repeat(1_200, () => this.#repair())
+    if (chance.is(0.5)) stage.repeat(2_000, () => this.#strike())
+    // The worst moment for a restart is while a server differs.
+    stage.repeat(500, () => stage.at(this.#differing(), ({ id }) => this.restart(id)))
+  }
+
+  restart(id: NodeId): void {
+    const { stage } = this
+    const server = stage.cluster.server(id)!
+    stage.count('restart')
+    server.crash(stage.chance.next())
+    if (this.#mayLoseDatabase && stage.hasFaults && this.#steadyVoters.length > 2) {
+      this.#mayLoseDatabase = false
+      stage.act('loseDatabase', id)
+      stage.application.loseDatabase(id)
+      this.states.forget(id)
+    }
+    server.start()
+  }
+
+  #addLearner(): void {
+    const { cluster, leader } = this.stage
+    cluster.server(LEARNER)!.start()
+    const change = { learners: [LEARNER], addresses: cluster.addressesOf([LEARNER]) }
+    this.stage.at(leader, ({ node }) => node.change(change).subscribe(IGNORE))
+  }
+
+  #deploy(): void {
+    const { stage } = this
+    const { world, cluster, chance } = stage
+    if (world.release === LAST_RELEASE) return
+    stage.act('deploy', `release ${++world.release}`)
+    for (const { id } of stage.running) {
+      cluster.clock.after(chance.between(0, 400), () => {
+        const isOld = stage.application.releases.get(id) !== world.release
+        if (isOld && stage.hasFaults && stage.runningAs(id)) this.restart(id)
+      })
+    }
+  }
+
+  #onOldCode(id: NodeId, error: UnknownVersion): void {
+    const { stage } = this
+    const { application, world, cluster } = stage
+    stage.demand(
+      application.releases.get(id)! < world.release && !this.#steadyVoters.includes(id),
+      'an upgrade stops no voter',
+      () => `${id} stopped: ${error.message}`,
+    )
+    stage.count('oldCode')
+    cluster.clock.after(20, () => cluster.server(id)!.start())
+  }
+
+  #upgrade({ id, node }: Running): void {
+    const { stage } = this
+    if (stage.application.releases.get(id)! <= stage.model.version) return
+    const next = (version: number): void => {
+      stage.count('upgrade')
+      stage.demand(
+        stage.model.upgrades.some((upgrade) => upgrade.version === version),
+        'upgrade tells the version',
+        () => `${id} reports version ${version}, and the log has ${stage.model.version}`,
+      )
+    }
+    node.upgrade(undefined, { timeout: 400 }).subscribe({ next, error: noop })
+  }
+
+  #verify({ id, node }: Running): void {
+    const { stage } = this
+    const next = (found: Verification): void => {
+      stage.count('verify')
+      stage.demand(
+        found.groups.length <= 1 || stage.application.struck.size > 0,
+        'no false alarm',
+        () => `verify() of ${id} gives ${JSON.stringify(found)}, but all servers did the same`,
+      )
+    }
+    node.verify({ timeout: 400 }).subscribe({ next, error: noop })
+  }
+
+  #differing(): Running | undefined {
+    return this.stage.running.find(({ id }) => this.stage.stateOf(id)?.comparison.difference)
+  }
+
+  /** Also repairs servers that need no repair, and sometimes from a source that does. */
+  #repair(): void {
+    const { stage } = this
+    const { chance } = stage
+    stage.at(this.#differing() ?? chance.pick(stage.running), ({ id, node }) => {
+      const from = chance.pick(stage.memberIds.filter((other) => other !== id))
+      const next = (): void => stage.act('repair', `${id} from ${from}`)
+      node.repair({ from, timeout: 700 }).subscribe({ next, error: noop })
+    })
+  }
+
+  #strike(): void {
+    const { chance, application, memberIds } = this.stage
+    application.strikes.set(chance.pick(memberIds), chance.pick(['garbleCommand', 'flipOutcome']))
+  }
+}

@@ -1,0 +1,225 @@
+import { setImmediate } from 'node:timers/promises'
+import { Subject, type Observable } from 'rxjs'
+import { UnknownVersion } from '../../../lib/errors.ts'
+import type { State } from '../../../lib/state.ts'
+import type { Step } from '../../../lib/turn.ts'
+import type { Index, Millis, NodeId } from '../../../lib/types.ts'
+import type { CheckerFactory } from '../../../testing/checkers/observation.ts'
+import { MembershipTracker } from '../../../testing/simulation/members/membershipTracker.ts'
+import { Prng } from '../../../testing/simulation/profile/prng.ts'
+import { messageOf, SimulationRecorder } from '../../../testing/simulation/recorder.ts'
+import { SimulatedCluster } from '../../../testing/simulation/simulatedCluster.ts'
+import type { SimulatedServer } from '../../../testing/simulation/simulatedServer.ts'
+import { Application } from './application.ts'
+import type { BooksNode } from './books.ts'
+import { Model } from './model.ts'
+import { drawSettings, protocolCheckers, type Settings } from './settings.ts'
+import type { World } from './world.ts'
+
+export interface StageOptions {
+  readonly seed: number
+  readonly members: readonly NodeId[]
+  /** When the faults end. */
+  readonly end: Millis
+  /** The entry after which a restored cluster begins; otherwise 0. */
+  readonly base: Index
+  readonly trace: boolean
+}
+
+/** One incarnation of a server. */
+export interface Running {
+  readonly id: NodeId
+  readonly server: SimulatedServer
+  readonly node: BooksNode
+}
+
+export const LEARNER = 'y'
+const SPARE = 'z'
+
+/** Promises settle between two stretches of this many virtual ms. */
+const STRETCH_MS = 5
+/** A cluster without faults has this long for each thing that it has to do. */
+const LIVENESS_MS = 10_000
+
+/** Ends a run at its first violation. */
+export class Violated extends Error {}
+
+/** One cluster in virtual time, with the model of its log. Callers, subscribers and the operator act on it. */
+export class Stage {
+  readonly chance: Prng
+  readonly settings: Settings
+  readonly end: Millis
+  readonly model: Model
+  readonly recorder: SimulationRecorder
+  readonly cluster: SimulatedCluster
+  readonly application: Application
+  /** Emits before the node connects. */
+  readonly started$ = new Subject<Running>()
+  readonly stopped$ = new Subject<{ readonly id: NodeId; readonly error?: unknown }>()
+  readonly step$ = new Subject<{ readonly id: NodeId; readonly step: Step }>()
+  readonly #states = new Map<NodeId, State>()
+
+  constructor(
+    readonly world: World,
+    { seed, members, end, base, trace }: StageOptions,
+  ) {
+    const membership = new MembershipTracker()
+    this.chance = new Prng(seed, 'everything')
+    this.end = end
+    this.settings = drawSettings(this.chance)
+    this.application = new Application(this)
+    this.model = new Model(world.rules, (...broken) => this.recorder.violate(...broken), base)
+    this.recorder = new SimulationRecorder(
+      () => this.now,
+      membership,
+      [this.#watch, ...protocolCheckers(base)],
+      trace,
+      { differences: true, isError: (_id, error) => error instanceof UnknownVersion },
+    )
+    this.cluster = new SimulatedCluster(
+      {
+        seed,
+        initialMembers: members,
+        spares: [LEARNER, SPARE],
+        configure: (given) => ({
+          ...given,
+          ...this.settings,
+          now: this.#wallClock(given.id),
+          machine: this.application.reducer(given.id),
+        }),
+        durable: world.rules.isDurable ? (_cluster, id) => this.application.durable(id) : undefined,
+      },
+      membership,
+      this.recorder,
+    )
+  }
+
+  get now(): Millis {
+    return this.cluster.clock.now()
+  }
+
+  get hasFaults(): boolean {
+    return this.now < this.end
+  }
+
+  get running(): readonly Running[] {
+    return this.cluster.running.map(runningOf)
+  }
+
+  /** The members that run, or can return. */
+  get memberIds(): readonly NodeId[] {
+    return this.cluster.expectedToConverge.map(({ id }) => id)
+  }
+
+  get leader(): Running | undefined {
+    return this.runningAs(this.recorder.leader() ?? '')
+  }
+
+  runningAs(id: NodeId): Running | undefined {
+    const server = this.cluster.server(id)
+    return server?.node && runningOf(server)
+  }
+
+  /** The latest state of a server that runs. */
+  stateOf(id: NodeId): State | undefined {
+    return this.#states.get(id)
+  }
+
+  demand(holds: boolean, checker: string, otherwise: () => string): void {
+    if (!holds && this.recorder.violations.length === 0) this.recorder.violate(checker, otherwise())
+  }
+
+  count(kind: string): void {
+    this.recorder.countEffect(kind)
+  }
+
+  /** Counts an action, and writes it into the trace. */
+  act(kind: string, details: string): void {
+    this.count(kind)
+    this.recorder.administered(`${kind} ${details}`)
+  }
+
+  /** Acts at random times until the faults end. */
+  repeat(longestPause: Millis, act: () => void): void {
+    this.cluster.clock.after(this.chance.between(0, longestPause), () => {
+      if (!this.hasFaults) return
+      act()
+      this.repeat(longestPause, act)
+    })
+  }
+
+  /** Acts within a process: when it is not paused, and never after its crash. */
+  at(running: Running | undefined, act: (running: Running) => void): void {
+    running?.server.clock.deliver(() => this.isUp(running) && act(running))
+  }
+
+  atAny(act: (running: Running) => void): void {
+    this.at(this.chance.pick(this.running), act)
+  }
+
+  isUp({ server, node }: Running): boolean {
+    return server.node === (node as unknown)
+  }
+
+  /** Advances the time. Throws `Violated` once a rule is broken. */
+  async runUntil(end: Millis): Promise<void> {
+    do {
+      this.cluster.clock.runUntil(Math.min(end, this.now + STRETCH_MS))
+      await setImmediate()
+      if (this.recorder.violations.length > 0) throw new Violated()
+    } while (this.now < end)
+  }
+
+  /** Advances the time until nothing is missing. It is a violation if that takes too long. */
+  async until(checker: string, missing: () => string | undefined): Promise<void> {
+    const deadline = this.now + LIVENESS_MS
+    for (let what = missing(); what !== undefined; what = missing()) {
+      this.demand(this.now < deadline, checker, () => what)
+      await this.runUntil(this.now + 4 * STRETCH_MS)
+    }
+  }
+
+  /** Repeats a call until it emits. */
+  async succeed<T>(what: string, call: () => Observable<T>): Promise<T> {
+    const values: T[] = []
+    let [isOpen, reason] = [false, 'no result']
+    const error = (cause: unknown): void => void ([isOpen, reason] = [false, messageOf(cause)])
+    await this.until('calls succeed', () => {
+      if (values.length > 0) return undefined
+      if (!isOpen) {
+        isOpen = true
+        call().subscribe({ next: (value) => values.push(value), error })
+      }
+      return `${what}: ${reason}`
+    })
+    return values[0]!
+  }
+
+  /** Wall clocks differ by up to 10 s, and jump with their server's clock. */
+  #wallClock(id: NodeId): () => Millis {
+    const { clock } = this.cluster.server(id)!
+    const offset = 100_000 + this.chance.between(0, 10_000)
+    return () => offset + clock.now()
+  }
+
+  readonly #watch: CheckerFactory = () => ({
+    name: 'simulator',
+    observe: (seen) => {
+      if (seen.type === 'started') this.started$.next(this.runningAs(seen.id)!)
+      if (seen.type === 'stopped') {
+        this.#states.delete(seen.id)
+        this.stopped$.next(seen)
+      }
+      if (seen.type !== 'step') return
+      this.#states.set(seen.id, seen.step.state)
+      this.model.observe(seen.step.state)
+      this.step$.next(seen)
+    },
+  })
+}
+
+const runningOf = (server: SimulatedServer): Running => ({
+  id: server.id,
+  server,
+  node: server.node as unknown as BooksNode,
+})

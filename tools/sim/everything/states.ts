@@ -1,0 +1,129 @@
+import type { Difference } from '../../../lib/comparison/state.ts'
+import type { Step } from '../../../lib/turn.ts'
+import type { Index, NodeId } from '../../../lib/types.ts'
+import type { Applied } from '../../../operators/types/node.ts'
+import {
+  indexOf,
+  lastIndexIn,
+  PARTS,
+  wordsIn,
+  type Books,
+  type Command,
+  type Part,
+} from './books.ts'
+import type { Stage } from './stage.ts'
+
+/** How new a state has to be. */
+type Age = { readonly at: Index } | { readonly atLeast: Index }
+
+/** Compares every state and result with the model. They may differ only where a fault has struck a machine. */
+export class States {
+  /** The struck entries whose effect a snapshot has carried to another server. */
+  readonly spread = new Set<Index>()
+  /** The failures that each server has reported to a caller. */
+  readonly #reported = new Map<NodeId, Set<Index>>()
+
+  constructor(private readonly stage: Stage) {
+    stage.step$.subscribe(({ id, step }) => this.#onStep(id, step))
+  }
+
+  /** Checks a state that a server gives to the application. */
+  served(id: NodeId, what: string, books: Partial<Books>, age: Age): void {
+    // A machine can apply an entry before the model gets the step that commits it.
+    this.stage.cluster.clock.after(0, () => this.check(id, what, books, age))
+    this.servedCommit(id, what)
+  }
+
+  servedCommit(id: NodeId, what: string): void {
+    let difference: Difference | undefined
+    // The streams of a node get a step before the simulator does.
+    const status$ = this.stage.runningAs(id)?.node.status$
+    status$?.subscribe((status) => (difference = status.difference)).unsubscribe()
+    this.stage.demand(
+      difference === undefined,
+      'silent while differing',
+      () => `${id} differs at entry ${difference!.index}, and gives ${what}`,
+    )
+  }
+
+  /** Returns the struck entries at which the state differs. */
+  check(id: NodeId, what: string, books: Partial<Books>, age: Age): readonly Index[] {
+    const { model } = this.stage
+    const last =
+      'at' in age ? age.at : Math.max(age.atLeast, ...Object.values(books).map(lastIndexIn))
+    return PARTS.filter((part) => part in books).flatMap((part) => {
+      const differences = model.differences(part, books[part]!, last)
+      const wrong = differences.find((index) => !model.struck.has(index))
+      this.stage.demand(
+        wrong === undefined,
+        'state follows from the log',
+        () =>
+          `${what} of ${id}, up to entry ${last}, ${this.#describe(part, books[part]!, wrong!)}`,
+      )
+      return differences
+    })
+  }
+
+  /** Checks the outcome of a command, and its word if it has one. */
+  checkOutcome(id: NodeId, what: string, index: Index, ok: boolean, word?: string): void {
+    const { model } = this.stage
+    const commit = model.commitAt(index)
+    const isRight = ok === (commit?.word !== undefined) && (word ?? commit?.word) === commit?.word
+    this.stage.demand(
+      commit !== undefined && (isRight || model.struck.has(index)),
+      'results follow from the log',
+      () =>
+        `${what} of ${id} has ${ok ? `"${word ?? 'a success'}"` : 'a failure'} at entry ${index}, ` +
+        `expected ${commit === undefined ? 'no command' : (commit.word ?? 'a failure')}`,
+    )
+  }
+
+  reportedFailure(id: NodeId, index: Index): void {
+    this.#reported.set(id, (this.#reported.get(id) ?? new Set<Index>()).add(index))
+  }
+
+  /** A server without its database no longer knows what it has reported. */
+  forget(id: NodeId): void {
+    this.#reported.delete(id)
+  }
+
+  #describe(part: Part, text: string, index: Index): string {
+    const own = wordsIn(text).filter((word) => indexOf(word) === index)
+    return `has "${own.join('')}" in ${part}, expected "${this.stage.model.wordsAt(part, index)}"`
+  }
+
+  #onStep(id: NodeId, { events, state }: Step): void {
+    const { stage } = this
+    for (const event of events) {
+      if (event.type === 'pieceRestored' && event.isLast) this.#onRestored(id, event.index)
+      if (event.type !== 'applied') continue
+      for (const { results } of event.batches)
+        for (const result of results) this.#onApplied(id, result as Applied<Command, string>)
+    }
+    const { difference } = state.comparison
+    if (difference === undefined) return
+    stage.demand(
+      [...stage.application.struck.keys()].some((index) => index <= difference.index),
+      'no false alarm',
+      () => `${id} finds ${JSON.stringify(difference)}, but all servers did the same up to there`,
+    )
+  }
+
+  #onRestored(id: NodeId, index: Index): void {
+    const { application, world } = this.stage
+    // A database may be ahead of its snapshot.
+    const age = world.rules.isDurable ? { atLeast: index } : { at: index }
+    for (const struck of this.check(id, 'the snapshot', application.restored(id), age))
+      if (application.struck.get(struck) !== id) this.spread.add(struck)
+  }
+
+  #onApplied(id: NodeId, applied: Applied<Command, string>): void {
+    const { index, ok } = applied
+    this.checkOutcome(id, 'the machine', index, ok, applied.ok ? applied.result : undefined)
+    this.stage.demand(
+      !ok || this.#reported.get(id)?.has(index) !== true,
+      'failed stays failed',
+      () => `${id} reported that entry ${index} failed, and applied it later`,
+    )
+  }
+}

@@ -1,0 +1,114 @@
+import { defer, tap } from 'rxjs'
+import type { Index, NodeId } from '../../../lib/types.ts'
+import type { FollowedCommit, FollowEvent } from '../../../operators/types/streams.ts'
+import { booksOf, lastIndexIn, type Books, type Command } from './books.ts'
+import { keepRunning, work } from './handlers.ts'
+import type { Running, Stage } from './stage.ts'
+import type { States } from './states.ts'
+
+type Event = FollowEvent<Partial<Books> | string, Command>
+
+/** A projection with a saved index and a live view, on each server. */
+export class Subscribers {
+  readonly #views = new Map<NodeId, string>()
+
+  constructor(
+    private readonly stage: Stage,
+    private readonly states: States,
+  ) {
+    stage.started$.subscribe((at) => {
+      this.#follow(at)
+      this.#watch(at)
+    })
+  }
+
+  /** What a quiet server has yet to show. */
+  missing(id: NodeId): string | undefined {
+    const { model, world, application } = this.stage
+    const position = world.projections.get(id) ?? 0
+    const next = this.#nextChange(position, false)
+    if (next <= model.last) return `the projection of ${id} lacks entry ${next}`
+    if (this.#views.get(id) !== application.verified(id).ledger)
+      return `the live view of ${id} is not its state`
+    return undefined
+  }
+
+  #follow(at: Running): void {
+    const { stage } = this
+    const { projections, rules } = stage.world
+    const feed$ = defer(() => {
+      const includeFailed = stage.chance.is(0.5)
+      const options = { after: projections.get(at.id), includeFailed }
+      const handle = (event: Event) => {
+        this.#check(at.id, event, includeFailed)
+        return work(stage, at, () => projections.set(at.id, event.index))
+      }
+      return rules.isDurable
+        ? at.node.follow({ ...options, query: ['all', null] }).run(handle)
+        : at.node.follow(options).run(handle)
+    })
+    keepRunning(stage, at, feed$)
+  }
+
+  #check(id: NodeId, event: Event, includeFailed: boolean): void {
+    const { stage } = this
+    const position = stage.world.projections.get(id) ?? 0
+    stage.demand(
+      event.index >= position,
+      'follow never goes back',
+      () => `${id} has a ${event.type} at entry ${event.index}, after entry ${position}`,
+    )
+    if (event.type === 'commit') return this.#checkCommit(id, event, position, includeFailed)
+    const { state, index } = event
+    const books = booksOf(typeof state === 'string' ? (JSON.parse(state) as Books) : state)
+    this.states.served(id, 'a reset', books, { at: index })
+  }
+
+  #checkCommit(
+    id: NodeId,
+    commit: FollowedCommit<Command>,
+    position: Index,
+    includeFailed: boolean,
+  ): void {
+    const { stage, states } = this
+    const { index, ok } = commit
+    const next = this.#nextChange(position, includeFailed)
+    const { repairedAt } = stage.stateOf(id)!.comparison
+    states.servedCommit(id, 'a commit')
+    states.checkOutcome(id, 'follow', index, ok)
+    stage.demand(
+      index > position && index <= next && position >= Math.max(stage.model.base, repairedAt),
+      'follow skips nothing',
+      () =>
+        `${id} continues after entry ${position} with ${index}, expected a reset or ${JSON.stringify(stage.model.commitAt(next) ?? next)}`,
+    )
+  }
+
+  /** The first entry after `position` that a projection must not miss. */
+  #nextChange(position: Index, includeFailed: boolean): Index {
+    const { commits, upgrades, struck } = this.stage.model
+    const commit = commits.find(
+      ({ index, word }) =>
+        index > position && (includeFailed || (word !== undefined && !struck.has(index))),
+    )
+    const upgrade = upgrades.find(({ index }) => index > position)
+    return Math.min(commit?.index ?? Infinity, upgrade?.index ?? Infinity)
+  }
+
+  #watch(at: Running): void {
+    const { stage } = this
+    const { id, node } = at
+    const usesQuery = stage.world.rules.isDurable || stage.chance.is(0.5)
+    const text$ = usesQuery
+      ? node.liveQuery(['ledger', null])
+      : node.select(({ ledger = '' }) => ledger)
+    let atLeast = stage.model.base
+    const show = (ledger: string): void => {
+      this.states.served(id, 'the live view', { ledger }, { atLeast })
+      this.#views.set(id, ledger)
+      atLeast = Math.max(atLeast, lastIndexIn(ledger))
+    }
+    this.#views.delete(id)
+    keepRunning(stage, at, text$.pipe(tap(show)))
+  }
+}
