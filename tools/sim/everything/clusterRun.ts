@@ -59,6 +59,7 @@ export class ClusterRun {
     await stage.until('consumers begin', () =>
       this.consumers.haveBegun ? undefined : 'a consumer has no position',
     )
+    await stage.until('a deadly commit pauses its consumer', () => this.consumers.poison.missing())
   }
 }
 

@@ -1,10 +1,10 @@
-import { catchError, defer, throwError, type Observable } from 'rxjs'
+import { NEVER, type Observable } from 'rxjs'
 import type { Index, Millis } from '../../../lib/types.ts'
-import { ConsumerBehind } from '../../../operators/features/streams/consumerBehind.ts'
-import type { FollowedCommit } from '../../../operators/types/streams.ts'
+import type { CommitWithResult, FollowedCommit } from '../../../operators/types/streams.ts'
 import type { Command } from './books.ts'
 import { keepRunning, work } from './handlers.ts'
 import type { ModelCommit } from './model.ts'
+import { Poison } from './poison.ts'
 import type { Running, Stage } from './stage.ts'
 import type { States } from './states.ts'
 
@@ -19,8 +19,9 @@ export const copyHandled = (handled?: Handled): Handled => ({
   auditor: new Set(handled?.auditor),
 })
 
-/** Two consumers on each server. The auditor also takes failed commands, and the mailer's receiver has outages. */
+/** Two consumers on each server. The auditor also takes failed commands. The mailer takes results, and has outages. */
 export class Consumers {
+  readonly poison: Poison
   #outageUntil: Millis = 0
   /** Whether a leader has been the only voter, so that nobody could contradict it. */
   #wasAlone = false
@@ -30,8 +31,9 @@ export class Consumers {
     private readonly states: States,
     readonly handled: Handled,
   ) {
+    this.poison = new Poison(stage, 'mailer', (index) => handled.mailer.add(index))
     stage.started$.subscribe((at) => {
-      for (const name of NAMES) keepRunning(stage, at, this.#consume(at, name, 'now'))
+      for (const name of NAMES) keepRunning(stage, at, this.#consume(at, name))
     })
     stage.step$.subscribe(({ step: { state } }) => {
       this.#wasAlone ||= state.role.type === 'leader' && state.members.voters.length === 1
@@ -46,6 +48,7 @@ export class Consumers {
 
   start(): void {
     const { stage } = this
+    this.poison.start()
     stage.repeat(2_000, () => {
       stage.count('consumerOutage')
       this.#outageUntil = stage.now + stage.chance.between(0, 800)
@@ -57,34 +60,23 @@ export class Consumers {
     return name && `the ${name} has not handled entry ${this.#firstOwed(name)!.index}`
   }
 
-  #consume(at: Running, name: Name, after: Index | 'now'): Observable<unknown> {
-    const options = { after, retryDelay: 5, includeFailed: name === 'auditor' }
-    return defer(() =>
-      at.node.consume(name, (commit) => this.#handle(at, name, commit), options),
-    ).pipe(
-      catchError((error: unknown) =>
-        error instanceof ConsumerBehind && this.#giveUp(at, name, error)
-          ? this.#consume(at, name, error.after)
-          : throwError(() => error),
-      ),
-    )
-  }
-
-  /** A server that began with a backup or with another server's snapshot may lack commits. */
-  #giveUp({ id, server }: Running, name: Name, { after }: ConsumerBehind): boolean {
-    const { model, world } = this.stage
-    if (world.orders > 0 && model.base === 0 && server.disk.snapshots.installed === 0) return false
-    this.stage.act('consumerBehind', `${name} at ${id}`)
-    for (const { index } of model.commits) if (index <= after) this.handled[name].add(index)
-    return true
+  #consume(at: Running, name: Name): Observable<unknown> {
+    const options = { after: 'now', retryDelay: 5 } as const
+    const handle = (commit: FollowedCommit<Command>) => this.#handle(at, name, commit)
+    if (name === 'auditor')
+      return at.node.consume(name, handle, { ...options, includeFailed: true })
+    const mail = (commit: CommitWithResult<Command, string>) => {
+      this.states.checkOutcome(at.id, 'the result', commit.index, true, String(commit.result))
+      return this.poison.kills(at, commit.index) ? NEVER : handle(commit)
+    }
+    return at.node.consume(name, mail, { ...options, results: true })
   }
 
   #handle(at: Running, name: Name, commit: FollowedCommit<Command>): Observable<void> {
     const { stage, states } = this
     const { index, ok } = commit
     const owed = this.#firstOwed(name)?.index ?? Infinity
-    states.servedCommit(at.id, `a commit to the ${name}`)
-    states.checkOutcome(at.id, `the ${name}`, index, ok)
+    states.servedCommit(at.id, `the ${name}`, commit)
     stage.demand(
       index <= owed,
       'consume skips nothing',

@@ -46,7 +46,7 @@ class Run {
     const isDurable = chance.is(0.5)
     this.#members = [...'abcdefghi'].slice(0, options.nodes)
     this.#world = {
-      rules: { isDurable, clockSince: chance.pick([0, 1]), canUpgradeFail: isDurable },
+      rules: { isDurable, clockSince: chance.pick([0, 1]), canUpgradeFail: chance.is(0.6) },
       release: chance.pick([0, 0, 1]),
       orders: 0,
       projections: new Map(),

@@ -44,7 +44,12 @@ export interface Code {
   readonly strike: (index: Index) => Strike | undefined
 }
 
-export type BooksReducer = Machine<Partial<Books>, Command, string, Query, string>
+type PartReducer = Machine<string, Order, string, null, string>
+
+export interface BooksReducer extends Machine<Partial<Books>, Command, string, Query, string> {
+  readonly parts: Readonly<Record<Part, PartReducer>>
+  readonly main: undefined
+}
 
 function withStrike(
   strike: Strike | undefined,
@@ -67,13 +72,10 @@ export function booksReducer(code: Code): BooksReducer {
       since: { notes: NOTES_SINCE },
       upgrades: { ledger: versions, notes: versions.filter((at) => at === NOTES_UPGRADE) },
     },
-  )
+  ) as BooksReducer
 }
 
-const partOf = (
-  { rules, release, strike }: Code,
-  part: Part,
-): Machine<string, Order, string, null, string> => ({
+const partOf = ({ rules, release, strike }: Code, part: Part): PartReducer => ({
   initial: '',
   version: ownVersion(part, release),
   clock: release >= rules.clockSince,

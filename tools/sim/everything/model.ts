@@ -42,6 +42,7 @@ export class Model {
   last: Index
   #words: Record<Part, string[]> = { ledger: [], notes: [] }
   #stamp: (Stamp & { readonly term: Term }) | undefined
+  #isTimed = false
   readonly #sessions = new Map<string, { lowest: number; readonly seen: Set<number> }>()
 
   constructor(
@@ -128,7 +129,7 @@ export class Model {
   #addOther(batch: Batch): void {
     const { index, term } = batch
     const stamp = index === 1 ? namingIn(batch)?.stamp : stampIn(batch)
-    if (stamp !== undefined) this.#stamp = { ...stamp, term }
+    if (stamp !== undefined) this.#setStamp(batch, stamp)
     const target = versionIn(batch) ?? 0
     if (target <= this.version || failsUpgrade(this.rules, this.#contextAt(index, term))) return
     for (let version = this.version + 1; version <= target; version++) {
@@ -136,6 +137,15 @@ export class Model {
       for (const [part, word] of upgradeWords(this.rules, context)) this.#addWord(part, word)
     }
     this.upgrades.push({ index, version: target })
+  }
+
+  #setStamp({ index, term }: Batch, stamp: Stamp): void {
+    const before = this.#stamp?.now ?? 0
+    // Earlier stamps may be before the seal, where none counts.
+    if (stamp.now < before && this.#isTimed)
+      this.violate('time never goes back', `entry ${index} has ${stamp.now}, after ${before}`)
+    this.#stamp = { ...stamp, term }
+    this.#isTimed = this.version >= this.rules.clockSince
   }
 
   #addWord(part: Part, word: string): void {

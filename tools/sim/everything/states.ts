@@ -1,9 +1,11 @@
-import type { Difference } from '../../../lib/comparison/state.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index, NodeId } from '../../../lib/types.ts'
+import { contextOf } from '../../../operators/features/streams/contexts.ts'
 import type { Applied } from '../../../operators/types/node.ts'
+import type { FollowedCommit } from '../../../operators/types/streams.ts'
 import {
   indexOf,
+  LAST_RELEASE,
   lastIndexIn,
   PARTS,
   wordsIn,
@@ -11,6 +13,8 @@ import {
   type Command,
   type Part,
 } from './books.ts'
+import { Differences } from './differences.ts'
+import { booksReducer, type BooksReducer } from './machines.ts'
 import type { Stage } from './stage.ts'
 
 /** How new a state has to be. */
@@ -22,28 +26,33 @@ export class States {
   readonly spread = new Set<Index>()
   /** The failures that each server has reported to a caller. */
   readonly #reported = new Map<NodeId, Set<Index>>()
+  readonly #differences: Differences
+  readonly #reducer: BooksReducer
 
   constructor(private readonly stage: Stage) {
+    this.#differences = new Differences(stage)
+    const { rules } = stage.world
+    this.#reducer = booksReducer({ rules, release: LAST_RELEASE, strike: () => undefined })
     stage.step$.subscribe(({ id, step }) => this.#onStep(id, step))
   }
 
   /** Checks a state that a server gives to the application. */
   served(id: NodeId, what: string, books: Partial<Books>, age: Age): void {
     // A machine can apply an entry before the model gets the step that commits it.
-    this.stage.cluster.clock.after(0, () => this.check(id, what, books, age))
-    this.servedCommit(id, what)
+    this.stage.cluster.clock.after(0, () => {
+      const wrong = this.check(id, what, books, age).filter((index) => !this.spread.has(index))
+      this.#differences.checkUnknown(id, what, wrong)
+    })
+    this.#differences.checkSilent(id, what)
   }
 
-  servedCommit(id: NodeId, what: string): void {
-    let difference: Difference | undefined
-    // The streams of a node get a step before the simulator does.
-    const status$ = this.stage.runningAs(id)?.node.status$
-    status$?.subscribe((status) => (difference = status.difference)).unsubscribe()
-    this.stage.demand(
-      difference === undefined,
-      'silent while differing',
-      () => `${id} differs at entry ${difference!.index}, and gives ${what}`,
-    )
+  /** Checks a commit of `follow` or `consume`. The application's reducer must make the same word of it again. */
+  servedCommit(id: NodeId, what: string, commit: FollowedCommit<Command>): void {
+    const { index, ok, command } = commit
+    this.#differences.checkSilent(id, `a commit to ${what}`)
+    const repeat = () => this.#reducer.apply({}, command, contextOf(commit))[1]
+    const isRepeatable = ok && this.stage.model.commitAt(index)?.word !== undefined
+    this.checkOutcome(id, what, index, ok, isRepeatable ? repeat() : undefined)
   }
 
   /** Returns the struck entries at which the state differs. */
@@ -92,21 +101,13 @@ export class States {
     return `has "${own.join('')}" in ${part}, expected "${this.stage.model.wordsAt(part, index)}"`
   }
 
-  #onStep(id: NodeId, { events, state }: Step): void {
-    const { stage } = this
+  #onStep(id: NodeId, { events }: Step): void {
     for (const event of events) {
       if (event.type === 'pieceRestored' && event.isLast) this.#onRestored(id, event.index)
       if (event.type !== 'applied') continue
       for (const { results } of event.batches)
         for (const result of results) this.#onApplied(id, result as Applied<Command, string>)
     }
-    const { difference } = state.comparison
-    if (difference === undefined) return
-    stage.demand(
-      [...stage.application.struck.keys()].some((index) => index <= difference.index),
-      'no false alarm',
-      () => `${id} finds ${JSON.stringify(difference)}, but all servers did the same up to there`,
-    )
   }
 
   #onRestored(id: NodeId, index: Index): void {

@@ -1,8 +1,19 @@
 import { defer, tap } from 'rxjs'
 import type { Index, NodeId } from '../../../lib/types.ts'
+import { partsOf } from '../../../operators/combine/partsOf.ts'
+import { contextOf } from '../../../operators/features/streams/contexts.ts'
 import type { FollowedCommit, FollowEvent } from '../../../operators/types/streams.ts'
-import { booksOf, lastIndexIn, type Books, type Command } from './books.ts'
+import {
+  booksOf,
+  lastIndexIn,
+  NOTES_SINCE,
+  PARTS,
+  type Books,
+  type Command,
+  type Order,
+} from './books.ts'
 import { keepRunning, work } from './handlers.ts'
+import { booksReducer } from './machines.ts'
 import type { Running, Stage } from './stage.ts'
 import type { States } from './states.ts'
 
@@ -19,6 +30,7 @@ export class Subscribers {
     stage.started$.subscribe((at) => {
       this.#follow(at)
       this.#watch(at)
+      if (!stage.world.rules.isDurable && stage.chance.is(0.3)) this.#followPart(at)
     })
   }
 
@@ -71,11 +83,10 @@ export class Subscribers {
     includeFailed: boolean,
   ): void {
     const { stage, states } = this
-    const { index, ok } = commit
+    const { index } = commit
     const next = this.#nextChange(position, includeFailed)
     const { repairedAt } = stage.stateOf(id)!.comparison
-    states.servedCommit(id, 'a commit')
-    states.checkOutcome(id, 'follow', index, ok)
+    states.servedCommit(id, 'the projection', commit)
     stage.demand(
       index > position && index <= next && position >= Math.max(stage.model.base, repairedAt),
       'follow skips nothing',
@@ -93,6 +104,24 @@ export class Subscribers {
     )
     const upgrade = upgrades.find(({ index }) => index > position)
     return Math.min(commit?.index ?? Infinity, upgrade?.index ?? Infinity)
+  }
+
+  /** A projection of one part, with the reducer of that part alone. */
+  #followPart(at: Running): void {
+    const { stage, states } = this
+    const { rules, release } = stage.world
+    const part = release < NOTES_SINCE ? 'ledger' : stage.chance.pick(PARTS)
+    const machine = booksReducer({ rules, release, strike: () => undefined })
+    const reducer = machine.parts[part]
+    let text = ''
+    const project = (event: FollowEvent<string, Order>): void => {
+      if (event.type === 'reset') text = event.state
+      else if (!event.command.isInvalid)
+        [text] = reducer.apply(text, event.command, contextOf(event))
+      states.check(at.id, 'the projection of a part', { [part]: text }, { at: event.index })
+    }
+    const feed$ = partsOf(at.node, machine)[part].follow()
+    keepRunning(stage, at, feed$.pipe(tap(project)))
   }
 
   #watch(at: Running): void {

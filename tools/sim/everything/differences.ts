@@ -1,0 +1,73 @@
+import type { Difference } from '../../../lib/comparison/state.ts'
+import type { State } from '../../../lib/state.ts'
+import type { Index, NodeId } from '../../../lib/types.ts'
+import type { Stage } from './stage.ts'
+
+/** A server has found that a fault of its own machine makes it differ. */
+interface Known {
+  readonly entry: Index
+  readonly voters: string
+  /** The save that was under way then. A crash before its end may lose the finding. */
+  readonly save: number
+  isSaved: boolean
+}
+
+/** Checks that servers raise no false alarm, and forget no true one. */
+export class Differences {
+  readonly #known = new Map<NodeId, Known>()
+
+  constructor(private readonly stage: Stage) {
+    stage.step$.subscribe(({ id, step }) => this.#onStep(id, step.state))
+    stage.stopped$.subscribe(({ id }) => {
+      if (this.#known.get(id)?.isSaved === false) this.#known.delete(id)
+    })
+  }
+
+  /** Call it when a server gives anything to the application. */
+  checkSilent(id: NodeId, what: string): void {
+    let difference: Difference | undefined
+    // The streams of a node get a step before the simulator does.
+    const status$ = this.stage.runningAs(id)?.node.status$
+    status$?.subscribe((status) => (difference = status.difference)).unsubscribe()
+    this.stage.demand(
+      difference === undefined,
+      'silent while differing',
+      () => `${id} differs at entry ${difference!.index}, and gives ${what}`,
+    )
+  }
+
+  /** A server has given out a state that is wrong at these entries, and that no other server has. */
+  checkUnknown(id: NodeId, what: string, wrong: readonly Index[]): void {
+    const known = this.#known.get(id)
+    if (known === undefined || known.voters !== this.#voters) return
+    this.stage.demand(
+      !wrong.includes(known.entry),
+      'a difference is not forgotten',
+      () => `${id} knew that it differs at entry ${known.entry}, and gives ${what} with that entry`,
+    )
+  }
+
+  /** Other voters can make another majority. */
+  get #voters(): string {
+    return String(this.stage.cluster.membership.members?.index)
+  }
+
+  #onStep(id: NodeId, { comparison: { difference }, lastSave, pendingSaves }: State): void {
+    if (difference === undefined) return
+    const struck = [...this.stage.application.struck].filter(([index]) => index <= difference.index)
+    this.stage.demand(
+      struck.length > 0,
+      'no false alarm',
+      () => `${id} finds ${JSON.stringify(difference)}, but all servers did the same up to there`,
+    )
+    const [entry, server] = struck.at(-1) ?? []
+    const isOwn =
+      server === id &&
+      (difference.kind === 'outcome' ? entry === difference.index : struck.length === 1)
+    if (!isOwn) return
+    if (this.#known.get(id)?.entry !== entry)
+      this.#known.set(id, { entry: entry!, voters: this.#voters, save: lastSave, isSaved: false })
+    const known = this.#known.get(id)!
+    known.isSaved ||= pendingSaves.every(({ sequence }) => sequence > known.save)
+  }
+}
