@@ -12,7 +12,7 @@ import { reachedByQuorum } from './quorum.ts'
 import * as reads from './reads.ts'
 import { roundTripBound, sampleRoundTrip, timing } from './leadership/roundTrips.ts'
 import { detectLostChunk, needsSnapshot, sendSnapshots } from './snapshots/send.ts'
-import { stampBefore } from './clock/stamping.ts'
+import { awaitsLastTime, stampBefore } from './clock/stamping.ts'
 import { leaderOf, patchLeader, progressOf, type LeaderState, type State } from './state.ts'
 import {
   continueTransfer,
@@ -58,12 +58,16 @@ export function propose(turn: Turn, proposal: ProposeEvent): Turn {
   const { ticket, within = term } = proposal
   if (within !== term) return answer(turn, { type: 'notLeader', ticket, leader: undefined })
   if (role.type !== 'leader') return forwardProposal(turn, proposal)
-  if (isBootstrapping(turn.state)) return deferProposal(turn, role, proposal)
+  if (defersProposals(turn.state) || role.earlyProposals.length > 0)
+    return deferProposal(turn, role, proposal)
   const [appended, result] = appendProposal(turn, role, proposal)
   return answer(appended, { ticket, ...result })
 }
 
-/** A new cluster accepts no commands before its identity is confirmed (`identity.ts`). */
+/** A new cluster accepts no commands before its identity is confirmed (`identity.ts`), and no leader before it knows the time of its log. */
+export const defersProposals = (state: State): boolean =>
+  isBootstrapping(state) || awaitsLastTime(state)
+
 function deferProposal(turn: Turn, leader: LeaderState, proposal: ProposeEvent): Turn {
   if (isOverloaded(turn.state, leader)) {
     return answer(turn, { type: 'overloaded', ticket: proposal.ticket })
@@ -72,11 +76,11 @@ function deferProposal(turn: Turn, leader: LeaderState, proposal: ProposeEvent):
   return update(turn, { role: patchLeader(leader, { earlyProposals }) })
 }
 
-/** The identity of a new cluster is confirmed: appends the proposals that waited for it. */
+/** Appends the proposals that had to wait. */
 function appendEarlyProposals(turn: Turn): Turn {
   const { role } = turn.state
   if (role.type !== 'leader' || role.earlyProposals.length === 0) return turn
-  if (isBootstrapping(turn.state)) return turn
+  if (defersProposals(turn.state)) return turn
   const ready = update(turn, { role: patchLeader(role, { earlyProposals: [] }) })
   return role.earlyProposals.reduce(propose, ready)
 }

@@ -110,7 +110,8 @@ function assemble<S, C, R, Q, A>(
     secondCluster(scheduler),
   ]
   const watchers = [identityNotices(scheduler), differenceNotices(scheduler)]
-  const loop = engine(settings, { storage: driver.storage, effects, watchers })
+  const lastTime = () => driver.facts().stamp?.[1].now ?? 0
+  const loop = engine(settings, { storage: driver.storage, effects, watchers, lastTime })
 
   const limits = sessionLimits(settings)
   const mayBeOpen = (session: Session) => driver.facts().sessions.mayBeOpen(session, limits)

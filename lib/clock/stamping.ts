@@ -2,10 +2,21 @@ import type { Batch } from '../batch.ts'
 import type { Log } from '../log.ts'
 import { isStamp, stampEntry, stampIn } from './stamps.ts'
 import type { State } from '../state.ts'
+import type { Millis } from '../types.ts'
 import { versionIn } from '../versions/upgrades.ts'
 
 /** Time stands still for a clock that is behind by less. A larger step back corrects a clock that was wrong. */
 const MAX_SKEW_MS = 60_000
+
+/** The time that follows `before` in the log, for a wall clock that shows `now`. */
+export const timeAfter = (before: Millis, now: Millis): Millis =>
+  before - now < MAX_SKEW_MS ? Math.max(before, now) : now
+
+/** Whether the last time of the log is only in a snapshot that the machine has yet to restore. Commands wait for it. */
+export const awaitsLastTime = ({ config, log, appliedIndex }: State): boolean =>
+  appliedIndex < log.base.index &&
+  config.machine?.hasClock === true &&
+  lastBatch(log, isStamp) === undefined
 
 /** The stamp that a leader appends before a proposal. Proposals of the same millisecond share one. */
 export function stampBefore(
@@ -18,7 +29,7 @@ export function stampBefore(
     return undefined
   const last = lastBatch(log, isStamp)
   const before = (last && stampIn(last)?.now) ?? 0
-  const now = before - clock.now < MAX_SKEW_MS ? Math.max(before, clock.now) : clock.now
+  const now = timeAfter(before, clock.now)
   // A later empty entry begins a term, or may be the seal, before which no stamp counts.
   const isInForce = last !== undefined && last === lastBatch(log, (batch) => batch.kind === 'noop')
   if (isInForce && clock.now === before) return undefined

@@ -1,5 +1,4 @@
-import { isBootstrapping } from '../identity/identity.ts'
-import { appendProposal, type ProposalAnswer } from '../leader.ts'
+import { appendProposal, defersProposals, type ProposalAnswer } from '../leader.ts'
 import type { Forward, Forwarded, ForwardRejected } from '../messages.ts'
 import { patchLeader, type Channel } from '../state.ts'
 import { send, update, type Turn } from '../turn.ts'
@@ -19,7 +18,7 @@ export function handleForward(turn: Turn, from: NodeId, message: Forward): Turn 
   // A leader that stepped down in this term no longer knows what it accepted.
   if (role.type !== 'leader') return turn
   // The follower sends the batch again after a heartbeat.
-  if (isBootstrapping(turn.state)) return turn
+  if (defersProposals(turn.state)) return turn
   const { channel: id, sequence, lowest } = message
   const isSender = (channel: Channel): boolean => channel.from === from && channel.id === id
   const known = role.channels.find(isSender)

@@ -1,6 +1,5 @@
 import { pack } from '../batch.ts'
-import { isBootstrapping } from '../identity/identity.ts'
-import { appendProposal } from '../leader.ts'
+import { appendProposal, defersProposals } from '../leader.ts'
 import { read } from '../log.ts'
 import { sendNote, type UpgradeRequest } from '../notes.ts'
 import { leaderOf } from '../state.ts'
@@ -19,7 +18,7 @@ export function requestUpgrade(turn: Turn, upgrade: WantedUpgrade): Turn {
 export function appendUpgrade(turn: Turn, request: UpgradeRequest): Turn {
   const { role, term, log } = turn.state
   const { version, hashes, needsSeal, after } = request
-  if (role.type !== 'leader' || request.term !== term || isBootstrapping(turn.state)) return turn
+  if (role.type !== 'leader' || request.term !== term || defersProposals(turn.state)) return turn
   const later = read(log, Math.max(after, log.base.index) + 1, log.lastIndex)
   if (later.some((batch) => isUpgradeTo(batch, version))) return turn
   const append = (before: Turn, payload: Uint8Array): Turn =>

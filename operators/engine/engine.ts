@@ -4,6 +4,7 @@ import { initialState } from '../../lib/state.ts'
 import { reduce } from '../../lib/step.ts'
 import { startTurn, finish, type Step } from '../../lib/turn.ts'
 import { isDeferrable } from '../../lib/support/deferral.ts'
+import type { Millis } from '../../lib/types.ts'
 import type { Storage } from '../types/adapterTypes.ts'
 import { bufferTurn } from './bufferTurn.ts'
 import { checkInitialMembers } from '../options/checks.ts'
@@ -28,6 +29,8 @@ export interface Parts {
   readonly effects: readonly Effect[]
   /** Effects that skip routine steps. */
   readonly watchers: readonly Effect[]
+  /** The time of the last applied stamp, which the log may have dropped. */
+  readonly lastTime: () => Millis
 }
 
 /**
@@ -36,7 +39,7 @@ export interface Parts {
  */
 export function engine(
   settings: EngineSettings,
-  { storage, effects, watchers }: Parts,
+  { storage, effects, watchers, lastTime }: Parts,
 ): OperatorFunction<Event, Step> {
   const { protocol, transport, electionTimeout, heartbeat, full$ } = settings
   const { random, turnScheduler, scheduler } = settings
@@ -63,7 +66,10 @@ export function engine(
 
     return merge(disk$, inbound$, effects$, timers$, space$, bootstrap$, watchers$, calls$).pipe(
       bufferTurn((event) => isDeferrable((latest() ?? first).state, event), turnScheduler),
-      scan((step, events) => reduce(step.state, withClock(step.state, events, settings)), first),
+      scan(
+        (step, events) => reduce(step.state, withClock(step.state, events, settings, lastTime)),
+        first,
+      ),
     )
   })
 }

@@ -1,20 +1,25 @@
+import { awaitsLastTime, timeAfter } from '../../lib/clock/stamping.ts'
 import type { Event } from '../../lib/events.ts'
 import type { State } from '../../lib/state.ts'
+import type { Millis } from '../../lib/types.ts'
 import type { EngineSettings } from '../options/settings.ts'
 
 /** Puts a reading of time and chance before the events of a turn in which a leader may write a stamp. */
 export function withClock(
-  { config, log, role }: State,
+  state: State,
   events: readonly Event[],
   { now, drawSeed }: EngineSettings,
+  lastTime: () => Millis,
 ): readonly Event[] {
+  const { config, log, role } = state
   if (config.machine?.hasClock !== true || role.type === 'follower') return events
-  if (log.lastIndex > 0 && !events.some(hasProposals)) return events
+  if (log.lastIndex > 0 && !events.some(hasProposals) && !awaitsLastTime(state)) return events
   const time = Math.floor(now())
   if (!(time >= 0 && time < 1e15)) {
     throw new TypeError(`the option now returned ${time}: expected milliseconds since 1970`)
   }
-  return [{ type: 'clock', at: events[0]!.at, stamp: { now: time, seed: drawSeed() } }, ...events]
+  const stamp = { now: timeAfter(lastTime(), time), seed: drawSeed() }
+  return [{ type: 'clock', at: events[0]!.at, stamp }, ...events]
 }
 
 const hasProposals = (event: Event): boolean =>

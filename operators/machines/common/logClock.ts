@@ -16,7 +16,12 @@ export interface LogClock {
  * server of version 0.2 may apply them.
  */
 export function advanceClock(clock: LogClock, batch: Batch): Stamp | undefined {
-  if (batch.index === 1) return namingIn(batch)?.stamp
+  if (batch.index === 1) {
+    const first = namingIn(batch)?.stamp
+    // It counts in no term, but later times must not be before it.
+    if (first !== undefined) clock.stamp = [0, first]
+    return first
+  }
   const found = stampIn(batch)
   if (found !== undefined && clock.isSealed) clock.stamp = [batch.term, found]
   return clock.stamp?.[0] === batch.term ? clock.stamp[1] : undefined

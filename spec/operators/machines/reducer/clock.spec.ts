@@ -83,6 +83,19 @@ describe('a reducer with a clock', () => {
     expect(seen).toEqual([900_000, 900_000, 901_000, 5])
   })
 
+  it.each([0, 1])(
+    'stands still when only a snapshot has the last time, after %i commands',
+    async (count) => {
+      const servers = new Servers()
+      const start = server(servers)
+      const first = start({ now: () => 9_000, snapshotTailBytes: 0 })
+      await servers.settle(count === 0 ? first.ready() : first.apply(null).then(() => undefined))
+      await servers.settle(firstValueFrom(first.snapshot()))
+      const [now] = await servers.settle(start({ now: () => 8_000 }).apply(null))
+      expect(now).toBe(9_000)
+    },
+  )
+
   it('follows the virtual time of a test cluster, at one entry for a batch', async () => {
     const servers = new Servers()
     const test = cluster({
