@@ -17,6 +17,7 @@ import { network } from 'rxraft/transport/memory'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { loadDriver } from '../../adapters/machine/sqlite/drivers.ts'
 import { newPosition } from '../../operators/features/backup/newPosition.ts'
+import { Journal } from '../../operators/machines/durable/journal.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
 import { duringTest } from '../support/duringTest.ts'
 import { eventually } from '../support/eventually.ts'
@@ -206,6 +207,27 @@ it('a first start that fails after unpacking is repeated, and a newer database i
     expect(await sumOf(node)).toBe(sum)
     await node.stop()
   }
+})
+
+it('a restored server takes no difference from the rows of the old cluster', async () => {
+  const path = newFile()
+  const old = start(database(path))
+  await old.apply(5)
+  const storage = await restored(await buffer(old.backup()))
+  await old.stop()
+  // A power cut after unpacking leaves such a database.
+  const unpacked = database(path)
+  const journal = new Journal(await unpacked.open(), 0)
+  const outcomes = { own: 'failed', other: 'succeeded', peers: ['b', 'c'], isOutvoted: true }
+  const difference = { kind: 'outcome', index: 2, ...outcomes } as const
+  journal.setEvidence({ server: 'a', difference, findings: [] })
+  await unpacked.commit(journal.finish(journal.position))
+  await unpacked.close()
+  const node = start(database(path), storage)
+  const differences = new Set()
+  node.status$.subscribe((status) => differences.add(status.difference))
+  await node.ready()
+  expect([...differences]).toEqual([undefined])
 })
 
 it('pieces keep the version that the caller names', async () => {

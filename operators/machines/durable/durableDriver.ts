@@ -219,6 +219,9 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     if (event.type === 'restored') {
       const { version: machineVersion, clock, versionHashes, build } = this.machine
       const machine = { hasClock: clock === true, versionHashes, build }
+      // A crash can leave a backup's database with the rows of the old cluster.
+      const isOld = event.snapshot?.origin && this.#database.index < event.snapshot.index
+      if (isOld) return { ...event, machineVersion, machine }
       const { evidence, facts } = this.#database.journal
       return { ...event, machineVersion, machine, evidence, fingerprints: facts.fingerprints }
     }
