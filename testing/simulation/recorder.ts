@@ -48,7 +48,7 @@ interface ServerSummary {
 /** What the application of a run causes by itself. Its own checkers judge that. */
 export interface Expected {
   readonly differences?: boolean
-  readonly isError?: (id: NodeId, error: unknown) => boolean
+  readonly isError?: (error: unknown) => boolean
 }
 
 /** Records all events: writes the trace, calls the checkers and counts. It never influences the run. */
@@ -95,7 +95,7 @@ export class SimulationRecorder implements ClusterObserver, FaultObserver {
     const stopped = { type: 'stopped', at: this.now(), id, life: incarnation } as const
     this.#observe(error === undefined ? stopped : { ...stopped, error })
     const cause = error instanceof MachineFailed ? error.cause : error
-    const isExpected = cause instanceof StorageError || this.expected.isError?.(id, error) === true
+    const isExpected = cause instanceof StorageError || this.expected.isError?.(error) === true
     if (error !== undefined && !isExpected) {
       this.violate('engine', `${id} stopped with an error: ${messageOf(error)}`)
     }

@@ -2,6 +2,7 @@ import { applications } from './applications.ts'
 import { durability } from './durability.ts'
 import { durableMachines } from './durableMachines.ts'
 import { elections } from './elections.ts'
+import { facts } from './facts.ts'
 import { fingerprints } from './fingerprints.ts'
 import { forwarding } from './forwarding.ts'
 import { identity } from './identity.ts'
@@ -31,5 +32,6 @@ export const mutants: readonly Mutant[] = [
   ...durableMachines,
   ...streams,
   ...applications,
+  ...facts,
   ...replicas,
 ]

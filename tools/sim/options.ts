@@ -13,8 +13,8 @@ export interface Options {
   readonly json: boolean
 }
 
-export const USAGE = `npm run sim -- [--seeds 1000] [--from 1] [--nodes 3] [--seconds 4] [--jobs n] [--json]
-npm run sim -- --seed 42 [--nodes 3] [--seconds 4]      repeats one seed
+export const USAGE = `npm run sim -- [--seeds 1000] [--from 1] [--nodes 3] [--seconds 3] [--jobs n] [--json]
+npm run sim -- --seed 42 [--nodes 3] [--seconds 3]      repeats one seed
 npm run sim -- --everything                             all features at once: the default
 npm run sim -- --protocol [--nodes 5] [--seconds 30]    long runs of Raft alone
 npm run sim -- --application [--nodes 3] [--seconds 1]  short runs of changing code

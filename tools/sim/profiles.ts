@@ -24,7 +24,7 @@ export interface Profile {
 const short = { nodes: databases.nodes, seconds: databases.seconds }
 
 export const profiles = {
-  everything: { nodes: 3, seconds: 4, canShrink: true, simulate: simulateEverything },
+  everything: { nodes: 3, seconds: 3, canShrink: true, simulate: simulateEverything },
   protocol: { nodes: 5, seconds: 30, canShrink: true, simulate },
   durable: {
     ...short,

@@ -80,6 +80,8 @@ export function enter(rules: Rules, [part, order]: Command, context: Context): s
   return wordOf(rules, part, order.id, { ...context, version: ownVersion(part, version) })
 }
 
+export const UPGRADE_BUG = new Error('a bug of the upgrade')
+
 /** The chance of its entry decides, so no trial can foresee it, and all servers agree. */
 export const failsUpgrade = (rules: Rules, { index, chance = 1 }: Context): boolean =>
   rules.canUpgradeFail && index > 1 && chance < 0.25

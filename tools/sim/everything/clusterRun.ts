@@ -54,7 +54,7 @@ export class ClusterRun {
     injection.unsubscribe()
     injector.heal()
     // They would stop at their next read, in the middle of a check.
-    for (const server of cluster.running) if (server.disk.isCorrupt) server.crash(1)
+    for (const server of cluster.running) if (server.disk.isCorrupt) server.crash(0)
     recorder.healed()
     await stage.until('consumers begin', () =>
       this.consumers.haveBegun ? undefined : 'a consumer has no position',

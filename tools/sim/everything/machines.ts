@@ -21,6 +21,7 @@ import {
   NOTES_SINCE,
   NOTES_UPGRADE,
   ownVersion,
+  UPGRADE_BUG,
   upgradeWords,
   wordOf,
   wordsIn,
@@ -90,7 +91,7 @@ const partOf = ({ rules, release, strike }: Code, part: Part): PartReducer => ({
     // The upgrades of one entry share its `random`.
     const { index, now, seed } = given!
     const context = contextAt(index, version, now === undefined ? undefined : { now, seed: seed! })
-    if (failsUpgrade(rules, context)) throw new Error('a bug of the upgrade')
+    if (failsUpgrade(rules, context)) throw UPGRADE_BUG
     return text + wordOf(rules, part, 'up', context)
   },
   query: (text) => text,
@@ -134,7 +135,7 @@ export function booksDatabase(
       perform('upgrade', () =>
         resultOf(() => {
           const context = contextAt(entry!.index, version, entry!.stamp)
-          if (failsUpgrade(rules, context)) throw new Error('a bug of the upgrade')
+          if (failsUpgrade(rules, context)) throw UPGRADE_BUG
           for (const [part, word] of upgradeWords(rules, context)) append(entry!, part, word)
         }),
       ),

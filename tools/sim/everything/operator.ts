@@ -1,8 +1,8 @@
 import { noop } from 'rxjs'
-import { UnknownVersion } from '../../../lib/errors.ts'
-import type { NodeId } from '../../../lib/types.ts'
+import { MachineFailed, UnknownVersion } from '../../../lib/errors.ts'
+import type { Index, NodeId } from '../../../lib/types.ts'
 import type { Verification } from '../../../operators/types/comparison.ts'
-import { LAST_RELEASE } from './books.ts'
+import { LAST_RELEASE, UPGRADE_BUG } from './books.ts'
 import { LEARNER, type Running, type Stage } from './stage.ts'
 import type { States } from './states.ts'
 
@@ -14,6 +14,8 @@ export class Operator {
   /** The servers that have voted all the time. No upgrade may stop them. */
   #steadyVoters: readonly NodeId[]
   #mayLoseDatabase: boolean
+  /** The end of each server's log at its start. */
+  readonly #replays = new Map<NodeId, Index>()
 
   constructor(
     private readonly stage: Stage,
@@ -27,7 +29,9 @@ export class Operator {
     })
     stage.stopped$.subscribe(({ id, error }) => {
       if (error instanceof UnknownVersion) this.#onOldCode(id, error)
+      if (error instanceof MachineFailed && error.cause === UPGRADE_BUG) this.#failEntry(id, error)
     })
+    stage.started$.subscribe(({ id, server }) => this.#replays.set(id, server.disk.image.lastIndex))
   }
 
   start(): void {
@@ -89,6 +93,19 @@ export class Operator {
     )
     stage.count('oldCode')
     cluster.clock.after(20, () => cluster.server(id)!.start())
+  }
+
+  /** An upgrade that throws in a replay may have succeeded before, so the server leaves the decision to an operator. */
+  #failEntry(id: NodeId, { entry = Infinity, message }: MachineFailed): void {
+    const { stage } = this
+    stage.demand(
+      entry <= this.#replays.get(id)! && !stage.world.rules.isDurable,
+      'an upgrade stops no voter',
+      () => `${id} stopped: ${message}`,
+    )
+    stage.act('failEntries', `${entry} for ${id}`)
+    stage.failEntries.add(entry)
+    stage.cluster.clock.after(20, () => stage.cluster.server(id)!.start())
   }
 
   #upgrade({ id, node }: Running): void {

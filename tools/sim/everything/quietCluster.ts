@@ -1,4 +1,5 @@
 import { defer, last, noop, tap } from 'rxjs'
+import { ASK_MS } from '../../../lib/comparison/state.ts'
 import type { NodeId } from '../../../lib/types.ts'
 import type { BooksNode } from './books.ts'
 import type { ClusterRun } from './clusterRun.ts'
@@ -7,6 +8,7 @@ import type { Stage } from './stage.ts'
 /** What a cluster has to do once its faults have ended. */
 export async function checkQuietCluster(run: ClusterRun): Promise<void> {
   const { stage } = run
+  await regainDatabases(stage)
   await catchUp(stage)
   await removeBroken(stage)
   if (stage.application.struck.size > 0) {
@@ -38,6 +40,18 @@ const catchUp = (stage: Stage): Promise<void> =>
       const isQuiet = state.term === leader.term && state.appliedIndex === leader.log.lastIndex
       return isQuiet ? undefined : `${id} stays at entry ${state.appliedIndex}`
     })
+  })
+
+/** A server that differs is no source for a lost database. So without a majority, the operator has to choose a state. */
+const regainDatabases = (stage: Stage): Promise<void> =>
+  stage.until('servers catch up', () => {
+    const lagging = firstOf(stage, (id) => (stage.stateOf(id)?.catchUp === 'done' ? undefined : id))
+    const comparisonOf = (id: NodeId) => stage.stateOf(id)?.comparison
+    const lost = stage.memberIds.find((id) => comparisonOf(id)?.repair?.loss)
+    const [from, ...others] = stage.memberIds.filter((id) => comparisonOf(id)?.difference)
+    for (const id of lost === undefined ? [] : others)
+      nodeOf(stage, id).repair({ from: from!, timeout: 700 }).subscribe({ error: noop })
+    return (lost ?? lagging) && `${lost ?? lagging} gets no state`
   })
 
 /** A voter without a disk would block each upgrade. */
@@ -94,8 +108,16 @@ async function findDifferences(run: ClusterRun): Promise<void> {
     return 'verify() appends no barrier'
   })
   const groups = [...(await verify(run)).values()]
-  if (groups.length > 1) stage.count('lastingDifference')
   await stage.until('differences are found', () => wrongSide(stage, groups))
+  if (groups.length === 1) return
+  stage.count('lastingDifference')
+  for (const id of stage.chance.shuffle(stage.memberIds)) {
+    await stage.succeed('snapshot()', () => nodeOf(stage, id).snapshot())
+    run.operator.restart(id)
+  }
+  await catchUp(stage)
+  await stage.runUntil(stage.now + ASK_MS)
+  await stage.until('a difference is not forgotten', () => wrongSide(stage, groups))
 }
 
 function wrongSide(stage: Stage, groups: readonly (readonly NodeId[])[]): string | undefined {

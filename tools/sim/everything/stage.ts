@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { Subject, type Observable } from 'rxjs'
-import { UnknownVersion } from '../../../lib/errors.ts'
+import { MachineFailed, UnknownVersion } from '../../../lib/errors.ts'
 import type { State } from '../../../lib/state.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index, Millis, NodeId } from '../../../lib/types.ts'
@@ -11,7 +11,7 @@ import { messageOf, SimulationRecorder } from '../../../testing/simulation/recor
 import { SimulatedCluster } from '../../../testing/simulation/simulatedCluster.ts'
 import type { SimulatedServer } from '../../../testing/simulation/simulatedServer.ts'
 import { Application } from './application.ts'
-import type { BooksNode } from './books.ts'
+import { UPGRADE_BUG, type BooksNode } from './books.ts'
 import { Model } from './model.ts'
 import { drawSettings, protocolCheckers, type Settings } from './settings.ts'
 import type { World } from './world.ts'
@@ -57,6 +57,8 @@ export class Stage {
   readonly started$ = new Subject<Running>()
   readonly stopped$ = new Subject<{ readonly id: NodeId; readonly error?: unknown }>()
   readonly step$ = new Subject<{ readonly id: NodeId; readonly step: Step }>()
+  /** The option of that name, for each server that starts. */
+  readonly failEntries = new Set<Index>()
   readonly #states = new Map<NodeId, State>()
 
   constructor(
@@ -74,7 +76,7 @@ export class Stage {
       membership,
       [this.#watch, ...protocolCheckers(base)],
       trace,
-      { differences: true, isError: (_id, error) => error instanceof UnknownVersion },
+      { differences: true, isError: isOfUpgrade },
     )
     this.cluster = new SimulatedCluster(
       {
@@ -84,6 +86,7 @@ export class Stage {
         configure: (given) => ({
           ...given,
           ...this.settings,
+          failEntries: [...this.failEntries],
           now: this.#wallClock(given.id),
           machine: this.application.reducer(given.id),
         }),
@@ -217,6 +220,10 @@ export class Stage {
     },
   })
 }
+
+/** The operator judges these. */
+const isOfUpgrade = (error: unknown): boolean =>
+  error instanceof UnknownVersion || (error instanceof MachineFailed && error.cause === UPGRADE_BUG)
 
 const runningOf = (server: SimulatedServer): Running => ({
   id: server.id,
