@@ -30,7 +30,7 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     name: 'fact-version-dropped',
     defect: 'A snapshot forgets the version in force.',
     file: WAYS,
-    find: 'sealedVersion ?? version',
+    find: 'twiceSealedVersion ?? sealedVersion ?? version',
     replace: '0',
   },
   {
@@ -38,6 +38,13 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     defect: 'A snapshot forgets the seal.',
     file: WAYS,
     find: 'version === SEAL',
+    replace: 'false',
+  },
+  {
+    name: 'fact-second-seal-dropped',
+    defect: 'A snapshot forgets the seal of level 2.',
+    file: WAYS,
+    find: 'twiceSealedVersion !== undefined',
     replace: 'false',
   },
   {

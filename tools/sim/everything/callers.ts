@@ -62,7 +62,8 @@ export class Callers {
     const applied = (word: string): void => this.#onResult(at, command, word)
     const failed = (error: unknown): void => {
       const isRefusal = error instanceof RaftError && error.outcome === 'none'
-      if (isRefusal && !(error instanceof CommandFailed)) this.#refused.add(command[1].id)
+      if (error instanceof CommandFailed ? error.index === 0 : isRefusal)
+        this.#refused.add(command[1].id)
       this.#onError(at, command, error)
     }
     switch (chance.pick(['submit', 'apply', 'propose', 'request'] as const)) {
@@ -125,8 +126,10 @@ export class Callers {
     this.acknowledged = Math.max(this.acknowledged, index)
   }
 
-  #onError({ id }: Running, [, order]: Command, error: unknown): void {
+  #onError({ id }: Running, [part, order]: Command, error: unknown): void {
     if (!(error instanceof CommandFailed)) return
+    // A part that the version in force lacks is refused before the log.
+    if (error.index === 0 && part === 'notes') return
     const { commits } = this.stage.model
     const index = commits.find(({ command }) => command[1].id === order.id)?.index ?? 0
     this.states.checkOutcome(id, `the caller of order ${order.id}`, index, false)

@@ -6,7 +6,7 @@ import { RequestReader, SESSION_HEADER_BYTES } from '../../../lib/requests/sessi
 import type { RequestHeader } from '../../../lib/requests/sessions.ts'
 import type { State } from '../../../lib/state.ts'
 import type { Index, Term } from '../../../lib/types.ts'
-import { versionIn } from '../../../lib/versions/upgrades.ts'
+import { sealIn, versionIn } from '../../../lib/versions/upgrades.ts'
 import { msgpack } from '../../../operators/codec.ts'
 import {
   contextAt,
@@ -38,6 +38,8 @@ export class Model {
   upgrades: { readonly index: Index; readonly version: number }[] = []
   /** The entries at which a fault has changed what one machine did. */
   struck = new Set<Index>()
+  /** The highest level of `node.seal` in this cluster's log. */
+  seal = 0
   /** The last committed entry. */
   last: Index
   #words: Record<Part, string[]> = { ledger: [], notes: [] }
@@ -130,6 +132,7 @@ export class Model {
     const { index, term } = batch
     const stamp = index === 1 ? namingIn(batch)?.stamp : stampIn(batch)
     if (stamp !== undefined) this.#setStamp(batch, stamp)
+    this.seal = Math.max(this.seal, sealIn(batch) ?? 0)
     const target = versionIn(batch) ?? 0
     if (target <= this.version || failsUpgrade(this.rules, this.#contextAt(index, term))) return
     for (let version = this.version + 1; version <= target; version++) {

@@ -45,6 +45,7 @@ export class Operator {
     stage.repeat(1_200, () => stage.atAny((at) => this.#verify(at)))
     stage.repeat(1_200, () => this.#repair())
     if (chance.is(0.5)) stage.repeat(2_000, () => this.#strike())
+    if (chance.is(0.5)) stage.atAny(({ node }) => node.seal(2).subscribe(IGNORE))
     // The worst moment for a restart is while a server differs.
     stage.repeat(500, () => stage.at(this.#differing(), ({ id }) => this.restart(id)))
   }

@@ -16,6 +16,7 @@ export async function checkQuietCluster(run: ClusterRun): Promise<void> {
     await repairAll(run)
   }
   await finishDeploy(run)
+  await checkSeal(stage)
   await serveEverywhere(run)
   const states = await verify(run)
   stage.demand(states.size === 1, 'servers are equal', () => `at the end: ${groupsOf(states)}`)
@@ -162,6 +163,20 @@ async function finishDeploy({ stage, operator }: ClusterRun): Promise<void> {
     'upgrade tells the version',
     () => `it succeeds, but version ${model.version} is in force`,
   )
+}
+
+async function checkSeal(stage: Stage): Promise<void> {
+  const level = stage.model.seal as 0 | 1 | 2
+  if (level === 0) return
+  await catchUp(stage)
+  for (const id of stage.memberIds) {
+    let isKnown = false
+    nodeOf(stage, id)
+      .seal(level)
+      .subscribe(() => (isKnown = true))
+      .unsubscribe()
+    stage.demand(isKnown, 'a seal lasts', () => `${id} has forgotten the seal of level ${level}`)
+  }
 }
 
 async function serveEverywhere({ stage, callers }: ClusterRun): Promise<void> {
