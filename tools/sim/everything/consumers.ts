@@ -22,6 +22,8 @@ export const copyHandled = (handled?: Handled): Handled => ({
 /** Two consumers on each server. The auditor also takes failed commands. The mailer takes results, and has outages. */
 export class Consumers {
   readonly poison: Poison
+  /** The mailer's receiver is down for good. */
+  isStuck = false
   #outageUntil: Millis = 0
   /** Whether a leader has been the only voter, so that nobody could contradict it. */
   #wasAlone = false
@@ -87,8 +89,8 @@ export class Consumers {
       'consume adds nothing',
       () => `the ${name} of ${at.id} handles the failed entry ${index}`,
     )
-    if (name === 'mailer' && stage.hasFaults && stage.now < this.#outageUntil)
-      throw new Error('the receiver is down')
+    const isDown = this.isStuck || (stage.hasFaults && stage.now < this.#outageUntil)
+    if (name === 'mailer' && isDown) throw new Error('the receiver is down')
     return work(stage, at, () => this.handled[name].add(index))
   }
 

@@ -8,7 +8,7 @@ import type { Report } from '../../../testing/simulation/report.ts'
 import { copyDisk, restoreDisks, type Backup } from './backups.ts'
 import { ClusterRun } from './clusterRun.ts'
 import { copyHandled } from './consumers.ts'
-import { checkQuietCluster } from './quietCluster.ts'
+import { checkQuietCluster, serveEverywhere } from './quietCluster.ts'
 import { Stage, Violated } from './stage.ts'
 import type { World } from './world.ts'
 
@@ -92,11 +92,17 @@ class Run {
     return run
   }
 
-  /** Any backup that was taken during the faults, or else a new one. */
-  async #chooseBackup({ stage, backups }: ClusterRun): Promise<Backup> {
-    if (backups.taken.length === 0) void backups.take(stage.leader!)
-    await stage.until('calls succeed', () => (backups.taken.length > 0 ? undefined : 'backup()'))
-    return this.#chance.pick(backups.taken)
+  /** A backup from the time of the faults, or a new one with commits that a consumer cannot handle. */
+  async #chooseBackup(run: ClusterRun): Promise<Backup> {
+    const { stage, backups, consumers } = run
+    const { taken } = backups
+    const { length } = taken
+    if (length > 0 && this.#chance.is(0.5)) return this.#chance.pick(taken)
+    consumers.isStuck = true
+    await serveEverywhere(run)
+    void backups.take(stage.leader!)
+    await stage.until('calls succeed', () => (taken.length > length ? undefined : 'backup()'))
+    return taken.at(-1)!
   }
 
   #faults(start: Millis, duration: Millis): readonly FaultEvent[] {

@@ -179,7 +179,7 @@ async function checkSeal(stage: Stage): Promise<void> {
   }
 }
 
-async function serveEverywhere({ stage, callers }: ClusterRun): Promise<void> {
+export async function serveEverywhere({ stage, callers }: ClusterRun): Promise<void> {
   for (const id of stage.memberIds) {
     await stage.succeed(`a command at ${id}`, () =>
       defer(() => nodeOf(stage, id).apply(['ledger', callers.nextCommand(0)[1]], { timeout: 700 })),

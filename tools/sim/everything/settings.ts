@@ -22,7 +22,7 @@ export const drawSettings = (chance: Prng) =>
     slabBytes: 2 ** 16,
     maxAppendBytes: chance.pick([2_048, 65_536]),
     snapshotEntries: chance.whole(8, 60),
-    snapshotTailBytes: chance.pick([0, 0, 1_000]),
+    snapshotTailBytes: chance.pick([0, 1_000, 4_000]),
     fingerprintEntries: chance.whole(4, 16),
     autoUpgrade: chance.is(0.3),
   }) as const

@@ -28,6 +28,7 @@ export class Subscribers {
     private readonly states: States,
   ) {
     stage.started$.subscribe((at) => {
+      if (stage.hasFaults && stage.chance.is(0.5)) this.#rewind(at)
       this.#follow(at)
       this.#watch(at)
       if (!stage.world.rules.isDurable && stage.chance.is(0.3)) this.#followPart(at)
@@ -43,6 +44,13 @@ export class Subscribers {
     if (this.#views.get(id) !== application.verified(id).ledger)
       return `the live view of ${id} is not its state`
     return undefined
+  }
+
+  /** The projection returns from a backup of its own, so it reads entries that the server's snapshot covers. */
+  #rewind({ id, server }: Running): void {
+    const { world, chance } = this.stage
+    const index = (server.disk.image.snapshot?.mark.index ?? 0) - chance.whole(1, 20)
+    if (index > 0 && index < (world.projections.get(id) ?? 0)) world.projections.set(id, index)
   }
 
   #follow(at: Running): void {
