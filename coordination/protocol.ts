@@ -277,7 +277,8 @@ interface JobAddress extends Named {
 
 /** The fields and the result of each command. */
 interface Commands {
-  tick: [Omit<Clock, 'wakeAt'> & { term: number }, undefined]
+  /** Timers up to the number `restored` come from a backup. */
+  tick: [Omit<Clock, 'wakeAt'> & { term: number; restored?: number }, undefined]
   renew: [{ session: SessionInfo }, { held: number[]; waiting: number[]; removed?: number[] }]
   /** The result has the fences that the session still had. */
   release: [{ session: SessionInfo; fences: readonly number[] }, number[] | undefined]

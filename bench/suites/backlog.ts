@@ -118,14 +118,13 @@ async function daysAgo(days: number, work: () => Promise<void>): Promise<void> {
 const restore = (backup: AsyncIterable<Uint8Array>, directory: string) =>
   restoreCluster(file(join(directory, 'log')), { id: 'a', backup })
 
-/** Adds jobs that are all due in two days, and waits until the timer of the last one runs. */
+/** Adds jobs that are all due in two days. */
 async function fill(queue: Queue<number>, count: number): Promise<void> {
   const runAt = new Date(Date.now() + 2 * DAY)
   for (let i = 0; i < count; i += BATCH) {
     const length = Math.min(BATCH, count - i)
     await queue.addAll(Array.from({ length }, (_, k) => ({ value: i + k, runAt })))
   }
-  await sleep(1000)
 }
 
 async function pages(queue: Queue<number>, count: number, runs: number, measure: Measure) {

@@ -109,7 +109,7 @@ export class Link {
     this.stopped$ = 'submit' in target ? serverOf(target).stopped$ : NEVER
     this.presence = presenceOf(target)
     this.closed$ = this.presence.state$.pipe(filter((state) => state === 'closed'))
-    if ('submit' in target && serverOf(target).rules$.value > 0) return
+    if ('submit' in target && serverOf(target).isUpgraded) return
     const hasBegun = () => !this.isPending
     this.#probed$ = firstProbes(this.#probe(), Math.floor(timeout / 2), this.scheduler, hasBegun)
   }

@@ -75,7 +75,7 @@ export function timeLeft({ tables, clock }: Transaction, subject: TimerSubject):
 /** Moves the clock. Ignores a tick whose server did not know the previous tick, or the present term. */
 export function tick(
   tx: Transaction,
-  { now, ticks, timers, term, wall }: Command<'tick'>,
+  { now, ticks, timers, term, wall, restored = 0 }: Command<'tick'>,
   fire: (subject: TimerSubject) => void,
 ): undefined {
   if (ticks !== tx.clock.ticks || term !== tx.position.term || now < tx.clock.now) return
@@ -86,7 +86,8 @@ export function tick(
   const isDue = ({ time }: Timer): boolean => time <= now
   const start = (timer: Timer): void => {
     unlist(tx, timer)
-    store(tx, { ...timer, isStarted: true, time: now + timer.time })
+    const passed = tx.hasSecondRules && timer.number <= restored ? timeSinceAdding(tx, timer) : 0
+    store(tx, { ...timer, isStarted: true, time: now + Math.max(0, timer.time - passed) })
   }
   const end = ({ subject }: Timer): void => {
     cancelTimer(tx, subject)
@@ -98,6 +99,12 @@ export function tick(
   serveFirst(timerOrder, STARTED, most, isDue, end)
   serveLanes(tx, STARTED, isDue, end)
   tx.clock = { ...tx.clock, wakeAt: nextTickAt(tx) }
+}
+
+/** A backup can have delays that no tick has started yet. They must not begin anew. */
+function timeSinceAdding({ tables, clock: { wall = 0 } }: Transaction, { subject }: Timer): number {
+  const job = subject[0] === 'job' ? tables.jobs.get([subject[1], subject[2]]) : undefined
+  return job?.attempt === 0 ? Math.max(0, wall - (job.addedAt ?? wall)) : 0
 }
 
 /** Reads one timer at a time, because serving it can cancel or set others. */

@@ -11,7 +11,6 @@ import {
   takeUntil,
   tap,
   type Observable,
-  type Subscription,
 } from 'rxjs'
 import { ConfigError } from 'rxraft'
 import type { LogEvent, WatchSource } from 'rxraft/client/server'
@@ -47,10 +46,10 @@ class Server {
   readonly #risk$ = new BehaviorSubject<Risk>(undefined)
   readonly risk$ = this.#risk$.asObservable()
   /** Those of the latest command. 0 stands for the rules of version 0.2. */
-  readonly rules$ = new BehaviorSubject(0)
+  readonly #rules$ = new BehaviorSubject(0)
   readonly #troubles$ = new Subject<Trouble>()
   readonly #timekeeper: Timekeeper
-  #upgrade: Subscription | undefined
+  #hasAskedForRules = false
 
   constructor(private readonly node: CoordinationNode) {
     const timekeeper = (this.#timekeeper = new Timekeeper(node))
@@ -92,15 +91,21 @@ class Server {
   }
 
   #onCommit(command: Command, { clock, changes = [], rules = 0 }: Result): void {
-    if (rules !== this.rules$.value) this.rules$.next(rules)
-    // A cluster that never uses coordination gets no entry of it. One from a backup has its rules, but needs the seal.
-    this.#upgrade ??= ignoreError(
-      upgradeRules(this.node, this.rules$).pipe(takeUntil(this.stopped$)),
-    ).subscribe()
+    if (rules !== this.#rules$.value) this.#rules$.next(rules)
+    // A cluster that never uses coordination gets no entry of it.
+    if (!this.#hasAskedForRules) {
+      this.#hasAskedForRules = true
+      ignoreError(upgradeRules(this.node, this.#rules$).pipe(takeUntil(this.stopped$))).subscribe()
+    }
     if (clock !== undefined) this.#timekeeper.onClock(clock)
     const origin = 'session' in command && command.session?.origin
     if (origin) this.deaths.onCommandOf(origin)
     for (const change of changes) this.#observers.notify(topicKey(change), change.detail)
+  }
+
+  /** Whether a command was applied under later rules than those of version 0.2. */
+  get isUpgraded(): boolean {
+    return this.#rules$.value > 0
   }
 
   /** Emits the detail of each change, and `null` if a snapshot may have hidden some. */

@@ -21,6 +21,8 @@ export class Timekeeper {
   #offset = 0
   /** The same with the downtime, until the next tick. Only a leader uses it: a follower may be the only one that was down. */
   #startOffset = -Infinity
+  /** For ticks, if no tick has followed a restore at this server's start. */
+  #restored: { readonly restored: number } | undefined
   #leader: Leader | undefined
   #latestTick: Command<'tick'> | undefined
   #hasTickedLast = false
@@ -48,7 +50,9 @@ export class Timekeeper {
     this.#isStarted = true
     const { scheduler, tools } = this.node
     const { now, wall = Infinity } = this.#clock
-    const untilRestore = Math.max(0, (tools?.restoredAt() ?? 0) - wall)
+    const restoredAt = tools?.restoredAt() ?? 0
+    if (restoredAt > (this.#clock.wall ?? 0)) this.#restored = { restored: this.#clock.timers }
+    const untilRestore = Math.max(0, restoredAt - wall)
     const downtime = Math.min(wallClock(scheduler) - wall, untilRestore + MAX_DOWNTIME)
     this.#startOffset = now + downtime - scheduler.now()
     this.#schedule()
@@ -87,7 +91,15 @@ export class Timekeeper {
     const { ticks, timers } = this.#clock
     this.#isTicking = true
     const wall = wallClock(this.node.scheduler)
-    this.#latestTick = { type: 'tick', now: this.#now(), ticks, timers, term, wall }
+    this.#latestTick = {
+      type: 'tick',
+      now: this.#now(),
+      ticks,
+      timers,
+      term,
+      wall,
+      ...this.#restored,
+    }
     const onEnd = (clock?: Clock): void => {
       if (clock !== undefined) this.onClock(clock)
       this.#isTicking = false

@@ -79,7 +79,7 @@ export function withLateParts<C, R, N extends Calls<C, R>>(
         : options
       admitted$
         .pipe(map(() => node.submit(command, observer, later)))
-        .subscribe({ error: (error: Error) => observer.failed(error) })
+        .subscribe({ error: (error: unknown) => observer.failed(error as Error) })
     },
   }
   return { ...node, ...calls }
@@ -101,12 +101,13 @@ function createAdmission(
   // This server may be behind, so only a read shows the version. Later commands wait too, which keeps their order.
   let isReading = false
   const onEnd = (): void => void (isReading = false)
-  // It ends without a value, because `share` is ready for the next read only by then.
-  const read$ = new Observable<unknown>((subscriber) => {
+  const once$ = new Observable<unknown>((subscriber) => {
     isReading = true
     failUnlessStarted(core, settings.turnScheduler, (error) => subscriber.error(error))
     return readIndex({ timeout: Infinity }).subscribe(subscriber)
-  }).pipe(
+  })
+  // It ends without a value, because `share` is ready for the next read only by then.
+  const read$ = once$.pipe(
     tap({ complete: onEnd, error: onEnd, unsubscribe: onEnd }),
     ignoreElements(),
     share(),

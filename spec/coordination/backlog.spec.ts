@@ -133,22 +133,28 @@ it('on a full server, the oldest done jobs give way, and no others', async () =>
   expect(notices).toContain('done-jobs-removed')
 })
 
-it('after a restore, a job whose date has passed runs, and a later one shows its date', async () => {
-  const clock = new VirtualClock()
-  const began = Date.now() - 30 * DAY
-  clock.runUntil(began)
-  const old = oneServer({}, clock)
-  const jobs = [20, 40].map((value) => ({ value, runAt: new Date(began + value * DAY) }))
-  await old.settle(old.shop.queue('q').addAll(jobs))
-  old.pass(50)
-  const storage = memory()
-  await old.settle(restoreCluster(storage, { id: 'a', backup: old.node.backup() }))
-  old.stop()
-  clock.runUntil(began + 30 * DAY)
-  const { shop, pass, settle } = oneServer({ storage }, clock)
-  const attempts = record(shop.queue('q').work(({ value }) => value))
-  pass(1000)
-  expect(attempts.values).toMatchObject([{ result: 20 }])
-  const { dueAt } = (await settle(shop.queue('q').get(2)))!
-  expect(Math.abs(dueAt! - (began + 40 * DAY))).toBeLessThan(1000)
-})
+it.each([true, false])(
+  'after a restore, a job whose date has passed runs, and a later one shows its date (timers started: %s)',
+  async (areStarted) => {
+    const clock = new VirtualClock()
+    const began = Date.now() - 30 * DAY
+    clock.runUntil(began)
+    const old = oneServer({}, clock)
+    const jobs = [20, 40].map((value) => ({ value, runAt: new Date(began + value * DAY) }))
+    // The tick of this job makes the next one wait for 10 ms.
+    await old.settle(old.shop.queue('other').add(0, { delay: DAY }))
+    old.pass(1)
+    await old.settle(old.shop.queue('q').addAll(jobs))
+    if (areStarted) old.pass(50)
+    const storage = memory()
+    await old.settle(restoreCluster(storage, { id: 'a', backup: old.node.backup() }))
+    old.stop()
+    clock.runUntil(began + 30 * DAY)
+    const { shop, pass, settle } = oneServer({ storage }, clock)
+    const attempts = record(shop.queue('q').work(({ value }) => value))
+    pass(1000)
+    expect(attempts.values).toMatchObject([{ result: 20 }])
+    const { dueAt } = (await settle(shop.queue('q').get(2)))!
+    expect(Math.abs(dueAt! - (began + 40 * DAY))).toBeLessThan(1000)
+  },
+)

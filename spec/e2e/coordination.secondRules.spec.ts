@@ -67,7 +67,7 @@ function start(release: typeof NEW, path: string, isDatabase: boolean, options: 
     ? database.sqlite(path, release.parts.sqliteCoordination)
     : combine(release.parts.coordination)
   const storage = file(join(path, '..', 'log'))
-  const node = raft({ id: 'a', machine: machine as never, storage, log: false, ...options }) as Node
+  const node: Node = raft({ id: 'a', machine: machine as never, storage, log: false, ...options })
   const status = record(node.status$)
   node.connect()
   onTestFinished(() => node.stop())
