@@ -70,6 +70,8 @@ export class Outbox {
   /** Drops what all consumers have passed, and gives up those that are too far behind. `last` is the last applied entry. */
   trim(positions: Positions, last: Index, maxBytes: number): void {
     if (positions.size === 0) {
+      // Only bytes show how large results are, and no reference must outlive its caller.
+      if (this.#base === 0 && this.size <= FIRST_BYTES) this.#packRecent()
       if (this.#base > 0 || this.size > FIRST_BYTES) this.dropUpTo(last)
       return
     }
@@ -120,6 +122,7 @@ export class Outbox {
   }
 
   #packRecent(): void {
+    if (this.#recent.length === 0) return
     const parcel = parcelOf([...this.#recent])
     this.#parcels.push(parcel)
     this.#parcelSize += parcel.size
