@@ -1,0 +1,100 @@
+import { spawn, type ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
+import { rmSync } from 'node:fs'
+import { Agent, request, type ClientRequest, type IncomingMessage } from 'node:http'
+import { createInterface } from 'node:readline'
+import { text } from 'node:stream/consumers'
+import type { Command, Settings } from './application.ts'
+
+/** As in Kubernetes. */
+const GRACE_MS = 30_000
+
+export type Effect = 'started' | 'exported' | 'mailed'
+
+/** A process with an address and a disk of its own. Both go with it. */
+export class Pod {
+  /** The exit code, or the signal that killed it. */
+  readonly ended: Promise<unknown>
+  /** The exports that run. */
+  readonly jobs = new Set<number>()
+  /** Requests without a response yet. */
+  readonly requests = new Set<Promise<unknown>>()
+  log = ''
+  readonly #child: ChildProcess
+  readonly #agent = new Agent({ keepAlive: true })
+
+  constructor(
+    program: string,
+    readonly settings: Settings,
+    onEffect: (effect: Effect, id: number) => void,
+  ) {
+    const child = (this.#child = spawn(process.execPath, [program, JSON.stringify(settings)]))
+    child.stderr.on('data', (chunk) => (this.log += String(chunk)))
+    createInterface(child.stdout).on('line', (line) => {
+      const [effect, id] = line.split(' ') as [Effect, string]
+      if (effect === 'started') this.jobs.add(Number(id))
+      if (effect === 'exported') this.jobs.delete(Number(id))
+      onEffect(effect, Number(id))
+    })
+    this.ended = once(child, 'close').then(([code, signal]: unknown[]) => {
+      this.#agent.destroy()
+      rmSync(settings.directory, { recursive: true, force: true })
+      return signal ?? code
+    })
+  }
+
+  get isRunning(): boolean {
+    return this.#child.exitCode === null && this.#child.signalCode === null
+  }
+
+  isReady(): Promise<boolean> {
+    const { host, adminPort: port } = this.settings
+    return bodyOf(request({ host, port, path: '/readyz', agent: false }).end()).then(
+      () => true,
+      () => false,
+    )
+  }
+
+  /** The ids of all commands of one type, in order. */
+  async list(type: Command['type']): Promise<number[]> {
+    const rows = await bodyOf(this.#open('GET', `/${type}`).end())
+    return (JSON.parse(rows) as { id: number }[]).map(({ id }) => id)
+  }
+
+  /** With `meanwhile`, the pod has the request before that runs, and its body afterwards. */
+  send(command: Command, meanwhile?: () => Promise<void>): Promise<unknown> {
+    const sending = this.#open('POST', '/', meanwhile && { expect: '100-continue' })
+    const end = (): unknown => sending.end(JSON.stringify(command))
+    if (meanwhile === undefined) end()
+    else
+      sending.once(
+        'continue',
+        () => void meanwhile().then(end, (error: Error) => sending.destroy(error)),
+      )
+    const response = bodyOf(sending).finally(() => this.requests.delete(response))
+    this.requests.add(response)
+    return response
+  }
+
+  terminate(): void {
+    this.#child.kill('SIGTERM')
+    const grace = setTimeout(() => this.kill(), GRACE_MS)
+    void this.ended.then(() => clearTimeout(grace))
+  }
+
+  kill(): void {
+    this.#child.kill('SIGKILL')
+  }
+
+  #open(method: string, path: string, headers = {}): ClientRequest {
+    const { host, port } = this.settings
+    return request({ host, port, method, path, headers, agent: this.#agent })
+  }
+}
+
+async function bodyOf(sent: ClientRequest): Promise<string> {
+  const [response] = (await once(sent, 'response')) as [IncomingMessage]
+  const body = await text(response)
+  if (response.statusCode !== 200) throw new Error(`${response.statusCode}: ${body}`)
+  return body
+}

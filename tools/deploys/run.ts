@@ -1,0 +1,145 @@
+import { randomUUID } from 'node:crypto'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
+import { freePorts } from '../../bench/harness/ports.ts'
+import { dnsServer } from '../../bench/replicas/dnsServer.ts'
+import type { Settings } from './application.ts'
+import { install } from './install.ts'
+import { Pod } from './pod.ts'
+import { ENDLESS_MS, Traffic } from './traffic.ts'
+
+const NAME = 'peers.test'
+const PATIENCE_MS = 120_000
+
+export interface Plan {
+  /** Each one replaces three pods and their disks. */
+  readonly deploys: number
+  /** The first of the two deploys that rotate the secret. */
+  readonly rotateAt?: number
+  /** Milliseconds of the nth export. */
+  readonly lengthOf: (n: number) => number
+  readonly options?: Partial<Settings>
+  readonly onDeploy?: (deploy: number) => void
+}
+
+/** Deploys as Kubernetes does with `maxSurge: 1` and `maxUnavailable: 0`, on 127.0.0.2 and up. macOS lacks these addresses. */
+export async function rollingDeploys(plan: Plan) {
+  const folder = mkdtempSync(join(tmpdir(), 'rxraft-deploys-'))
+  const traffic = new Traffic()
+  const pods: Pod[] = []
+  const dns = await dnsServer(() =>
+    pods
+      .filter(({ isRunning }) => isRunning)
+      .map(({ settings }) => ({ type: 'A', name: NAME, data: settings.host })),
+  )
+  try {
+    const program = await install(folder)
+    const [peerPort, port, adminPort] = (await freePorts(3)) as [number, number, number]
+    const secretsOf = rotation(plan.rotateAt)
+    const start = async (deploy: number): Promise<void> => {
+      const host = `127.0.0.${2 + (pods.length % 250)}`
+      const settings: Settings = {
+        ...{ host, port, adminPort, listen: `${host}:${peerPort}`, directory: join(folder, host) },
+        ...{
+          discover: `${NAME}:${peerPort}`,
+          dnsServers: [dns.address],
+          name: `pod${pods.length}`,
+        },
+        secret: secretsOf(deploy),
+        bootstrap: deploy === 0 && 3,
+        ...plan.options,
+      }
+      const pod = new Pod(program, settings, (effect, id) => traffic.effects[effect].push(id))
+      pods.push(pod)
+      await until(`${host} is ready`, () => {
+        if (!pod.isRunning) throw new Error(`${host} has ended`)
+        return pod.isReady()
+      })
+      traffic.serving.push(pod)
+    }
+    await Promise.all([0, 0, 0].map(start))
+    traffic.start(plan.lengthOf)
+    for (let deploy = 1; deploy <= plan.deploys; deploy++) {
+      for (let replaced = 0; replaced < 3; replaced++) {
+        await start(deploy)
+        await retire(traffic.serving.shift()!, traffic)
+      }
+      plan.onDeploy?.(deploy)
+    }
+    return await verdictOf(pods.slice(0, -3), traffic)
+  } catch (cause) {
+    throw new Error(`${String(cause)}\n${pods.map(({ log }) => log).join('')}`, { cause })
+  } finally {
+    for (const pod of pods) pod.kill()
+    await Promise.all([traffic.stop(), ...pods.map(({ ended }) => ended)])
+    dns.close()
+    rmSync(folder, { recursive: true, force: true })
+  }
+}
+
+/** The secrets of each deploy. */
+function rotation(first = Infinity): (deploy: number) => string[] {
+  const [old, next] = [randomUUID(), randomUUID()]
+  const steps = [[old], [old, next], [next]]
+  return (deploy) => steps[Math.min(2, Math.max(0, deploy - first + 1))]!
+}
+
+/** The load balancer drops the pod first. It gets its signal in the middle of a job and of a request. */
+async function retire(pod: Pod, traffic: Traffic): Promise<void> {
+  await Promise.allSettled(pod.requests)
+  await until(`${pod.settings.host} runs a job`, () => pod.jobs.size > 0)
+  await traffic.order(pod, () => {
+    pod.terminate()
+    return until(`${pod.settings.host} is unready`, async () => !(await pod.isReady()))
+  })
+}
+
+async function verdictOf(retired: readonly Pod[], traffic: Traffic) {
+  const exits = await Promise.all(retired.map(({ ended }) => ended))
+  await traffic.stop()
+  const { orders, exports, effects, failures, slowestCallMs } = traffic
+  const fitting = [...exports.keys()].filter((id) => exports.get(id) !== ENDLESS_MS)
+  const problems = [...failures]
+  // An endless export of a pod that stays holds its place, so later ones may never start.
+  const due = [
+    ...fitting.filter((id) => effects.started.includes(id)),
+    ...retired.flatMap(({ jobs }) => [...jobs]),
+  ]
+  await until('the exports are done', () => due.every((id) => effects.exported.includes(id)))
+  await until(
+    'all orders are mailed',
+    () => new Set(effects.mailed).size >= orders.length - failures.length,
+  )
+  for (const id of fitting.filter(
+    (id) => effects.started.indexOf(id) !== effects.started.lastIndexOf(id),
+  ))
+    problems.push(`the export ${id} of ${exports.get(id)} ms ran twice`)
+  for (const [i, { settings, log }] of retired.entries()) {
+    if (exits[i] !== 0 || log.includes('remains a voter'))
+      problems.push(`${settings.host} ended with ${String(exits[i])}: ${log}`)
+  }
+  for (const pod of traffic.serving) {
+    if (!isDeepStrictEqual(await pod.list('order'), orders))
+      problems.push(`${pod.settings.host} does not have each order once`)
+  }
+  return {
+    problems,
+    replacedPods: retired.length,
+    orders: orders.length,
+    slowestCallMs,
+    repeatedMails: effects.mailed.length - new Set(effects.mailed).size,
+    exports: effects.exported.length,
+    exportsGivenBack: retired.reduce((sum, { jobs }) => sum + jobs.size, 0),
+  }
+}
+
+async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+  const deadline = performance.now() + PATIENCE_MS
+  while (!(await holds())) {
+    if (performance.now() > deadline) throw new Error(`not within ${PATIENCE_MS} ms: ${what}`)
+    await sleep(200)
+  }
+}
