@@ -142,14 +142,13 @@ export const drainingScenarios: Scenarios = {
     await fleet.run(500)
     const pods = [terminate(fleet, fleet.leader!, 0)]
     await assertClean(fleet, pods)
-    // Without a voter that stays, the leader gives up its vote without a transfer.
-    for (const host of fleet.add(3)) consume(fleet, host, starts, () => 2_000)
-    await fleet.whole()
+    // The only voter gives up its vote without a transfer.
+    void fleet.leader!.node!.resize(1)
+    await fleet.whole(5_000, 1)
     const { length } = starts
     await fleet.until('a handler begins', () => starts.length > length)
-    const [leader, ...followers] = fleet.voters as [Host, ...Host[]]
-    const old = [leader, ...followers].map((host) => terminate(fleet, host, 0))
-    await assertClean(fleet, old)
+    const { host } = terminate(fleet, fleet.leader!, 0)
+    await fleet.until('it has left', () => host.node === undefined, 5_000)
     await fleet.run(2_000)
     assertOnce(starts)
   },

@@ -14,6 +14,15 @@ import { ENDLESS_MS, Traffic } from './traffic.ts'
 const NAME = 'peers.test'
 const PATIENCE_MS = 120_000
 
+/** With these options, a host that is short of processor time causes neither elections nor timeouts. */
+export const BUSY_HOST: Partial<Settings> = {
+  heartbeat: 250,
+  electionTimeout: [3_000, 6_000],
+  proposeTimeout: 45_000,
+  queryTimeout: 45_000,
+  tcp: { connectTimeout: 20_000, helloTimeout: 20_000, idleTimeout: 20_000 },
+}
+
 export interface Plan {
   /** Each one replaces three pods and their disks. */
   readonly deploys: number
@@ -140,6 +149,6 @@ async function until(what: string, holds: () => boolean | Promise<boolean>): Pro
   const deadline = performance.now() + PATIENCE_MS
   while (!(await holds())) {
     if (performance.now() > deadline) throw new Error(`not within ${PATIENCE_MS} ms: ${what}`)
-    await sleep(200)
+    await sleep(400)
   }
 }

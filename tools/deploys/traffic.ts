@@ -3,7 +3,8 @@ import type { Command } from './application.ts'
 import type { Effect, Pod } from './pod.ts'
 
 /** Between two orders of one client. The outbox must keep up with all of them. */
-const PAUSE_MS = 100
+const PAUSE_MS = 50
+const MAX_BACKOFF_MS = 10_000
 const CLIENTS = 3
 
 /** An export of this length outlasts every grace period. */
@@ -32,7 +33,12 @@ export class Traffic {
       await this.#send(this.#next(), { type: 'export', id, ms })
     }
     this.#clients = [supply, ...Array<typeof order>(CLIENTS).fill(order)].map(async (call) => {
-      while (!this.#isOver) await Promise.all([call(), sleep(PAUSE_MS)])
+      while (!this.#isOver) {
+        const begun = performance.now()
+        await call()
+        // On a busy host, a new pod could otherwise never catch up.
+        await sleep(PAUSE_MS + Math.min(MAX_BACKOFF_MS, 20 * (performance.now() - begun)))
+      }
     })
   }
 
