@@ -7,6 +7,7 @@ import {
   ignoreElements,
   interval,
   isObservable,
+  map,
   merge,
   Subject,
   Subscription,
@@ -103,9 +104,10 @@ export class Work implements Handlers {
       )
       const deadline$ = timer(timeout, scheduler).pipe(tap(() => this.#onDeadline()))
       return merge(this.#taskEnded$, timer(0, POLL_MS, scheduler), abort$, deadline$).pipe(
-        takeWhile(() => this.isAwaited),
-        takeUntil(core.ending$),
+        map(() => this.isAwaited),
+        takeWhile(Boolean),
         ignoreElements(),
+        takeUntil(core.ending$),
       )
     })
   }

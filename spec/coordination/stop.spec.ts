@@ -68,8 +68,8 @@ describe('a node that stops', () => {
         a.lock('x').hold(() => 1),
         a.leader('x').run(() => 1),
       ]
-      for (const stream$ of isUsed ? streams : [node.leader$])
-        defer(() => stream$).subscribe({ complete: onEnd, error: onEnd })
+      for (const stream of isUsed ? streams : [node.leader$])
+        defer(() => stream).subscribe({ complete: onEnd, error: onEnd })
       pass(100)
       const begun = now()
       void node.stop()
