@@ -64,7 +64,8 @@ const respond = async (request: IncomingMessage): Promise<unknown> =>
     ? firstValueFrom(node.query(request.url!.slice(1)))
     : node.apply(JSON.parse(await text(request)) as Command)
 
-const server = createServer((request, response) => {
+// Longer than a load balancer keeps a connection, which could otherwise reuse one that is being closed.
+const server = createServer({ keepAliveTimeout: 600_000 }, (request, response) => {
   respond(request).then(
     (result) => response.end(JSON.stringify(result ?? null)),
     (error: unknown) => response.writeHead(503).end(messageOf(error)),
