@@ -13,6 +13,7 @@ import {
   take,
   takeUntil,
   takeWhile,
+  tap,
   timer,
   type Observable,
 } from 'rxjs'
@@ -40,7 +41,8 @@ export async function leave(context: LeaveContext, options: Required<LeaveOption
   const { timeout, waitForSuccessor, snapshot } = options
   const { scheduler } = node
   const deadline = scheduler.now() + timeout
-  const finished$ = node.tools.finishWork(timeout)
+  let hasWork = true
+  const finished$ = node.tools.finishWork(timeout).pipe(tap({ complete: () => (hasWork = false) }))
   // A release from before the end of the work is worth nothing: a standby may have come since.
   const released$ = defer(() =>
     state$.pipe(
@@ -50,7 +52,7 @@ export async function leave(context: LeaveContext, options: Required<LeaveOption
     ),
   )
   const announced$ = defer(() => {
-    send({ type: 'leave', needsSuccessor: Boolean(waitForSuccessor) })
+    send({ type: 'leave', needsSuccessor: Boolean(waitForSuccessor), hasWork })
     return handOver(context)
   })
   // The work comes first in the merge, so that a transfer finds the consumers paused.

@@ -36,7 +36,9 @@ function updateStandbys(state: ReplicaState): MembershipChange | undefined {
   const { members } = view
   const staying = applicants(state).filter(({ address, leaving }) => address && !leaving)
   const learners = staying.map(({ id }) => id).filter((id) => !isMember(view, id))
-  const remove = members.learners.filter((id) => isGone(state, id, STANDBY_SILENCE_MS))
+  const remove = members.learners.filter(
+    (id) => isGone(state, id, STANDBY_SILENCE_MS) && !mayBeWorking(state, id),
+  )
   const moved = [{ id: saved.id, address: advertised(state) }, ...staying].flatMap(
     ({ id, address }) => {
       const logged = members.addresses[id] ?? ''
@@ -117,6 +119,10 @@ export const goneVoters = (state: ReplicaState): NodeId[] =>
 const isGone = (state: ReplicaState, id: NodeId, limit: Millis): boolean =>
   !answers(state, id) &&
   (silenceOf(state, id) >= limit || isLeaving(state, id) || isDisplaced(state, id))
+
+/** A leaving replica never joins again, so a short pause in its work must not remove it. */
+const mayBeWorking = (state: ReplicaState, id: NodeId): boolean =>
+  state.peers.get(id)?.profile.leaving?.hasWork === true && silenceOf(state, id) < VOTER_SILENCE_MS
 
 /** Another replica has its address, and it runs nowhere else. */
 function isDisplaced(state: ReplicaState, id: NodeId): boolean {

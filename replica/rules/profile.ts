@@ -43,7 +43,8 @@ export interface Profile extends Saved {
   readonly voters: readonly NodeId[]
   readonly last: Position
   readonly isCaughtUp: boolean
-  readonly leaving: { readonly needsSuccessor: boolean } | undefined
+  /** `hasWork`: it runs on for its work, whose calls need the log. */
+  readonly leaving: { readonly needsSuccessor: boolean; readonly hasWork?: boolean } | undefined
   /** Standbys that are leaving or have left. A later leader may never have heard them. */
   readonly leavers: readonly NodeId[]
   /** Counts for one configuration only, so that a late probe undoes no later resize. */
@@ -92,7 +93,7 @@ const PROFILE: Record<keyof Profile, Check> = {
   voters: texts,
   last: shape({ index: count, term: count }),
   isCaughtUp: flag,
-  leaving: optional(shape({ needsSuccessor: flag })),
+  leaving: optional(shape({ needsSuccessor: flag, hasWork: optional(flag) })),
   leavers: texts,
   resize: optional(shape({ voters: count, expected: count })),
   lead: optional(shape({ unsteady: texts, ackedByAll: count, released: texts })),

@@ -83,7 +83,7 @@ export type ReplicaEvent =
   | { readonly type: 'probed'; readonly profile: Profile }
   | ({ readonly type: 'replied'; readonly address: string } & Reply)
   | { readonly type: 'probeFailed'; readonly address: string; readonly failure: string }
-  | { readonly type: 'leave'; readonly needsSuccessor: boolean }
+  | { readonly type: 'leave'; readonly needsSuccessor: boolean; readonly hasWork: boolean }
   | { readonly type: 'resize'; readonly voters: number | undefined }
 
 export interface Reply {

@@ -55,7 +55,7 @@ function handle(state: ReplicaState, event: ReplicaEvent): ReplicaState {
     case 'probeFailed':
       return noteResult(state, event.address, { failure: event.failure })
     case 'leave':
-      return { ...state, leaving: { needsSuccessor: event.needsSuccessor } }
+      return { ...state, leaving: { needsSuccessor: event.needsSuccessor, hasWork: event.hasWork } }
     case 'resize':
       return { ...state, resize: event.voters }
     case 'actionEnded':

@@ -104,6 +104,18 @@ export const drainingScenarios: Scenarios = {
     assert.ok(pods.every(({ hasFinished }) => hasFinished))
   },
 
+  async 'a draining standby that is silent for a moment stays a member'(fleet) {
+    await formed(fleet, 4)
+    const pod = terminate(fleet, fleet.voters[1]!, 6_000)
+    await fleet.run(1_000)
+    fleet.network.apart = [pod.host.address]
+    await fleet.run(3_000)
+    fleet.network.apart = []
+    await assertClean(fleet, [pod])
+    assert.ok(pod.hasFinished)
+    await fleet.until('it is removed', () => fleet.members.learners.length === 0, 11_000)
+  },
+
   async 'endless work and a missing successor share one deadline'(fleet) {
     const [host] = (await formed(fleet)) as [Host]
     terminate(fleet, host, Infinity, { timeout: 6_000, waitForSuccessor: true })

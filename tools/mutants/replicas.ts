@@ -116,6 +116,14 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     setting: { replicas: '10 minutes' },
   },
   {
+    name: 'replica-9-working-removed',
+    defect: 'A second of silence removes a standby whose work still needs the log.',
+    file: 'replica/rules/healing.ts',
+    find: ' && !mayBeWorking(state, id)',
+    replace: '',
+    setting: { replicas: 'silent for a moment' },
+  },
+  {
     name: 'replica-10-address-of-log',
     defect: 'Messages go to the address in the log.',
     file: 'replica/rules/survey.ts',
