@@ -59,4 +59,4 @@ jobs:
       - run: npm install
       - run: npm run test:all -- --project slow --project apart --shard ${{ matrix.shard }}/3
       - if: matrix.shard == 1
-        run: npm run sim -- --seeds 100
+        run: npm run sim -- --protocol --seeds 100 && npm run sim -- --seeds 10
