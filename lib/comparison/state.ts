@@ -22,7 +22,10 @@ export interface Comparison {
   /** `repairedAt` of the earlier starts. */
   readonly repairedBefore: Index
   /** The findings on disk, and what they were made of. */
-  readonly saved: Pick<Comparison, 'peers' | 'difference' | 'repairedAt'> & {
+  readonly saved: {
+    readonly peers: ReadonlyMap<NodeId, Peer>
+    readonly difference: Difference | undefined
+    readonly repairedAt: Index
     readonly text?: string | undefined
   }
   /** When each server under repair last asked this one for a chunk. */
