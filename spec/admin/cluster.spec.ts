@@ -97,6 +97,6 @@ describe('a cluster whose members have no HTTP addresses', () => {
     await Promise.all(others.map(start))
     await expect.poll(() => ask(url, '/raft/readyz')).toMatchObject({ status: 200 })
     await expect.poll(() => cli(url, 'status --check')).toEqual(HEALTHY)
-    expect((await cli(url, 'top --once')).text.match(/^…5-x2k4p-\w{4} /gm)).toHaveLength(3)
+    expect((await cli(url, 'top --once')).text.match(/^x2k4p-\w{4} /gm)).toHaveLength(3)
   })
 })

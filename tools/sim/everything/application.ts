@@ -4,10 +4,24 @@ import {
   SimulatedDatabase,
   type DurableStore,
 } from '../../../testing/simulation/durable/simulatedDatabase.ts'
+import type { Prng } from '../../../testing/simulation/profile/prng.ts'
+import type { SimulatedCluster } from '../../../testing/simulation/simulatedCluster.ts'
 import type { StoreMachine } from '../../../testing/simulation/workload/store.ts'
 import { booksOf, type Books } from './books.ts'
 import { booksDatabase, booksIn, booksReducer, type Code, type Strike } from './machines.ts'
-import type { Stage } from './stage.ts'
+import type { World } from './world.ts'
+
+/** What the application needs of its stage. */
+interface Stage {
+  readonly world: World
+  readonly chance: Prng
+  readonly end: Millis
+  readonly hasFaults: boolean
+  readonly cluster: SimulatedCluster
+  readonly model: { readonly struck: Set<Index> }
+  count(kind: string): void
+  act(kind: string, details: string): void
+}
 
 /** Gives each server that starts the newest release, and knows what its machine really has. */
 export class Application {
