@@ -75,7 +75,7 @@ async function look(journey: Journey, node: Node): Promise<Seen> {
     switchedAt: followed.type === 'commit' && [followed.version, followed.now],
     stamp: next.split(' ')[2],
     consumers,
-    outbox: await lastValueFrom(outbox$.pipe(catchError((error) => of(codeOf(error))))),
+    outbox: await lastValueFrom(outbox$.pipe(catchError((error: unknown) => of(codeOf(error))))),
     outcomes: comparison.outcomes.failed.includes(journey.failedAt),
     fingerprints: fingerprints.taken.some(({ index }) => index < journey.failedAt + 10),
     changes: comparison.changes && [

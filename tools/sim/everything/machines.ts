@@ -73,7 +73,7 @@ export function booksReducer(code: Code): BooksReducer {
       since: { notes: NOTES_SINCE },
       upgrades: { ledger: versions, notes: versions.filter((at) => at === NOTES_UPGRADE) },
     },
-  ) as BooksReducer
+  )
 }
 
 const partOf = ({ rules, release, strike }: Code, part: Part): PartReducer => ({

@@ -53,10 +53,13 @@ export class Stage {
   readonly recorder: SimulationRecorder
   readonly cluster: SimulatedCluster
   readonly application: Application
+  readonly #started$ = new Subject<Running>()
+  readonly #stopped$ = new Subject<{ readonly id: NodeId; readonly error?: unknown }>()
+  readonly #step$ = new Subject<{ readonly id: NodeId; readonly step: Step }>()
   /** Emits before the node connects. */
-  readonly started$ = new Subject<Running>()
-  readonly stopped$ = new Subject<{ readonly id: NodeId; readonly error?: unknown }>()
-  readonly step$ = new Subject<{ readonly id: NodeId; readonly step: Step }>()
+  readonly started$ = this.#started$.asObservable()
+  readonly stopped$ = this.#stopped$.asObservable()
+  readonly step$ = this.#step$.asObservable()
   /** The option of that name, for each server that starts. */
   readonly failEntries = new Set<Index>()
   readonly #states = new Map<NodeId, State>()
@@ -208,15 +211,15 @@ export class Stage {
   readonly #watch: CheckerFactory = () => ({
     name: 'simulator',
     observe: (seen) => {
-      if (seen.type === 'started') this.started$.next(this.runningAs(seen.id)!)
+      if (seen.type === 'started') this.#started$.next(this.runningAs(seen.id)!)
       if (seen.type === 'stopped') {
         this.#states.delete(seen.id)
-        this.stopped$.next(seen)
+        this.#stopped$.next(seen)
       }
       if (seen.type !== 'step') return
       this.#states.set(seen.id, seen.step.state)
       this.model.observe(seen.step.state)
-      this.step$.next(seen)
+      this.#step$.next(seen)
     },
   })
 }

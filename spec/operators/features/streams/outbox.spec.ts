@@ -21,10 +21,10 @@ describe('a consumer with results', () => {
   it('gets them from the first command on, and on each later leader', () => {
     const world = bank()
     world.write([1, 2])
-    const stuck = world.a.consume('mailer', ({ result }) => (result > 1 ? NEVER : of(0)), {
+    const stuck$ = world.a.consume('mailer', ({ result }) => (result > 1 ? NEVER : of(0)), {
       results: true,
     })
-    const first = collect(stuck, resultOf)
+    const first = collect(stuck$, resultOf)
     world.write([3, -500, 4])
     world.run(world.servers.node('b').snapshot())
     world.restart('b')
