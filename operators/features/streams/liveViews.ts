@@ -8,7 +8,7 @@ import { distinctContent, withContent, type EncodedView } from './contents.ts'
 import { queryKey } from './queryKey.ts'
 import { SharedReads } from './sharedReads.ts'
 import { lastOf, sequence, type Sequence } from './sequence.ts'
-import { isRepairedAfter, Pace, whileRunning, type Source } from './source.ts'
+import { isReadable, isRepairedAfter, Pace, whileRunning, type Source } from './source.ts'
 
 /** A live query rests this many times as long as it took. */
 const REST_FACTOR = 4
@@ -93,9 +93,11 @@ function results<C>(source: Source<C>, query: unknown): Observable<View> {
     for (let next = 0; ;) {
       yield* pace.untilApplied(next)
       const index = core.state.appliedIndex
-      next = index + 1
       const start = settings.scheduler.now()
       const state = yield new Observable((observer) => driver.query(query, observer))
+      // This server may learn that it differs while a database computes the answer.
+      if (!isReadable(core.state) || isRepairedAfter(source, index)) continue
+      next = index + 1
       output.next({ index, state })
       const elapsed = settings.scheduler.now() - start
       if (elapsed > 0) yield* pace.pause(REST_FACTOR * elapsed)

@@ -39,11 +39,14 @@ export const createQuery =
     return new Observable<A>((subscriber) => {
       counts[kindOf(consistency)]++
       const fail = (error: unknown): void => subscriber.error(error)
+      // This server may learn that it differs while a database computes the answer.
+      const next = (answer: A): void =>
+        node.diverged === undefined ? subscriber.next(answer) : fail(node.diverged)
       const ready = (): void => {
         if (isStateless(node.state)) return fail(new NoState(leaderOf(node.state)))
         if (node.diverged !== undefined) return fail(node.diverged)
         try {
-          machine.query(query, subscriber)
+          machine.query(query, { next, error: fail, complete: () => subscriber.complete() })
         } catch (error) {
           fail(error)
         }

@@ -1,0 +1,36 @@
+import { Diverged } from 'rxraft'
+import { expect, it } from 'vitest'
+import { delayed } from '../../testing/simulation/durable/databaseFaults.ts'
+import { SimulatedDatabase } from '../../testing/simulation/durable/simulatedDatabase.ts'
+import { repaired, Servers, type Sum } from './servers.ts'
+
+const set = (value: string) => ({ type: 'append', key: 'k', value }) as never
+
+it('a query that is under way when its server finds a difference gives no answer', () => {
+  const servers = new Servers(repaired, { fingerprintEntries: 4 })
+  const held: (() => void)[] = []
+  const [a, b, c] = [...'abc'].map(() => new SimulatedDatabase(true).machine())
+  const faulty = {
+    ...c!,
+    fingerprint: () => 'another',
+    query: () =>
+      delayed(
+        () => 'wrong',
+        (run) => held.push(run),
+      ),
+  }
+  for (const id of 'abc') servers.stop(id)
+  for (const [id, machine] of Object.entries({ a, b, c: faulty }))
+    servers.start(machine as unknown as Sum, id)
+  const seen: unknown[] = []
+  const keep = (value: unknown) => seen.push(value)
+  const node = servers.nodes['c']!
+  node.query(null, { consistency: 'stale', timeout: 60_000 }).subscribe({ next: keep, error: keep })
+  node.liveQuery(null).subscribe(keep)
+  for (const value of 'wxyz') servers.apply(set(value))
+  expect(held).toHaveLength(2)
+  expect(servers.status('c').difference).toBeDefined()
+
+  for (const run of held) run()
+  expect(seen).toEqual([expect.any(Diverged)])
+})
