@@ -16,6 +16,7 @@ export type Books = Readonly<Record<Part, string>>
 export interface Order {
   readonly id: number
   readonly isInvalid: boolean
+  readonly padding?: Uint8Array
 }
 
 export type Command = readonly [Part, Order]

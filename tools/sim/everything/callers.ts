@@ -4,6 +4,7 @@ import type { Session } from '../../../lib/requests/sessions.ts'
 import type { Index } from '../../../lib/types.ts'
 import type { ProposalProgress, RequestId } from '../../../operators/types/node.ts'
 import { indexOf, PARTS, type Command } from './books.ts'
+import { LONG_ORDER_BYTES } from './settings.ts'
 import type { Running, Stage } from './stage.ts'
 import type { States } from './states.ts'
 
@@ -34,6 +35,8 @@ export class Callers {
     )
     stage.repeat(150, () => stage.atAny((at) => this.#repeatRequest(at)))
     stage.repeat(120, () => stage.atAny((at) => this.#read(at)))
+    if (stage.settings.snapshotTailBytes > LONG_ORDER_BYTES)
+      stage.at(stage.leader, (at) => this.#writeLongOrder(at))
   }
 
   /** Call it at the end. */
@@ -76,6 +79,13 @@ export class Callers {
       case 'request':
         return this.#request(at, command)
     }
+  }
+
+  #writeLongOrder(at: Running): void {
+    const order = () => this.nextCommand(0)[1]
+    const padding = new Uint8Array(LONG_ORDER_BYTES)
+    for (const one of [order(), { ...order(), padding }])
+      this.#propose(at, ['ledger', one], undefined)
   }
 
   #request(at: Running, command: Command): void {

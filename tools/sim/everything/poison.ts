@@ -6,6 +6,7 @@ import type { Running, Stage } from './stage.ts'
 const MAX_DEATHS = 5
 
 const POLL_MS = 100
+const SNAPSHOT_MS = 70
 
 /** A commit whose handler ends the process, and the operator who resumes paused consumers. */
 export class Poison {
@@ -43,6 +44,11 @@ export class Poison {
     )
     clock.after(0, () => server.crash(stage.chance.next()))
     clock.after(stage.chance.between(1, 60), () => server.start())
+    // Then only snapshots know of this death.
+    clock.after(SNAPSHOT_MS, () => {
+      for (const other of stage.running)
+        stage.at(other, ({ node }) => node.snapshot().subscribe({ error: noop }))
+    })
     return true
   }
 

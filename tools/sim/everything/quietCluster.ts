@@ -16,6 +16,7 @@ export async function checkQuietCluster(run: ClusterRun): Promise<void> {
     await repairAll(run)
   }
   await finishDeploy(run)
+  await restartFromSnapshot(run)
   await checkSeal(stage)
   await serveEverywhere(run)
   const states = await verify(run)
@@ -163,6 +164,26 @@ async function finishDeploy({ stage, operator }: ClusterRun): Promise<void> {
     'upgrade tells the version',
     () => `it succeeds, but version ${model.version} is in force`,
   )
+}
+
+/** A quiet cluster takes no new fingerprint, so servers can only compare those that they have kept. */
+async function restartFromSnapshot({ stage, operator, subscribers }: ClusterRun): Promise<void> {
+  await catchUp(stage)
+  const id = stage.chance.pick(stage.memberIds)
+  // A database stores a fingerprint with its next transaction.
+  const end = stage.model.last
+  const latest = () =>
+    stage.stateOf(id)!.fingerprints.taken.findLast(({ index }) => index < end)?.index ?? 0
+  const before = latest()
+  await stage.succeed('snapshot()', () => nodeOf(stage, id).snapshot())
+  operator.restart(id)
+  await catchUp(stage)
+  stage.demand(
+    latest() >= before,
+    'a fingerprint lasts',
+    () => `${id} has forgotten its fingerprint of entry ${before}`,
+  )
+  subscribers.rereadLog(stage.runningAs(id)!)
 }
 
 async function checkSeal(stage: Stage): Promise<void> {

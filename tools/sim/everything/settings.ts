@@ -12,6 +12,14 @@ import type { Prng } from '../../../testing/simulation/profile/prng.ts'
 
 export type Settings = ReturnType<typeof drawSettings>
 
+/** An order of this size ends a page of `follow`, which then cannot see the upgrades behind it. */
+export const LONG_ORDER_BYTES = 2 ** 18
+
+const ROOM_FOR_LONG_ORDERS = {
+  maxAppendBytes: 2 * LONG_ORDER_BYTES,
+  snapshotTailBytes: 2 * LONG_ORDER_BYTES,
+}
+
 /** Quick elections and short logs, so that a short run has many of each. */
 export const drawSettings = (chance: Prng) =>
   ({
@@ -25,6 +33,7 @@ export const drawSettings = (chance: Prng) =>
     snapshotTailBytes: chance.pick([0, 1_000, 4_000]),
     fingerprintEntries: chance.whole(4, 16),
     autoUpgrade: chance.is(0.3),
+    ...(chance.is(0.1) && ROOM_FOR_LONG_ORDERS),
   }) as const
 
 /** These know the simulator's own store, or that all servers are equal. The model takes their place. */

@@ -1,4 +1,4 @@
-import { defer, tap } from 'rxjs'
+import { defer, takeWhile, tap, type Observable } from 'rxjs'
 import type { Index, NodeId } from '../../../lib/types.ts'
 import { partsOf } from '../../../operators/combine/partsOf.ts'
 import { contextOf } from '../../../operators/features/streams/contexts.ts'
@@ -44,6 +44,20 @@ export class Subscribers {
     if (this.#views.get(id) !== application.verified(id).ledger)
       return `the live view of ${id} is not its state`
     return undefined
+  }
+
+  /** Reads the oldest commits that a server has, up to the first reset. They may be older than its version. */
+  rereadLog(at: Running): void {
+    const { stage, states } = this
+    const after = stage.stateOf(at.id)!.log.base.index
+    const feed$: Observable<Event> = stage.world.rules.isDurable
+      ? at.node.follow({ after, query: ['all', null] })
+      : at.node.follow({ after })
+    const commits$ = feed$.pipe(
+      takeWhile((event) => event.type === 'commit'),
+      tap((commit) => states.servedCommit(at.id, 'a late reader', commit)),
+    )
+    keepRunning(stage, at, commits$)
   }
 
   /** The projection returns from a backup of its own, so it reads entries that the server's snapshot covers. */
