@@ -4,6 +4,7 @@ import type { Stamp } from '../../../lib/clock/stamps.ts'
 import type { Codec } from '../../codec.ts'
 import type { DurableEntry, DurableResult } from '../../types/durableMachine.ts'
 import { undecodable } from '../commandsIn.ts'
+import { appliedWithoutCommand } from '../common/consumerPositions.ts'
 import { applyRequests, type AppliedRequests, type Apply } from '../common/deduplication.ts'
 import type { Veto } from '../common/failEntries.ts'
 import type { Journal } from './journal.ts'
@@ -44,10 +45,10 @@ export class PendingCommands<C> {
     return this.decode(new Uint8Array(bytes.subarray(start, end)), 0, end - start)
   }
 
-  /** Adds commands, or the stamp between them. */
+  /** Adds commands, or a stamp or a mark between them. */
   add(batch: Batch, stamp: Stamp | undefined): void {
     this.#stamps.push(stamp)
-    if (batch.kind === 'noop') return void this.#batches.push({ batch, results: [] })
+    if (batch.kind === 'noop') return void this.#batches.push(appliedWithoutCommand(batch))
     this.#stamp = stamp
     this.#copy = new Uint8Array(batch.bytes)
     if (batch.kind === 'request') {

@@ -2,6 +2,7 @@ import { lastIndexOf, type Batch } from '../../../lib/batch.ts'
 import { MachineFailed } from '../../../lib/errors.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
 import { isStamp } from '../../../lib/clock/stamps.ts'
+import { markIn } from '../../../lib/marks.ts'
 import type { Index, Millis, Position } from '../../../lib/types.ts'
 import { versionIn } from '../../../lib/versions/upgrades.ts'
 import { rangeDecoder, type Codec } from '../../codec.ts'
@@ -132,7 +133,7 @@ export class Transactions<C> {
         const batch = backlog.shift(to - backlog.first!.index + 1, MAX_BYTES - open.bytes)
         open.bytes += batch.bytes.length
         pending.add(batch, advanceClock(journal.facts, batch))
-        // A stamp is no work for the machine.
+        // A stamp or a mark is no work for the machine.
         if (batch.kind === 'noop' && to < limit) to++
       }
       const results = yield* this.#callApply(pending, journal.facts, open.first)
@@ -182,7 +183,7 @@ export class Transactions<C> {
     this.#entriesPerCall = Math.max(min, Math.min(max, fitting, 2 * this.#entriesPerCall))
   }
 
-  /** Entries without commands have a transaction of their own. */
+  /** Other entries without commands have a transaction of their own. */
   *#applyOther(journal: Journal, batch: Batch): Task<AppliedBatch> {
     if (batch.kind === 'skip') journal.skip(batch.count)
     if (versionIn(batch) === undefined) return appliedWithoutCommand(batch)
@@ -192,9 +193,11 @@ export class Transactions<C> {
   }
 }
 
-/** A stamp counts as a part of the commands after it. */
-const hasCommands = (batch: Batch | undefined): boolean =>
-  batch?.kind === 'request' || batch?.kind === 'command' || (batch !== undefined && isStamp(batch))
+/** Stamps and the marks of consumers can lie between any two commands, so they end no transaction. */
+function hasCommands(batch: Batch | undefined): boolean {
+  if (batch?.kind !== 'noop') return batch?.kind === 'request' || batch?.kind === 'command'
+  return isStamp(batch) || 'consumer' in (markIn(batch) ?? {})
+}
 
 const isResult = (value: unknown): value is DurableResult<unknown> =>
   typeof (value as { readonly ok?: unknown } | null | undefined)?.ok === 'boolean'

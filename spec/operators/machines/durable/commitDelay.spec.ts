@@ -1,6 +1,7 @@
 import { firstValueFrom } from 'rxjs'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { whileLeader } from '../../../../operators/whileLeader.ts'
+import { SimulatedDatabase } from '../../../../testing/simulation/durable/simulatedDatabase.ts'
 import { append, Servers } from './support.ts'
 
 let servers: Servers
@@ -17,6 +18,30 @@ describe('a durable machine with a commit delay', () => {
     expect(a.list).toBeUndefined()
     await servers.advance(commitDelay)
     expect(a.list).toBe('xy')
+  })
+
+  it('needs no transaction for each position of a consumer when it replays its log', async () => {
+    const a = start()
+    a.node.consume('mailer', () => undefined).subscribe()
+    for (const value of 'abcdefghijklmnopqrst') {
+      await a.append(value)
+      await servers.advance(commitDelay)
+    }
+    const positions = a.node.consumers()
+    let commits = 0
+    a.running!.unsubscribe()
+    a.database = new SimulatedDatabase()
+    a.start((machine) => ({
+      commitDelay,
+      commit: (rows) => {
+        commits++
+        return machine.commit(rows)
+      },
+    }))
+    await servers.advance(2 * commitDelay)
+    expect(a.list).toBe('abcdefghijklmnopqrst')
+    expect(a.node.consumers()['mailer']).toBeGreaterThanOrEqual(positions['mailer']!)
+    expect(commits).toBeLessThan(10)
   })
 
   it('commits at once for a query', async () => {
