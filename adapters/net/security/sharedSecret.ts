@@ -1,6 +1,13 @@
 import { hkdfSync } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { connect, createServer, type PeerCertificate, type TLSSocket } from 'node:tls'
+import {
+  connect,
+  createSecureContext,
+  createServer,
+  type PeerCertificate,
+  type SecureContext,
+  type TLSSocket,
+} from 'node:tls'
 import { showAddress, type Address } from '../address.ts'
 import { ConnectionFailure } from '../failure.ts'
 import { ANONYMOUS, parseIdentityUri, identityUri } from './identity.ts'
@@ -37,6 +44,8 @@ export function sharedSecret({ secrets, cluster, id }: SharedSecretOptions): Sec
   const own = identityUri(cluster, id)
   const claimed = new WeakMap<Socket, string>()
   const worked = new Map<string, number>()
+  // All dials share it. It trusts no authority: a server with a certificate does not know the key.
+  const context = createSecureContext({ ...TLS_OPTIONS, ciphers: SUITE, ca: [] })
   const findKey = (socket: TLSSocket, identity: string): Buffer | null => {
     const uri = identity.split('#')[0]!
     const client = uri === anonymous ? ANONYMOUS : parseIdentityUri(uri, cluster)
@@ -60,7 +69,7 @@ export function sharedSecret({ secrets, cluster, id }: SharedSecretOptions): Sec
       const where = showAddress(address)
       const offers = offersOf(secrets, to === ANONYMOUS ? anonymous : own, identityUri(cluster, to))
       const dials = offers.map((offer, i) => () => {
-        const socket = dial(address, offer)
+        const socket = dial(address, offer, context)
         claimed.set(socket, to)
         return socket.once('secureConnect', () => {
           if (worked.size >= MAX_REMEMBERED) worked.clear()
@@ -91,14 +100,12 @@ function offersOf(secrets: readonly Uint8Array[], client: string, server: string
   return secrets.length === 1 ? [...plain, ...named] : [...named, ...plain]
 }
 
-const dial = ({ host, port }: Address, offer: Offer): TLSSocket =>
+const dial = ({ host, port }: Address, offer: Offer, secureContext: SecureContext): TLSSocket =>
   connect({
     ...TLS_OPTIONS,
     host,
     port,
-    ciphers: SUITE,
-    // Trust no authority: a server with a certificate does not know the key.
-    ca: [],
+    secureContext,
     checkServerIdentity: refuseCertificate,
     pskCallback: () => offer,
   })
