@@ -1,15 +1,18 @@
 import type { Command } from 'commander'
+import type { Overview } from 'rxraft/coordination'
+import { troubleWith } from '../../admin/coordination/trouble.ts'
 import {
   clusterStatus,
   formatCluster,
   withRelayed,
   type ServerStatus,
 } from '../../admin/httpClient/clusterStatus.ts'
+import { jsonIn } from '../../admin/httpClient/httpRequest.ts'
 import type { LimitUsage } from '../../admin/limitUsage.ts'
 import { formatBytes } from '../../admin/overview/view/format.ts'
 import { unreachable } from '../../admin/overview/view/health.ts'
-import type { Health } from '../../admin/overview/view.ts'
-import { clientCommand, print, type ClientCommandOptions } from '../cliClient.ts'
+import type { Health, Sentence } from '../../admin/overview/view.ts'
+import { clientCommand, print, request, type ClientCommandOptions } from '../cliClient.ts'
 import { claimsOf, currentView } from './clusterView.ts'
 import { EXIT_FAILED, EXIT_OK, EXIT_OUTAGE, EXIT_WARNING, type Io } from '../io.ts'
 import { printable } from '../../admin/printable.ts'
@@ -62,7 +65,19 @@ async function healthAt(
   const health = view?.health
   // The sentence says since when, which servers of version 0.1.0 do not know.
   const knowsPast = all.every(({ status }) => status === undefined || status.version !== undefined)
-  return health && (knowsPast ? health : { ...health, detail: [] })
+  if (health === undefined || !knowsPast) return health && { ...health, detail: [] }
+  const trouble = health.level === 'outage' ? [] : await troubleWithJobs({ ...flags, servers })
+  return { ...health, detail: [...health.detail, ...trouble] }
+}
+
+/** Nothing if the application has no jobs, or if no leader answers soon. */
+async function troubleWithJobs(flags: ClientCommandOptions): Promise<Sentence> {
+  const options = { ...flags, servers: flags.servers.slice(0, 1), retryFor: 0, timeout: 2_000 }
+  const queues = await request({ method: 'GET', path: '/coordination' }, options)
+    .then((response) => jsonIn<Partial<Overview>>(response).queues)
+    .catch(() => undefined)
+  const strong = troubleWith(queues ?? [], Date.now()).join(' ')
+  return strong === '' ? [] : [' ', { strong }, ' Run rxraft queues.']
 }
 
 function formatServer({ server, status, error }: ServerStatus): string {
