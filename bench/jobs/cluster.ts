@@ -21,6 +21,8 @@ export interface JobCluster {
   /** The addresses for clients, with commas between them. */
   readonly address: string
   readonly servers: readonly Daemon[]
+  /** For a member that is not started. */
+  configOf(id: string): ServerConfig
   /** Returns the server that was elected last. */
   leader(): Promise<Daemon>
   stop(): Promise<unknown>
@@ -31,6 +33,7 @@ export async function startCluster(
   directory: string,
   {
     size = 3,
+    started = Infinity,
     nodeArgs = [] as readonly string[],
     program = new URL('server.ts', import.meta.url),
   } = {},
@@ -41,8 +44,9 @@ export async function startCluster(
   const addresses = async () =>
     Object.fromEntries((await freePorts(size)).map((port, i) => [ids[i]!, `127.0.0.1:${port}`]))
   const [peers, clients] = [await addresses(), await addresses()]
-  const servers = ids.map((id) => {
-    const config = JSON.stringify({ id, peers, clients, directory, options } satisfies ServerConfig)
+  const configOf = (id: string): ServerConfig => ({ id, peers, clients, directory, options })
+  const servers = ids.slice(0, started).map((id) => {
+    const config = JSON.stringify(configOf(id))
     return new Daemon(process.execPath, [...nodeArgs, script, config], join(directory, `${id}.log`))
   })
   const leader = () =>
@@ -57,5 +61,5 @@ export async function startCluster(
     await stop()
     throw error
   }
-  return { address: Object.values(clients).join(), servers, leader, stop }
+  return { address: Object.values(clients).join(), servers, configOf, leader, stop }
 }

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { chownSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { chownSync, existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freePort } from '../harness/ports.ts'
@@ -8,16 +8,6 @@ import { waitFor } from '../stores/poll.ts'
 
 /** Later versions of pg-boss need Node.js 22. */
 export const LIBRARIES = ['bullmq@6.9.0', 'ioredis@5.11.1', 'pg-boss@10.4.2']
-
-/** Installs the libraries beside the data of the benchmarks, so that the project need not depend on them. */
-export function installLibraries(directory: string): void {
-  const marker = join(directory, LIBRARIES.join('+'))
-  if (existsSync(marker)) return
-  mkdirSync(directory, { recursive: true })
-  const flags = ['--prefix', directory, '--ignore-scripts', '--prefer-offline', '--no-audit']
-  execFileSync('npm', ['install', ...flags, ...LIBRARIES], { stdio: 'pipe' })
-  writeFileSync(marker, '')
-}
 
 export interface Database {
   readonly address: string

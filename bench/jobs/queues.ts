@@ -1,11 +1,18 @@
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { noop } from 'rxjs'
+import { coordinate } from 'rxraft/coordination'
+import type { ServerConfig } from './cluster.ts'
 import { connectTo } from './connect.ts'
+import { nodeOf } from './node.ts'
+
+type Shop = ReturnType<typeof connectTo>['shop']
 
 /** Says which library a process uses, and where its servers are. */
 export interface Target {
-  readonly name: 'rxraft' | 'BullMQ' | 'pg-boss' | 'pg-boss with standby'
+  readonly name: 'rxraft' | 'rxraft in a follower' | 'BullMQ' | 'pg-boss' | 'pg-boss with standby'
+  /** In a follower: the JSON of its `ServerConfig`. */
   readonly address: string
   /** The directory in which BullMQ and pg-boss are installed. */
   readonly libraries: string
@@ -27,7 +34,9 @@ export async function openQueue(target: Target, name: string): Promise<JobQueue>
   const load = createRequire(join(target.libraries, 'package.json'))
   switch (target.name) {
     case 'rxraft':
-      return rxraft(target.address, name)
+      return rxraft(connectTo(target.address), name)
+    case 'rxraft in a follower':
+      return rxraft({ shop: (ownShop ??= startNode(target.address)), close: noop }, name)
     case 'BullMQ':
       return bullMq(load('bullmq') as BullMq, target.address, name)
     case 'pg-boss':
@@ -36,8 +45,18 @@ export async function openQueue(target: Target, name: string): Promise<JobQueue>
   }
 }
 
-async function rxraft(address: string, name: string): Promise<JobQueue> {
-  const { shop, close } = connectTo(address)
+let ownShop: Shop | undefined
+
+function startNode(config: string): Shop {
+  const node = nodeOf(JSON.parse(config) as ServerConfig)
+  node.connect()
+  return coordinate(node)
+}
+
+async function rxraft(
+  { shop, close }: { readonly shop: Shop; readonly close: JobQueue['close'] },
+  name: string,
+): Promise<JobQueue> {
   const queue = shop.queue<object, void>(name)
   await queue.counts()
   return {

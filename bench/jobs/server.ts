@@ -1,31 +1,22 @@
-// One server of a cluster for jobs, with files, TCP and default timeouts.
+// One server of a cluster for jobs, with a port for clients.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { combine, raft } from 'rxraft'
 import { serveClients } from 'rxraft/client/server'
-import { coordination, serveCoordination } from 'rxraft/coordination'
-import { file } from 'rxraft/storage/file'
-import { tcp } from 'rxraft/transport/tcp'
+import { serveCoordination } from 'rxraft/coordination'
 import type { ServerConfig } from './cluster.ts'
+import { CLUSTER, nodeOf } from './node.ts'
 
-const { id, peers, clients, directory, options } = JSON.parse(process.argv[2]!) as ServerConfig
-const cluster = 'jobs'
+const config = JSON.parse(process.argv[2]!) as ServerConfig
+const { id, clients, directory } = config
 
-export const node = raft({
-  id,
-  members: Object.keys(peers),
-  machine: combine(coordination),
-  storage: file(join(directory, id)),
-  transport: tcp({ id, cluster, listen: peers[id]!, peers }),
-  ...options,
-})
+export const node = nodeOf(config)
 node.role$.subscribe(({ role }) => {
   if (role === 'leader') writeFileSync(join(directory, 'leader'), id)
 })
 node.connect()
 const { watch } = serveCoordination(node)
 serveClients(node, {
-  cluster,
+  cluster: CLUSTER,
   listen: clients[id]!,
   addressOf: (id) => clients[id],
   watch,

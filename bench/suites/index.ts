@@ -1,7 +1,9 @@
+import { application } from './application.ts'
 import { backlog } from './backlog.ts'
 import { churn } from './churn.ts'
 import { client } from './client.ts'
 import { codec } from './codec.ts'
+import { counts } from './counts.ts'
 import { dates } from './dates.ts'
 import { engineSuite } from './compareEngines.ts'
 import { storeSuite } from './compareStores.ts'
@@ -31,6 +33,8 @@ import { wan } from './wan.ts'
 const floor = { name: 'floor', script: 'floor.ts', mode: '' }
 
 export const suites: readonly Suite[] = [
+  application,
+  counts,
   engineSuite({
     name: 'engine',
     about:

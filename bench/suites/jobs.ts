@@ -5,9 +5,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Caller } from '../harness/calls.ts'
 import type { Application, Claim, Rates } from '../jobs/application.ts'
 import { bundle } from '../harness/bundle.ts'
+import { installLibraries } from '../harness/libraries.ts'
 import { startCluster, type JobCluster } from '../jobs/cluster.ts'
 import {
-  installLibraries,
   LIBRARIES,
   startPostgres,
   startPostgresWithStandby,
@@ -72,7 +72,7 @@ export const jobs: Suite = {
         try {
           const database = await start(directory)
           stops.push(() => database.stop())
-          installLibraries(libraries)
+          installLibraries(libraries, LIBRARIES)
           subjects.push(subjectOf(name, database.address))
           print(
             `${LIBRARIES.find((library) => name.toLowerCase().startsWith(library.split('@')[0]!))!} on ${database.version}`,
@@ -81,8 +81,19 @@ export const jobs: Suite = {
           print(`${name} is left out: ${(error as Error).message}`)
         }
       }
+      async function* ratesInReplica(): AsyncGenerator<Result> {
+        const home = mkdtempSync(join(directory, 'replicas-'))
+        const others = await startCluster(home, { nodeArgs, started: 2 })
+        const inside = subjectOf('rxraft in a follower', JSON.stringify(others.configOf('c')))
+        stops.push(() => others.stop())
+        yield* rates([inside, ...subjects.slice(1)], effort, [1])
+      }
       const results: Result[] = []
-      for (const part of [rates(subjects, effort), takeovers(subjects, cluster, effort)]) {
+      for (const part of [
+        rates(subjects, effort, WORKERS),
+        takeovers(subjects, cluster, effort),
+        ratesInReplica(),
+      ]) {
         for await (const result of part) {
           results.push(result)
           print(formatResults([result]))
@@ -103,9 +114,10 @@ const newName = (): string => `q${names++}`
 async function* rates(
   subjects: readonly Subject[],
   { runs, seconds, warmup }: Effort,
+  loads: readonly number[],
 ): AsyncGenerator<Result> {
   const callers = subjects.map((subject) => subject.start().caller)
-  for (const workers of WORKERS) {
+  for (const workers of loads) {
     for (const caller of callers) await caller.call('measure', newName(), workers, warmup)
     const measured = subjects.map((): Rates[] => [])
     for (let run = 0; run < runs; run++) {
