@@ -1,10 +1,11 @@
 import { lastIndexOf, slice, type Batch } from './batch.ts'
+import { offerToCount } from './earlyCommits.ts'
 import { DiskLost, InvariantError } from './errors.ts'
 import { resendForwarded } from './requests/forwarding.ts'
 import { readNaming } from './identity/identity.ts'
 import { append, bytesAfter, findConflictByTerm, termAt, truncate, type Log } from './log.ts'
 import { replaceAfter } from './membership/configurations.ts'
-import type { Append, Heartbeat, RoundTrip } from './messages.ts'
+import { NO_ROUND, type Append, type Heartbeat, type RoundTrip } from './messages.ts'
 import { initialMembersIn } from './identity/naming.ts'
 import { noteCommitted, resendReadIndex } from './reads.ts'
 import { becomeFollower } from './roles.ts'
@@ -49,6 +50,8 @@ export function heartbeat(turn: Turn, from: NodeId, message: Heartbeat): Turn {
     commit <= log.base.index || termAt(log, commit) === commitTerm
       ? commitUpTo(following, commit)
       : checkAcknowledged(following, from, commit, commitTerm)
+  if (round === NO_ROUND && checked.state.config.shortcuts === true)
+    return offerToCount(checked, from)
   const reported = checked.state.isFull ? reply(checked, from, { type: 'full', term }) : checked
   const answered = reply(reported, from, { type: 'heartbeatReply', term, round })
   return resendForwarded(resendReadIndex(answered), from)

@@ -1,4 +1,5 @@
 import { lastIndexOf, type Batch } from './batch.ts'
+import { acknowledgeToFollowers } from './earlyCommits.ts'
 import type { Event, ProposeEvent } from './events.ts'
 import { sendFingerprint } from './comparison/fingerprints.ts'
 import { forwardProposal } from './requests/forwarding.ts'
@@ -7,6 +8,7 @@ import { append, bytesAfter, findConflictByTerm, read, termAt } from './log.ts'
 import { advanceMembership } from './membership/changes.ts'
 import { heldByFullVoter, isWitness, withoutPayloads } from './membership/witnesses.ts'
 import type { Append, Appended, AppendRejected, Heartbeat, HeartbeatReply } from './messages.ts'
+import { NO_ROUND } from './messages.ts'
 import { ackedCommitOf, patchProgress, type Progress } from './progress.ts'
 import { reachedByQuorum } from './quorum.ts'
 import * as reads from './reads.ts'
@@ -41,6 +43,7 @@ export function endTurn(turn: Turn): Turn {
   if (reads.needsHeartbeat(ended.state)) ended = heartbeatTimeout(ended)
   // A leader without followers is its own quorum: it releases reads at once.
   ended = reads.releaseReads(ended)
+  ended = announceCommit(ended)
   ended = trackUnsentCommit(ended)
   return stepDownIfDiskStalled(ended)
 }
@@ -330,13 +333,30 @@ function probeForLoss(turn: Turn, to: NodeId): Turn {
   return send(turn, to, { type: 'append', term, prevIndex, prevTerm, batches: [], commit })
 }
 
+/** Could the follower commit entries, and no message has told it? */
+const lacksCommit = (
+  { commitIndex, config }: State,
+  { id, sentCommit, match }: Progress,
+): boolean => id !== config.id && sentCommit < Math.min(commitIndex, match)
+
+/** Tells idle followers of a commit at once. For a busy one, the next append does that. */
+function announceCommit(turn: Turn): Turn {
+  const { state } = turn
+  if (state.role.type !== 'leader' || state.config.shortcuts !== true) return turn
+  const announced = state.role.progress.reduce((sent, follower) => {
+    if (follower.inflight.length > 0 || !lacksCommit(state, follower)) return sent
+    const message = heartbeatFor(state, follower, NO_ROUND)
+    const told = updateProgress(sent, follower.id, () => ({ sentCommit: message.commit }))
+    return send(told, follower.id, message)
+  }, turn)
+  return acknowledgeToFollowers(announced)
+}
+
 /** Notes since when some follower could commit entries, and no message has told it. An extra heartbeat then does. */
 function trackUnsentCommit(turn: Turn): Turn {
-  const { role, commitIndex, config } = turn.state
+  const { role } = turn.state
   if (role.type !== 'leader') return turn
-  const isUnsent = role.progress.some(
-    ({ id, sentCommit, match }) => id !== config.id && sentCommit < Math.min(commitIndex, match),
-  )
+  const isUnsent = role.progress.some((follower) => lacksCommit(turn.state, follower))
   const commitUnsentSince = isUnsent ? (role.commitUnsentSince ?? turn.at) : undefined
   return commitUnsentSince === role.commitUnsentSince
     ? turn

@@ -103,6 +103,9 @@ export interface Heartbeat {
   readonly round: number
 }
 
+/** The round of a heartbeat that only announces a commit. It needs no reply, and one does no harm. */
+export const NO_ROUND = 0
+
 export interface HeartbeatReply {
   readonly type: 'heartbeatReply'
   readonly term: Term

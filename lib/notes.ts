@@ -26,6 +26,12 @@ export type Note =
   | UpgradeRequest
   | MarkRequest
   | StateNote
+  | Offer
+
+/** The sender can count a quorum of itself and its leader. */
+interface Offer {
+  readonly type: 'counts'
+}
 
 /** The sender has lost its state. A receiver that has one replies with `whole`. */
 interface StateNote {
@@ -78,8 +84,10 @@ export interface Question {
   readonly isAlert: boolean
   /** Asks for the failures after this entry. */
   readonly after: Index
-  /** Asks for the last fingerprint up to this entry. */
+  /** Asks for the changes up to this entry. */
   readonly applied: Index
+  /** Asks for the last fingerprint up to this entry. Default: `applied`. */
+  readonly fingerprinted?: Index | undefined
   /** The highest seal that the sender passes. Default: 1. */
   readonly seal?: number
 }
@@ -177,7 +185,7 @@ function isValid(note: Note): boolean {
     case 'question':
       return (
         Number.isFinite(note.askedAt) &&
-        areCounts([note.version, note.after, note.applied, note.seal ?? 1])
+        areCounts([note.version, note.after, note.applied, note.fingerprinted ?? 0, note.seal ?? 1])
       )
     case 'report': {
       const { since, base, digest, failed } = note.outcomes
@@ -194,6 +202,7 @@ function isValid(note: Note): boolean {
     }
     case 'datagram':
     case 'membership':
+    case 'counts':
     case 'lost':
     case 'whole':
       return true

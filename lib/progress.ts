@@ -17,6 +17,8 @@ export interface Progress {
   readonly inflight: readonly Inflight[]
   /** The commit index of the last message sent. */
   readonly sentCommit: Index
+  /** The follower can count a quorum of itself and the leader (`earlyCommits.ts`). */
+  readonly counts: boolean
   /** When the leader last received a message from the follower. */
   readonly contact: Millis
   /** The last heartbeat that the follower answered. */
@@ -57,6 +59,7 @@ const copyProgress = (progress: Progress): Progress => ({
   probing: progress.probing,
   inflight: progress.inflight,
   sentCommit: progress.sentCommit,
+  counts: progress.counts,
   contact: progress.contact,
   round: progress.round,
   snapshotSend: progress.snapshotSend,
@@ -79,6 +82,7 @@ export const initialProgress = (
   probing: true,
   inflight: [],
   sentCommit: 0,
+  counts: false,
   contact: at,
   round: 0,
   snapshotSend: undefined,

@@ -1,6 +1,7 @@
+import { isQuorumWith } from './earlyCommits.ts'
 import { RaftError } from './errors.ts'
 import { findConflictByTerm, termAt } from './log.ts'
-import type { ReadIndex, ReadIndexReply } from './messages.ts'
+import { NO_ROUND, type ReadIndex, type ReadIndexReply } from './messages.ts'
 import { reachedByQuorum } from './quorum.ts'
 import { patchLeader, progressOf, type LeaderRead, type LeaderState, type State } from './state.ts'
 import { answer, send, update, type Answer, type Turn } from './turn.ts'
@@ -55,7 +56,10 @@ export function readIndex(turn: Turn, from: NodeId, message: ReadIndex): Turn {
   const { role } = turn.state
   if (role.type !== 'leader') return turn
   const isKnown = role.reads.some((read) => read.from === from && read.ticket === message.ticket)
-  return isKnown ? turn : addPendingRead(turn, role, from, message.ticket)
+  // The request shows that the follower was in this term after its read began, as a reply to a heartbeat would (thesis §6.4).
+  const isConfirmed = turn.state.config.shortcuts === true && isQuorumWith(turn.state, from)
+  const round = isConfirmed ? NO_ROUND : undefined
+  return isKnown ? turn : addPendingRead(turn, role, from, message.ticket, round)
 }
 
 /** The leader has confirmed a read of this server. */
@@ -88,7 +92,8 @@ export function releaseReads(turn: Turn): Turn {
   // Before it has committed an entry of its own term, a leader does not know the commit index (§8).
   if (commitIndex < role.noopIndex) return turn
   const answered = confirmedRound(turn.state, role)
-  const isReleased = ({ round }: LeaderRead) => round !== undefined && round <= answered
+  const isReleased = ({ round, index }: LeaderRead) =>
+    round !== undefined && round <= answered && index <= commitIndex
   const reads = role.reads.filter((read) => !isReleased(read))
   if (reads.length === role.reads.length) return turn
   const kept = update(turn, { role: patchLeader(role, { reads }) })
@@ -115,7 +120,7 @@ const hasLease = ({ state, at }: Turn, role: LeaderState): boolean =>
   state.config.lease > 0 &&
   at < role.leaseEnd &&
   role.transfer === undefined &&
-  state.commitIndex >= role.noopIndex
+  state.commitIndex >= Math.max(role.noopIndex, role.sharedMatch)
 
 const confirmedRound = ({ members, config }: State, role: LeaderState): number =>
   reachedByQuorum(members, (id) =>
@@ -163,9 +168,16 @@ export const needsHeartbeat = ({ role }: State): boolean =>
   role.reads.length > 0 &&
   role.reads.every((read) => read.round === undefined)
 
-function addPendingRead(turn: Turn, leader: LeaderState, from: NodeId, ticket: number): Turn {
-  const index = Math.max(turn.state.commitIndex, leader.noopIndex)
-  const read: LeaderRead = { from, ticket, index, round: undefined }
+function addPendingRead(
+  turn: Turn,
+  leader: LeaderState,
+  from: NodeId,
+  ticket: number,
+  round?: number,
+): Turn {
+  // A follower may have given out results that this leader has not committed yet.
+  const index = Math.max(turn.state.commitIndex, leader.noopIndex, leader.sharedMatch)
+  const read: LeaderRead = { from, ticket, index, round }
   return update(turn, { role: patchLeader(leader, { reads: [...leader.reads, read] }) })
 }
 

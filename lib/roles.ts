@@ -63,6 +63,7 @@ export function becomeLeader(turn: Turn): Turn {
     unansweredHeartbeats: [],
     leaseEnd: -Infinity,
     commitUnsentSince: undefined,
+    sharedMatch: 0,
     reads: [],
     pendingChange: undefined,
     transfer: undefined,

@@ -232,6 +232,8 @@ export interface FollowerState {
   readonly pendingReads: readonly number[]
   /** The round trip time that the leader reported. */
   readonly roundTrip?: Millis
+  /** The leader has its log up to here on disk (`earlyCommits.ts`). */
+  readonly leaderMatch?: Index
 }
 
 /** Asks whether it would win an election, before it raises the term (thesis §9.6). */
@@ -267,6 +269,8 @@ export interface LeaderState {
   readonly leaseEnd: Millis
   /** Since when some follower could commit entries, and no message has told it. */
   readonly commitUnsentSince: Millis | undefined
+  /** Followers may have committed up to here before this leader knows it (`earlyCommits.ts`). */
+  readonly sharedMatch: Index
   readonly reads: readonly LeaderRead[]
   readonly pendingChange: PendingChange | undefined
   /** A transfer of the leadership. This leader accepts no proposals until it ends. */
@@ -457,6 +461,7 @@ const copyLeader = (leader: LeaderState): LeaderState => ({
   unansweredHeartbeats: leader.unansweredHeartbeats,
   leaseEnd: leader.leaseEnd,
   commitUnsentSince: leader.commitUnsentSince,
+  sharedMatch: leader.sharedMatch,
   reads: leader.reads,
   pendingChange: leader.pendingChange,
   transfer: leader.transfer,

@@ -12,6 +12,7 @@
  * - A server asks for pre-votes before an election (thesis §9.6), refuses its vote while it receives heartbeats (§4.2.3), and
  *   steps down as leader without contact to a quorum (§6.2).
  * - A read writes nothing to the log: one round of heartbeats confirms it (§6.4).
+ * - A follower that is a quorum with its leader may commit before it (`earlyCommits.ts`).
  * - Members change by joint consensus, several at once (paper §6). New voters catch up first.
  * - A snapshot moves in chunks, one at a time. No state ever holds a whole one.
  * - Witnesses vote and acknowledge entries, but get no commands (`membership/witnesses.ts`).
@@ -24,6 +25,7 @@ import { keepEvidence, loadEvidence } from './comparison/evidence.ts'
 import { findSource, loseState } from './comparison/lostState.ts'
 import { isNote, readNote, sendNote } from './notes.ts'
 import * as repairs from './comparison/repair.ts'
+import { commitWithLeader, leaderAppended } from './earlyCommits.ts'
 import * as election from './election.ts'
 import { InvariantError } from './errors.ts'
 import type { Event } from './events.ts'
@@ -176,6 +178,7 @@ const NEEDS_NO_DISK: ReadonlySet<Event['type']> = new Set<Event['type']>([
 function endTurn(turn: Turn): Turn {
   let ended = repairs.continueRepair(findSource(turn))
   ended = leader.endTurn(ended)
+  ended = commitWithLeader(ended)
   ended = receiving.readNextChunk(ended)
   ended = snapshots.takeSnapshotIfDue(ended)
   ended = reads.answerReads(ended)
@@ -291,7 +294,7 @@ function dispatch(turn: Turn, from: NodeId, message: Message): Turn {
     case 'append':
       return follower.appendEntries(turn, from, message)
     case 'appended':
-      return leader.appended(turn, from, message)
+      return leaderAppended(leader.appended(turn, from, message), from, message)
     case 'rejected':
       return leader.rejected(turn, from, message)
     case 'heartbeat':

@@ -152,6 +152,8 @@ export interface ProtocolConfig {
    * never. Shorter than the shortest election timeout, by as much as clocks may differ in speed.
    */
   readonly lease: Millis
+  /** A leader announces each commit at once, and counts a follower's request to read as its confirmation. Default false. */
+  readonly shortcuts?: boolean
   /** Followers forward proposals to their leader. */
   readonly forward: boolean
   /** Bytes of entries in one append message. A single larger batch travels alone. */

@@ -1,6 +1,6 @@
 import { lastIndexOf } from './batch.ts'
 import type { Append, Forward, Message } from './messages.ts'
-import type { State } from './state.ts'
+import { leaderOf, type State } from './state.ts'
 
 /**
  * Could a server that follows the protocol have sent this message? The receiver drops and counts all others.
@@ -10,6 +10,8 @@ export function isValidMessage(message: Message, state: State): boolean {
     case 'append':
       return isConsecutive(message)
     case 'appended':
+      // A leader's acknowledgement can overtake its entries.
+      if (leaderOf(state) !== state.config.id && state.config.shortcuts === true) return true
       return message.term !== state.term || message.match <= state.log.lastIndex
     case 'rejected':
       return message.hintIndex <= message.prevIndex

@@ -11,7 +11,7 @@ import { resolveSettings } from './options/settings.ts'
 import { fnv1a } from '../lib/support/fnv1a.ts'
 import { checkNames } from './options/names.ts'
 
-/** The options of `raft()` that concern the protocol, with the same defaults. */
+/** The options of `raft()` that concern the protocol, with the same defaults. `shortcuts` is off, as with a `scheduler`. */
 export type CoreOptions = Pick<
   RaftOptions<never, never, never>,
   | 'id'
@@ -24,6 +24,7 @@ export type CoreOptions = Pick<
   | 'checkQuorum'
   | 'diskStall'
   | 'leaseReads'
+  | 'shortcuts'
   | 'maxClockDrift'
   | 'forward'
   | 'maxAppendBytes'
@@ -50,7 +51,9 @@ const NO_ENGINE = {
  */
 export function initialState(options: CoreOptions): State {
   checkNames('initialState', options)
-  return stateOf({ ...resolveSettings({ ...options, ...NO_ENGINE }).protocol, compares: false })
+  const { shortcuts = false } = options
+  const { protocol } = resolveSettings({ ...options, shortcuts, ...NO_ENGINE })
+  return stateOf({ ...protocol, compares: false })
 }
 
 /**

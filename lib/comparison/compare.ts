@@ -1,3 +1,4 @@
+import { acceptOffer } from '../earlyCommits.ts'
 import { hasVote } from '../members.ts'
 import { answerMembership, noteRemoval } from '../membership/removal.ts'
 import { isStateless } from '../membership/witnesses.ts'
@@ -60,7 +61,7 @@ const ask = (turn: Turn, ids: readonly NodeId[]): Turn =>
   ids.filter((id) => id !== turn.state.config.id).reduce(askPeer, turn)
 
 function askPeer(turn: Turn, id: NodeId): Turn {
-  const { config, comparison, appliedIndex } = turn.state
+  const { config, comparison, appliedIndex, fingerprints } = turn.state
   return sendNote(turn, id, {
     type: 'question',
     askedAt: turn.at,
@@ -68,12 +69,16 @@ function askPeer(turn: Turn, id: NodeId): Turn {
     isAlert: comparison.isAlert,
     after: peerOf(turn.state, id).outcomes.agreed,
     applied: appliedIndex,
+    // A restart can cost a database its latest fingerprint, which it then could not compare.
+    fingerprinted: fingerprints.taken.at(-1)?.index,
     seal: LATEST_SEAL,
   })
 }
 
 export function receiveNote(turn: Turn, from: NodeId, message: Forward): Turn {
-  const note = turn.state.config.compares === true ? readNote(message) : undefined
+  const note = readNote(message)
+  if (note?.type === 'counts') return acceptOffer(turn, from)
+  if (turn.state.config.compares !== true) return turn
   if (note?.type === 'membership') return answerMembership(turn, from)
   if (note?.type === 'removal') return noteRemoval(turn, note)
   if (note === undefined || isStateless(turn.state)) return turn
@@ -110,14 +115,14 @@ function report(turn: Turn, to: NodeId, question: Question): Turn {
   const { config, comparison, appliedIndex, fingerprints } = turn.state
   const { taken } = fingerprints
   const alerted = update(turn, { comparison: { isAlert: comparison.isAlert || question.isAlert } })
-  const { version, seal } = question
+  const { version, seal, fingerprinted = question.applied } = question
   return sendNote(updatePeer(alerted, to, { version, seal, isLost: false }), to, {
     type: 'report',
     askedAt: question.askedAt,
     version: config.machineVersion ?? 0,
     applied: appliedIndex,
     outcomes: outcomesAfter(comparison.outcomes, question.after),
-    fingerprint: taken.findLast(({ index }) => index <= question.applied) ?? taken[0],
+    fingerprint: taken.findLast(({ index }) => index <= fingerprinted) ?? taken[0],
     hashes: comparison.hashes,
     changes: comparison.changes && changesUpTo(comparison.changes, question.applied),
     machine: config.machine,

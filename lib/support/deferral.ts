@@ -1,3 +1,4 @@
+import { awaitsLeaderDisk } from '../earlyCommits.ts'
 import type { Event } from '../events.ts'
 import type { Progress } from '../progress.ts'
 import { progressOf, type LeaderState, type State } from '../state.ts'
@@ -25,8 +26,10 @@ function isLateAck(state: State, role: LeaderState, progress: Progress, match: I
   if (match > state.commitIndex || progress.probing || progress.next <= state.log.lastIndex)
     return false
   if (role.transfer !== undefined || role.pendingChange !== undefined) return false
-  // The follower has heard of the commit, or the heartbeat that tells it is due.
-  return progress.sentCommit >= match || role.commitUnsentSince !== undefined
+  if (progress.sentCommit >= match) return true
+  // This reply lets the leader announce the commit. Otherwise the heartbeat that tells it must be due.
+  const isIdle = state.config.shortcuts === true && match === state.log.lastIndex
+  return !isIdle && role.commitUnsentSince !== undefined
 }
 
 /** Was the leader's disk faster than all followers, so that its save commits nothing, and releases nothing else? */
@@ -35,6 +38,8 @@ function isEarlySave(state: State, role: LeaderState, sequence: number): boolean
   const [save] = pendingSaves
   if (save?.sequence !== sequence || save.afterSave.some(({ to }) => to !== config.id)) return false
   if (heldResults.length > 0 || save.identity !== cluster.identityOnDisk) return false
+  if (pendingSaves.length === 1 && role.progress.some((it) => awaitsLeaderDisk(state, it)))
+    return false
   return (
     members.voters.length > 1 &&
     members.witnesses.length === 0 &&

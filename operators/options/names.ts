@@ -1,7 +1,7 @@
 import { optionCheck } from './optionCheck.ts'
 
 const PROTOCOL = `witnesses addresses priorities electionTimeout preVote checkQuorum diskStall
-  leaseReads forward maxClockDrift maxAppendBytes maxInflightMessages maxInflightBytes
+  leaseReads shortcuts forward maxClockDrift maxAppendBytes maxInflightMessages maxInflightBytes
   maxUncommittedBytes snapshotEntries snapshotBytes snapshotTailBytes random`
 
 /** `npm run docs:reference` writes this list, because importing the declarations would load the engine. */

@@ -160,6 +160,12 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    * Range: 0 to 1. Default: 0.1.
    */
   readonly maxClockDrift?: number
+  /**
+   * Saves a timer in each call on a follower, and a round trip in its reads. Set it in a marble test to get the timing of
+   * production. See docs/internals/architecture.md#shortcuts.
+   * Default: `true`, or `false` if you set `scheduler`.
+   */
+  readonly shortcuts?: boolean
 
   // Limits
 
@@ -389,6 +395,11 @@ export const DECLARATIONS: {
   preVote: { default: true, check: is.aBoolean },
   checkQuorum: { default: true, check: is.aBoolean },
   leaseReads: { default: false, check: is.aBoolean },
+  shortcuts: {
+    derive: ({ scheduler }) => scheduler === undefined,
+    shown: '`true`, or `false` if you set `scheduler`',
+    check: is.aBoolean,
+  },
   forward: { default: false, check: is.aBoolean },
   autoUpgrade: { default: false, check: is.aBoolean },
   handleSignals: {

@@ -94,6 +94,7 @@ function protocolConfig(options: Omit<EngineSettings, 'protocol' | 'drawSeed'>):
     checkQuorum,
     diskStall,
     lease: leaseReads ? electionTimeoutMin / (1 + maxClockDrift) : 0,
+    shortcuts: options.shortcuts,
     forward: options.forward,
     maxAppendBytes,
     maxInflightMessages,

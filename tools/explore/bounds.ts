@@ -27,6 +27,8 @@ export interface Bounds {
   readonly sticky: boolean
   /** Whether servers use pre-vote (thesis §9.6). */
   readonly preVote: boolean
+  /** Whether servers have the option of that name. */
+  readonly shortcuts: boolean
   /** Batches in one append: with 1, entries can arrive in parts. */
   readonly batchesPerAppend: 1 | 2
   /** Contents of the disks at the start. Default: empty. */
@@ -52,6 +54,7 @@ export const bounded = (bounds: Partial<Bounds>): Bounds => ({
   turn: 1,
   sticky: false,
   preVote: true,
+  shortcuts: false,
   batchesPerAppend: 2,
   ...bounds,
 })

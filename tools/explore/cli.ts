@@ -21,6 +21,7 @@ Explores the reducer exhaustively: several configurations in turn, or the one th
   --turn N        events that one turn handles, 1 or 2 (1)
   --no-pre-vote   switch pre-vote off
   --sticky        servers may have heard from their leader recently, and refuse their vote then
+  --shortcuts     leaders announce commits at once, and a follower's request confirms its read
   --single        send one batch in each append
   --depth N       stop after this many moves
   --seconds N     stop after this time, which all configurations share (120)
@@ -35,6 +36,8 @@ const configurations: readonly Partial<Bounds>[] = [
   { nodes: 2, terms: 2, entries: 1, messages: 2, preVote: false },
   { nodes: 2, terms: 2, crashes: 1, messages: 2, turn: 2, preVote: false },
   { nodes: 2, reads: 1, heartbeats: 1, duplicates: 1, messages: 2, preVote: false },
+  { nodes: 2, terms: 2, entries: 1, reads: 1, messages: 1, preVote: false, shortcuts: true },
+  { nodes: 3, terms: 2, reads: 1, messages: 2, preVote: false, shortcuts: true },
   { nodes: 3, messages: 2, sticky: true },
   { nodes: 3, entries: 1, messages: 2 },
   { nodes: 3, terms: 2, crashes: 1, messages: 1, preVote: false },
@@ -96,6 +99,7 @@ const options = {
   tla: text,
   'pre-vote': flag,
   sticky: flag,
+  shortcuts: flag,
   single: flag,
   json: flag,
   help: flag,
@@ -129,6 +133,7 @@ function boundsFrom(values: Values): Partial<Bounds> | undefined {
     ...Object.fromEntries(counts),
     ...(values['pre-vote'] === false && { preVote: false }),
     ...(values.sticky === true && { sticky: true }),
+    ...(values.shortcuts === true && { shortcuts: true }),
     ...(values.single === true && { batchesPerAppend: 1 }),
   }
   return Object.keys(bounds).length === 0 ? undefined : bounds

@@ -63,6 +63,7 @@ export function start(reduce: Reduce, bounds: Bounds, id: NodeId, disk: Disk = e
     electionTimeoutMax: AFTER_TIMEOUT,
     isAdaptive: false,
     preVote: bounds.preVote,
+    shortcuts: bounds.shortcuts,
     lease: 0,
     checkQuorum: true,
     diskStall: Infinity,
@@ -188,7 +189,7 @@ function withoutTimes(state: State): State {
   const { batches, length } = state.log
   return {
     ...state,
-    role: roleWithoutTimes(state.role),
+    role: roleWithoutTimes(state),
     log: append(emptyLog(), batches.slice(0, length)),
     lastContact: RECENT,
     lastSave: state.pendingSaves.length,
@@ -204,12 +205,12 @@ const renumbered = <T>(save: T, position: number): T => ({
   sequence: position + 1,
 })
 
-function roleWithoutTimes(role: Role): Role {
+function roleWithoutTimes({ role, config }: State): Role {
   if (role.type !== 'leader') return role
   const progress = role.progress.map((one): Progress => ({
     ...one,
     contact: RECENT,
-    sentCommit: 0,
+    sentCommit: config.shortcuts === true ? one.sentCommit : 0,
     ackedCommit: 0,
   }))
   return { ...role, progress, lastHeartbeat: RECENT, commitUnsentSince: undefined }

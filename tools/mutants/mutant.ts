@@ -53,6 +53,7 @@ export interface Setting {
     | 'maxAppendBytes'
     | 'maxClockDrift'
     | 'maxInflightMessages'
+    | 'shortcuts'
     | 'snapshotEntries'
     | 'snapshotTailBytes'
   >

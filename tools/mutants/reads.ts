@@ -41,8 +41,8 @@ export const reads: readonly Mutant[] = [
     known: ['bug 22', 'F50'],
     defect: 'A new leader reads at the commit index of before its election.',
     file,
-    find: 'const index = Math.max(turn.state.commitIndex, leader.noopIndex)',
-    replace: 'const index = turn.state.commitIndex',
+    find: 'turn.state.commitIndex, leader.noopIndex,',
+    replace: 'turn.state.commitIndex,',
   },
   {
     name: 'read-before-it-is-applied',
@@ -57,7 +57,7 @@ export const reads: readonly Mutant[] = [
     known: ['bug 67', 'bug 20'],
     defect: "A leader confirms a follower's read without asking whether it still leads.",
     file,
-    find: 'return isKnown ? turn : addPendingRead(turn, role, from, message.ticket)',
+    find: 'return isKnown ? turn : addPendingRead(turn, role, from, message.ticket, round)',
     replace: `const { term, commitIndex: index } = turn.state
   if (isKnown || index < role.noopIndex) return addPendingRead(turn, role, from, message.ticket)
   return send(turn, from, { type: 'readIndexReply', term, ticket: message.ticket, index })`,
@@ -68,7 +68,7 @@ export const reads: readonly Mutant[] = [
     known: ['bug 21', 'bug 20'],
     defect: 'A read is released by answers to the heartbeat before it.',
     file,
-    find: 'const read: LeaderRead = { from, ticket, index, round: undefined }',
+    find: 'const read: LeaderRead = { from, ticket, index, round }',
     replace: 'const read: LeaderRead = { from, ticket, index, round: leader.round }',
   },
   {

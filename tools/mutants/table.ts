@@ -12,6 +12,7 @@ import { proposals } from './proposals.ts'
 import { reads } from './reads.ts'
 import { replicas } from './replicas.ts'
 import { replication } from './replication.ts'
+import { shortcuts } from './shortcuts.ts'
 import { snapshots } from './snapshots.ts'
 import { streams } from './streams.ts'
 import { witnesses } from './witnesses.ts'
@@ -22,6 +23,7 @@ export const mutants: readonly Mutant[] = [
   ...replication,
   ...durability,
   ...reads,
+  ...shortcuts,
   ...proposals,
   ...snapshots,
   ...members,

@@ -61,6 +61,7 @@ export const leader: LeaderState = {
   unansweredHeartbeats: [],
   leaseEnd: -Infinity,
   commitUnsentSince: undefined,
+  sharedMatch: 0,
   reads: [],
   pendingChange: undefined,
   transfer: undefined,

@@ -1,5 +1,5 @@
 import type { Step } from '../../../lib/turn.ts'
-import type { Millis, NodeId, Term } from '../../../lib/types.ts'
+import type { Members, Millis, NodeId, Term } from '../../../lib/types.ts'
 import { PerIncarnation } from '../support/perIncarnation.ts'
 import { isMajority, reachedByMost } from '../support/majority.ts'
 import type { CheckerFactory } from '../observation.ts'
@@ -18,13 +18,16 @@ interface Leadership {
   /** Reads that arrived during a lease. */
   readonly leasedReads: Set<string>
   leaseEnd: Millis
+  /** The members after the last turn. */
+  members?: Members
   /** Whether a server was told to campaign. It may do so at any time in this term. */
   isTransferring: boolean
 }
 
 /**
  * A leader answers a read only after a majority replied to a heartbeat that was sent after the read arrived
- * (thesis §6.4). That holds for its own reads and for those of followers.
+ * (thesis §6.4). That holds for its own reads and for those of followers. With shortcuts, a follower's request
+ * counts as its reply.
  *
  * With a lease it may answer its own reads at once (§6.4.1). The lease begins when a round is sent that a
  * majority replies to. It ends early if the leadership is transferred. No other leader may be elected
@@ -73,6 +76,7 @@ export const readIndexSafety: CheckerFactory = (violate) => {
       for (const [read, before] of readRounds)
         if (confirmed > before) readRounds.set(read, -Infinity)
       extendLease(leadership, confirmed, step)
+      leadership.members = members
     },
   }
 }
@@ -104,6 +108,8 @@ function processStep(leadership: Leadership, id: NodeId, step: Step): void {
   for (const { from, message } of receivedMessages(step)) {
     if (message.term !== term) continue
     if (message.type === 'readIndex') addRead(from, message.ticket)
+    if (message.type === 'readIndex' && isQuorumOfTwo(leadership, step, from))
+      readRounds.set(`${from} ${message.ticket}`, -Infinity)
     if (message.type === 'heartbeatReply') {
       repliedRounds.set(from, Math.max(message.round, repliedRounds.get(from) ?? 0))
     }
@@ -115,6 +121,13 @@ function processStep(leadership: Leadership, id: NodeId, step: Step): void {
     if (step.state.config.lease > 0) sentAt.set(message.round, step.at)
   }
 }
+
+/** The members may have changed within the turn. */
+const isQuorumOfTwo = ({ members }: Leadership, { state }: Step, follower: NodeId): boolean =>
+  state.config.shortcuts === true &&
+  [members ?? state.members, state.members].some((those) =>
+    isMajority(those, (voter) => voter === follower || voter === state.config.id),
+  )
 
 /** Replies that arrive in a turn extend the lease from the next turn on. */
 function extendLease(leadership: Leadership, confirmed: number, { state, at }: Step): void {

@@ -11,7 +11,7 @@ export interface RunProfile extends Omit<SnapshotProfile, 'options'> {
 }
 
 /**
- * Draws the settings of a run. Some runs use leases for reads, short sessions, forwarding, or fingerprints of
+ * Draws the settings of a run. Some runs use leases for reads, short sessions, forwarding, shortcuts, or fingerprints of
  * the state.
  */
 export function drawProfile(seed: number, maxClockDrift: number | undefined): RunProfile {
@@ -19,7 +19,8 @@ export function drawProfile(seed: number, maxClockDrift: number | undefined): Ru
   const leases = maxClockDrift === undefined ? {} : { leaseReads: true, maxClockDrift }
   const fingerprintEntries = drawFingerprintEntries(new Prng(seed, 'fingerprints'))
   const calls = { ...drawSessionOptions(seed), ...drawForwardOptions(seed), fingerprintEntries }
-  const options = { ...snapshots.options, ...calls, ...leases }
+  const shortcuts = new Prng(seed, 'shortcuts').is(0.5)
+  const options = { ...snapshots.options, ...calls, ...leases, shortcuts }
   return { ...snapshots, options }
 }
 

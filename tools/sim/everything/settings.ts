@@ -33,6 +33,7 @@ export const drawSettings = (chance: Prng) =>
     snapshotTailBytes: chance.pick([0, 1_000, 4_000]),
     fingerprintEntries: chance.whole(4, 16),
     autoUpgrade: chance.is(0.3),
+    shortcuts: chance.is(0.5),
     ...(chance.is(0.1) && ROOM_FOR_LONG_ORDERS),
   }) as const
 
