@@ -4,8 +4,10 @@ import type { Transaction } from './transaction.ts'
 
 /** A tick starts and fires at most this many timers, so that no command takes long. */
 const TIMERS_PER_TICK = 1000
-/** Under the second rules, it fires this many in the order of their times, and about as many by lanes. */
-const TIMERS_PER_TURN = 200
+/** Under the second rules, it fires this many in the order of their times, and about as many by lanes. A job waits behind several ticks. */
+const TIMERS_PER_TURN = 50
+/** It starts more than it fires, because that is cheap, and a timer that starts late fires late. */
+const STARTS_PER_TURN = 250
 /** New timers within this many ms share the tick that starts them. */
 const START_INTERVAL = 10
 /** Milliseconds between ticks while a limit is open: the precision of `retryAfter`. */
@@ -94,7 +96,8 @@ export function tick(
     fire(subject)
   }
   const most = tx.hasSecondRules ? TIMERS_PER_TURN : TIMERS_PER_TICK
-  timerOrder.scan(NEW, TIMERS_PER_TICK).filter(isKnown).forEach(start)
+  const mostStarts = tx.hasSecondRules ? STARTS_PER_TURN : TIMERS_PER_TICK
+  timerOrder.scan(NEW, mostStarts).filter(isKnown).forEach(start)
   serveLanes(tx, NEW, isKnown, start)
   serveFirst(timerOrder, STARTED, most, isDue, end)
   serveLanes(tx, STARTED, isDue, end)
