@@ -234,7 +234,11 @@ export class Database<C> {
     const rows = yield* this.#call(action, () => this.machine.restore())
     const renewed = mark.origin && rowsOfNewCluster(rows, mark, this.#cluster)
     this.#load(renewed?.rows ?? rows)
-    if (renewed) yield* this.#call(action, () => this.machine.commit(renewed.writes))
+    if (renewed) {
+      yield* this.#call(action, () => this.machine.commit(renewed.writes))
+      // Only this snapshot explains the rows of the old cluster, and a later one may replace it.
+      yield* this.sync()
+    }
     if (this.index < mark.index) throw new DatabaseBehind(this.index, mark.index + 1)
   }
 
