@@ -21,6 +21,9 @@ export class Poison {
   ) {}
 
   missing(): string | undefined {
+    const { stage } = this
+    // A leader that differs runs no consumer, and without a majority every leader does.
+    if (stage.stateOf(stage.leader?.id ?? '')?.comparison.difference) this.#index = undefined
     return this.#index === undefined ? undefined : `nobody reports a pause at entry ${this.#index}`
   }
 

@@ -170,16 +170,14 @@ async function finishDeploy({ stage, operator }: ClusterRun): Promise<void> {
 async function restartFromSnapshot({ stage, operator, subscribers }: ClusterRun): Promise<void> {
   await catchUp(stage)
   const id = stage.chance.pick(stage.memberIds)
+  const taken = () => stage.stateOf(id)!.fingerprints.taken.map(({ index }) => index)
   // A database stores a fingerprint with its next transaction.
-  const end = stage.model.last
-  const latest = () =>
-    stage.stateOf(id)!.fingerprints.taken.findLast(({ index }) => index < end)?.index ?? 0
-  const before = latest()
+  const before = taken().findLast((index) => index < stage.model.last) ?? 0
   await stage.succeed('snapshot()', () => nodeOf(stage, id).snapshot())
   operator.restart(id)
   await catchUp(stage)
   stage.demand(
-    latest() >= before,
+    Math.max(0, ...taken()) >= before,
     'a fingerprint lasts',
     () => `${id} has forgotten its fingerprint of entry ${before}`,
   )
