@@ -29,8 +29,10 @@ export class Differences {
     // The streams of a node get a step before the simulator does.
     const status$ = this.stage.runningAs(id)?.node.status$
     status$?.subscribe((status) => (difference = status.difference)).unsubscribe()
+    // The step that ends a restore answers reads from the new state, before `status$` shows it.
+    const isRestoring = this.stage.stateOf(id)?.snapshots.restoring !== undefined
     this.stage.demand(
-      difference === undefined,
+      difference === undefined || isRestoring,
       'silent while differing',
       () => `${id} differs at entry ${difference!.index}, and gives ${what}`,
     )
