@@ -1,4 +1,5 @@
 import type { Batch } from '../batch.ts'
+import { namingIn } from '../identity/naming.ts'
 import type { Log } from '../log.ts'
 import { isStamp, stampEntry, stampIn } from './stamps.ts'
 import type { State } from '../state.ts'
@@ -28,13 +29,17 @@ export function stampBefore(
   if (kind === 'noop' && versionIn({ ...position, kind, count, bytes }) === undefined)
     return undefined
   const last = lastBatch(log, isStamp)
-  const before = (last && stampIn(last)?.now) ?? 0
+  const before = (last && stampIn(last)?.now) ?? firstTime(log)
   const now = timeAfter(before, clock.now)
   // A later empty entry begins a term, or may be the seal, before which no stamp counts.
   const isInForce = last !== undefined && last === lastBatch(log, (batch) => batch.kind === 'noop')
   if (isInForce && clock.now === before) return undefined
   return stampEntry(position, { now, seed: clock.seed })
 }
+
+/** Entry 1 has a time of its own, and a new leader may not have applied it yet. */
+const firstTime = ({ batches: [first] }: Log): Millis =>
+  (first?.index === 1 ? namingIn(first)?.stamp?.now : undefined) ?? 0
 
 function lastBatch(
   { batches, length }: Log,
