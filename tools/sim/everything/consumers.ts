@@ -69,7 +69,9 @@ export class Consumers {
       return at.node.consume(name, handle, { ...options, includeFailed: true })
     const mail = (commit: CommitWithResult<Command, string>) => {
       this.states.checkOutcome(at.id, 'the result', commit.index, true, String(commit.result))
-      return this.poison.kills(at, commit.index) ? NEVER : handle(commit)
+      return this.poison.kills(at, commit.index, this.handled.mailer.has(commit.index))
+        ? NEVER
+        : handle(commit)
     }
     return at.node.consume(name, mail, { ...options, results: true })
   }

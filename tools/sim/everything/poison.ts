@@ -34,10 +34,12 @@ export class Poison {
   }
 
   /** Returns whether the commit ends this process. */
-  kills({ id, server }: Running, index: Index): boolean {
+  kills({ id, server }: Running, index: Index, isRepeated: boolean): boolean {
     const { stage } = this
     const { clock } = stage.cluster
-    if (this.#isWanted && stage.hasFaults) [this.#isWanted, this.#index] = [false, index]
+    // The position after a repeated commit may be on its way into the log.
+    if (this.#isWanted && stage.hasFaults && !isRepeated)
+      [this.#isWanted, this.#index] = [false, index]
     if (index !== this.#index) return false
     stage.act('deadlyCommit', `${index} at ${id}`)
     stage.demand(

@@ -176,6 +176,8 @@ async function restartFromSnapshot({ stage, operator, subscribers }: ClusterRun)
   await stage.succeed('snapshot()', () => nodeOf(stage, id).snapshot())
   operator.restart(id)
   await catchUp(stage)
+  // A change of the members may have been under way.
+  if (!stage.memberIds.includes(id)) return
   stage.demand(
     Math.max(0, ...taken()) >= before,
     'a fingerprint lasts',
