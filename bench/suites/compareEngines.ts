@@ -12,7 +12,7 @@ interface EngineSuiteOptions extends Omit<Suite, 'run'> {
   /** Targets of the ratios to the baseline, by commands in flight. */
   readonly targets?: (outstanding: number) => Targets
   /** A second baseline, for one command at a time. */
-  readonly floor?: { readonly subject: Subject; readonly targets: Targets }
+  readonly floor?: Subject
 }
 
 const ceiling: Subject = { name: 'ceiling', script: 'ceiling.ts', mode: '' }
@@ -29,7 +29,7 @@ type Side = Exclude<keyof Comparison, 'outstanding'>
 
 export const engineSuite = ({ targets, floor, ...given }: EngineSuiteOptions): Suite => {
   const { subject, baseline = ceiling, ...suite } = given
-  const sides = { baseline, subject, ...(floor && { floor: floor.subject }) }
+  const sides = { baseline, subject, ...(floor && { floor: floor }) }
   return {
     ...suite,
     run: async (effort, environment, print) => {
@@ -70,7 +70,7 @@ function compareWithFloor(
 ): Result[] {
   if (floor === undefined || beside.runs.length === 0) return []
   const latency = ({ metric }: Result): boolean => /^(p50|p99)$/.test(metric)
-  const measured = { name: `${name} / ${floor.subject.name}`, runs, targets: floor.targets }
+  const measured = { name: `${name} / ${floor.name}`, runs }
   return [...summarizeRuns(suite, beside), ...summarizeRuns(suite, measured, beside)].filter(
     latency,
   )

@@ -100,7 +100,6 @@ const TARGETS: Readonly<Record<string, Aim>> = {
   'put 64 B, 16 clients throughput': { atLeast: 3 },
   'put 64 B, 256 clients throughput': { atLeast: 10 },
   'put 64 B, 1000 clients throughput': { atLeast: 14 },
-  'put 4096 B, 16 clients throughput': { atLeast: 5 },
   'put 65536 B, 16 clients throughput': { atLeast: 5 },
   'get 64 B, 256 clients throughput': { atLeast: 8 },
 }

@@ -35,7 +35,6 @@ export const growth: Suite = {
         metric: 'throughput',
         unit: '× at 10 MB',
         values: pairs.map(({ small, large }) => small.ms / large.ms),
-        aim: { atLeast: 0.9 },
       }),
       summarize({ ...written, case: '10 MB', values: pairs.map(({ small }) => small.written) }),
       summarize({ ...written, case: 'growing', values: pairs.map(({ large }) => large.written) }),

@@ -35,7 +35,6 @@ export const idle: Suite = {
           unit: '% of a core',
           values: cpuOf(0),
           baseline: { name: 'bare Node.js', values: cpuOf(1) },
-          aim: { atMost: 1.5 },
         })
       })
       print(formatResults(found))

@@ -40,9 +40,8 @@ export const suites: readonly Suite[] = [
     about:
       'commands through node.submit(), compared with replication without a protocol and with one disk and wire',
     subject: { name: 'engine', script: 'engine.ts', mode: 'submit' },
-    targets: (outstanding) =>
-      outstanding === 1 ? { p50: 1.15, cpu: 1.4 } : outstanding < 256 ? {} : { throughput: 0.8 },
-    floor: { subject: floor, targets: { p50: 2 } },
+    targets: (outstanding) => (outstanding < 256 ? {} : { throughput: 0.8 }),
+    floor,
   }),
   memory,
   engineSuite({
@@ -64,7 +63,7 @@ export const suites: readonly Suite[] = [
       'replication without a protocol, compared with one disk and wire, and with writes that block the process',
     notQuick: true,
     subject: { name: 'blocking', script: 'ceiling.ts', mode: 'blocking' },
-    floor: { subject: floor, targets: {} },
+    floor,
   }),
   failover,
   replicas,

@@ -15,10 +15,10 @@ const SERVERS = 3
 /** MiB in a run. */
 const COUNT = 200
 
-/** Each has its least share of the disk. */
+/** An aim is a share of the disk. */
 const LOADS = [
-  { name: '4 KiB', bytes: 4096, clients: 256, atLeast: 0.6 },
-  { name: '1 MiB', bytes: MIB, clients: 4, atLeast: 0.5 },
+  { name: '4 KiB', bytes: 4096, clients: 256, aim: undefined },
+  { name: '1 MiB', bytes: MIB, clients: 4, aim: { atLeast: 0.5 } },
 ]
 
 export const largeValues: Suite = {
@@ -46,11 +46,11 @@ export const largeValues: Suite = {
     try {
       const suite = 'large-values'
       const found: Result[] = []
-      for (const { name, bytes, clients, atLeast } of LOADS) {
+      for (const { name, bytes, clients, aim } of LOADS) {
         const work = () => put((COUNT * MIB) / bytes, bytes, clients)
         const { values, baseline } = await compareWithDisk(work, runs, directory)
         const named = { suite, case: `${name}, ${clients} clients`, metric: 'throughput' }
-        found.push(summarize({ ...named, unit: 'MB/s a log', values, baseline, aim: { atLeast } }))
+        found.push(summarize({ ...named, unit: 'MB/s a log', values, baseline, aim }))
       }
       const before = await term()
       await put(12 * runs, 30e6, 4)

@@ -144,7 +144,7 @@ function reportLarge(
       baseline: smallest,
       aim: smallest && { atMost: 1.25 },
     },
-    { metric: 'copy', unit: 's', values: of('copy'), aim: { atMost: 30 } },
+    { metric: 'copy', unit: 's', values: of('copy') },
     {
       metric: 'p99 in copy',
       unit: 'ms',

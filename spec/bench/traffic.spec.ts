@@ -17,7 +17,7 @@ it('the traffic of --quick is shorter', () => {
 it('a target depends on the size of the values and the number of clients', () => {
   const put = { kind: 'put', clients: 256, bytes: 64 } as const
   expect(aimOf(put, 'throughput')).toEqual({ atLeast: 10 })
-  expect(aimOf({ ...put, bytes: 4096, clients: 16 }, 'throughput')).toEqual({ atLeast: 5 })
+  expect(aimOf({ ...put, bytes: 65536, clients: 16 }, 'throughput')).toEqual({ atLeast: 5 })
   expect(aimOf(put, 'p99')).toEqual({ atMost: 0.3 })
   expect(aimOf({ ...put, bytes: 4096 }, 'p99')).toBeUndefined()
   expect(aimOf({ ...put, clients: 64 }, 'p99')).toBeUndefined()
