@@ -16,9 +16,11 @@ export function requestUpgrade(turn: Turn, upgrade: WantedUpgrade): Turn {
 
 /** Appends the upgrade once, however often the request arrives: a failing migration must not run again and again. */
 export function appendUpgrade(turn: Turn, request: UpgradeRequest): Turn {
-  const { role, term, log } = turn.state
+  const { role, term, log, config } = turn.state
   const { version, hashes, needsSeal, after } = request
   if (role.type !== 'leader' || request.term !== term || defersProposals(turn.state)) return turn
+  // Older code may have no clock, so the upgrade would lack its time.
+  if (version > (config.machineVersion ?? 0)) return turn
   const later = read(log, Math.max(after, log.base.index) + 1, log.lastIndex)
   if (later.some((batch) => isUpgradeTo(batch, version))) return turn
   const append = (before: Turn, payload: Uint8Array): Turn =>

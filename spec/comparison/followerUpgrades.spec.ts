@@ -23,6 +23,15 @@ describe('upgrade on a follower', () => {
     expect(servers.readAll()).toEqual([200, 200, 200])
   })
 
+  it('is not appended by a leader that lacks the code, which may have no clock for it', () => {
+    const servers = new Servers(repaired)
+    servers.apply(2)
+    servers.start(next, ...'bc')
+    const upgrade$ = servers.nodes.b!.upgrade(1, { force: true, timeout: 900 })
+    expect(servers.finish(upgrade$)).toMatchObject({ code: 'timeout' })
+    expect(servers.readAll()).toEqual([2, 2, 2])
+  })
+
   it('names the leader at a witness', () => {
     const servers = new Servers(next, { witnesses: ['c'] })
     expect(servers.finish(servers.nodes.c!.upgrade())).toMatchObject({ leader: 'a' })
