@@ -23,6 +23,7 @@ const ADAPTER_VALUES = [
   ],
   ...['./lib/support/fifo.ts', './lib/support/values.ts', './operators/support/crc32.ts'],
   ...['./operators/options/names.ts', './operators/options/optionCheck.ts'],
+  ...['./operators/define/handlers.ts', './operators/support/commandRules.ts'],
 ]
 
 /** Values that the client shares with the engine, so that both use the same names, limits and encoding. */
@@ -31,6 +32,7 @@ const CLIENT_VALUES = [
   ...['./lib/requests/sessions.ts', './operators/codec.ts'],
   ...['./lib/support/sequenceMap.ts', './lib/requests/sessionWindow.ts'],
   ...['./operators/support/deadlines.ts', './operators/support/monotonic.ts'],
+  ...['answerOf', 'awaitWatch', 'production'].map((name) => `./operators/support/${name}.ts`),
 ]
 
 /** The layers of `operators/`, from the top down. None imports from one above it. */

@@ -1,3 +1,5 @@
+import type { WithTypes } from '../operators/types/calls.ts'
+import type { ClientFor } from './client/connect/typedClient.ts'
 import { createClient, type Client, type ConnectOptions } from './client/connect/connect.ts'
 import { tcpConnector } from './client/connect/tcpConnector.ts'
 import { webSocketConnector } from './client/connect/webSocketConnector.ts'
@@ -10,11 +12,14 @@ export * from './client/exports.ts'
  *
  * ```ts
  * const client = connect({ servers: ['127.0.0.1:9001'], cluster: 'shop', machine: counter })
- * client.propose(1).subscribe(({ result }) => console.log(result))
+ * console.log(await client.apply(1))
  * ```
  *
  * Throws `ConfigError`.
  */
+export function connect<S, C, R, Q, A, T = unknown>(
+  options: ConnectOptions<S, C, R, Q, A> & Partial<WithTypes<T>>,
+): ClientFor<T, C, R, Q, A>
 export function connect<S, C, R, Q, A>(options: ConnectOptions<S, C, R, Q, A>): Client<C, R, Q, A> {
   return createClient(options, (config) => {
     const [web, tcp] = [webSocketConnector(config, options.WebSocket), tcpConnector(config)]

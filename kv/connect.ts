@@ -1,4 +1,4 @@
-import { map, type Observable } from 'rxjs'
+import { firstValueFrom, map, type Observable, type ObservedValueOf } from 'rxjs'
 import {
   connect as connectTo,
   optionCheck,
@@ -77,6 +77,13 @@ export interface StoreClient {
   close(): void
 }
 
+/** The calls of a {@link StoreClient} that have one answer, as promises. */
+export type StorePromises = {
+  readonly [K in 'put' | 'delete' | 'get' | 'list']: (
+    ...values: Parameters<StoreClient[K]>
+  ) => Promise<ObservedValueOf<ReturnType<StoreClient[K]>>>
+}
+
 /**
  * The condition of a write does not hold, and nothing was written. `version` is the current version
  * of the key, or 0 if it does not exist.
@@ -119,19 +126,22 @@ const LIST_BYTES = 1024 * 1024
  *
  * ```ts
  * const store = connect({ servers: ['127.0.0.1:9001'] })
- * store.put('greeting', 'hello').subscribe((version) => console.log(version))
+ * const version = await store.promises.put('greeting', 'hello')
  * ```
  *
  * Throws `ConfigError`.
  */
-export function connect({ cluster = 'rxraft', ...options }: StoreOptions): StoreClient {
+export function connect({
+  cluster = 'rxraft',
+  ...options
+}: StoreOptions): StoreClient & { readonly promises: StorePromises } {
   const client = connectTo<Store, Command, Result, Query, QueryResult>({
     ...options,
     cluster,
     codec: commandCodec(),
     results: resultCodec(),
   })
-  return {
+  const store: StoreClient = {
     put: (key, value, write = {}) => {
       checkNames('put', write, options.strict)
       const { if: condition = null, timeout } = write
@@ -153,4 +163,12 @@ export function connect({ cluster = 'rxraft', ...options }: StoreOptions): Store
       client.watch(prefix, from).pipe(map(({ item }: LogEvent<unknown>) => item as Change)),
     close: () => client.close(),
   }
+  return { ...store, promises: promisesOf(store) }
 }
+
+const promisesOf = (store: StoreClient): StorePromises => ({
+  put: async (...values) => firstValueFrom(store.put(...values)),
+  delete: async (...values) => firstValueFrom(store.delete(...values)),
+  get: async (...values) => firstValueFrom(store.get(...values)),
+  list: async (...values) => firstValueFrom(store.list(...values)),
+})

@@ -252,10 +252,12 @@ export class CommandFailed extends RaftError {
   readonly code = 'command-failed'
 
   constructor(
+    /** 0 if the node has kept the command out of the log. */
     readonly index: Index,
     cause: unknown,
   ) {
-    super(`applying the command at index ${index} threw: ${String(cause)}`, { cause })
+    const threw = `applying the command at index ${index} threw: ${String(cause)}`
+    super(index === 0 ? messageOf(cause) : threw, { cause })
   }
 }
 

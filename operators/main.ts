@@ -46,7 +46,7 @@ export type { Role, State } from '../lib/state.ts'
 export type { AdapterFacts, Described, Storage, Transport } from './types/adapterTypes.ts'
 export { bytes, msgpack, NotReplicable, Undecodable, type Codec } from './codec.ts'
 export { combine } from './combine/combine.ts'
-export { partsOf, type NodePart } from './combine/partsOf.ts'
+export { partsOf, type NodePart, type PartOf, type PlainPart } from './combine/partsOf.ts'
 export type { PartContext } from './combine/nested.ts'
 export type {
   Combined,
@@ -55,6 +55,23 @@ export type {
   DatabaseHandlers,
   Service,
 } from './combine/types.ts'
+export { defineMachine, type MachineDefinition } from './define/defineMachine.ts'
+export { defineUpgrade, type UpgradeDefinition } from './define/defineUpgrade.ts'
+export type { DefinedMachine } from './define/types.ts'
+export type * from './types/awaitable.ts'
+export type {
+  Call,
+  Checked,
+  CommandOf,
+  IfTyped,
+  MachineTypes,
+  QueryOf,
+  ResultFor,
+  Typed,
+  WithTypes,
+} from './types/calls.ts'
+export type { StandardSchema } from './types/schema.ts'
+export type { NodeFor, NodeOf, TypedCalls, TypedNode } from './types/typedNode.ts'
 export type * from './types/durableMachine.ts'
 export type { ApplyContext, Clock, Machine, NestedCommit } from './types/machine.ts'
 export * from './options/optionCheck.ts'

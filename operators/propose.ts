@@ -13,13 +13,18 @@ export interface ProposeStreamOptions extends InOrderOptions {
    * such as after an election, may be applied after later ones, and an unknown outcome is an error. Default: `true`.
    */
   readonly ordered?: boolean
+  /**
+   * With `ordered`: a follower forwards the commands, in one order with those of `node.apply`. With `false`, it does so
+   * only if the node has the option `forward`. Default: `true`.
+   */
+  readonly forward?: boolean
 }
-
-const IN_ORDER = { ordered: true }
 
 /**
  * Proposes each value as a command, and emits the results. Commands are applied once, in the order of the values, even
  * if some are refused or lost on their way.
+ *
+ * It works on every server but a witness, and goes on when the leader changes.
  *
  * Commands wait while there is no leader and while the node is overloaded. At most `concurrency` (default 1,024) are in
  * flight. An iterable, synchronous or not, is read only that fast. Up to `buffer` (default 65,536) values of an
@@ -32,9 +37,9 @@ const IN_ORDER = { ordered: true }
  * ```
  *
  * Completes when the source has completed and every result is out. Errors with `CommandFailed`, `CommandTooLarge`,
- * `NoSpace`, `Stopped`, and errors of the source. Also errors:
+ * `InvalidCommand`, `NoSpace`, `Stopped`, and errors of the source. Also errors:
  *
- * - with `NotLeader` if another server leads and this node does not forward
+ * - with `NotLeader` at a witness, and if another server leads and `ordered` or `forward` is `false`
  * - with `Overloaded` if more than `buffer` values wait
  * - with `SessionExpired` or `Overtaken` if no server knows any more whether a command was applied
  *
@@ -42,11 +47,11 @@ const IN_ORDER = { ordered: true }
  */
 export function propose<C, R>(
   node: Pick<RaftNode<C, R>, 'leader$' | 'submit'> & DrainSource,
-  { ordered = true, ...options }: ProposeStreamOptions = {},
+  { ordered = true, forward = true, ...options }: ProposeStreamOptions = {},
 ): InputOperator<C, R> {
   checkNames('propose', options)
   const leader$ = node.leader$.pipe(filter((leader) => leader !== undefined))
-  const submitOptions = ordered ? IN_ORDER : undefined
+  const submitOptions = ordered ? { ordered, forward } : undefined
   return inOrder<C, R>((subscriber) => {
     const submit = (slot: Slot<C, R>): void => node.submit(slot.value, slot, submitOptions)
     // A later value must not overtake those that wait for a drain.

@@ -19,6 +19,12 @@ import { reducerDriver, type MachineDriver } from './machines/driver.ts'
 import { sealOf } from './machines/common/facts.ts'
 import type { CommandResult } from './machines/common/sessions.ts'
 import type { RaftNode } from './types/node.ts'
+import type { WithTypes } from './types/calls.ts'
+import type { NodeFor } from './types/typedNode.ts'
+import { Admission } from './node/admission/admission.ts'
+import { withAdmission } from './node/admission/withAdmission.ts'
+import { subscribedOnce } from './node/subscribedOnce.ts'
+import { withAwaitWatch, withPromises } from './node/withPromises.ts'
 import { Notices } from './notices/notices.ts'
 import { warnings } from './notices/warnings.ts'
 import { Peers } from './node/peers.ts'
@@ -66,13 +72,13 @@ import { createTools } from './node/tools.ts'
  *
  * Throws `ConfigError` for an invalid option.
  */
-export function raft<S, C, R, Q = never, A = never>(
-  options: RaftOptions<S, C, R, Q, A>,
-): RaftNode<C, R, Q, A, S>
+export function raft<S, C, R, Q = never, A = never, T = unknown>(
+  options: RaftOptions<S, C, R, Q, A> & WithTypes<T>,
+): NodeFor<T, C, R, Q, A, S>
 /** Creates a server whose state machine may be a `DurableMachine`. It does nothing until `connect()`. */
-export function raft<S, C, R, Q = never, A = never>(
-  options: Options<S, C, R, Q, A>,
-): RaftNode<C, R, Q, A, S>
+export function raft<S, C, R, Q = never, A = never, T = unknown>(
+  options: Options<S, C, R, Q, A> & WithTypes<T>,
+): NodeFor<T, C, R, Q, A, S>
 export function raft<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A, S> {
   return createNode(options)
 }
@@ -87,7 +93,7 @@ function assemble<S, C, R, Q, A>(
 ) {
   const given = resolveSettings(options as RaftOptions<S, C, R, Q, A>)
   const { protocol, scheduler } = given
-  const storage = closableStorage(given.storage)
+  const storage = closableStorage(subscribedOnce(given.storage))
   const peers = new Peers(scheduler)
   const notices = new Notices({ ...given, peer: peers.peer })
   const { log = warnings(given.id) } = options
@@ -198,11 +204,11 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     repair: createRepair(core, driver, scheduler),
     connect: () => core.connect(driver.released),
   }
-  const guarded = withLateParts(node, options.machine, parts)
-  return withSignals(
-    withCheckedNames(withStop(guarded, parts), settings.strict),
-    settings.handleSignals,
-  )
+  const admission = new Admission(options.machine, parts, node)
+  const context = { ...parts, admission, find }
+  const guarded = withLateParts(withAdmission(node, context), options.machine, parts)
+  const checked = withCheckedNames(withStop(guarded, context), settings.strict)
+  return withSignals(withAwaitWatch(withPromises(checked), parts), settings.handleSignals)
 }
 
 /** A retry gets no result from a server that differs, and no failure that may not be on disk yet. */
@@ -222,13 +228,13 @@ function reportable(
  * raft$(options).pipe(retry({ delay: 1000 }))
  * ```
  */
-export function raft$<S, C, R, Q = never, A = never>(
-  options: RaftOptions<S, C, R, Q, A>,
-): Observable<RaftNode<C, R, Q, A, S>>
+export function raft$<S, C, R, Q = never, A = never, T = unknown>(
+  options: RaftOptions<S, C, R, Q, A> & WithTypes<T>,
+): Observable<NodeFor<T, C, R, Q, A, S>>
 /** Creates a node whose state machine may be a `DurableMachine`, as a cold Observable: each subscription starts a new one. */
-export function raft$<S, C, R, Q = never, A = never>(
-  options: Options<S, C, R, Q, A>,
-): Observable<RaftNode<C, R, Q, A, S>>
+export function raft$<S, C, R, Q = never, A = never, T = unknown>(
+  options: Options<S, C, R, Q, A> & WithTypes<T>,
+): Observable<NodeFor<T, C, R, Q, A, S>>
 export function raft$<S, C, R, Q, A>(
   options: Options<S, C, R, Q, A>,
 ): Observable<RaftNode<C, R, Q, A, S>> {

@@ -1,4 +1,11 @@
-export type { LeaveOptions, ReplicaNode, ReplicaStatus } from './node.ts'
+export type {
+  LeaveOptions,
+  ReplicaCalls,
+  ReplicaFor,
+  ReplicaNode,
+  ReplicaOf,
+  ReplicaStatus,
+} from './node.ts'
 export type { Discover, DurableReplicaOptions, ReplicaOptions } from './options.ts'
 export { checkReplicaOptions, replica } from './replica.ts'
 export type { Waiting } from './rules/waiting.ts'

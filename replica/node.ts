@@ -1,5 +1,5 @@
 import type { Observable } from 'rxjs'
-import type { RaftNode, Status } from 'rxraft'
+import type { AwaitableCalls, IfTyped, NodeFor, NodeOf, RaftNode, Status } from 'rxraft'
 import type { Waiting } from './rules/waiting.ts'
 
 /** Options of `node.leave`. */
@@ -47,3 +47,19 @@ export interface ReplicaNode<C, R, Q = never, A = never, S = unknown> extends Ra
    */
   leave(options?: LeaveOptions): Promise<void>
 }
+
+/** What a replica has beside its node. */
+export type ReplicaCalls = Pick<
+  ReplicaNode<never, never>,
+  'status$' | 'waiting$' | 'isReady$' | 'resize' | 'leave'
+>
+
+/** What `replica()` resolves with: see `NodeFor`. */
+export type ReplicaFor<T, C, R, Q, A, S> = IfTyped<
+  T,
+  ReplicaCalls & Omit<NodeFor<T, C, R, Q, A, S>, 'status$'>,
+  ReplicaNode<C, R, Q, A, S> & AwaitableCalls<C, R, Q, A>
+>
+
+/** The replica of a machine: `NodeOf` with `leave`, `resize` and the streams of a replica. */
+export type ReplicaOf<M> = ReplicaCalls & Omit<NodeOf<M>, 'status$'>

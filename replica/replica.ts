@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import { combineLatest, filter, firstValueFrom, of, throwIfEmpty } from 'rxjs'
-import { ConfigError, Stopped, type Transport } from 'rxraft'
+import { ConfigError, Stopped, type Transport, type WithTypes } from 'rxraft'
 import { file } from 'rxraft/storage/file'
 import { checkCount, checkNames, MAX_VOTERS, PASSED_ON } from './checks.ts'
 import { createReplica } from './createReplica.ts'
 import { awaitDirectory, readDirectory, writeSaved, type Found } from './directory.ts'
 import { createNetwork, DEFAULT_CLUSTER } from './network.ts'
-import type { ReplicaNode } from './node.ts'
+import type { ReplicaFor, ReplicaNode } from './node.ts'
 import type { DurableReplicaOptions, ReplicaOptions } from './options.ts'
 import { firstSaved, newId } from './rules/profile.ts'
 import { MAX_ADDRESSES } from './rules/survey.ts'
@@ -25,13 +25,13 @@ const CLUSTER_OPTIONS = ['secret', 'tls', 'bootstrap'] as const
  * Resolves once directory and port are open, before a cluster exists. Rejects with `ConfigError`, `ListenError`, and
  * the errors of the storage `file`. If another process has the directory, it waits up to 60 s for it.
  */
-export function replica<S, C, R, Q = never, A = never>(
-  options: ReplicaOptions<S, C, R, Q, A>,
-): Promise<ReplicaNode<C, R, Q, A, S>>
+export function replica<S, C, R, Q = never, A = never, T = unknown>(
+  options: ReplicaOptions<S, C, R, Q, A> & WithTypes<T>,
+): Promise<ReplicaFor<T, C, R, Q, A, S>>
 /** Starts a replica whose state machine may be a `DurableMachine`. */
-export function replica<S, C, R, Q = never, A = never>(
-  options: ReplicaOptions<S, C, R, Q, A> | DurableReplicaOptions<C, R, Q, A>,
-): Promise<ReplicaNode<C, R, Q, A, S>>
+export function replica<S, C, R, Q = never, A = never, T = unknown>(
+  options: (ReplicaOptions<S, C, R, Q, A> | DurableReplicaOptions<C, R, Q, A>) & WithTypes<T>,
+): Promise<ReplicaFor<T, C, R, Q, A, S>>
 export async function replica<S, C, R, Q, A>(
   given: ReplicaOptions<S, C, R, Q, A> | DurableReplicaOptions<C, R, Q, A>,
 ): Promise<ReplicaNode<C, R, Q, A, S>> {

@@ -21,10 +21,14 @@ import { ConfigError } from '../lib/errors.ts'
 import type { NodeId } from '../lib/types.ts'
 import { monotonicScheduler } from '../operators/support/monotonic.ts'
 import type { RaftNode } from '../operators/types/node.ts'
+import type { WithTypes } from '../operators/types/calls.ts'
+import type { DurableMachine } from '../operators/types/durableMachine.ts'
+import type { Machine } from '../operators/types/machine.ts'
+import type { NodeFor, NodeOf } from '../operators/types/typedNode.ts'
 import { raft } from '../operators/raft.ts'
 import { reportUnhandledError } from '../operators/support/report.ts'
 import { testSchedulerClock } from './marbles/testSchedulerClock.ts'
-import type { ClusterOptions, SizedOptions } from './clusterOptions.ts'
+import type { ClusterOptions, MachinePerStart, SizedOptions } from './clusterOptions.ts'
 import { clusterDefaults } from './marbles/clusterDefaults.ts'
 import { seeded } from './seeded.ts'
 import { TestServer } from './server.ts'
@@ -36,16 +40,16 @@ export interface Failure {
   readonly error: unknown
 }
 
-/** Servers in one process. Every stream completes when the cluster stops. */
-export interface Cluster<C, R, Q = never, A = never, S = unknown> {
+/** Servers in one process, with nodes of the type `N`. Every stream completes when the cluster stops. */
+export interface ClusterWith<N> {
   readonly ids: readonly NodeId[]
   /** Returns the current node of a server, or the last one if it is down. Each restart creates a new node. */
-  node(id: NodeId): RaftNode<C, R, Q, A, S>
+  node(id: NodeId): N
   /**
    * Subscribes to `look(node)` for the current node and for each later one. Emits nothing while the server is
    * down.
    */
-  watch<T>(id: NodeId, look: (node: RaftNode<C, R, Q, A, S>) => ObservableInput<T>): Observable<T>
+  watch<T>(id: NodeId, look: (node: N) => ObservableInput<T>): Observable<T>
   /** The leader that a server knows: replayed, and `undefined` while the server is down. */
   leader$(id: NodeId): Observable<NodeId | undefined>
   /** The servers that lead, in the order of `ids`, replayed. Two can lead for a while, in different terms. */
@@ -58,6 +62,18 @@ export interface Cluster<C, R, Q = never, A = never, S = unknown> {
   /** Starts all servers. They stop when you unsubscribe, or when `until$` emits or completes. */
   connect(until$?: ObservableInput<unknown>): Subscription
 }
+
+/** Servers in one process, with a plain machine. */
+// eslint-disable-next-line @typescript-eslint/no-empty-object-type -- programs may merge declarations into it
+export interface Cluster<C, R, Q = never, A = never, S = unknown> extends ClusterWith<
+  RaftNode<C, R, Q, A, S>
+> {}
+
+type AnyMachine =
+  | Machine<unknown, unknown, unknown, unknown, unknown>
+  | DurableMachine<unknown, unknown, unknown, unknown>
+
+type Shared = Omit<ClusterOptions<unknown, unknown, unknown>, 'machine'>
 
 /**
  * Runs a whole cluster with an in-memory network and disks.
@@ -95,9 +111,13 @@ export interface Cluster<C, R, Q = never, A = never, S = unknown> {
  *
  * Throws `ConfigError` for an invalid option.
  */
-export function cluster<S, C, R, Q = never, A = never>(
-  options: ClusterOptions<S, C, R, Q, A>,
-): Cluster<C, R, Q, A, S>
+export function cluster<S, C, R, Q = never, A = never, T = unknown>(
+  options: ClusterOptions<S, C, R, Q, A> & WithTypes<T>,
+): ClusterWith<NodeFor<T, C, R, Q, A, S>>
+/** Runs a cluster with a machine for each server and each restart. */
+export function cluster<M extends AnyMachine>(
+  options: Shared & MachinePerStart<M>,
+): ClusterWith<NodeOf<M>>
 /**
  * Creates a cluster of `size` servers with the ids `a`, `b`, `c` and so on.
  *
@@ -119,19 +139,33 @@ export function cluster<S, C, R, Q = never, A = never>(
  *
  * @param size 1 to 26.
  */
-export function cluster<S, C, R, Q = never, A = never>(
+export function cluster<S, C, R, Q = never, A = never, T = unknown>(
   size: number,
-  options: SizedOptions<S, C, R, Q, A>,
-): Cluster<C, R, Q, A, S>
+  options: SizedOptions<S, C, R, Q, A> & WithTypes<T>,
+): ClusterWith<NodeFor<T, C, R, Q, A, S>>
+/**
+ * Creates `size` servers with a machine for each server and each restart, so that a test can draw a rolling deploy.
+ *
+ * ```ts
+ * cluster(3, { machine: (id, restarts) => (restarts === 0 ? before : after), crash$, restart$ })
+ * ```
+ */
+export function cluster<M extends AnyMachine>(
+  size: number,
+  options: Omit<Shared, 'ids'> & MachinePerStart<M>,
+): ClusterWith<NodeOf<M>>
 export function cluster(
   size: number,
   options?: Omit<SizedOptions<unknown, unknown, unknown>, 'machine'>,
-): Cluster<unknown, unknown>
-export function cluster<S, C, R, Q, A>(
-  given: number | ClusterOptions<S, C, R, Q, A>,
-  more: Partial<SizedOptions<S, C, R, Q, A>> = {},
-): Cluster<C, R, Q, A, S> {
+): ClusterWith<NodeFor<unknown, unknown, unknown, never, never, unknown>>
+export function cluster(given: number | object, more: object = {}): ClusterWith<unknown> {
   const options = typeof given === 'number' ? clusterDefaults(given, more) : given
+  return createCluster(options as ClusterOptions<unknown, unknown, unknown>)
+}
+
+function createCluster<S, C, R, Q, A>(
+  options: ClusterOptions<S, C, R, Q, A>,
+): Cluster<C, R, Q, A, S> {
   checkNames('cluster', options, options.strict)
   const ids = [...options.ids, ...(options.joining ?? [])]
   if (options.ids.length === 0) throw new ConfigError('ids', ids, 'one name at least')
@@ -202,16 +236,24 @@ function nodeFactories<S, C, R, Q, A>(
     const members = joining.includes(id) ? [] : options.ids
     const witnesses = joining.includes(id) ? [] : (options.witnesses ?? [])
     const own = { id, members, storage: storage(id), random: random(id), turns, scheduler }
+    let restarts = 0
     return () =>
       raft({
         log: false,
         ...optionsFor('raft', options),
         ...own,
+        machine: machineOf(options.machine, id, restarts++),
         witnesses,
         transport: net.join(id),
       })
   }
 }
+
+/** A class with static members can be a machine too. */
+const machineOf = <M extends object>(given: M, id: NodeId, restarts: number): M =>
+  typeof given === 'function' && !('initial' in given)
+    ? (given as MachinePerStart<M>['machine'])(id, restarts)
+    : given
 
 /** Throws on an unknown id: otherwise a typo in a fault would silently have no effect. */
 const checkId =

@@ -36,3 +36,9 @@ export interface ClusterOptions<S, C, R, Q = never, A = never>
 
 /** Options of a cluster that is given by its size. All have defaults. */
 export type SizedOptions<S, C, R, Q = never, A = never> = Omit<ClusterOptions<S, C, R, Q, A>, 'ids'>
+
+/** In place of one machine for all servers. */
+export interface MachinePerStart<M> {
+  /** Returns the machine for each start of a server. `restarts` is 0 at the first one. */
+  readonly machine: (id: NodeId, restarts: number) => M
+}

@@ -11,8 +11,8 @@ export type {
   Response,
   Verdict,
 } from './checkers/index.ts'
-export { cluster, type Cluster, type Failure } from './cluster.ts'
-export type { ClusterOptions, SizedOptions } from './clusterOptions.ts'
+export { cluster, type Cluster, type ClusterWith, type Failure } from './cluster.ts'
+export type { ClusterOptions, MachinePerStart, SizedOptions } from './clusterOptions.ts'
 export type { JestTestFunction, TestFunction } from './laws/law.ts'
 export { machineLaws } from './laws/machine/machineLaws.ts'
 export type { MachineSamples } from './laws/machine/replica.ts'

@@ -3,6 +3,7 @@ export {
   CommandTooLarge,
   Compacted,
   ConfigError,
+  InvalidCommand,
   NoSpace,
   NotLeader,
   Overloaded,
@@ -15,6 +16,7 @@ export { optionCheck } from '../../operators/options/optionCheck.ts'
 export type { ProposeResult } from './connect/requests.ts'
 export { Closed, Failed, Refused, Rejected, type Happened, type Proposed } from './deprecated.ts'
 export type { Client, Committed, ConnectOptions } from './connect/connect.ts'
+export type { AwaitableClient, ClientFor, ClientOf, TypedClient } from './connect/typedClient.ts'
 export {
   ClientClosed,
   ServerError,

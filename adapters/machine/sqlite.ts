@@ -2,10 +2,27 @@ import { resolve } from 'node:path'
 import { ConfigError } from '../../lib/errors.ts'
 import type { DatabasePart } from '../../operators/combine/types.ts'
 import type { DurableMachine } from '../../operators/types/durableMachine.ts'
+import type {
+  AnyResult,
+  Calls,
+  CommandHandlers,
+  QueryHandlers,
+  SchemasIn,
+} from '../../operators/define/types.ts'
+import type { Clock } from '../../operators/types/machine.ts'
+import { withTables } from './sqlite/definition.ts'
 import { localMachine } from './sqlite/machine.ts'
 import { withReader } from './sqlite/reader.ts'
 import { threadMachine } from './sqlite/threadMachine.ts'
-import type { SqliteMachine, SqliteOptions } from './sqlite/types.ts'
+import type {
+  Database,
+  DefinedSqliteMachine,
+  ReadonlyDatabase,
+  SqliteContext,
+  SqliteDefinition,
+  SqliteMachine,
+  SqliteOptions,
+} from './sqlite/types.ts'
 import { workerSource } from './sqlite/workerSource.ts'
 import { checkNames } from '../../operators/options/names.ts'
 
@@ -32,11 +49,38 @@ export function sqlite<C, R, Q = never, A = never>(
   path: string,
   options: SqliteOptions<C, R, Q, A> | URL,
 ): SqliteMachine<C, R, Q, A>
+/**
+ * A SQLite machine with a handler for each type of command and query, as in `defineMachine`.
+ *
+ * ```ts
+ * const machine = sqlite('./data/a/notes.db', {
+ *   migrations: ['create table note (text text not null)'],
+ *   commands: { add: (db, { text }: { text: string }) => db.run('insert into note values (?)', text) },
+ *   queries: { all: (db) => db.all<{ text: string }>('select text from note') },
+ * })
+ * ```
+ */
+export function sqlite<
+  Schemas,
+  H extends Handlers<NoInfer<R>, SchemasIn<H>>,
+  R extends AnyResult,
+  Q = Record<never, never>,
+>(
+  path: string,
+  options: SqliteDefinition<
+    H & Handlers<NoInfer<R>, Schemas>,
+    Q & QueryHandlers<ReadonlyDatabase, NoInfer<R>>
+  >,
+): DefinedSqliteMachine<Calls<H>, Calls<Q>>
+/** Runs the machine of a module in a worker thread, with its types: `sqlite<typeof machine>(url)`. */
+export function sqlite<M extends DurableMachine<unknown, unknown, unknown, unknown> = never>(
+  ...module: [M] extends [never] ? never : [module: URL] | [path: string, module: URL]
+): NoInfer<M>
 /** Runs the machine of a module in a worker thread. The module has `export const machine = sqlite(path, options)`. */
 export function sqlite<C, R, Q = never, A = never>(module: URL): SqliteMachine<C, R, Q, A>
 export function sqlite<C, R, Q, A>(
   path: string | URL,
-  options?: SqliteOptions<C, R, Q, A> | URL,
+  options?: SqliteOptions<C, R, Q, A> | SqliteDefinition<unknown, unknown> | URL,
 ): SqliteMachine<C, R, Q, A> {
   if (isUrl(path) && options === undefined) return inThread(path, undefined)
   if (typeof path !== 'string' || path === '' || path === ':memory:') {
@@ -44,8 +88,13 @@ export function sqlite<C, R, Q, A>(
   }
   if (!isUrl(options)) checkNames('sqlite', options, options?.strict)
   const file = resolve(path)
-  return isUrl(options) ? inThread(options, file) : inThisThread(file, options!)
+  if (isUrl(options)) return inThread(options, file)
+  if (options && 'commands' in options && 'apply' in options)
+    throw new ConfigError('apply', options.apply, 'left out, because `commands` takes its place')
+  return inThisThread(file, withTables(options!))
 }
+
+type Handlers<R, Schemas> = CommandHandlers<Database, SqliteContext & Clock, R, Schemas>
 
 function inThisThread<C, R, Q, A>(
   file: string,

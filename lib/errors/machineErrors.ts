@@ -195,3 +195,27 @@ function describe({ kind, index, own, other, peers }: Difference): string {
       return `after index ${index} the state has the fingerprint ${own} here, but ${other} on ${there}`
   }
 }
+
+/** What a schema has found in one field of a command. */
+export interface CommandIssue {
+  /** The keys that lead to the field, such as `['items', 0, 'cents']`. */
+  readonly path: readonly (string | number)[]
+  readonly message: string
+}
+
+/** The `schema` of a command refuses its fields, so the command has not entered the log. */
+export class InvalidCommand extends RaftError {
+  readonly code = 'invalid-command'
+
+  constructor(
+    /** The `type` of the command. */
+    readonly type: string,
+    readonly issues: readonly CommandIssue[],
+  ) {
+    const shown = issues
+      .slice(0, 3)
+      .map(({ path, message }) => (path.length > 0 ? `${path.join('.')}: ${message}` : message))
+    const more = issues.length > shown.length ? '; and more' : ''
+    super(`the command ${JSON.stringify(type)} is invalid: ${shown.join('; ')}${more}`)
+  }
+}

@@ -3,6 +3,7 @@ import { isDurable } from '../options/checks.ts'
 import { checkNames } from '../options/names.ts'
 import { combineInDatabase } from './database.ts'
 import { combineReducers } from './reducers.ts'
+import { combineRules } from './rules.ts'
 import type {
   AnyOptions,
   Combined,
@@ -48,7 +49,8 @@ export function combine(parts: Parts | DatabaseParts, options: AnyOptions = {}):
       : combineInDatabase(parts as DatabaseParts, host, options)
   const late = Object.entries(options.since ?? {}).filter(([, version = 0]) => version > 0)
   const since = late.length > 0 && { since: Object.fromEntries(late) }
-  return Object.assign(machine, { parts, main: options.main, upgrades: options.upgrades }, since)
+  const own = { parts, main: options.main, upgrades: options.upgrades }
+  return Object.assign(machine, own, since, combineRules(parts, options))
 }
 
 function checkParts(parts: object, { main, since = {}, upgrades = {} }: AnyOptions): void {

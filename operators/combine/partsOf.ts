@@ -1,5 +1,9 @@
 import { filter, map } from 'rxjs'
 import { isDurable } from '../options/checks.ts'
+import { readOf } from '../support/answerOf.ts'
+import type { AwaitableCalls } from '../types/awaitable.ts'
+import type { DeclaredIn, IfTyped, TypesOf } from '../types/calls.ts'
+import type { TypedCalls } from '../types/typedNode.ts'
 import type { RaftNode } from '../types/node.ts'
 import type { MachineStreams } from '../types/streams.ts'
 import { partStreams } from './partStreams.ts'
@@ -9,6 +13,7 @@ import type {
   AsReducer,
   CommandOf,
   DatabaseParts,
+  IfAnyTyped,
   Part,
   Parts,
   QueryOf,
@@ -25,8 +30,20 @@ export type NodePart<T extends Part> = Pick<
 > &
   MachineStreams<StateOf<T>, CommandOf<T>, QueryOf<T>, QueryResultOf<T>, ResultOf<T>>
 
+/** What `partsOf` returns for a plain machine. */
+export type PlainPart<T extends Part> = NodePart<T> &
+  Pick<AwaitableCalls<never, never, QueryOf<T>, QueryResultOf<T>>, 'read'>
+
+/** What `partsOf` returns for the machine `M`. */
+export type PartOf<M> = IfTyped<
+  DeclaredIn<M>,
+  TypedCalls<TypesOf<M>['state'], TypesOf<M>['commands'], TypesOf<M>['queries']> &
+    Pick<MachineStreams<TypesOf<M>['state'], never, never, never>, 'state$' | 'select'>,
+  PlainPart<AsReducer<M>>
+>
+
 /**
- * Returns `apply`, `propose`, `query` and the streams of a node for each part of its machine. They add and remove the
+ * Returns `apply`, `read`, `propose`, `query` and the streams of a node for each part of its machine. They add and remove the
  * name of the part, and have its exact types.
  *
  * ```ts
@@ -34,15 +51,24 @@ export type NodePart<T extends Part> = Pick<
  * const cents = await accounts.apply({ id: 'ann', cents: 500 })
  * ```
  */
+export function partsOf<P extends Parts | DatabaseParts>(
+  node: NodePart<Part>,
+  machine: { readonly parts: P; readonly main: keyof P | undefined } & IfAnyTyped<
+    P,
+    unknown,
+    never
+  >,
+): { readonly [K in keyof P]: PartOf<P[K]> }
+/** The same for plain reducers. */
 export function partsOf<P extends Parts>(
   node: NodePart<Part>,
   machine: { readonly parts: P; readonly main: keyof P | undefined },
-): { readonly [K in keyof P]: NodePart<P[K]> }
+): { readonly [K in keyof P]: PlainPart<P[K]> }
 /** The same for a database with services. As on its node, `state$` and `select` fail. */
 export function partsOf<P extends DatabaseParts>(
   node: NodePart<Part>,
   machine: { readonly parts: P; readonly main: keyof P | undefined },
-): { readonly [K in keyof P]: NodePart<AsReducer<P[K]>> }
+): { readonly [K in keyof P]: PlainPart<AsReducer<P[K]>> }
 export function partsOf<P extends Parts>(
   node: NodePart<Part>,
   {
@@ -50,11 +76,11 @@ export function partsOf<P extends Parts>(
     main,
     upgrades,
   }: { readonly parts: P; readonly main: keyof P | undefined } & Pick<AnyOptions, 'upgrades'>,
-): { readonly [K in keyof P]: NodePart<P[K]> } {
+): object {
   const names = Object.keys(parts)
   const ownerOf = (command: unknown) =>
     (Array.isArray(command) ? names.find((name) => name === command[0]) : undefined) ?? main
-  const partOf = (name: string): NodePart<Part> => {
+  const partOf = (name: string): PlainPart<Part> => {
     const wrap = (value: unknown) => (name === main ? value : [name, value])
     const unwrap = (value: unknown) => (name === main ? value : (value as readonly unknown[])[1])
     const owns = (command: unknown): boolean => ownerOf(command) === name
@@ -70,13 +96,12 @@ export function partsOf<P extends Parts>(
       apply: (command, options) => node.apply(wrap(command), options),
       propose: (command, options) => node.propose(wrap(command), options),
       query: (query, options) => node.query(wrap(query), options),
+      read: (query, options) => readOf(node.query.bind(node))(wrap(query), options),
       commits$: node.commits$.pipe(
         filter(({ command }) => owns(command)),
         map((commit) => ({ ...commit, command: unwrap(commit.command) })),
       ),
     }
   }
-  return Object.fromEntries(names.map((name) => [name, partOf(name)])) as {
-    readonly [K in keyof P]: NodePart<P[K]>
-  }
+  return Object.fromEntries(names.map((name) => [name, partOf(name)]))
 }

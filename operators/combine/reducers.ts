@@ -2,6 +2,7 @@ import { ConfigError } from '../../lib/errors.ts'
 import { fnv1a } from '../../lib/support/fnv1a.ts'
 import { copyState } from '../machines/reducer/copyState.ts'
 import { reducerOf, type Reduced, type Reducer } from '../machines/reducer/reducer.ts'
+import { machineAt, shapeOf, type Shape } from '../machines/reducer/shapes.ts'
 import type { ApplyContext, Machine } from '../types/machine.ts'
 import { collectNested } from './nested.ts'
 import { createRouter, noQuery, serviceOf, unwrapperFor } from './routes.ts'
@@ -17,15 +18,22 @@ export function combineReducers(
   const routes = Object.keys(parts).map((name) => routeTo(parts, name, options))
   const routeOf = createRouter(routes, main)
   const services = routes.filter(({ part }) => 'inDatabase' in part)
+  const shapeAt = (version: number): Shape => {
+    const shaped = Object.fromEntries(
+      routes.map((route) => [route.name, machineAt(route.part, ownVersion(route, version))]),
+    )
+    return { ...shapeOf(combineReducers(shaped, options)), parts: shaped }
+  }
   return {
+    ...(routes.some(({ part }) => 'shapeAt' in part) && { shapeAt }),
     initial: main === undefined ? {} : { [main]: parts[main]!.initial },
     apply(states, command, context) {
       const route = routeOf(command, context.version ?? 0)
       if (services.length > 0 && !services.includes(route)) {
         return reduceWithServices(states, route, services, command, context)
       }
-      const [next, result] = route.reduce(stateOf(states, route), route.unwrap(command), context)
-      return [withState(states, route.name, next), result]
+      const own = route.reduce(stateOf(states, route), route.unwrap(command), context)
+      return within(states, route, own)
     },
     query(states, query) {
       const { name, part, unwrap } = routeOf(query, Infinity)
@@ -58,11 +66,22 @@ function reduceWithServices(
     latest = withState(latest, name, next)
     return result
   }
-  const [[next, result], nested] = collectNested(context, applyService, (calling) =>
+  const [own, nested] = collectNested(context, applyService, (calling) =>
     route.reduce(stateOf(states, route), route.unwrap(command), calling),
   )
-  const reduced = [withState(latest, route.name, next), result] as const
+  const reduced = within(latest, route, own)
   return nested.length === 0 ? reduced : Object.assign(reduced, { nested })
+}
+
+/** Turns what a part has returned into what the whole machine returns. */
+function within(
+  states: States,
+  { name }: Route,
+  own: Reduced<unknown, unknown>,
+): Reduced<States, unknown> {
+  const [next, result] = own
+  const reduced = [withState(states, name, next), result] as const
+  return own.isStateAlone ? Object.assign(reduced, { isStateAlone: own.isStateAlone }) : reduced
 }
 
 function withState(states: States, name: string, state: unknown): States {

@@ -1,4 +1,5 @@
 import type { Position } from '../../lib/types.ts'
+import type { Call, DeclaredIn, IfTyped, MachineTypes, Typed, TypesOf } from '../types/calls.ts'
 import type { DurableMachine } from '../types/durableMachine.ts'
 import type { Machine } from '../types/machine.ts'
 
@@ -82,7 +83,34 @@ export type Combined<P extends Parts, M extends keyof P = never> = Required<
     { [K in keyof P]: K extends M ? QueryOf<P[K]> : readonly [K, QueryOf<P[K]>] }[keyof P],
     { [K in keyof P]: QueryResultOf<P[K]> }[keyof P]
   >
-> & { readonly parts: P; readonly main: M | undefined }
+> & { readonly parts: P; readonly main: M | undefined } & CombinedTypes<
+    P,
+    M,
+    { readonly [K in keyof P]?: Parameters<P[K]['apply']>[0] }
+  >
+
+type Routed<C extends Call, K, M> = K extends M
+  ? C
+  : C extends unknown
+    ? Call<readonly [K, C['input']], C['result'], readonly [K, C['logged']]>
+    : never
+
+type RoutedCalls<P, M, Kind extends 'commands' | 'queries'> = {
+  [K in keyof P]: Routed<TypesOf<P[K]>[Kind], K, M>
+}[keyof P]
+
+/** `Defined` if one of the parts is a defined machine. A machine of plain parts stays plain. */
+export type IfAnyTyped<P, Defined, Plain> = true extends {
+  [K in keyof P]: IfTyped<DeclaredIn<P[K]>, true, false>
+}[keyof P]
+  ? Defined
+  : Plain
+
+type CombinedTypes<P, M, S> = IfAnyTyped<
+  P,
+  Typed<MachineTypes<S, RoutedCalls<P, M, 'commands'>, RoutedCalls<P, M, 'queries'>>>,
+  unknown
+>
 
 type Host<P> = Exclude<P[keyof P], Service>
 type HostName<P> = { [K in keyof P]: P[K] extends Service ? never : K }[keyof P]
@@ -95,4 +123,7 @@ export type CombinedDatabase<
 > = (Host<P> extends DurableMachine<infer C, infer R, infer Q, infer A>
   ? DurableMachine<Addressed<P, M, C>, R, Addressed<P, M, Q>, A>
   : never) &
-  Omit<Host<P>, keyof DatabasePart> & { readonly parts: P; readonly main: M | undefined }
+  Omit<Host<P>, keyof DatabasePart | '~types'> & {
+    readonly parts: P
+    readonly main: M | undefined
+  } & CombinedTypes<Pick<P, HostName<P>>, M, unknown>

@@ -32,6 +32,7 @@ import { vetoOf } from './common/failEntries.ts'
 import { checkMutations } from './reducer/mutationCheck.ts'
 import { barrierFinder, hashState, type Barrier } from './common/hashes.ts'
 import { createPurityCheck } from './reducer/purityCheck.ts'
+import { reportStateAlone } from './reducer/stateAlone.ts'
 import type { CommandResult } from './common/sessions.ts'
 import { findUnrestorable } from './reducer/unrestorable.ts'
 import { outgrowsWitness, reportFailedUpgrade } from './common/versions.ts'
@@ -85,10 +86,11 @@ export function reducerDriver<S, C, R, Q, A>(
     createPurityCheck(settings),
     vetoOf(settings),
     settings.maxConsumerLagBytes,
+    reportStateAlone(settings),
   )
   const { failures } = application
   const findObstacle = () =>
-    keepsSnapshots ? findUnrestorable(machine, application.view.state) : undefined
+    keepsSnapshots ? findUnrestorable(application.current, application.view.state) : undefined
   let ownSnapshot: Index | undefined
   const onStep = (step: Step): void => {
     for (const event of step.events) {
@@ -131,7 +133,7 @@ export function reducerDriver<S, C, R, Q, A>(
       const { index, state } = application.view
       observer.next({ index, state: 'query' in of ? application.query(of.query) : state })
     },
-    freeze: () => defer(() => of(freeze(application, machine))),
+    freeze: () => defer(() => of(freeze(application, application.current))),
     rehearse: rehearsalOf(application, machine.clock === true, settings),
   }
 }

@@ -33,7 +33,7 @@ type Calls<C, R> = Pick<RaftNode<C, R>, 'apply' | 'propose' | 'submit' | 'readIn
 /** The command fails as it would in the log, but it can succeed after the upgrade. */
 function refusal(part: string, since: number, version: number): Error {
   const message = `there is no part "${part}" before version ${since}, and the cluster has version ${version}: deploy it on all servers, and call node.upgrade()`
-  return Object.assign(new CommandFailed(0, new TypeError(message)), { message, retryable: true })
+  return Object.assign(new CommandFailed(0, new TypeError(message)), { retryable: true })
 }
 
 /**

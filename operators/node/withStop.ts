@@ -42,6 +42,7 @@ interface StopContext extends Reporting {
   readonly driver: Pick<MachineDriver<never, unknown>, 'released' | 'hasQueries'>
   readonly storage: ClosableStorage
   readonly work: Work
+  readonly admission?: { readonly waiting: { readonly isEmpty: boolean } }
 }
 
 type Stopping = Pick<
@@ -124,7 +125,7 @@ const mayTransfer = (core: StopContext['core']): boolean =>
 /** Each phase must end by its share of the time, so that one that hangs leaves time for the others. */
 function close(
   node: Stopping,
-  { core, driver, storage, notices }: StopContext,
+  { core, driver, storage, notices, admission }: StopContext,
   options: Required<StopOptions>,
 ): Observable<never> {
   const { scheduler } = node
@@ -141,7 +142,9 @@ function close(
     )
   const { isStarted } = core
   const isRunning = (): boolean => isStarted && !core.isStopped
-  const isBusy = (): boolean => isRunning() && (core.isAwaited || driver.hasQueries?.() === true)
+  const isBusy = (): boolean =>
+    isRunning() &&
+    (core.isAwaited || admission?.waiting.isEmpty === false || driver.hasQueries?.() === true)
   const close$ = defer(() => {
     const closeStorage$ = storage.detach()
     core.disconnect()

@@ -30,6 +30,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
   // The node
   'not-connected': WARNING,
   stopped: WARNING,
+  'never-subscribed': INCIDENT,
   removed: INCIDENT,
   'event-loop-stalled': INCIDENT,
   'stop-cut-short': quoting(INCIDENT, 'the node stops, and leaves a step undone'),
@@ -72,6 +73,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'command-failed': quoting(INCIDENT, '`apply` threw an error'),
   'impure-reducer': quoting(WARNING, '`apply` changes its state or its command in place'),
   'state-changed': INCIDENT,
+  'state-alone': WARNING,
   'unrestorable-state': quoting(INCIDENT, 'the log grows: the state has an object of a class'),
   'applying-entry': INCIDENT,
   'entry-failed': INCIDENT,

@@ -25,8 +25,10 @@ export const OPTION_NAMES = {
   raft: `id members initialMembers$ transport ${PROTOCOL} ${ENGINE}`,
   tcp: `id listen peers unknownPeers maxUnknownPeers answerProbe strangers maxQueueBytes slabBytes incarnation ${CONNECTION} ${DIALING}`,
   file: 'segmentSize keepSegments cluster server unsafeNoFsync strict',
-  sqlite: 'migrations apply query fingerprint commitDelay driver strict',
+  sqlite: 'migrations commands queries apply query fingerprint commitDelay driver strict',
   combine: 'main since upgrades',
+  defineMachine: 'initial commands queries version upgrade clock fingerprint snapshot restore',
+  defineUpgrade: 'version upgrade commands queries clock fingerprint snapshot restore empty',
 
   'node.apply': 'signal timeout',
   'node.ready': 'signal',
@@ -42,7 +44,7 @@ export const OPTION_NAMES = {
   'node.repair': 'from timeout',
   'node.stop': 'timeout snapshot',
 
-  propose: 'ordered concurrency buffer',
+  propose: 'ordered forward concurrency buffer',
   query: 'concurrency buffer consistency timeout',
   metrics: 'period scheduler',
   initialState: `id members ${PROTOCOL}`,
@@ -56,6 +58,7 @@ export const OPTION_NAMES = {
   connect: `servers token WebSocket machine codec results timeout maxInFlight ordered maxWaiting
     ${CONNECTION} ${DIALING}`,
   'client.propose': 'timeout project',
+  'client.apply': 'timeout signal',
   'client.query': 'consistency timeout',
   serveClients: `tls ${SERVING} ${CONNECTION}`,
   serveWebSockets: `WebSocketServer server https path origins checkRequest needsSecret ${SERVING} ${CONNECTION}`,

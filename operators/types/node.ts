@@ -248,7 +248,7 @@ export interface BackupOptions extends QueryOptions {
 }
 
 /**
- * A server of the cluster.
+ * A server of the cluster. `NodeOf<typeof machine>` names this type for a machine, with `read` and `promises`.
  *
  * Its own streams are hot and shared. They complete when the node stops, and error only when it fails. Streams marked
  * **replayed** emit their latest value to each new subscriber; the others emit from the moment of subscription.
@@ -260,42 +260,28 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
   A,
   R
 > {
+  // Everyday
+
+  /**
+   * The id of this server.
+   *
+   * @group Everyday
+   */
   readonly id: NodeId
-  /** The leader, or `undefined` while none is known. **Replayed.** */
-  readonly leader$: Observable<Leader | undefined>
-  /** The role of this server. **Replayed.** */
-  readonly role$: Observable<RoleStatus>
   /**
-   * Every applied command once, in order. If this server was far behind, it restores a snapshot of the leader instead,
-   * and `commits$` skips the commands that the snapshot covers: see `restored$`.
-   * A start emits the log again, with `isReplay`. Use `follow` for a projection, and `consume` for side effects.
+   * Starts the node. Unsubscribing stops it and everything that it started; `await using running = node.connect()` does
+   * so at the end of the block. A stopped node cannot start again: create another one with `raft()`.
+   *
+   * @group Everyday
    */
-  readonly commits$: Observable<Applied<C, R>>
+  connect(): Subscription & AsyncDisposable
   /**
-   * The machine has restored a snapshot of another server, which covers everything up to this index. `commits$`
-   * continues after it. A durable machine also emits the end of entries that its database had already.
+   * Resolves when a leader is known and this server has applied everything that was committed before it started.
+   * Rejects with `NotConnected`, `Stopped`, or the reason of the signal.
+   *
+   * @group Everyday
    */
-  readonly restored$: Observable<Index>
-  /** The configuration: which servers there are, and who votes. **Replayed.** */
-  readonly members$: Observable<Members>
-  /**
-   * Emits once, about a second after the cluster has removed this server: the index of a configuration without it. The
-   * node runs on until you stop it. **Replayed.**
-   */
-  readonly removed$: Observable<Index>
-  /** The status of the node after every step. **Replayed.** */
-  readonly status$: Observable<Status>
-  /** Every step of the engine and every notice, for logs and debugging. */
-  readonly trace$: Observable<Trace>
-
-  /**
-   * Emits when the node accepts calls again, after it refused some with `Overloaded`. The operators `propose` and
-   * `query` wait for it by themselves.
-   */
-  readonly drain$: Observable<void>
-  /** @deprecated Use `drain$`. */
-  readonly room$: Observable<void>
-
+  ready(options?: { readonly signal?: AbortSignal }): Promise<void>
   /**
    * Applies a command once and resolves with its result.
    *
@@ -309,13 +295,156 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
    * Rejects with `CommandFailed`, `CommandTooLarge`, `NoSpace`, `NoState`, `NotConnected`, `Overloaded`, `Overtaken`,
    * `SessionExpired`, `Stopped`, `Timeout`, or the reason of the signal. If `error.outcome` is `unknown`, the command
    * may have taken effect.
+   *
+   * @group Everyday
    */
   apply(command: C, options?: ApplyOptions): Promise<R>
   /**
-   * Resolves when a leader is known and this server has applied everything that was committed before it started.
-   * Rejects with `NotConnected`, `Stopped`, or the reason of the signal.
+   * The leader, or `undefined` while none is known. **Replayed.**
+   *
+   * @group Everyday
    */
-  ready(options?: { readonly signal?: AbortSignal }): Promise<void>
+  readonly leader$: Observable<Leader | undefined>
+  /**
+   * The role of this server. **Replayed.**
+   *
+   * @group Everyday
+   */
+  readonly role$: Observable<RoleStatus>
+  /**
+   * Every applied command once, in order. If this server was far behind, it restores a snapshot of the leader instead,
+   * and `commits$` skips the commands that the snapshot covers: see `restored$`.
+   * A start emits the log again, with `isReplay`. Use `follow` for a projection, and `consume` for side effects.
+   *
+   * @group Everyday
+   */
+  readonly commits$: Observable<Applied<C, R>>
+  /**
+   * Registers a task that `stop()` and a replica's `leave()` begin at once, and wait for. The node serves calls meanwhile.
+   *
+   * ```ts
+   * node.onStop(() => server.close())
+   * ```
+   *
+   * All tasks run side by side. One that you register during a stop begins at once. Unsubscribing removes the task, and
+   * ends the waiting for it. A task must not wait for `stop()` or `leave()`.
+   *
+   * @group Everyday
+   */
+  onStop(task: StopTask): Subscription
+  /**
+   * Stops the node in order. First it serves calls while its work ends: jobs, locks, consumers and the tasks of `onStop`.
+   * Then new commands and queries fail with `Stopped`, without effect. It finishes the calls under way, transfers the
+   * leadership, and releases port, database and directory.
+   *
+   * Resolves within `timeout`, even without a majority: the notice `stop-cut-short` then says what is left undone.
+   * A second call waits for the first.
+   *
+   * @group Everyday
+   */
+  stop(options?: StopOptions): Promise<void>
+
+  // Operating
+
+  /**
+   * The status of the node after every step. **Replayed.**
+   *
+   * @group Operating
+   */
+  readonly status$: Observable<Status>
+  /**
+   * The configuration: which servers there are, and who votes. **Replayed.**
+   *
+   * @group Operating
+   */
+  readonly members$: Observable<Members>
+  /**
+   * Emits once, about a second after the cluster has removed this server: the index of a configuration without it. The
+   * node runs on until you stop it. **Replayed.**
+   *
+   * @group Operating
+   */
+  readonly removed$: Observable<Index>
+  /**
+   * Changes the members of the cluster, and emits how far the change has come. Works on the leader.
+   *
+   * Cold: each subscription asks once. Errors with `ConfigError`, `ChangeRefused`, `Stopped`. Unsubscribing does not
+   * cancel the change.
+   *
+   * @group Operating
+   */
+  change(plan: MembershipChange): Observable<ChangeProgress>
+  /**
+   * Transfers the leadership to the voter `to`, or to the one with the most complete log, and emits the new leader.
+   * Works on the leader. Until then, for the longest election timeout at most, proposals fail with `NotLeader`.
+   *
+   * Cold: each subscription asks once. Errors with `TransferFailed`, `Stopped`.
+   *
+   * @group Operating
+   */
+  transfer(to?: NodeId): Observable<NodeId>
+  /**
+   * Switches the state machines of all servers to `version` at the same entry, and emits the version in force. Works on
+   * any server but a witness. Default: the `version` of this server's machine. A version never goes back.
+   *
+   * Waits until all voters have the code of that version. A learner without it stops with `UnknownVersion`.
+   *
+   * Cold: each subscription asks once, and asking again is safe. Errors with `ConfigError`, `NotLeader`,
+   * `UpgradeBlocked`, `UpgradeRefused`, and otherwise like `session`.
+   *
+   * @group Operating
+   */
+  upgrade(version?: number, options?: UpgradeOptions): Observable<number>
+  /**
+   * Keeps servers of rxraft 0.2 out for good: they stop at the log, snapshots and databases of a sealed cluster. Waits
+   * until every member runs a later release, and emits when this server has applied the seal. Coordination calls it.
+   * `level` 2 keeps out release 101af34 too. Default: 1.
+   *
+   * Cold, and asking again is safe. Works on any server. Errors with `NotConnected`, `Stopped`.
+   *
+   * @group Operating
+   */
+  seal(level?: 1 | 2): Observable<void>
+  /**
+   * Takes a snapshot of the applied state, and emits the last index that it covers once it is on disk. Takes none if
+   * the latest snapshot covers this state already.
+   *
+   * Cold: each subscription asks for a snapshot. Errors with `NoSpace`, `Stopped`, `UnrestorableState`.
+   *
+   * @group Operating
+   */
+  snapshot(): Observable<Index>
+  /**
+   * Streams the whole state after one entry, with checksums, while commands go on. It contains each command that was
+   * acknowledged before. Works on any server with a state. `restoreCluster` and `rxraft restore` read it.
+   *
+   * ```ts
+   * await writeFile('shop.backup', node.backup(), { flush: true })
+   * ```
+   *
+   * Cold: each iteration is a new backup, at the pace of its reader. Fails as `query` does, and with
+   * `BackupInterrupted`, `MachineFailed`, `NotConnected`, `UnrestorableState`.
+   *
+   * @group Operating
+   */
+  backup(options?: BackupOptions): AsyncIterable<Uint8Array>
+  /**
+   * Compares the whole states of all servers after one entry, and emits which are equal. After `timeout` (default
+   * 30,000 ms) it emits what it has. Cold, but calls that wait share the next comparison. Errors with `NoState`,
+   * `Stopped`, and `Timeout` without a quorum.
+   *
+   * @group Operating
+   */
+  verify(options?: Pick<ProposeOptions, 'timeout'>): Observable<Verification>
+  /**
+   * **Discards the state of this server**, and takes that of another one. Emits the index of that state. Applies nothing
+   * meanwhile. Cold: unsubscribing cancels it. Errors with `ConfigError`, `NoState`, `Overloaded`, `Stopped`, `Timeout`.
+   *
+   * @group Operating
+   */
+  repair(options: RepairOptions): Observable<Index>
+
+  // Low level
 
   /**
    * Proposes a command and emits how far it has come, until it is applied or abandoned.
@@ -327,27 +456,10 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
    * Errors with `CommandFailed`, `CommandTooLarge`, `NotLeader`, `Overloaded`, `Overtaken`, `SessionExpired`,
    * `Stopped`, `Timeout`, and with `Superseded` if another attempt may still succeed. `error.outcome` is the outcome of
    * that attempt. Unsubscribing does not remove a command from the log.
+   *
+   * @group Low level
    */
   propose(command: C, options?: ProposeOptions): Observable<ProposalProgress<R>>
-  /**
-   * Opens a client session and emits it. With a session you can give commands ids of your own, and propose them to
-   * several servers: see `ProposeOptions.request`. Other proposals need no session.
-   *
-   * Cold: each subscription opens a session. Errors with `NotLeader`, `Overloaded`, `Overtaken`, `Stopped`,
-   * `Superseded`, `Timeout`.
-   */
-  session(): Observable<Session>
-  /**
-   * Asks the state machine and emits its result.
-   *
-   * Cold: each subscription asks once. The node waits during elections. Errors with `NotLeader`, `NotCaughtUp` or
-   * `Timeout` if it cannot confirm in time that its state is fresh enough, with `Overloaded` if too many queries wait,
-   * with `NoState` at a witness, and with `Stopped`. Throws `ConfigError` for an invalid consistency.
-   */
-  query(query: Q, options?: QueryOptions): Observable<A>
-  /** Waits like `query`, but asks no state machine: emits the index that this server has applied by then. */
-  readIndex(options?: QueryOptions): Observable<Index>
-
   /**
    * Proposes a command and calls the observer: `propose` without a timeout and without an Observable for each command,
    * for programs that propose hundreds of thousands.
@@ -355,116 +467,90 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
    * All commands of one turn of the event loop become one batch, or two if some of them have a request id. While more
    * than `maxUncommittedBytes` wait, commands fail with `Overloaded` at once, until `drain$` emits. Throws
    * `ConfigError` for an invalid request id.
+   *
+   * @group Low level
    */
   submit(command: C, observer: SubmitObserver<R>, options?: SubmitOptions): void
-  /** Encodes the commands of this node. */
-  readonly codec: Codec<C>
-  /** The clock and timers of this node. Code that uses them runs in virtual time when the node does. */
-  readonly scheduler: SchedulerLike
+  /**
+   * Opens a client session and emits it. With a session you can give commands ids of your own, and propose them to
+   * several servers: see `ProposeOptions.request`. Other proposals need no session.
+   *
+   * Cold: each subscription opens a session. Errors with `NotLeader`, `Overloaded`, `Overtaken`, `Stopped`,
+   * `Superseded`, `Timeout`.
+   *
+   * @group Low level
+   */
+  session(): Observable<Session>
+  /**
+   * Asks the state machine and emits its result. `read` does the same as a promise.
+   *
+   * Cold: each subscription asks once. The node waits during elections. Errors with `NotLeader`, `NotCaughtUp` or
+   * `Timeout` if it cannot confirm in time that its state is fresh enough, with `Overloaded` if too many queries wait,
+   * with `NoState` at a witness, and with `Stopped`. Throws `ConfigError` for an invalid consistency.
+   *
+   * @group Low level
+   */
+  query(query: Q, options?: QueryOptions): Observable<A>
+  /**
+   * Waits like `query`, but asks no state machine: emits the index that this server has applied by then.
+   *
+   * @group Low level
+   */
+  readIndex(options?: QueryOptions): Observable<Index>
+  /**
+   * Emits when the node accepts calls again, after it refused some with `Overloaded`. The operators `propose` and
+   * `query` wait for it by themselves.
+   *
+   * @group Low level
+   */
+  readonly drain$: Observable<void>
+  /**
+   * @deprecated Use `drain$`.
+   * @group Low level
+   */
+  readonly room$: Observable<void>
   /**
    * Returns commands that this server has applied, from index `from` on, at most `limit` (default 1,000). Throws
    * `Compacted` if the log begins after `from`, and `NoState` at a witness.
+   *
+   * @group Low level
    */
   history(from: Index, limit?: number): readonly Commit<C>[]
-
-  /** Counts calls that `trace$` does not show. `metrics(node)` includes them. */
+  /**
+   * The machine has restored a snapshot of another server, which covers everything up to this index. `commits$`
+   * continues after it. A durable machine also emits the end of entries that its database had already.
+   *
+   * @group Low level
+   */
+  readonly restored$: Observable<Index>
+  /**
+   * Every step of the engine and every notice, for logs and debugging.
+   *
+   * @group Low level
+   */
+  readonly trace$: Observable<Trace>
+  /**
+   * Counts calls that `trace$` does not show. `metrics(node)` includes them.
+   *
+   * @group Low level
+   */
   callCounts(): CallCounts
-  /** For `rxraft/admin` and similar tools. */
+  /**
+   * Encodes the commands of this node.
+   *
+   * @group Low level
+   */
+  readonly codec: Codec<C>
+  /**
+   * The clock and timers of this node. Code that uses them runs in virtual time when the node does.
+   *
+   * @group Low level
+   */
+  readonly scheduler: SchedulerLike
+  /**
+   * For `rxraft/admin` and similar tools.
+   *
+   * @group Low level
+   */
   readonly tools: NodeTools
-
-  /**
-   * Takes a snapshot of the applied state, and emits the last index that it covers once it is on disk. Takes none if
-   * the latest snapshot covers this state already.
-   *
-   * Cold: each subscription asks for a snapshot. Errors with `NoSpace`, `Stopped`, `UnrestorableState`.
-   */
-  snapshot(): Observable<Index>
-
-  /**
-   * Streams the whole state after one entry, with checksums, while commands go on. It contains each command that was
-   * acknowledged before. Works on any server with a state. `restoreCluster` and `rxraft restore` read it.
-   *
-   * ```ts
-   * await writeFile('shop.backup', node.backup(), { flush: true })
-   * ```
-   *
-   * Cold: each iteration is a new backup, at the pace of its reader. Fails as `query` does, and with
-   * `BackupInterrupted`, `MachineFailed`, `NotConnected`, `UnrestorableState`.
-   */
-  backup(options?: BackupOptions): AsyncIterable<Uint8Array>
-
-  /**
-   * Changes the members of the cluster, and emits how far the change has come. Works on the leader.
-   *
-   * Cold: each subscription asks once. Errors with `ConfigError`, `ChangeRefused`, `Stopped`. Unsubscribing does not
-   * cancel the change.
-   */
-  change(plan: MembershipChange): Observable<ChangeProgress>
-
-  /**
-   * Transfers the leadership to the voter `to`, or to the one with the most complete log, and emits the new leader.
-   * Works on the leader. Until then, for the longest election timeout at most, proposals fail with `NotLeader`.
-   *
-   * Cold: each subscription asks once. Errors with `TransferFailed`, `Stopped`.
-   */
-  transfer(to?: NodeId): Observable<NodeId>
-
-  /**
-   * Switches the state machines of all servers to `version` at the same entry, and emits the version in force. Works on
-   * any server but a witness. Default: the `version` of this server's machine. A version never goes back.
-   *
-   * Waits until all voters have the code of that version. A learner without it stops with `UnknownVersion`.
-   *
-   * Cold: each subscription asks once, and asking again is safe. Errors with `ConfigError`, `NotLeader`,
-   * `UpgradeBlocked`, `UpgradeRefused`, and otherwise like `session`.
-   */
-  upgrade(version?: number, options?: UpgradeOptions): Observable<number>
-
-  /**
-   * Keeps servers of rxraft 0.2 out for good: they stop at the log, snapshots and databases of a sealed cluster. Waits
-   * until every member runs a later release, and emits when this server has applied the seal. Coordination calls it.
-   * `level` 2 keeps out release 101af34 too. Default: 1.
-   *
-   * Cold, and asking again is safe. Works on any server. Errors with `NotConnected`, `Stopped`.
-   */
-  seal(level?: 1 | 2): Observable<void>
-
-  /**
-   * Compares the whole states of all servers after one entry, and emits which are equal. After `timeout` (default
-   * 30,000 ms) it emits what it has. Cold, but calls that wait share the next comparison. Errors with `NoState`,
-   * `Stopped`, and `Timeout` without a quorum.
-   */
-  verify(options?: Pick<ProposeOptions, 'timeout'>): Observable<Verification>
-
-  /**
-   * **Discards the state of this server**, and takes that of another one. Emits the index of that state. Applies nothing
-   * meanwhile. Cold: unsubscribing cancels it. Errors with `ConfigError`, `NoState`, `Overloaded`, `Stopped`, `Timeout`.
-   */
-  repair(options: RepairOptions): Observable<Index>
-
-  /**
-   * Starts the node. Unsubscribing stops it and everything that it started; `await using running = node.connect()` does
-   * so at the end of the block. A stopped node cannot start again: create another one with `raft()`.
-   */
-  connect(): Subscription & AsyncDisposable
-  /**
-   * Registers a task that `stop()` and a replica's `leave()` begin at once, and wait for. The node serves calls meanwhile.
-   *
-   * ```ts
-   * node.onStop(() => server.close())
-   * ```
-   *
-   * All tasks run side by side. One that you register during a stop begins at once. Unsubscribing removes the task, and
-   * ends the waiting for it. A task must not wait for `stop()` or `leave()`.
-   */
-  onStop(task: StopTask): Subscription
-  /**
-   * Stops the node in order. First it serves calls while its work ends: jobs, locks, consumers and the tasks of `onStop`.
-   * Then new commands and queries fail with `Stopped`, without effect. It finishes the calls under way, transfers the
-   * leadership, and releases port, database and directory.
-   *
-   * Resolves within `timeout`, even without a majority: the notice `stop-cut-short` then says what is left undone.
-   * A second call waits for the first.
-   */
-  stop(options?: StopOptions): Promise<void>
 }

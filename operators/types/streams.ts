@@ -106,13 +106,19 @@ export interface ResumeOptions {
  * subscribe at any time. They complete when the node stops, and error when it fails.
  */
 export interface MachineStreams<S, C, Q, A, R = unknown> {
-  /** The present state of a reducer, and then each new one: `select` for the whole state. */
+  /**
+   * The present state of a reducer, and then each new one: `select` for the whole state.
+   *
+   * @group Everyday
+   */
   readonly state$: Observable<S>
   /**
    * Emits a value of a reducer's present state, and then each one that differs by `isEqual` (default: `Object.is`).
    * Commands that are applied together make one change. Do not change the values.
    *
    * Errors with `NoState` at a witness, and with `ConfigError` for a durable machine: use `liveQuery` there.
+   *
+   * @group Everyday
    */
   select<T>(selector: (state: S) => T, isEqual?: (a: T, b: T) => boolean): Observable<T>
   /**
@@ -120,11 +126,15 @@ export interface MachineStreams<S, C, Q, A, R = unknown> {
    * content). It asks again after new entries, and for a fifth of the time at most. Subscribers of equal queries share one.
    *
    * Errors with the error of the query, and with `NoState` at a witness.
+   *
+   * @group Everyday
    */
   liveQuery(query: Q, isEqual?: (a: A, b: A) => boolean): Observable<A>
   /**
    * Like `follow` without `query`, but a reset has the result of the query in place of the state. A durable machine
    * applies no command during that query.
+   *
+   * @group Everyday
    */
   follow(options: FollowOptions & { readonly query: Q }): Feed<FollowEvent<A, C>>
   /**
@@ -137,9 +147,15 @@ export interface MachineStreams<S, C, Q, A, R = unknown> {
    *
    * The resets of a durable machine have no state without the option `query`. Errors with `NoState` at a witness.
    * Throws `ConfigError` for an invalid option.
+   *
+   * @group Everyday
    */
   follow(options?: FollowOptions): Feed<FollowEvent<S, C>>
-  /** Like `consume` without `results`, but each commit has what `apply` returned, also after restarts and leader changes. */
+  /**
+   * Like `consume` without `results`, but each commit has what `apply` returned, also after restarts and leader changes.
+   *
+   * @group Everyday
+   */
   consume(
     name: string,
     handle: (commit: CommitWithResult<C, R>) => unknown,
@@ -157,6 +173,8 @@ export interface MachineStreams<S, C, Q, A, R = unknown> {
    * commit again. It skips no commit: if this server lacks one, it logs that and waits for `resumeConsumer`. A subscriber
    * with a callback for errors, or behind a `pipe`, gets `ConsumerBehind` instead. Throws `ConfigError` for an invalid
    * name or option.
+   *
+   * @group Everyday
    */
   consume(
     name: string,
@@ -167,21 +185,32 @@ export interface MachineStreams<S, C, Q, A, R = unknown> {
 
 /** The streams of a node's whole machine, and its consumers. */
 export interface NodeStreams<S, C, Q, A, R = unknown> extends MachineStreams<S, C, Q, A, R> {
-  /** Returns the position of each consumer, as far as this server knows: the last entry that it has handled. */
+  /**
+   * @deprecated Use `consumerStatus`, which has each `position` too.
+   * @group Operating
+   */
   consumers(): Readonly<Record<string, Index>>
-  /** Returns the position, the lag and the state of each consumer. A witness knows none. */
+  /**
+   * Returns the position, the lag and the state of each consumer. A witness knows none.
+   *
+   * @group Operating
+   */
   consumerStatus(): readonly ConsumerStatus[]
   /**
    * Lets a consumer go on that is paused or behind, or whose handler keeps failing. Works on any server but a witness.
    *
    * Cold: each subscription asks once, and emits when it is done. Errors with `ConfigError` for an unknown name, with
    * `Timeout`, and like `readIndex`.
+   *
+   * @group Operating
    */
   resumeConsumer(name: string, options?: ResumeOptions): Observable<void>
   /**
    * Removes the position of a consumer that is out of use, so that it holds back no compaction. Works on the leader.
    *
    * Cold: each subscription asks once, and emits when it is done. Errors like `session`.
+   *
+   * @group Operating
    */
   forgetConsumer(name: string): Observable<void>
 }

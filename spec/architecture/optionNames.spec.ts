@@ -14,7 +14,7 @@ const exported = sources.flatMap((path) =>
   checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(path)!)!),
 )
 
-const OWNERS: Readonly<Record<string, string>> = { node: 'RaftNode', client: 'Client' }
+const OWNERS: Readonly<Record<string, string>> = { node: 'RaftNode', client: 'TypedClient' }
 
 /** Returns the function or method that a call names. */
 function symbolOf(call: string): ts.Symbol {

@@ -4,12 +4,12 @@
  */
 export const CONTEXT = `
 import type * as rxjs from 'rxjs'
-import type { RaftNode } from 'rxraft'
+import type { Machine, NodeOf } from 'rxraft'
 import type { Client, connect as connectTo } from 'rxraft/client'
 import type { Coordinator } from 'rxraft/coordination'
 
 declare global {
-  const node: RaftNode<unknown, unknown, unknown, unknown>
+  const node: NodeOf<Machine<unknown, unknown, unknown, unknown, unknown>>
   /** Another server. */
   const other: typeof node
   const running: ReturnType<typeof node.connect>

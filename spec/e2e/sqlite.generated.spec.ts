@@ -47,7 +47,7 @@ const inWorker = ((path: string, { driver, migrations }: Release) => {
   writeFileSync(module, `export const ${data}, apply = ${String(apply)}, query = ${String(query)}`)
   const built = createRequire(import.meta.url)('rxraft/machine/sqlite') as typeof entry
   return built.sqlite(path, pathToFileURL(module))
-}) as typeof entry.sqlite
+}) as unknown as typeof entry.sqlite
 
 const releaseOf = (...migrations: string[]): Release => ({
   migrations,

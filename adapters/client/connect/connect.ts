@@ -1,9 +1,7 @@
 import { identity, map, Observable, throwError } from 'rxjs'
 import { ConfigError, RaftError } from '../../../lib/errors.ts'
-import type { Index } from '../../../lib/types.ts'
 import { message, msgpack, Undecodable, type Codec } from '../../../operators/codec.ts'
 import { Deadlines } from '../../../operators/support/deadlines.ts'
-import type { Consistency } from '../../../operators/types/node.ts'
 import { monotonicScheduler } from '../../../operators/support/monotonic.ts'
 import type { DurableMachine } from '../../../operators/types/durableMachine.ts'
 import type { Machine } from '../../../operators/types/machine.ts'
@@ -19,9 +17,12 @@ import {
   ResultSubscription,
   type ProposeResult,
 } from './requests.ts'
-import type { LogEvent } from '../serve/logTailer.ts'
 import { resolveEndpoints, type ParseEndpoint } from './endpoint.ts'
+import type { Client, Committed } from './typedClient.ts'
+import { withPromises } from './withPromises.ts'
 import { checkNames } from '../../../operators/options/names.ts'
+
+export type { Client, Committed }
 
 export interface ConnectOptions<
   S = unknown,
@@ -86,65 +87,6 @@ export interface ConnectOptions<
   readonly maxWaiting?: number
 }
 
-/** A command as it stands in the log. */
-export interface Committed<C> {
-  readonly index: Index
-  readonly command: C
-  /** `false` if the command failed, and changed nothing. Always set, but servers and data of version 0.2 mark no failure. */
-  readonly ok?: boolean
-  /** Set only if the codec cannot decode the command: `command` is then its bytes. */
-  readonly error?: unknown
-}
-
-/** A cluster, as a program outside it sees it. */
-export interface Client<C, R, Q, A> {
-  /**
-   * Has the command applied once, and emits its index, term and result. The Observable is cold.
-   *
-   * The client sends the command to the leader, and again if a connection or a leader is lost. All
-   * subscriptions to one Observable share one command, so `retry()` is safe. Unsubscribing does not withdraw
-   * a command that was sent.
-   *
-   * `project` maps what is emitted, faster than `map(project)`. The Observable errors with what it throws.
-   *
-   * Errors with `Timeout`, `Unreachable`, `AuthenticationFailed`, `Overloaded`, `CommandFailed`,
-   * `CommandTooLarge`, `InvalidRequest`, `SessionExpired` and `ClientClosed`. The error's `outcome` says
-   * whether the command may have taken effect.
-   */
-  propose<T = ProposeResult<R>>(
-    command: C,
-    options?: {
-      readonly timeout?: number | undefined
-      readonly project?: (proposed: ProposeResult<R>) => T
-    },
-  ): Observable<T>
-  /**
-   * Asks the state machine, once for each subscription, and emits its answer. The Observable is cold. Errors
-   * with `Timeout`, `Unreachable`, `AuthenticationFailed`, `Overloaded`, `InvalidRequest`, `ServerError` and
-   * `ClientClosed`.
-   */
-  query(
-    question: Q,
-    options?: { readonly consistency?: Consistency; readonly timeout?: number },
-  ): Observable<A>
-  /**
-   * Emits every command from index `from` (1 or more) on, in order, each once: first those in the log, then
-   * new ones. The Observable is cold, and completes when the client is closed. Any server can answer. Errors
-   * with `Compacted` if the log begins after `from`, and with `AuthenticationFailed`.
-   */
-  commits(from: Index): Observable<Committed<C>>
-  /**
-   * Emits the events of a topic that the servers expose with their option `watch`, in order and each once.
-   * `from` is the first index; by default only new events are emitted. The Observable is cold. Errors with
-   * `Compacted`, `InvalidRequest`, `ServerError` and `AuthenticationFailed`.
-   */
-  watch(what: unknown, from?: Index): Observable<LogEvent<unknown>>
-  /** Watches a topic on every server until the client is closed, and ignores its events. So each can call `onHangUp`. */
-  announce?(what: unknown): void
-  /** Closes all connections. Requests in flight error with `ClientClosed`. */
-  close(): void
-}
-
 /**
  * Creates a client. `createParser` returns the function that reads addresses of servers. Throws
  * `ConfigError`.
@@ -158,7 +100,7 @@ export function createClient<S, C, R, Q, A>(
   const queries = message<Q>('question')
   const values = message<unknown>('what')
   const { router, deadlines } = createRouter(options, values, createParser)
-  return {
+  const client: Client<C, R, Q, A> = {
     propose: (command, given = {}) => {
       checkNames('client.propose', given, options.strict)
       const { timeout = defaultTimeout, project = sameValue } = given
@@ -190,6 +132,7 @@ export function createClient<S, C, R, Q, A>(
       deadlines.stop()
     },
   }
+  return withPromises(client, deadlines, options.strict)
 }
 
 /** The default of `project`. */

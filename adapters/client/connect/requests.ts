@@ -1,5 +1,5 @@
 import type { Subscriber, Unsubscribable } from 'rxjs'
-import { RaftError, type Outcome } from '../../../lib/errors.ts'
+import { CommandFailed, InvalidCommand, RaftError, type Outcome } from '../../../lib/errors.ts'
 import { SessionExpired } from '../../../lib/requests/sessions.ts'
 import type { Index, Term } from '../../../lib/types.ts'
 import type { Deadlines, DeadlineObserver } from '../../../operators/support/deadlines.ts'
@@ -162,8 +162,10 @@ export class PendingProposal<R> implements PendingRequest {
     else this.refusal = error
     if (error.retryable || error.outcome === 'unknown') return true
     // A server that refuses this attempt says nothing about an earlier one.
-    const isInDoubt = this.#isInDoubt && error instanceof ServerError
-    this.#finish(isInDoubt ? new ServerError(error.kind, error.message, 'unknown', false) : error)
+    const kind = this.#isInDoubt ? kindOfRefusal(error) : undefined
+    this.#finish(
+      kind === undefined ? error : new ServerError(kind, error.message, 'unknown', false),
+    )
     return false
   }
 
@@ -316,4 +318,12 @@ export class PendingQuery<A> implements PendingRequest {
   fail(error: RaftError): void {
     this.subscriber.error(error)
   }
+}
+
+/** The server's code, for an error that is no result from the log. */
+function kindOfRefusal(error: RaftError): string | undefined {
+  if (error instanceof ServerError) return error.kind
+  const isBeforeLog =
+    error instanceof InvalidCommand || (error instanceof CommandFailed && error.index === 0)
+  return isBeforeLog ? error.code : undefined
 }

@@ -2,11 +2,13 @@ import {
   CommandFailed,
   CommandTooLarge,
   Compacted,
+  InvalidCommand,
   isRaftError,
   messageOf,
   NoSpace,
   NotLeader,
   Overloaded,
+  type CommandIssue,
   type RaftError,
 } from '../../../lib/errors.ts'
 import { SessionExpired } from '../../../lib/requests/sessions.ts'
@@ -34,13 +36,15 @@ function describeError(error: unknown): WireError {
 
 /** Goes by the code and not by the class, because the node may come from another copy of this package. */
 function detailsOf(error: RaftError): readonly unknown[] {
-  const { leader, index, cause, size, limit, firstIndex, session, reason, path } =
+  const { leader, index, cause, size, limit, firstIndex, session, reason, path, type, issues } =
     error as RaftError & Readonly<Record<string, unknown>>
   switch (error.code) {
     case 'not-leader':
       return [leader ?? null]
     case 'command-failed':
       return [index, messageOf(cause)]
+    case 'invalid-command':
+      return [type, issues]
     case 'command-too-large':
       return [size, limit]
     case 'compacted':
@@ -94,6 +98,8 @@ function createError(
       return new NoSpace()
     case 'command-failed':
       return new CommandFailed(Number(first), new Error(String(second)))
+    case 'invalid-command':
+      return new InvalidCommand(String(first), Array.isArray(second) ? second.map(toIssue) : [])
     case 'command-too-large':
       return new CommandTooLarge(Number(first), Number(second))
     case 'compacted':
@@ -108,5 +114,14 @@ function createError(
       return new ResultLost(Number(first), String(second))
     default:
       return undefined
+  }
+}
+
+function toIssue(sent: unknown): CommandIssue {
+  const { path, message } = Object(sent) as Partial<CommandIssue>
+  const isKey = (key: unknown) => typeof key === 'string' || typeof key === 'number'
+  return {
+    path: Array.isArray(path) ? (path as CommandIssue['path']).filter(isKey) : [],
+    message: typeof message === 'string' ? message : '',
   }
 }

@@ -1,6 +1,7 @@
 import { existsSync, promises as fs } from 'node:fs'
 import { dirname } from 'node:path'
 import { ConfigError, RaftError, StorageError } from '../../../lib/errors.ts'
+import type { Ruled } from '../../../operators/support/commandRules.ts'
 import type {
   DurableResult,
   DurableRow,
@@ -24,7 +25,7 @@ import type { Writer } from './writer.ts'
 /** The machine in the thread of its caller. */
 export function localMachine<C, R, Q, A>(
   given: string,
-  options: SqliteOptions<C, R, Q, A>,
+  options: SqliteOptions<C, R, Q, A> & Ruled,
 ): Located<C, R, Q, A> {
   checkOptions(options)
   const driver = driverFor(given, options.driver)
@@ -67,6 +68,7 @@ export function localMachine<C, R, Q, A>(
   return {
     version: migrations.length,
     ...traitsOf(migrations),
+    ...(options.commandRules && { commandRules: options.commandRules }),
     build: buildOf(driver),
     clock: true,
     changesBeginAtSeal: true,

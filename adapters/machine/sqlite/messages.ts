@@ -1,5 +1,5 @@
 // Messages between the node's thread and the worker thread.
-import { ConfigError, StorageError } from '../../../lib/errors.ts'
+import { ConfigError, InvalidCommand, StorageError } from '../../../lib/errors.ts'
 import { isInstance } from '../../../lib/support/values.ts'
 import { structuredCodec } from '../../../operators/codec.ts'
 import type { DurableEntry, DurableResult } from '../../../operators/types/durableMachine.ts'
@@ -26,6 +26,7 @@ export type Packed =
 
 const ERRORS = [
   ConfigError,
+  InvalidCommand,
   StorageError,
   Unsupported,
   ConstraintViolated,

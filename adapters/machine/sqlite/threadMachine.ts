@@ -1,6 +1,7 @@
 import { realpathSync } from 'node:fs'
 import { Worker } from 'node:worker_threads'
 import { StorageError } from '../../../lib/errors.ts'
+import { mapRules, type CommandRule, type Ruled } from '../../../operators/support/commandRules.ts'
 import type { LateParts } from '../../../operators/types/machine.ts'
 import { Calls } from './calls.ts'
 import { discard } from './localFiles.ts'
@@ -28,19 +29,24 @@ export function threadMachine<C, R, Q, A>(
   workerData: WorkerData,
 ): Located<C, R, Q, A> {
   let thread: Thread | undefined
-  const machine: Located<C, R, Q, A> & LateParts = {
+  const validate = (command: unknown) => call(thread, 'validate', command)
+  const withSchemaInThread = ({ hasSchema, ...rule }: CommandRule & { hasSchema: boolean }) =>
+    hasSchema ? { ...rule, validate } : rule
+  const machine: Located<C, R, Q, A> & LateParts & Ruled = {
     since: 'unknown',
+    commandRules: 'unknown',
     open: async () => {
       const started: Thread = new Calls(
         new Worker(source, { eval: true, workerData, argv: process.argv.slice(2) }),
       )
       try {
         Object.assign(machine, { location: await call(started, 'load') })
-        const { rows, traits, hasFingerprint } = await call(started, 'open')
+        const { rows, traits, rules, hasFingerprint } = await call(started, 'open')
         thread = started
         Object.assign(
           machine,
           traits,
+          { commandRules: rules && mapRules(rules, withSchemaInThread) },
           hasFingerprint && { fingerprint: () => call(thread, 'fingerprint') },
         )
         return rows

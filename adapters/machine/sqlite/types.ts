@@ -1,4 +1,5 @@
 import type { Position } from '../../../lib/types.ts'
+import type { Call, MachineTypes, Typed } from '../../../operators/types/calls.ts'
 import type { DurableMachine } from '../../../operators/types/durableMachine.ts'
 import type { Clock } from '../../../operators/types/machine.ts'
 import type { StrictOption } from '../../../operators/options/optionCheck.ts'
@@ -65,6 +66,26 @@ export interface SqliteOptions<C, R, Q = never, A = never> extends StrictOption 
    */
   readonly driver?: DriverName
 }
+
+/** The options of `sqlite()` with a handler for each type of command and query, as in `defineMachine`. */
+export interface SqliteDefinition<Commands, Queries> extends Omit<
+  SqliteOptions<never, never>,
+  'apply' | 'query'
+> {
+  /**
+   * In place of `apply`: for each `type` a function `(db, command, context) => result`, or `{ since, schema, apply }`.
+   * `since` counts migrations.
+   */
+  readonly commands: Commands
+  /** In place of `query`: for each `type` a function `(db, query) => result`. Default: none. */
+  readonly queries?: Queries
+}
+
+/** What `sqlite()` returns for `commands`. */
+export interface DefinedSqliteMachine<C extends Call, Q extends Call>
+  extends
+    SqliteMachine<C['logged'], C['result'], Q['input'], Q['result']>,
+    Typed<MachineTypes<unknown, C, Q>> {}
 
 /** What `sqlite()` returns. */
 export interface SqliteMachine<C, R, Q = never, A = never> extends DurableMachine<C, R, Q, A> {

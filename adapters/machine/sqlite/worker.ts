@@ -8,10 +8,11 @@ import type {
   DurableWrite,
 } from '../../../operators/types/durableMachine.ts'
 import type { LateParts } from '../../../operators/types/machine.ts'
+import { findRule, mapRules, rulesOf } from '../../../operators/support/commandRules.ts'
+import { withTables } from './definition.ts'
 import { localMachine } from './machine.ts'
 import { decode, decodeEntries, encode, encodeResults, pack, type WorkerData } from './messages.ts'
 import type { Located } from './reader.ts'
-import type { SqliteOptions } from './types.ts'
 
 type AnyMachine = Located<unknown, unknown, unknown, unknown>
 
@@ -21,8 +22,7 @@ async function load({ url, path }: WorkerData): Promise<AnyMachine> {
   const exported = { ...module.default, ...module }
   if (path !== undefined && typeof exported.machine === 'function')
     return (exported.machine as (path: string) => AnyMachine)(path)
-  if (path !== undefined)
-    return localMachine(path, exported as SqliteOptions<unknown, unknown, unknown, unknown>)
+  if (path !== undefined) return localMachine(path, withTables(exported))
   const found = exported.machine ?? exported
   if ('open' in found) return found as AnyMachine
   throw new ConfigError(
@@ -54,8 +54,14 @@ const methods = {
       build,
       since,
     }
-    return { rows, traits, hasFingerprint: 'fingerprint' in machine }
+    const own = rulesOf(machine)
+    // Schemas stay in this thread, so the node learns only which types have one.
+    const rules =
+      own &&
+      mapRules(own, ({ type, since, validate }) => ({ type, since, hasSchema: Boolean(validate) }))
+    return { rows, traits, rules, hasFingerprint: 'fingerprint' in machine }
   },
+  validate: (command: unknown) => findRule(rulesOf(machine)!, command)!.validate!(command),
   apply: async (bytes: Uint8Array, version: number | undefined, seal = 0) => {
     // Binary values can be views of what they were decoded from.
     const entries = () => decodeEntries(new Uint8Array(bytes))

@@ -22,6 +22,7 @@ import { MARKER, matchesMarker } from '../common/marker.ts'
 import { appliedUpgrade, checkVersion, failedUpgrade } from '../common/versions.ts'
 import { reducerOf, type Reduced, type Reducer } from './reducer.ts'
 import { SavedFailures } from './savedFailures.ts'
+import { machineAt } from './shapes.ts'
 import { separateCopy, tryUpgrade } from './upgrades.ts'
 import type { Capture, Snapshots } from '../../engine/effects/snapshots.ts'
 
@@ -39,6 +40,8 @@ export interface Application<Q, A> extends Required<Snapshots> {
   /** Throws what the machine throws. */
   readonly query: (query: Q) => A
   readonly facts: Facts
+  /** The machine for the shape that the state has now. */
+  readonly current: Machine<unknown, never, unknown, Q, A>
   isWitness: boolean
   readonly failures: SavedFailures
   /** The pieces of the present state. */
@@ -52,6 +55,7 @@ export const createApplication = <S, C, R, Q, A>(
   examine: (reduce: Reducer<S, C, R>) => Reducer<S, C, R> = (reduce) => reduce,
   veto?: Veto,
   maxLagBytes = Infinity,
+  onStateAlone?: (index: Index) => void,
 ): Application<Q, A> =>
   new AppliedMachine(
     machine,
@@ -60,6 +64,7 @@ export const createApplication = <S, C, R, Q, A>(
     examine(reducerOf(machine)),
     veto,
     maxLagBytes,
+    onStateAlone,
   )
 
 class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
@@ -73,6 +78,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   /** The `run` of the commands that are being applied: see `ApplyContext`. */
   #run: object = {}
   #stamp: Stamp | undefined
+  #shaped: { readonly version: number; readonly machine: Machine<S, C, R, Q, A> } | undefined
   readonly #hasVersions: boolean
   readonly #decode: Required<Codec<C>>['decodeWithin']
   /** The entry after which the next fingerprint is taken. */
@@ -86,6 +92,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     private readonly reduce: Reducer<S, C, R>,
     private readonly veto: Veto | undefined,
     private readonly maxLagBytes: number,
+    private readonly onStateAlone: ((index: Index) => void) | undefined,
   ) {
     this.#hasVersions = machine.version !== undefined
     this.#decode = rangeDecoder(codec)
@@ -95,6 +102,13 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
 
   get facts(): Facts {
     return this.#facts
+  }
+
+  get current(): Machine<S, C, R, Q, A> {
+    const { version } = this.#facts
+    if (this.#shaped?.version !== version)
+      this.#shaped = { version, machine: machineAt(this.machine, version) }
+    return this.#shaped.machine
   }
 
   get view(): Application<Q, A>['view'] {
@@ -156,7 +170,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     const { index, term } = batch
     // A replayed upgrade may have succeeded before, and a new cluster has no old version to continue with.
     const canFail = index > Math.max(1, this.failures.lastReplayed(term))
-    const before = canFail ? separateCopy(machine, this.#state) : undefined
+    const before = canFail ? separateCopy(this.current, this.#state) : undefined
     const context = withStamp({ index, term }, this.#stamp)
     for (let next = this.#facts.version + 1; next <= to; next++) {
       try {
@@ -175,7 +189,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   readonly rehearse = (to: number, stamp: Stamp | undefined): void => {
     if (this.isWitness || to <= this.#facts.version) return
     const context = withStamp({ index: this.#position.index + 1, term: this.#position.term }, stamp)
-    tryUpgrade(this.machine, this.#state, { from: this.#facts.version, to, context })
+    tryUpgrade(this.current, this.#state, { from: this.#facts.version, to, context })
   }
 
   /** Cuts the batch at the entries where a fingerprint is taken. */
@@ -194,7 +208,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
 
   #fingerprint(index: Index): Fingerprint {
     this.#nextFingerprintAt = index + this.fingerprintInterval
-    return addFingerprint(this.#facts, toFingerprint(index, this.machine.fingerprint!(this.#state)))
+    return addFingerprint(this.#facts, toFingerprint(index, this.current.fingerprint!(this.#state)))
   }
 
   readonly #applyOne: Apply<C, R> = (bytes, start, end, index, term) => {
@@ -218,6 +232,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
       const [next, result] = reduced
       if (hasFailed) throw new Error('this command failed with earlier code, and stays failed')
       this.#state = next
+      if (reduced.isStateAlone) this.onStateAlone?.(index)
       if (reduced.nested) return { index, term, command, ok: true, result, nested: reduced.nested }
       return { index, term, command, ok: true, result }
     } catch (error) {
@@ -227,13 +242,13 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   }
 
   readonly query = (query: Q): A => {
-    if (this.machine.query === undefined) {
+    if (this.current.query === undefined) {
       throw new TypeError('the state machine has no query function')
     }
-    return this.machine.query(this.#state, query)
+    return this.current.query(this.#state, query)
   }
 
-  readonly pieces = (): SnapshotPieces => this.machine.snapshot?.(this.#state) ?? [this.#state]
+  readonly pieces = (): SnapshotPieces => this.current.snapshot?.(this.#state) ?? [this.#state]
 
   readonly capture = (): Capture => {
     const pieces = this.pieces()
@@ -245,7 +260,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   /** Stored fingerprints count only while the code gives the same ones. */
   #probe(): Partial<Probe> {
     const isNeeded = this.#facts.fingerprints.length > 0
-    return isNeeded ? { probe: String(this.machine.fingerprint?.(this.#state)) } : {}
+    return isNeeded ? { probe: String(this.current.fingerprint?.(this.#state)) } : {}
   }
 
   readonly restore = (chunk: SnapshotChunk): void => {
@@ -256,18 +271,18 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
       )
     }
     if (offset === 0 || this.#restoring === undefined) {
-      this.#restoring = beginRestore(copyState(this.machine.initial))
+      this.#restoring = { decoder: new ChunkDecoder(), factsReader: new FactsReader() }
     }
     const restoring = this.#restoring
     const { decoder, factsReader } = restoring
     for (const piece of decoder.decode(bytes)) {
-      if (factsReader.isDone) restoring.state = this.#restoreOne(restoring.state, piece)
+      if (factsReader.isDone) this.#restoreOne(restoring, piece)
       else factsReader.add(piece)
       checkVersion(this.machine, factsReader.version, mark.index)
     }
     if (!isLast) return
     this.#restoring = undefined
-    this.#state = restoring.state
+    this.#state = this.#partOf(restoring).state
     this.#facts = factsReader.facts(mark.index)
     if (this.#probe().probe !== factsReader.first?.probe) this.#facts.fingerprints = []
     this.isWitness = offset + bytes.length === 0
@@ -275,8 +290,17 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     this.#nextFingerprintAt = fingerprintIndexAfter(mark.index, this.fingerprintInterval)
   }
 
-  #restoreOne(state: S, piece: unknown): S {
-    return this.machine.restore === undefined ? (piece as S) : this.machine.restore(state, piece)
+  #restoreOne(restoring: RestoringState<S>, piece: unknown): void {
+    const part = this.#partOf(restoring)
+    const { machine, state } = part
+    part.state = machine.restore === undefined ? (piece as S) : machine.restore(state, piece)
+  }
+
+  /** The state begins after the facts, whose version says what shape it has. */
+  #partOf(restoring: RestoringState<S>): PartialState<S> {
+    if (restoring.part !== undefined) return restoring.part
+    const machine = machineAt(this.machine, restoring.factsReader.version)
+    return (restoring.part = { machine, state: copyState(machine.initial) })
   }
 
   readonly forget = (before: Index): void => compact(this.#facts, before)
@@ -298,21 +322,20 @@ const concatAll = <T>(lists: readonly (readonly T[])[]): readonly T[] =>
 
 /** A state that is being restored. The pieces of the facts come first. */
 interface RestoringState<S> {
-  state: S
+  part?: PartialState<S>
   readonly decoder: ChunkDecoder
   readonly factsReader: FactsReader<Probe>
+}
+
+interface PartialState<S> {
+  readonly machine: Pick<Machine<S, never, unknown>, 'restore'>
+  state: S
 }
 
 /** The fingerprint of the state in a snapshot: do not rename the field. */
 interface Probe {
   readonly probe: string
 }
-
-const beginRestore = <S>(state: S): RestoringState<S> => ({
-  state,
-  decoder: new ChunkDecoder(),
-  factsReader: new FactsReader(),
-})
 
 /** Stays synchronous if both sources are. */
 function concatPieces(first: Iterable<unknown>, second: SnapshotPieces): SnapshotPieces {

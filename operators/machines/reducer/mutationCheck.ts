@@ -1,14 +1,9 @@
 import type { AppliedBatch } from '../../../lib/events.ts'
+import { isInProduction } from '../../support/production.ts'
 import type { Application } from './application.ts'
 import { findObject } from './findObject.ts'
 import { isSmall } from './isSmall.ts'
-import {
-  encodeForComparison,
-  FIRST_RUNS,
-  isInProduction,
-  isSame,
-  type PurityCheckOptions,
-} from './purityCheck.ts'
+import { encodeForComparison, FIRST_RUNS, isSame, type PurityCheckOptions } from './purityCheck.ts'
 
 /** Of a large state, the check watches this many commands and results of a batch. */
 const WATCHED_RESULTS = 8

@@ -1,6 +1,7 @@
 import { ImpureReducer } from '../../../lib/errors.ts'
 import type { Reporting } from '../../notices/notices.ts'
 import { structuredCodec } from '../../codec.ts'
+import { isInProduction } from '../../support/production.ts'
 import type { ApplyContext } from '../../types/machine.ts'
 import { withStamp } from './clock.ts'
 import { freeze, isFrozenError } from './freeze.ts'
@@ -25,8 +26,6 @@ export function createPurityCheck<S, C, R>({
 export interface PurityCheckOptions extends Reporting {
   readonly strict: boolean | undefined
 }
-
-export const isInProduction = (): boolean => globalThis.process?.env['NODE_ENV'] === 'production'
 
 /**
  * Warns once if the reducer changes its state or command in place. Checks only the first command of a run, because

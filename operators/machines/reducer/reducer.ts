@@ -1,7 +1,12 @@
 import type { Machine, NestedCommit } from '../../types/machine.ts'
+import { isStateAlone } from './stateAlone.ts'
 
 /** What a reducer returns. `combine` adds the commands that it has applied within this one. */
-export type Reduced<S, R> = readonly [S, R] & { readonly nested?: readonly NestedCommit[] }
+export type Reduced<S, R> = readonly [S, R] & {
+  readonly nested?: readonly NestedCommit[]
+  /** The reducer seems to have returned its new state in place of the pair. */
+  readonly isStateAlone?: true
+}
 
 export type Reducer<S, C, R> = Machine<S, C, R>['apply']
 
@@ -11,6 +16,8 @@ export const reducerOf =
   (state, command, context) => {
     const returned: unknown = machine.apply(state, command, context)
     if (!Array.isArray(returned)) check(returned)
+    else if (isStateAlone(state, returned))
+      return Object.assign([returned[0] as S, returned[1] as R] as const, { isStateAlone: true })
     return returned as readonly [S, R]
   }
 

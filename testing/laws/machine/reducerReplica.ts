@@ -2,6 +2,7 @@ import type { DurableEntry, DurableResult } from '../../../operators/types/durab
 import { withStamp } from '../../../operators/machines/reducer/clock.ts'
 import { copyState } from '../../../operators/machines/reducer/copyState.ts'
 import { reducerOf } from '../../../operators/machines/reducer/reducer.ts'
+import { machineAt } from '../../../operators/machines/reducer/shapes.ts'
 import type { Machine } from '../../../operators/types/machine.ts'
 import { stampFor, stateCodec, type Replica } from './replica.ts'
 
@@ -51,7 +52,7 @@ export class ReducerReplica<C> implements Replica<C> {
   }
 
   restore(snapshot: readonly Uint8Array[]): void {
-    const { machine } = this
+    const machine = machineAt(this.machine, this.machine.version ?? 0)
     this.#state = snapshot
       .map((bytes) => stateCodec.decode(bytes))
       .reduce(

@@ -1,0 +1,82 @@
+// What a machine asks of commands before they enter the log. A replay never looks at it.
+
+import type { Awaitable } from '../types/durableMachine.ts'
+
+/** The conditions of one type of command. */
+export interface CommandRule {
+  readonly type: string
+  /** The version that brings the command. */
+  readonly since: number
+  /** Returns the command for the log, or throws `InvalidCommand`. */
+  readonly validate?: ((command: unknown) => Awaitable<unknown>) | undefined
+}
+
+export interface CommandRules<Rule = CommandRule> {
+  /** For commands that name no part. Without it, these have no conditions. */
+  readonly types?: ReadonlyMap<unknown, Rule> | undefined
+  /** For commands of the form `[name, command]`. */
+  readonly parts?: ReadonlyMap<unknown, CommandRules<Rule>> | undefined
+}
+
+/** A machine in a thread knows its rules once it is open. */
+export interface Ruled {
+  readonly commandRules?: CommandRules | 'unknown' | undefined
+}
+
+/** The rules of a machine in this thread. */
+export function rulesOf(machine: object): CommandRules | undefined {
+  const { commandRules } = machine as Ruled
+  return commandRules === 'unknown' ? undefined : commandRules
+}
+
+export const typeOf = (value: unknown): unknown =>
+  (value as { readonly type?: unknown } | null | undefined)?.type
+
+/** Throws `TypeError` for a command whose type the machine lacks. */
+export function findRule(
+  { types, parts }: CommandRules,
+  command: unknown,
+): CommandRule | undefined {
+  if (parts !== undefined && Array.isArray(command)) {
+    const part = parts.get(command[0])
+    if (part !== undefined) return findRule(part, command[1])
+  }
+  if (types === undefined) return undefined
+  const rule = types.get(typeOf(command))
+  if (rule === undefined) throw unknownType('command', command, types.keys())
+  return rule
+}
+
+export function unknownType(
+  kind: 'command' | 'query',
+  value: unknown,
+  known: Iterable<unknown>,
+): TypeError {
+  const type = typeOf(value)
+  const problem =
+    typeof type === 'string'
+      ? `there is no ${kind} ${JSON.stringify(type.slice(0, 100))}`
+      : `the ${kind} has no type`
+  const names = [...known].sort().join(', ')
+  const expected = names === '' ? 'the machine has none' : `expected { type } with one of ${names}`
+  return new TypeError(`${problem}: ${expected}`)
+}
+
+export function mapRules<From, To>(
+  { types, parts }: CommandRules<From>,
+  change: (rule: From) => To,
+): CommandRules<To> {
+  return {
+    types: types && new Map([...types].map(([type, rule]) => [type, change(rule)])),
+    parts: parts && new Map([...parts].map(([name, part]) => [name, mapRules(part, change)])),
+  }
+}
+
+/** Stays synchronous if the value is no promise. */
+export const andThen = <T, U>(
+  value: Awaitable<T>,
+  next: (value: T) => Awaitable<U>,
+): Awaitable<U> => (isPending(value) ? value.then(next) : next(value))
+
+export const isPending = <T>(value: Awaitable<T>): value is PromiseLike<T> =>
+  typeof (value as Partial<PromiseLike<T>> | null | undefined)?.then === 'function'

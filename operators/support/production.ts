@@ -1,0 +1,1 @@
+export const isInProduction = (): boolean => globalThis.process?.env?.['NODE_ENV'] === 'production'
