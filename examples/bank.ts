@@ -9,17 +9,10 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { firstValueFrom, retry } from 'rxjs'
 import { isRaftError, raft } from 'rxraft'
 import { sqlite } from 'rxraft/machine/sqlite'
 import { file } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
-
-interface Transfer {
-  readonly from: number
-  readonly to: number
-  readonly cents: number
-}
 
 const bank = (path: string) =>
   sqlite(path, {
@@ -28,16 +21,18 @@ const bank = (path: string) =>
        create table transfer (source references account, target references account, cents integer);
        insert into account values (0, 2500), (1, 2500), (2, 2500), (3, 2500)`,
     ],
-    // An overdraft violates the check in the last statement, which undoes the first two as well.
-    apply: (db, transfer: Transfer) => {
-      db.run('insert into transfer values (:from, :to, :cents)', transfer)
-      db.run('update account set cents = cents + :cents where id = :to', transfer)
-      db.run('update account set cents = cents - :cents where id = :from', transfer)
+    commands: {
+      // An overdraft violates the check in the last statement, which undoes the first two as well.
+      transfer: (db, transfer: { from: number; to: number; cents: number }) => {
+        db.run('insert into transfer values (:from, :to, :cents)', transfer)
+        db.run('update account set cents = cents + :cents where id = :to', transfer)
+        db.run('update account set cents = cents - :cents where id = :from', transfer)
+      },
     },
-    query: (db, _: 'audit') =>
-      db.get(
-        'select sum(cents) as cents, (select count(*) from transfer) as transfers from account',
-      ),
+    queries: {
+      audit: (db) =>
+        db.get('select sum(cents) cents, (select count(*) from transfer) transfers from account'),
+    },
   })
 
 const ids = ['a', 'b', 'c']
@@ -56,15 +51,15 @@ async function serve(id: string, data: string): Promise<never> {
   })
   node.connect()
   process.on('disconnect', () => process.exit())
-  await node.ready()
+  const patient = { timeout: Infinity }
   for (;;) {
     for (let i = 0; i < 20; i++) {
-      const transfer = { from: randomInt(4), to: randomInt(4), cents: randomInt(1, 1000) }
-      await node.apply(transfer, { timeout: Infinity }).catch((error: unknown) => {
+      const fields = { from: randomInt(4), to: randomInt(4), cents: randomInt(1, 1000) }
+      await node.apply({ type: 'transfer', ...fields }, patient).catch((error: unknown) => {
         if (!isRaftError(error) || error.code !== 'command-failed') throw error
       })
     }
-    process.send!(await firstValueFrom(node.query('audit').pipe(retry({ delay: 100 }))))
+    process.send!(await node.read({ type: 'audit' }, patient))
   }
 }
 
@@ -78,8 +73,8 @@ async function supervise(): Promise<void> {
     return once(servers.get(id)!, 'exit')
   }
   const audit = async (id: string) => {
-    const [report] = (await once(servers.get(id)!, 'message')) as unknown[]
-    console.log(`${id} has ${JSON.stringify(report)}`)
+    const values: unknown[] = await once(servers.get(id)!, 'message')
+    console.log(`${id} has ${JSON.stringify(values[0])}`)
   }
   for (const id of ids) {
     await audit(id)

@@ -58,6 +58,13 @@ export const suites: readonly Suite[] = [
     baseline: { name: 'bytes', script: 'engine.ts', mode: 'submit' },
   }),
   engineSuite({
+    name: 'defined',
+    about: 'the commands of `objects` through defineMachine, compared with a plain reducer',
+    notQuick: true,
+    subject: { name: 'defined', script: 'objects.ts', mode: 'defined' },
+    baseline: { name: 'objects', script: 'objects.ts', mode: '' },
+  }),
+  engineSuite({
     name: 'ceiling',
     about:
       'replication without a protocol, compared with one disk and wire, and with writes that block the process',

@@ -1,13 +1,15 @@
 import { Logger, type Provider } from '@nestjs/common'
-import { partsOf } from 'rxraft'
-import { coordinate, type Coordinator } from 'rxraft/coordination'
+import type { NodeOf } from 'rxraft'
 import { replica } from 'rxraft/replica'
 import { machine } from './machine.ts'
 
-const logger = new Logger('Cluster')
+/** This process's replica. Inject it wherever you need the shared state. */
+export const NODE = Symbol('node')
+export type Node = NodeOf<typeof machine>
 
-const start = ({ DATA, DISCOVER, LISTEN, SECRET, BOOTSTRAP } = process.env) =>
-  replica({
+/** Does not wait for `node.ready()`: probes and dashboard must answer while the cluster forms. */
+async function start({ DATA, DISCOVER, LISTEN, SECRET, BOOTSTRAP } = process.env): Promise<Node> {
+  const node = await replica({
     machine,
     directory: DATA ?? './data/nest',
     discover: DISCOVER,
@@ -17,27 +19,14 @@ const start = ({ DATA, DISCOVER, LISTEN, SECRET, BOOTSTRAP } = process.env) =>
     // In place of `enableShutdownHooks()`: the vote must move before Nest waits for requests.
     handleSignals: true,
   })
-
-/** This process's replica. Inject it wherever you need the shared state. */
-export class Cluster {
-  readonly parts
-  readonly coordinator: Coordinator
-
-  constructor(readonly node: Awaited<ReturnType<typeof start>>) {
-    this.parts = partsOf(node, machine)
-    this.coordinator = coordinate(node)
-    // A failed node never starts again, so the supervisor must start a new process.
-    node.role$.subscribe({
-      error: (error: unknown) => {
-        logger.fatal(error)
-        process.exit(1)
-      },
-    })
-  }
+  // A failed node never starts again, so the supervisor must start a new process.
+  node.role$.subscribe({
+    error: (error: unknown) => {
+      new Logger('Cluster').fatal(error)
+      process.exit(1)
+    },
+  })
+  return node
 }
 
-/** Does not wait for `node.ready()`: probes and dashboard must answer while the cluster forms. */
-export const clusterProvider: Provider = {
-  provide: Cluster,
-  useFactory: async () => new Cluster(await start()),
-}
+export const clusterProvider: Provider = { provide: NODE, useFactory: start }

@@ -1,11 +1,11 @@
-import { combine } from 'rxraft'
+import { combine, defineMachine } from 'rxraft'
 import { coordination } from 'rxraft/coordination'
 
-const visits = {
+const visits = defineMachine({
   initial: 0,
-  apply: (sum: number, by: number) => [sum + by, sum + by] as const,
-  query: (sum: number, _question: 'sum') => sum,
-}
+  commands: { visit: (sum) => [sum + 1, sum + 1] },
+  queries: { sum: (sum) => sum },
+})
 
 /** The state that all replicas share: that of the application, and that of its schedules. */
-export const machine = combine({ visits, ...coordination })
+export const machine = combine({ visits, ...coordination }, { main: 'visits' })

@@ -1,15 +1,16 @@
 import { Inject, Injectable, Logger, type OnApplicationBootstrap } from '@nestjs/common'
-import { Cluster } from './cluster.ts'
+import { coordinate } from 'rxraft/coordination'
+import { NODE, type Node } from './cluster.ts'
 
 /** A cron job. `@Cron()` would fire in every replica; this fires in one of them. */
 @Injectable()
 export class Reports implements OnApplicationBootstrap {
   private readonly logger = new Logger('Reports')
 
-  constructor(@Inject(Cluster) private readonly cluster: Cluster) {}
+  constructor(@Inject(NODE) private readonly node: Node) {}
 
   onApplicationBootstrap(): void {
-    const schedule = this.cluster.coordinator.schedule('report', process.env.CRON ?? '* * * * *')
+    const schedule = coordinate(this.node).schedule('report', process.env.CRON ?? '* * * * *')
     schedule.subscribe(({ due }) => this.logger.log(`report for ${due.toISOString()}`))
   }
 }

@@ -1,19 +1,17 @@
 import { Controller, Get, Inject, Post } from '@nestjs/common'
-import type { Observable } from 'rxjs'
-import { Cluster } from './cluster.ts'
+import { NODE, type Node } from './cluster.ts'
 
 @Controller('visits')
 export class Visits {
-  constructor(@Inject(Cluster) private readonly cluster: Cluster) {}
+  constructor(@Inject(NODE) private readonly node: Node) {}
 
   @Post()
   add(): Promise<number> {
-    return this.cluster.parts.visits.apply(1)
+    return this.node.apply({ type: 'visit' })
   }
 
-  /** Nest subscribes to the Observable, and responds with its value. */
   @Get()
-  sum(): Observable<number> {
-    return this.cluster.parts.visits.query('sum')
+  sum(): Promise<number> {
+    return this.node.read({ type: 'sum' })
   }
 }
