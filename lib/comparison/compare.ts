@@ -144,10 +144,12 @@ function handleReport(turn: Turn, from: NodeId, report: Report): Turn {
     last,
     at,
   )
-  // A peer without fingerprints has restored a snapshot, perhaps in a repair.
+  // A peer without fingerprints has restored a snapshot, perhaps in a repair. One that starts has not got that far.
+  const isBehind = report.applied < (peer.fingerprints.conflict?.index ?? 0)
+  const renewed = isBehind ? peer.fingerprints : { agreed: peer.fingerprints.agreed }
   const fingerprints =
     fingerprint === undefined
-      ? { agreed: peer.fingerprints.agreed }
+      ? renewed
       : compareFingerprints(peer.fingerprints, state.fingerprints.taken, fingerprint, at)
   const own = state.comparison.changes
   const changes =

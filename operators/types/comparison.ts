@@ -24,6 +24,6 @@ export interface RepairOptions {
 export interface UpgradeOptions {
   /** Milliseconds to wait for the voters, and then for the commit of the entry. Default: the option `proposeTimeout`. */
   readonly timeout?: Millis
-  /** Does not wait for the voters. **One that lacks the code stops with `UnknownVersion`.** Default: `false`. The leader needs the code even then. */
+  /** Waits for no voter but the leader. **One that lacks the code stops with `UnknownVersion`.** Default: `false`. */
   readonly force?: boolean
 }

@@ -1,5 +1,7 @@
-import { firstValueFrom } from 'rxjs'
-import { Diverged } from 'rxraft'
+import { concatMap, delay, firstValueFrom, of, pipe } from 'rxjs'
+import { Diverged, type Storage } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
+import type { VirtualClock } from 'rxraft/testing'
 import { expect, it } from 'vitest'
 import { repaired, Servers, type Sum } from './servers.ts'
 
@@ -41,6 +43,23 @@ it('a server that differs refuses after a restart, before any other one has answ
   servers.start(honest, 'c')
   const stale$ = servers.nodes['c']!.query(null, { consistency: 'stale' })
   expect(servers.finish(stale$)).toBeInstanceOf(Diverged)
+})
+
+it('a server that differs goes on refusing while the others load their snapshots', () => {
+  const slowToLoad = (clock: VirtualClock): Storage =>
+    pipe(
+      concatMap((request) =>
+        request.type === 'readChunk' ? of(request).pipe(delay(5_000, clock)) : of(request),
+      ),
+      memory(),
+    )
+  const servers = new Servers(honest, { fingerprintEntries: 4, snapshotTailBytes: 0 }, slowToLoad)
+  servers.start(greedy, 'c')
+  for (const by of [500, 1, 1, 1, 1]) servers.apply(by)
+  for (const id of 'ab') snapshotOf(servers, id)
+  servers.start(honest, ...'ab')
+  expect(servers.status('a').appliedIndex).toBe(0)
+  expect(servers.status('c').difference).toBeDefined()
 })
 
 it('a replay with corrected code ends a difference', () => {
