@@ -45,10 +45,12 @@ const isSchema = (value: unknown): value is StandardSchema =>
   typeof (value as Partial<StandardSchema> | undefined)?.['~standard']?.validate === 'function'
 
 /** Before its `since`, a command fails exactly as in a release that lacks it. */
-export const applyOf =
-  (commands: ReadonlyMap<unknown, Command>): Apply =>
-  (state, command, context) => {
-    const found = commands.get(typeOf(command))
+export function applyOf(commands: ReadonlyMap<unknown, Command>): Apply {
+  let found: Command | undefined
+  return (state, command, context) => {
+    const given = typeOf(command)
+    // A decoded text has no hash yet, so a lookup costs more than a comparison with the last type.
+    if (found === undefined || found.type !== given) found = commands.get(given)
     const { version = 0 } = context
     if (found !== undefined && found.since <= version) return found.apply(state, command, context)
     const inForce = [...commands.values()].filter(({ since }) => since <= version)
@@ -58,6 +60,7 @@ export const applyOf =
       inForce.map(({ type }) => type),
     )
   }
+}
 
 /** Throws `ConfigError` for an invalid query. */
 export function queryTable(table: unknown = {}): ReadonlyMap<string, Query> {
