@@ -14,8 +14,8 @@ export interface ProposeStreamOptions extends InOrderOptions {
    */
   readonly ordered?: boolean
   /**
-   * With `ordered`: a follower forwards the commands, in one order with those of `node.apply`. With `false`, it does so
-   * only if the node has the option `forward`. Default: `true`.
+   * With `ordered`: a follower forwards the commands, in one order with those of `node.apply`. So the stream works on
+   * every server but a witness, and goes on when the leader changes. Default: the node's option `forward`.
    */
   readonly forward?: boolean
 }
@@ -24,7 +24,7 @@ export interface ProposeStreamOptions extends InOrderOptions {
  * Proposes each value as a command, and emits the results. Commands are applied once, in the order of the values, even
  * if some are refused or lost on their way.
  *
- * It works on every server but a witness, and goes on when the leader changes.
+ * Set `forward: true`, unless only the leader may propose.
  *
  * Commands wait while there is no leader and while the node is overloaded. At most `concurrency` (default 1,024) are in
  * flight. An iterable, synchronous or not, is read only that fast. Up to `buffer` (default 65,536) values of an
@@ -39,7 +39,7 @@ export interface ProposeStreamOptions extends InOrderOptions {
  * Completes when the source has completed and every result is out. Errors with `CommandFailed`, `CommandTooLarge`,
  * `InvalidCommand`, `NoSpace`, `Stopped`, and errors of the source. Also errors:
  *
- * - with `NotLeader` at a witness, and if another server leads and `ordered` or `forward` is `false`
+ * - with `NotLeader` if another server leads and this node does not forward
  * - with `Overloaded` if more than `buffer` values wait
  * - with `SessionExpired` or `Overtaken` if no server knows any more whether a command was applied
  *
@@ -47,7 +47,7 @@ export interface ProposeStreamOptions extends InOrderOptions {
  */
 export function propose<C, R>(
   node: Pick<RaftNode<C, R>, 'leader$' | 'submit'> & DrainSource,
-  { ordered = true, forward = true, ...options }: ProposeStreamOptions = {},
+  { ordered = true, forward = false, ...options }: ProposeStreamOptions = {},
 ): InputOperator<C, R> {
   checkNames('propose', options)
   const leader$ = node.leader$.pipe(filter((leader) => leader !== undefined))

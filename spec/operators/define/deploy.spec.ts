@@ -24,7 +24,7 @@ it('in a rolling deploy, all servers refuse a newer command until the last one h
     })
     const refundAt = (id: string) =>
       of({ type: 'refund', to: 'ada', euros: '1' } as const).pipe(
-        propose(servers.node(id)),
+        propose(servers.node(id), { forward: true }),
         catchError((error: unknown) => of(traitsOf(error as RaftError))),
       )
     refund$.pipe(mergeMap(refundAt)).subscribe((it) => outcomes.push(String(it)))
@@ -41,7 +41,7 @@ it('in a rolling deploy, all servers refuse a newer command until the last one h
 })
 
 it.each(['a', 'b', 'c'])(
-  'propose(node) on %s keeps its order over a transfer from a to b',
+  'propose(node) with `forward` on %s keeps its order over a transfer from a to b',
   (id) => {
     const texts: string[] = []
     scheduler().run(({ hot }) => {

@@ -57,7 +57,7 @@ export class Streams {
       if (node === undefined) return
       this.#servers.set(number, id)
       // The stream ends with its server, or if the server is no leader and does not forward.
-      const result$ = propose(node, { concurrency: IN_FLIGHT, forward: false })(commands)
+      const result$ = propose(node, { concurrency: IN_FLIGHT })(commands)
       result$.subscribe({ error: () => undefined }).add(() => this.#servers.delete(number))
     })
   }
