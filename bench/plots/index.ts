@@ -1,4 +1,4 @@
-/** `npm run bench:plots`: draws the first table of the performance page. */
+/** `npm run bench:plots`: draws the table of clients on the performance page. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { latencyPlot } from './latency.ts'
 

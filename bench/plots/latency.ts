@@ -9,7 +9,7 @@ const STORES = [
   { name: 'etcd', colour: '#d9730d' },
 ]
 
-/** Reads the writes of both stores from the first table of the performance page. */
+/** Reads the writes of both stores from the table of clients on the performance page. */
 export function pointsIn(page: string) {
   const rows = page.match(/^\| writes, [\d,]+ client.*/gm)
   if (rows === null) throw new Error('the page has no row such as "| writes, 16 clients | …"')
