@@ -37,9 +37,9 @@ export class Poison {
   kills({ id, server }: Running, index: Index, isRepeated: boolean): boolean {
     const { stage } = this
     const { clock } = stage.cluster
-    // The position after a repeated commit may be on its way into the log.
-    if (this.#isWanted && stage.hasFaults && !isRepeated)
-      [this.#isWanted, this.#index] = [false, index]
+    // The next leader must get it too. But a repeated commit may be done, and a struck one may fail there.
+    const isDue = !isRepeated && !stage.model.struck.has(index)
+    if (this.#isWanted && stage.hasFaults && isDue) [this.#isWanted, this.#index] = [false, index]
     if (index !== this.#index) return false
     stage.act('deadlyCommit', `${index} at ${id}`)
     stage.demand(
