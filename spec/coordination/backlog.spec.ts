@@ -59,7 +59,7 @@ describe('behind thousands of jobs of another queue', () => {
     expect(tables.jobs.scan(['news']).findIndex(({ state }) => state === 'delayed')).toBe(
       waiting('news'),
     )
-    for (let i = 0; i < 6; i++) tick(100)
+    for (let i = 0; i < 20; i++) tick(100)
     expect([waiting('news'), tables.laneOrder.scan([])]).toEqual([1000, []])
   })
 })

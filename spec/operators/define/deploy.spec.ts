@@ -49,7 +49,7 @@ it.each(['a', 'b', 'c'])(
       const transfer$ = hot('15ms ----------b')
       const machine = { initial: '', apply: (s: string, c: string) => [s + c, s + c] as const }
       const servers = cluster(3, { machine })
-      word$.pipe(propose(servers.node(id))).subscribe((text) => texts.push(text))
+      word$.pipe(propose(servers.node(id), { forward: true })).subscribe((text) => texts.push(text))
       const leader$ = transfer$.pipe(mergeMap((to) => servers.node('a').transfer(to)))
       leader$.pipe(map((to) => expect(to).toBe('b'))).subscribe()
       servers.connect(hot('200ms |'))

@@ -37,6 +37,7 @@ describe('options', () => {
       checkQuorum: true,
       diskStall: 3_000,
       lease: 0,
+      shortcuts: true,
       forward: false,
       maxAppendBytes: 2 ** 20,
       maxInflightMessages: 256,
