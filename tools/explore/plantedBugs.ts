@@ -89,8 +89,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a read without a round of heartbeats',
-    text: 'const isReleased = ({ round }: LeaderRead) => round !== undefined && round <= answered',
-    by: 'const isReleased = ({ round }: LeaderRead) => round === undefined || round <= answered',
+    text: 'round !== undefined && round <= answered && index <= commitIndex',
+    by: '(round === undefined || round <= answered) && index <= commitIndex',
     bounds: bounded({ terms: 2, messages: 2, reads: 1, preVote: false }),
     via: [
       leads('a', 1),
@@ -102,8 +102,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a read at a commit index from before the term',
-    text: 'const index = Math.max(turn.state.commitIndex, leader.noopIndex)',
-    by: 'const index = turn.state.commitIndex',
+    text: 'Math.max(turn.state.commitIndex, leader.noopIndex, leader.sharedMatch)',
+    by: 'Math.max(turn.state.commitIndex, leader.sharedMatch)',
     bounds: bounded({ terms: 2, messages: 2, reads: 1, preVote: false }),
     via: [leads('a', 1), commits('a', 1), leads('b', 2)],
     watch: ['reads'],
