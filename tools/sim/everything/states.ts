@@ -103,18 +103,24 @@ export class States {
 
   #onStep(id: NodeId, { events }: Step): void {
     for (const event of events) {
-      if (event.type === 'pieceRestored' && event.isLast) this.#onRestored(id, event.index)
+      if (event.type === 'pieceRestored' && event.isLast)
+        this.#onRestored(id, event.index, event.outcomes?.failed)
       if (event.type !== 'applied') continue
       for (const { results } of event.batches)
         for (const result of results) this.#onApplied(id, result as Applied<Command, string>)
     }
   }
 
-  #onRestored(id: NodeId, index: Index): void {
-    const { application, world } = this.stage
+  #onRestored(id: NodeId, index: Index, failed: readonly Index[] = []): void {
+    const { application, model, world } = this.stage
     // A database may be ahead of its snapshot.
     const age = world.rules.isDurable ? { atLeast: index } : { at: index }
-    for (const struck of this.check(id, 'the snapshot', application.restored(id), age))
+    const wrong = this.check(id, 'the snapshot', application.restored(id), age)
+    // A command that has failed leaves no word, so only the outcomes show it at the end of a database.
+    const flipped = failed.filter(
+      (at) => application.struck.has(at) && model.commitAt(at)?.word !== undefined,
+    )
+    for (const struck of [...wrong, ...flipped])
       if (application.struck.get(struck) !== id) this.spread.add(struck)
   }
 
