@@ -126,6 +126,6 @@ function outsideCluster(
   return (
     `${directory} belongs to ${own} ${shortIdentity(cluster)}, but ${leader} leads cluster ${shortIdentity(leaderCluster)}, which has ${id} as a member. ` +
     `Give ${id} its own directory, or an empty one if it never had another. If the cluster of ${directory} is the right one, ` +
-    'stop the other servers, empty their directories, and see "A lost quorum" in docs/operate/recovery.md'
+    'stop the other servers, empty their directories, and see "A lost quorum" in docs/operate/troubleshooting.md'
   )
 }

@@ -22,7 +22,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.job }} has no leader, so writes fail.'
-          description: Run `rxraft status`, and start the voters that it names. If their disks are lost, see "A lost quorum" in docs/operate/recovery.md.
+          description: Run `rxraft status`, and start the voters that it names. If their disks are lost, see "A lost quorum" in docs/operate/troubleshooting.md.
 
       - alert: RxraftTwoClusters
         # Servers of version 0.2 name no identity.

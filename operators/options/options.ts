@@ -291,7 +291,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   readonly autoUpgrade?: boolean
   /**
    * **Same.** Indexes of commands or upgrades that fail with `EntryFailed` instead of running. `'find'` logs the
-   * index of each entry before it runs. See docs/operate/databases.md#an-entry-that-stops-every-server.
+   * index of each entry before it runs. See docs/operate/troubleshooting.md#an-entry-that-stops-every-server.
    * Default: `[]`.
    */
   readonly failEntries?: readonly number[] | 'find'

@@ -4,7 +4,7 @@ import { get, put } from './clients.ts'
 import { rxraft, Servers, statusOf, whenReady, type Server, DEFAULT_TIMEOUT } from './servers.ts'
 import { eventually } from '../support/eventually.ts'
 
-/** The errors that docs/operate/recovery.md#a-server-refuses-to-start explains. */
+/** The errors that docs/operate/troubleshooting.md#a-server-refuses-to-start explains. */
 describe('the identity of a cluster', () => {
   let servers: Servers
 
