@@ -13,11 +13,3 @@ export function checkNode({ node = '' }: Versions = process.versions): void {
   if (major > 20 || (major === 20 && minor >= 16)) return
   throw new Unsupported(`rxraft needs Node.js 20.16 or later, and this is ${node}: update Node.js`)
 }
-
-/** Throws `Unsupported` where a directory cannot be locked: two servers could write to it. */
-export function checkLocks({ bun }: Versions = process.versions): void {
-  if (bun === undefined) return
-  throw new Unsupported(
-    `rxraft/storage/file cannot lock a directory on Bun ${bun}: run this program with Node.js or Deno`,
-  )
-}

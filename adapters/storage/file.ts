@@ -1,6 +1,6 @@
 import { ConfigError } from '../../lib/errors.ts'
 import type { Storage } from '../../operators/types/adapterTypes.ts'
-import { checkLocks, checkNode } from '../runtime.ts'
+import { checkNode } from '../runtime.ts'
 import { nodeFileSystem, withoutSync } from './file/filesystem.ts'
 import {
   recoverCluster,
@@ -82,7 +82,7 @@ const MAX_SEGMENT = 1 << 30
  * - `CorruptLog`: it holds bytes that rxraft never wrote. Nothing was changed.
  * - `StorageError`: the system refused a call; `cause` has its error. Subscribe again to reopen the files.
  *
- * Throws `ConfigError`, and `Unsupported` on Bun and on Node.js before 20.16.
+ * Throws `ConfigError`, and `Unsupported` on Node.js before 20.16.
  *
  * The bytes are documented in docs/reference/file-format.md.
  *
@@ -90,7 +90,6 @@ const MAX_SEGMENT = 1 << 30
  */
 export function file(directory: string, options: FileOptions = {}): Storage {
   checkNode()
-  checkLocks()
   checkNames('file', options, options.strict)
   const {
     segmentSize = 16 << 20,

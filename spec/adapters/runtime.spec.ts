@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { checkLocks, checkNode, Unsupported } from '../../adapters/runtime.ts'
+import { checkNode, Unsupported } from '../../adapters/runtime.ts'
 
 it.each(['18.20.8', '20.15.1'])('Node.js %s is refused with a clear error', (node) => {
   expect(() => checkNode({ node })).toThrow(Unsupported)
@@ -9,11 +9,6 @@ it.each(['18.20.8', '20.15.1'])('Node.js %s is refused with a clear error', (nod
 
 it.each(['20.16.0', '22.0.0'])('Node.js %s is accepted', (node) => {
   expect(() => checkNode({ node })).not.toThrow()
-})
-
-it('Bun is refused where a directory has to be locked', () => {
-  expect(() => checkLocks({ node: '24.3.0', bun: '1.5.0' })).toThrow('on Bun 1.5.0: run this')
-  expect(() => checkLocks({ node: '24.3.0' })).not.toThrow()
 })
 
 it('package.json requires the version of Node.js that is checked', () => {

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { createHash, randomUUID } from 'node:crypto'
 import { constants, promises as fs } from 'node:fs'
 import { connect, createServer, type Server } from 'node:net'
 import { hostname } from 'node:os'
@@ -44,6 +44,7 @@ const holders = (shared[HOLDERS] ??= new Map())
  *
  * Limits: two containers that start within a few milliseconds of each other may both get the lock. Another
  * user of the machine can bind the socket's name first; then the node does not start, but no data is harmed.
+ * If Bun and another runtime start at the same moment, both may be refused.
  */
 export async function lockDirectory(
   directory: string,
@@ -119,49 +120,76 @@ const CAN_CHECK: readonly string[] = ['linux', 'android', 'win32']
 async function isKernelLocked(directory: string, name: string): Promise<boolean> {
   if (process.platform === 'win32') return (await findListener(pipeAddress(name))) !== 'none'
   if (!CAN_CHECK.includes(process.platform)) return false
+  const { own, other } = abstractAddresses(name)
   return (
-    (await findListener(abstractAddress(name))) !== 'none' || (await isLockSocketAlive(directory))
+    (await findListener(own)) !== 'none' ||
+    (await isBound(other)) ||
+    (await isLockSocketAlive(directory))
   )
 }
 
 const socketName = (key: string): string =>
   `rxraft-${createHash('sha256').update(key).digest('hex')}`
 
-/** Fills the address to its 108 bytes, because versions of Node.js pad shorter names differently. */
-const abstractAddress = (name: string): string => `\0${name.padEnd(107, '-')}`
+const IS_BUN = process.versions.bun !== undefined
+
+/**
+ * No address suits every runtime: Node.js 20 pads each one to 108 bytes with zeros, later versions pad none, and Bun
+ * refuses 108 bytes. So Bun binds 107 bytes, all others bind 108, and each side looks for the address of the other.
+ */
+function abstractAddresses(name: string): { readonly own: string; readonly other: string } {
+  const full = `\0${name.padEnd(107, '-')}`
+  const short = full.slice(0, -1)
+  return IS_BUN ? { own: short, other: full } : { own: full, other: short }
+}
+
+/** Finds an abstract address to which this runtime cannot connect. Without the table, the socket `lock` decides. */
+async function isBound(address: string): Promise<boolean> {
+  const sockets = await fs.readFile('/proc/net/unix', 'latin1').catch(() => '')
+  return sockets.includes(` @${address.slice(1)}\n`)
+}
 
 const pipeAddress = (name: string): string => `\\\\.\\pipe\\${name}`
 
+const seenByHost = (release: Release): KernelLock => ({
+  release,
+  reach: hostname(),
+  isSeenByAll: true,
+})
+
 async function acquireKernelLock(directory: string, key: string): Promise<KernelLock> {
   const name = socketName(key)
-  const visible = { reach: hostname(), isSeenByAll: true }
   switch (process.platform) {
     case 'linux':
     case 'android':
       return lockOnLinux(directory, name)
     case 'win32':
-      return { ...visible, release: await lockSocket(directory, pipeAddress(name)) }
+      return seenByHost(await lockSocket(directory, pipeAddress(name)))
     case 'darwin':
     case 'freebsd':
     case 'netbsd':
     case 'openbsd':
-      return { ...visible, release: await lockFile(directory) }
+      return lockOnBsd(directory)
     default:
       throw new StorageError(`rxraft cannot lock directories on ${process.platform}`)
   }
 }
 
 async function lockOnLinux(directory: string, name: string): Promise<KernelLock> {
-  const release = await lockSocket(directory, abstractAddress(name))
+  const { own, other } = abstractAddresses(name)
+  const closeAbstract = await lockSocket(directory, own)
+  let release = closeAbstract
   try {
+    if (await isBound(other)) throw new DirectoryLocked(directory)
     const kernel = (await fs.readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim()
     const closeSocket = await listenLockSocket(directory)
-    if (closeSocket !== undefined) {
-      return { release: () => closeSocket().finally(release), reach: kernel, isSeenByAll: true }
-    }
+    if (closeSocket !== undefined) release = () => closeSocket().finally(closeAbstract)
+    // Earlier releases do not look for Bun's address. One that binds after this check finds the socket `lock`.
+    if (IS_BUN && (await isBound(other))) throw new DirectoryLocked(directory)
+    if (closeSocket !== undefined) return { release, reach: kernel, isSeenByAll: true }
     // Processes see abstract sockets only of their own network namespace.
     const network = await fs.readlink('/proc/self/ns/net')
-    return { release, reach: `${kernel} ${network}`, isSeenByAll: false }
+    return { release, reach: `${kernel} ${network}${IS_BUN ? ' bun' : ''}`, isSeenByAll: false }
   } catch (error) {
     await release()
     throw error
@@ -210,6 +238,15 @@ async function isLockSocketAlive(directory: string): Promise<boolean> {
   } finally {
     await handle.close()
   }
+}
+
+/** A runtime may drop a flag that it does not know. Then a second lock succeeds, and only the liveness file protects. */
+async function lockOnBsd(directory: string): Promise<KernelLock> {
+  const release = await lockFile(directory)
+  const releaseSecond = await lockFile(directory).catch(() => undefined)
+  if (releaseSecond === undefined) return seenByHost(release)
+  await releaseSecond()
+  return { release, reach: randomUUID(), isSeenByAll: false }
 }
 
 /** Flag of open(2) on macOS and the BSDs that locks the file. */

@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs'
 import { defer, firstValueFrom, retry, throwError, timer } from 'rxjs'
 import { ConfigError, DirectoryLocked } from '../../../lib/errors.ts'
-import { checkLocks } from '../../runtime.ts'
 import { lockDirectory } from './lock.ts'
 import { checkNames } from '../../../operators/options/names.ts'
 
@@ -19,7 +18,6 @@ export async function waitForDirectory(
 ): Promise<void> {
   checkNames('waitForDirectory', options)
   const { timeout = 30_000 } = options
-  checkLocks()
   if (typeof directory !== 'string' || directory === '') {
     throw new ConfigError('directory', directory, 'a path')
   }
