@@ -37,6 +37,8 @@ export class Outbox {
   #parcelSize: number
   #recent = new Fifo<Waiting>()
   #recentSize = 0
+  /** Whether a recent result is an object or a text. */
+  #hasReferences = false
   #opened: { readonly parcel: Parcel; readonly batches: readonly Waiting[] } | undefined
   /** Gets each added batch, for a journal. */
   added: Waiting[] | undefined
@@ -65,13 +67,14 @@ export class Outbox {
     this.added?.push(batch)
     this.#recent.push(batch)
     this.#recentSize += sizeOf(batch)
+    if (this.#base === 0) this.#hasReferences ||= !batch.results.every(isScalar)
   }
 
   /** Drops what all consumers have passed, and gives up those that are too far behind. `last` is the last applied entry. */
   trim(positions: Positions, last: Index, maxBytes: number): void {
     if (positions.size === 0) {
       // Only bytes show how large results are, and no reference must outlive its caller.
-      if (this.#base === 0 && this.size <= FIRST_BYTES) this.#packRecent()
+      if (this.#base === 0 && this.size <= FIRST_BYTES && this.#hasReferences) this.#packRecent()
       if (this.#base > 0 || this.size > FIRST_BYTES) this.dropUpTo(last)
       return
     }
@@ -128,8 +131,12 @@ export class Outbox {
     this.#parcelSize += parcel.size
     this.#recent = new Fifo()
     this.#recentSize = 0
+    this.#hasReferences = false
   }
 }
+
+const isScalar = (value: unknown): boolean =>
+  value === null || value === undefined || typeof value === 'number' || typeof value === 'boolean'
 
 const sizeOf = ({ bytes }: Waiting): number => bytes.length + BATCH_BYTES
 
