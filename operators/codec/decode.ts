@@ -1,22 +1,15 @@
 import { EXT, FIRST_RECORD, FORM, RECORDS, WHOLE_DEPTH, type Purpose } from './format.ts'
 import { Heads, KIND } from './heads.ts'
-import { unpack } from './msgpackr.ts'
+import { SMALL_BYTES, unpack, unpackSmall } from './msgpackr.ts'
 import { Reader } from './reader.ts'
 import { isOrdinaryText } from './utf8.ts'
-
-/** Small values are copied here: msgpackr needs no new views for them, and caches names only in so few bytes. */
-const small = new Uint8Array(179)
 
 export function decode(bytes: Uint8Array, start: number, end: number, purpose: Purpose): unknown {
   const size = end - start
   const heads = new Heads(bytes, start, end)
   const isWhole = skip(heads, 1, purpose, purpose === 'state' ? [] : undefined) && heads.at === end
-  if (isWhole && size <= small.length && !heads.hasBinary) {
-    // A view costs as much as the loop over 48 bytes.
-    if (size > 48) small.set(bytes.subarray(start, end))
-    else for (let i = 0; i < size; i++) small[i] = bytes[start + i]!
-    return unpack(small, 0, size, purpose)
-  }
+  if (isWhole && size <= SMALL_BYTES && !heads.hasBinary)
+    return unpackSmall(bytes, start, end, purpose)
   const view = new Uint8Array(bytes.buffer, bytes.byteOffset + start, size)
   return isWhole
     ? unpack(view, 0, size, purpose)

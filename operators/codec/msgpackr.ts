@@ -59,3 +59,21 @@ const ofStates = new Unpackr({ mapsAsObjects: false, copyBuffers: true })
 /** msgpackr adds a field to `bytes`, and returns binary values of the same class: pass a plain view of your own. */
 export const unpack = (bytes: Uint8Array, start: number, end: number, purpose: Purpose): unknown =>
   (purpose === 'state' ? ofStates : ofCommands).unpack(bytes, { start, end })
+
+/** msgpackr needs no new views for values that are copied here, and caches names only in so few bytes. */
+export const SMALL_BYTES = 179
+const small = new Uint8Array(SMALL_BYTES)
+
+/** Unpacks up to `SMALL_BYTES`, and changes nothing in `bytes`. Only a state may contain binary values. */
+export function unpackSmall(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  purpose: Purpose,
+): unknown {
+  const size = end - start
+  // A view costs as much as the loop over 48 bytes.
+  if (size > 48) small.set(bytes.subarray(start, end))
+  else for (let i = 0; i < size; i++) small[i] = bytes[start + i]!
+  return unpack(small, 0, size, purpose)
+}

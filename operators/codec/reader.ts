@@ -11,7 +11,8 @@ import {
 import { EXT, FORM, MAP_IN_MESSAGE, MAX_DEPTH, type Purpose } from './format.ts'
 import { KIND, type Heads } from './heads.ts'
 import { LEAF_DECODERS } from './leaves.ts'
-import { unpack } from './msgpackr.ts'
+import { SMALL_BYTES, unpack, unpackSmall } from './msgpackr.ts'
+import { readShortName } from './names.ts'
 import { decodeText, isOrdinaryText } from './utf8.ts'
 
 /** Builds the containers of a value that msgpackr cannot unpack whole, without recursion. msgpackr unpacks what is in them. */
@@ -68,7 +69,8 @@ export class Reader {
     }
     const names = form < FORM.map ? this.#records.get(form) : undefined
     if (names !== undefined) return this.#begin(this.#record(names))
-    return unpack(bytes, start, at, this.purpose)
+    if (kind === KIND.binary && this.purpose !== 'state') return bytes.subarray(at - size, at)
+    return (at - start <= SMALL_BYTES ? unpackSmall : unpack)(bytes, start, at, this.purpose)
   }
 
   #map(size: number): unknown {
@@ -153,7 +155,7 @@ export class Reader {
       return '__proto__'
     }
     const open = this.#open
-    const name = this.#next()
+    const name = readShortName(this.heads) ?? this.#next()
     if (this.#open !== open || (typeof name === 'object' && name !== null)) {
       throw new TypeError('the name of a field is not a text')
     }

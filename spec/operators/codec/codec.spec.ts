@@ -24,6 +24,11 @@ describe.each(codecs)('the codec of %s', (_, codec) => {
       runs,
     )
   })
+
+  it('names with the same hash stay apart, in a value that msgpackr cannot unpack whole', () => {
+    const value = [{ Aa: 1, BB: undefined, '': 2, é: 3 }, { BB: 4 }, { Aa: Uint8Array.of(5) }]
+    expect(sent(codec, value)).toStrictEqual(value)
+  })
 })
 
 describe('a cluster with some servers of the first release', () => {
