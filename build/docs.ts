@@ -1,16 +1,26 @@
 // Writes the API reference. Fails if it lacks an export, or if a comment links to nothing.
+// The site passes its own folder, `--manual URL` for the way back, and `--index FILE` for a page that
+// brings the exports into its search.
 
+import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { parseArgs } from 'node:util'
 import {
   Application,
   Converter,
+  KindRouter,
   ReferenceReflection,
   ReflectionKind,
   type DeclarationReflection,
+  type ProjectReflection,
 } from 'typedoc'
 import { LIBRARY } from './entries.ts'
 
-const OUT = 'docs/api'
+const { values, positionals } = parseArgs({
+  options: { index: { type: 'string' }, manual: { type: 'string' } },
+  allowPositionals: true,
+})
+const [out = 'docs/api'] = positionals
 
 /** The name under which programs import each source. */
 const IMPORT_NAMES = new Map(
@@ -28,7 +38,14 @@ const typedoc = await Application.bootstrap({
   sortEntryPoints: false,
   excludeExternals: true,
   disableGit: true,
-  sourceLinkTemplate: '../../../{path}',
+  // The site has no sources to link to.
+  ...(values.manual === undefined
+    ? { sourceLinkTemplate: '../../../{path}' }
+    : {
+        disableSources: true,
+        favicon: 'site/icon.svg',
+        navigationLinks: { Manual: values.manual },
+      }),
   // `npm run typecheck` does that, and faster.
   skipErrorChecking: true,
   validation: { notExported: false },
@@ -61,10 +78,29 @@ function checkExports(names: readonly string[], entry: DeclarationReflection): v
   }
 }
 
+/** Returns a page in Markdown that links to the page of each export. */
+function indexOf(project: ProjectReflection): string {
+  const router = new KindRouter(typedoc)
+  router.buildPages(project)
+  const sections = [...exported.keys()].map((entry) => {
+    const links = (entry.children ?? []).map((item) => {
+      const target = item instanceof ReferenceReflection ? item.getTargetReflectionDeep() : item
+      return `[\`${item.name}\`](../../api/${router.getFullUrl(target)})`
+    })
+    return `## ${entry.name}\n\n${links.join(' · ')}\n`
+  })
+  return [
+    '# All exports\n',
+    'Each name leads to its signature in the API reference.\n',
+    ...sections,
+  ].join('\n')
+}
+
 const project = await typedoc.convert()
 if (project !== undefined) {
   exported.forEach(checkExports)
   typedoc.validate(project)
-  await typedoc.generateDocs(project, OUT)
+  await typedoc.generateDocs(project, out)
+  if (values.index !== undefined) writeFileSync(values.index, indexOf(project))
 }
 if (typedoc.logger.hasErrors() || typedoc.logger.hasWarnings()) process.exitCode = 1

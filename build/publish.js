@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 const { repository } = JSON.parse(readFileSync('package.json', 'utf8'))
 if (repository === undefined) {
   console.error(
-    'package.json has no "repository": add its address, so that npm can follow the links of the README',
+    'package.json has no "repository": add its address with `npm pkg set repository.type=git repository.url=git+URL`, so that npm can follow the links of the README',
   )
   process.exitCode = 1
 }

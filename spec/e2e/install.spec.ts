@@ -72,14 +72,14 @@ function explain({ file, start, messageText }: ts.Diagnostic): string {
 
 describe('the packed package', { timeout: 240_000 }, () => {
   const app = application('packed')
-  let unpackedSize = 0
+  let files: readonly { path: string; size: number }[] = []
 
   beforeAll(async () => {
     // Without scripts: a new build would remove `dist` for a moment, while other specs use it.
     const pack = ['pack', '--json', '--ignore-scripts', '--pack-destination', folder]
     const packed = await npm(resolve('.'), ...pack)
-    const [made] = JSON.parse(packed) as [{ filename: string; unpackedSize: number }]
-    unpackedSize = made.unpackedSize
+    const [made] = JSON.parse(packed) as [{ filename: string; files: typeof files }]
+    files = made.files
     await npm(app, 'install', join(folder, made.filename))
     cpSync('spec/e2e/application', app, { recursive: true })
   }, 300_000)
@@ -89,9 +89,22 @@ describe('the packed package', { timeout: 240_000 }, () => {
     for (const name of ['rxjs', 'preact', 'admin/ui/fonts']) expect(text).toContain(`# ${name}\n`)
   })
 
-  it('the package takes at most 5 MB', () => {
-    expect(unpackedSize).toBeGreaterThan(500_000)
-    expect(unpackedSize).toBeLessThan(5_000_000)
+  it('the package takes at most 5 MB, and its manual 1.5 MB more', () => {
+    const sizeOf = (isManual: boolean) =>
+      files
+        .filter(({ path }) => /^(docs\/|examples\/|(?!README)\w+\.md$)/.test(path) === isManual)
+        .reduce((sum, { size }) => sum + size, 0)
+    expect(sizeOf(false)).toBeGreaterThan(500_000)
+    expect(sizeOf(false)).toBeLessThan(5_000_000)
+    expect(sizeOf(true)).toBeLessThan(1_500_000)
+  })
+
+  it('the links of the installed README lead to files of the package', () => {
+    const installed = join(app, 'node_modules/rxraft')
+    const readme = readFileSync(join(installed, 'README.md'), 'utf8')
+    const paths = [...readme.matchAll(/\]\((?![a-z]+:)([^)#\s]+)/g)].map(([, path]) => path!)
+    expect(paths).toContain('docs/guide/getting-started.md')
+    expect(paths.filter((path) => !existsSync(join(installed, path)))).toEqual([])
   })
 
   it('the package works with import, with require and with both, and loads no addon', async () => {

@@ -1,0 +1,65 @@
+// Builds the manual, the API reference and the playground into `site/dist`.
+// `--base /rxraft/` names the path below which a host serves them.
+
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { deadLinks } from './deadLinks.ts'
+import { sidebarOf } from './navigation.ts'
+import { collectPages } from './pages.ts'
+
+const PAGES = 'site/pages'
+const OUT = 'site/dist'
+const EXPORTS = 'docs/reference/exports.md'
+
+const { values } = parseArgs({ options: { base: { type: 'string', default: '/' } } })
+const base = `/${values.base}/`.replace(/\/+/g, '/')
+const { version, description, scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as {
+  version: string
+  description: string
+  scripts: object
+}
+
+/** Ends the build if the command fails, which has then printed why. */
+function run(command: string, cwd = '.'): void {
+  // With another NODE_ENV, as under a test, VitePress would publish a build for development.
+  const env = { ...process.env, NODE_ENV: 'production' }
+  const { status } = spawnSync(command, { cwd, env, shell: true, stdio: 'inherit' })
+  if (status !== 0) process.exit(status ?? 1)
+}
+
+function write(path: string, contents: string | Buffer): void {
+  mkdirSync(dirname(join(PAGES, path)), { recursive: true })
+  writeFileSync(join(PAGES, path), contents)
+}
+
+const files = collectPages('.')
+rmSync(PAGES, { recursive: true, force: true })
+for (const [path, contents] of files) write(path, contents)
+
+// VitePress copies the folder `public` as it is.
+run(`npm run --silent docs -- ${PAGES}/public/api --manual "${base}" --index ${PAGES}/${EXPORTS}`)
+const pages = new Map([...files, [EXPORTS, readFileSync(join(PAGES, EXPORTS))]])
+const hasPlayground = 'playground:build' in scripts
+if (hasPlayground) run(`npm run --silent playground:build -- ${PAGES}/public/playground`)
+write('public/icon.svg', readFileSync('site/icon.svg'))
+write('public/font-licence.txt', readFileSync('admin/ui/fonts/LICENSE.txt'))
+write(
+  'site.json',
+  JSON.stringify({ base, version, description, hasPlayground, sidebar: sidebarOf(pages) }),
+)
+
+// VitePress has a package of its own, so that `npm install` of rxraft never fetches it.
+run('npm install --include=dev --ignore-scripts --no-audit --no-fund --no-save', 'site')
+run('npm run --silent build', 'site')
+
+const built = [...pages.keys()].filter((path) => path.endsWith('.md'))
+const dead = deadLinks(
+  OUT,
+  base,
+  built.map((path) => path.replace(/md$/, 'html')),
+)
+for (const link of dead) console.error(`dead link in ${link}`)
+if (dead.length > 0) process.exitCode = 1
+else console.log(`The site is in ${OUT}. To look at it, run: npm run site:preview`)

@@ -1,0 +1,62 @@
+// The sidebar has every page of `docs`, under its own title.
+
+import type { Files } from './pages.ts'
+
+/** Folders of `docs` and their pages, in reading order. Others follow in the order of the alphabet. */
+const ORDER: Readonly<Record<string, string>> = {
+  guide:
+    'getting-started commands state-machines streams reads retries testing playground replicas lifecycle deploying sqlite clients raft adapters threads core tools migration',
+  'guide/coordination': 'queues schedules locks leaders limits shared semantics',
+  operate:
+    'admin deployment containers configuration security dashboard monitoring tracing troubleshooting backups upgrades members leadership jobs limits',
+  reference: 'node options exports errors command-line http-api metrics log-events',
+  internals: 'architecture vocabulary laws',
+}
+
+export interface Link {
+  readonly text: string
+  readonly link: string
+}
+
+export interface Group {
+  readonly text: string
+  readonly collapsed: boolean
+  readonly items: readonly Link[]
+}
+
+/** Returns one group for each folder of `docs`. */
+export function sidebarOf(files: Files): Group[] {
+  const pages = [...files]
+    .map(([path, text]) => ({ path, text: String(text) }))
+    .filter(({ path, text }) => /^docs\/.*\.md$/.test(path) && !text.includes('\nsearch: false\n'))
+  const folders = [...new Set(pages.map(({ path }) => folderOf(path)))]
+  return sorted(folders, Object.keys(ORDER), (folder) => folder).map((folder, i) => ({
+    text: (folder || 'more').replace(/.*\//, '').replace(/^./, (first) => first.toUpperCase()),
+    collapsed: i > 0,
+    items: sorted(
+      pages.filter(({ path }) => folderOf(path) === folder),
+      ['index', ...(ORDER[folder]?.split(' ') ?? [])],
+      ({ path }) => path.replace(/.*\/|\.md$/g, ''),
+    ).map(({ path, text }) => ({ text: titleOf(text) ?? path, link: `/${path}` })),
+  }))
+}
+
+/** A folder that `ORDER` does not name belongs to the one above it. */
+function folderOf(path: string): string {
+  const folders = path.split('/').slice(1, -1)
+  return folders.join('/') in ORDER ? folders.join('/') : (folders[0] ?? '')
+}
+
+/** VitePress reads the text of a link as HTML. */
+const titleOf = (text: string): string | undefined =>
+  /^# (.*)$/m.exec(text)?.[1]?.replaceAll('`', '').replaceAll('&', '&amp;').replaceAll('<', '&lt;')
+
+function sorted<T>(
+  items: readonly T[],
+  order: readonly string[],
+  nameOf: (item: T) => string,
+): T[] {
+  const rank = (item: T) =>
+    order.includes(nameOf(item)) ? order.indexOf(nameOf(item)) : order.length
+  return items.toSorted((a, b) => rank(a) - rank(b) || nameOf(a).localeCompare(nameOf(b), 'en'))
+}

@@ -1,0 +1,63 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { deadLinks } from '../../site/deadLinks.ts'
+import { sidebarOf } from '../../site/navigation.ts'
+import { collectPages } from '../../site/pages.ts'
+
+function folderWith(files: Readonly<Record<string, string>>): string {
+  const folder = mkdtempSync(join(tmpdir(), 'rxraft-site-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true })
+    writeFileSync(join(folder, path), text)
+  }
+  return folder
+}
+
+it('the site makes pages of linked sources and folders, and leaves code as it is', () => {
+  const code = '`a[0](b)`\n```js\nlog[level](text)\n```'
+  const files = collectPages(
+    folderWith({
+      'README.md': `[\`a\`](docs/a/README.md#top) [app](app) ${code}`,
+      'docs/a/README.md': '[home](../../README.md) ![](a.png)',
+      'docs/a/a.png': 'picture',
+      'app/main.ts': 'handlers[0](event)',
+    }),
+  )
+  expect(files.get('index.md')).toBe(`[\`a\`](./docs/a/index.md#top) [app](./app/index.md) ${code}`)
+  expect(files.get('docs/a/index.md')).toBe('[home](./../../index.md) ![](./a.png)')
+  expect(String(files.get('docs/a/a.png'))).toBe('picture')
+  expect(files.get('app/main.ts.md')).toContain('ts\nhandlers[0](event)\n')
+})
+
+it('the site refuses a link to a missing file', () => {
+  const root = folderWith({ 'README.md': '', 'docs/a.md': '[b](b.md)' })
+  expect(() => collectPages(root)).toThrow('docs/a.md links to docs/b.md, which does not exist')
+})
+
+it('the site finds built links to a missing page or heading, or outside its path', () => {
+  const alive = ['a/b.html#top', '/manual/', 'https://example.com/']
+  const dead = ['a/b.html#gone', '#gone', 'a/', '/a/b.html']
+  const folder = folderWith({
+    'index.html': [...alive, ...dead].map((link) => `<a href="${link}">`).join(''),
+    'a/b.html': '<h1 id="top">',
+  })
+  expect(deadLinks(folder, '/manual/', ['index.html'])).toEqual(
+    dead.map((link) => `index.html: ${link}`),
+  )
+})
+
+it('the sidebar puts unknown pages and folders after the known ones', () => {
+  const paths = ['extra/one', 'guide/added', 'guide/reads', 'guide/getting-started']
+  const sidebar = sidebarOf(new Map(paths.map((path) => [`docs/${path}.md`, `# ${path}`])))
+  expect(sidebar.map(({ text, items }) => [text, ...items.map((item) => item.text)])).toEqual([
+    ['Guide', 'guide/getting-started', 'guide/reads', 'guide/added'],
+    ['Extra', 'extra/one'],
+  ])
+})
+
+it('`npm install` fetches no generator of the site', () => {
+  expect(readFileSync('package-lock.json', 'utf8')).not.toContain('vitepress')
+})

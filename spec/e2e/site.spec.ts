@@ -1,0 +1,50 @@
+import { preview } from 'vite'
+import { beforeAll, describe, expect, it } from 'vitest'
+import { lacksBrowser, shows, useBrowser } from './browser/dashboard.ts'
+import { execute } from './npm.ts'
+
+describe.skipIf(lacksBrowser)('the site, below a path as on GitHub Pages', () => {
+  const open = useBrowser()
+  let url = ''
+
+  beforeAll(async () => {
+    await execute(process.execPath, ['--import', 'tsx', 'site/build.ts', '--base', '/manual/'])
+    const server = await preview({
+      root: 'site',
+      base: '/manual/',
+      appType: 'mpa',
+      preview: { host: '127.0.0.1', port: 0 },
+    })
+    url = server.resolvedUrls!.local[0]!
+    return () => server.close()
+  }, 600_000)
+
+  async function search(words: string, result: RegExp) {
+    const page = await open(url)
+    // The button works only once the page has started.
+    await page.waitForFunction('document.querySelector("#app").__vue_app__')
+    await page.getByRole('button', { name: 'Search' }).click()
+    await page.locator('#localsearch-input').fill(words)
+    await page.getByRole('listbox').getByRole('link', { name: result }).first().click()
+    return page
+  }
+
+  it('a search leads to the section that answers it', async () => {
+    const page = await search('lost quorum', /Troubleshooting.*A lost quorum$/)
+    await page.waitForURL(`${url}docs/operate/troubleshooting.html#a-lost-quorum`)
+    await shows(page, 'Stop every server of the old cluster')
+  })
+
+  it('a search for an export leads to the API reference, and a link leads back', async () => {
+    const page = await search('restoreCluster', /All exports/)
+    await page
+      .getByRole('main')
+      .getByRole('link', { name: 'restoreCluster', exact: true })
+      .first()
+      .click()
+    await page.getByRole('heading', { name: 'Function restoreCluster' }).waitFor()
+    await page.getByRole('link', { name: 'Manual' }).first().click()
+    await page.waitForURL(url)
+    expect(await page.title()).toContain('rxraft')
+  })
+})
