@@ -78,9 +78,8 @@ export interface ConnectOptions<
   /** Requests that may be in flight at a time. Further ones wait. Range: 1 to 16,384. Default: 1,024. */
   readonly maxInFlight?: number
   /**
-   * Whether commands are applied in the order in which they were subscribed to, even if some are sent again. Servers
-   * of version 0.1 ignore this. With `false`, no command waits for an earlier one that a server refused. Default:
-   * `true`.
+   * Whether commands are applied in the order in which they were subscribed to, even if some are sent again. With
+   * `false`, no command waits for an earlier one that a server refused. Default: `true`.
    */
   readonly ordered?: boolean
   /** Requests that may wait to be sent. Further ones error with `Overloaded`. Range: 1 or more. Default: 65,536. */
