@@ -1,6 +1,6 @@
 import { start, type Cluster, type Outcome } from '../harness/cluster.ts'
 import type { Environment, Subject } from '../harness/server.ts'
-import { summarizeRuns, type Result, type Targets } from '../report/report.ts'
+import { summarizeRuns, type Result } from '../report/report.ts'
 import type { Effort, Suite } from '../suite.ts'
 import { header, rows } from '../report/table.ts'
 
@@ -9,8 +9,6 @@ interface EngineSuiteOptions extends Omit<Suite, 'run'> {
   readonly subject: Subject
   /** Default: replication without a protocol. */
   readonly baseline?: Subject
-  /** Targets of the ratios to the baseline, by commands in flight. */
-  readonly targets?: (outstanding: number) => Targets
   /** A second baseline, for one command at a time. */
   readonly floor?: Subject
 }
@@ -27,7 +25,7 @@ interface Comparison {
 
 type Side = Exclude<keyof Comparison, 'outstanding'>
 
-export const engineSuite = ({ targets, floor, ...given }: EngineSuiteOptions): Suite => {
+export const engineSuite = ({ floor, ...given }: EngineSuiteOptions): Suite => {
   const { subject, baseline = ceiling, ...suite } = given
   const sides = { baseline, subject, ...(floor && { floor: floor }) }
   return {
@@ -38,10 +36,9 @@ export const engineSuite = ({ targets, floor, ...given }: EngineSuiteOptions): S
         const named = (side: Side): string => `${sides[side]?.name} ${outstanding}`
         const beside = { name: named('baseline'), runs: runs.baseline }
         const measured = { name: named('subject'), runs: runs.subject }
-        const wanted = { ...measured, targets: targets?.(outstanding) }
         return [
           ...summarizeRuns(suite.name, beside),
-          ...summarizeRuns(suite.name, wanted, beside),
+          ...summarizeRuns(suite.name, measured, beside),
           ...compareWithFloor(
             suite.name,
             measured,

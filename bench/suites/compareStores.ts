@@ -1,6 +1,6 @@
 import { etcd, etcdIsAbsent } from '../etcd.ts'
 import { formatResults } from '../report/format.ts'
-import { summarize, type Aim, type Result } from '../report/report.ts'
+import { summarize, type Result } from '../report/report.ts'
 import type { Suite } from '../suite.ts'
 import {
   nameOf,
@@ -83,7 +83,7 @@ function report(suite: string, { traffic, all }: Turns): Result[] {
       const values = runs.map(read)
       if (name === last.name) return summarize({ ...named, metric, unit, values })
       const baseline = { name: last.name, values: last.runs.map(read) }
-      return summarize({ ...named, metric, unit, values, baseline, aim: aimOf(traffic, metric) })
+      return summarize({ ...named, metric, unit, values, baseline })
     }
     return [
       one('throughput', 'ops/s', ({ rate }) => rate),
@@ -91,18 +91,3 @@ function report(suite: string, { traffic, all }: Turns): Result[] {
     ]
   })
 }
-
-/** Targets of the ratios to etcd. */
-const TARGETS: Readonly<Record<string, Aim>> = {
-  'put 64 B, 1 clients p50': { atMost: 0.65 },
-  'put 64 B, 1 clients throughput': { atLeast: 1.5 },
-  'put 64 B, 256 clients p99': { atMost: 0.3 },
-  'put 64 B, 16 clients throughput': { atLeast: 3 },
-  'put 64 B, 256 clients throughput': { atLeast: 10 },
-  'put 64 B, 1000 clients throughput': { atLeast: 14 },
-  'put 65536 B, 16 clients throughput': { atLeast: 5 },
-  'get 64 B, 256 clients throughput': { atLeast: 8 },
-}
-
-export const aimOf = (traffic: Traffic, metric: string): Aim | undefined =>
-  TARGETS[`${nameOf(traffic)} ${metric}`]

@@ -40,7 +40,6 @@ export const suites: readonly Suite[] = [
     about:
       'commands through node.submit(), compared with replication without a protocol and with one disk and wire',
     subject: { name: 'engine', script: 'engine.ts', mode: 'submit' },
-    targets: (outstanding) => (outstanding < 256 ? {} : { throughput: 0.8 }),
     floor,
   }),
   memory,

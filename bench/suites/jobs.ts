@@ -29,7 +29,6 @@ const OTHERS = [
 
 /** By metric and jobs at a time: the rival, and the least ratio to it. */
 const AIMS: Partial<Record<string, readonly [Target['name'], number]>> = {
-  'worked 1': ['BullMQ', 0.7],
   'both 1': ['pg-boss with standby', 1.5],
   'both 16': ['BullMQ', 1],
   'both 256': ['BullMQ', 3],

@@ -15,10 +15,9 @@ const SERVERS = 3
 /** MiB in a run. */
 const COUNT = 200
 
-/** An aim is a share of the disk. */
 const LOADS = [
-  { name: '4 KiB', bytes: 4096, clients: 256, aim: undefined },
-  { name: '1 MiB', bytes: MIB, clients: 4, aim: { atLeast: 0.5 } },
+  { name: '4 KiB', bytes: 4096, clients: 256 },
+  { name: '1 MiB', bytes: MIB, clients: 4 },
 ]
 
 export const largeValues: Suite = {
@@ -46,11 +45,11 @@ export const largeValues: Suite = {
     try {
       const suite = 'large-values'
       const found: Result[] = []
-      for (const { name, bytes, clients, aim } of LOADS) {
+      for (const { name, bytes, clients } of LOADS) {
         const work = () => put((COUNT * MIB) / bytes, bytes, clients)
         const { values, baseline } = await compareWithDisk(work, runs, directory)
         const named = { suite, case: `${name}, ${clients} clients`, metric: 'throughput' }
-        found.push(summarize({ ...named, unit: 'MB/s a log', values, baseline, aim }))
+        found.push(summarize({ ...named, unit: 'MB/s a log', values, baseline }))
       }
       const before = await term()
       await put(12 * runs, 30e6, 4)

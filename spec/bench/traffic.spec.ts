@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest'
-import { aimOf } from '../../bench/suites/compareStores.ts'
 import { isPut, KEYS, keyOf, nameOf, traffics } from '../../bench/traffic.ts'
 
 it('the traffic covers every kind, number of clients and size, grouped by size', () => {
@@ -12,15 +11,6 @@ it('the traffic covers every kind, number of clients and size, grouped by size',
 it('the traffic of --quick is shorter', () => {
   const all = traffics({ isQuick: true, clients: [7], bytes: [9] })
   expect(all.map(nameOf)).toEqual(['put 9 B, 7 clients', 'get 9 B, 7 clients'])
-})
-
-it('a target depends on the size of the values and the number of clients', () => {
-  const put = { kind: 'put', clients: 256, bytes: 64 } as const
-  expect(aimOf(put, 'throughput')).toEqual({ atLeast: 10 })
-  expect(aimOf({ ...put, bytes: 65536, clients: 16 }, 'throughput')).toEqual({ atLeast: 5 })
-  expect(aimOf(put, 'p99')).toEqual({ atMost: 0.3 })
-  expect(aimOf({ ...put, bytes: 4096 }, 'p99')).toBeUndefined()
-  expect(aimOf({ ...put, clients: 64 }, 'p99')).toBeUndefined()
 })
 
 it('a client writes always, never, or in every tenth request', () => {
