@@ -49,7 +49,8 @@ describe('the package', () => {
   })
 
   it('has the binaries that the build creates', () => {
-    const made = Object.keys(PROGRAM).map((entry) => `./dist/${entry}.js`)
+    // With `./`, `npm publish` warns that it has removed the binary.
+    const made = Object.keys(PROGRAM).map((entry) => `dist/${entry}.js`)
     expect(Object.values(manifest.bin)).toEqual(made)
   })
 
