@@ -15,8 +15,8 @@ const slow = specs(
   'adapters/storage/file{,.compaction,.crash,.damage,.full,.lock}',
   'adapters/transport/tcp.process',
   'admin/cluster',
-  // The README's three processes stay, so that `npm test` has a `kill -9`.
-  'e2e/!(readmeCounter)',
+  // The guide's three processes stay, so that `npm test` has a `kill -9`.
+  'e2e/!(guideCounter)',
   'fuzz/snapshots',
   'identity/walks',
   'kv/{backup,coordination,http/largeResponses,members,mistakes,twoClusters,witness}',

@@ -48,9 +48,13 @@ export function blocksOf(file: string, text = readFileSync(file, 'utf8')): Block
 export const isRunnable = ({ file, language, marks }: Block): boolean =>
   language === 'ts' && (file === 'README.md' ? !marks.includes('no-run') : marks.includes('run'))
 
-/** Returns the lines that a block should print, from its comments of the form `// → text`. */
+/** The file that the reader saves a block as, such as `server.ts`. With the mark `append`, the block goes to its end. */
+export const savedAs = ({ marks }: Block): string | undefined =>
+  marks.find((mark) => mark.endsWith('.ts'))
+
+/** Returns the lines that a block should print, from its comments of the form `// → text` or `# → text`. */
 export const expectedLines = (code: string): string[] =>
-  [...code.matchAll(/\/\/ → (.*)$/gm)].map((match) => match[1]!.trim())
+  [...code.matchAll(/(?:\/\/|#) → (.*)$/gm)].map((match) => match[1]!.trim())
 
 /** Returns the expected lines that are missing from the output, or out of order. */
 export function missingLines(expected: readonly string[], output: string): string[] {

@@ -1,3 +1,5 @@
+import { blocksOf, savedAs, type Block } from './blocks.ts'
+
 /**
  * Declares what short examples of the guides use: a running node, a client, and the names of RxJS. It is a
  * text, so that the rest of the project does not see these names.
@@ -20,6 +22,8 @@ declare global {
   const connect: typeof connectTo
   const [ca, cert, key]: [string, string, string]
 
+  const machine: typeof import('./machine.ts').machine
+
   type Taken = Map<string, string>
   const seats: {
     readonly initial: Taken
@@ -36,3 +40,45 @@ declare global {
   const { catchError, concat, EMPTY, filter, firstValueFrom, lastValueFrom, retry, throwIfEmpty, timeout }: typeof rxjs
 }
 `
+
+const README_MACHINE = /^const machine = [^]*?^}\)$/m.exec(
+  blocksOf('README.md').find(({ language }) => language === 'ts')!.code,
+)![0]
+
+const TUTORIAL_MACHINE = blocksOf('docs/guide/getting-started.md').find(
+  (block) => savedAs(block) === 'machine.ts',
+)!.code
+
+const withMachine = (code: string): string =>
+  `import { defineMachine } from 'rxraft'\n${README_MACHINE}\n${code}`
+
+const withReplica = (code: string): string => `import { replica } from 'rxraft/replica'
+const node = await replica({ machine, directory: 'data' })
+await node.ready()
+${code}
+await node.leave()`
+
+const IMPORT = /^import .*$/gm
+
+/** An example with one of these marks continues an earlier one. Each function adds what the page leaves out. */
+const SURROUNDINGS: Readonly<Record<string, (code: string) => string>> = {
+  machine: withMachine,
+  counter: (code) => withMachine(withReplica(code)),
+  seats: (code) => `${TUTORIAL_MACHINE}\n${withReplica(code)}`,
+  shop: (code) => `import { combine } from 'rxraft'
+import { coordinate, coordination } from 'rxraft/coordination'
+const machine = combine(coordination)
+${withReplica(`const shop = coordinate(node)\n${code}`)}`,
+  marbles: (code) => `import { deepStrictEqual } from 'node:assert'
+import { map } from 'rxjs'
+import { TestScheduler } from 'rxjs/testing'
+import { cluster, expectLeader, expectStream } from 'rxraft/testing'
+${code.match(IMPORT)?.join('\n') ?? ''}
+new TestScheduler(deepStrictEqual).run(({ hot }) => {${code.replace(IMPORT, '')}\n})`,
+}
+
+/** Returns a block as a whole program. */
+export const completed = (block: Block): Block => ({
+  ...block,
+  code: block.marks.reduce((code, mark) => SURROUNDINGS[mark]?.(code) ?? code, block.code),
+})

@@ -10,10 +10,10 @@ import {
   isRunnable,
   missingLines,
 } from './blocks.ts'
-import { CONTEXT } from './context.ts'
+import { completed, CONTEXT } from './context.ts'
 import { run, typeErrors } from './run.ts'
 
-const blocks = documents().flatMap((file) => blocksOf(file))
+const blocks = documents().flatMap((file) => blocksOf(file).map(completed))
 const runnable = blocks.filter(isRunnable).map((block) => ({ ...block, at: at(block) }))
 /** Examples that only run as a part of the reader's program. */
 const fragments = blocks.filter(
@@ -60,7 +60,7 @@ describe('commands', () => {
     const script = /^npm (?:run )?([\w:-]+)/.exec(command)?.[1]
     if (
       script !== undefined &&
-      !['install', 'i', 'ci', 'pack', 'create', 'init'].includes(script)
+      !['install', 'i', 'ci', 'pack', 'create', 'init', 'pkg'].includes(script)
     ) {
       expect(Object.keys(scripts)).toContain(script)
     }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import ts from 'typescript'
-import { type Block } from './blocks.ts'
+import { savedAs, type Block } from './blocks.ts'
 
 export interface Run {
   /** Exit code, or `null` if the process did not end and was killed. */
@@ -79,8 +79,12 @@ function execute(folder: string, timeout: number): Promise<Run> {
 export function typeErrors(blocks: readonly Block[], context = ''): string[] {
   const read = ts.readConfigFile('tsconfig.json', (file) => ts.sys.readFile(file))
   const { options } = ts.parseJsonConfigFileContent(read.config, ts.sys, resolve('.'))
-  const paths = blocks.map(pathOf)
-  const virtual = new Map(blocks.map((block, i) => [paths[i]!, block.code + '\nexport {}\n']))
+  const virtual = new Map<string, string>()
+  for (const block of blocks) {
+    const before = block.marks.includes('append') ? virtual.get(pathOf(block)) : ''
+    virtual.set(pathOf(block), `${before}${block.code}\nexport {}\n`)
+  }
+  const paths = [...virtual.keys()]
   virtual.set(resolve('context.ts').replaceAll('\\', '/'), context + '\nexport {}\n')
   const host = ts.createCompilerHost(options)
   const { fileExists, readFile, getSourceFile } = host
@@ -105,9 +109,11 @@ export function typeErrors(blocks: readonly Block[], context = ''): string[] {
 /** Examples may declare names that they do not use. */
 const UNUSED = new Set([6133, 6192, 6196])
 
-/** Names a block after its page and line, for the messages of the compiler. */
-const pathOf = ({ file, line }: Block): string =>
-  resolve(`${file.replaceAll('/', '-')}-${line}.ts`).replaceAll('\\', '/')
+/** Names a block as its reader does, or else after its page and line, for the messages of the compiler. */
+function pathOf(block: Block): string {
+  const name = savedAs(block) ?? `${block.file.replaceAll('/', '-')}-${block.line}.ts`
+  return resolve(name).replaceAll('\\', '/')
+}
 
 function describe({ file, start = 0, messageText }: ts.Diagnostic): string {
   const line = (file?.getLineAndCharacterOfPosition(start).line ?? 0) + 1

@@ -4,10 +4,12 @@ import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, describe, expect, it } from 'vitest'
-import { blocksOf, isRunnable } from './blocks.ts'
+import { blocksOf, documents, isRunnable, type Block } from './blocks.ts'
+import { completed } from './context.ts'
 
 const blocks = blocksOf('docs/guide/testing.md').filter(({ language }) => language === 'ts')
 const tests = blocks.filter(({ code }) => code.includes(`from 'vitest'`))
+const isMarbles = ({ marks }: Block): boolean => marks.includes('marbles')
 
 // The folder is in the project, so that `rxraft` resolves to the sources, and `vitest` to the running one.
 mkdirSync(resolve('coverage'), { recursive: true })
@@ -16,10 +18,21 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 describe('the guide to testing', () => {
   it('shows nothing that is not run: a block is a test, or is run by itself', () => {
-    const idle = blocks.filter((block) => !tests.includes(block) && !isRunnable(block))
+    const idle = blocks.filter(
+      (block) => !tests.includes(block) && !isMarbles(block) && !isRunnable(block),
+    )
     expect(idle.map(({ line }) => `docs/guide/testing.md:${line}`)).toEqual([])
-    expect(tests.length).toBeGreaterThan(3)
+    expect(tests.length + blocks.filter(isMarbles).length).toBeGreaterThan(3)
   })
+
+  it.each(documents().flatMap((file) => blocksOf(file).filter(isMarbles)))(
+    'draws what happens: $file:$line',
+    async (block) => {
+      const file = join(folder, `${block.file.replaceAll('/', '-')}-${block.line}.ts`)
+      writeFileSync(file, completed(block).code)
+      await import(pathToFileURL(file).href)
+    },
+  )
 })
 
 // Import the blocks while vitest collects this file, so that their tests become tests of this file.

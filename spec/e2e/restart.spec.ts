@@ -1,30 +1,12 @@
-import { execFile, spawn } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
 import { get, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
-import { blocksOf } from '../docs/blocks.ts'
-import { folderWith, remove } from '../docs/run.ts'
 import { eventually } from '../support/eventually.ts'
-
-/** A folder with the guide's program, and three ports for HTTP. */
-async function install() {
-  const { code } = blocksOf('docs/guide/lifecycle.md').find(({ marks }) =>
-    marks.includes('server.mjs'),
-  )!
-  const ports = await freePorts(6)
-  const folder = folderWith('')
-  onTestFinished(() => remove(folder))
-  writeFileSync(
-    join(folder, 'server.mjs'),
-    code.replace(/770(\d)/g, (_, n) => String(ports[2 + Number(n)])),
-  )
-  return { folder, ports: ports.slice(0, 3) }
-}
+import { install } from './guideServer.ts'
 
 /** Counts through HTTP. A connection that fails must not have counted. */
 function counter() {
@@ -57,14 +39,7 @@ function counter() {
 }
 
 it("a rolling restart of the guide's program by SIGTERM fails no call", async () => {
-  const { folder, ports } = await install()
-  const start = (i: number) => {
-    const env = { ...process.env, ID: 'abc'[i], PORT: String(ports[i]) }
-    const child = spawn(process.execPath, ['server.mjs'], { cwd: folder, env, stdio: 'inherit' })
-    const exit = once(child, 'exit')
-    onTestFinished(async () => void (child.kill('SIGKILL'), await exit))
-    return { child, exit }
-  }
+  const { ports, start } = await install()
   const processes = [0, 1, 2].map(start)
   const { count, underLoad } = counter()
   for (const port of ports) await eventually(() => count(port))

@@ -1,0 +1,54 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { expect, it, onTestFailed, onTestFinished } from 'vitest'
+import { freePorts } from '../../bench/harness/ports.ts'
+import { blocksOf, expectedLines, missingLines, savedAs, type Block } from './blocks.ts'
+import { folderWith, remove } from './run.ts'
+
+const steps = blocksOf('docs/guide/getting-started.md').filter(
+  ({ marks }) => !marks.includes('no-run'),
+)
+
+/** Returns what the reader does with a block, as commands of bash. */
+function typed(block: Block): string {
+  const file = savedAs(block)
+  if (file !== undefined) {
+    return `cat ${block.marks.includes('append') ? '>>' : '>'} ${file} <<'END'\n${block.code}\nEND`
+  }
+  // The page's ports, such as 3001 and 770$1, become elements of arrays with free ports.
+  const commands = block.code.replace(/\b(300|770)(\d|\$1)/g, '${ports$1[$2]}')
+  // A stream can print after its command has ended.
+  const waits = expectedLines(block.code).map((line) => `printed '${line}'`)
+  return [commands, ...waits].join('\n')
+}
+
+it('the tutorial runs as it is written, from one replica to a deploy and a restore', async () => {
+  const script = [
+    `ports300=(0 ${(await freePorts(3)).join(' ')})`,
+    `ports770=(0 ${(await freePorts(3)).join(' ')})`,
+    'exec > >(tee output)',
+    'printed() { until grep -qxF "$1" output; do sleep 0.05; done; }',
+    // The folder has the built package in place of an installed one.
+    'npx() { node dist/kv/cli.js "${@:2}"; }',
+    'curl() { command curl --no-progress-meter "$@"; }',
+    ...steps.map(typed),
+  ].join('\n')
+  const folder = folderWith('')
+  const shell = spawn('bash', ['-ec', script], { cwd: folder, detached: true })
+  const closed = once(shell, 'close')
+  let [stdout, stderr] = ['', '']
+  shell.stdout.on('data', (data: Buffer) => (stdout += data.toString()))
+  shell.stderr.on('data', (data: Buffer) => (stderr += data.toString()))
+  onTestFailed(() => console.error(stdout, stderr))
+  onTestFinished(async () => {
+    // The replicas share the shell's process group, and keep its output open while they run.
+    if (shell.stderr.readable) process.kill(-shell.pid!, 'SIGKILL')
+    await closed
+    remove(folder)
+  })
+
+  expect(await once(shell, 'exit')).toEqual([0, null])
+  await closed
+  const expected = steps.flatMap(({ code }) => expectedLines(code))
+  expect(missingLines(expected, stdout)).toEqual([])
+})

@@ -1,0 +1,28 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { onTestFinished } from 'vitest'
+import { freePorts } from '../../bench/harness/ports.ts'
+import { blocksOf } from '../docs/blocks.ts'
+import { folderWith, remove } from '../docs/run.ts'
+
+/** A folder with the guide's program for three fixed members, and three ports for HTTP. */
+export async function install() {
+  const { code } = blocksOf('docs/guide/raft.md').find(({ marks }) => marks.includes('server.mjs'))!
+  const ports = await freePorts(6)
+  const folder = folderWith('')
+  onTestFinished(() => remove(folder))
+  writeFileSync(
+    join(folder, 'server.mjs'),
+    code.replace(/770(\d)/g, (_, n) => String(ports[2 + Number(n)])),
+  )
+  function start(i: number) {
+    const env = { ...process.env, ID: 'abc'[i], PORT: String(ports[i]) }
+    const child = spawn(process.execPath, ['server.mjs'], { cwd: folder, env, stdio: 'inherit' })
+    const exit = once(child, 'exit')
+    onTestFinished(async () => void (child.kill('SIGKILL'), await exit))
+    return { child, exit }
+  }
+  return { folder, ports: ports.slice(0, 3), start }
+}
