@@ -134,6 +134,9 @@ export const layers = [
   }),
   adapters(['adapters/'], ADAPTER_VALUES),
   adapters(['adapters/client.ts', 'adapters/client/'], CLIENT_VALUES),
+  imports(['adapters/storage/lmdb.ts'], [...ADAPTERS, ...ADAPTER_VALUES], {
+    allowTypes: [...BASE, 'lmdb'],
+  }),
   // This entry joins the reducer with the codec of the transports.
   adapters(['adapters/core.ts'], BASE),
   // A machine in a worker thread loads the application's module, and encodes its messages.

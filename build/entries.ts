@@ -10,6 +10,7 @@ export const LIBRARY: Readonly<Record<string, string>> = {
   'storage/memory': 'adapters/storage/memory.ts',
   'storage/file': 'adapters/storage/file.ts',
   'storage/level': 'adapters/storage/level.ts',
+  'storage/lmdb': 'adapters/storage/lmdb.ts',
   'storage/custom': 'adapters/storage/custom.ts',
   'transport/memory': 'adapters/transport/memory.ts',
   'transport/tcp': 'adapters/transport/tcp.ts',

@@ -16,6 +16,7 @@ export type { ClusterOptions, MachinePerStart, SizedOptions } from './clusterOpt
 export type { JestTestFunction, TestFunction } from './laws/law.ts'
 export { machineLaws } from './laws/machine/machineLaws.ts'
 export type { MachineSamples } from './laws/machine/replica.ts'
+export type { StorageModule } from './laws/storage/otherProcess.ts'
 export { storageLaws } from './laws/storage/storageLaws.ts'
 export { transportLaws } from './laws/transport/transportLaws.ts'
 export { expectLeader } from './marbles/expectLeader.ts'

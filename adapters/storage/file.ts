@@ -12,6 +12,7 @@ import { fileStorage } from './file/storage.ts'
 import { checkNames } from '../../operators/options/names.ts'
 import type { StrictOption } from '../../operators/options/optionCheck.ts'
 
+export { diskSpace, type Space } from './file/freeSpace.ts'
 export { inspect, verify } from './file/inspection.ts'
 export type {
   InspectedSegment,
@@ -20,6 +21,7 @@ export type {
   Problem,
   Verification,
 } from './file/inspection.ts'
+export { lockDirectory, type LockOwner } from './file/lockDirectory.ts'
 export { readEntries, type StoredBatch } from './file/readEntries.ts'
 export { waitForDirectory } from './file/waitForDirectory.ts'
 export { recoverCluster, type RecoverClusterOptions, type RecoverClusterResult }

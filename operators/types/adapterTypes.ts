@@ -6,6 +6,7 @@ import type { DiskEvent, DiskRequest, Notice } from '../../lib/storage.ts'
  * A disk, as an operator from requests to events.
  *
  * - First it emits `Loaded`: what the disk has. Notices may come before.
+ * - It has one owner. While a node uses the disk, it errors before `Loaded` for every other node, in any process.
  * - It emits one `Saved` for each `Save`, in order, once that is durable.
  * - It answers requests for chunks of snapshots in an order of their own, so that a long snapshot delays no save.
  * - If it cannot save durably any more, it errors. It never retries on the same file.

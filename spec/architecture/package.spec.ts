@@ -88,6 +88,7 @@ describe('the package', () => {
       'better-sqlite3',
       'drizzle-orm',
       'libsql',
+      'lmdb',
       'rxjs',
       'tinypool',
     ])
@@ -96,6 +97,7 @@ describe('the package', () => {
       'better-sqlite3': { optional: true },
       'drizzle-orm': { optional: true },
       libsql: { optional: true },
+      lmdb: { optional: true },
     })
   })
 })

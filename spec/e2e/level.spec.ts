@@ -50,7 +50,12 @@ describe('level on LevelDB', () => {
     await own.put('mine', 'kept')
     const batch = vi.spyOn(own, 'batch')
     await saveAll(level(own), [save(1, 1, 'a')])
-    expect(batch.mock.calls).toMatchObject([[[{ key: 'raft/state' }], { sync: true }]])
+    const writer = { key: expect.stringContaining('raft/writer/') as string }
+    expect(batch.mock.calls).toMatchObject([
+      [[writer], { sync: true }],
+      [[writer], { sync: true }],
+      [[{ key: 'raft/state' }, writer], { sync: true }],
+    ])
     expect(await own.get('mine')).toBe('kept')
   })
 

@@ -1,11 +1,12 @@
 import { Observable, type Subscriber } from 'rxjs'
 import { DirectoryLocked, RaftError, StorageError } from '../../../lib/errors.ts'
-import type { DiskEvent, DiskRequest, ReadChunk } from '../../../lib/storage.ts'
+import type { DiskEvent, DiskRequest, Loaded, ReadChunk } from '../../../lib/storage.ts'
 import { isInstance } from '../../../lib/support/values.ts'
 import type { Storage } from '../../../operators/types/adapterTypes.ts'
 import type { Awaitable } from '../../../operators/types/durableMachine.ts'
 import type { KeyValueStore } from './keyValueStore.ts'
 import type { Changes } from './records.ts'
+import { SoleWriter } from './soleWriter.ts'
 import { StoredLog } from './storedLog.ts'
 import { StoredSnapshots } from './storedSnapshots.ts'
 
@@ -19,7 +20,11 @@ import { StoredSnapshots } from './storedSnapshots.ts'
  * ```
  *
  * Errors with `StorageError` if the database fails or is damaged, and with `DirectoryLocked` if another node uses this
- * storage. The database must keep other processes out.
+ * storage.
+ *
+ * **`open` must fail while another process has the database.** If the database has no such lock, take `lockDirectory`
+ * of `rxraft/storage/file`. Without a lock, a node notices a second writer at its next write and stops with
+ * `StorageError`, but two writes at the same moment can damage the log.
  */
 export function storageOn(open: () => Awaitable<KeyValueStore>): Storage {
   let closed = Promise.resolve()
@@ -79,10 +84,11 @@ class Writer {
     if (this.subscriber.closed) return
     const store = await open()
     try {
-      await this.#snapshots.load(store)
-      this.subscriber.next(await this.#log.load(store))
+      const writer = await SoleWriter.load(store)
+      // A log looks damaged if another process changes it during the load.
+      this.subscriber.next(await this.#load(store).finally(() => writer.check()))
       while (!this.subscriber.closed) {
-        if (this.#requests.length > 0 || this.#log.canCompact) await this.#flush(store)
+        if (this.#requests.length > 0 || this.#log.canCompact) await this.#flush(store, writer)
         else if (this.#isComplete) return
         else await new Promise<void>((resolve) => (this.#wake = resolve))
       }
@@ -91,11 +97,18 @@ class Writer {
     }
   }
 
-  async #flush(store: KeyValueStore): Promise<void> {
+  async #load(store: KeyValueStore): Promise<Loaded> {
+    await this.#snapshots.load(store)
+    return this.#log.load(store)
+  }
+
+  async #flush(store: KeyValueStore, writer: SoleWriter): Promise<void> {
     const changes: Changes = new Map()
-    const due = this.#requests.splice(0).flatMap((request) => this.#prepare(request, changes) ?? [])
+    const due = this.#requests
+      .splice(0)
+      .flatMap((request) => this.#prepare(request, writer.id, changes) ?? [])
     this.#log.compactSome(changes)
-    if (changes.size > 0) await store.write([...changes])
+    if (changes.size > 0) await writer.write([...changes])
     for (const item of due) {
       this.subscriber.next(
         item.type === 'readChunk' ? await this.#snapshots.read(store, item) : item,
@@ -104,10 +117,14 @@ class Writer {
   }
 
   /** Returns what follows the write: an event to emit, or a chunk to read. */
-  #prepare(request: DiskRequest, changes: Changes): DiskEvent | ReadChunk | undefined {
+  #prepare(
+    request: DiskRequest,
+    writer: number,
+    changes: Changes,
+  ): DiskEvent | ReadChunk | undefined {
     switch (request.type) {
       case 'save':
-        this.#log.save(request, changes)
+        this.#log.save(request, writer, changes)
         return { type: 'saved', sequence: request.sequence, term: request.term }
       case 'writeChunk':
         return this.#snapshots.write(request, changes)

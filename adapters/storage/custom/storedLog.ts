@@ -21,7 +21,7 @@ import {
 } from './records.ts'
 import { StoredFailures } from './storedFailures.ts'
 
-const STATE = 'raft/state'
+export const STATE = 'raft/state'
 const LOG = 'raft/log/'
 
 /** Batches that one write deletes for a compaction, so that saves do not wait long. */
@@ -61,7 +61,7 @@ export class StoredLog {
   }
 
   /** A batch that is replaced only in part stays as it is: `load` cuts it where the next one begins. */
-  save(save: Save, changes: Changes): void {
+  save(save: Save, writer: number, changes: Changes): void {
     this.#state.snapshot = this.snapshots.meta
     applySave(this.#state, save)
     if (save.failed !== undefined)
@@ -73,7 +73,8 @@ export class StoredLog {
       changes.set(keyOf(LOG, batch.index), sealBatch(batch))
     }
     const { term, vote, identity, lastIndex } = this.#state
-    changes.set(STATE, sealJson({ term, vote, identity, lastIndex } satisfies SavedState))
+    const state: SavedState = { term, vote, identity, lastIndex }
+    changes.set(STATE, sealJson({ ...state, writer }))
   }
 
   allowCompaction(before: Index): void {

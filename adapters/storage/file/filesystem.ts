@@ -1,6 +1,8 @@
 import * as fs from 'node:fs'
 import { dirname } from 'node:path'
+import { StorageError } from '../../../lib/errors.ts'
 import { alignDown, BLOCK, allocAligned, alignUp } from './alignedBuffer.ts'
+import { diskSpace } from './freeSpace.ts'
 
 type Done = (error: Error | null) => void
 
@@ -35,7 +37,7 @@ export interface FileSystem {
   /** Fills `bytes` from `position` on. Resolves with the number of bytes read: fewer at the end of the file. */
   readFull(fd: number, bytes: Uint8Array, position: number): Promise<number>
   size(path: string): Promise<number>
-  /** Bytes that the file system of `path` has left. */
+  /** Bytes that the file system of `path` has left; 0 if that is unknown. */
   freeSpace(path: string): Promise<number>
   open(path: string, flags: number): Promise<number>
   /** Creates or replaces a file with at least `size` zeros, durably. Writes use `directFlag`. */
@@ -65,7 +67,7 @@ export const nodeFileSystem: FileSystem = {
   read,
   readFull,
   size: async (path) => (await fs.promises.stat(path)).size,
-  freeSpace: (path) => fs.promises.statfs(path).then(({ bavail, bsize }) => bavail * bsize),
+  freeSpace: async (path) => (await diskSpace(path))?.free ?? 0,
   open: (path, flags) =>
     new Promise((resolve, reject) =>
       fs.open(path, flags, (error, fd) => (error === null ? resolve(fd) : reject(error))),
@@ -138,9 +140,16 @@ async function syncPath(files: FileSystem, path: string, flags: number): Promise
 
 /** Makes new and renamed files of a directory durable. Windows does so by itself and refuses the call. */
 export async function syncDirectory(files: FileSystem, directory: string): Promise<void> {
-  if (process.platform !== 'win32') {
-    await syncPath(files, directory, fs.constants.O_RDONLY)
-  }
+  if (process.platform === 'win32') return
+  await syncPath(files, directory, fs.constants.O_RDONLY).catch((cause: unknown) => {
+    const { code = '' } = cause as NodeJS.ErrnoException
+    if (!['EINVAL', 'ENOTSUP'].includes(code)) throw cause
+    throw new StorageError(
+      `the file system of ${directory} cannot sync a directory (${code}), so a power cut could lose acknowledged writes. ` +
+        'Some network drives and shared folders of virtual machines lack this: use a local disk or a volume',
+      { cause },
+    )
+  })
 }
 
 /** Turns a call with a callback into a promise. */

@@ -93,7 +93,7 @@ async function extendLock(
 }
 
 /** Linux file systems that only one machine can use: ext, XFS, Btrfs, tmpfs, overlay, ZFS, F2FS, bcachefs. */
-const LOCAL_FILE_SYSTEMS = [
+export const LOCAL_FILE_SYSTEMS = [
   0xef53, 0x58465342, 0x9123683e, 0x01021994, 0x794c7630, 0x2fc12fc1, 0xf2f52010, 0xca451a4e,
 ]
 

@@ -1,8 +1,10 @@
-import fs, { constants, truncateSync } from 'node:fs'
+import fs, { constants, fstatSync, mkdirSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it, vi } from 'vitest'
-import { file } from '../../../adapters/storage/file.ts'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { diskSpace, file } from '../../../adapters/storage/file.ts'
 import { nodeFileSystem, type FileSystem } from '../../../adapters/storage/file/filesystem.ts'
+import { LIVENESS_FILE } from '../../../adapters/storage/file/livenessFile.ts'
+import { lockDirectory } from '../../../adapters/storage/file/lock.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { released, temporaryDirectories } from './directories.ts'
 import { systemError } from './faulty.ts'
@@ -62,3 +64,70 @@ describe('Windows, which syncs only files that are open for writing', () => {
     expect(notices.map(({ code }) => code)).toEqual(['torn-tail'])
   })
 })
+
+it.skipIf(process.platform === 'win32')(
+  'a file system that cannot sync a directory is refused with the cause and a remedy',
+  async () => {
+    const files: FileSystem = {
+      ...nodeFileSystem,
+      sync: (fd) =>
+        fstatSync(fd).isDirectory()
+          ? Promise.reject(systemError('EINVAL'))
+          : nodeFileSystem.sync(fd),
+    }
+    await expect(reopen(fileStorage(files, directory(), 1 << 20))).rejects.toMatchObject({
+      code: 'storage',
+      message: expect.stringMatching(
+        /cannot sync a directory \(EINVAL\).*use a local disk/,
+      ) as string,
+      cause: { code: 'EINVAL' },
+    })
+  },
+)
+
+it.runIf(process.platform === 'linux').each([
+  ['virtiofs', { type: 0x65735546, bsize: 1 << 20, frsize: 4096 }, 4096],
+  ['virtiofs without frsize', { type: 0x65735546, bsize: 1 << 20 }, undefined],
+  ['FUSE with small blocks, without frsize', { type: 0x65735546, bsize: 4096 }, undefined],
+  ['an unknown system with large blocks, without frsize', { type: 1, bsize: 1 << 20 }, undefined],
+  ['an unknown system with small blocks, without frsize', { type: 1, bsize: 4096 }, 4096],
+  ['ZFS without frsize', { type: 0x2fc12fc1, bsize: 1 << 17 }, 1 << 17],
+  ['NFS without frsize', { type: 0x6969, bsize: 1 << 20 }, 1 << 20],
+])('the free space of %s is right or unknown', async (_name, stats, unit) => {
+  const statfs = vi
+    .spyOn(fs.promises, 'statfs')
+    .mockResolvedValue({ ...stats, blocks: 10, bavail: 3 } as never)
+  onTestFinished(() => statfs.mockRestore())
+  expect(await diskSpace('.')).toEqual(unit && { free: 3 * unit, size: 10 * unit })
+  expect(await nodeFileSystem.freeSpace('.')).toBe(3 * (unit ?? 0))
+})
+
+it.runIf(process.platform === 'linux')(
+  'the free space of virtiofs is unknown on Deno',
+  async () => {
+    const stats = { type: 0x65735546, bsize: 1 << 20, frsize: 1 << 20, blocks: 10, bavail: 3 }
+    const statfs = vi.spyOn(fs.promises, 'statfs').mockResolvedValue(stats as never)
+    process.versions.deno = '2.9.6'
+    onTestFinished(() => {
+      statfs.mockRestore()
+      delete process.versions.deno
+    })
+    expect(await diskSpace('.')).toBeUndefined()
+  },
+)
+
+// Linux ignores the flag O_EXLOCK, as such a runtime does.
+it.runIf(process.platform === 'linux')(
+  'on macOS, a runtime that cannot lock a file is kept out by the liveness file',
+  async () => {
+    const path = directory()
+    mkdirSync(path, { recursive: true })
+    const platform = vi.spyOn(process, 'platform', 'get').mockReturnValue('darwin')
+    onTestFinished(() => platform.mockRestore())
+    onTestFinished(await lockDirectory(path, () => false))
+    expect(fs.readdirSync(path)).toContain(LIVENESS_FILE)
+    // Another process does not know the holders of this one.
+    ;(Reflect.get(globalThis, Symbol.for('rxraft.directories')) as Map<string, unknown>).clear()
+    await expect(lockDirectory(path, () => false)).rejects.toThrow('in use by another process')
+  },
+)

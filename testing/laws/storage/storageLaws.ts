@@ -5,6 +5,8 @@ import { areConsecutive, batch, entriesOf, logAfter, reopen, run, save, saveAll 
 import { compactionLaws } from './compaction.ts'
 import { identityLaws } from './identity.ts'
 import type { MakeStorage } from './makeStorage.ts'
+import type { StorageModule } from './otherProcess.ts'
+import { ownerLaws } from './owner.ts'
 import { snapshotLaws } from './snapshots.ts'
 import { assertEqual, assertFields, assertInvariantError } from '../assertions.ts'
 import { forSeeds, lawsOf, type JestTestFunction, type Law, type TestFunction } from '../law.ts'
@@ -14,10 +16,16 @@ import type { Prng } from '../../simulation/profile/prng.ts'
  * Adds a test for each law of a storage. `make` returns a new, empty storage; each subscription to it is a restart.
  *
  * ```ts
- * describe('my storage', () => storageLaws(it, () => myStorage(newDirectory())))
+ * describe('my storage', () => storageLaws(it, () => createStorage(newDirectory()), { module: './storage.js' }))
  * ```
+ *
+ * @param processes Adds the laws of one owner, which run in real processes. Only a storage in memory can do without them.
  */
-export function storageLaws(test: TestFunction | JestTestFunction, make: MakeStorage): void {
+export function storageLaws(
+  test: TestFunction | JestTestFunction,
+  make: MakeStorage,
+  processes?: StorageModule,
+): void {
   const it = lawsOf(test)
   acknowledgementLaws(it, make)
   logLaws(it, make)
@@ -28,6 +36,7 @@ export function storageLaws(test: TestFunction | JestTestFunction, make: MakeSto
   modelLaws(it, make)
   snapshotLaws(it, make)
   compactionLaws(it, make)
+  if (processes !== undefined) ownerLaws(it, processes)
 }
 
 const appends = (count: number, from = 1): Save[] =>

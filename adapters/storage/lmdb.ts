@@ -1,0 +1,104 @@
+import { readdir } from 'node:fs/promises'
+import type * as Lmdb from 'lmdb'
+import { Observable } from 'rxjs'
+import { ConfigError, messageOf, StorageError } from '../../lib/errors.ts'
+import type { DiskEvent } from '../../lib/storage.ts'
+import type { Storage } from '../../operators/types/adapterTypes.ts'
+import { checkNode } from '../runtime.ts'
+import type { KeyValueStore, StoreWrite } from './custom/keyValueStore.ts'
+import { storageOn } from './custom/storageOn.ts'
+import { nodeFileSystem, syncDirectory } from './file/filesystem.ts'
+import { lockDirectory, type LockOwner } from './file/lockDirectory.ts'
+import { segmentNumbers } from './file/log/segment.ts'
+
+type Database = Lmdb.RootDatabase<Uint8Array, string>
+
+/**
+ * Stores the log and snapshots in LMDB, in a directory that it creates if it is missing. It needs the package `lmdb`.
+ *
+ * ```ts
+ * const node = raft({ id: 'a', machine, storage: lmdb('./data/a') })
+ * ```
+ *
+ * Errors with `DirectoryLocked` if another node or process uses the directory, and with `StorageError` if the database
+ * fails or is damaged, or if the disk is full. Throws `ConfigError`.
+ */
+export function lmdb(directory: string): Storage {
+  checkNode()
+  if (typeof directory !== 'string' || directory === '') {
+    throw new ConfigError('directory', directory, 'a path')
+  }
+  const library = loadLibrary()
+  return (request$) =>
+    new Observable<DiskEvent>((subscriber) =>
+      storageOn(() => open(library, directory, subscriber))(request$).subscribe(subscriber),
+    )
+}
+
+function loadLibrary(): typeof Lmdb {
+  // A bundle in CommonJS has no `import.meta.url`. Bundlers would try to follow an imported `createRequire`.
+  const load = process.getBuiltinModule('node:module').createRequire(import.meta.url || __filename)
+  try {
+    return load('lmdb') as typeof Lmdb
+  } catch (error) {
+    const [reason] = messageOf(error).split('\n')
+    throw new ConfigError('the package lmdb', reason, 'installed: npm install lmdb')
+  }
+}
+
+/** LMDB lets any number of processes write, so the lock comes first. */
+async function open(
+  library: typeof Lmdb,
+  directory: string,
+  owner: LockOwner,
+): Promise<KeyValueStore> {
+  const unlock = await lockDirectory(directory, owner)
+  let database: Database | undefined
+  const close = async (): Promise<void> => {
+    await Promise.resolve(database?.close()).finally(unlock)
+  }
+  try {
+    await refuseOtherLog(directory)
+    const opened: Database = (database = library.open({
+      path: directory,
+      // By default, a path with a dot names a file.
+      noSubdir: false,
+      encoding: 'binary',
+      // By default, a write resolves before the disk has it.
+      overlappingSync: false,
+      // A batch for each turn has a promise of its own, whose rejection on a full disk would end the process.
+      eventTurnBatching: false,
+    }))
+    await syncDirectory(nodeFileSystem, directory)
+    return {
+      read: (start, end) =>
+        opened.getRange({ start, end, inclusiveEnd: true }).map(({ key, value }) => [key, value]),
+      write: (changes) => write(opened, changes),
+      close,
+    }
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
+
+/** A node would start empty beside its old log, and could vote twice in a term. */
+async function refuseOtherLog(directory: string): Promise<void> {
+  if (segmentNumbers(await readdir(directory)).length === 0) return
+  throw new StorageError(
+    `${directory} has a log of file(), which lmdb() cannot read. Keep file(), or replace this server by one with another id and an empty directory`,
+  )
+}
+
+async function write(database: Database, changes: readonly StoreWrite[]): Promise<void> {
+  try {
+    await database.batch(() => {
+      for (const [key, value] of changes)
+        void (value === undefined ? database.remove(key) : database.put(key, value))
+    })
+  } catch (error) {
+    // The reason of a failed commit is the rejection of a second promise.
+    await (error as { commitError?: Promise<never> }).commitError
+    throw error
+  }
+}
