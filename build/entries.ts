@@ -13,6 +13,7 @@ export const LIBRARY: Readonly<Record<string, string>> = {
   'storage/lmdb': 'adapters/storage/lmdb.ts',
   'storage/custom': 'adapters/storage/custom.ts',
   'transport/memory': 'adapters/transport/memory.ts',
+  'transport/port': 'adapters/transport/port.ts',
   'transport/tcp': 'adapters/transport/tcp.ts',
   'machine/sqlite': 'adapters/machine/sqlite.ts',
   'machine/drizzle': 'adapters/machine/drizzle.ts',

@@ -24,6 +24,7 @@ const NETWORK = 'link partitions$ cuts$ reportsCrashes'
 export const OPTION_NAMES = {
   raft: `id members initialMembers$ transport ${PROTOCOL} ${ENGINE}`,
   tcp: `id listen peers unknownPeers maxUnknownPeers answerProbe strangers maxQueueBytes slabBytes incarnation ${CONNECTION} ${DIALING}`,
+  port: 'id peers',
   file: 'segmentSize keepSegments cluster server unsafeNoFsync strict',
   sqlite: 'migrations commands queries apply query fingerprint commitDelay driver strict',
   combine: 'main since upgrades',
