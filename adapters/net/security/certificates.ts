@@ -1,5 +1,6 @@
 import { connect, createServer, type Server, type TLSSocket } from 'node:tls'
 import { ConnectionFailure } from '../failure.ts'
+import { urisOf } from './alternativeNames.ts'
 import { ANONYMOUS, ANY_SERVER, parseIdentityUri } from './identity.ts'
 import { toPem, type Certificates, type CurrentCertificates } from './credentials.ts'
 import { checkProtocol, TLS_OPTIONS, withRemedy, type Security } from './security.ts'
@@ -41,7 +42,7 @@ export function certificates(
           host,
           port,
           checkServerIdentity: (_host, certificate) => {
-            const id = certifiedId(certificate.subjectaltname, expected.cluster)
+            const id = idInCertificate(certificate, expected.cluster)
             if (expected.isAny || to === ANONYMOUS)
               return id === undefined ? wrongIdentity(id, expected.who) : undefined
             return id === to || id === ANY_SERVER ? undefined : wrongIdentity(id, to)
@@ -59,7 +60,7 @@ function certifiedPeer(socket: TLSSocket, { cluster, who }: PeerExpectation): st
     const reason = withRemedy(String(socket.authorizationError))
     throw new ConnectionFailure('peer-refused', `its certificate is refused: ${reason}`)
   }
-  const id = certifiedId(socket.getPeerCertificate().subjectaltname, cluster)
+  const id = idInCertificate(socket.getPeerCertificate(), cluster)
   if (id === undefined) throw wrongIdentity(id, who)
   return id
 }
@@ -92,7 +93,17 @@ const wrongIdentity = (id: string | undefined, expected: string): ConnectionFail
  * `alternativeNames` is the text that Node.js calls `subjectaltname`. Default of `cluster`: any.
  */
 export function certifiedId(alternativeNames = '', cluster?: string): string | undefined {
-  const uris = urisIn(alternativeNames).filter((uri) => uri.startsWith('raft:'))
+  return idAmong(urisIn(alternativeNames), cluster)
+}
+
+/** The same for a whole certificate. */
+export const idInCertificate = (
+  { raw }: { readonly raw?: Uint8Array },
+  cluster: string,
+): string | undefined => raw && idAmong(urisOf(raw), cluster)
+
+function idAmong(all: readonly string[], cluster: string | undefined): string | undefined {
+  const uris = all.filter((uri) => uri.startsWith('raft:'))
   return uris.length === 1 ? parseIdentityUri(uris[0]!, cluster) : undefined
 }
 

@@ -1,0 +1,35 @@
+import { randomBytes } from 'node:crypto'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { it, onTestFinished } from 'vitest'
+import { tcp } from '../../../adapters/transport/tcp.ts'
+import type * as library from '../../e2e/library.ts'
+import { released } from '../../e2e/released.ts'
+import { authority } from './certificates.ts'
+import { freeAddresses, meet, start } from './testPeer.ts'
+
+const secret = randomBytes(32)
+const { issue } = authority()
+
+it('old and new servers talk with a secret and with certificates, whichever dials', async () => {
+  const source = fileURLToPath(new URL('../../e2e/library.ts', import.meta.url))
+  const old = (await import(
+    pathToFileURL(await released(source, '101af34')).href
+  )) as typeof library
+  for (const trust of [
+    () => ({ secret }),
+    (id: string) => ({ tls: issue([`raft://spec/${id}`]) }),
+  ]) {
+    for (const [dialling, dialled] of [
+      [old.tcp, tcp],
+      [tcp, old.tcp],
+    ]) {
+      const { a = '', b = '' } = await freeAddresses(['a', 'b'])
+      const servers = [
+        start('a', dialling!({ id: 'a', cluster: 'spec', listen: a, peers: { b }, ...trust('a') })),
+        start('b', dialled!({ id: 'b', cluster: 'spec', listen: b, peers: {}, ...trust('b') })),
+      ] as const
+      onTestFinished(() => servers.forEach((server) => server.stop()))
+      await meet(...servers)
+    }
+  }
+})
