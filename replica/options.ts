@@ -51,7 +51,7 @@ export interface ReplicaOptions<S, C, R, Q = never, A = never> extends Omit<
   /**
    * **Same.** At least 16 random bytes that all replicas share. They authenticate and encrypt all traffic. With
    * `discover`, this or `tls` is required unless `listen` is a loopback address. A list, such as `[old, next]`, rotates
-   * it: see docs/operate/security.md#rotate-the-secret.
+   * it: see docs/operate/security.md#rotate-the-secret. Deno and Bun need `tls` instead.
    */
   readonly secret?: string | Uint8Array | readonly (string | Uint8Array | undefined)[] | undefined
   /**

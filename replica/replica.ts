@@ -22,8 +22,8 @@ const CLUSTER_OPTIONS = ['secret', 'tls', 'bootstrap'] as const
  * await node.ready()
  * ```
  *
- * Resolves once directory and port are open, before a cluster exists. Rejects with `ConfigError`, `ListenError`, and
- * the errors of the storage `file`. If another process has the directory, it waits up to 60 s for it.
+ * Resolves once directory and port are open, before a cluster exists. Rejects with the errors of the transport `tcp`
+ * and of the storage `file`, such as `ConfigError` and `ListenError`. If another process has the directory, it waits up to 60 s for it.
  */
 export function replica<S, C, R, Q = never, A = never, T = unknown>(
   options: ReplicaOptions<S, C, R, Q, A> & WithTypes<T>,

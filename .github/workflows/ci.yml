@@ -37,6 +37,9 @@ jobs:
       - if: matrix.os == 'ubuntu' && matrix.node == 22
         run: npm run check
       - run: npm test
+      # The slow tests run this on Node 20.
+      - if: matrix.os == 'ubuntu' && matrix.node != 20
+        run: npm run test:all -- spec/e2e/runtimes spec/e2e/threads
 
   slow:
     name: slow tests, part ${{ matrix.shard }} of 3

@@ -11,6 +11,7 @@ import type { CertificateSource } from '../net/security/credentials.ts'
 import { trackCertificates } from '../net/security/renewal.ts'
 import type { Security } from '../net/security/security.ts'
 import type { TcpOptions } from '../transport/tcp/settings.ts'
+import { checkPreSharedKeys, USE_WEB_SOCKETS } from '../net/security/preSharedKeys.ts'
 import { sharedSecret } from '../net/security/sharedSecret.ts'
 import {
   checkCertificates,
@@ -103,7 +104,10 @@ function ownSecurity(
   const cluster = clientClusterName(options.cluster)
   return selectSecurity(
     options,
-    (secrets) => sharedSecret({ secrets, id: SERVER_ALIAS, cluster }),
+    (secrets) => {
+      checkPreSharedKeys(USE_WEB_SOCKETS)
+      return sharedSecret({ secrets, id: SERVER_ALIAS, cluster })
+    },
     (tls) => {
       const own = trackCertificates(tls, (latest) => checkCertificates(latest, options.cluster, id))
       return certificates(own, { cluster, who: 'a client of this cluster' })

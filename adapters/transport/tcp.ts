@@ -49,7 +49,7 @@ const PROBE_MS = 500
  * Errors with `ListenError` if the server cannot listen, and with the error of its source. When its source
  * completes, it goes on. Unsubscribing closes all connections; the transport can be subscribed to again.
  *
- * Throws `ConfigError`, and `Unsupported` on Node.js before 20.16.
+ * Throws `ConfigError`, and `Unsupported` on Node.js before 20.16, and for `secret` on Deno and Bun.
  */
 export function tcp(options: TcpOptions): Transport {
   checkNode()

@@ -8,6 +8,7 @@ import { checkProvenId, readHello, sendAndReceive } from '../../net/handshake.ts
 import { identityUri } from '../../net/security/identity.ts'
 import { trackCertificates } from '../../net/security/renewal.ts'
 import { ANY_SERVER } from '../../net/security/identity.ts'
+import { checkPreSharedKeys, USE_WEB_SOCKETS } from '../../net/security/preSharedKeys.ts'
 import { sharedSecret } from '../../net/security/sharedSecret.ts'
 import {
   certifiedName,
@@ -45,6 +46,7 @@ export function tcpConnector(config: ClientConfig): ParseEndpoint {
       )
     }
     const address = parseAddress('servers', text, 1)
+    if (config.secret !== undefined) checkPreSharedKeys(USE_WEB_SOCKETS)
     checkReach('servers', text, [address])
     const connect = () =>
       openSocket({ id: SERVER_ALIAS }, address, dialOptions).pipe(

@@ -9,6 +9,7 @@ import type { Certificates } from '../../net/security/credentials.ts'
 import { withFeatures } from './features.ts'
 import { isText } from '../../net/hello.ts'
 import { identityUri, isValidServerId, URI_BYTES } from '../../net/security/identity.ts'
+import { checkPreSharedKeys, useSharedCertificate } from '../../net/security/preSharedKeys.ts'
 import { trackCertificates } from '../../net/security/renewal.ts'
 import type { Security } from '../../net/security/security.ts'
 import { sharedSecret } from '../../net/security/sharedSecret.ts'
@@ -53,7 +54,8 @@ export interface TcpOptions extends StrictOption {
   /**
    * **Same.** A secret of at least 16 bytes that all servers share, from which the keys for TLS 1.3 are derived. Use
    * 32 random bytes: a password can be guessed from one recorded handshake. A list, such as `[old, next]`, rotates it:
-   * two ends connect if they have one secret in common. See docs/operate/security.md#rotate-the-secret.
+   * two ends connect if they have one secret in common. See docs/operate/security.md#rotate-the-secret. Deno and Bun
+   * need `tls` instead.
    */
   readonly secret?: string | Uint8Array | readonly (string | Uint8Array | undefined)[]
   /**
@@ -151,7 +153,10 @@ export function resolveSettings(options: TcpOptions): Settings {
     },
     security: selectSecurity(
       options,
-      (secrets) => sharedSecret({ secrets, id, cluster }),
+      (secrets) => {
+        checkPreSharedKeys(useSharedCertificate(cluster))
+        return sharedSecret({ secrets, id, cluster })
+      },
       (tls) =>
         certificates(
           trackCertificates(tls, (latest) => checkCertificates(latest, cluster, id)),
