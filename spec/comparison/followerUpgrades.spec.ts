@@ -28,7 +28,9 @@ describe('upgrade on a follower', () => {
     servers.apply(2)
     servers.start(next, ...'bc')
     const upgrade$ = servers.nodes.b!.upgrade(1, { force: true, timeout: 900 })
-    expect(servers.finish(upgrade$)).toMatchObject({ code: 'timeout' })
+    const error = servers.finish(upgrade$)
+    expect(error).toMatchObject({ code: 'timeout' })
+    expect(String(error)).toContain('the leader a has version 0 of the machine')
     expect(servers.readAll()).toEqual([2, 2, 2])
   })
 

@@ -8,6 +8,7 @@ import type { Index, Millis } from '../../../lib/types.ts'
 import { isUpgradeTo, type WantedUpgrade } from '../../../lib/versions/upgrades.ts'
 import { upgradeFailureIn } from '../../machines/common/deduplication.ts'
 import { deadline, polling, requestOrThrow, type CallContext } from '../comparison/calls.ts'
+import { whyUncommitted } from './versions.ts'
 
 const REPEAT_MS = 100
 
@@ -47,7 +48,7 @@ export const askLeader = (
     const late$ = deadline(timeout, scheduler).pipe(
       filter(isOpen),
       tap(() => {
-        throw new Timeout(timeout, 'unknown')
+        throw new Timeout(timeout, 'unknown', whyUncommitted(node.state, version))
       }),
     )
     const asking$ = interval(REPEAT_MS, scheduler).pipe(startWith(0), filter(isOpen), tap(ask))

@@ -13,7 +13,7 @@ import type { Millis } from '../../../lib/types.ts'
 import { encodeUpgrade, SEAL, type WantedUpgrade } from '../../../lib/versions/upgrades.ts'
 import type { CallContext } from '../comparison/calls.ts'
 import { askLeader } from './askLeader.ts'
-import { awaitVoters } from './versions.ts'
+import { awaitVoters, whyUncommitted } from './versions.ts'
 import type { Core } from '../../node/core.ts'
 import type { MachineDriver } from '../../machines/driver.ts'
 import type { RaftNode } from '../../types/node.ts'
@@ -110,7 +110,7 @@ const propose = <C, R>(
     let isCommitted = false
     const committed = (): void => void (isCommitted = true)
     const onDeadline = (): void => {
-      if (!isCommitted) failed(new Timeout(timeout, 'unknown'))
+      if (!isCommitted) failed(new Timeout(timeout, 'unknown', whyUncommitted(core.state, version)))
     }
     subscriber.add(core.deadlines.set(timeout, { onDeadline }))
     // A leader that refuses the seal refuses the upgrade too, because they share a turn.

@@ -18,7 +18,7 @@ import {
 import { fullVoters, peerOf } from '../../../lib/comparison/judge.ts'
 import { UpgradeBlocked, UpgradeRefused } from '../../../lib/errors.ts'
 import type { Event } from '../../../lib/events.ts'
-import type { State } from '../../../lib/state.ts'
+import { leaderOf, type State } from '../../../lib/state.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Millis, NodeId } from '../../../lib/types.ts'
 import { firstChanged } from '../../../lib/versions/upgrades.ts'
@@ -35,6 +35,16 @@ function lacking(state: State, version: number, since?: Millis): readonly NodeId
   const hasOtherCode = (id: NodeId): boolean =>
     firstChanged(own, peerOf(state, id).machine?.versionHashes ?? []) !== undefined
   return fullVoters(state.members).filter((id) => !(known[id]! >= version) || hasOtherCode(id))
+}
+
+/** Says why an upgrade is not committed. With `force`, no earlier step has checked the voters. */
+export function whyUncommitted(state: State, version: number): string {
+  const leader = leaderOf(state)
+  if (leader === undefined) return `no leader is known that could commit version ${version}`
+  const known = knownVersions(state)[leader]
+  return known !== undefined && known < version
+    ? `the leader ${leader} has version ${known} of the machine, and even a forced upgrade needs version ${version} there. Deploy it on ${leader}, or transfer the leadership`
+    : `the leader ${leader} has not committed version ${version}, which needs a majority of the voters`
 }
 
 /**
