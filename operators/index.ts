@@ -1,5 +1,6 @@
 export { commitsFrom } from './commitsFrom.ts'
 export type { InOrderOptions, InputOperator } from './inOrder.ts'
+export { leaderChanges, type LeaderChange, type LeaderChangeCause } from './leaderChanges.ts'
 export { hasType, ofType, type CommitOfType } from './ofType.ts'
 export { propose } from './propose.ts'
 export { query } from './query.ts'
