@@ -85,6 +85,13 @@ export default defineConfig({
     ],
     // Many specs wait for disks, sockets and elections. Each process has its own sixteenth of the ports.
     maxWorkers: Math.min(availableParallelism() + 2, 16),
+    coverage: {
+      include: ['{lib,operators,adapters,coordination,replica,admin,kv,cli,testing}/**/*.ts'],
+      exclude: ['{admin,kv}/ui/**', 'kv/deploy/**'],
+      reporter: ['text-summary', 'html', 'lcovonly'],
+      // Vitest empties this folder, and the one above has the results of the tests.
+      reportsDirectory: 'coverage/report',
+    },
     sequence: { sequencer: LongestFirst },
     reporters: process.env.CI ? ['default', ['json', { outputFile: results }]] : ['default'],
   },
