@@ -1,5 +1,6 @@
 import { firstValueFrom, map, type Observable, type ObservedValueOf } from 'rxjs'
 import {
+  ConfigError,
   connect as connectTo,
   optionCheck,
   RaftError,
@@ -18,7 +19,9 @@ import type {
   Query,
   Result,
   Version,
+  Write,
 } from './store/types.ts'
+import { writeIfValue } from './writeIfValue.ts'
 
 export type { Change } from './changes/changeBuffer.ts'
 export type { Item, Version } from './store/types.ts'
@@ -31,9 +34,11 @@ export type StoreOptions = Omit<ConnectOptions, 'machine' | 'codec' | 'results' 
 /** Options of `put` and `delete`. */
 export interface WriteOptions {
   /**
-   * Write only if the key is `absent`, is `present`, or has this version. Default: write always.
+   * Write only if the key is `absent`, is `present`, has this version, or has this `value`. Default: write always.
+   *
+   * A write by value reads the key first. So it keeps no order with writes that you have not awaited.
    */
-  readonly if?: Exclude<Condition, null>
+  readonly if?: Exclude<Condition, null> | { readonly value: string | Uint8Array }
   /** Milliseconds. Default: the `timeout` of the client. */
   readonly timeout?: number
 }
@@ -118,6 +123,19 @@ const checkNames = optionCheck({ put: 'if timeout', delete: 'if timeout' })
 
 const encoder = new TextEncoder()
 
+const bytesOf = (value: string | Uint8Array): Uint8Array =>
+  typeof value === 'string' ? encoder.encode(value) : value
+
+function expectedBytes(condition: { readonly value: string | Uint8Array }): Uint8Array {
+  const { value } = condition
+  if (typeof value === 'string' || ArrayBuffer.isView(value)) return bytesOf(value)
+  const expected = "'absent', 'present', a version, or { value } with a string or bytes"
+  throw new ConfigError('if', condition, expected)
+}
+
+/** The default `timeout` of `rxraft/client`. */
+const TIMEOUT = 10_000
+
 /** Maximum bytes of values in one list. */
 const LIST_BYTES = 1024 * 1024
 
@@ -141,19 +159,32 @@ export function connect({
     codec: commandCodec(),
     results: resultCodec(),
   })
+  const now = (): number => (options.scheduler ?? performance).now()
+  function send<T>(
+    key: string,
+    writeAt: (condition: Condition) => Write,
+    { if: condition, timeout }: WriteOptions,
+    toValue: (result: Result) => T,
+  ): Observable<T> {
+    const project = written(key, toValue)
+    if (typeof condition !== 'object' || condition === null) {
+      return client.propose(writeAt(condition ?? null), { timeout, project })
+    }
+    const comparison = { key, expected: expectedBytes(condition), writeAt, now }
+    return writeIfValue(client, {
+      ...comparison,
+      timeout: timeout ?? options.timeout ?? TIMEOUT,
+    }).pipe(map((result) => project({ result })))
+  }
   const store: StoreClient = {
     put: (key, value, write = {}) => {
       checkNames('put', write, options.strict)
-      const { if: condition = null, timeout } = write
-      const bytes = typeof value === 'string' ? encoder.encode(value) : value
-      const project = written(key, versionOf)
-      return client.propose(['put', key, bytes, condition], { timeout, project })
+      const bytes = bytesOf(value)
+      return send(key, (condition) => ['put', key, bytes, condition], write, versionOf)
     },
     delete: (key, write = {}) => {
       checkNames('delete', write, options.strict)
-      const { if: condition = null, timeout } = write
-      const project = written(key, isDone)
-      return client.propose(['delete', key, condition], { timeout, project })
+      return send(key, (condition) => ['delete', key, condition], write, isDone)
     },
     get: (key, read) =>
       client.query({ type: 'get', key }, read).pipe(map(({ items: [item] }) => item)),

@@ -42,6 +42,8 @@ const FLAGS = new Map([
   ['maxAppendBytes', '--max-value'],
   ['snapshotEntries', '--snapshot-entries'],
   ['snapshotTailBytes', '--snapshot-tail'],
+  ['snapshotChunkBytes', '--snapshot-chunk'],
+  ['catchUpRounds', '--catch-up-rounds'],
   ['maxDescriptors', '--max-descriptors'],
   ['segmentSize', '--segment'],
 ])

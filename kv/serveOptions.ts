@@ -54,6 +54,8 @@ export interface ServeOptions extends SecurityOptions, LimitOptions {
   readonly maxValueBytes: number
   readonly snapshotEntries?: number
   readonly snapshotTailBytes?: number
+  readonly snapshotChunkBytes?: number
+  readonly catchUpRounds?: number
   /** Size of each log file, in bytes. */
   readonly segmentSize?: number
   /** Number of old log files to keep. Default: 0. */

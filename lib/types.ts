@@ -147,6 +147,8 @@ export interface ProtocolConfig {
   readonly checkQuorum: boolean
   /** A leader steps down when its disk takes longer than this for a save. `Infinity` for never. */
   readonly diskStall: Millis
+  /** Rounds in which a new voter must catch up (thesis §4.2.1). Default 10. */
+  readonly catchUpRounds?: number
   /**
    * How long, in ms after it sent a heartbeat that a quorum has answered, a leader answers reads alone (thesis §6.4.1). 0 for
    * never. Shorter than the shortest election timeout, by as much as clocks may differ in speed.

@@ -23,6 +23,7 @@ export type CoreOptions = Pick<
   | 'preVote'
   | 'checkQuorum'
   | 'diskStall'
+  | 'catchUpRounds'
   | 'leaseReads'
   | 'shortcuts'
   | 'maxClockDrift'

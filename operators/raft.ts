@@ -23,6 +23,7 @@ import type { WithTypes } from './types/calls.ts'
 import type { NodeFor } from './types/typedNode.ts'
 import { Admission } from './node/admission/admission.ts'
 import { withAdmission } from './node/admission/withAdmission.ts'
+import { resizeChunks } from './node/resizeChunks.ts'
 import { subscribedOnce } from './node/subscribedOnce.ts'
 import { withAwaitWatch, withPromises } from './node/withPromises.ts'
 import { Notices } from './notices/notices.ts'
@@ -93,7 +94,7 @@ function assemble<S, C, R, Q, A>(
 ) {
   const given = resolveSettings(options as RaftOptions<S, C, R, Q, A>)
   const { protocol, scheduler } = given
-  const storage = closableStorage(subscribedOnce(given.storage))
+  const storage = closableStorage(resizeChunks(subscribedOnce(given.storage), given))
   const peers = new Peers(scheduler)
   const notices = new Notices({ ...given, peer: peers.peer })
   const { log = warnings(given.id) } = options

@@ -37,11 +37,12 @@ export const statusRoutes = (services: StatusServices): Routes =>
 async function status(service: StatusServices): Promise<HttpReply> {
   const { node, cluster, place, access } = service
   const known = currentStatus(node)
-  const { members, leader, fingerprint, identity, ...now } = known
+  const { members, leader, fingerprint, identity, snapshots, ...now } = known
   return json(200, {
     cluster,
     place,
     ...now,
+    snapshots: snapshots?.map(({ index, term }) => ({ index, term })),
     leader: leader ?? null,
     fingerprint: fingerprint ?? null,
     identity: confirmedId(identity) ?? null,

@@ -223,19 +223,32 @@ interface SnapshotResult {
 
 function addSnapshot(program: Command, io: Io, exit: Exit): void {
   const description = 'take a snapshot now, on this server or on each one'
-  clientCommand(program, 'snapshot [id]', description).action(
-    async (id: string | undefined, flags: ClientCommandOptions) => {
-      if (id !== undefined) return takeSnapshotAt(id, io, flags)
-      const all = await Promise.all(
-        (await eachServer(flags)).map((server) => takeSnapshot(server, flags)),
-      )
-      print(io, flags, all, () =>
-        all
-          .map(({ server, index, error }) => `${server}  ${error ?? `through ${index}`}`)
-          .join('\n'),
-      )
+  clientCommand(program, 'snapshot [id]', description)
+    .option('--list', 'take none: list the snapshot that each server keeps')
+    .action(async (id: string | undefined, flags: ClientCommandOptions & { list?: true }) => {
+      if (id !== undefined && flags.list === undefined) return takeSnapshotAt(id, io, flags)
+      const servers = await eachServer(flags)
+      const all = flags.list
+        ? await listSnapshots(servers, id, flags)
+        : await Promise.all(servers.map((server) => takeSnapshot(server, flags)))
+      print(io, flags, all, () => all.map(formatSnapshot).join('\n'))
       if (all.some(({ error }) => error !== undefined)) exit(EXIT_FAILED)
-    },
+    })
+}
+
+const formatSnapshot = ({ server, index, error }: SnapshotResult): string =>
+  `${server}  ${error ?? (index === 0 ? 'none' : `through ${index}`)}`
+
+async function listSnapshots(
+  servers: readonly string[],
+  id: string | undefined,
+  { credentials }: ClientCommandOptions,
+): Promise<readonly SnapshotResult[]> {
+  const all = await clusterStatus(servers, credentials)
+  const wanted = all.filter(({ status }) => id === undefined || status?.id === id)
+  if (wanted.length === 0) throw new Error(`no server ${id} has answered: name it in '--servers'`)
+  return wanted.map(({ server, status, error = '' }) =>
+    status === undefined ? { server, error } : { server, index: status.snapshotIndex },
   )
 }
 

@@ -8,10 +8,11 @@ import {
   integerOption,
   type ClientCommandOptions,
 } from '../cliClient.ts'
-import { jsonIn, type HttpResponse } from '../../admin/httpClient/httpRequest.ts'
+import { HttpError, jsonIn, type HttpResponse } from '../../admin/httpClient/httpRequest.ts'
 import { EXIT_FAILED, type Io } from '../io.ts'
 import { printable, printableJson, shellWord } from '../../admin/printable.ts'
 import { leaderAmong, clusterStatus } from '../../admin/httpClient/clusterStatus.ts'
+import { hashOfValue } from '../../kv/http/valueCondition.ts'
 import { followEvents } from './sseClient.ts'
 import { encodeValue, type Encoded } from '../../admin/http/values.ts'
 
@@ -28,14 +29,29 @@ export function addClientCommands(program: Command, io: Io, exit: Exit): void {
 
 const pathOf = (key: string): string => `/kv/${encodeURIComponent(key)}`
 
-const ifMatch = (version: number | undefined): Record<string, string> =>
-  version === undefined ? {} : { 'if-match': `"${version}"` }
+function ifMatch({ ifVersion, ifValue }: WriteFlags): Record<string, string> {
+  if (ifValue !== undefined) return { 'if-match': `"sha256:${hashOfValue(Buffer.from(ifValue))}"` }
+  return ifVersion === undefined ? {} : { 'if-match': `"${ifVersion}"` }
+}
+
+const ifValueOption = (verb: string): Option =>
+  new Option('--if-value <text>', `${verb} only if the key has this value`).conflicts([
+    'ifVersion',
+    'ifAbsent',
+  ])
+
+/** This program sends no bad condition, so a server that refuses one is older. */
+function explainRefusal(error: unknown): never {
+  if (!(error instanceof HttpError) || error.code !== 'bad-condition') throw error
+  throw new Error("this server is too old for '--if-value': upgrade it, or use '--if-version'")
+}
 
 /** With a key, servers apply the write once, even if the program has to send it again. */
 const newIdempotencyKey = (): Record<string, string> => ({ 'idempotency-key': randomUUID() })
 
 interface WriteFlags extends ClientCommandOptions {
   readonly ifVersion?: number
+  readonly ifValue?: string
   readonly ifAbsent?: true
 }
 
@@ -60,15 +76,18 @@ function addPut(program: Command, io: Io): void {
         'ifAbsent',
       ),
     )
+    .addOption(ifValueOption('write'))
     .option('--if-absent', 'write only if the key does not exist')
     .addOption(integerOption('--ttl <seconds>', 'delete the key after this many seconds'))
     .action(async (key: string, text: string, flags: PutFlags) => {
       const body = text === '-' ? await buffer(io.input) : Buffer.from(text)
       const absent = flags.ifAbsent === undefined ? {} : { 'if-none-match': '*' }
-      const headers = { ...newIdempotencyKey(), ...ifMatch(flags.ifVersion), ...absent }
+      const headers = { ...newIdempotencyKey(), ...ifMatch(flags), ...absent }
       const params = flags.ttl === undefined ? {} : { ttl: String(flags.ttl) }
       const path = withParams(pathOf(key), params)
-      const response = await request({ method: 'PUT', path, headers, body }, flags)
+      const response = await request({ method: 'PUT', path, headers, body }, flags).catch(
+        explainRefusal,
+      )
       const written = { ...jsonIn<WriteResponse>(response), ...ttlOf(response) }
       print(io, flags, written, ({ index, ttl }) => {
         // The remaining time differs if the write was sent again or had to wait.
@@ -81,9 +100,12 @@ function addPut(program: Command, io: Io): void {
 function addDelete(program: Command, io: Io): void {
   clientCommand(program, 'delete <key>', 'delete a key')
     .addOption(integerOption('--if-version <n>', 'delete only if the key has this version'))
+    .addOption(ifValueOption('delete'))
     .action(async (key: string, flags: WriteFlags) => {
-      const headers = { ...newIdempotencyKey(), ...ifMatch(flags.ifVersion) }
-      const response = await request({ method: 'DELETE', path: pathOf(key), headers }, flags)
+      const headers = { ...newIdempotencyKey(), ...ifMatch(flags) }
+      const response = await request({ method: 'DELETE', path: pathOf(key), headers }, flags).catch(
+        explainRefusal,
+      )
       print(
         io,
         flags,

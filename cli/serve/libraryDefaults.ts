@@ -7,6 +7,7 @@ export const LIBRARY_DEFAULTS = {
   heartbeat: '50',
   electionTimeout: '150-300',
   diskStall: '10 × the longest election timeout',
+  catchUpRounds: '10',
   snapshotEntries: '1000000',
   snapshotTailBytes: '16777216',
   // adapters/storage/file.ts#FileOptions

@@ -58,6 +58,8 @@ export interface Flags extends LimitFlags, Omit<LogFlags, 'id'>, ReplicaFlags, S
   readonly maxValue: number
   readonly snapshotEntries?: number
   readonly snapshotTail?: number
+  readonly snapshotChunk?: number
+  readonly catchUpRounds?: number
   readonly segment?: number
   readonly maxDescriptors?: number
   readonly forward?: boolean
@@ -189,6 +191,14 @@ function logOptions(): Option[] {
       '--snapshot-tail <bytes>',
       `size of the log to keep before a snapshot; default: ${LIBRARY_DEFAULTS.snapshotTailBytes}`,
     ).argParser(parseWith(parseInteger)),
+    new Option(
+      '--snapshot-chunk <bytes>',
+      'size of the parts in which a snapshot is sent, from 4096 to 1048576 or --max-value; default: about 262144',
+    ).argParser(parseWith(parseInteger)),
+    new Option(
+      '--catch-up-rounds <n>',
+      `rounds in which a new voter must catch up with the log; default: ${LIBRARY_DEFAULTS.catchUpRounds}`,
+    ).argParser(parseWith(parseInteger)),
   ]
 }
 
@@ -234,7 +244,7 @@ export function toServeOptions(flags: Flags, fail: Fail): ServeOptions {
     segment,
     forward,
   } = flags
-  const { clients, maxDescriptors } = flags
+  const { clients, maxDescriptors, snapshotChunk, catchUpRounds } = flags
   return {
     id,
     cluster,
@@ -256,6 +266,8 @@ export function toServeOptions(flags: Flags, fail: Fail): ServeOptions {
     ...(diskStall !== undefined && { diskStall }),
     ...(snapshotEntries !== undefined && { snapshotEntries }),
     ...(snapshotTail !== undefined && { snapshotTailBytes: snapshotTail }),
+    ...(snapshotChunk !== undefined && { snapshotChunkBytes: snapshotChunk }),
+    ...(catchUpRounds !== undefined && { catchUpRounds }),
     ...(segment !== undefined && { segmentSize: segment }),
     ...(forward !== undefined && { forward }),
   }

@@ -17,7 +17,11 @@ export function conditionOf({ headers }: IncomingMessage): Condition {
   if (match === '*') return 'present'
   const version = Number(/^"(\d+)"$/.exec(match!)?.[1])
   if (Number.isSafeInteger(version)) return version
-  throw refuse(400, 'bad-condition', `If-Match is ${match}: it should be * or a version in quotes`)
+  throw refuse(
+    400,
+    'bad-condition',
+    `If-Match is ${match}: it should be * or a version in quotes, or "value:TEXT" or "sha256:HEX"`,
+  )
 }
 
 /** Response to a read whose condition does not hold. `undefined` if the client gets the value. */
@@ -37,8 +41,11 @@ const includesVersion = (versions: string, version: number): boolean =>
   versions.split(',').some((tag) => ['*', `"${version}"`].includes(tag.trim()))
 
 /** `version` is 0 if the key does not exist. */
-export function conditionFailed(version: number): HttpReply {
-  const found = version === 0 ? 'the key does not exist' : `the key's version is ${version}`
+export function conditionFailed(
+  version: number,
+  difference = `the key's version is ${version}`,
+): HttpReply {
+  const found = version === 0 ? 'the key does not exist' : difference
   return problem(412, 'condition-failed', found, {
     fields: { version: version === 0 ? null : version },
   })

@@ -33,8 +33,8 @@ export async function idempotentCommands(
   write: Write,
   text: string,
   prefix = '',
+  digest = digestOf(write),
 ): Promise<readonly [IdempotentWrite, IdempotentWrite?]> {
-  const digest = digestOf(write)
   const named = (name: string): IdempotentWrite => ['once', name, digest, write]
   // An earlier attempt may have had another token, or a leader of version 0.2.
   const findEarlier = (consistency: 'stale' | 'linearizable') =>
@@ -67,11 +67,11 @@ const hashOf = (prefix: string): string =>
 const DIGEST_LENGTH = 22
 
 /** Digest of a write, to detect an idempotency key that is used for two different writes. */
-function digestOf(write: Write): string {
+export function digestOf(write: Write, expectedHash = ''): string {
   const [type, key] = write
   // Leave out the time, which differs when the same request is sent again.
   const content = type === 'put' ? [type, key, write[3], write[4]?.ttl] : [type, key, write[2]]
-  const hash = createHash('sha256').update(`${JSON.stringify(content)}\n`)
+  const hash = createHash('sha256').update(`${JSON.stringify(content)}${expectedHash}\n`)
   if (type === 'put') hash.update(write[2])
   return hash.digest('base64url').slice(0, DIGEST_LENGTH)
 }

@@ -1,8 +1,9 @@
 import { NotLeader } from 'rxraft'
 import { firstValueFrom, lastValueFrom } from 'rxjs'
 import { conditionFailed, conditionOf, conditionalReply } from './conditions.ts'
-import { idempotencyKeyOf, idempotentCommands } from './idempotency.ts'
-import type { Item, Outcome, Result, Write } from '../store/types.ts'
+import { digestOf, idempotencyKeyOf, idempotentCommands } from './idempotency.ts'
+import { expectedHashOf, replayed, writeIfValue } from './valueCondition.ts'
+import type { Command, Condition, Item, Outcome, Result, StoreNode, Write } from '../store/types.ts'
 import { sendLarge } from '../../admin/http/outflow.ts'
 import { integerParam } from '../../admin/http/parameters.ts'
 import {
@@ -34,7 +35,7 @@ export async function put(service: KeyServices, call: RequestContext): Promise<H
   if (call.request.headers['content-range'] !== undefined) {
     throw refuse(400, 'partial-value', 'Content-Range is not supported: send the whole value')
   }
-  const condition = conditionOf(call.request)
+  const condition = writeConditionOf(call)
   const seconds = integerParam(call.params.get('ttl'), 'ttl', 1, MAX_TTL)
   const value = await call.body.read(service.maxValueBytes)
   const refusal = service.limits?.refusal()
@@ -82,7 +83,7 @@ const withTtl = (reply: HttpReply, seconds: number): HttpReply => ({
 })
 
 export async function remove(service: KeyServices, call: RequestContext): Promise<HttpReply> {
-  return write(service, call, ['delete', keyOf(call.rest), conditionOf(call.request)])
+  return write(service, call, ['delete', keyOf(call.rest), writeConditionOf(call)])
 }
 
 /** Waits for the result even if the client disconnects. */
@@ -93,22 +94,42 @@ async function write(
   toReply: (result: Result, term: number) => HttpReply | Promise<HttpReply> = replyToResult,
 ): Promise<HttpReply> {
   const idempotencyKey = idempotencyKeyOf(call.request)
+  const isIdempotent = idempotencyKey !== undefined
+  const hash = expectedHashOf(call.request)
+  const propose = async (write: Write, round = 0) => {
+    if (!isIdempotent) return outcomeOf(node, write)
+    // No idempotency key contains a line break.
+    const text = round === 0 ? idempotencyKey : `${idempotencyKey}\n${round}`
+    const [prefix, digest] = [call.right?.prefix, digestOf(command, hash)]
+    const [first, second] = await idempotentCommands(node, write, text, prefix, digest)
+    const end = await outcomeOf(node, first)
+    return second && isReused(end.result) ? outcomeOf(node, second) : end
+  }
   await endOfTurn()
   try {
-    const [first, second] =
-      idempotencyKey === undefined
-        ? [command]
-        : await idempotentCommands(node, command, idempotencyKey, call.right?.prefix)
-    let end = await lastValueFrom(node.propose(first))
-    if (second && end.type === 'applied' && isReused(end.result))
-      end = await lastValueFrom(node.propose(second))
-    if (end.type === 'abandoned') return replyTo(end.reason)
-    if (end.type === 'applied') return await toReply(end.result, end.term)
-    throw new Error(`a proposal ended ${end.type}`)
+    const end = await (hash === undefined
+      ? propose(command)
+      : writeIfValue(node, { write: command, hash, isIdempotent, propose }))
+    return 'status' in end ? end : await toReply(end.result, end.term)
   } catch (error) {
-    return replyToWrite(error, call.url, currentStatus(node), idempotencyKey !== undefined)
+    if (error instanceof Abandoned) return replyTo(error.cause)
+    return replyToWrite(error, call.url, currentStatus(node), isIdempotent)
   }
 }
+
+/** The proposal has had no effect, and never will. */
+class Abandoned extends Error {}
+
+async function outcomeOf(node: StoreNode, command: Command) {
+  const end = await lastValueFrom(node.propose(command))
+  if (end.type === 'abandoned') throw new Abandoned(end.reason.message, { cause: end.reason })
+  if (end.type === 'applied') return end
+  throw new Error(`a proposal ended ${end.type}`)
+}
+
+/** A key with a certain value is present. `write` compares the value. */
+const writeConditionOf = ({ request }: RequestContext): Condition =>
+  expectedHashOf(request) === undefined ? conditionOf(request) : 'present'
 
 const isReused = (result: Result) => !result.ok && result.reason === 'reused'
 
@@ -117,8 +138,7 @@ function replyToResult(result: Result, term: number): HttpReply {
     return problem(422, 'idempotency-key-reused', 'this Idempotency-Key belongs to another request')
   }
   const reply = replyToOutcome(result, result.first?.term ?? term)
-  if (result.first === undefined) return reply
-  return { ...reply, headers: { ...reply.headers, 'idempotent-replayed': 'true' } }
+  return result.first === undefined ? reply : replayed(reply)
 }
 
 function replyToOutcome(result: Outcome, term: number): HttpReply {

@@ -39,7 +39,7 @@ const COMMAND_BYTES = MAX_KEY_BYTES + MAX_IDEMPOTENCY_KEY_BYTES + 128
 /** The options that `raft()` and `replica()` share. */
 export function engineOptions(options: ServeOptions, parts?: NodeParts) {
   const { electionTimeout, heartbeat, diskStall, snapshotEntries, snapshotTailBytes } = options
-  const { adaptiveTimeouts, maxValueBytes } = options
+  const { adaptiveTimeouts, maxValueBytes, snapshotChunkBytes, catchUpRounds } = options
   const maxCommandBytes = maxValueBytes + COMMAND_BYTES
   return {
     ...(parts && { ...parts.limits.sizes.node, full$: parts.limits.full$ }),
@@ -57,6 +57,8 @@ export function engineOptions(options: ServeOptions, parts?: NodeParts) {
     ...(diskStall !== undefined && { diskStall }),
     ...(snapshotEntries !== undefined && { snapshotEntries }),
     ...(snapshotTailBytes !== undefined && { snapshotTailBytes }),
+    ...(snapshotChunkBytes !== undefined && { snapshotChunkBytes }),
+    ...(catchUpRounds !== undefined && { catchUpRounds }),
   }
 }
 

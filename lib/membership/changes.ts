@@ -37,8 +37,11 @@ import { witnessViolation } from './witnesses.ts'
  * If the leader stops after step 2, the next leader completes the change.
  */
 
-/** A new voter that has not caught up after this many rounds is too slow (thesis §4.2.1). */
-const MAX_CATCH_UP_ROUNDS = 10
+/** By default, a new voter that has not caught up after this many rounds is too slow (thesis §4.2.1). */
+export const CATCH_UP_ROUNDS = 10
+
+/** A new voter that is silent for this many of the longest election timeouts is too slow, too. */
+const SILENT_TIMEOUTS = 10
 
 /** A caller asks for other members. */
 export function requestChange(turn: Turn, ticket: number, plan: MembershipChange): Turn {
@@ -184,7 +187,8 @@ function catchUp(
       ? abortChange(turn, role, 'slow')
       : turn
   if (!isLate) return enterJoint(turn, target)
-  if (round.number === MAX_CATCH_UP_ROUNDS) return abortChange(turn, role, 'slow')
+  const { catchUpRounds = CATCH_UP_ROUNDS } = state.config
+  if (round.number === catchUpRounds) return abortChange(turn, role, 'slow')
   const next = { index: state.log.lastIndex, at, number: round.number + 1 }
   return updateLeader(turn, role, { pendingChange: { ...pendingChange, round: next } })
 }
@@ -198,7 +202,7 @@ const isNewVoterSilent = (
 ): boolean =>
   newVoters(state.members, target).some((id) => {
     const contact = progressOf(role, id)?.contact ?? round.at
-    return at - contact > MAX_CATCH_UP_ROUNDS * state.config.electionTimeoutMax
+    return at - contact > SILENT_TIMEOUTS * state.config.electionTimeoutMax
   })
 
 function abortChange(turn: Turn, role: LeaderState, reason: ChangeRefusedReason): Turn {

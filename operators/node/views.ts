@@ -61,6 +61,7 @@ export const status = (
     isCaughtUp: state.catchUp === 'done' && !differs(state),
     lastIndex: state.log.lastIndex,
     snapshotIndex: state.snapshots.latest?.index ?? 0,
+    snapshots: state.snapshots.latest === undefined ? NONE : [state.snapshots.latest],
     sessions: countSessions(),
     machineVersion: machineVersion(),
     versions: knownVersions(state),
@@ -88,7 +89,7 @@ export function knownVersions(
 
 const differs = ({ comparison }: State): boolean => comparison.difference !== undefined
 
-const NONE: readonly NodeId[] = []
+const NONE: readonly never[] = []
 
 /** Only a leader knows which servers have stored the cluster's identity. */
 const unidentified = (state: State): readonly NodeId[] =>

@@ -9,6 +9,7 @@ import {
   has,
   isName,
   isNumber,
+  KIB,
   type Check,
   type UncheckedOptions,
 } from './values.ts'
@@ -187,6 +188,19 @@ function checkStall({ diskStall, electionTimeout }: UncheckedOptions): void {
   const isBounded = isNumber(diskStall) && diskStall <= LONGEST_STALL && diskStall >= longest
   const expected = `from the longest election timeout (${longest}) to ${LONGEST_STALL} ms, or Infinity`
   assertOption('diskStall', diskStall, isBounded || diskStall === Infinity, expected)
+}
+
+const SMALLEST_CHUNK = 4 * KIB
+
+export const aChunkSize: Check = { assert: checkChunkSize, range: '4 KiB to `maxAppendBytes`' }
+
+/** A transport is sure to carry only messages of `maxAppendBytes`. */
+function checkChunkSize({ snapshotChunkBytes: size, maxAppendBytes }: UncheckedOptions): void {
+  if (size === undefined) return
+  const isWhole = isNumber(size) && Number.isSafeInteger(size)
+  const fits = isWhole && size >= SMALLEST_CHUNK && size <= Number(maxAppendBytes)
+  const expected = `a whole number from ${SMALLEST_CHUNK} to maxAppendBytes, ${Number(maxAppendBytes)}`
+  assertOption('snapshotChunkBytes', size, fits, expected)
 }
 
 export function checkCommandFits(options: UncheckedOptions): void {

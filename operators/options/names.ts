@@ -1,6 +1,6 @@
 import { optionCheck } from './optionCheck.ts'
 
-const PROTOCOL = `witnesses addresses priorities electionTimeout preVote checkQuorum diskStall
+const PROTOCOL = `witnesses addresses priorities electionTimeout preVote checkQuorum diskStall catchUpRounds
   leaseReads shortcuts forward maxClockDrift maxAppendBytes maxInflightMessages maxInflightBytes
   maxUncommittedBytes snapshotEntries snapshotBytes snapshotTailBytes random`
 
@@ -8,7 +8,8 @@ const PROTOCOL = `witnesses addresses priorities electionTimeout preVote checkQu
 const ENGINE = `machine storage codec adaptiveTimeouts tuned heartbeat maxCommandBytes slabBytes
   maxConsumerLagBytes full$ maxSessions maxOpenProposals maxOpenQueries
   sessionEntries fingerprintEntries autoUpgrade failEntries now proposeTimeout
-  queryTimeout log strict turnScheduler turns scheduler handleSignals`
+  queryTimeout log strict turnScheduler turns scheduler handleSignals
+  snapshotChunkBytes`
 
 const CONNECTION =
   'cluster secret insecureTrustNetwork maxFrameBytes helloTimeout idleTimeout scheduler strict'

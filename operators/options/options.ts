@@ -3,6 +3,7 @@
 // `names.ts`, and its row into the reference.
 
 import { asapScheduler, NEVER, type Observable, type SchedulerLike } from 'rxjs'
+import { CATCH_UP_ROUNDS } from '../../lib/membership/changes.ts'
 import type { Notice } from '../../lib/storage.ts'
 import type { InitialMembers, NodeId } from '../../lib/types.ts'
 import type { Storage, Transport } from '../types/adapterTypes.ts'
@@ -129,6 +130,13 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    * Range: the longest election timeout to 3,600,000, or `Infinity`. Default: 10 × the longest election timeout.
    */
   readonly diskStall?: number
+  /**
+   * Rounds in which a new voter must catch up, before `change` fails with `ChangeRefused`. A round ends when the voter has
+   * the entries that the leader had at its start. One within the shortest election timeout is enough. Raise it if new
+   * servers gain only slowly on a busy leader.
+   * Range: 1 to 1,000,000. Default: 10.
+   */
+  readonly catchUpRounds?: number
 
   // Proposals and queries
 
@@ -242,6 +250,12 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    * Range: 0 or more. Default: 16 MiB.
    */
   readonly snapshotTailBytes?: number
+  /**
+   * Bytes of a snapshot in one message to another server, up to `maxAppendBytes`. Each chunk takes a round trip, so raise
+   * it between distant hosts. Lower it if a chunk delays the heartbeats on a slow link.
+   * Range: 4 KiB to `maxAppendBytes`. Default: what the storage reads at once, about 256 KiB; 1 MiB for a durable machine.
+   */
+  readonly snapshotChunkBytes?: number
   /**
    * How far a consumer of `consume` may fall behind and still hold back compaction, in bytes of the log, which is in
    * memory. A batch counts with 256 bytes more. Snapshots and backups carry as many waiting commits. See
@@ -434,6 +448,7 @@ export const DECLARATIONS: {
     shown: `${derived.STALL_TIMEOUTS} × the longest election timeout`,
     check: rules.aStall,
   },
+  catchUpRounds: { default: CATCH_UP_ROUNDS, check: is.whole(1, 1_000_000) },
   maxAppendBytes: { default: MIB, check: is.whole(KIB, derived.LARGEST_COMMAND) },
   maxCommandBytes: {
     derive: ({ maxAppendBytes }) => Math.min(COMMAND_MIB * MIB, maxAppendBytes || Infinity),
@@ -456,5 +471,9 @@ export const DECLARATIONS: {
     check: is.whole(1),
   },
   snapshotTailBytes: { default: 16 * MIB, check: is.whole(0) },
+  snapshotChunkBytes: {
+    shown: 'what the storage reads at once, about 256 KiB; 1 MiB for a durable machine',
+    check: rules.aChunkSize,
+  },
   maxConsumerLagBytes: { default: 128 * MIB, check: is.whole(0) },
 }

@@ -7,9 +7,10 @@ import type { UncheckedOptions } from './values.ts'
 
 /** The options of a node, checked and with every default. */
 export interface Settings<S, C, R, Q, A> extends Required<
-  Omit<RaftOptions<S, C, R, Q, A>, 'log' | 'strict' | 'tuned' | 'turns'>
+  Omit<RaftOptions<S, C, R, Q, A>, 'log' | 'strict' | 'snapshotChunkBytes' | 'tuned' | 'turns'>
 > {
   readonly strict: boolean | undefined
+  readonly snapshotChunkBytes: number | undefined
   readonly protocol: ProtocolConfig
   /** Returns the seed of a stamp. */
   readonly drawSeed: () => string
@@ -93,6 +94,7 @@ function protocolConfig(options: Omit<EngineSettings, 'protocol' | 'drawSeed'>):
     preVote,
     checkQuorum,
     diskStall,
+    catchUpRounds: options.catchUpRounds,
     lease: leaseReads ? electionTimeoutMin / (1 + maxClockDrift) : 0,
     shortcuts: options.shortcuts,
     forward: options.forward,

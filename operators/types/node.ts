@@ -11,6 +11,7 @@ import type {
   Millis,
   NodeId,
   MembershipChange,
+  SnapshotMeta,
   Term,
 } from '../../lib/types.ts'
 import type { NestedCommit } from './machine.ts'
@@ -103,6 +104,11 @@ export interface Status {
   readonly lastIndex: Index
   /** The last index that the snapshot covers; 0 without a snapshot. */
   readonly snapshotIndex: Index
+  /**
+   * The snapshots that this server keeps, each with index, term and members: one at most, because a new one replaces the
+   * last. A node always sets it.
+   */
+  readonly snapshots?: readonly SnapshotMeta[]
   /** Client sessions whose results this server remembers. */
   readonly sessions: number
   /** The version of the state machine that is in force on this server: see `upgrade`. */

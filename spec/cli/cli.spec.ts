@@ -342,6 +342,18 @@ describe('transfer and snapshot', () => {
     expect(code).toBe(1)
     expect(out).toContain('http://127.0.0.1:1  http://127.0.0.1:1 cannot be reached')
   })
+
+  it('snapshot --list prints the snapshot of each server, and takes none', async () => {
+    const { running, cli } = await started()
+    const { index } = (await running.put('x', 'x')).json
+    expect((await cli(['snapshot', '--list'])).out).toBe(`${running.url}  none\n`)
+    await cli(['snapshot'])
+    await running.put('x', 'y')
+    const listed = await cli(['snapshot', 'a', '--list', '--json'])
+    expect(JSON.parse(listed.out)).toEqual([{ server: running.url, index }])
+    expect((await running.ask('/status')).json.snapshots).toEqual([{ index, term: 1 }])
+    expect((await cli(['snapshot', 'z', '--list'])).err).toContain('no server z has answered')
+  })
 })
 
 describe('status and leader', () => {

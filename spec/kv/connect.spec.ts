@@ -140,3 +140,36 @@ it.each<[unknown, string]>([
   const { raw } = await open()
   await expect(firstValueFrom(raw.query(question as never))).rejects.toThrow(said)
 })
+
+it('a write by value takes effect only if the key has that value', async () => {
+  const { client, put, get } = await open()
+  const { promises } = client
+  const failed = (version: number) => ({ code: 'condition-failed', version, outcome: 'none' })
+  await expect(promises.put('a', '2', { if: { value: '' } })).rejects.toMatchObject(failed(0))
+  const version = await put('a', '1')
+  await expect(promises.delete('a', { if: { value: '2' } })).rejects.toMatchObject(failed(version))
+  await promises.put('a', '2', { if: { value: Uint8Array.of(0x31) } })
+  expect(text((await get('a'))?.value)).toBe('2')
+  expect(await promises.delete('a', { if: { value: '2' } })).toBe(true)
+  await expect(promises.put('a', '2', { if: { value: 1 as never } })).rejects.toThrow('{ value }')
+})
+
+it('of concurrent writes by one value, one changes it, and all that keep it succeed', async () => {
+  const { client, put } = await open()
+  await put('a', '1')
+  const race = async (values: string[]) => {
+    const writes = values.map((value) => client.promises.put('a', value, { if: { value: '1' } }))
+    return (await Promise.allSettled(writes)).filter((it) => it.status === 'fulfilled').length
+  }
+  expect([await race([...'1111']), await race([...'2345'])]).toEqual([4, 1])
+})
+
+it('all subscriptions to a write by value share one write', async () => {
+  const { client, put, get } = await open()
+  await put('a', '1')
+  const write$ = client.put('a', '2', { if: { value: '1' } })
+  const [version, same] = await Promise.all([firstValueFrom(write$), firstValueFrom(write$)])
+  await put('a', '1')
+  expect([same, await firstValueFrom(write$)]).toEqual([version, version])
+  expect(text((await get('a'))?.value)).toBe('1')
+})

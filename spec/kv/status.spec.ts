@@ -27,6 +27,7 @@ describe('the status of a server', () => {
       isCaughtUp: true,
       lastIndex: index,
       snapshotIndex: 0,
+      snapshots: [],
       fingerprint: null,
       members: [{ id: 'a', role: 'voter', peer: '127.0.0.1:7001', http: 'http://127.0.0.1:8001' }],
       version: aText,

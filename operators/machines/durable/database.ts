@@ -52,7 +52,8 @@ export class Database<C> {
     private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
   ) {
     this.#transactions = new Transactions(machine, settings, this.backlog)
-    this.source = new SnapshotSource(machine, Math.min(CHUNK_BYTES, settings.maxAppendBytes))
+    const { maxAppendBytes, snapshotChunkBytes = Math.min(CHUNK_BYTES, maxAppendBytes) } = settings
+    this.source = new SnapshotSource(machine, snapshotChunkBytes)
   }
 
   /** The last entry in the database. */

@@ -78,6 +78,7 @@ describe('the streams of a node', () => {
           appliedIndex: 4,
           lastIndex: 0,
           snapshotIndex: 0,
+          snapshots: [],
           isCaughtUp: false,
           sessions: 7,
           machineVersion: 0,
