@@ -41,7 +41,7 @@ export async function requestWithRetry(
         toClientError,
       )
       if (isRepeatable && isUnknown(outcome)) unknown = outcome
-      else if (!isRetryable(outcome)) return unwrap(outcome)
+      else if (!isRetryable(outcome) && !(unknown && isMisread(outcome))) return unwrap(outcome)
       outcomes.push(outcome)
     }
     const up = outcomes.filter((it) => !isUnreachable(it))
@@ -103,6 +103,10 @@ const isUnreachable = (error: unknown): error is ClientError =>
 /** Whether the write may have taken effect, or still may. */
 const isUnknown = (outcome: HttpResponse | ClientError): boolean =>
   outcome instanceof ClientError ? outcome.code === 'unknown-outcome' : outcome.status === 504
+
+/** An older server may refuse a write that a newer one has carried out, so this tells nothing about earlier attempts. */
+const isMisread = (outcome: HttpResponse | ClientError): boolean =>
+  !(outcome instanceof ClientError) && outcome.status === 400
 
 /**
  * Errors after which another server, or the same one a moment later, may respond. During an

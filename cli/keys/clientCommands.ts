@@ -43,7 +43,9 @@ const ifValueOption = (verb: string): Option =>
 /** This program sends no bad condition, so a server that refuses one is older. */
 function explainRefusal(error: unknown): never {
   if (!(error instanceof HttpError) || error.code !== 'bad-condition') throw error
-  throw new Error("this server is too old for '--if-value': upgrade it, or use '--if-version'")
+  throw new Error(
+    "this server or its leader is too old for '--if-value': upgrade it, or use '--if-version'",
+  )
 }
 
 /** With a key, servers apply the write once, even if the program has to send it again. */
