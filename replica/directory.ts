@@ -94,9 +94,15 @@ export function writeSaved(directory: string, saved: Saved): void {
     }
     if (process.platform !== 'win32') sync(directory, 'r')
   } catch (cause) {
-    throw new StorageError(`cannot write ${path}: ${messageOf(cause)}`, { cause })
+    const { code, syscall } = cause as NodeJS.ErrnoException
+    const remedy =
+      syscall === 'fsync' && (code === 'EINVAL' || code === 'ENOTSUP') ? CANNOT_SYNC : ''
+    throw new StorageError(`cannot write ${path}: ${messageOf(cause)}${remedy}`, { cause })
   }
 }
+
+const CANNOT_SYNC =
+  '. This file system cannot sync, so a power cut could lose acknowledged writes: use a local disk or a volume'
 
 function sync(path: string, flags: string): void {
   const descriptor = openSync(path, flags)

@@ -1,5 +1,5 @@
-import { statfs } from 'node:fs/promises'
 import { whyLeaderless, type Status } from 'rxraft'
+import { diskSpace } from 'rxraft/storage/file'
 import type { Contacts } from './contacts.ts'
 import { VERSION } from '../version.ts'
 
@@ -40,8 +40,7 @@ export const diagnosisOf = async (
  */
 export async function spaceAt(directory: string): Promise<{ free: number; size: number } | null> {
   try {
-    const { bsize, bavail, blocks } = await statfs(directory)
-    return { free: bsize * bavail, size: bsize * blocks }
+    return (await diskSpace(directory)) ?? null
   } catch {
     return null
   }

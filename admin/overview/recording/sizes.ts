@@ -1,6 +1,7 @@
-import { readdir, stat, statfs } from 'node:fs/promises'
+import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { exhaustMap, type Observable } from 'rxjs'
+import { diskSpace } from 'rxraft/storage/file'
 import type { Facts, Usage } from '../report.ts'
 import { eachSecond, type FactSources } from './facts.ts'
 
@@ -38,14 +39,11 @@ async function filesOf({ data }: FactSources): Promise<Partial<Facts>> {
 /** The file system or `--max-disk`, whichever has less space left. */
 async function diskOf({ data, limits }: FactSources): Promise<Partial<Facts>> {
   if (data === undefined) return {}
-  const { bsize, bavail, blocks } = await statfs(data)
+  const space = await diskSpace(data)
   const { disk } = limits.usage()
-  const isLimited = disk !== null && disk.limit - disk.used < bsize * bavail
-  return {
-    disk: roundedUsage(
-      isLimited ? disk : { used: bsize * (blocks - bavail), limit: bsize * blocks },
-    ),
-  }
+  const isLimited = disk !== null && disk.limit - disk.used < (space?.free ?? Infinity)
+  const usage = isLimited ? disk : space && { used: space.size - space.free, limit: space.size }
+  return usage === undefined ? {} : { disk: roundedUsage(usage) }
 }
 
 /** Small changes are not worth a report. */
