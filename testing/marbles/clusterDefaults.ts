@@ -31,8 +31,12 @@ const timing = (ids: readonly NodeId[], scheduler: SchedulerLike, seed: number |
   electionTimeout: [6, 6 + 2 * ids.length] as const,
   heartbeat: 3,
   link: () => latency(1, scheduler),
-  ...(seed === undefined && { random: (id: NodeId) => () => ids.indexOf(id) / ids.length }),
+  ...(seed === undefined && { random: (id: NodeId) => () => shareOf(id, ids) }),
 })
+
+/** Where the election timeout of a server lies between its bounds. One that joins waits 1 ms longer than all others. */
+const shareOf = (id: NodeId, ids: readonly NodeId[]): number =>
+  (ids.includes(id) ? ids.indexOf(id) : ids.length - 0.5) / ids.length
 
 /** Has no state: the result of a command is the command itself. */
 const echo: Machine<undefined, unknown, unknown> = {

@@ -1,4 +1,12 @@
-import { filter, firstValueFrom, pipe, take, VirtualTimeScheduler, type Observable } from 'rxjs'
+import {
+  filter,
+  firstValueFrom,
+  mergeMap,
+  pipe,
+  take,
+  VirtualTimeScheduler,
+  type Observable,
+} from 'rxjs'
 import { describe, expect, expectTypeOf, it } from 'vitest'
 import { latency } from '../../../adapters/transport/memory.ts'
 import { ConfigError } from '../../../lib/errors.ts'
@@ -34,6 +42,17 @@ describe('a cluster that is given by its size', () => {
       const servers = cluster(3, { machine: sum, crash$ })
       expectLeader(servers, 'b').toBe('-----------a----------n---b----------------')
       servers.connect(end$)
+    })
+  })
+
+  it('a server that has joined waits 1 ms longer for a leader than all others', () => {
+    marbles(({ hot }) => {
+      const add$ = hot('              --------------d------------------------')
+      const partitions$ = network('   ------------------------(d)------------')
+      const servers = cluster(3, { joining: ['d'], partitions$ })
+      add$.pipe(mergeMap((id) => servers.node('a').change({ learners: [id] }))).subscribe()
+      expectLeader(servers, 'd').toBe('---------------a-----------------n-----')
+      servers.connect(hot('40ms |'))
     })
   })
 
