@@ -22,6 +22,7 @@ export { transportLaws } from './laws/transport/transportLaws.ts'
 export { expectLeader } from './marbles/expectLeader.ts'
 export { expectStream } from './marbles/expectStream.ts'
 export { cuts, network } from './marbles/network.ts'
+export { slowDisks } from './marbles/slowDisks.ts'
 export { seeded } from './seeded.ts'
 export * from './simulation/index.ts'
 

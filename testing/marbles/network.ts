@@ -106,7 +106,7 @@ const errorsIn =
     syntaxError(name, picture, positions[index]! - 1, expected)
 
 /** Plays a diagram from this moment on. */
-function play<T>(
+export function play<T>(
   name: string,
   picture: string,
   valueOf: (frame: MarbleFrame) => T,
