@@ -4,7 +4,7 @@ import tseslint from 'typescript-eslint'
 import { banned, layers } from './eslint.layers.js'
 
 export default tseslint.config(
-  { ignores: ['dist/', 'data/', 'coverage/', 'docs/api/', 'site/{.vitepress,dist,pages}/'] },
+  { ignores: ['**/dist/', 'data/', 'coverage/', 'docs/api/', 'site/{.vitepress,dist,pages}/'] },
   eslint.configs.recommended,
   {
     files: ['**/*.{ts,tsx}'],

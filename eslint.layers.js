@@ -159,6 +159,11 @@ export const layers = [
   ...['coordination/', 'replica/', 'examples/'].map((path) => imports([path], ['*', `./${path}*`])),
   imports(['admin/'], ['*', './admin/*'], { refuse: ['rxraft/kv'] }),
   imports(['kv/'], ['*', './kv/*', './admin/*']),
+  {
+    ...imports([], ['rxjs*', 'rxraft', 'rxraft/testing', 'preact*', './playground/*']),
+    files: ['playground/*/*.{ts,tsx}'],
+  },
+  imports(['playground/build.ts'], ['*', './build/*']),
   imports(['cli/'], ['*', './cli/*', './kv/*', './admin/*']),
 
   without(['operators/', 'adapters/', 'coordination/', 'replica/', 'testing/'], CLOCK_AND_CHANCE),

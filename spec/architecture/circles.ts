@@ -12,6 +12,7 @@ export const FOLDERS = [
   'admin',
   'kv',
   'cli',
+  'playground',
   'tools',
   'examples',
   'bench',
