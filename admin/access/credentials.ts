@@ -53,6 +53,6 @@ interface Identified {
  */
 function checkIdentity(host: string, certificate: PeerCertificate): Error | undefined {
   const { subjectaltname: names = '' } = certificate
-  const isServer = certifiedId(names) !== undefined && !names.includes('%2Fclients/')
+  const isServer = certifiedId(certificate) !== undefined && !names.includes('%2Fclients/')
   return isServer ? undefined : checkServerIdentity(host, certificate)
 }

@@ -14,10 +14,11 @@ export interface Holder {
  */
 export function holderOf(socket: TLSSocket, cluster: string): Holder | undefined {
   if (socket.encrypted !== true || !socket.authorized) return undefined
-  const { subject, subjectaltname = '' } = socket.getPeerCertificate()
-  const server = certifiedId(subjectaltname, cluster)
+  const certificate = socket.getPeerCertificate()
+  const { subject, subjectaltname = '' } = certificate
+  const server = certifiedId(certificate, cluster)
   if (server !== undefined) return { name: server, isServer: true }
-  const name = certifiedId(subjectaltname, `${cluster}/clients`)
+  const name = certifiedId(certificate, `${cluster}/clients`)
   if (name !== undefined) return { name, isServer: false }
   const common: unknown = subjectaltname.includes('raft:') ? undefined : subject?.CN
   return typeof common === 'string' ? { name: common, isServer: false } : undefined

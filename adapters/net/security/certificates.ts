@@ -42,7 +42,7 @@ export function certificates(
           host,
           port,
           checkServerIdentity: (_host, certificate) => {
-            const id = idInCertificate(certificate, expected.cluster)
+            const id = certifiedId(certificate, expected.cluster)
             if (expected.isAny || to === ANONYMOUS)
               return id === undefined ? wrongIdentity(id, expected.who) : undefined
             return id === to || id === ANY_SERVER ? undefined : wrongIdentity(id, to)
@@ -60,7 +60,7 @@ function certifiedPeer(socket: TLSSocket, { cluster, who }: PeerExpectation): st
     const reason = withRemedy(String(socket.authorizationError))
     throw new ConnectionFailure('peer-refused', `its certificate is refused: ${reason}`)
   }
-  const id = idInCertificate(socket.getPeerCertificate(), cluster)
+  const id = certifiedId(socket.getPeerCertificate(), cluster)
   if (id === undefined) throw wrongIdentity(id, who)
   return id
 }
@@ -90,19 +90,16 @@ const wrongIdentity = (id: string | undefined, expected: string): ConnectionFail
 
 /**
  * The id in a certificate's `raft:` URI, or `undefined` unless it has exactly one, of this cluster.
- * `alternativeNames` is the text that Node.js calls `subjectaltname`. Default of `cluster`: any.
+ * Pass what `getPeerCertificate()` returns. On Node.js, the text of its `subjectaltname` does too. Default of `cluster`: any.
  */
-export function certifiedId(alternativeNames = '', cluster?: string): string | undefined {
-  return idAmong(urisIn(alternativeNames), cluster)
-}
-
-/** The same for a whole certificate. */
-export const idInCertificate = (
-  { raw }: { readonly raw?: Uint8Array },
-  cluster: string,
-): string | undefined => raw && idAmong(urisOf(raw), cluster)
-
-function idAmong(all: readonly string[], cluster: string | undefined): string | undefined {
+export function certifiedId(
+  certificate: { readonly raw?: Uint8Array } | string = '',
+  cluster?: string,
+): string | undefined {
+  const all =
+    typeof certificate === 'string'
+      ? urisIn(certificate)
+      : urisOf(certificate.raw ?? new Uint8Array())
   const uris = all.filter((uri) => uri.startsWith('raft:'))
   return uris.length === 1 ? parseIdentityUri(uris[0]!, cluster) : undefined
 }

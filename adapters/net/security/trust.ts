@@ -5,7 +5,7 @@ import { ConfigError, messageOf } from '../../../lib/errors.ts'
 import { isInstance } from '../../../lib/support/values.ts'
 import { isLoopback, type Address } from '../address.ts'
 import { checkSecrets, type Secrets } from '../limits.ts'
-import { idInCertificate } from './certificates.ts'
+import { certifiedId } from './certificates.ts'
 import { toPem, type Certificates, type CertificateSource } from './credentials.ts'
 import { ANY_SERVER, identityUri } from './identity.ts'
 import type { Security } from './security.ts'
@@ -84,7 +84,7 @@ export function certifiedName(tls: Certificates, cluster: string): string | unde
   }
   try {
     createSecureContext({ ca: toPem(tls.ca), cert: toPem(tls.cert), key: toPem(tls.key) })
-    return idInCertificate(new X509Certificate(toPem(tls.cert)), cluster)
+    return certifiedId(new X509Certificate(toPem(tls.cert)), cluster)
   } catch (cause) {
     const reason = messageOf(cause)
     throw new ConfigError('tls', `unusable (${reason})`, 'a certificate, its key and its authority')
