@@ -1,10 +1,12 @@
-import { ConfigError } from '../../../lib/errors.ts'
+import { ConfigError, messageOf } from '../../../lib/errors.ts'
 import { readU32, writeU32 } from '../../../lib/support/integers.ts'
 import { msgpack, structuredCodec } from '../../codec.ts'
+import { loadFacts, restoreFacts } from '../../machines/common/travel.ts'
 import type { SavedFacts } from '../../machines/common/ways.ts'
 import { crc32 } from '../../support/crc32.ts'
 import { checkNames } from '../../options/names.ts'
 import { ByteReader } from './byteReader.ts'
+import { parseHeader } from './parseHeader.ts'
 import { InvalidBackup } from '../../../lib/errors/backupErrors.ts'
 import type { BackupHeader, BackupSource, BackupSummary, ReadBackupOptions } from './types.ts'
 
@@ -115,10 +117,8 @@ export class BackupReader {
     if (line === STORE_LINE) this.#keys = 0
     else if (line !== MACHINE_LINE && line !== FACTS_LINE) throw this.#invalid(whatElse(line))
     this.#hash.update(start)
-    const fields = JSON.parse(
-      new TextDecoder().decode(await this.#frame()),
-    ) as Partial<BackupHeader>
-    this.#header = { machine: 'store', machineVersion: 0, consumers: [], ...fields } as BackupHeader
+    const text = new TextDecoder().decode(await this.#frame())
+    this.#header = this.#decoded('its header', () => parseHeader(text))
     if (line === FACTS_LINE) this.facts = await this.#readFacts()
     this.options.onProgress?.(this.summary)
     return this.#header
@@ -129,13 +129,20 @@ export class BackupReader {
     for (let body = await this.#frame(); body.length > 0; body = await this.#frame())
       parts.push(body)
     const size = parts.reduce((sum, { length }) => sum + length, 0)
-    return structuredCodec().decode(await new ByteReader(parts).read(size)) as SavedFacts
+    const bytes = await new ByteReader(parts).read(size)
+    return this.#decoded('the part with its waiting commits', () => {
+      const saved = structuredCodec().decode(bytes) as SavedFacts
+      // A check of the backup must fail where its restore would.
+      restoreFacts(loadFacts(saved, this.#header.index), this.#header, this.#header.index)
+      return saved
+    })
   }
 
   /** Yields encoded pieces, or chunks of a database. Ends only if the whole backup is right. */
   async *bodies(): AsyncGenerator<Uint8Array, void> {
     for (let body = await this.#frame(); body.length > 0; body = await this.#frame()) {
-      if (this.#keys !== undefined) this.#keys += keysIn(body)
+      if (this.#header.machine === 'store')
+        this.#keys = (this.#keys ?? 0) + this.#decoded('a list of keys', () => keysIn(body))
       this.options.onProgress?.(this.summary)
       yield body
     }
@@ -165,6 +172,14 @@ export class BackupReader {
     if (bytes.length < length)
       throw this.#damaged(`it is cut off after ${this.#bytes.offset} bytes`)
     return bytes
+  }
+
+  #decoded<T>(part: string, decode: () => T): T {
+    try {
+      return decode()
+    } catch (error) {
+      throw this.#damaged(`${part} is malformed: ${messageOf(error)}`)
+    }
   }
 
   #damaged(reason: string): Error {

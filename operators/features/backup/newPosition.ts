@@ -23,7 +23,8 @@ export function newPosition(
     const byClock = GAP[part] + Math.max(0, at - EPOCH) * PER_MS[part]
     if (backup === undefined) return byClock
     // A recovery can have moved the old cluster ahead of the clock.
-    const elapsed = at - Date.parse(backup.createdAt)
+    // A backup from before the epoch had a wrong clock, and must not use up the indexes.
+    const elapsed = at - Math.max(EPOCH, Date.parse(backup.createdAt))
     return Math.max(byClock, backup[part] + (elapsed > 0 ? elapsed * PER_MS[part] : GAP[part]))
   }
   return { index: next('index'), term: next('term') }

@@ -1,11 +1,17 @@
 import { crc32 } from 'node:zlib'
-import type { Batch } from '../../../../lib/batch.ts'
+import { isPacked, type Batch } from '../../../../lib/batch.ts'
 import type { Save } from '../../../../lib/storage.ts'
 import type { Ballot, Position } from '../../../../lib/types.ts'
 import { checksumOf, MIN_CACHED_BYTES } from '../../../bytes/checksums.ts'
 import { combineChecksums } from '../../../bytes/combineChecksums.ts'
 import { CODE_OF_KIND, KIND_OF_CODE } from '../../../bytes/entryKinds.ts'
-import { readU64, writeU32, writeU64 } from '../../../../lib/support/integers.ts'
+import {
+  MAX_INTEGER,
+  readU53,
+  readU64,
+  writeU32,
+  writeU64,
+} from '../../../../lib/support/integers.ts'
 import { isZero, SECTOR } from '../sectors.ts'
 
 /**
@@ -201,7 +207,7 @@ export function decodeBody(body: Buffer): Content {
       at += BALLOT_HEADER + body.readUInt32LE(at + 4)
     } else if (type === RESET_PART) {
       if (batches.length > 0) throw new RangeError('a reset follows entries')
-      reset = { index: readU64(body, at + 8), term: readU64(body, at + 16) }
+      reset = { index: readCount(body, at + 8), term: readCount(body, at + 16) }
       at += RESET_LENGTH
     } else if (type === ENTRIES_PART) {
       batches.push(decodeBatch(body, at))
@@ -214,23 +220,32 @@ export function decodeBody(body: Buffer): Content {
   return { ballot, reset, batches }
 }
 
+/** Reads an index or a term. A larger number would lose its last digits. */
+function readCount(body: Buffer, at: number): number {
+  const value = readU53(body, at)
+  if (value < 0) throw new RangeError(`an index or a term is above ${MAX_INTEGER}`)
+  return value
+}
+
 function decodeBallot(body: Buffer, at: number): Ballot {
   const start = at + BALLOT_HEADER
   const vote = body.toString('utf8', start, start + body.readUInt32LE(at + 4))
-  return { term: readU64(body, at + 8), vote: body[at + 1] === 0 ? undefined : vote }
+  return { term: readCount(body, at + 8), vote: body[at + 1] === 0 ? undefined : vote }
 }
 
 function decodeBatch(body: Buffer, at: number): Batch {
   const kind = KIND_OF_CODE.get(body[at + 1])
   if (kind === undefined) throw new RangeError(`unknown entry kind ${body[at + 1]}`)
   const start = at + ENTRIES_HEADER
-  return {
-    index: readU64(body, at + 8),
-    term: readU64(body, at + 16),
+  const batch = {
+    index: readCount(body, at + 8),
+    term: readCount(body, at + 16),
     kind,
     count: body.readUInt32LE(at + 4),
     bytes: body.subarray(start, start + body.readUInt32LE(at + 24)),
   }
+  if (isPacked(batch.bytes, batch.count, kind)) return batch
+  throw new RangeError(`the batch at ${batch.index} does not hold ${batch.count} entries`)
 }
 
 /**
