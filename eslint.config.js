@@ -50,6 +50,7 @@ export default tseslint.config(
       'operators/**/*.ts',
       'coordination/**/*.ts',
       'replica/**/*.ts',
+      'opentelemetry/**/*.ts',
       'adapters/**/*.ts',
       'admin/**/*.ts',
       'kv/**/*.ts',

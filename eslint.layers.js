@@ -157,6 +157,7 @@ export const layers = [
     ],
   ),
   ...['coordination/', 'replica/', 'examples/'].map((path) => imports([path], ['*', `./${path}*`])),
+  imports(['opentelemetry/'], ['rxjs', 'rxraft*', '@opentelemetry/api', './opentelemetry/*']),
   imports(['admin/'], ['*', './admin/*'], { refuse: ['rxraft/kv'] }),
   imports(['kv/'], ['*', './kv/*', './admin/*']),
   {

@@ -7,6 +7,7 @@ export const LIBRARY: Readonly<Record<string, string>> = {
   admin: 'admin/index.ts',
   replica: 'replica/index.ts',
   metrics: 'operators/metrics/index.ts',
+  opentelemetry: 'opentelemetry/index.ts',
   'storage/memory': 'adapters/storage/memory.ts',
   'storage/file': 'adapters/storage/file.ts',
   'storage/level': 'adapters/storage/level.ts',

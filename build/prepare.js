@@ -11,6 +11,7 @@ const SOURCES = [
   'adapters',
   'coordination',
   'replica',
+  'opentelemetry',
   'admin',
   'kv',
   'cli',

@@ -19,15 +19,14 @@ export const whole = (min: number, max: number): Check =>
 /** Half of a character, as `slice` can leave it. No command can contain one. */
 export const LONE_SURROGATE = /\p{Surrogate}/gu
 
+const isText = (value: unknown, min: number, max: number): boolean =>
+  typeof value === 'string' &&
+  value.length >= min &&
+  value.length <= max &&
+  value.search(LONE_SURROGATE) < 0
+
 const text = (min: number, max: number): Check =>
-  expecting(
-    `a string of ${min} to ${max} whole characters`,
-    (value) =>
-      typeof value === 'string' &&
-      value.length >= min &&
-      value.length <= max &&
-      value.search(LONE_SURROGATE) < 0,
-  )
+  expecting(`a string of ${min} to ${max} whole characters`, (value) => isText(value, min, max))
 
 export const oneOf = (...values: readonly unknown[]): Check =>
   expecting(`one of ${values.join(', ')}`, (value) => values.includes(value))
@@ -72,7 +71,8 @@ export const MAX_PRIORITY = 1_000_000
 export const MAX_ERROR_LENGTH = 2000
 
 export const callable = expecting('a function', (value) => typeof value === 'function')
-export const name = text(1, 1024)
+const MAX_NAME_LENGTH = 1024
+export const name = text(1, MAX_NAME_LENGTH)
 export const count = whole(0, Number.MAX_SAFE_INTEGER)
 export const sessionTimeout = whole(10, 3_600_000)
 const positive = whole(1, Number.MAX_SAFE_INTEGER)
@@ -157,7 +157,10 @@ const share = expecting(
   (value) => typeof value === 'number' && value >= 0 && value <= 1,
 )
 const laterJob = fields({ jitter: optional(share), maxLosses: optional(positive) })
-export const job = both(job02, laterJob)
+export const job = both(both(job02, laterJob), fields({ trace: optional(name) }))
+
+/** Earlier releases accept any `trace` in a command, so the machine must not refuse one either. */
+export const isTrace = (value: unknown): value is string => isText(value, 1, MAX_NAME_LENGTH)
 
 const state = oneOf('waiting', 'delayed', 'running', 'done', 'failed')
 const at = optional(count)

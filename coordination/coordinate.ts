@@ -13,8 +13,9 @@ import { createQueue, type Queue } from './client/queue.ts'
 import { createSchedule, type Schedule, type ScheduleOptions } from './client/schedule.ts'
 import { Session } from './client/session.ts'
 import { createShared, type Shared } from './client/shared.ts'
+import type { JobTracer } from './client/tracer.ts'
 import type { QueueContext } from './client/workTypes.ts'
-import type { LimitResult, Overview, Rate } from './protocol.ts'
+import { RULES, type LimitResult, type Overview, type Rate } from './protocol.ts'
 import type { CoordinationNode } from './server/node.ts'
 
 export interface CoordinateOptions {
@@ -40,6 +41,8 @@ export interface CoordinateOptions {
   readonly timeout?: number
   /** Clock and timers. Default: those of the node, or real ones. */
   readonly scheduler?: SchedulerLike
+  /** `jobTracer()` of `rxraft/opentelemetry`: handlers continue the trace that added their job. Default: none. */
+  readonly tracer?: JobTracer | undefined
 }
 
 export interface LimitOptions extends Rate, AbortOptions {
@@ -77,6 +80,12 @@ const checkOptions = check.fields({
   strict: check.optional(check.flag),
   offlineTimeout: check.optional(check.timerDuration(1)),
   timeout: check.optional(check.timerDuration(1)),
+  tracer: check.optional(
+    check.expecting(
+      "the result of jobTracer() of 'rxraft/opentelemetry'",
+      (value) => typeof (value as JobTracer | null)?.attempt === 'function',
+    ),
+  ),
 })
 
 /**
@@ -102,10 +111,12 @@ export function coordinate(
   const { label = labelOf(target), grace = 30_000, timeout = 10_000, strict = false } = options
   const checkNames = createNameCheck(strict)
   checkNames('coordinate', options)
-  const link = new Link(target, timeout, options.scheduler)
+  const { tracer, scheduler } = options
+  // Only the second rules keep the trace of a job.
+  const link = new Link(target, timeout, scheduler, tracer ? RULES.second : RULES.first)
   const session = new Session(link, { ...options, label, grace })
   const call = createPlainCall(strict)
-  return createCoordinator({ link, session, checkNames, call, turns$: createTurns() })
+  return createCoordinator({ link, session, checkNames, call, tracer, turns$: createTurns() })
 }
 
 function createCoordinator(context: Omit<QueueContext, 'name'>): Coordinator {

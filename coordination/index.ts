@@ -9,6 +9,7 @@ export type { AddOptions, Queue } from './client/queue.ts'
 export type { Firing, RunOptions, Schedule, ScheduleOptions } from './client/schedule.ts'
 export type { Shared } from './client/shared.ts'
 export type { TimetableOptions } from './client/timetable.ts'
+export type { JobTracer } from './client/tracer.ts'
 export type { AttemptResult, WorkOptions } from './client/workTypes.ts'
 export {
   coordinate,

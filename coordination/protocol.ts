@@ -31,6 +31,8 @@ export interface JobOptions {
   readonly maxLosses?: number | undefined
   /** The job starts no earlier than this, by the clock of this process. Instead of `delay`. Default: none. */
   readonly runAt?: Date | undefined
+  /** The trace that the handler continues, from `currentTrace()`. Default: the active one with a `tracer`, or else none. */
+  readonly trace?: string | undefined
 }
 
 /** Values of users are bytes, which the machine never decodes. */
@@ -184,6 +186,7 @@ export type TakenJob = readonly [
   attempt: number,
   value: Uint8Array,
   key: string | undefined,
+  trace?: string,
 ]
 
 /** The jobs that a queue has in each state. */

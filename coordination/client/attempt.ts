@@ -10,6 +10,7 @@ import type { Held } from './lock.ts'
 import { warnOnce } from './options.ts'
 import { Run } from './run.ts'
 import type { ClaimObserver, Session } from './session.ts'
+import type { JobTracer } from './tracer.ts'
 import { decodeValue, encodeValue } from './values.ts'
 
 /** A job, as its worker sees it. */
@@ -20,6 +21,8 @@ export interface Job<T> extends Held {
   readonly key: string | undefined
   /** 1 at the first start. */
   readonly attempt: number
+  /** The trace that was stored with the job, if any. */
+  readonly trace?: string
   /** Stores how far the job has come. A value replaces an earlier one that is not sent yet. */
   readonly progress: (progress: unknown) => void
 }
@@ -28,6 +31,7 @@ export interface AttemptOwner<T, R> {
   readonly link: Link
   readonly session: Session
   readonly inContext: InContext
+  readonly tracer: JobTracer | undefined
   readonly name: string
   readonly timeout: number | undefined
   readonly handle: (job: Job<T>) => Work<R>
@@ -50,6 +54,7 @@ export class Attempt<T, R> implements ClaimObserver {
   #controller: AbortController | undefined
   #run: Run<R> | undefined
   #timer: Subscription | undefined
+  #endSpan: ((failure?: { readonly error: unknown }) => void) | undefined
   /** The latest progress, while one is on its way. */
   #progress: Uint8Array | undefined
 
@@ -107,10 +112,19 @@ export class Attempt<T, R> implements ClaimObserver {
 
   #start(): void {
     if (this.#isOver) return
-    const { link, timeout } = this.owner
+    const { link, timeout, tracer, name } = this.owner
     if (timeout !== undefined) {
       this.#timer = link.scheduler.schedule(() => this.#onTimeout(timeout), timeout)
     }
+    if (tracer === undefined) return this.#startRun()
+    const [id, , attempt, , , trace] = this.taken
+    tracer.attempt(name, { id, attempt, trace }, (end) => {
+      this.#endSpan = end
+      this.#startRun()
+    })
+  }
+
+  #startRun(): void {
     let last: R | undefined
     this.#run = new Run()
     this.#run.start(() => this.#callHandler(), {
@@ -140,7 +154,7 @@ export class Attempt<T, R> implements ClaimObserver {
   }
 
   #fail(error: unknown): void {
-    if (!this.#end()) return
+    if (!this.#end({ error })) return
     this.error = error
     this.owner.onEnd(this, reportError(this, error))
   }
@@ -152,7 +166,7 @@ export class Attempt<T, R> implements ClaimObserver {
 
   /** The slot and the key stay taken until the handler has ended. */
   #abort(reason: Error | undefined, report?: Report): void {
-    if (!this.#end()) return
+    if (!this.#end({ error: reason ?? 'the worker has stopped' })) return
     this.error = reason
     const { owner } = this
     const run = this.#run
@@ -165,10 +179,11 @@ export class Attempt<T, R> implements ClaimObserver {
   }
 
   /** Returns false if the attempt was over already. */
-  #end(): boolean {
+  #end(failure?: { readonly error: unknown }): boolean {
     if (this.#isOver) return false
     this.#isOver = true
     this.#timer?.unsubscribe()
+    this.#endSpan?.(failure)
     return true
   }
 }
@@ -190,11 +205,13 @@ class RunningJob<T> implements Job<T> {
   readonly key: string | undefined
   readonly progress: Job<T>['progress']
   declare readonly signal: AbortSignal
+  declare readonly trace?: string
   readonly #source: Pick<Attempt<T, unknown>, 'controller'>
 
   constructor(source: Pick<Attempt<T, unknown>, 'controller' | 'taken' | 'value' | 'setProgress'>) {
     ;[this.id, this.fence, this.attempt, , this.key] = source.taken
     this.value = source.value as T
+    if (source.taken[5] !== undefined) this.trace = source.taken[5]
     this.progress = (value) => source.setProgress(value)
     this.#source = source
     Object.defineProperty(this, 'signal', RunningJob.#signal)

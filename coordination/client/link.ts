@@ -35,6 +35,7 @@ import { checkCommand, checkQuery } from '../checks.ts'
 import { Observers } from '../observers.ts'
 import {
   PART,
+  RULES,
   type JobChange,
   type Command,
   type CommandType,
@@ -103,15 +104,23 @@ export class Link {
     /** Milliseconds for a call that returns a promise. */
     readonly timeout: number,
     scheduler?: SchedulerLike,
+    /** The rules that the first command briefly waits for. */
+    rules: number = RULES.first,
   ) {
     this.scheduler = scheduler ?? ('submit' in target ? target.scheduler : monotonicScheduler)
     this.alarm = createAlarms(this.scheduler)
     this.stopped$ = 'submit' in target ? serverOf(target).stopped$ : NEVER
     this.presence = presenceOf(target)
     this.closed$ = this.presence.state$.pipe(filter((state) => state === 'closed'))
-    if ('submit' in target && serverOf(target).isUpgraded) return
+    if ('submit' in target && serverOf(target).rules >= rules) return
     const hasBegun = () => !this.isPending
-    this.#probed$ = firstProbes(this.#probe(), Math.floor(timeout / 2), this.scheduler, hasBegun)
+    this.#probed$ = firstProbes(
+      this.#probe(),
+      Math.floor(timeout / 2),
+      this.scheduler,
+      hasBegun,
+      rules,
+    )
   }
 
   /** No command has been sent, because the machine does not have coordination yet. */

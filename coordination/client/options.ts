@@ -13,6 +13,7 @@ export const JOB_OPTIONS = [
   'backoff',
   'jitter',
   'maxLosses',
+  'trace',
 ] as const
 const JOB = JOB_OPTIONS.join(' ')
 const SCHEDULE = 'timeZone missed missedAfter signal'
@@ -36,7 +37,8 @@ const OPTIONS_OF = {
   'the limit of work': 'per max',
   deleteLimit: 'isPrefix signal',
   overview: 'prefix signal',
-  coordinate: 'label sessionTimeout crashTimeout offlineTimeout grace timeout scheduler strict',
+  coordinate:
+    'label sessionTimeout crashTimeout offlineTimeout grace timeout scheduler strict tracer',
 }
 
 /** Our names for options of BullMQ, pg-boss, node-cron and redlock. */

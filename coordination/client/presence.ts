@@ -70,9 +70,10 @@ export class Presence {
   }
 }
 
-const presences = new WeakMap<Target, Presence>()
+const presences = new WeakMap<object, Presence>()
 
 export function presenceOf(target: Target): Presence {
-  if (!presences.has(target)) presences.set(target, new Presence(target))
-  return presences.get(target)!
+  const process = 'submit' in target ? serverOf(target) : target
+  if (!presences.has(process)) presences.set(process, new Presence(target))
+  return presences.get(process)!
 }

@@ -20,8 +20,8 @@ interface Batch {
   bytes: number
 }
 
-const sizeOf = ({ value, key = '', once = '' }: NewJob): number =>
-  value.length + 3 * (key.length + once.length)
+const sizeOf = ({ value, key = '', once = '', trace = '' }: NewJob): number =>
+  value.length + 3 * (key.length + once.length + trace.length)
 
 /** Packs the jobs that a process adds to a queue in one turn into one command, in their order. */
 export class Producer {

@@ -121,10 +121,16 @@ export interface Queue<T, R = unknown> {
 
 type Adding<T> = Pick<Queue<T>, 'add' | 'addOnce' | 'addAll' | 'repeat'>
 
-function createAdding<T>({ link, name, checkNames }: QueueContext, producer: Producer): Adding<T> {
+function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
+  const { link, name, checkNames, tracer } = context
   const add = (jobs: NewJob[], options?: AbortOptions): Promise<number[]> => {
     options?.signal?.throwIfAborted()
-    const added = producer.add(name, jobs)
+    const added =
+      tracer === undefined
+        ? producer.add(name, jobs)
+        : tracer.add(name, jobs.length, (trace) =>
+            producer.add(name, trace === undefined ? jobs : jobs.map((job) => ({ trace, ...job }))),
+          )
     return options?.signal === undefined ? added : toPromise(from(added), options)
   }
   const addOnce: Adding<T>['addOnce'] = async (value, options) => {

@@ -15,7 +15,7 @@ import {
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
-import type { Command, Result } from '../protocol.ts'
+import { RULES, type Command, type Result } from '../protocol.ts'
 
 /** Changes nothing, in any version. Its result names the rules, and it makes the servers switch if they can. */
 export const PROBE: Command = {
@@ -31,9 +31,10 @@ const LATER_DELAY = 250
 const untilUpgraded = (
   probes: Observable<Result>,
   end$: Observable<unknown>,
+  wanted: number = RULES.first,
 ): Observable<unknown> =>
   probes.pipe(
-    takeWhile(({ rules }) => rules === undefined),
+    takeWhile(({ rules = 0 }) => rules < wanted),
     ignoreElements(),
     takeUntil(end$),
     endWith(true),
@@ -46,6 +47,7 @@ export const firstProbes = (
   scheduler: SchedulerLike,
   /** The time runs out only once the machine takes commands of coordination. */
   hasBegun: () => boolean,
+  wanted: number,
 ): Observable<unknown> =>
   untilUpgraded(
     from(FIRST_DELAYS).pipe(
@@ -56,6 +58,7 @@ export const firstProbes = (
       catchError(() => EMPTY),
     ),
     timer(ms, LATER_DELAY, scheduler).pipe(filter(hasBegun)),
+    wanted,
   ).pipe(share())
 
 /** Emits after the switch, or after `ms`. */

@@ -5,6 +5,7 @@ import type { Link } from './link.ts'
 import type { CheckNames, PlainCall } from './options.ts'
 import type { Turns } from './quarantine.ts'
 import type { Session } from './session.ts'
+import type { JobTracer } from './tracer.ts'
 
 /** Options of `queue.work`. */
 export interface WorkOptions extends AbortOptions {
@@ -55,4 +56,5 @@ export interface QueueContext {
   readonly turns$: Turns
   readonly checkNames: CheckNames
   readonly call: PlainCall
+  readonly tracer: JobTracer | undefined
 }

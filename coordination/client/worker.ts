@@ -41,6 +41,7 @@ export class Worker<T, R> implements AttemptOwner<T, R> {
   readonly name: string
   readonly timeout: number | undefined
   readonly session: Session
+  readonly tracer: QueueContext['tracer']
   readonly inContext = captureContext()
   readonly #retention: Retention
   readonly #admission: Admission
@@ -58,7 +59,7 @@ export class Worker<T, R> implements AttemptOwner<T, R> {
   #stopTask = Subscription.EMPTY
 
   constructor(
-    { link, session, name, turns$ }: QueueContext,
+    { link, session, name, turns$, tracer }: QueueContext,
     readonly handle: (job: Job<T>) => Work<R>,
     private readonly options: WorkOptions,
     private readonly subscriber: Subscriber<AttemptResult<T, R>>,
@@ -67,6 +68,7 @@ export class Worker<T, R> implements AttemptOwner<T, R> {
     this.name = name
     this.timeout = options.timeout
     this.session = session
+    this.tracer = tracer
     this.#retention = retentionOf(options)
     this.#admission = new Admission(turns$, link.scheduler, () => this.#requestCommand())
   }

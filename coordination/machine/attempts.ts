@@ -80,6 +80,7 @@ export function finish(
   }
   if (at !== undefined) done.finishedAt = at
   if (job.failure !== undefined) done.failure = undefined
+  if (job.trace !== undefined) done.trace = undefined
   replaceJob(tx, queue, job, done)
   if (job.once !== undefined) setTimerAfter(tx, ['once', queue.name, job.once], onceFor)
   return 'done'

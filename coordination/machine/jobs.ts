@@ -45,14 +45,24 @@ export function* waitingByPriority(
 }
 
 /** The bytes and characters that users have put into a job. */
-export const sizeOf = ({ value, result, progress, failure, error, key, once }: JobRow): number =>
+export const sizeOf = ({
+  value,
+  result,
+  progress,
+  failure,
+  error,
+  key,
+  once,
+  trace,
+}: JobRow): number =>
   value.length +
   lengthOf(result) +
   lengthOf(progress) +
   lengthOf(failure) +
   lengthOf(error) +
   lengthOf(key) +
-  lengthOf(once)
+  lengthOf(once) +
+  lengthOf(trace)
 
 const lengthOf = (part: Uint8Array | string | undefined): number => part?.length ?? 0
 

@@ -1,5 +1,6 @@
 // What producers and operators do with a queue.
 
+import { isTrace } from '../checks.ts'
 import {
   LISTEN_PERIOD,
   type Command,
@@ -22,6 +23,7 @@ export function addJob(tx: Transaction, queue: QueueRow, job: NewJob, at?: numbe
   const id = ++queue.lastId
   const state = delay > 0 ? 'delayed' : readyState(tx, name, id, key)
   const row = rowOf(job, { id, state, order: ++queue.lastOrder, addedAt: at })
+  if (tx.hasSecondRules && isTrace(job.trace)) row.trace = job.trace
   replaceJob(
     tx,
     queue,
@@ -46,7 +48,7 @@ function skipLostIds({ isUpgraded, position: { index } }: Transaction, queue: Qu
 function rowOf(
   job: NewJob,
   { id, state, order, addedAt }: Pick<JobRow, 'id' | 'state' | 'order' | 'addedAt'>,
-): JobRow {
+): Writable<JobRow> {
   const { key, once, priority = 0, attempts = 3, backoff = 1000 } = job
   const row: Writable<JobRow> = {
     id,

@@ -221,4 +221,6 @@ export interface JobRow {
   readonly finishedAt?: number | undefined
   /** When its latest delay ended, or an operator retried it. */
   readonly readyAt?: number | undefined
+  /** Under the second rules, until the job is done. */
+  readonly trace?: string | undefined
 }

@@ -93,7 +93,7 @@ function take(
   let bytes = 0
   for (const id of nextIds(tx, queue, wants, count)) {
     const job = tx.tables.jobs.get([name, id])!
-    bytes += job.value.length + (job.key?.length ?? 0)
+    bytes += job.value.length + (job.key?.length ?? 0) + (job.trace?.length ?? 0)
     if (bytes > MAX_BYTES && taken.length > 0) break
     const fence = tx.nextFence()
     const attempt = job.attempt + 1
@@ -111,7 +111,8 @@ function take(
       tally.waitTime += timeBetween(job.addedAt, at)
     }
     replaceJob(tx, queue, job, running)
-    taken.push([id, fence, attempt, job.value, job.key])
+    const fields = [id, fence, attempt, job.value, job.key] as const
+    taken.push(job.trace === undefined ? fields : [...fields, job.trace])
   }
   return taken
 }

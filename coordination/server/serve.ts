@@ -103,9 +103,8 @@ class Server {
     for (const change of changes) this.#observers.notify(topicKey(change), change.detail)
   }
 
-  /** Whether a command was applied under later rules than those of version 0.2. */
-  get isUpgraded(): boolean {
-    return this.#rules$.value > 0
+  get rules(): number {
+    return this.#rules$.value
   }
 
   /** Emits the detail of each change, and `null` if a snapshot may have hidden some. */
@@ -117,11 +116,12 @@ class Server {
 const isResult = (value: unknown): value is Result =>
   typeof value === 'object' && value !== null && 'value' in value
 
-const servers = new WeakMap<CoordinationNode, Server>()
+/** By the stream of commits, which a node shares with its wrappers, such as that of `traced`. */
+const servers = new WeakMap<object, Server>()
 
 export function serverOf(node: CoordinationNode): Server {
-  if (!servers.has(node)) servers.set(node, new Server(node))
-  return servers.get(node)!
+  if (!servers.has(node.commits$)) servers.set(node.commits$, new Server(node))
+  return servers.get(node.commits$)!
 }
 
 /** What `serveCoordination` returns. */

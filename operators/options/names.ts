@@ -32,7 +32,7 @@ export const OPTION_NAMES = {
   defineMachine: 'initial commands queries version upgrade clock fingerprint snapshot restore',
   defineUpgrade: 'version upgrade commands queries clock fingerprint snapshot restore empty',
 
-  'node.apply': 'signal timeout',
+  'node.apply': 'signal timeout onQueued',
   'node.ready': 'signal',
   'node.propose': 'timeout request',
   'node.query': 'consistency timeout',

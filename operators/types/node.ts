@@ -178,6 +178,8 @@ export interface ApplyOptions {
   readonly signal?: AbortSignal
   /** Milliseconds after which the promise rejects with `Timeout`. Default: the option `proposeTimeout` of the node. */
   readonly timeout?: number
+  /** Called when a leader has the command in its log, and again if the node must propose it once more. Default: none. */
+  readonly onQueued?: ((index: Index, term: Term) => void) | undefined
 }
 
 /** Options of `node.stop`. */

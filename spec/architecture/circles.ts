@@ -8,6 +8,7 @@ export const FOLDERS = [
   'adapters',
   'coordination',
   'replica',
+  'opentelemetry',
   'testing',
   'admin',
   'kv',

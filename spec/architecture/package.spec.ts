@@ -85,6 +85,7 @@ describe('the package', () => {
 
   it('leaves RxJS and the SQLite drivers to the application', () => {
     expect(Object.keys(manifest.peerDependencies)).toEqual([
+      '@opentelemetry/api',
       'better-sqlite3',
       'drizzle-orm',
       'libsql',
@@ -94,6 +95,7 @@ describe('the package', () => {
     ])
     expect(manifest.peerDependenciesMeta).toEqual({
       tinypool: { optional: true },
+      '@opentelemetry/api': { optional: true },
       'better-sqlite3': { optional: true },
       'drizzle-orm': { optional: true },
       libsql: { optional: true },

@@ -49,6 +49,7 @@ export function randomCommand(
     backoff: 10,
     jitter: 0.5,
     maxLosses: pick(1, 2, 4),
+    trace: name,
   })
   const limit = { per: pick(100, 9000), max: 2 }
   const at = countersOf(state.tables).clock.now

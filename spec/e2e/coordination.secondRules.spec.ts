@@ -59,6 +59,17 @@ it('so does a backlog of timers', () => {
   for (let i = 0; i < 4; i++) apply(tickOf(ours, 5))
 })
 
+it.each([7, '', 'x'.repeat(2000)])('no rules refuse a trace that 101af34 ignores: %#', (trace) => {
+  const context = { index: 1, term: 1 }
+  const add = { type: 'add', name: 'q', jobs: [{ value, trace: trace as string }] } as const
+  const [theirs] = machine.apply(machine.initial, { type: 'upgrade', rules: 1 }, context)
+  for (const rules of [1, 2]) {
+    const [ours] = own.apply(own.initial, { type: 'upgrade', rules }, context)
+    const [[old], [now]] = [machine.apply(theirs, add, context), own.apply(ours, add, context)]
+    expect(now.tables.jobs.get(['q', 1])).toEqual(old.tables.jobs.get(['q', 1]))
+  }
+})
+
 type Node = engine.RaftNode<unknown, unknown, unknown, unknown>
 
 function start(release: typeof NEW, path: string, isDatabase: boolean, options: object) {
@@ -118,10 +129,10 @@ it('servers of 101af34 apply the same beside new ones, can come back, and all sw
       electionTimeout: [500, 1000],
     })
   const servers = members.map((_, i) => on(OLD, i))
-  const exercise = async (i: number) => {
+  const exercise = async (i: number, isNew: boolean) => {
     const queue = servers[i]!.shop.queue('q')
     const worker = record(queue.work(() => Promise.reject(new Error('planned'))))
-    const id = await queue.add(1, { delay: 5, attempts: 1 })
+    const id = await queue.add(1, { delay: 5, attempts: 1, ...(isNew && { trace: 'a trace' }) })
     await expect(queue.result(id)).rejects.toThrow('planned')
     worker.stop()
     await queue.retry(id)
@@ -135,7 +146,7 @@ it('servers of 101af34 apply the same beside new ones, can come back, and all sw
   ] as const) {
     await servers[i]!.node.stop()
     const { node } = (servers[i] = on(release, i))
-    await exercise(i)
+    await exercise(i, release === NEW)
     await eventually(async () => (await rulesOf(node)) === rules)
     expect(await firstValueFrom(node.verify({ timeout: 60_000 }))).toMatchObject({ isEqual: true })
   }

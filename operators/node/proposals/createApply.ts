@@ -23,7 +23,7 @@ export const createApply = <C, R>(
   turnScheduler: SchedulerLike,
 ): RaftNode<C, R>['apply'] => {
   const signals = new AbortSignals()
-  return (command, { signal, timeout = defaultTimeout } = {}) =>
+  return (command, { signal, timeout = defaultTimeout, onQueued } = {}) =>
     new Promise<R>((resolve, reject) => {
       checkSignal(signal)
       const call = new ApplyCall<R>(resolve, reject, context)
@@ -32,6 +32,7 @@ export const createApply = <C, R>(
       failUnlessStarted(context, turnScheduler, (error) => call.cancel(error))
       try {
         call.command = context.forwarded.submit(command, call)
+        if (call.command !== undefined) call.command.onQueued = onQueued
       } catch (error) {
         call.failed(error as Error)
       }

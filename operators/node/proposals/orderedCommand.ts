@@ -1,7 +1,7 @@
 import type { RequestHeader, Session } from '../../../lib/requests/sessions.ts'
 import type { SequenceOwner, SessionWindow } from '../../../lib/requests/sessionWindow.ts'
 import type { Index, Term } from '../../../lib/types.ts'
-import type { SubmitObserver } from '../../types/node.ts'
+import type { ApplyOptions, SubmitObserver } from '../../types/node.ts'
 import type { EncodedRequest } from './proposals.ts'
 
 export interface OwnSession {
@@ -22,6 +22,8 @@ export class OrderedCommand<R> implements EncodedRequest<R>, SequenceOwner {
   /** The error of an earlier attempt that may have taken effect. */
   unknownOutcome: Error | undefined
   session: OwnSession | undefined
+  /** The option of `apply`. */
+  onQueued: ApplyOptions['onQueued']
   #sequence = -1
 
   constructor(
@@ -53,9 +55,10 @@ export class OrderedCommand<R> implements EncodedRequest<R>, SequenceOwner {
     return false
   }
 
-  queued(_index: Index, term: Term): void {
+  queued(index: Index, term: Term): void {
     this.stage = 'logged'
     this.attempts.onQueued(term)
+    this.onQueued?.(index, term)
   }
 
   applied(result: R, index: Index, term: Term): void {
