@@ -75,7 +75,7 @@ export interface Client<C, R, Q, A> {
 /** What each client has beside `Client`. Your own implementations and mocks of `Client` need none of it. */
 export interface AwaitableClient<C, R, Q, A> {
   /** Has the command applied once, and resolves with its result. Rejects as `propose` errors. */
-  apply(command: C, options?: ApplyOptions): Promise<R>
+  apply(command: C, options?: Omit<ApplyOptions, 'onQueued'>): Promise<R>
   /** Asks the state machine, and resolves with its result. Rejects as `query` errors. */
   read(query: Q, options?: ReadOptions): Promise<A>
 }
@@ -88,7 +88,7 @@ export interface TypedClient<C extends Call, Q extends Call> extends Omit<
   /** Has the command applied once, and resolves with its result. */
   apply<G extends C['input']>(
     command: Checked<G, C['input']>,
-    options?: ApplyOptions,
+    options?: Omit<ApplyOptions, 'onQueued'>,
   ): Promise<ResultFor<C, G>>
   /** Asks the state machine, and resolves with its result. */
   read<G extends Q['input']>(
