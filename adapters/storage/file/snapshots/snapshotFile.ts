@@ -98,9 +98,14 @@ function parseMeta(text: string): SnapshotMeta | undefined {
   const { index, term, members } = meta ?? {}
   if (!Number.isSafeInteger(index) || index! < 1) return undefined
   if (!Number.isSafeInteger(term) || term! < 0) return undefined
-  if (!Array.isArray(members?.voters)) return undefined
-  return members.voters.every((id) => typeof id === 'string') ? (meta as SnapshotMeta) : undefined
+  const { voters, outgoing = [], learners = [], witnesses = [] } = members ?? {}
+  return [voters, outgoing, learners, witnesses].every(isIdList)
+    ? (meta as SnapshotMeta)
+    : undefined
 }
+
+const isIdList = (ids: unknown): boolean =>
+  Array.isArray(ids) && ids.every((id) => typeof id === 'string')
 
 /** Position of a chunk. Its checksum covers this, so a chunk is valid nowhere else. */
 export interface ChunkPosition {
