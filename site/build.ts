@@ -15,10 +15,9 @@ const EXPORTS = 'docs/reference/exports.md'
 
 const { values } = parseArgs({ options: { base: { type: 'string', default: '/' } } })
 const base = `/${values.base}/`.replace(/\/+/g, '/')
-const { version, description, scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as {
+const { version, description } = JSON.parse(readFileSync('package.json', 'utf8')) as {
   version: string
   description: string
-  scripts: object
 }
 
 /** Ends the build if the command fails, which has then printed why. */
@@ -41,14 +40,11 @@ for (const [path, contents] of files) write(path, contents)
 // VitePress copies the folder `public` as it is.
 run(`npm run --silent docs -- ${PAGES}/public/api --manual "${base}" --index ${PAGES}/${EXPORTS}`)
 const pages = new Map([...files, [EXPORTS, readFileSync(join(PAGES, EXPORTS))]])
-const hasPlayground = 'playground:build' in scripts
-if (hasPlayground) run(`npm run --silent playground:build -- ${PAGES}/public/playground`)
+// A link to the folder `playground` would become a page of that name.
+run(`npm run --silent playground:build -- ${PAGES}/public/play`)
 write('public/icon.svg', readFileSync('site/icon.svg'))
 write('public/font-licence.txt', readFileSync('admin/ui/fonts/LICENSE.txt'))
-write(
-  'site.json',
-  JSON.stringify({ base, version, description, hasPlayground, sidebar: sidebarOf(pages) }),
-)
+write('site.json', JSON.stringify({ base, version, description, sidebar: sidebarOf(pages) }))
 
 // VitePress has a package of its own, so that `npm install` of rxraft never fetches it.
 run('npm install --include=dev --ignore-scripts --no-audit --no-fund --no-save', 'site')

@@ -3,13 +3,12 @@ import { slug } from 'github-slugger'
 import { defineConfig, type DefaultTheme } from 'vitepress'
 
 /** Written by `site/build.ts`. */
-const { base, version, description, hasPlayground, sidebar } = JSON.parse(
+const { base, version, description, sidebar } = JSON.parse(
   readFileSync(new URL('../pages/site.json', import.meta.url), 'utf8'),
 ) as {
   base: string
   version: string
   description: string
-  hasPlayground: boolean
   sidebar: DefaultTheme.SidebarItem[]
 }
 
@@ -56,7 +55,7 @@ export default defineConfig({
       { text: 'Guide', link: '/docs/guide/getting-started', activeMatch: '/docs/guide/' },
       { text: 'Operate', link: '/docs/operate/admin', activeMatch: '/docs/operate/' },
       { text: 'API', link: '/api/', target: '_self' },
-      ...(hasPlayground ? [{ text: 'Playground', link: '/playground/', target: '_self' }] : []),
+      { text: 'Playground', link: '/play/', target: '_self' },
       { text: version, link: '/CHANGELOG' },
     ],
   },

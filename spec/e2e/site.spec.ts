@@ -47,4 +47,13 @@ describe.skipIf(lacksBrowser)('the site, below a path as on GitHub Pages', () =>
     await page.waitForURL(url)
     expect(await page.title()).toContain('rxraft')
   })
+
+  it('the navigation leads to the playground', async () => {
+    const page = await open(url)
+    await page
+      .getByRole('navigation', { name: 'Main Navigation' })
+      .getByRole('link', { name: 'Playground' })
+      .click()
+    await shows(page, 'Copy as a test')
+  })
 })
