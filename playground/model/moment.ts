@@ -57,7 +57,7 @@ export function momentOf({ scenario, servers: runs }: Run, at: number): Moment {
 export const isUpAt = ({ running }: ServerRun, at: number): boolean =>
   latest(running, at)?.value === true
 
-export const stepsAt = ({ steps }: ServerRun, at: number): Step[] =>
+const stepsAt = ({ steps }: ServerRun, at: number): Step[] =>
   steps.filter((step) => step.at === at).map(({ value }) => value)
 
 export function entriesIn(batch: Batch, codec: ServerRun['codec']): Entry[] {

@@ -70,7 +70,10 @@ export function run(scenario: Scenario): Run {
       const end = (letter: string) =>
         start(letter).pipe(
           map(() => report({ row: name, letter })),
-          catchError((error: Error) => (report({ row: name, letter, error }), EMPTY)),
+          catchError((error: unknown) => {
+            report({ row: name, letter, error: error as Error })
+            return EMPTY
+          }),
         )
       row(name).pipe(mergeMap(end)).subscribe()
     }

@@ -57,8 +57,9 @@ export const rowNamesOf = (scenario: Scenario): RowName[] => [
 export const usedRowsOf = (scenario: Scenario): RowName[] =>
   rowNamesOf(scenario).filter((name) => scenario.rows[name] !== undefined)
 
-export const labelOf = (name: RowName): string =>
-  name === 'slow' ? 'slow disk' : name.replace('to-', 'propose at ')
+const LABELS: Rows = { slow: 'slow disk', add: 'add voter', remove: 'remove voter' }
+
+export const labelOf = (name: RowName): string => LABELS[name] ?? name.replace('to-', 'propose at ')
 
 export function lengthOf({ rows }: Scenario): number {
   const last = Math.max(0, ...Object.values(rows).map((diagram = '') => diagram.length))

@@ -38,7 +38,12 @@ export function App() {
       )}
       <nav class="scenarios content" aria-label="Scenarios">
         {READY.map((it) => (
-          <a class="tab" href={hashOf(it.scenario)} aria-current={it === ready || undefined}>
+          <a
+            class="tab"
+            href={hashOf(it.scenario)}
+            aria-current={it === ready || undefined}
+            ref={it === ready ? reveal : null}
+          >
             {it.name}
           </a>
         ))}
@@ -74,4 +79,9 @@ export function App() {
       </main>
     </div>
   )
+}
+
+/** On a phone, the list of scenarios scrolls. */
+function reveal(link: HTMLElement | null): void {
+  link?.parentElement?.scrollTo({ left: link.offsetLeft - (innerWidth - link.offsetWidth) / 2 })
 }

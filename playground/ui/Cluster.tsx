@@ -31,7 +31,7 @@ export function Cluster({ moment, playground }: { moment: Moment; playground: Pl
           <strong>
             Server {id} at {at} ms
           </strong>
-          <small>Click any server or link.</small>
+          <small>Click a server or link.</small>
         </p>
         {act('Propose', propose(id), isUp)}
         {act(isUp ? 'Crash' : 'Restart', setRunning(id, !isUp))}

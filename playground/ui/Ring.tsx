@@ -74,7 +74,7 @@ export function Ring({
           from={pointOf(way[0]!)}
           to={pointOf(way[1]!)}
           isTwoWay={ways.has(way[1]! + way[0]!)}
-          isSmall={ids.length > 3 && ways.size > ids.length - 1}
+          isSmall={ids.length > 4 && ways.size > 4}
         />
       ))}
     </svg>

@@ -116,8 +116,8 @@ export function Timeline({ run, moment, playground }: TimelineProps) {
 
 const Legend = () => (
   <>
-    <b>F</b>ollower, <b>P</b>recandidate, <b>C</b>andidate, <b>L</b>eader; <b>n</b> is no leader.
-    Each term has a colour. Click a row of dashes to type marbles.
+    <b>F</b>ollower, <b>P</b>recandidate, <b>C</b>andidate, <b>L</b>eader; <b>n</b> is no leader. A
+    diamond is a restored snapshot, and a colour is a term. Type over the dashes to edit.
   </>
 )
 
@@ -140,6 +140,7 @@ function useColumns(length: number, at: number) {
   }, [])
   const column = Math.max(MIN_COLUMN, Math.floor((4 * width) / length) / 4)
   useEffect(() => {
+    if (width === 0) return
     const element = scroller.current!
     const x = (at + 0.5) * column
     element.scrollLeft = Math.min(Math.max(element.scrollLeft, x - 0.75 * width), x - 0.25 * width)

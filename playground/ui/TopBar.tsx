@@ -1,5 +1,4 @@
-import { useEffect, useState } from 'preact/hooks'
-import { timer } from 'rxjs'
+import { useState } from 'preact/hooks'
 import { resize } from '../model/edits.ts'
 import { hashOf } from '../model/link.ts'
 import type { Playground } from './usePlayground.ts'
@@ -37,29 +36,29 @@ export function TopBar({ playground, test }: { playground: Playground; test: str
 }
 
 function Copy({ kind, label, text }: { kind: string; label: string; text: string }) {
-  const [isCopied, setCopied] = useState<boolean>()
-  useEffect(() => {
-    if (isCopied !== true) return undefined
-    const showing = timer(2000).subscribe(() => setCopied(undefined))
-    return () => showing.unsubscribe()
-  }, [isCopied])
-  const copy = async () => navigator.clipboard.writeText(text)
-  const onClick = () =>
-    void copy().then(
-      () => setCopied(true),
-      () => setCopied(false),
-    )
+  const [copied, setCopied] = useState<string>()
+  const [isRefused, setRefused] = useState(false)
+  const isCopied = copied === text
+  const copy = async () => {
+    await navigator.clipboard.writeText(text)
+    setCopied(text)
+  }
   return (
     <>
-      <button class={`copy ${kind}`} aria-label={label} onClick={onClick}>
+      <button
+        class={`copy ${kind}`}
+        aria-label={label}
+        onClick={() => void copy().catch(() => setRefused(true))}
+        onBlur={() => setCopied(undefined)}
+      >
         <span class={isCopied ? 'unseen' : ''}>{label}</span>
         <span>{isCopied && 'Copied'}</span>
       </button>
       <span class="spoken" role="status">
         {isCopied && 'Copied to the clipboard'}
       </span>
-      {isCopied === false && (
-        <dialog ref={open} aria-label={label} onClose={() => setCopied(undefined)}>
+      {isRefused && (
+        <dialog ref={open} aria-label={label} onClose={() => setRefused(false)}>
           <form method="dialog">
             <p>The browser keeps this page from the clipboard. Copy the text by hand:</p>
             <textarea readOnly aria-label="Text to copy" rows={10} value={text} />
