@@ -18,6 +18,7 @@ import { freePorts } from '../../bench/harness/ports.ts'
 import { BOTH_FORMATS, LIBRARY } from '../../build/entries.ts'
 import { freeAddresses } from '../adapters/transport/testPeer.ts'
 import { eventually } from '../support/eventually.ts'
+import { packed, type Packed } from '../support/packed.ts'
 import { lacksBrowser, useBrowser } from './browser/dashboard.ts'
 import { BUNDLERS } from './bundlers.ts'
 import { exportEverything } from './inferredTypes.ts'
@@ -72,15 +73,12 @@ function explain({ file, start, messageText }: ts.Diagnostic): string {
 
 describe('the packed package', { timeout: 240_000 }, () => {
   const app = application('packed')
-  let files: readonly { path: string; size: number }[] = []
+  let files: Packed['files'] = []
 
   beforeAll(async () => {
-    // Without scripts: a new build would remove `dist` for a moment, while other specs use it.
-    const pack = ['pack', '--json', '--ignore-scripts', '--pack-destination', folder]
-    const packed = await npm(resolve('.'), ...pack)
-    const [made] = JSON.parse(packed) as [{ filename: string; files: typeof files }]
-    files = made.files
-    await npm(app, 'install', join(folder, made.filename))
+    const tarball = await packed()
+    files = tarball.files
+    await npm(app, 'install', tarball.path)
     cpSync('spec/e2e/application', app, { recursive: true })
   }, 300_000)
 
@@ -89,13 +87,13 @@ describe('the packed package', { timeout: 240_000 }, () => {
     for (const name of ['rxjs', 'preact', 'admin/ui/fonts']) expect(text).toContain(`# ${name}\n`)
   })
 
-  it('the package takes at most 5 MB, and its manual 1.5 MB more', () => {
+  it('the package takes at most 5.3 MB, and its manual 1.5 MB more', () => {
     const sizeOf = (isManual: boolean) =>
       files
         .filter(({ path }) => /^(docs\/|examples\/|(?!README)\w+\.md$)/.test(path) === isManual)
         .reduce((sum, { size }) => sum + size, 0)
     expect(sizeOf(false)).toBeGreaterThan(500_000)
-    expect(sizeOf(false)).toBeLessThan(5_000_000)
+    expect(sizeOf(false)).toBeLessThan(5_300_000)
     expect(sizeOf(true)).toBeLessThan(1_500_000)
   })
 

@@ -1,5 +1,13 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync } from 'node:fs'
-import { rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { join, resolve } from 'node:path'
 import { npm } from '../e2e/npm.ts'
 
@@ -8,7 +16,7 @@ const CACHE = resolve('coverage/packed')
 export interface Packed {
   /** The path of the tarball. */
   readonly path: string
-  readonly unpackedSize: number
+  readonly files: readonly { readonly path: string; readonly size: number }[]
 }
 
 /** Packs the package once for each build, so that all specs share the tarball. */
@@ -17,8 +25,8 @@ export async function packed(): Promise<Packed> {
   const folder = join(CACHE, versions.join('-'))
   if (!existsSync(folder)) await packInto(folder)
   const report = readFileSync(join(folder, 'report.json'), 'utf8')
-  const [made] = JSON.parse(report) as [{ filename: string; unpackedSize: number }]
-  return { path: join(folder, made.filename), unpackedSize: made.unpackedSize }
+  const [made] = JSON.parse(report) as [{ filename: string; files: Packed['files'] }]
+  return { path: join(folder, made.filename), files: made.files }
 }
 
 async function packInto(folder: string): Promise<void> {
