@@ -38,9 +38,9 @@ function application(name: string): string {
 
 const CLI = 'node_modules/rxraft/dist/kv/cli.js'
 
-// `shop.spec.ts` runs the entry point that needs an optional peer.
+// Entry points that import an optional peer have tests of their own, Drizzle's in `shop.spec.ts`.
 const ENTRY_POINTS = Object.keys(LIBRARY)
-  .filter((name) => !BOTH_FORMATS.includes(name))
+  .filter((name) => ![...BOTH_FORMATS, 'opentelemetry'].includes(name))
   .map((name) => `rxraft/${name}`.replace('/index', ''))
 const IMPORTS = ENTRY_POINTS.map((name, i) => `import * as entry${i} from '${name}'\n`).join('')
 
@@ -248,7 +248,28 @@ describe('the packed package', { timeout: 240_000 }, () => {
     const typed = compile(join(app, 'laws.cts'), JEST_TYPES)
     expect(ts.getPreEmitDiagnostics(typed).map(explain)).toEqual([])
   })
+
+  // This comes last, so that all other entry points have run without the peer.
+  it('tracing asks for its peer, and with it runs and has types', async () => {
+    const file = join(app, 'traced.mts')
+    writeFileSync(join(app, 'traced.js'), TRACED)
+    await expect(node(app, 'traced.js')).rejects.toThrow('@opentelemetry/api')
+    const peer = 'node_modules/@opentelemetry'
+    symlinkSync(resolve(peer), join(app, peer), 'junction')
+    expect(await node(app, 'traced.js')).toBe('1\n')
+    expect(ts.getPreEmitDiagnostics(compile(file, TRACED)).map(explain)).toEqual([])
+  })
 })
+
+const TRACED = `
+import { raft } from 'rxraft'
+import { jobTracer, traced } from 'rxraft/opentelemetry'
+export const tracer = jobTracer()
+export const node = traced(raft({ id: 'a', machine: { initial: 0, apply: (n = 0) => [n + 1, n + 1] } }))
+node.connect()
+console.log(await node.apply(null))
+await node.stop()
+`
 
 /** Mixes both module systems: operators and error classes must work across them. */
 const BOTH = `

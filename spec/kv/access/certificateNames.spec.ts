@@ -6,7 +6,7 @@ import { authority } from '../../adapters/transport/certificates.ts'
 
 /** Deno writes the names of a certificate without quotes. */
 function shownOnDeno(uri: string): TLSSocket {
-  const { raw } = new X509Certificate(authority().issue([uri]).cert as string)
+  const { raw } = new X509Certificate(authority().issue([uri]).cert)
   const certificate = { raw, subjectaltname: `URI:${uri}` }
   return { encrypted: true, authorized: true, getPeerCertificate: () => certificate } as TLSSocket
 }
