@@ -304,6 +304,7 @@ export class InvariantError extends RaftError {
 
 function show(value: unknown): string {
   if (typeof value === 'string') return `"${value}"`
+  if (typeof value === 'function') return 'a function'
   try {
     return (typeof value === 'object' ? JSON.stringify(value) : undefined) ?? String(value)
   } catch {
