@@ -1,13 +1,18 @@
 import { execFileSync } from 'node:child_process'
-import { randomUUID } from 'node:crypto'
-import { existsSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { createHash, randomUUID } from 'node:crypto'
+import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 
 /** Programs and data of these releases must work with every later version. */
-const COMMITS = { '0.1': '96c7f8b', '0.2': '5dce99f', '101af34': '101af34' } as const
+const COMMITS = {
+  '0.1': '96c7f8b',
+  '0.2': '5dce99f',
+  '101af34': '101af34',
+  '620b42d': '620b42d',
+} as const
 
 export type Release = keyof typeof COMMITS
 
@@ -20,14 +25,19 @@ const REQUIRE =
 /**
  * Bundles a module with a release from the git history, and resolves with the file. The module is one
  * of that release, such as `kv/cli.ts`, or the absolute path of a program that imports `rxraft`.
+ * `kv/cli.ts` names the program of every release. All specs share the file.
  */
 export async function released(module: string, release: Release = '0.1'): Promise<string> {
   const sources = sourcesOf(release)
+  const isMoved = module === 'kv/cli.ts' && !existsSync(join(sources, module))
+  const entry = resolve(sources, isMoved ? 'cli/index.ts' : module)
+  const bundle = join(sources, `${basename(entry)}-${hashOf(entry)}.mjs`)
+  if (existsSync(bundle)) return bundle
   const outfile = join(sources, `${randomUUID()}.mjs`)
-  await build({
+  const { metafile } = await build({
     absWorkingDir: sources,
     tsconfig: 'tsconfig.json',
-    entryPoints: [module],
+    entryPoints: [entry],
     outfile,
     bundle: true,
     platform: 'node',
@@ -35,11 +45,24 @@ export async function released(module: string, release: Release = '0.1'): Promis
     target: 'node20',
     banner: { js: REQUIRE },
     nodePaths: [join(root, 'node_modules')],
+    metafile: true,
   })
+  // The hash misses a change in a file that the program imports from this tree.
+  const isHashed = (path: string) =>
+    path === entry || path.startsWith(sources) || path.includes('node_modules')
+  if (!Object.keys(metafile.inputs).every((path) => isHashed(resolve(sources, path))))
+    return outfile
   // Rename atomically, since another spec may run the same file.
-  const built = join(sources, `${module.replace(/\W/g, '-')}.mjs`)
-  renameSync(outfile, built)
-  return built
+  renameSync(outfile, bundle)
+  return bundle
+}
+
+/** Besides its release, a bundle depends on its entry, the installed packages and the settings above. */
+function hashOf(entry: string): string {
+  const hash = createHash('sha256').update(entry)
+  for (const path of [entry, join(root, 'package-lock.json'), fileURLToPath(import.meta.url)])
+    hash.update(readFileSync(path))
+  return hash.digest('hex').slice(0, 16)
 }
 
 /** All specs share one directory for each release, and the first one fills it. */
