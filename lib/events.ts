@@ -1,10 +1,10 @@
 import type { Batch, EntryKind } from './batch.ts'
-import type { Changes } from './comparison/changes.ts'
-import type { Outcomes } from './comparison/outcomes.ts'
-import type { Evidence, StateHash } from './comparison/state.ts'
-import type { Mark } from './marks.ts'
+import type { Changes } from './state/changes.ts'
+import type { Outcomes } from './state/outcomes.ts'
+import type { Evidence, StateHash } from './state/comparison.ts'
+import type { Mark } from './entries/marks.ts'
 import type { Envelope } from './messages.ts'
-import type { Stamp } from './clock/stamps.ts'
+import type { Stamp } from './entries/stamps.ts'
 import type {
   ChunkRead,
   ChunkRefused,
@@ -24,7 +24,7 @@ import type {
   Position,
   Term,
 } from './types.ts'
-import type { WantedUpgrade } from './versions/upgrades.ts'
+import type { WantedUpgrade } from './entries/upgrades.ts'
 
 /** All events of a server, each with the time at which it came. */
 export type Event =

@@ -1,52 +1,20 @@
 import { lastIndexOf, type Batch } from './batch.ts'
 import { acknowledgeToFollowers } from './earlyCommits.ts'
 import type { Event, ProposeEvent } from './events.ts'
-import { sendFingerprint } from './comparison/fingerprints.ts'
-import { forwardProposal } from './requests/forwarding.ts'
-import { isBootstrapping, settleIdentity } from './identity/identity.ts'
+import { sendFingerprint } from './fingerprints.ts'
+import { forwardProposal } from './forwarding.ts'
+import { isBootstrapping } from './identity.ts'
 import { append, bytesAfter, findConflictByTerm, read, termAt } from './log.ts'
-import { advanceMembership } from './membership/changes.ts'
-import { heldByFullVoter, isWitness, withoutPayloads } from './membership/witnesses.ts'
+import { heldByFullVoter, isWitness, withoutPayloads } from './witnesses.ts'
 import type { Append, Appended, AppendRejected, Heartbeat, HeartbeatReply } from './messages.ts'
 import { NO_ROUND } from './messages.ts'
 import { ackedCommitOf, patchProgress, type Progress } from './progress.ts'
 import { reachedByQuorum } from './quorum.ts'
-import * as reads from './reads.ts'
-import { roundTripBound, sampleRoundTrip, timing } from './leadership/roundTrips.ts'
-import { detectLostChunk, needsSnapshot, sendSnapshots } from './snapshots/send.ts'
-import { awaitsLastTime, stampBefore } from './clock/stamping.ts'
+import { roundTripBound, sampleRoundTrip, timing } from './roundTrips.ts'
+import { awaitsLastTime, stampBefore } from './stamping.ts'
 import { leaderOf, patchLeader, progressOf, type LeaderState, type State } from './state.ts'
-import {
-  continueTransfer,
-  stepDownIfDiskStalled,
-  transferToPriority,
-} from './leadership/transfer.ts'
 import { answer, send, sendAfterSave, update, write, type Step, type Turn } from './turn.ts'
 import type { Index, NodeId, Term } from './types.ts'
-
-/** What a leader does at the end of each turn. One line a step, in the order in which they run. */
-export function endTurn(turn: Turn): Turn {
-  if (turn.state.role.type !== 'leader') return settleIdentity(turn)
-  let ended = appendEarlyProposals(turn)
-  ended = advanceCommit(ended)
-  ended = settleIdentity(ended)
-  ended = advanceMembership(ended)
-  // It steps down when it has committed its own removal.
-  if (ended.state.role.type !== 'leader') return ended
-  ended = ackOwnDisk(ended)
-  ended = replicate(ended)
-  ended = sendSnapshots(ended)
-  ended = transferToPriority(ended)
-  ended = continueTransfer(ended)
-  ended = reads.renewLease(ended)
-  ended = reads.releaseReads(ended)
-  if (reads.needsHeartbeat(ended.state)) ended = heartbeatTimeout(ended)
-  // A leader without followers is its own quorum: it releases reads at once.
-  ended = reads.releaseReads(ended)
-  ended = announceCommit(ended)
-  ended = trackUnsentCommit(ended)
-  return stepDownIfDiskStalled(ended)
-}
 
 /** A leader's answer to a proposal. */
 export type ProposalAnswer =
@@ -80,7 +48,7 @@ function deferProposal(turn: Turn, leader: LeaderState, proposal: ProposeEvent):
 }
 
 /** Appends the proposals that had to wait. */
-function appendEarlyProposals(turn: Turn): Turn {
+export function appendEarlyProposals(turn: Turn): Turn {
   const { role } = turn.state
   if (role.type !== 'leader' || role.earlyProposals.length === 0) return turn
   if (defersProposals(turn.state)) return turn
@@ -129,14 +97,14 @@ function isOverloaded(state: State, leader: LeaderState): boolean {
 }
 
 /** The leader counts itself like a follower: its own entries are acknowledged when its disk has them. */
-function ackOwnDisk(turn: Turn): Turn {
+export function ackOwnDisk(turn: Turn): Turn {
   if (turn.writes.length === 0) return turn
   const { term, log, config } = turn.state
   return sendAfterSave(turn, config.id, { type: 'appended', term, match: log.lastIndex })
 }
 
 /** Commits the entries that a quorum has on disk. The last one must be of this term (§5.3, §5.4.2). */
-function advanceCommit(turn: Turn): Turn {
+export function advanceCommit(turn: Turn): Turn {
   const { role, members, log, term, commitIndex } = turn.state
   if (role.type !== 'leader' || commitIndex === log.lastIndex) return turn
   const held = reachedByQuorum(members, (id) => progressOf(role, id)?.match ?? 0)
@@ -195,7 +163,7 @@ function verifyAcknowledged(
 }
 
 /** Sends each follower the entries that it has not been sent, as far as its window allows. */
-function replicate(turn: Turn): Turn {
+export function replicate(turn: Turn): Turn {
   const { role, config, configurations, log } = turn.state
   if (role.type !== 'leader') return turn
   let sent = turn
@@ -246,6 +214,10 @@ function afterSending(progress: Progress, { batches, commit }: Append): Progress
     sentCommit: commit,
   })
 }
+
+/** Has the log dropped the entry that a follower needs next? */
+export const needsSnapshot = (state: State, { next }: Progress): boolean =>
+  next <= state.log.base.index
 
 function canSend(state: State, progress: Progress, last: Index): boolean {
   const { config } = state
@@ -316,6 +288,26 @@ export function heartbeatReply(turn: Turn, from: NodeId, { round }: HeartbeatRep
   return probeForLoss(updated, from)
 }
 
+/**
+ * A chunk counts as lost when a follower has answered this many heartbeats without mentioning it, and an election timeout
+ * has passed.
+ */
+const LOST_AFTER_HEARTBEATS = 3
+
+/**
+ * A follower has answered a heartbeat. If a chunk went out long before it, the chunk is lost and is sent again. The number of
+ * heartbeats alone does not tell, because reads can cause many in a short time.
+ */
+function detectLostChunk(
+  sending: Progress['snapshotSend'],
+  round: number,
+  { at, state }: Pick<Turn, 'at' | 'state'>,
+): Progress['snapshotSend'] {
+  if (sending?.round === undefined || round < sending.round + LOST_AFTER_HEARTBEATS) return sending
+  const isRecent = at < sending.at + state.config.electionTimeoutMin
+  return isRecent ? sending : { ...sending, round: undefined }
+}
+
 /** A follower is short of memory or of disk space. It repeats that with each heartbeat, so silence ends it. */
 export const noteFull = (turn: Turn, from: NodeId): Turn =>
   updateProgress(turn, from, () => ({
@@ -340,7 +332,7 @@ const lacksCommit = (
 ): boolean => id !== config.id && sentCommit < Math.min(commitIndex, match)
 
 /** Tells idle followers of a commit at once. For a busy one, the next append does that. */
-function announceCommit(turn: Turn): Turn {
+export function announceCommit(turn: Turn): Turn {
   const { state } = turn
   if (state.role.type !== 'leader' || state.config.shortcuts !== true) return turn
   const announced = state.role.progress.reduce((sent, follower) => {
@@ -353,7 +345,7 @@ function announceCommit(turn: Turn): Turn {
 }
 
 /** Notes since when some follower could commit entries, and no message has told it. An extra heartbeat then does. */
-function trackUnsentCommit(turn: Turn): Turn {
+export function trackUnsentCommit(turn: Turn): Turn {
   const { role } = turn.state
   if (role.type !== 'leader') return turn
   const isUnsent = role.progress.some((follower) => lacksCommit(turn.state, follower))

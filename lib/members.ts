@@ -24,6 +24,13 @@ export const hasVote = ({ voters, outgoing }: Members, id: NodeId): boolean =>
 export const serversOf = (...all: readonly Members[]): readonly NodeId[] =>
   sorted(all.flatMap(({ voters, outgoing, learners }) => [...voters, ...outgoing, ...learners]))
 
+/** The servers that have a state. */
+export const fullMembers = (members: Members): readonly NodeId[] =>
+  serversOf(members).filter((id) => !members.witnesses.includes(id))
+
+export const fullVoters = (members: Members): readonly NodeId[] =>
+  fullMembers(members).filter((id) => hasVote(members, id))
+
 /** The members after a change, without regard to the joint configuration. */
 export function nextConfiguration(
   members: Members,

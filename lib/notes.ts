@@ -1,17 +1,17 @@
 import { pack, unpack } from './batch.ts'
 import type { Fingerprint } from './events.ts'
-import { isMark, type Mark } from './marks.ts'
+import { isMark, type Mark } from './entries/marks.ts'
 import type { Forward, Message } from './messages.ts'
 import { send, type Turn } from './turn.ts'
 import type { Index, MachineTraits, Millis, NodeId, Term } from './types.ts'
-import type { Changes } from './comparison/changes.ts'
-import type { Outcomes } from './comparison/outcomes.ts'
-import type { StateHash } from './comparison/state.ts'
-import { LATEST_SEAL, type WantedUpgrade } from './versions/upgrades.ts'
+import type { Changes } from './state/changes.ts'
+import type { Outcomes } from './state/outcomes.ts'
+import type { StateHash } from './state/comparison.ts'
+import { LATEST_SEAL, type WantedUpgrade } from './entries/upgrades.ts'
 
 /**
  * What servers tell each other outside the protocol. A note travels as a `forward` of term 0, which has no leader:
- * every transport carries that, and servers of earlier versions ignore it.
+ * every transport carries that, and servers of earlier versions ignore it. `receiveNote.ts` has the rule for each.
  */
 export type Note =
   | Datagram

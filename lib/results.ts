@@ -1,6 +1,6 @@
-import { setOutcomes } from './comparison/compare.ts'
 import type { AppliedBatch, AppliedEvent } from './events.ts'
-import { addFingerprints } from './comparison/fingerprints.ts'
+import { addFingerprints } from './fingerprints.ts'
+import type { Outcomes } from './state/outcomes.ts'
 import { patchTurn, update, type Turn } from './turn.ts'
 
 /**
@@ -45,3 +45,11 @@ const withoutResults = ({ batch }: AppliedBatch): AppliedBatch => ({
   results: [],
   isCovered: true,
 })
+
+/** The state machine says which commands have failed. */
+export function setOutcomes(turn: Turn, outcomes: Outcomes | undefined): Turn {
+  const { comparison } = turn.state
+  if (outcomes === undefined || outcomes === comparison.outcomes) return turn
+  const isAlert = comparison.isAlert || outcomes.failed.length > 0
+  return update(turn, { comparison: { outcomes, isAlert } })
+}

@@ -1,11 +1,11 @@
-import { NO_COMPARISON, type Comparison } from './comparison/state.ts'
+import { NO_COMPARISON, UNKNOWN_PEER, type Comparison, type Peer } from './state/comparison.ts'
 import type { AppliedEvent, Fingerprint, ProposeEvent } from './events.ts'
 import { emptyLog, type Log } from './log.ts'
 import { hasVote, serversOf } from './members.ts'
 import type { Envelope, ForwardRejected, Forwarded } from './messages.ts'
 import type { Progress, SentHeartbeat } from './progress.ts'
 import { reachedByQuorum } from './quorum.ts'
-import type { Stamp } from './clock/stamps.ts'
+import type { Stamp } from './entries/stamps.ts'
 import type {
   Ballot,
   Identity,
@@ -510,3 +510,6 @@ export const fullServers = ({ isFull, role, config }: State): readonly NodeId[] 
     .filter((peer) => peer.fullUntil > 0)
     .map(({ id }) => id),
 ]
+
+export const peerOf = ({ comparison }: State, id: NodeId): Peer =>
+  comparison.peers.get(id) ?? UNKNOWN_PEER

@@ -3,7 +3,8 @@ import { InvariantError, type ChangeRefusedReason, type TransferFailedReason } f
 import type { AppliedBatch, Event } from './events.ts'
 import { read } from './log.ts'
 import type { Envelope, Message } from './messages.ts'
-import { patchState, type Change, type PendingSave, type State } from './state.ts'
+import { patchState, peerOf, type Change, type PendingSave, type State } from './state.ts'
+import type { Peer } from './state/comparison.ts'
 import type { Compact, ReadChunk, Save, WriteChunk } from './storage.ts'
 import type {
   Identity,
@@ -148,6 +149,12 @@ const copyTurn = (turn: Turn): Turn => ({
 /** Changes the state, but not its term and vote. */
 export const update = (turn: Turn, change: Change): Turn =>
   patchTurn(turn, { state: patchState(turn.state, change) })
+
+export function updatePeer(turn: Turn, id: NodeId, change: Partial<Peer>): Turn {
+  const { state } = turn
+  const peers = new Map(state.comparison.peers).set(id, { ...peerOf(state, id), ...change })
+  return update(turn, { comparison: { peers } })
+}
 
 /** Messages that depend on the new term or vote must use {@link sendAfterSave} (§5.2). */
 export const setTermAndVote = (turn: Turn, term: Term, vote: NodeId | undefined): Turn =>

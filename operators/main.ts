@@ -2,8 +2,8 @@
 
 export type { Batch, EntryKind } from '../lib/batch.ts'
 export { randomAt } from '../lib/clock/chance.ts'
-export type { Stamp } from '../lib/clock/stamps.ts'
-export type { Difference } from '../lib/comparison/state.ts'
+export type { Stamp } from '../lib/entries/stamps.ts'
+export type { Difference } from '../lib/state/comparison.ts'
 export * from '../lib/errors.ts'
 export type { Event, Fingerprint, AppliedBatch } from '../lib/events.ts'
 export type { Envelope, Message } from '../lib/messages.ts'

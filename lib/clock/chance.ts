@@ -1,4 +1,4 @@
-import type { Stamp } from './stamps.ts'
+import type { Stamp } from '../entries/stamps.ts'
 import type { Index } from '../types.ts'
 
 /**

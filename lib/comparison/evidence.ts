@@ -1,7 +1,6 @@
 import type { LoadedEvent } from '../events.ts'
-import { patchTurn, update, type Turn } from '../turn.ts'
+import { patchTurn, update, updatePeer, type Turn } from '../turn.ts'
 import type { NodeId } from '../types.ts'
-import { updatePeer } from './judge.ts'
 import {
   TOPICS,
   type Comparison,
@@ -9,7 +8,7 @@ import {
   type Finding,
   type Peer,
   type Topic,
-} from './state.ts'
+} from '../state/comparison.ts'
 
 /** What a server has found out about its own state goes to its disk, so that a restart forgets nothing of it. */
 

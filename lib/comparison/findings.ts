@@ -1,9 +1,8 @@
-import type { Fingerprint } from '../events.ts'
 import type { Index, Millis } from '../types.ts'
-import { firstChanged } from '../versions/upgrades.ts'
-import type { Changes } from './changes.ts'
-import { firstMismatch, outcomesAfter, type Outcomes } from './outcomes.ts'
-import type { Conflict, Finding } from './state.ts'
+import { firstChanged } from '../entries/upgrades.ts'
+import type { Changes } from '../state/changes.ts'
+import { firstMismatch, outcomesAfter, type Outcomes } from '../state/outcomes.ts'
+import type { Conflict, Finding } from '../state/comparison.ts'
 
 /** Compares the outcomes of two servers that have both applied entry `last`. */
 export function compareOutcomes(
@@ -34,22 +33,6 @@ export function compareOutcomes(
 
 const outcomeAt = ({ failed }: Outcomes, index: Index): string =>
   failed.includes(index) ? 'failed' : 'succeeded'
-
-/** Compares the fingerprint of a peer with this server's own at the same entry. */
-export function compareFingerprints(
-  before: Finding,
-  taken: readonly Fingerprint[],
-  { index, value: other }: Fingerprint,
-  at: Millis,
-): Finding {
-  const own = taken.find((fingerprint) => fingerprint.index === index)?.value
-  if (own === undefined || index < (before.conflict?.index ?? before.agreed)) return before
-  if (own === other) return { agreed: index }
-  return {
-    agreed: Math.min(before.agreed, index - 1),
-    conflict: before.conflict ?? { kind: 'fingerprint', index, own, other, foundAt: at },
-  }
-}
 
 /** Compares two databases at the last entry where both have a sum. `last` is an entry that both have applied. */
 export function compareChanges(

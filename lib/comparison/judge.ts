@@ -1,25 +1,9 @@
 import { Diverged, type Outcome } from '../errors.ts'
-import { hasVote, serversOf } from '../members.ts'
-import { leaderOf, type State } from '../state.ts'
+import { fullVoters } from '../members.ts'
+import { leaderOf, peerOf, type State } from '../state.ts'
 import { update, type Turn } from '../turn.ts'
-import type { Index, Members, Millis, NodeId } from '../types.ts'
-import { ASK_MS, TOPICS, UNKNOWN_PEER, type Difference, type Peer, type Topic } from './state.ts'
-
-/** The servers that have a state. */
-export const fullMembers = (members: Members): readonly NodeId[] =>
-  serversOf(members).filter((id) => !members.witnesses.includes(id))
-
-export const fullVoters = (members: Members): readonly NodeId[] =>
-  fullMembers(members).filter((id) => hasVote(members, id))
-
-export const peerOf = ({ comparison }: State, id: NodeId): Peer =>
-  comparison.peers.get(id) ?? UNKNOWN_PEER
-
-export function updatePeer(turn: Turn, id: NodeId, change: Partial<Peer>): Turn {
-  const { state } = turn
-  const peers = new Map(state.comparison.peers).set(id, { ...peerOf(state, id), ...change })
-  return update(turn, { comparison: { peers } })
-}
+import type { Index, Millis, NodeId } from '../types.ts'
+import { ASK_MS, TOPICS, type Difference, type Topic } from '../state/comparison.ts'
 
 /** The error for callers of a server that differs; otherwise `undefined`. */
 export function divergedError(state: State, outcome: Outcome = 'none'): Diverged | undefined {

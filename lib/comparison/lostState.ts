@@ -1,13 +1,13 @@
 import type { StateLostEvent } from '../events.ts'
-import { isStateless } from '../membership/witnesses.ts'
+import { isStateless } from '../witnesses.ts'
 import { isDiskBusy } from '../snapshots/take.ts'
-import { leaderOf, type State } from '../state.ts'
+import { leaderOf, peerOf, type State } from '../state.ts'
 import { transferToAny } from '../leadership/transfer.ts'
-import { update, type Turn } from '../turn.ts'
+import { update, updatePeer, type Turn } from '../turn.ts'
 import type { NodeId } from '../types.ts'
-import { fullMembers, peerOf } from './judge.ts'
+import { fullMembers } from '../members.ts'
 import { sendNote } from '../notes.ts'
-import { ASK_MS, type Repair } from './state.ts'
+import { ASK_MS, type Repair } from '../state/comparison.ts'
 
 /**
  * A server whose log cannot bring its database up to date repairs itself (`repair.ts`), from the leader or else from any
@@ -85,4 +85,12 @@ function nextSource(
   const leader = leaderOf(state)
   if (leader === undefined || sources.length === 0) return state.config.id
   return sources.includes(leader) ? leader : sources[0]!
+}
+
+/** A peer has lost its state. A server that has one says so. */
+export function answerLost(turn: Turn, from: NodeId): Turn {
+  const isWhole = turn.state.comparison.repair?.loss === undefined
+  return updatePeer(isWhole ? sendNote(turn, from, { type: 'whole' }) : turn, from, {
+    isLost: true,
+  })
 }

@@ -1,4 +1,4 @@
-import type { Difference } from '../comparison/state.ts'
+import type { Difference } from '../state/comparison.ts'
 import { messageOf } from '../support/messageOf.ts'
 import { RaftError, type Outcome } from './raftError.ts'
 import type { Index, NodeId } from '../types.ts'

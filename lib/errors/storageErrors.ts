@@ -1,4 +1,4 @@
-import { showCluster } from '../identity/naming.ts'
+import { showCluster } from '../entries/naming.ts'
 import { RaftError, type Outcome } from './raftError.ts'
 import type { Index, NodeId } from '../types.ts'
 

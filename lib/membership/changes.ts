@@ -1,6 +1,6 @@
 import { pack } from '../batch.ts'
 import type { ChangeRefusedReason } from '../errors.ts'
-import { isNaming } from '../identity/identity.ts'
+import { isNaming } from '../identity.ts'
 import { append } from '../log.ts'
 import {
   encodeMembers,
@@ -24,8 +24,8 @@ import {
 import { stepDown } from '../leadership/transfer.ts'
 import { answer, update, write, type Turn } from '../turn.ts'
 import type { Members, MembershipChange, NodeId } from '../types.ts'
-import { dropSuperseded } from './configurations.ts'
-import { witnessViolation } from './witnesses.ts'
+import { dropSuperseded } from '../configurations.ts'
+import { witnessViolation } from '../witnesses.ts'
 
 /**
  * Membership changes (§6):

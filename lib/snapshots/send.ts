@@ -1,8 +1,9 @@
 import { InvariantError } from '../errors.ts'
-import { isWitness } from '../membership/witnesses.ts'
+import { isWitness } from '../witnesses.ts'
+import { needsSnapshot } from '../leader.ts'
 import type { InstallSnapshotReply } from '../messages.ts'
 import { patchProgress, type Progress } from '../progress.ts'
-import { patchLeader, progressOf, type State } from '../state.ts'
+import { patchLeader, progressOf } from '../state.ts'
 import type { ChunkRead } from '../storage.ts'
 import { requestDisk, send, update, type Turn } from '../turn.ts'
 import type { NodeId, SnapshotMeta } from '../types.ts'
@@ -11,16 +12,6 @@ import type { NodeId, SnapshotMeta } from '../types.ts'
  * A leader sends its snapshot to followers that need entries which its log has dropped (§7). One chunk is on its way at a
  * time, and each names its offset, so a transfer continues where it stopped when a message is lost.
  */
-
-/**
- * A chunk counts as lost when a follower has answered this many heartbeats without mentioning it, and an election timeout
- * has passed.
- */
-const LOST_AFTER_HEARTBEATS = 3
-
-/** Has the log dropped the entry that a follower needs next? */
-export const needsSnapshot = (state: State, { next }: Progress): boolean =>
-  next <= state.log.base.index
 
 /** Runs at the end of a leader's turn: asks the disk for the next chunk of each follower that needs one. */
 export function sendSnapshots(turn: Turn): Turn {
@@ -105,20 +96,6 @@ export function continueSending(
   if (progress?.snapshotSend?.index !== index) return turn
   const sending = { index, offset: end, round: undefined, at: turn.at }
   return setSnapshotSend(turn, { ...progress, contact: turn.at }, sending)
-}
-
-/**
- * A follower has answered a heartbeat. If a chunk went out long before it, the chunk is lost and is sent again. The number of
- * heartbeats alone does not tell, because reads can cause many in a short time.
- */
-export function detectLostChunk(
-  sending: Progress['snapshotSend'],
-  round: number,
-  { at, state }: Pick<Turn, 'at' | 'state'>,
-): Progress['snapshotSend'] {
-  if (sending?.round === undefined || round < sending.round + LOST_AFTER_HEARTBEATS) return sending
-  const isRecent = at < sending.at + state.config.electionTimeoutMin
-  return isRecent ? sending : { ...sending, round: undefined }
 }
 
 function setSnapshotSend(

@@ -1,5 +1,5 @@
 import { filter, type MonoTypeOperatorFunction } from 'rxjs'
-import { isRoutine } from '../../lib/support/routine.ts'
+import { isRoutine } from '../../lib/routine.ts'
 import type { State } from '../../lib/state.ts'
 import type { Step } from '../../lib/turn.ts'
 

@@ -1,4 +1,4 @@
-import { awaitsLastTime, timeAfter } from '../../lib/clock/stamping.ts'
+import { awaitsLastTime, timeAfter } from '../../lib/stamping.ts'
 import type { Event } from '../../lib/events.ts'
 import type { State } from '../../lib/state.ts'
 import type { Millis } from '../../lib/types.ts'

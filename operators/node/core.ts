@@ -10,7 +10,7 @@ import {
   TransferFailed,
 } from '../../lib/errors.ts'
 import type { ComparisonEvent, Event } from '../../lib/events.ts'
-import { isRoutine } from '../../lib/support/routine.ts'
+import { isRoutine } from '../../lib/routine.ts'
 import type { Session } from '../../lib/requests/sessions.ts'
 import { initialState, leaderOf, type State } from '../../lib/state.ts'
 import type { Answer, Step } from '../../lib/turn.ts'

@@ -10,7 +10,7 @@ import {
   startWith,
   type OperatorFunction,
 } from 'rxjs'
-import { silentServers } from '../../lib/identity/identity.ts'
+import { silentServers } from '../../lib/identity.ts'
 import { hasVote } from '../../lib/members.ts'
 import { fullServers, leaderOf, type State } from '../../lib/state.ts'
 import type { Notice } from '../../lib/storage.ts'

@@ -9,7 +9,7 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import { divergedError } from '../../lib/comparison/judge.ts'
-import { conflictWith, NO_COMPARISON } from '../../lib/comparison/state.ts'
+import { conflictWith, NO_COMPARISON } from '../../lib/state/comparison.ts'
 import { DatabaseBehind } from '../../lib/errors.ts'
 import type { Event } from '../../lib/events.ts'
 import type { State } from '../../lib/state.ts'

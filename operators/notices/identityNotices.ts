@@ -1,7 +1,7 @@
 import { Observable, type OperatorFunction, type SchedulerLike } from 'rxjs'
 import type { Event } from '../../lib/events.ts'
 import { isSameList, serversOf } from '../../lib/members.ts'
-import { showCluster } from '../../lib/identity/naming.ts'
+import { showCluster } from '../../lib/entries/naming.ts'
 import { leaderOf, type ClusterState, type State } from '../../lib/state.ts'
 import type { Notice } from '../../lib/storage.ts'
 import type { Step } from '../../lib/turn.ts'

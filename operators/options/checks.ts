@@ -2,7 +2,7 @@
 
 import { HIGHEST_PRIORITY, isPriority, isVoterCount } from '../../lib/members.ts'
 import type { InitialMembers, MembershipChange } from '../../lib/types.ts'
-import { isWitnessMajorityPossible } from '../../lib/membership/witnesses.ts'
+import { isWitnessMajorityPossible } from '../../lib/witnesses.ts'
 import {
   assertOption,
   grouped,

@@ -1,5 +1,5 @@
 import type { Observable, SchedulerLike, Subscription } from 'rxjs'
-import type { Difference } from '../../lib/comparison/state.ts'
+import type { Difference } from '../../lib/state/comparison.ts'
 import type { Fingerprint } from '../../lib/events.ts'
 import type { Session } from '../../lib/requests/sessions.ts'
 import type { Notice } from '../../lib/storage.ts'

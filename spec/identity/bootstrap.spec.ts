@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { namingIn } from '../../lib/identity/naming.ts'
+import { namingIn } from '../../lib/entries/naming.ts'
 import { append, ask, heartbeat } from '../lib/harness/messages.ts'
 import {
   elect,

@@ -1,7 +1,7 @@
 import { noop, pack, type Batch } from '../../lib/batch.ts'
 import { encodeMembers, initialConfiguration } from '../../lib/members.ts'
 import type { Message } from '../../lib/messages.ts'
-import { namingEntry } from '../../lib/identity/naming.ts'
+import { namingEntry } from '../../lib/entries/naming.ts'
 import type { Step } from '../../lib/turn.ts'
 import type { Identity, Members, Millis, NodeId } from '../../lib/types.ts'
 import { EMPTY, type Directory } from '../lib/harness/disk.ts'

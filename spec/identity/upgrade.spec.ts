@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { namingIn, type Naming } from '../../lib/identity/naming.ts'
+import { namingIn, type Naming } from '../../lib/entries/naming.ts'
 import { ask, heartbeat, vote } from '../lib/harness/messages.ts'
 import {
   BANK,

@@ -3,13 +3,8 @@ import { pack } from '../../lib/batch.ts'
 import { compareOutcomes } from '../../lib/comparison/findings.ts'
 import { hashValue } from '../../lib/comparison/hashValue.ts'
 import { readNote } from '../../lib/notes.ts'
-import {
-  addFailures,
-  NO_OUTCOMES,
-  outcomesAfter,
-  outcomesSince,
-} from '../../lib/comparison/outcomes.ts'
-import { NO_FINDING } from '../../lib/comparison/state.ts'
+import { addFailures, NO_OUTCOMES, outcomesAfter, outcomesSince } from '../../lib/state/outcomes.ts'
+import { NO_FINDING } from '../../lib/state/comparison.ts'
 import type { Forward } from '../../lib/messages.ts'
 
 it('the digest of failures is a format', () => {

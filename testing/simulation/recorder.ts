@@ -1,4 +1,4 @@
-import { conflictWith } from '../../lib/comparison/state.ts'
+import { conflictWith } from '../../lib/state/comparison.ts'
 import type { Envelope } from '../../lib/messages.ts'
 import type { Step } from '../../lib/turn.ts'
 import type { Millis, NodeId } from '../../lib/types.ts'

@@ -43,7 +43,7 @@ export const members: readonly Mutant[] = [
     name: 'cut-off-and-still-in-force',
     known: ['F39'],
     defect: 'A configuration whose entry is cut off stays in force.',
-    file: 'lib/membership/configurations.ts',
+    file: 'lib/configurations.ts',
     find: '[...configurations.filter(isKept), ...added]',
     replace: '[...configurations, ...added]',
     setting: restlessMembers,

@@ -34,7 +34,7 @@ export const witnesses: readonly Mutant[] = [
     name: 'full-server-becomes-a-witness',
     known: ['F32'],
     defect: 'A change makes a witness of a full server, which may yet be elected.',
-    file: 'lib/membership/witnesses.ts',
+    file: 'lib/witnesses.ts',
     find: "if (isConverted) return 'witness'",
     replace: '',
     setting: { ...oneWitness, nodes: 5 },

@@ -15,9 +15,9 @@ import {
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
-import { fullMembers } from '../../../lib/comparison/judge.ts'
+import { fullMembers } from '../../../lib/members.ts'
 import { ConfigError, NoState, Overloaded, Timeout } from '../../../lib/errors.ts'
-import { isStateless } from '../../../lib/membership/witnesses.ts'
+import { isStateless } from '../../../lib/witnesses.ts'
 import { leaderOf, type State } from '../../../lib/state.ts'
 import type { Index, Millis, NodeId } from '../../../lib/types.ts'
 import type { MachineDriver } from '../../machines/driver.ts'

@@ -10,9 +10,9 @@ import {
   type Observable,
 } from 'rxjs'
 import { ConfigError, NoState, Timeout } from '../../../lib/errors.ts'
-import { isStateless } from '../../../lib/membership/witnesses.ts'
+import { isStateless } from '../../../lib/witnesses.ts'
 import { leaderOf } from '../../../lib/state.ts'
-import type { Mark } from '../../../lib/marks.ts'
+import type { Mark } from '../../../lib/entries/marks.ts'
 import type { Index } from '../../../lib/types.ts'
 import type { ConsumerStatus } from '../../types/streams.ts'
 import { deadline, requestOrThrow, statesOf } from '../comparison/calls.ts'

@@ -1,7 +1,7 @@
 import { lastIndexOf, slice, type Batch } from '../../../lib/batch.ts'
 import { afterSkipped, read } from '../../../lib/log.ts'
 import type { Index } from '../../../lib/types.ts'
-import { versionIn } from '../../../lib/versions/upgrades.ts'
+import { versionIn } from '../../../lib/entries/upgrades.ts'
 import { commandsIn } from '../../machines/commandsIn.ts'
 import { firstReadable } from '../../node/history.ts'
 import { LogContext, type BatchContext } from './contexts.ts'

@@ -10,7 +10,7 @@ import {
   timer,
 } from 'rxjs'
 import { Timeout } from '../../../lib/errors.ts'
-import { encodeMark, type Mark } from '../../../lib/marks.ts'
+import { encodeMark, type Mark } from '../../../lib/entries/marks.ts'
 import type { Index } from '../../../lib/types.ts'
 import { sequence, type Sequence } from './sequence.ts'
 import type { Source } from './source.ts'

@@ -9,7 +9,7 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import { NoState } from '../../../lib/errors.ts'
-import { isStateless } from '../../../lib/membership/witnesses.ts'
+import { isStateless } from '../../../lib/witnesses.ts'
 import { leaderOf, type State } from '../../../lib/state.ts'
 import type { Index, Millis } from '../../../lib/types.ts'
 import type { Codec } from '../../codec.ts'

@@ -17,7 +17,7 @@ import {
 import { ConfigError } from '../../../lib/errors.ts'
 import type { Event } from '../../../lib/events.ts'
 import type { Step } from '../../../lib/turn.ts'
-import { LATEST_SEAL } from '../../../lib/versions/upgrades.ts'
+import { LATEST_SEAL } from '../../../lib/entries/upgrades.ts'
 import { requestOrThrow, statesOf, type CallContext } from '../comparison/calls.ts'
 
 /** Old and new servers may run side by side for days. */

@@ -7,10 +7,10 @@ import {
   Timeout,
   UpgradeRefused,
 } from '../../../lib/errors.ts'
-import { isStateless } from '../../../lib/membership/witnesses.ts'
+import { isStateless } from '../../../lib/witnesses.ts'
 import { leaderOf } from '../../../lib/state.ts'
 import type { Millis } from '../../../lib/types.ts'
-import { encodeUpgrade, SEAL, type WantedUpgrade } from '../../../lib/versions/upgrades.ts'
+import { encodeUpgrade, SEAL, type WantedUpgrade } from '../../../lib/entries/upgrades.ts'
 import type { CallContext } from '../comparison/calls.ts'
 import { askLeader } from './askLeader.ts'
 import { awaitVoters, whyUncommitted } from './versions.ts'

@@ -1,7 +1,7 @@
 import { defer, filter, map, throttleTime, type OperatorFunction, type SchedulerLike } from 'rxjs'
 import { confirmedIndex } from '../../../lib/comparison/judge.ts'
 import type { Event } from '../../../lib/events.ts'
-import { isMarkedAsFailed } from '../../../lib/marks.ts'
+import { isMarkedAsFailed } from '../../../lib/entries/marks.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index } from '../../../lib/types.ts'
 import { upgradeFailureIn } from '../../machines/common/deduplication.ts'

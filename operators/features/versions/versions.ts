@@ -15,13 +15,13 @@ import {
   type OperatorFunction,
   type SchedulerLike,
 } from 'rxjs'
-import { fullVoters, peerOf } from '../../../lib/comparison/judge.ts'
+import { fullVoters } from '../../../lib/members.ts'
 import { UpgradeBlocked, UpgradeRefused } from '../../../lib/errors.ts'
 import type { Event } from '../../../lib/events.ts'
-import { leaderOf, type State } from '../../../lib/state.ts'
+import { leaderOf, peerOf, type State } from '../../../lib/state.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Millis, NodeId } from '../../../lib/types.ts'
-import { firstChanged } from '../../../lib/versions/upgrades.ts'
+import { firstChanged } from '../../../lib/entries/upgrades.ts'
 import { upgradeFailureIn } from '../../machines/common/deduplication.ts'
 import { knownVersions } from '../../node/views.ts'
 import { deadline, polling, type CallContext } from '../comparison/calls.ts'

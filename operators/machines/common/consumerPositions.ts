@@ -1,6 +1,6 @@
 import { lastIndexOf, type Batch } from '../../../lib/batch.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
-import { markIn, type ConsumerMark } from '../../../lib/marks.ts'
+import { markIn, type ConsumerMark } from '../../../lib/entries/marks.ts'
 import type { Index, SnapshotOrigin, Term } from '../../../lib/types.ts'
 
 /** The leaders that have begun one commit, and have not been heard of since. */

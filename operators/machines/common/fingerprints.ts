@@ -1,5 +1,5 @@
 import type { Fingerprint } from '../../../lib/events.ts'
-import { isFingerprint } from '../../../lib/comparison/fingerprints.ts'
+import { isFingerprint } from '../../../lib/fingerprints.ts'
 import type { Index } from '../../../lib/types.ts'
 
 /** All servers take fingerprints at the same entries, wherever their logs begin. */

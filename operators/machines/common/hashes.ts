@@ -1,8 +1,8 @@
 import { catchError, map, Observable, of, type SchedulerLike } from 'rxjs'
 import type { Batch } from '../../../lib/batch.ts'
-import { ticketIn } from '../../../lib/comparison/barriers.ts'
+import { ticketIn } from '../../../lib/entries/barriers.ts'
 import { hashInSteps } from '../../../lib/comparison/hashValue.ts'
-import { UNHASHED, type StateHash } from '../../../lib/comparison/state.ts'
+import { UNHASHED, type StateHash } from '../../../lib/state/comparison.ts'
 import type { Event } from '../../../lib/events.ts'
 import type { SnapshotPieces } from '../reducer/chunks.ts'
 

@@ -1,6 +1,6 @@
 import type { Batch } from '../../../lib/batch.ts'
-import { stampIn, type Stamp } from '../../../lib/clock/stamps.ts'
-import { namingIn } from '../../../lib/identity/naming.ts'
+import { stampIn, type Stamp } from '../../../lib/entries/stamps.ts'
+import { namingIn } from '../../../lib/entries/naming.ts'
 import type { Term } from '../../../lib/types.ts'
 
 /** The latest stamp, and the term in which it counts. */

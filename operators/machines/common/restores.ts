@@ -1,5 +1,5 @@
 import { concatAll, filter, map, pipe, type OperatorFunction } from 'rxjs'
-import { isCovering } from '../../../lib/support/routine.ts'
+import { isCovering } from '../../../lib/routine.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index } from '../../../lib/types.ts'
 

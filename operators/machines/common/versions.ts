@@ -1,10 +1,10 @@
 import type { Batch } from '../../../lib/batch.ts'
 import { messageOf, UnknownVersion } from '../../../lib/errors.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
-import { isStateless } from '../../../lib/membership/witnesses.ts'
+import { isStateless } from '../../../lib/witnesses.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index } from '../../../lib/types.ts'
-import { versionIn } from '../../../lib/versions/upgrades.ts'
+import { versionIn } from '../../../lib/entries/upgrades.ts'
 import type { Reporting } from '../../notices/notices.ts'
 import { upgradeFailureIn, type AppliedRequests } from './deduplication.ts'
 

@@ -1,5 +1,5 @@
 import type { Batch } from '../../../lib/batch.ts'
-import type { Stamp } from '../../../lib/clock/stamps.ts'
+import type { Stamp } from '../../../lib/entries/stamps.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
 import type { Index } from '../../../lib/types.ts'
 import { structuredCodec } from '../../codec.ts'

@@ -1,13 +1,13 @@
-import { addChanges, NO_CHANGES, sumOf, type Changes } from '../../../lib/comparison/changes.ts'
+import { addChanges, NO_CHANGES, sumOf, type Changes } from '../../../lib/state/changes.ts'
 import {
   addFailures,
   NO_OUTCOMES,
   outcomesSince,
   type Outcomes,
-} from '../../../lib/comparison/outcomes.ts'
+} from '../../../lib/state/outcomes.ts'
 import type { Fingerprint } from '../../../lib/events.ts'
 import type { Index, SnapshotOrigin } from '../../../lib/types.ts'
-import { SEAL, versionOfSeal } from '../../../lib/versions/upgrades.ts'
+import { SEAL, versionOfSeal } from '../../../lib/entries/upgrades.ts'
 import { ConsumerPositions, type ConsumerPositionsPiece } from './consumerPositions.ts'
 import type { Facts } from './facts.ts'
 import { FailedEntries, UNKNOWN_FAILURES, type FailedEntriesPiece } from './failedEntries.ts'

@@ -1,6 +1,6 @@
 import { mapPayloads, type Batch } from '../../../lib/batch.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
-import type { Stamp } from '../../../lib/clock/stamps.ts'
+import type { Stamp } from '../../../lib/entries/stamps.ts'
 import type { Codec } from '../../codec.ts'
 import type { DurableEntry, DurableResult } from '../../types/durableMachine.ts'
 import { undecodable } from '../commandsIn.ts'

@@ -1,4 +1,4 @@
-import { hasReaders } from '../../../lib/comparison/state.ts'
+import { hasReaders } from '../../../lib/state/comparison.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index, Millis, NodeId } from '../../../lib/types.ts'
 

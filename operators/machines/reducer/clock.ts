@@ -1,5 +1,5 @@
 import { randomAt } from '../../../lib/clock/chance.ts'
-import type { Stamp } from '../../../lib/clock/stamps.ts'
+import type { Stamp } from '../../../lib/entries/stamps.ts'
 import type { ApplyContext } from '../../types/machine.ts'
 
 /** The context with the time and chance of a stamp. Its random numbers begin anew. */

@@ -1,7 +1,7 @@
 import { lastIndexOf } from '../../../lib/batch.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
 import { emptyLog } from '../../../lib/log.ts'
-import { isMarkedAsFailed } from '../../../lib/marks.ts'
+import { isMarkedAsFailed } from '../../../lib/entries/marks.ts'
 import type { Loaded } from '../../../lib/storage.ts'
 import type { Index, Term } from '../../../lib/types.ts'
 import type { AppliedRequests } from '../common/deduplication.ts'

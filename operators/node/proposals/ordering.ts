@@ -12,7 +12,7 @@ import {
 } from '../../../lib/errors.ts'
 import { Fifo } from '../../../lib/support/fifo.ts'
 import { acceptsProposals } from '../../../lib/leader.ts'
-import { isStateless } from '../../../lib/membership/witnesses.ts'
+import { isStateless } from '../../../lib/witnesses.ts'
 import {
   SESSION_HEADER_BYTES,
   SessionExpired,

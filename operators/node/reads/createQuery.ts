@@ -7,7 +7,7 @@ import {
   Timeout,
   type RaftError,
 } from '../../../lib/errors.ts'
-import { isStateless } from '../../../lib/membership/witnesses.ts'
+import { isStateless } from '../../../lib/witnesses.ts'
 import { NotCaughtUp } from '../../../lib/reads.ts'
 import { leaderOf } from '../../../lib/state.ts'
 import type { Index, Millis } from '../../../lib/types.ts'

@@ -24,7 +24,7 @@ import { sqlite, type DriverName, type SqliteOptions } from 'rxraft/machine/sqli
 import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { onTestFinished } from 'vitest'
-import { sumOf } from '../../../lib/comparison/changes.ts'
+import { sumOf } from '../../../lib/state/changes.ts'
 import { Journal } from '../../../operators/machines/durable/journal.ts'
 import { TABLE, temporaryPath } from './support.ts'
 

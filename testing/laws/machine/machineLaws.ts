@@ -1,6 +1,6 @@
 import { firstValueFrom, timer } from 'rxjs'
 import { ConfigError } from '../../../lib/errors.ts'
-import { isFingerprint } from '../../../lib/comparison/fingerprints.ts'
+import { isFingerprint } from '../../../lib/fingerprints.ts'
 import type { DurableMachine } from '../../../operators/types/durableMachine.ts'
 import type { Machine } from '../../../operators/types/machine.ts'
 import { assertEqual } from '../assertions.ts'

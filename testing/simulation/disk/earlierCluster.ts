@@ -1,5 +1,5 @@
 import { noop, type Batch } from '../../../lib/batch.ts'
-import { namingEntry } from '../../../lib/identity/naming.ts'
+import { namingEntry } from '../../../lib/entries/naming.ts'
 import type { Save } from '../../../lib/storage.ts'
 import type { Members, NodeId, Term } from '../../../lib/types.ts'
 import { Prng } from '../profile/prng.ts'

@@ -1,4 +1,4 @@
-import { fullVoters } from '../../../lib/comparison/judge.ts'
+import { fullVoters } from '../../../lib/members.ts'
 import type { Millis, NodeId } from '../../../lib/types.ts'
 import type { CheckerFactory } from '../../checkers/observation.ts'
 import { snapshotBytesMatch } from '../../checkers/snapshots/snapshotBytesMatch.ts'

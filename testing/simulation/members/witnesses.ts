@@ -1,4 +1,4 @@
-import { isWitnessMajorityPossible } from '../../../lib/membership/witnesses.ts'
+import { isWitnessMajorityPossible } from '../../../lib/witnesses.ts'
 import type { Members, NodeId, MembershipChange } from '../../../lib/types.ts'
 import { Prng } from '../profile/prng.ts'
 

@@ -1,5 +1,5 @@
 import { randomAt } from '../../../lib/clock/chance.ts'
-import type { Stamp } from '../../../lib/clock/stamps.ts'
+import type { Stamp } from '../../../lib/entries/stamps.ts'
 import type { Index } from '../../../lib/types.ts'
 import type { ApplyContext } from '../../../operators/types/machine.ts'
 import type { RaftNode } from '../../../operators/types/node.ts'

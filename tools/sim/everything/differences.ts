@@ -1,4 +1,4 @@
-import type { Difference } from '../../../lib/comparison/state.ts'
+import type { Difference } from '../../../lib/state/comparison.ts'
 import type { State } from '../../../lib/state.ts'
 import type { Index, NodeId } from '../../../lib/types.ts'
 import type { Stage } from './stage.ts'

@@ -1,12 +1,12 @@
 import { lastIndexOf, mapPayloads, type Batch } from '../../../lib/batch.ts'
-import { stampIn, type Stamp } from '../../../lib/clock/stamps.ts'
-import { namingIn } from '../../../lib/identity/naming.ts'
+import { stampIn, type Stamp } from '../../../lib/entries/stamps.ts'
+import { namingIn } from '../../../lib/entries/naming.ts'
 import { read } from '../../../lib/log.ts'
 import { RequestReader, SESSION_HEADER_BYTES } from '../../../lib/requests/sessions.ts'
 import type { RequestHeader } from '../../../lib/requests/sessions.ts'
 import type { State } from '../../../lib/state.ts'
 import type { Index, Term } from '../../../lib/types.ts'
-import { sealIn, versionIn } from '../../../lib/versions/upgrades.ts'
+import { sealIn, versionIn } from '../../../lib/entries/upgrades.ts'
 import { msgpack } from '../../../operators/codec.ts'
 import {
   contextAt,

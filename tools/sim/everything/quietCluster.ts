@@ -1,5 +1,5 @@
 import { defer, last, noop, tap } from 'rxjs'
-import { ASK_MS } from '../../../lib/comparison/state.ts'
+import { ASK_MS } from '../../../lib/state/comparison.ts'
 import type { NodeId } from '../../../lib/types.ts'
 import type { BooksNode } from './books.ts'
 import type { ClusterRun } from './clusterRun.ts'

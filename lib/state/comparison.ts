@@ -105,7 +105,7 @@ export interface StateHash {
 /** The value of a state that the machine cannot hash. */
 export const UNHASHED = ''
 
-/** This server fetches the state of another one (`repair.ts`). */
+/** This server fetches the state of another one (`comparison/repair.ts`). */
 export interface Repair {
   readonly from: NodeId
   /** The snapshot must be later than this entry. */
@@ -114,7 +114,7 @@ export interface Repair {
   readonly index: Index
   readonly askedAt: Millis
   readonly isCancelled: boolean
-  /** The server has no usable state, and began this repair itself (`lostState.ts`). */
+  /** The server has no usable state, and began this repair itself (`comparison/lostState.ts`). */
   readonly loss?: Loss | undefined
 }
 

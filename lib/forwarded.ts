@@ -1,8 +1,8 @@
-import { appendProposal, defersProposals, type ProposalAnswer } from '../leader.ts'
-import type { Forward, Forwarded, ForwardRejected } from '../messages.ts'
-import { patchLeader, type Channel } from '../state.ts'
-import { send, update, type Turn } from '../turn.ts'
-import type { NodeId } from '../types.ts'
+import { appendProposal, defersProposals, type ProposalAnswer } from './leader.ts'
+import type { Forward, Forwarded, ForwardRejected } from './messages.ts'
+import { patchLeader, type Channel } from './state.ts'
+import { send, update, type Turn } from './turn.ts'
+import type { NodeId } from './types.ts'
 
 /** The leader's side of forwarding; the follower's side is `forwarding.ts`. */
 

@@ -1,10 +1,10 @@
-import type { Batch } from '../batch.ts'
-import { namingIn } from '../identity/naming.ts'
-import type { Log } from '../log.ts'
-import { isStamp, stampEntry, stampIn } from './stamps.ts'
-import type { State } from '../state.ts'
-import type { Millis } from '../types.ts'
-import { versionIn } from '../versions/upgrades.ts'
+import type { Batch } from './batch.ts'
+import { namingIn } from './entries/naming.ts'
+import type { Log } from './log.ts'
+import { isStamp, stampEntry, stampIn } from './entries/stamps.ts'
+import type { State } from './state.ts'
+import type { Millis } from './types.ts'
+import { versionIn } from './entries/upgrades.ts'
 
 /** Time stands still for a clock that is behind by less. A larger step back corrects a clock that was wrong. */
 const MAX_SKEW_MS = 60_000

@@ -1,13 +1,13 @@
-import { noop, type Batch } from '../batch.ts'
-import { OutsideCluster, UnknownMembers, WrongServer } from '../errors.ts'
-import { append, emptyLog } from '../log.ts'
-import { serversOf } from '../members.ts'
-import type { Envelope, Message } from '../messages.ts'
-import { namingEntry, namingIn } from './naming.ts'
-import { leaderOf, patchLeader, type ClusterState, type LeaderState, type State } from '../state.ts'
-import type { Loaded } from '../storage.ts'
-import { patchTurn, saveIdentity, send, update, write, type Turn } from '../turn.ts'
-import type { Identity, Index, Millis, NodeId, ProtocolConfig } from '../types.ts'
+import { noop, type Batch } from './batch.ts'
+import { OutsideCluster, UnknownMembers, WrongServer } from './errors.ts'
+import { append, emptyLog } from './log.ts'
+import { serversOf } from './members.ts'
+import type { Envelope, Message } from './messages.ts'
+import { namingEntry, namingIn } from './entries/naming.ts'
+import { leaderOf, patchLeader, type ClusterState, type LeaderState, type State } from './state.ts'
+import type { Loaded } from './storage.ts'
+import { patchTurn, saveIdentity, send, update, write, type Turn } from './turn.ts'
+import type { Identity, Index, Millis, NodeId, ProtocolConfig } from './types.ts'
 
 /**
  * Keeps two clusters apart that have the same name and members. Each cluster has a random identity:

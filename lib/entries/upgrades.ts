@@ -1,11 +1,11 @@
-import { unpack, type Batch } from '../batch.ts'
-import { namingIn } from '../identity/naming.ts'
-import { isStamp } from '../clock/stamps.ts'
+import type { Batch } from '../batch.ts'
+import { namingIn } from './naming.ts'
+import { textIn } from './control.ts'
 import type { Index } from '../types.ts'
 
 /**
- * An upgrade switches the state machines of all servers to a version, at the same entry. It is an empty entry with a
- * payload, alone in its batch, so every storage and transport can carry it. Entry 1 has the first version of a cluster.
+ * An upgrade switches the state machines of all servers to a version, at the same entry. Entry 1 has
+ * the first version of a cluster.
  */
 
 const PATTERN = /^\{"version":(\d+)(?:,"hashes":(\[.*\]))?\}$/s
@@ -55,15 +55,14 @@ export interface WantedUpgrade {
 }
 
 function numberIn(batch: Batch): number | undefined {
-  if (batch.kind !== 'noop' || isStamp(batch)) return undefined
-  const [, version] = PATTERN.exec(new TextDecoder().decode(unpack(batch)[0])) ?? []
+  if (batch.kind !== 'noop') return undefined
+  const [, version] = PATTERN.exec(textIn(batch, 'upgrade')) ?? []
   return version === undefined ? namingIn(batch)?.version : Number(version)
 }
 
 /** The hashes of the code that proposed an upgrade, from version 1 on. Only an upgrade that has them can fail. */
 export function hashesIn(batch: Batch): readonly string[] | undefined {
-  if (batch.kind !== 'noop' || isStamp(batch)) return undefined
-  const hashes = PATTERN.exec(new TextDecoder().decode(unpack(batch)[0]))?.[2]
+  const hashes = PATTERN.exec(textIn(batch, 'upgrade'))?.[2]
   return hashes === undefined ? undefined : (JSON.parse(hashes) as string[])
 }
 

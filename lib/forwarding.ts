@@ -1,9 +1,9 @@
-import type { ProposeEvent } from '../events.ts'
-import type { ForwardRejected, Forward, Forwarded } from '../messages.ts'
-import { leaderOf, NO_FORWARDING, type ForwardedBatch } from '../state.ts'
-import { answer, send, update, type Answer, type Turn } from '../turn.ts'
-import type { NodeId } from '../types.ts'
-import { isStateless } from '../membership/witnesses.ts'
+import type { ProposeEvent } from './events.ts'
+import type { ForwardRejected, Forward, Forwarded } from './messages.ts'
+import { leaderOf, NO_FORWARDING, type ForwardedBatch } from './state.ts'
+import { answer, send, update, type Answer, type Turn } from './turn.ts'
+import type { NodeId } from './types.ts'
+import { isStateless } from './witnesses.ts'
 
 /**
  * The follower's side of forwarding; the leader's side is `forwarded.ts`. The follower numbers its batches from 0 in each term. If

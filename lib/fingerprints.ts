@@ -1,11 +1,10 @@
-import { compareFingerprints } from './findings.ts'
-import { peerOf, updatePeer } from './judge.ts'
-import { Diverged } from '../errors.ts'
-import type { Fingerprint } from '../events.ts'
-import type { StateFingerprint } from '../messages.ts'
-import type { Fingerprints } from '../state.ts'
-import { send, update, type Turn } from '../turn.ts'
-import type { NodeId } from '../types.ts'
+import { Diverged } from './errors.ts'
+import type { Fingerprint } from './events.ts'
+import type { StateFingerprint } from './messages.ts'
+import { peerOf, type Fingerprints } from './state.ts'
+import { send, update, updatePeer, type Turn } from './turn.ts'
+import type { Finding } from './state/comparison.ts'
+import type { Millis, NodeId } from './types.ts'
 
 /**
  * Checks that all state machines have the same state. Each takes a fingerprint after the same entries. The leader sends its latest
@@ -71,6 +70,22 @@ function compare(
     at,
   )
   return update(updatePeer(turn, from, { fingerprints }), { comparison: { isAlert: true } })
+}
+
+/** Compares the fingerprint of a peer with this server's own at the same entry. */
+export function compareFingerprints(
+  before: Finding,
+  taken: readonly Fingerprint[],
+  { index, value: other }: Fingerprint,
+  at: Millis,
+): Finding {
+  const own = taken.find((fingerprint) => fingerprint.index === index)?.value
+  if (own === undefined || index < (before.conflict?.index ?? before.agreed)) return before
+  if (own === other) return { agreed: index }
+  return {
+    agreed: Math.min(before.agreed, index - 1),
+    conflict: before.conflict ?? { kind: 'fingerprint', index, own, other, foundAt: at },
+  }
 }
 
 /** Runs with each heartbeat of the leader. */

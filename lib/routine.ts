@@ -1,6 +1,6 @@
-import type { Event } from '../events.ts'
-import { leaderOf, type State } from '../state.ts'
-import type { Step } from '../turn.ts'
+import type { Event } from './events.ts'
+import { leaderOf, type State } from './state.ts'
+import type { Step } from './turn.ts'
 
 /**
  * Is this one of the usual steps, which move entries, reads and heartbeats under the same leader? Whoever follows the

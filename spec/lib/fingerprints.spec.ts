@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { Diverged } from '../../../lib/errors.ts'
-import type { Message } from '../../../lib/messages.ts'
-import { commands } from '../../operators/support.ts'
-import { heartbeat } from '../harness/messages.ts'
-import { follower, leader, messagesOf, type Server } from '../harness/server.ts'
+import { Diverged } from '../../lib/errors.ts'
+import type { Message } from '../../lib/messages.ts'
+import { commands } from '../operators/support.ts'
+import { heartbeat } from './harness/messages.ts'
+import { follower, leader, messagesOf, type Server } from './harness/server.ts'
 
 /** The state machine has applied everything through `index` and taken these fingerprints. */
 const apply = (server: Server, index: number, ...taken: readonly (readonly [number, string])[]) =>

@@ -1,7 +1,7 @@
-import type { Batch } from '../batch.ts'
-import { InvariantError } from '../errors.ts'
-import { membersIn, hasVote } from '../members.ts'
-import type { Index, Members, NodeId } from '../types.ts'
+import type { Batch } from './batch.ts'
+import { InvariantError } from './errors.ts'
+import { membersIn, hasVote } from './members.ts'
+import type { Index, Members, NodeId } from './types.ts'
 
 /**
  * The configurations of a log. The last one is in force, committed or not (§6). If a truncation removes it, the one before is in

@@ -1,6 +1,7 @@
-import { LENGTH_BYTES, noop, pack, unpack, type Batch } from '../batch.ts'
+import { noop, pack, type Batch } from '../batch.ts'
 import { decodeMembers, encodeMembers } from '../members.ts'
-import type { Stamp } from '../clock/stamps.ts'
+import { textIn } from './control.ts'
+import type { Stamp } from './stamps.ts'
 import type { Members, Position } from '../types.ts'
 
 /**
@@ -45,14 +46,10 @@ export function namingEntry(
   return { ...noop(index, term), bytes: pack([payload]) }
 }
 
-/** Is this the empty entry of a term, but with a payload? */
-const isNaming = ({ kind, bytes }: Pick<Batch, 'kind' | 'bytes'>): boolean =>
-  kind === 'noop' && bytes.length > LENGTH_BYTES
-
 /** Reads the identity and members from an entry. `undefined` if it has none, or is not valid. */
 export function namingIn(batch: Batch): Naming | undefined {
-  if (!isNaming(batch) || batch.count !== 1) return undefined
-  const [, identity, version, text] = PATTERN.exec(new TextDecoder().decode(unpack(batch)[0])) ?? []
+  if (batch.kind !== 'noop' || batch.count !== 1) return undefined
+  const [, identity, version, text] = PATTERN.exec(textIn(batch, 'naming')) ?? []
   if (identity === undefined || text === undefined) return undefined
   const members = decodeMembers(new TextEncoder().encode(text))
   if (members === undefined) return undefined
@@ -63,7 +60,7 @@ export function namingIn(batch: Batch): Naming | undefined {
 
 /** Whether a release after 101af34 wrote this entry 1. It puts a zero before the version, which that release reads past. */
 export function hasPresentUpgrades(batch: Batch): boolean {
-  const [, , digits = ''] = PATTERN.exec(new TextDecoder().decode(unpack(batch)[0])) ?? []
+  const [, , digits = ''] = PATTERN.exec(textIn(batch, 'naming')) ?? []
   return /^0\d/.test(STAMPED.exec(digits)?.[3] ?? '')
 }
 

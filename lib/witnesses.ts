@@ -1,10 +1,10 @@
-import { withhold } from '../batch.ts'
+import { withhold } from './batch.ts'
 import type { Configurations } from './configurations.ts'
-import { FormerWitness } from '../errors.ts'
-import { serversOf, hasVote } from '../members.ts'
-import type { Append } from '../messages.ts'
-import type { LeaderState, State } from '../state.ts'
-import type { Index, Members, NodeId, MembershipChange } from '../types.ts'
+import { FormerWitness } from './errors.ts'
+import { serversOf, hasVote } from './members.ts'
+import type { Append } from './messages.ts'
+import type { LeaderState, State } from './state.ts'
+import type { Index, Members, NodeId, MembershipChange } from './types.ts'
 
 /**
  * Witnesses (thesis §11.7.2) vote and acknowledge entries like other servers, but their log has no commands. So they apply

@@ -1,5 +1,6 @@
-import { LENGTH_BYTES, pack, type Batch } from '../batch.ts'
+import { pack, type Batch } from '../batch.ts'
 import type { Position } from '../types.ts'
+import { controlIn, textIn } from './control.ts'
 
 /**
  * Time and chance that a leader has written into the log. A stamp is an empty entry with a payload, and counts for the
@@ -13,20 +14,17 @@ export interface Stamp {
 }
 
 const PATTERN = /^\{"now":(\d+),"seed":"([0-9a-f]{32})"\}$/
-const [encoder, decoder] = [new TextEncoder(), new TextDecoder()]
-const PREFIX = encoder.encode('{"now":')
+const encoder = new TextEncoder()
 
 export function stampEntry({ index, term }: Position, { now, seed }: Stamp): Batch {
   const bytes = pack([encoder.encode(`{"now":${now},"seed":"${seed}"}`)])
   return { index, term, kind: 'noop', count: 1, bytes }
 }
 
-/** Decodes nothing, because every second batch can be a stamp. */
-export const isStamp = ({ kind, bytes }: Pick<Batch, 'kind' | 'bytes'>): boolean =>
-  kind === 'noop' && PREFIX.every((byte, i) => bytes[LENGTH_BYTES + i] === byte)
+export const isStamp = (batch: Pick<Batch, 'kind' | 'bytes'>): boolean =>
+  controlIn(batch) === 'stamp'
 
 export function stampIn(batch: Batch): Stamp | undefined {
-  if (!isStamp(batch)) return undefined
-  const [, now, seed] = PATTERN.exec(decoder.decode(batch.bytes.subarray(LENGTH_BYTES))) ?? []
+  const [, now, seed] = PATTERN.exec(textIn(batch, 'stamp')) ?? []
   return seed === undefined ? undefined : { now: Number(now), seed }
 }

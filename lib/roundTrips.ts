@@ -1,6 +1,6 @@
-import { type Progress, type RoundTripEstimate, type SentHeartbeat } from '../progress.ts'
-import { isVoter, type LeaderState, type State } from '../state.ts'
-import type { Millis } from '../types.ts'
+import { type Progress, type RoundTripEstimate, type SentHeartbeat } from './progress.ts'
+import { isVoter, type LeaderState, type State } from './state.ts'
+import type { Millis } from './types.ts'
 
 /**
  * Adapts election timeouts to the network. The leader measures one heartbeat at a time to each follower, and reports the round trip

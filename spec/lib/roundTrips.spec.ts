@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { addSample, minElectionTimeout } from '../../../lib/leadership/roundTrips.ts'
-import { carrying, Cluster } from '../harness/cluster.ts'
-import { follower } from '../harness/server.ts'
+import { addSample, minElectionTimeout } from '../../lib/roundTrips.ts'
+import { carrying, Cluster } from './harness/cluster.ts'
+import { follower } from './harness/server.ts'
 
 function tuned(voters = 'abc', isAdaptive = true): Cluster {
   const cluster = new Cluster(voters, { isAdaptive })

@@ -1,8 +1,8 @@
-import { awaitsLeaderDisk } from '../earlyCommits.ts'
-import type { Event } from '../events.ts'
-import type { Progress } from '../progress.ts'
-import { progressOf, type LeaderState, type State } from '../state.ts'
-import type { Index } from '../types.ts'
+import { awaitsLeaderDisk } from './earlyCommits.ts'
+import type { Event } from './events.ts'
+import type { Progress } from './progress.ts'
+import { progressOf, type LeaderState, type State } from './state.ts'
+import type { Index } from './types.ts'
 
 /**
  * Can an event wait for the next one, to save a turn? Only a reply to the leader can, when nothing depends on it. It comes

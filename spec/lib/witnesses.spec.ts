@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { FormerWitness } from '../../../lib/errors.ts'
-import type { Append } from '../../../lib/messages.ts'
-import type { MembershipChange } from '../../../lib/types.ts'
-import { between, Cluster } from '../harness/cluster.ts'
-import { entriesIn, entriesOf } from '../harness/entries.ts'
-import { configOf, follower, received, Server, type Options } from '../harness/server.ts'
-import { installOf, markOf } from '../harness/snapshots.ts'
+import { FormerWitness } from '../../lib/errors.ts'
+import type { Append } from '../../lib/messages.ts'
+import type { MembershipChange } from '../../lib/types.ts'
+import { between, Cluster } from './harness/cluster.ts'
+import { entriesIn, entriesOf } from './harness/entries.ts'
+import { configOf, follower, received, Server, type Options } from './harness/server.ts'
+import { installOf, markOf } from './harness/snapshots.ts'
 
 /** Two full servers and a witness, `c`, unless told otherwise. `a` leads. */
 function led(voters = 'abc', joiners = '', witnesses = 'c', options: Options = {}): Cluster {

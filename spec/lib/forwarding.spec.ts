@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import type { ForwardRejected, Forward, Forwarded, Message } from '../../../lib/messages.ts'
-import type { Answer } from '../../../lib/turn.ts'
-import { carrying, Cluster } from '../harness/cluster.ts'
-import { batchOf, entriesIn } from '../harness/entries.ts'
-import { heartbeat } from '../harness/messages.ts'
-import { follower, leader, messagesOf, proposal, type Options } from '../harness/server.ts'
+import type { ForwardRejected, Forward, Forwarded, Message } from '../../lib/messages.ts'
+import type { Answer } from '../../lib/turn.ts'
+import { carrying, Cluster } from './harness/cluster.ts'
+import { batchOf, entriesIn } from './harness/entries.ts'
+import { heartbeat } from './harness/messages.ts'
+import { follower, leader, messagesOf, proposal, type Options } from './harness/server.ts'
 
 const forward = true
 

@@ -1,0 +1,60 @@
+import { compareIfDue } from './comparison/compare.ts'
+import { keepEvidence } from './comparison/evidence.ts'
+import { findSource } from './comparison/lostState.ts'
+import { continueRepair } from './comparison/repair.ts'
+import { commitWithLeader } from './earlyCommits.ts'
+import { abandonForwarded } from './forwarding.ts'
+import { settleIdentity } from './identity.ts'
+import * as leader from './leader.ts'
+import {
+  continueTransfer,
+  stepDownIfDiskStalled,
+  transferToPriority,
+} from './leadership/transfer.ts'
+import { advanceMembership } from './membership/changes.ts'
+import * as reads from './reads.ts'
+import { readNextChunk } from './snapshots/receive.ts'
+import { sendSnapshots } from './snapshots/send.ts'
+import { takeSnapshotIfDue } from './snapshots/take.ts'
+import type { Turn } from './turn.ts'
+import { checkFormerWitness } from './witnesses.ts'
+
+/** What follows from all events of a turn together. One line a step, in the order in which they run. */
+export function endTurn(turn: Turn): Turn {
+  let ended = continueRepair(findSource(turn))
+  ended = endLeaderTurn(ended)
+  ended = commitWithLeader(ended)
+  ended = readNextChunk(ended)
+  ended = takeSnapshotIfDue(ended)
+  ended = reads.answerReads(ended)
+  ended = reads.noteCaughtUp(ended)
+  ended = compareIfDue(ended)
+  ended = keepEvidence(ended)
+  ended = abandonForwarded(ended)
+  if (ended.state.disk.hasWithheldEntries) checkFormerWitness(ended.state)
+  return ended
+}
+
+/** What a leader does at the end of each turn. */
+function endLeaderTurn(turn: Turn): Turn {
+  if (turn.state.role.type !== 'leader') return settleIdentity(turn)
+  let ended = leader.appendEarlyProposals(turn)
+  ended = leader.advanceCommit(ended)
+  ended = settleIdentity(ended)
+  ended = advanceMembership(ended)
+  // It steps down when it has committed its own removal.
+  if (ended.state.role.type !== 'leader') return ended
+  ended = leader.ackOwnDisk(ended)
+  ended = leader.replicate(ended)
+  ended = sendSnapshots(ended)
+  ended = transferToPriority(ended)
+  ended = continueTransfer(ended)
+  ended = reads.renewLease(ended)
+  ended = reads.releaseReads(ended)
+  if (reads.needsHeartbeat(ended.state)) ended = leader.heartbeatTimeout(ended)
+  // A leader without followers is its own quorum: it releases reads at once.
+  ended = reads.releaseReads(ended)
+  ended = leader.announceCommit(ended)
+  ended = leader.trackUnsentCommit(ended)
+  return stepDownIfDiskStalled(ended)
+}

@@ -1,0 +1,31 @@
+import type { Batch } from '../batch.ts'
+import { textIn } from './control.ts'
+import { read } from '../log.ts'
+import type { State } from '../state.ts'
+import type { Index } from '../types.ts'
+
+/**
+ * A barrier is an empty entry with a ticket, at which every server hashes its state. Earlier versions ignore its payload.
+ */
+
+/** The ticket of a barrier that only makes the log longer. */
+export const NO_HASH = 0
+
+const PATTERN = /^\{"barrier":([1-9]\d*)\}$/
+
+export const encodeBarrier = (ticket: number): Uint8Array =>
+  new TextEncoder().encode(`{"barrier":${ticket}}`)
+
+/** The ticket of a barrier that asks for a hash. `undefined` for all other batches. */
+export function ticketIn(batch: Batch): number | undefined {
+  if (batch.kind !== 'noop') return undefined
+  const [, ticket] = PATTERN.exec(textIn(batch, 'barrier')) ?? []
+  return ticket === undefined ? undefined : Number(ticket)
+}
+
+/** The committed barriers that directly follow entry `index`. They leave the state as it is. */
+export function barriersAfter({ log, commitIndex }: State, index: Index): readonly Batch[] {
+  const batches = index < log.base.index ? [] : read(log, index + 1, commitIndex)
+  const end = batches.findIndex((batch) => ticketIn(batch) === undefined)
+  return end < 0 ? batches : batches.slice(0, end)
+}

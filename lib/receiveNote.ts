@@ -1,0 +1,41 @@
+import { askForVersions, handleReport, report } from './comparison/compare.ts'
+import { answerLost } from './comparison/lostState.ts'
+import { readForRepair, writeForRepair } from './comparison/repair.ts'
+import { appendControl } from './controls.ts'
+import { acceptOffer } from './earlyCommits.ts'
+import { answerMembership, noteRemoval } from './membership/removal.ts'
+import type { Note } from './notes.ts'
+import { updatePeer, type Turn } from './turn.ts'
+import type { NodeId } from './types.ts'
+import { isStateless } from './witnesses.ts'
+
+/** The rule for each note of a member. */
+export function receiveNote(turn: Turn, from: NodeId, note: Note | undefined): Turn {
+  if (note?.type === 'counts') return acceptOffer(turn, from)
+  if (note === undefined || turn.state.config.compares !== true) return turn
+  if (note.type === 'membership') return answerMembership(turn, from)
+  if (note.type === 'removal') return noteRemoval(turn, note)
+  if (isStateless(turn.state)) return turn
+  switch (note.type) {
+    case 'datagram':
+      return turn
+    case 'barrier':
+    case 'upgrade':
+    case 'mark':
+      return appendControl(turn, note)
+    case 'seal':
+      return askForVersions(appendControl(turn, note), note.level ?? 1)
+    case 'question':
+      return report(turn, from, note)
+    case 'report':
+      return handleReport(turn, from, note)
+    case 'lost':
+      return answerLost(turn, from)
+    case 'whole':
+      return updatePeer(turn, from, { isLost: false })
+    case 'fetch':
+      return turn.state.comparison.repair?.loss ? turn : readForRepair(turn, from, note)
+    case 'chunk':
+      return writeForRepair(turn, from, note)
+  }
+}

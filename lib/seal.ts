@@ -1,0 +1,30 @@
+import { termAt } from './log.ts'
+import { peerOf, type State } from './state.ts'
+import type { Turn } from './turn.ts'
+import type { NodeId } from './types.ts'
+import { fullMembers } from './members.ts'
+
+/** The time that the members of a new cluster have to start, after its first leader did. */
+const START_MS = 5_000
+
+/** Not twice in a term, and not while the seal could stop a member. */
+export function maySeal(turn: Turn, level: number): boolean {
+  const { term, members, comparison } = turn.state
+  if (comparison.sealed?.term === term && comparison.sealed.level >= level) return false
+  return !fullMembers(members).some((id) => mayBeOld(turn, id, level))
+}
+
+/** The highest seal that a peer is known to pass. Servers of 0.2 name no version, and those of 101af34 no seal. */
+export function sealOfPeer(state: State, id: NodeId): number {
+  const { version, seal = 1 } = peerOf(state, id)
+  return version === undefined ? 0 : seal
+}
+
+/** Only the first leader can know that a member has never run. */
+function mayBeOld({ state, at }: Turn, id: NodeId, level: number): boolean {
+  const { config, role, log, term, disk } = state
+  if (id === config.id || sealOfPeer(state, id) >= level) return false
+  const progress = role.type === 'leader' ? role.progress.find((it) => it.id === id) : undefined
+  const hasNeverRun = termAt(log, 1) === term && progress?.match === 0 && progress.round === 0
+  return !hasNeverRun || at - disk.loadedAt < START_MS
+}
