@@ -132,7 +132,7 @@ export const snapshots: readonly Mutant[] = [
     name: 'lost-pieces-stay-lost',
     known: ['F4', 'bug 57'],
     defect: 'A chunk of a snapshot that is lost on its way is never sent again.',
-    file: 'lib/snapshots/send.ts',
+    file: 'lib/leader.ts',
     find: 'round < sending.round + LOST_AFTER_HEARTBEATS',
     replace: 'round >= 0',
   },
@@ -141,7 +141,7 @@ export const snapshots: readonly Mutant[] = [
     known: ['bug 47'],
     defect:
       'A follower that needs the last entry that is gone is sent entries instead of the snapshot.',
-    file: 'lib/snapshots/send.ts',
+    file: 'lib/leader.ts',
     find: 'next <= state.log.base.index',
     replace: 'next < state.log.base.index',
   },
