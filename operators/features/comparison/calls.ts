@@ -1,7 +1,9 @@
 import {
   concatWith,
   defer,
+  first,
   ignoreElements,
+  map,
   merge,
   NEVER,
   catchError,
@@ -41,6 +43,29 @@ export function requestOrThrow(node: CallContext, event: ComparisonEvent): void 
   if (refusal !== undefined) throw refusal
 }
 
+/** Asks at once, and then again and again, because a request may get lost. */
+export const repeating = (
+  ask: () => void,
+  scheduler: SchedulerLike,
+  pause = POLL_MS,
+): Observable<never> => interval(pause, scheduler).pipe(startWith(0), tap(ask), ignoreElements())
+
+/** Repeats a request, and emits once it has had its effect. */
+export const askUntil = (
+  node: CallContext,
+  event: ComparisonEvent,
+  isDone: () => boolean,
+  scheduler: SchedulerLike,
+  pause?: Millis,
+): Observable<void> =>
+  merge(
+    statesOf(node),
+    repeating(() => requestOrThrow(node, event), scheduler, pause),
+  ).pipe(
+    first(isDone),
+    map(() => undefined),
+  )
+
 /** The states of a node that keeps asking all servers, and its leader for a barrier while there is a `ticket`. */
 export const polling = (
   node: CallContext,
@@ -49,11 +74,7 @@ export const polling = (
 ): Observable<State> =>
   merge(
     statesOf(node),
-    interval(POLL_MS, scheduler).pipe(
-      startWith(0),
-      tap(() => requestOrThrow(node, { type: 'reportsWanted', ticket: ticket?.() })),
-      ignoreElements(),
-    ),
+    repeating(() => requestOrThrow(node, { type: 'reportsWanted', ticket: ticket?.() }), scheduler),
   )
 
 /** A timer of the runtime fires at once if it is longer. */

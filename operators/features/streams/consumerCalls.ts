@@ -1,26 +1,14 @@
-import {
-  concatMap,
-  first,
-  ignoreElements,
-  interval,
-  map,
-  merge,
-  startWith,
-  tap,
-  type Observable,
-} from 'rxjs'
+import { concatMap, map, raceWith, type Observable } from 'rxjs'
 import { ConfigError, NoState, Timeout } from '../../../lib/errors.ts'
 import { isStateless } from '../../../lib/witnesses.ts'
 import { leaderOf } from '../../../lib/state.ts'
 import type { Mark } from '../../../lib/entries/marks.ts'
 import type { Index } from '../../../lib/types.ts'
 import type { ConsumerStatus } from '../../types/streams.ts'
-import { deadline, requestOrThrow, statesOf } from '../comparison/calls.ts'
+import { askUntil, deadline } from '../comparison/calls.ts'
 import { pausedAt } from './attempts.ts'
 import { resumableAfter } from './pages.ts'
 import type { Source } from './source.ts'
-
-const REPEAT_MS = 100
 
 /** The first position from `position` on after which this server has all commits, in its outbox or its log. */
 export const deliverableAfter = (source: Source, position: Index): Index =>
@@ -65,18 +53,13 @@ export const resumeConsumer = (
         skip === undefined
           ? !deaths().some((term) => survived.includes(term))
           : (driver.facts().consumers.positions.get(name) ?? skip) >= skip
-      const asking$ = interval(REPEAT_MS, scheduler).pipe(
-        startWith(0),
-        tap(() => requestOrThrow(core, { type: 'markWanted', mark })),
-      )
       const late$ = deadline(proposeTimeout, scheduler).pipe(
-        tap(() => {
+        map(() => {
           throw new Timeout(proposeTimeout, 'unknown')
         }),
       )
-      return merge(statesOf(core), merge(asking$, late$).pipe(ignoreElements())).pipe(first(isDone))
+      return askUntil(core, { type: 'markWanted', mark }, isDone, scheduler).pipe(raceWith(late$))
     }),
-    map(() => undefined),
   )
 
 function checkResume({ core, driver }: Source, name: string, skip = 0): void {

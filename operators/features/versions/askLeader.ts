@@ -1,4 +1,4 @@
-import { defer, filter, first, ignoreElements, interval, map, merge, startWith, tap } from 'rxjs'
+import { defer, filter, first, ignoreElements, map, merge, tap } from 'rxjs'
 import type { Observable, SchedulerLike } from 'rxjs'
 import { NotLeader, Timeout, UpgradeRefused } from '../../../lib/errors.ts'
 import { leaderOf, peerOf } from '../../../lib/state.ts'
@@ -6,10 +6,14 @@ import type { Step } from '../../../lib/turn.ts'
 import type { Index, Millis } from '../../../lib/types.ts'
 import { isUpgradeTo, type WantedUpgrade } from '../../../lib/entries/upgrades.ts'
 import { upgradeFailureIn } from '../../machines/common/deduplication.ts'
-import { deadline, polling, requestOrThrow, type CallContext } from '../comparison/calls.ts'
+import {
+  deadline,
+  polling,
+  repeating,
+  requestOrThrow,
+  type CallContext,
+} from '../comparison/calls.ts'
 import { whyUncommitted } from './versions.ts'
-
-const REPEAT_MS = 100
 
 /** Has the leader append an upgrade, and emits the version in force once this server has applied that entry. */
 export const askLeader = (
@@ -50,7 +54,7 @@ export const askLeader = (
         throw new Timeout(timeout, 'unknown', whyUncommitted(node.state, version))
       }),
     )
-    const asking$ = interval(REPEAT_MS, scheduler).pipe(startWith(0), filter(isOpen), tap(ask))
+    const asking$ = repeating(() => isOpen() && ask(), scheduler)
     const work$ = merge(polling(node, scheduler), late$, asking$).pipe(ignoreElements())
     return merge(work$, node.steps$).pipe(
       first(isDone),

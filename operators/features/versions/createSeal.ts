@@ -1,14 +1,8 @@
 import {
   filter,
-  first,
-  ignoreElements,
-  interval,
   map,
-  merge,
-  startWith,
   pipe,
   takeWhile,
-  tap,
   throttleTime,
   type OperatorFunction,
   type Observable,
@@ -18,7 +12,7 @@ import { ConfigError } from '../../../lib/errors.ts'
 import type { Event } from '../../../lib/events.ts'
 import type { Step } from '../../../lib/turn.ts'
 import { LATEST_SEAL } from '../../../lib/entries/upgrades.ts'
-import { requestOrThrow, statesOf, type CallContext } from '../comparison/calls.ts'
+import { askUntil, type CallContext } from '../comparison/calls.ts'
 
 /** Old and new servers may run side by side for days. */
 const REPEAT_MS = 250
@@ -31,15 +25,8 @@ export function createSeal(
 ): (level?: number) => Observable<void> {
   return (level = 1) => {
     if (level !== 1 && level !== LATEST_SEAL) throw new ConfigError('level', level, '1 or 2')
-    const asking$ = interval(REPEAT_MS, scheduler).pipe(
-      startWith(0),
-      tap(() => requestOrThrow(node, { type: 'sealWanted', level })),
-      ignoreElements(),
-    )
-    return merge(statesOf(node), asking$).pipe(
-      first(() => appliedLevel() >= level),
-      map(() => undefined),
-    )
+    const isDone = (): boolean => appliedLevel() >= level
+    return askUntil(node, { type: 'sealWanted', level }, isDone, scheduler, REPEAT_MS)
   }
 }
 
