@@ -40,6 +40,12 @@ const apart = specs(
   'operators/copies',
 )
 
+/** What installs other tools, such as Jest, pm2, Deno and Bun. `.ci/run` leaves these to `npm run test:release`. */
+const release = specs('release/**/*')
+
+/** Node.js parses these certificates at each start, which triples its cost. Only npm needs them. */
+const certificates = process.env.NODE_EXTRA_CA_CERTS ?? ''
+
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
 /** `coverage/test.json` of `npm test`, `coverage/test-all.json` of `npm run test:all`. */
@@ -56,6 +62,7 @@ const project = (test: TestUserConfig) => ({
   test: {
     // Simulated clusters allocate much, so a larger young generation saves them garbage collections.
     execArgv: ['--max-semi-space-size=64'],
+    env: { NODE_EXTRA_CA_CERTS: '', REGISTRY_CA_CERTS: certificates },
     setupFiles: ['spec/support/setup.ts'],
     // These limits only end what hangs, so they leave room for a busy machine and a slow disk.
     testTimeout: 120_000,
@@ -71,7 +78,7 @@ export default defineConfig({
       project({
         name: 'quick',
         include: specs('**/*'),
-        exclude: [...apart, ...slow],
+        exclude: [...apart, ...slow, ...release],
         isolate: false,
       }),
       project({
@@ -82,6 +89,12 @@ export default defineConfig({
         testTimeout: 300_000,
       }),
       project({ name: 'apart', include: apart, testTimeout: 300_000 }),
+      project({
+        name: 'release',
+        include: release,
+        env: { REGISTRY_CA_CERTS: certificates },
+        testTimeout: 600_000,
+      }),
     ],
     // Many specs wait for disks, sockets and elections. Each process has its own sixteenth of the ports.
     maxWorkers: Math.min(availableParallelism() + 2, 16),

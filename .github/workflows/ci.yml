@@ -39,7 +39,7 @@ jobs:
       - run: npm test
       # The slow tests run this on Node 20.
       - if: matrix.os == 'ubuntu' && matrix.node != 20
-        run: npm run test:all -- spec/e2e/runtimes spec/e2e/threads
+        run: npm run test:all -- spec/e2e/runtimes spec/release/runtimes spec/e2e/threads
 
   slow:
     name: slow tests, part ${{ matrix.shard }} of 3
@@ -63,3 +63,18 @@ jobs:
       - run: npm run test:all -- --project slow --project apart --shard ${{ matrix.shard }}/3
       - if: matrix.shard == 1
         run: npm run sim -- --protocol --seeds 100 && npm run sim -- --seeds 10
+
+  release:
+    name: tests with other tools
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+          cache: npm
+      - run: npm install
+      - run: npm run test:release

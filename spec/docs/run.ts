@@ -88,6 +88,7 @@ export function typeErrors(blocks: readonly Block[], context = ''): string[] {
   virtual.set(resolve('context.ts').replaceAll('\\', '/'), context + '\nexport {}\n')
   const host = ts.createCompilerHost(options)
   const { fileExists, readFile, getSourceFile } = host
+  host.jsDocParsingMode = ts.JSDocParsingMode.ParseForTypeErrors
   host.fileExists = (path) => virtual.has(path) || fileExists(path)
   host.readFile = (path) => virtual.get(path) ?? readFile(path)
   host.getSourceFile = (path, target, ...rest) => {

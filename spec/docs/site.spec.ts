@@ -32,6 +32,10 @@ it('the site makes pages of linked sources and folders, and leaves code as it is
   expect(files.get('app/main.ts.md')).toContain('ts\nhandlers[0](event)\n')
 })
 
+it('the site finds the target of each link in the manual, and begins with the tutorial', () => {
+  expect(sidebarOf(collectPages('.'))[0]!.items[0]!.link).toBe('/docs/guide/getting-started.md')
+})
+
 it('the site refuses a link to a missing file', () => {
   const root = folderWith({ 'README.md': '', 'docs/a.md': '[b](b.md)' })
   expect(() => collectPages(root)).toThrow('docs/a.md links to docs/b.md, which does not exist')

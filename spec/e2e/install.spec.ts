@@ -1,14 +1,5 @@
 import { spawn } from 'node:child_process'
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { gzipSync } from 'node:zlib'
@@ -16,25 +7,18 @@ import ts from 'typescript'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { freePorts } from '../../bench/harness/ports.ts'
 import { BOTH_FORMATS, LIBRARY } from '../../build/entries.ts'
-import { freeAddresses } from '../adapters/transport/testPeer.ts'
 import { eventually } from '../support/eventually.ts'
 import { packed, type Packed } from '../support/packed.ts'
 import { lacksBrowser, useBrowser } from './browser/dashboard.ts'
 import { BUNDLERS } from './bundlers.ts'
+import { explain, useCompiler } from './compiler.ts'
 import { exportEverything } from './inferredTypes.ts'
-import { execute, node, npm } from './npm.ts'
+import { addDriver, emptyApplication, installPackage } from './installed.ts'
+import { node } from './npm.ts'
 import { operateShop } from './operateShop.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'rxraft-install-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
-
-/** Creates an empty application. */
-function application(name: string): string {
-  const path = join(folder, name)
-  mkdirSync(path)
-  writeFileSync(join(path, 'package.json'), JSON.stringify({ type: 'module', private: true }))
-  return path
-}
 
 const CLI = 'node_modules/rxraft/dist/kv/cli.js'
 
@@ -44,42 +28,14 @@ const ENTRY_POINTS = Object.keys(LIBRARY)
   .map((name) => `rxraft/${name}`.replace('/index', ''))
 const IMPORTS = ENTRY_POINTS.map((name, i) => `import * as entry${i} from '${name}'\n`).join('')
 
-function addDriver(app: string): void {
-  const driver = join(app, 'node_modules/libsql')
-  mkdirSync(join(app, 'node_modules'), { recursive: true })
-  if (!existsSync(driver)) symlinkSync(resolve('node_modules/libsql'), driver, 'junction')
-}
-
-function compile(file: string, code: string, options: ts.CompilerOptions = {}): ts.Program {
-  writeFileSync(file, code)
-  return ts.createProgram([file], {
-    module: ts.ModuleKind.Node16,
-    target: ts.ScriptTarget.ES2022,
-    lib: ['lib.es2022.d.ts'],
-    strict: true,
-    declaration: true,
-    skipLibCheck: true,
-    ignoreDeprecations: '6.0',
-    types: ['node'],
-    typeRoots: [resolve('node_modules/@types')],
-    ...options,
-  })
-}
-
-function explain({ file, start, messageText }: ts.Diagnostic): string {
-  const line = file?.text.slice(start).split('\n')[0]
-  return `${line}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`
-}
-
 describe('the packed package', { timeout: 240_000 }, () => {
-  const app = application('packed')
+  const app = emptyApplication(join(folder, 'packed'))
+  const compile = useCompiler()
   let files: Packed['files'] = []
 
   beforeAll(async () => {
-    const tarball = await packed()
-    files = tarball.files
-    await npm(app, 'install', tarball.path)
-    cpSync('spec/e2e/application', app, { recursive: true })
+    await installPackage(app)
+    files = (await packed()).files
   }, 300_000)
 
   it('the package has the licences of the code and fonts that it bundles', () => {
@@ -230,25 +186,6 @@ describe('the packed package', { timeout: 240_000 }, () => {
     },
   )
 
-  it('the laws, file storage and values of another realm work under jest', async () => {
-    // Not in `devDependencies`: every installation from git would fetch its 300 packages.
-    const tools = application('tools')
-    await npm(tools, 'install', 'jest@30.5.2')
-    addDriver(app)
-    const config = {
-      testRegex: 'jest.cjs$',
-      transform: {},
-      testTimeout: 60_000,
-      cacheDirectory: tools,
-    }
-    const args = [join(tools, 'node_modules/jest/bin/jest.js'), '--config', JSON.stringify(config)]
-    const env = { ...process.env, PEERS: JSON.stringify(await freeAddresses(['a', 'b', 'c'])) }
-    const { stdout } = await execute(process.execPath, [...args, '--json'], { cwd: app, env })
-    expect((JSON.parse(stdout) as { numPassedTests: number }).numPassedTests).toBeGreaterThan(50)
-    const typed = compile(join(app, 'laws.cts'), JEST_TYPES)
-    expect(ts.getPreEmitDiagnostics(typed).map(explain)).toEqual([])
-  })
-
   // This comes last, so that all other entry points have run without the peer.
   it('tracing asks for its peer, and with it runs and has types', async () => {
     const file = join(app, 'traced.mts')
@@ -344,11 +281,4 @@ export class Service {
   readonly node = raft({ id: 'a', machine })
   readonly mail = coordinate(this.node).queue<string>('mail')
 }
-`
-
-const JEST_TYPES = `
-import { it } from '../tools/node_modules/@jest/globals'
-import { memory } from 'rxraft/storage/memory'
-import { storageLaws } from 'rxraft/testing'
-storageLaws(it, () => memory())
 `

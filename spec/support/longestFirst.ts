@@ -1,7 +1,14 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 /** Specs that take long for their size, the longest first. */
-const LONGEST = ['/e2e/install', '/adapters/storage/file.spec', '/docs/readme', '/e2e/']
+const LONGEST = [
+  '/release/installFromGit',
+  '/release/site',
+  '/e2e/install',
+  '/adapters/storage/file.spec',
+  '/docs/readme',
+  '/e2e/',
+]
 
 function rank({ moduleId }: TestSpecification): number {
   const found = LONGEST.findIndex((part) => moduleId.includes(part))

@@ -40,8 +40,7 @@ async function install(name: string, home: string): Promise<void> {
  * Creates an application with the programs of this folder, and the build in its `node_modules`. In the project's
  * own folder, Deno and Bun would follow the `paths` of tsconfig.json to the sources.
  */
-export function createApplication(): string {
-  const folder = fs.mkdtempSync(join(tmpdir(), 'rxraft-runtimes-'))
+export function createApplication(folder: string): void {
   const { dependencies } = JSON.parse(fs.readFileSync('package.json', 'utf8')) as {
     dependencies: object
   }
@@ -54,5 +53,4 @@ export function createApplication(): string {
   }
   fs.cpSync(new URL('programs', import.meta.url), folder, { recursive: true })
   fs.writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
-  return folder
 }

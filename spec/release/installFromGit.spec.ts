@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { afterAll, expect, it } from 'vitest'
-import { node, npm } from './npm.ts'
+import { node, npm } from '../e2e/npm.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'rxraft-install-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))

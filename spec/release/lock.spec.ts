@@ -5,13 +5,16 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { isHeld } from '../../../adapters/storage/file/lock.ts'
-import { bundle } from '../../../bench/harness/bundle.ts'
-import { programOf, type Runtime } from '../../e2e/runtimes/install.ts'
-import { temporaryDirectories } from './directories.ts'
+import { isHeld } from '../../adapters/storage/file/lock.ts'
+import { bundle } from '../../bench/harness/bundle.ts'
+import { programOf, type Runtime } from '../e2e/runtimes/install.ts'
+import { temporaryDirectories } from '../adapters/storage/directories.ts'
 
 const directory = temporaryDirectories()
-const script = await bundle(new URL('lockHolderProcess.ts', import.meta.url), directory())
+const script = await bundle(
+  new URL('../adapters/storage/lockHolderProcess.ts', import.meta.url),
+  directory(),
+)
 
 /** These variables keep Deno and Bun from contacting their makers. */
 const env = { ...process.env, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' }

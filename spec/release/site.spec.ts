@@ -1,7 +1,7 @@
 import { preview } from 'vite'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { lacksBrowser, shows, useBrowser } from './browser/dashboard.ts'
-import { execute } from './npm.ts'
+import { lacksBrowser, shows, useBrowser } from '../e2e/browser/dashboard.ts'
+import { execute } from '../e2e/npm.ts'
 
 describe.skipIf(lacksBrowser)('the site, below a path as on GitHub Pages', () => {
   const open = useBrowser()

@@ -1,0 +1,157 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest'
+import { freePorts } from '../../../bench/harness/ports.ts'
+import { blocksOf } from '../../docs/blocks.ts'
+import { remove } from '../../docs/run.ts'
+import { eventually } from '../../support/eventually.ts'
+import { execute } from '../npm.ts'
+import { createApplication, programOf, type Runtime } from './install.ts'
+
+export const PAGE = 'docs/reference/runtimes.md'
+const TOKEN = 'the-token-of-these-replicas'
+
+export const commandOf = (name: string): string =>
+  blocksOf(PAGE)
+    .find(({ code }) => code.startsWith(name))!
+    .code.replace(/ \\\n +/g, ' ')
+
+/** What comes before a program's file. Deno gets the permissions that the page names. */
+const argumentsOf = (runtime: Runtime): string[] =>
+  runtime === 'Deno' ? commandOf('deno').split(' ').slice(1, -1) : []
+
+/** These variables keep Deno and Bun from contacting their makers. */
+const env = { ...process.env, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' }
+
+/** Creates an application with the page's certificate for the tests of one file. Returns its folder. */
+export function useApplication(): string {
+  const cwd = mkdtempSync(join(tmpdir(), 'rxraft-runtimes-'))
+  afterAll(() => remove(cwd))
+  beforeAll(async () => {
+    createApplication(cwd)
+    await execute('sh', ['-c', commandOf('openssl')], { cwd })
+  })
+  return cwd
+}
+
+export async function run(
+  cwd: string,
+  runtime: Runtime,
+  ...args: readonly string[]
+): Promise<string> {
+  const options = { cwd, env, timeout: 90_000, killSignal: 'SIGKILL' } as const
+  const program = await programOf(runtime)
+  return (await execute(program, [...argumentsOf(runtime), ...args], options)).stdout
+}
+
+interface Status {
+  readonly id: string
+  readonly snapshotIndex: number
+}
+
+interface List {
+  readonly names: readonly string[]
+  readonly id: string
+  readonly role: string
+  readonly voters: readonly string[]
+}
+
+/** A process of programs/replica.js, which can start again with the same disk. */
+async function replicaOn(cwd: string, runtime: Runtime, port: number, options: object) {
+  const settings = { ...options, port, token: TOKEN, directory: `data-${port}` }
+  const args = [...argumentsOf(runtime), 'replica.js', JSON.stringify(settings)]
+  const program = await programOf(runtime)
+  let log = ''
+  const launch = () => {
+    const child = spawn(program, args, { cwd, env, stdio: ['ignore', 'ignore', 'pipe'] })
+    child.stderr.on('data', (chunk: Buffer) => (log += chunk.toString()))
+    return { child, closed: once(child, 'close') }
+  }
+  let running = launch()
+  const kill = (signal: NodeJS.Signals = 'SIGKILL') => (running.child.kill(signal), running.closed)
+  onTestFinished(async () => void (await kill()))
+  /** Resolves with `undefined` if the replica fails to answer. */
+  const ask = <T>(path: string, method = 'GET'): Promise<T | undefined> =>
+    fetch(`http://127.0.0.1:${port}${path}`, {
+      method,
+      headers: { authorization: `Bearer ${TOKEN}` },
+    })
+      .then((response) => (response.ok ? (response.json() as Promise<T>) : undefined))
+      .catch(() => undefined)
+  return {
+    kill,
+    ask,
+    restart: () => void (running = launch()),
+    log: () => log,
+    list: () => eventually(() => ask<List>('/list'), 'a list', { instead: () => log }),
+  }
+}
+
+type Replica = Awaited<ReturnType<typeof replicaOn>>
+
+/** Writes through these replicas, and calls `interrupt` while commands are under way. Resolves with the acknowledged ones. */
+async function writeThrough(replicas: readonly Replica[], interrupt: () => unknown) {
+  const acknowledged: string[] = []
+  let isDone = false
+  const writers = [...replicas, ...replicas].map(async ({ ask }) => {
+    while (!isDone) {
+      const name = crypto.randomUUID()
+      if ((await ask(`/add/${name}`, 'POST')) !== undefined) acknowledged.push(name)
+    }
+  })
+  await eventually(() => acknowledged.length >= 50, 'acknowledged commands', {
+    instead: () => replicas.map(({ log }) => log()),
+  }).finally(() => (isDone = true))
+  await Promise.all([interrupt(), ...writers])
+  return acknowledged
+}
+
+/** Kills the leader of three replicas under load, and then all of them. */
+export async function expectNoLoss(cwd: string, runtimes: readonly Runtime[], options = {}) {
+  await Promise.all([...new Set(runtimes)].map(programOf))
+  const ports = await freePorts(6)
+  const discover = ports.slice(3).map((port) => `127.0.0.1:${port}`)
+  const replicas = await Promise.all(
+    runtimes.map((runtime, i) =>
+      replicaOn(cwd, runtime, ports[i]!, { ...options, discover, listen: discover[i] }),
+    ),
+  )
+  const lists = () => Promise.all(replicas.map(({ list }) => list()))
+  const leader = await eventually(async () => {
+    const all = await lists()
+    const isWhole = all.every(({ voters }) => voters.length === 3)
+    return isWhole && replicas[all.findIndex(({ role }) => role === 'leader')]
+  })
+  const others = replicas.filter((replica) => replica !== leader)
+
+  const acknowledged = await writeThrough(replicas, leader.kill)
+  acknowledged.push(...(await writeThrough(others, leader.restart)))
+  await leader.list()
+  const killAll = () => Promise.all(replicas.map(({ kill }) => kill()))
+  acknowledged.push(...(await writeThrough(replicas, killAll)))
+  for (const { restart } of replicas) restart()
+
+  for (const { names, id } of await lists()) {
+    expect(names).toEqual(expect.arrayContaining(acknowledged))
+    expect(new Set(names).size).toBe(names.length)
+    // `admin` asks the other servers through the transport.
+    const status = await eventually(() => leader.ask<Status>(`/servers/${id}/status`))
+    expect(status.id).toBe(id)
+    expect(status.snapshotIndex).toBeGreaterThan(0)
+  }
+  const exits = await Promise.all(replicas.map(({ kill }) => kill('SIGTERM')))
+  expect(exits.map(([code]: unknown[]) => code)).toEqual([0, 0, 0])
+}
+
+/** Runs the guide's three servers in threads. */
+export async function expectThreadsToCount(cwd: string, runtime: Runtime) {
+  const blocks = blocksOf('docs/guide/threads.md')
+  const { code } = blocks.find(({ marks }) => marks.includes('threads.mjs'))!
+  writeFileSync(join(cwd, 'threads.mjs'), code)
+  onTestFinished(() => remove(join(cwd, 'threads')))
+  const lines = (await run(cwd, runtime, 'threads.mjs')).trim().split('\n')
+  expect(lines.sort()).toEqual(['counted to 1', 'counted to 2', 'counted to 3'])
+}

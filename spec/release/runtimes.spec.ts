@@ -1,0 +1,51 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { freePorts } from '../../bench/harness/ports.ts'
+import { authority } from '../adapters/transport/certificates.ts'
+import {
+  commandOf,
+  expectNoLoss,
+  expectThreadsToCount,
+  run,
+  useApplication,
+} from '../e2e/runtimes/cases.ts'
+import type { Runtime } from '../e2e/runtimes/install.ts'
+
+const cwd = useApplication()
+
+describe.runIf(process.platform === 'linux')('Deno and Bun', () => {
+  it.each<[string, Runtime[]]>([
+    ['Deno', ['Deno', 'Deno', 'Deno']],
+    ['Bun', ['Bun', 'Bun', 'Bun']],
+    ['one of each', ['Node.js', 'Deno', 'Bun']],
+  ])('three replicas lose nothing to kill -9 on %s', (_, runtimes) => expectNoLoss(cwd, runtimes))
+
+  it.each<Runtime>(['Deno', 'Bun'])(
+    '%s refuses `secret` at the start, and the remedies for clients work',
+    async (runtime) => {
+      const { issue } = authority()
+      const uri = 'raft://rxraft%2Fclients/shop'
+      const settings = {
+        addresses: (await freePorts(2)).map((port) => `127.0.0.1:${port}`),
+        own: issue(['raft://rxraft/*']),
+        clients: [issue([uri]), issue([`https://x, URI:${uri}`])],
+      }
+      const lacks = `unsupported: \`secret\` needs TLS with pre-shared keys, which ${runtime} lacks: `
+      const refusal = (remedy: string): unknown =>
+        expect.toSatisfy((text: string) => text.startsWith(lacks) && text.includes(remedy))
+      const [servers, clients] = [refusal(commandOf('openssl')), refusal('`serveWebSockets`')]
+
+      expect(JSON.parse(await run(cwd, runtime, 'clients.js', JSON.stringify(settings)))).toEqual({
+        refusals: [servers, servers, clients, clients],
+        results: [1, 2, expect.stringContaining('not a certificate of a client')],
+      })
+      expect(existsSync(join(cwd, 'refused'))).toBe(false)
+    },
+  )
+
+  it.each<Runtime>(['Deno', 'Bun'])(
+    "the guide's servers in three threads count, and end by themselves, on %s",
+    (runtime) => expectThreadsToCount(cwd, runtime),
+  )
+})
