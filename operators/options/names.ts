@@ -1,3 +1,4 @@
+import { METHOD_OPTIONS } from '../support/methods.ts'
 import { optionCheck } from './optionCheck.ts'
 
 const PROTOCOL = `witnesses addresses priorities electionTimeout preVote checkQuorum diskStall catchUpRounds
@@ -32,19 +33,7 @@ export const OPTION_NAMES = {
   defineMachine: 'initial commands queries version upgrade clock fingerprint snapshot restore',
   defineUpgrade: 'version upgrade commands queries clock fingerprint snapshot restore empty',
 
-  'node.apply': 'signal timeout onQueued',
-  'node.ready': 'signal',
-  'node.propose': 'timeout request',
-  'node.query': 'consistency timeout',
-  'node.submit': 'request encoded ordered forward',
-  'node.follow': 'after includeFailed signal query',
-  'node.consume': 'after includeFailed results retryDelay',
-  'node.change': 'voters learners witnesses remove addresses priorities wantedVoters expected',
-  'node.upgrade': 'timeout force',
-  'node.backup': 'consistency timeout signal store',
-  'node.verify': 'timeout',
-  'node.repair': 'from timeout',
-  'node.stop': 'timeout snapshot',
+  ...METHOD_OPTIONS,
 
   propose: 'ordered forward concurrency buffer',
   query: 'concurrency buffer consistency timeout',

@@ -190,17 +190,17 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-11-transfer-before-handler',
     defect: 'A leaving leader transfers while a consumer has a commit in hand.',
-    file: 'operators/node/withStop.ts',
-    find: 'work.afterHandlers(node.transfer(to))',
-    replace: 'node.transfer(to)',
+    file: 'operators/support/methods.ts',
+    find: "transfer: { promise: same, stop: 'delays' }",
+    replace: "transfer: { promise: same, stop: 'serves' }",
     setting: { replicas: 'commit in hand' },
   },
   {
     name: 'replica-11-change-before-handler',
     defect: 'A leaving leader gives up its vote while a consumer has a commit in hand.',
-    file: 'operators/node/withStop.ts',
-    find: 'work.afterHandlers(node.change(plan))',
-    replace: 'node.change(plan)',
+    file: 'operators/support/methods.ts',
+    find: "promise: indexOf, stop: 'delays'",
+    replace: "promise: indexOf, stop: 'serves'",
     setting: { replicas: 'commit in hand' },
   },
   {

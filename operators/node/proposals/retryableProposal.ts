@@ -8,7 +8,12 @@ import type { RequestIdLease, RequestIds } from './requestIds.ts'
 /** The parts of a node that a proposal needs. */
 export interface ProposalContext<C, R> {
   readonly requestIds: RequestIds
-  readonly request: (command: C, request: RequestHeader, observer: SubmitObserver<R>) => void
+  readonly request: (
+    command: C,
+    request: RequestHeader,
+    observer: SubmitObserver<R>,
+    encoded?: Uint8Array,
+  ) => void
   /** The result of a request, if this server knows it. */
   readonly find: (request: RequestHeader) => CommandResult | undefined
 }
@@ -38,6 +43,8 @@ export class RetryableProposal<C, R> {
     private readonly context: ProposalContext<C, R>,
     /** From the caller, who then numbers the commands. */
     private readonly givenId?: RequestHeader,
+    /** A copy, because the caller may change its command while the session opens, or before a retry. */
+    private readonly encoded?: Uint8Array,
   ) {}
 
   /** Whether an attempt may have taken effect, or still can. */
@@ -101,7 +108,7 @@ export class RetryableProposal<C, R> {
     const { context, command } = this
     const known = context.find(request)
     if (known !== undefined) return this.#useKnownResult(known, observer)
-    context.request(command, request, {
+    const attempt: SubmitObserver<R> = {
       queued: (index, term) => {
         this.#isRefused = false
         observer.queued?.(index, term)
@@ -112,7 +119,8 @@ export class RetryableProposal<C, R> {
         if (!(error instanceof SessionExpired)) return this.#onFailed(error, observer)
         this.#onSessionExpired(observer, isLast)
       },
-    })
+    }
+    context.request(command, request, attempt, this.encoded)
   }
 
   /** This server has applied the command already, after an earlier attempt. */

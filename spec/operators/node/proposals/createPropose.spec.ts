@@ -79,7 +79,10 @@ it('a proposal is abandoned only when all its attempts are superseded', () => {
   const clock = new VirtualTimeScheduler()
   const deadlines = new Deadlines(clock)
   const timing = { timeout: 5000, retryDelay: 50, deadlines, scheduler: clock }
-  const proposal$ = createPropose(context, timing)('x')
+  const codec = { encode: () => new Uint8Array() }
+  const proposal$ = createPropose({ ...context, codec }, timing, { admit: (command) => command })(
+    'x',
+  )
   const emitted: string[] = []
   for (const name of ['one', 'two']) {
     proposal$.subscribe({

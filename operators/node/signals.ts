@@ -10,27 +10,17 @@ const STOP_TIMEOUT_MS = 25_000
 const endings = new Set<() => unknown>()
 let isExiting = false
 
-/** Carries out the option `handleSignals`, from `connect()` to the end of the node. */
-export function withSignals<C, R, Q, A, S>(
+/** Carries out the option `handleSignals`, from this call to the end of the node. */
+export function listenForSignals<C, R, Q, A, S>(
   node: RaftNode<C, R, Q, A, S>,
   handleSignals: NonNullable<RaftOptions<S, C, R>['handleSignals']>,
-): RaftNode<C, R, Q, A, S> {
-  if (handleSignals === false) return node
+): void {
+  if (handleSignals === false) return
   const end = (): unknown =>
     handleSignals === true ? node.stop({ timeout: STOP_TIMEOUT_MS }) : handleSignals(node)
-  return {
-    ...node,
-    connect: () => {
-      listen(end)
-      node.tools.ending$.subscribe(() => forget(end))
-      return node.connect()
-    },
-  }
-}
-
-function listen(end: () => unknown): void {
   if (endings.size === 0) for (const signal of SIGNALS) globalThis.process?.on(signal, onSignal)
   endings.add(end)
+  node.tools.ending$.subscribe(() => forget(end))
 }
 
 /** The listeners outlast the nodes during an exit, because a second signal must not cut it short. */

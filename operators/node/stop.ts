@@ -11,14 +11,13 @@ import {
   take,
   takeUntil,
   takeWhile,
-  throwError,
   timeout,
   TimeoutError,
   timer,
   ignoreElements,
   type Observable,
 } from 'rxjs'
-import { messageOf, Stopped, TransferFailed } from '../../lib/errors.ts'
+import { messageOf, TransferFailed } from '../../lib/errors.ts'
 import { otherVoters } from '../../lib/state.ts'
 import type { Millis } from '../../lib/types.ts'
 import type { ClosableStorage } from './closableStorage.ts'
@@ -42,7 +41,7 @@ interface StopContext extends Reporting {
   readonly driver: Pick<MachineDriver<never, unknown>, 'released' | 'hasQueries'>
   readonly storage: ClosableStorage
   readonly work: Work
-  readonly admission?: { readonly waiting: { readonly isEmpty: boolean } }
+  readonly admission: { readonly waiting: { readonly isEmpty: boolean } }
 }
 
 type Stopping = Pick<
@@ -50,40 +49,21 @@ type Stopping = Pick<
   'id' | 'scheduler' | 'transfer' | 'leader$' | 'snapshot'
 >
 
-type Unstoppable<C, R, Q, A, S> = Omit<RaftNode<C, R, Q, A, S>, 'stop' | 'onStop'>
-
 /**
- * Adds `node.stop` and `node.onStop`. New commands and queries then fail without effect, so that those under way can end. They pass while
- * the stop waits for work, because nothing tells the calls of that work from others.
+ * Creates `node.stop`. From then on new commands and queries fail without effect, so that those under way can end. They
+ * pass while the stop waits for work, because nothing tells the calls of that work from others.
  */
-export function withStop<C, R, Q, A, S>(
-  node: Unstoppable<C, R, Q, A, S>,
-  context: StopContext,
-): RaftNode<C, R, Q, A, S> {
+export function createStop(node: () => Stopping, context: StopContext) {
   let stopped: Promise<void> | undefined
   let isStopping = false
-  const { work } = context
-  const isRefusing = (): boolean => isStopping && !work.isAwaited
-  const refusal = (): Stopped => new Stopped('none')
   return {
-    ...node,
-    apply: (command, options) =>
-      isRefusing() ? Promise.reject(refusal()) : node.apply(command, options),
-    propose: (command, options) =>
-      isRefusing() ? throwError(refusal) : node.propose(command, options),
-    query: (query, options) => (isRefusing() ? throwError(refusal) : node.query(query, options)),
-    readIndex: (options) => (isRefusing() ? throwError(refusal) : node.readIndex(options)),
-    submit: (command, observer, options) =>
-      isRefusing() ? observer.failed(refusal()) : node.submit(command, observer, options),
-    transfer: (to) => work.afterHandlers(node.transfer(to)),
-    change: (plan) => work.afterHandlers(node.change(plan)),
-    onStop: (task) => work.add(task),
-    stop: async ({ timeout = CLOSE_MS, snapshot = false } = {}) => {
+    isRefusing: (): boolean => isStopping && !context.work.isAwaited,
+    stop: async ({ timeout = CLOSE_MS, snapshot = false }: StopOptions = {}): Promise<void> => {
       checkStopTimeout(timeout)
       // A task may call `stop()` while the first call begins it.
       if (isStopping) return Promise.resolve().then(() => stopped)
       isStopping = true
-      stopped = lastValueFrom(stop(node, context, { timeout, snapshot }), {
+      stopped = lastValueFrom(stop(node(), context, { timeout, snapshot }), {
         defaultValue: undefined,
       })
       return stopped
@@ -143,8 +123,7 @@ function close(
   const { isStarted } = core
   const isRunning = (): boolean => isStarted && !core.isStopped
   const isBusy = (): boolean =>
-    isRunning() &&
-    (core.isAwaited || admission?.waiting.isEmpty === false || driver.hasQueries?.() === true)
+    isRunning() && (core.isAwaited || !admission.waiting.isEmpty || driver.hasQueries?.() === true)
   const close$ = defer(() => {
     const closeStorage$ = storage.detach()
     core.disconnect()
