@@ -1,11 +1,15 @@
+import { throwError } from 'rxjs'
 import { ConfigError, DirectoryLocked } from '../../lib/errors.ts'
 import type { Storage } from '../../operators/types/adapterTypes.ts'
 import type { KeyValueStore, StoredPair, StoreWrite } from './custom/keyValueStore.ts'
 import { storageOn } from './custom/storageOn.ts'
+import { guardDirectory } from './level/guardDirectory.ts'
 
 /** What the storage uses of an `abstract-level` database or sublevel. */
 export interface LevelDatabase {
   open(): Promise<unknown>
+  close?(): Promise<unknown>
+  readonly status?: string
   iterator(options: object): AsyncIterable<unknown>
   batch(operations: Operation[], options: object): Promise<unknown>
   readonly location?: string
@@ -31,7 +35,7 @@ const storages = new WeakMap<LevelDatabase, Storage>()
  * It uses the keys that begin with `raft/`, and writes with `sync: true`. IndexedDB ignores that option, so a power
  * cut can lose acknowledged entries there. Close the database yourself, after the node has stopped.
  *
- * Errors with `StorageError` if the database fails or is damaged, and with `DirectoryLocked` if another node of this
+ * Errors with `StorageError` if the database fails, is damaged or lies among the files of another storage, and with `DirectoryLocked` if another node of this
  * process or another tab uses it.
  */
 export function level(database: LevelDatabase): Storage {
@@ -42,13 +46,26 @@ export function level(database: LevelDatabase): Storage {
       "an abstract-level database, such as new Level('./data')",
     )
   }
-  if (!storages.has(database))
-    storages.set(
-      database,
-      storageOn(() => open(database)),
-    )
+  if (!storages.has(database)) storages.set(database, createStorage(database))
   return storages.get(database)!
 }
+
+function createStorage(database: LevelDatabase): Storage {
+  const root = rootOf(database)
+  try {
+    const guard = guardDirectory(root.location, database.prefix ?? '')
+    return storageOn(async () => guard(await open(database)))
+  } catch (error) {
+    // A new database opens itself in a microtask, unless it is closed before.
+    if (root.status === 'opening') root.close?.().catch(() => undefined)
+    return () => throwError(() => error)
+  }
+}
+
+const rootOf = (database: LevelDatabase): LevelDatabase =>
+  database.location === undefined
+    ? ((database.db as LevelDatabase | undefined) ?? database)
+    : database
 
 async function open(database: LevelDatabase): Promise<KeyValueStore> {
   await database.open()
@@ -72,7 +89,7 @@ const LOCK_TIMEOUT_MS = 2_000
 /** LevelDB locks its directory, but all tabs can open one IndexedDB. Returns a function that unlocks. */
 async function lockOutOtherTabs(database: LevelDatabase): Promise<() => void> {
   const locks = (globalThis as { navigator?: { locks?: WebLocks } }).navigator?.locks
-  const location = database.location ?? (database.db as LevelDatabase | undefined)?.location
+  const { location } = rootOf(database)
   if (locks === undefined || location === undefined || !('indexedDB' in globalThis)) return () => {}
   const name = location + (database.prefix ?? '')
   const signal = AbortSignal.timeout(LOCK_TIMEOUT_MS)

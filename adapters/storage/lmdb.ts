@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises'
 import type * as Lmdb from 'lmdb'
 import { Observable } from 'rxjs'
-import { ConfigError, messageOf, StorageError } from '../../lib/errors.ts'
+import { ConfigError, messageOf } from '../../lib/errors.ts'
 import type { DiskEvent } from '../../lib/storage.ts'
 import type { Storage } from '../../operators/types/adapterTypes.ts'
 import { checkNode } from '../runtime.ts'
@@ -9,7 +9,8 @@ import type { KeyValueStore, StoreWrite } from './custom/keyValueStore.ts'
 import { storageOn } from './custom/storageOn.ts'
 import { nodeFileSystem, syncDirectory } from './file/filesystem.ts'
 import { lockDirectory, type LockOwner } from './file/lockDirectory.ts'
-import { segmentNumbers } from './file/log/segment.ts'
+import { checkFile } from './lmdb/checkFile.ts'
+import { isSegment, refuseOtherLog } from './otherLogs.ts'
 
 type Database = Lmdb.RootDatabase<Uint8Array, string>
 
@@ -21,7 +22,7 @@ type Database = Lmdb.RootDatabase<Uint8Array, string>
  * ```
  *
  * Errors with `DirectoryLocked` if another node or process uses the directory, and with `StorageError` if the database
- * fails or is damaged, or if the disk is full. Throws `ConfigError`.
+ * fails or is damaged, if the disk is full, or if the directory has the log of another storage. Throws `ConfigError`.
  */
 export function lmdb(directory: string): Storage {
   checkNode()
@@ -58,7 +59,10 @@ async function open(
     await Promise.resolve(database?.close()).finally(unlock)
   }
   try {
-    await refuseOtherLog(directory)
+    const names = await readdir(directory)
+    if (!names.includes('data.mdb') || names.some(isSegment))
+      refuseOtherLog('lmdb', directory, names)
+    checkFile(directory)
     const opened: Database = (database = library.open({
       path: directory,
       // By default, a path with a dot names a file.
@@ -80,14 +84,6 @@ async function open(
     await close()
     throw error
   }
-}
-
-/** A node would start empty beside its old log, and could vote twice in a term. */
-async function refuseOtherLog(directory: string): Promise<void> {
-  if (segmentNumbers(await readdir(directory)).length === 0) return
-  throw new StorageError(
-    `${directory} has a log of file(), which lmdb() cannot read. Keep file(), or replace this server by one with another id and an empty directory`,
-  )
 }
 
 async function write(database: Database, changes: readonly StoreWrite[]): Promise<void> {

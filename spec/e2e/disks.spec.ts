@@ -1,14 +1,7 @@
-import {
-  closeSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  readSync,
-  truncateSync,
-  writeSync,
-} from 'node:fs'
+import { closeSync, openSync, readdirSync, readFileSync, readSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { tearAt } from '../adapters/storage/directories.ts'
 import { get, put } from './clients.ts'
 import { freePorts } from '../../bench/harness/ports.ts'
 import { Servers, statusOf } from './servers.ts'
@@ -40,7 +33,7 @@ describe('damaged directories', () => {
   test('a torn last record is cut off, and the server catches up [F14]', async () => {
     const { id, data } = await killedFollower()
     const { path, end } = lastWritten(data)
-    truncateSync(path, end - 3)
+    tearAt(path, end - 3)
 
     const server = servers.start(id)
     const leader = await servers.leader()

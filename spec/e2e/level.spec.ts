@@ -51,10 +51,11 @@ describe('level on LevelDB', () => {
     const batch = vi.spyOn(own, 'batch')
     await saveAll(level(own), [save(1, 1, 'a')])
     const writer = { key: expect.stringContaining('raft/writer/') as string }
+    const writes = { key: 'raft/writes' }
     expect(batch.mock.calls).toMatchObject([
-      [[writer], { sync: true }],
-      [[writer], { sync: true }],
-      [[{ key: 'raft/state' }, writer], { sync: true }],
+      [[writer, writes], { sync: true }],
+      [[writer, writes], { sync: true }],
+      [[{ key: 'raft/state' }, writer, writes], { sync: true }],
     ])
     expect(await own.get('mine')).toBe('kept')
   })

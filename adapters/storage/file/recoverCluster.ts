@@ -221,10 +221,11 @@ async function replaceLastSegment(
   save: Save,
 ): Promise<void> {
   const { logId, sequence, segments } = found
-  const tail = rewriteLastSegment(found, { cluster, hasSkips: true })!
   const { number } = segments.at(-1)!
   const ballot = { term: save.term, vote: save.vote }
-  const content = Buffer.alloc(tail.length + recordLength(bodyLength(ballot, [save])))
+  const size = found.tail!.length + recordLength(bodyLength(ballot, [save]))
+  const tail = rewriteLastSegment(found, { cluster, hasSkips: true, size })!
+  const content = Buffer.alloc(size)
   tail.copy(content)
   const position = { logId: logId!, segment: number, offset: tail.length, sequence: sequence + 1 }
   encodeRecord(content.subarray(tail.length), position, ballot, [save])

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { mkdtempSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect } from 'vitest'
@@ -22,6 +22,10 @@ export async function released(directory: string): Promise<void> {
   const release = await lockDirectory(directory, () => false)
   await release()
 }
+
+/** Leaves a segment as a crash during a write does: with its preallocated zeros from `at` on. */
+export const tearAt = (segment: string, at: number): void =>
+  writeFileSync(segment, readFileSync(segment).fill(0, at))
 
 /** All regular files of a directory with their bytes, except preallocated segments. */
 export function contentOf(directory: string): Record<string, Buffer> {

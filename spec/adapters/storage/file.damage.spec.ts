@@ -4,7 +4,11 @@ import { crc32 } from 'node:zlib'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { file } from '../../../adapters/storage/file.ts'
 import { encodeRecord, readRecord } from '../../../adapters/storage/file/log/record.ts'
-import { encodeHeader, SEGMENT_HEADER } from '../../../adapters/storage/file/log/segment.ts'
+import {
+  decodeHeader,
+  encodeHeader,
+  SEGMENT_HEADER,
+} from '../../../adapters/storage/file/log/segment.ts'
 import { CorruptLog, UnknownFormat } from '../../../lib/errors.ts'
 import type { Ballot } from '../../../lib/types.ts'
 import { contentOf, expectUnchanged, temporaryDirectories } from './directories.ts'
@@ -108,16 +112,17 @@ beforeAll(async () => {
 })
 
 describe('a torn tail is cut off', () => {
-  it('a torn tail is cut off wherever the file ends within the last record [F14]', async () => {
+  it('a torn tail is cut off wherever a file of unknown size ends within the last record [F14]', async () => {
     const [start, end] = offsets.slice(-2) as [number, number]
-    for (let at = start + 1; at < end; at++) await expectCut(whole.subarray(0, at))
+    const released = Buffer.from(whole)
+    encodeHeader({ ...decodeHeader(whole, FIRST), size: 0 }).copy(released)
+    for (let at = start + 1; at < end; at++) await expectCut(released.subarray(0, at))
   })
 
   it('a torn tail is cut off wherever the preallocated zeros begin within the last record [F14]', async () => {
     const [start, end] = offsets.slice(-2) as [number, number]
     for (let at = start + 1; at < end; at++) {
-      const bytes = Buffer.concat([whole.subarray(0, end), Buffer.alloc(3000)])
-      bytes.fill(0, at)
+      const bytes = Buffer.from(whole).fill(0, at)
       if (!bytes.subarray(0, end).equals(whole.subarray(0, end))) await expectCut(bytes)
     }
   })
@@ -154,15 +159,15 @@ describe('a torn tail is cut off', () => {
   })
 
   it('each torn tail leaves a backup of its own', async () => {
-    const path = directoryWith({ [FIRST]: whole.subarray(0, offsets[4]! - 1) })
+    const path = directoryWith({ [FIRST]: Buffer.from(whole).fill(0, offsets[4]! - 1) })
     await reopen(open(path))
-    writeFileSync(join(path, FIRST), whole.subarray(0, offsets[3]! - 1))
+    writeFileSync(join(path, FIRST), Buffer.from(whole).fill(0, offsets[3]! - 1))
     await reopen(open(path))
     expect(Object.keys(contentOf(path))).toEqual([FIRST, `${FIRST}.2.broken`, `${FIRST}.broken`])
   })
 
   it('a segment that lacks only its preallocated end counts as intact', async () => {
-    const path = directoryWith({ [FIRST]: Buffer.concat([whole, Buffer.alloc(5000)]) })
+    const path = directoryWith({ [FIRST]: whole.subarray(0, offsets[4]! + 8) })
     const { batches, notices } = await reopen(open(path))
     expect([entriesOf(batches), notices]).toEqual([logAfter(saves), []])
   })
@@ -190,6 +195,21 @@ describe('damage is refused', { timeout: 240_000 }, () => {
     for (const at of [start + 100, start + 1500, end - 20]) {
       await expectRefusal({ [FIRST]: flipped(bytes, at) }, { file: FIRST, offset: start })
     }
+  })
+
+  it('a last segment that is cut short within or between its records is refused', async () => {
+    for (const offset of offsets) {
+      for (const at of offset === offsets[4] ? [offset] : [offset, offset + 20, offset + 60]) {
+        const where = { file: FIRST, offset, reason: `cut short: it has ${at} of 16384 bytes` }
+        await expectRefusal({ [FIRST]: whole.subarray(0, at) }, where)
+      }
+    }
+  })
+
+  it('a later segment that is cut to its header is refused', async () => {
+    const all = await logOf([1, 2].map((i) => save(i, 1, 'a', batch(i, 1, ['x'.repeat(9000)]))))
+    const cut = { ...all, [SECOND]: all[SECOND]!.subarray(0, SEGMENT_HEADER) }
+    await expectRefusal(cut, { file: SECOND, reason: 'cut short' })
   })
 
   it('a middle record that was overwritten with zeros is refused', async () => {

@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Subject } from 'rxjs'
 import { describe, expect, it } from 'vitest'
@@ -7,7 +7,7 @@ import { nodeFileSystem, type FileSystem } from '../../../adapters/storage/file/
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { StorageError } from '../../../lib/errors.ts'
 import type { Save } from '../../../lib/storage.ts'
-import { fingerprintOf, temporaryDirectories } from './directories.ts'
+import { fingerprintOf, temporaryDirectories, tearAt } from './directories.ts'
 import { faulty, systemError, type Change, type CallOutcome } from './faulty.ts'
 import {
   batch,
@@ -237,7 +237,7 @@ describe('a directory that cannot be used is refused [F22]', () => {
   it('a directory is refused if a torn file cannot be backed up, and nothing is changed', async () => {
     const path = directory()
     await saveAll(file(path), appends(2))
-    truncateSync(join(path, '00000001.log'), 4096 + 60)
+    tearAt(join(path, '00000001.log'), 4096 + 60)
     const before = fingerprintOf(path)
     const files = faulty((change) => (change === 'copy' ? 'fails' : 'works'), { code: 'EIO' })
     expect(await run(fileStorage(files, path, 1 << 20)).ended()).toBeInstanceOf(StorageError)

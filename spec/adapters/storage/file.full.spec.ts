@@ -1,9 +1,9 @@
-import { fstatSync, readdirSync, readFileSync, truncateSync } from 'node:fs'
+import { fstatSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { nodeFileSystem, type FileSystem } from '../../../adapters/storage/file/filesystem.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
-import { temporaryDirectories } from './directories.ts'
+import { tearAt, temporaryDirectories } from './directories.ts'
 import { faulty, type CallOutcome } from './faulty.ts'
 import type { Save } from '../../../lib/storage.ts'
 import {
@@ -56,7 +56,7 @@ async function tear(path: string): Promise<void> {
   const file = join(path, '00000001.log')
   await expect.poll(() => readdirSync(path).includes('lock')).toBe(false)
   const bytes = readFileSync(file)
-  truncateSync(file, bytes.findLastIndex((byte) => byte !== 0) - 2)
+  tearAt(file, bytes.findLastIndex((byte) => byte !== 0) - 2)
 }
 
 describe('a disk that is full', () => {

@@ -56,7 +56,10 @@ describe('inspect and verify', () => {
   it('inspect and verify report a torn tail without cutting it off', async () => {
     const last = Object.keys(made.rest).filter(isSegment).at(-1)!
     const { used } = (await inspect(directoryWith(made.rest))).segments.at(-1)!
-    const path = directoryWith({ ...made.rest, [last]: made.rest[last]!.subarray(0, used - 9) })
+    const path = directoryWith({
+      ...made.rest,
+      [last]: Buffer.from(made.rest[last]!).fill(0, used - 9),
+    })
     const { torn } = await inspect(path)
     expect(torn).toMatchObject({ file: join(path, last) })
     expect((await verify(path)).problems).toEqual([])

@@ -1,4 +1,4 @@
-import fs, { constants, fstatSync, mkdirSync, truncateSync } from 'node:fs'
+import fs, { constants, fstatSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { diskSpace, file } from '../../../adapters/storage/file.ts'
@@ -6,7 +6,7 @@ import { nodeFileSystem, type FileSystem } from '../../../adapters/storage/file/
 import { LIVENESS_FILE } from '../../../adapters/storage/file/livenessFile.ts'
 import { lockDirectory } from '../../../adapters/storage/file/lock.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
-import { released, temporaryDirectories } from './directories.ts'
+import { released, tearAt, temporaryDirectories } from './directories.ts'
 import { systemError } from './faulty.ts'
 import { batch, reopen, save, saveAll } from '../../../testing/laws/storage/run.ts'
 
@@ -46,7 +46,7 @@ describe('Windows, which syncs only files that are open for writing', () => {
     const path = directory()
     await saveAll(file(path), [save(1, 1, 'a', batch(1, 1, ['x'])), save(2, 1, 'a')])
     await released(path)
-    truncateSync(join(path, '00000001.log'), 4096 + 60)
+    tearAt(join(path, '00000001.log'), 4096 + 60)
     const writable = new Set<number>()
     const files: FileSystem = {
       ...nodeFileSystem,

@@ -1,4 +1,4 @@
-import { mkdirSync, truncateSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { firstValueFrom, lastValueFrom } from 'rxjs'
 import { filter } from 'rxjs'
@@ -24,7 +24,7 @@ import {
   someBytes,
   write,
 } from '../../../testing/laws/storage/chunks.ts'
-import { contentOf, expectUnchanged, released } from './directories.ts'
+import { contentOf, expectUnchanged, released, tearAt } from './directories.ts'
 import { faulty } from './faulty.ts'
 import { directoryOfVersion } from './oldVersions.ts'
 import { batch, entriesOf, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
@@ -220,7 +220,7 @@ describe("the survivor's directory", () => {
     const path = await survivor()
     const used = (await inspect(path)).segments.at(-1)!.used
     const last = join(path, '00000002.log')
-    truncateSync(last, used - 10)
+    tearAt(last, used - 10)
     const torn = contentOf(path)
     const told = await recoverCluster(path, founding)
     expect(told.last).toEqual({ index: 2, term: 1 })

@@ -281,18 +281,19 @@ export class LogWriter {
   }
 
   /** Continues in a new segment. The current one is durable, because no write is in flight. */
-  async #startNextSegment(size: number): Promise<void> {
+  async #startNextSegment(needed: number): Promise<void> {
+    const size = Math.max(this.segmentSize, needed)
     const { logId, cluster, firstSequence } = this.#header
     const recordBytes = this.#end / (this.#sequence + 1 - firstSequence)
     const prepare = recordBytes >= LARGE_RECORD_BYTES ? prepareSparseSegment : prepareSegment
     const number = this.#header.number + 1
     const directFlag = await this.#segmentFor(size)
-    const header = { number, logId, firstSequence: this.#sequence + 1, cluster }
+    const header = { number, logId, firstSequence: this.#sequence + 1, cluster, size }
     const content = encodeHeader(header)
     const fd = await createSegment(this.files, this.#directory, number, content, directFlag).catch(
       (error: unknown) => {
         if (!isFull(error)) throw error
-        return this.#createWhenSpaceIsFree(number, content, Math.max(this.segmentSize, size))
+        return this.#createWhenSpaceIsFree(number, content, size)
       },
     )
     const previousFd = this.#fd

@@ -82,9 +82,10 @@ export async function openLog(
   const { state, segments, sequence, torn } = found
   const logId = found.logId ?? randomBytes(8).readBigUInt64LE()
   const number = segments.at(-1)?.number ?? 1
+  const size = Math.max(segmentSize, found.tail?.length ?? 0)
   const content =
-    rewriteLastSegment(found, { cluster }) ??
-    encodeHeader({ number, logId, firstSequence: 1, cluster })
+    rewriteLastSegment(found, { cluster, size }) ??
+    encodeHeader({ number, logId, firstSequence: 1, cluster, size })
   await removeDrafts(files, directory)
   const failures = new FailuresFile(files, directory, logId)
   const failed = await failures.load(state.snapshot?.index ?? 0)
@@ -158,7 +159,7 @@ async function removeOldSnapshots(
 /** Returns the content of the last segment with a changed header. */
 export function rewriteLastSegment(
   { tail, segments }: LoadedLog,
-  change: Pick<SegmentHeader, 'cluster' | 'hasSkips'>,
+  change: Pick<SegmentHeader, 'cluster' | 'hasSkips' | 'size'>,
 ): Buffer | undefined {
   if (tail === undefined) return undefined
   encodeHeader({ ...decodeHeader(tail, segments.at(-1)!.file), ...change }).copy(tail)

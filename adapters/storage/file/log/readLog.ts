@@ -4,6 +4,7 @@ import { CorruptLog, InvariantError } from '../../../../lib/errors.ts'
 import type { Index } from '../../../../lib/types.ts'
 import { isInstance } from '../../../../lib/support/values.ts'
 import { applySave, emptyLogState, truncateAndAppend, type LogState } from '../../log.ts'
+import { refuseOtherLog } from '../../otherLogs.ts'
 import { classifyTail } from './tornWrites.ts'
 import type { FileSystem } from '../filesystem.ts'
 import { IDENTITY_FILE, readIdentity } from '../identity.ts'
@@ -68,6 +69,7 @@ export async function readLog(files: FileSystem, directory: string): Promise<Loa
   const newest = snapshots.pop()
   const snapshot = newest === undefined ? undefined : await readSummary(files, newest)
   const numbers = segmentNumbers(names)
+  if (numbers.length === 0) refuseOtherLog('file', directory, names)
   // Only a snapshot that covers their entries allows the first segments to be missing.
   const first = snapshot === undefined ? 1 : (numbers[0] ?? 1)
   const reader = new LogReader(snapshot, snapshots, first)
@@ -120,7 +122,8 @@ class LogReader implements LoadedLog {
   }
 
   readSegment(path: string, number: number, bytes: Buffer, isLast: boolean): void {
-    this.#checkHeader(path, number, decodeHeader(bytes, path))
+    const header = decodeHeader(bytes, path)
+    this.#checkHeader(path, number, header)
     const before = this.sequence
     this.#lastIndex = 0
     let at = SEGMENT_HEADER
@@ -128,7 +131,7 @@ class LogReader implements LoadedLog {
       this.#readRecord(path, number, at, record)
       at = record.end
     }
-    const tail = classifyTail(bytes, at)
+    const tail = classifyTail(bytes, at, isLast ? header.size : 0)
     if (tail.type === 'corrupt') throw corrupt(path, at, tail.reason)
     if (tail.type === 'torn') {
       if (!isLast) throw corrupt(path, at, `a record is incomplete: ${tail.reason}`)

@@ -38,6 +38,8 @@ export interface SegmentHeader {
   readonly cluster?: string | undefined
   /** Whether the segment may have entries of kind `skip`, which older versions cannot read. Default: false. */
   readonly hasSkips?: boolean
+  /** Bytes that the file has at least. Default: 0, as releases up to 0.3 write. */
+  readonly size?: number
 }
 
 /** Offset of the name's length, and the most bytes that a name may have. */
@@ -67,6 +69,7 @@ export function encodeHeader(header: SegmentHeader): Buffer {
   MAGIC.copy(block)
   block.writeUInt32LE(header.hasSkips ? WITH_SKIPS : WITH_CLUSTER, 12)
   block.writeUInt32LE(header.number, 16)
+  block.writeUInt32LE(header.size ?? 0, 20)
   block.writeBigUInt64LE(header.logId, 24)
   writeU64(block, 32, header.firstSequence)
   block.writeUInt32LE(block.write(header.cluster ?? '', CLUSTER_OFFSET + 4), CLUSTER_OFFSET)
@@ -96,6 +99,7 @@ export function decodeHeader(bytes: Buffer, path: string): SegmentHeader {
   if (version < OLDEST_VERSION || version > NEWEST_VERSION) throw new UnknownFormat(path, version)
   return {
     number: bytes.readUInt32LE(16),
+    size: bytes.readUInt32LE(20),
     logId: bytes.readBigUInt64LE(24),
     firstSequence: readU64(bytes, 32),
     cluster: version < WITH_CLUSTER ? undefined : decodeCluster(bytes),

@@ -16,10 +16,14 @@ const corrupt = (reason: string): TailState => ({ type: 'corrupt', reason })
  *
  * Each write is one record, and starts after the previous one is durable. So only the last record can be
  * torn. A disk writes a sector completely or not at all, so a torn record has a sector of zeros. Everything
- * else is corruption.
+ * else is corruption. No crash makes a file shorter than the `size` that it was created with.
  */
-export function classifyTail(bytes: Buffer, at: number): TailState {
-  if (isZero(bytes, at, bytes.length)) return { type: 'clean' }
+export function classifyTail(bytes: Buffer, at: number, size = 0): TailState {
+  const isClean = isZero(bytes, at, bytes.length)
+  // Zeros behind the last record prove that the cut took no other one.
+  if (bytes.length < size && !(isClean && at < bytes.length))
+    return corrupt(`the file is cut short: it has ${bytes.length} of ${size} bytes`)
+  if (isClean) return { type: 'clean' }
   const later = nextHeader(bytes, at + 8)
   if (later !== undefined) return corrupt(`invalid bytes before the record at offset ${later}`)
   if (at + RECORD_HEADER > bytes.length) return torn('its header is incomplete')

@@ -1,0 +1,61 @@
+import type { KeyValueStore } from '../custom/keyValueStore.ts'
+import { damaged, readJson, readRecord, sealJson } from '../custom/records.ts'
+import { STATE } from '../custom/storedLog.ts'
+import { isOfLevel, isSegment, levelMentions, refuseOtherLog } from '../otherLogs.ts'
+
+const WRITES = 'raft/writes'
+const DIGITS = 16
+
+/** Guards each use of a database. */
+type Guard = (store: KeyValueStore) => Promise<KeyValueStore>
+
+/**
+ * LevelDB opens without an error if its journal is emptied or cut short. So a key counts the writes, and a file beside
+ * the database repeats that count. The file needs no sync: a crash can only leave it behind.
+ *
+ * Throws `StorageError` for a directory of `file()`, whose segments LevelDB would delete as old journals. In a browser,
+ * or for a database without files, the guard does nothing.
+ */
+export function guardDirectory(directory: string | undefined, prefix: string): Guard {
+  const fs = (globalThis as Partial<typeof globalThis>).process?.getBuiltinModule?.('node:fs')
+  if (fs === undefined || directory === undefined) return (store) => Promise.resolve(store)
+  const list = (): string[] =>
+    fs.statSync(directory, { throwIfNoEntry: false })?.isDirectory()
+      ? fs.readdirSync(directory)
+      : []
+  const path = `${directory}/rxraft${Buffer.from(prefix).toString('hex')}.writes`
+  const before = list()
+  refuseOtherLog('level', directory, before.filter(isSegment))
+  // `destroy()` of LevelDB deletes only its own files.
+  if (!before.some((name) => name === 'LOCK' || isOfLevel(name))) fs.rmSync(path, { force: true })
+
+  return async (store) => {
+    const names = list()
+    if (!names.some(isOfLevel)) return store
+    const isEmpty = (await readRecord(store, STATE)) === undefined
+    if (isEmpty) refuseOtherLog('level', directory, names)
+    let { writes } = (await readJson<{ writes: number }>(store, WRITES)) ?? { writes: 0 }
+    const noted = fs.existsSync(path) ? Number(fs.readFileSync(path, 'latin1')) : 0
+    // After `clear()`, the files still have the deletions.
+    const isCleared = () =>
+      isEmpty && writes === 0 && levelMentions(directory, names, `${prefix}raft/`)
+    if (writes < noted && !isCleared()) {
+      throw damaged(
+        `${directory} has ${writes} of the ${noted} writes that ${path} counts, so a file of LevelDB was emptied or cut short. ` +
+          'Delete that count only if you have cleared the database on purpose',
+      )
+    }
+    const fd = fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_CREAT)
+    return {
+      ...store,
+      async write(changes) {
+        await store.write([...changes, [WRITES, sealJson({ writes: ++writes })]])
+        fs.writeSync(fd, String(writes).padStart(DIGITS, '0'), 0)
+      },
+      close() {
+        fs.closeSync(fd)
+        return store.close?.()
+      },
+    }
+  }
+}
