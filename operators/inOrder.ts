@@ -2,6 +2,7 @@ import { Observable, type ObservableInput, type Subscriber } from 'rxjs'
 import { ConfigError } from '../lib/errors.ts'
 import { Fifo } from '../lib/support/fifo.ts'
 import { pull, type PullObserver, type PullSource } from './pull.ts'
+import { PASSAGE, type Retrying } from './support/commandRules.ts'
 
 export interface InOrderOptions {
   /** How many values are in flight at once, 1 or more. Default: 1,024. */
@@ -140,7 +141,8 @@ class OrderedQueue<T, U> implements PullObserver {
   }
 }
 
-class OrderedSlot<T, U> implements Slot<T, U> {
+class OrderedSlot<T, U> implements Slot<T, U>, Retrying<T> {
+  [PASSAGE]: Retrying<T>[typeof PASSAGE] = undefined
   result: U | undefined
   isDone = false
 

@@ -1,22 +1,73 @@
 import { InvalidCommand, type CommandIssue } from '../../lib/errors.ts'
-import { andThen, type CommandRule } from '../support/commandRules.ts'
+import { isPending, type CommandRule } from '../support/commandRules.ts'
+import type { Awaitable } from '../types/durableMachine.ts'
 import type { SchemaIssue, SchemaResult, StandardSchema } from '../types/schema.ts'
 
 /** A long list from a client can have an issue for each item. */
 const MAX_ISSUES = 100
 
-/** Checks the fields of a command. The schema gets `type` only if it asks for it, because a strict one would refuse it. */
-export const validatorOf =
-  (type: string, schema: StandardSchema): NonNullable<CommandRule['validate']> =>
-  (command) => {
-    const { type: own, ...fields } = command as { readonly type: string }
-    const result = andThen(schema['~standard'].validate(fields), (first) =>
-      first.issues?.some((issue) => toIssue(issue).path[0] === 'type')
-        ? schema['~standard'].validate({ type: own, ...fields })
-        : first,
-    )
-    return andThen(result, (last) => commandIn(last, type))
+/**
+ * How a schema gets the `type` of a command. A `hidden` one is not enumerable: a schema that names it finds it, and a
+ * strict one does not. Until that has worked once, it is `watched`, which shows whether a refusal is about `type`.
+ */
+type Form = 'watched' | 'hidden' | 'absent' | 'shown'
+
+/** The form for a schema that has stumbled over another: it has copied the command, or forbids even a hidden `type`. */
+const NEXT: Partial<Record<Form, Form>> = { watched: 'absent', hidden: 'absent', absent: 'shown' }
+
+/** Checks the fields of a command. Each command begins with the form that the schema has accepted last. */
+export function validatorOf(
+  type: string,
+  schema: StandardSchema,
+): NonNullable<CommandRule['validate']> {
+  let accepted: Form = 'watched'
+  function check(command: object, form: Form): Awaitable<object> {
+    const look: Look = { has: false, get: form === 'hidden' }
+    const onResult = (result: SchemaResult): Awaitable<object> => {
+      const next = NEXT[form]
+      if (!result.issues) accepted = form === 'watched' ? 'hidden' : form
+      else if (next && isAboutType(result.issues, look)) return check(command, next)
+      return commandIn(result, type)
+    }
+    // `structuredClone` refuses a proxy.
+    const onError = (error: unknown): Awaitable<object> => {
+      if (form !== 'watched' || (error as Error | undefined)?.name !== 'DataCloneError') throw error
+      return check(command, 'absent')
+    }
+    try {
+      const result = schema['~standard'].validate(inForm(command, form, look))
+      return isPending(result) ? result.then(onResult, onError) : onResult(result)
+    } catch (error) {
+      return onError(error)
+    }
   }
+  return (command) => check(command as object, accepted)
+}
+
+/** Whether a schema has asked if `type` is there, and whether it has read it. */
+type Look = Record<'has' | 'get', boolean>
+
+function inForm(command: object, form: Form, look: Look): object {
+  const { type, ...fields } = command as { readonly type: string }
+  if (form === 'absent') return fields
+  if (form === 'shown') return { type, ...fields }
+  Object.defineProperty(fields, 'type', { value: type, writable: true, configurable: true })
+  if (form === 'hidden') return fields
+  return new Proxy(fields, {
+    has: (target, key) => ((look.has ||= key === 'type'), Reflect.has(target, key)),
+    get: (target, key): unknown => ((look.get ||= key === 'type'), Reflect.get(target, key)),
+  })
+}
+
+/** A union keeps the issues of its branches in `errors` (zod, ArkType) or `issues` (valibot). */
+type UnionIssue = SchemaIssue & Partial<Record<'errors' | 'issues', unknown>>
+
+function isAboutType(issues: readonly UnionIssue[], look: Look): boolean {
+  const isAtType = (issue: unknown) => toIssue(Object(issue) as SchemaIssue).path[0] === 'type'
+  if (issues.some(isAtType)) return true
+  if (look.get) return false
+  return look.has || issues.some((union) => [union.errors, union.issues].flat(2).some(isAtType))
+}
 
 function commandIn(result: SchemaResult, type: string): object {
   if (result.issues) throw new InvalidCommand(type, result.issues.slice(0, MAX_ISSUES).map(toIssue))

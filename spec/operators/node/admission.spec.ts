@@ -1,6 +1,7 @@
 import { lastValueFrom, retry } from 'rxjs'
 import { combine, defineMachine, raft } from 'rxraft'
 import type { RaftNode, RaftOptions, StandardSchema } from 'rxraft'
+import { propose } from 'rxraft/operators'
 import { memory } from 'rxraft/storage/memory'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { schemaOf } from '../define/bank.ts'
@@ -117,6 +118,13 @@ describe('a schema runs once', () => {
     const { runs, schema } = counted((value) => ({ value }))
     expect(await start(withFlags(checkedBy(schema))).apply(['flags', put])).toEqual(put)
     expect(runs).toHaveLength(1)
+  })
+
+  it.each([true, false])('while a pipe tries again, with ordered %s', async (ordered) => {
+    const { runs, schema } = counted((value) => ({ value }))
+    const node = start(checkedBy(schema), { maxOpenProposals: 2 })
+    await lastValueFrom(propose(node, { ordered })([put, put, put, put]))
+    expect([runs.length, node.history(1).length]).toEqual([4, 4])
   })
 
   it('for two subscribers', async () => {
