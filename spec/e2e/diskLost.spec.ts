@@ -52,13 +52,11 @@ describe('a server with a lost or old disk', () => {
   /** Expects the server to stop with the reason at each start, while the others continue. */
   async function expectRefusal(leader: Server, id: string): Promise<void> {
     for (let i = 0; i < 2; i++) {
-      const lost = servers.start(id)
-      expect(await lost.exited).toEqual({ code: 1, signal: null })
-      expect(lost.output()).toContain(`rxraft: disk-lost: the disk of ${id} has lost data: ${id}`)
-      expect(lost.output()).toContain(`Remove ${id} from the members, and add a server`)
+      const output = await refused(id)
+      expect(output).toContain(`rxraft: disk-lost: the disk of ${id} has lost data: ${id}`)
+      expect(output).toContain(`Remove ${id} from the members, and add a server`)
       expect(await put(leader, 'meanwhile', `${i}`)).toBeDefined()
     }
-    servers.running.delete(id)
   }
 
   /** Follows the remedy in the error. */
@@ -80,33 +78,38 @@ describe('a server with a lost or old disk', () => {
     )
   }
 
-  test('a server with an emptied directory stops, and another one can replace it [F23]', async () => {
-    const { leader, id } = await founded()
-    rmSync(directoryOf(id), { recursive: true })
-    await expectRefusal(leader, id)
-    await expectRemedy(leader, id)
-  })
-
-  test('a server with --existing refuses to start on an empty directory [F23]', async () => {
-    const { id } = await founded()
-    for (const other of servers.running.keys()) await servers.stop(other, 'SIGKILL')
-    rmSync(directoryOf(id), { recursive: true })
-    const args = ['--existing']
-    const lost = servers.start(id, { args })
-    expect(await lost.exited).toEqual({ code: 1, signal: null })
-    expect(lost.output()).toContain(`${directoryOf(id)} is empty`)
-    expect(lost.output()).toContain(`remove ${id} from the members, and join under another id`)
+  /** Starts a server that must stop, and resolves with its output. */
+  async function refused(id: string, options?: Parameters<Servers['start']>[1]): Promise<string> {
+    const server = servers.start(id, options)
+    expect(await server.exited).toEqual({ code: 1, signal: null })
     servers.running.delete(id)
+    return server.output()
+  }
 
-    for (const other of servers.ids) if (other !== id) servers.start(other, { args })
-    await expectRemedy(await servers.leader(), id)
-  })
-
-  test('a server with an old copy of its directory stops, and another one can replace it [F24]', async () => {
+  test('a server with an empty or old directory stops, however it starts, and another one can replace it [F23] [F24]', async () => {
     const { leader, id, copy } = await founded()
-    rmSync(directoryOf(id), { recursive: true })
+    const empty = () => rmSync(directoryOf(id), { recursive: true, force: true })
+    const args = ['--existing']
+
+    empty()
+    await expectRefusal(leader, id)
+    empty()
     cpSync(copy, directoryOf(id), { recursive: true })
     await expectRefusal(leader, id)
+    // Its votes are lost, so it cannot join again either.
+    empty()
+    expect(await refused(id, { contact: leader.http })).toContain('join under another id')
+
     await expectRemedy(leader, id)
+
+    // `--existing` needs no other server to notice the loss.
+    for (const other of servers.running.keys()) await servers.stop(other, 'SIGKILL')
+    empty()
+    const output = await refused(id, { args })
+    expect(output).toContain(`${directoryOf(id)} is empty`)
+    expect(output).toContain(`remove ${id} from the members, and join under another id`)
+    for (const other of servers.ids) if (other !== id) servers.start(other, { args })
+    const next = await servers.leader()
+    for (const key of KEYS) expect(await get(next, key)).toBe('second')
   })
 })

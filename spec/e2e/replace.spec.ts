@@ -233,14 +233,4 @@ describe('member changes under writes', () => {
     )
     expect(voters(await membersOf(again))).toBe('abcd')
   })
-
-  test('a server that lost its disk is refused, because its votes are lost [F23]', async () => {
-    servers.startAll()
-    await servers.leader()
-    const contact = servers.running.get('a')!.http
-    await servers.stop('c', 'SIGKILL')
-    const wiped = servers.start('c', { contact, data: `${servers.data}/empty` })
-    expect(await wiped.exited).toEqual({ code: 1, signal: null })
-    expect(wiped.output()).toContain('join under another id')
-  })
 })
