@@ -12,12 +12,11 @@ const slow = specs(
   '**/*.slow',
   '{architecture,bench,cli,docs,testing/simulation,tools}/**/*',
   'adapters/client/client.order',
-  'adapters/storage/file{,.compaction,.crash,.damage,.full,.lock}',
+  'adapters/storage/file.lock',
   'adapters/transport/tcp.process',
   'admin/cluster',
   // The guide's three processes stay, so that `npm test` has a `kill -9`.
   'e2e/!(guideCounter)',
-  'fuzz/snapshots',
   'identity/walks',
   'kv/{backup,coordination,http/largeResponses,members,mistakes,twoClusters,witness}',
   'lib/schedules',
@@ -38,6 +37,9 @@ const apart = specs(
   'fuzz/{frames,segments}{,.slow}',
   'kv/{access/secured,churn,http/admission,overview/elections,overview/streams}',
   'operators/copies',
+  // These open so many files that their buffers cause hundreds of full garbage collections, which a small heap makes cheap.
+  'adapters/storage/file{,.compaction,.crash,.damage,.full}',
+  'fuzz/snapshots',
 )
 
 /** What installs other tools, such as Jest, pm2, Deno and Bun. `.ci/run` leaves these to `npm run test:release`. */

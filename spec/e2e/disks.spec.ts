@@ -60,9 +60,10 @@ describe('damaged directories', () => {
   })
 
   test('a second process on one directory is refused [F10]', async () => {
-    servers.startAll()
+    servers.start('a', { founders: ['a'] })
     const leader = await servers.leader()
-    const second = servers.start(leader.id, { data: leader.data, ports: await freePorts(2) })
+    const ports = await freePorts(2)
+    const second = servers.start(leader.id, { founders: ['a'], data: leader.data, ports })
     servers.running.set(leader.id, leader)
     expect((await second.exited).code).toBe(1)
     expect(second.output()).toContain(leader.data)

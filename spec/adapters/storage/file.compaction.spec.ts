@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, readdirSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { file, verify } from '../../../adapters/storage/file.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
+import { bundle } from '../../../bench/harness/bundle.ts'
 import type { Save } from '../../../lib/storage.ts'
 import type { Index, Position } from '../../../lib/types.ts'
 import {
@@ -173,9 +173,9 @@ describe('a crash while snapshots are taken and the log is compacted', { timeout
 
   it('a process that is killed at any moment leaves a snapshot and the log after it [F7]', async () => {
     const path = directory()
-    const script = fileURLToPath(new URL('lockHolderProcess.ts', import.meta.url))
+    const script = await bundle(new URL('lockHolderProcess.ts', import.meta.url), directory())
     for (const lines of [20, 47, 63, 110, 171, 228]) {
-      const args = ['--import', 'tsx', script, path, 'compact']
+      const args = [script, path, 'compact']
       const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
       const exited = once(child, 'exit')
       let text = ''

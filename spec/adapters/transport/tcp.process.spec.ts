@@ -2,13 +2,16 @@ import { spawn, type ChildProcessByStdio } from 'node:child_process'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import type { Readable } from 'node:stream'
-import { fileURLToPath } from 'node:url'
 import { afterEach, describe, expect, it } from 'vitest'
+import { bundle } from '../../../bench/harness/bundle.ts'
+import { temporaryDirectories } from '../storage/directories.ts'
 import { testServers } from './harness.ts'
 import { heartbeat, roundsFrom, type TestPeer } from './testPeer.ts'
 import { eventually } from '../../support/eventually.ts'
 
 const { addresses, run } = testServers()
+const directory = temporaryDirectories()
+const script = await bundle(new URL('peerProcess.ts', import.meta.url), directory())
 
 type Child = ChildProcessByStdio<null, Readable, null>
 
@@ -23,8 +26,7 @@ function startPeer(
   then: 'stay' | 'leave' | 'join',
   before: readonly string[] = [],
 ): Child {
-  const script = fileURLToPath(new URL('peerProcess.ts', import.meta.url))
-  const node = [process.execPath, '--import', 'tsx', script]
+  const node = [process.execPath, script]
   const [command, ...args] = [...before, ...node, JSON.stringify(peers), then]
   const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] })
   children.push(child)
