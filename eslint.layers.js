@@ -83,6 +83,8 @@ export const EXCEPTIONS = {
   'operators/codec/dates.ts': ['Date'],
   'adapters/net/security/renewal.ts': ['Date'],
   'operators/codec/leaves.ts': ['Date'],
+  'operators/table/rows.ts': ['Date'],
+  'operators/table/sameRow.ts': ['Date'],
 }
 
 /** Turns a folder, with its slash, into a pattern. A file stays as it is. */
@@ -132,6 +134,7 @@ export const layers = [
   imports(['operators/codec/msgpackr.ts'], [...RX, ...BASE, 'msgpackr/index-no-eval'], {
     allowTypes: ['msgpackr*'],
   }),
+  imports(['operators/table/btree.ts'], [...BASE, 'sorted-btree*']),
   adapters(['adapters/'], ADAPTER_VALUES),
   adapters(['adapters/client.ts', 'adapters/client/'], CLIENT_VALUES),
   imports(['adapters/storage/lmdb.ts'], [...ADAPTERS, ...ADAPTER_VALUES], {

@@ -3,6 +3,7 @@ export const LIBRARY: Readonly<Record<string, string>> = {
   index: 'operators/main.ts',
   core: 'adapters/core.ts',
   operators: 'operators/index.ts',
+  table: 'operators/table/index.ts',
   coordination: 'coordination/index.ts',
   admin: 'admin/index.ts',
   replica: 'replica/index.ts',

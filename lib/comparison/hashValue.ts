@@ -1,5 +1,6 @@
 // Servers of different releases compare these hashes, so they are a format.
 import { fnv1a } from '../support/fnv1a.ts'
+import { isTable, TABLE } from '../support/tableMark.ts'
 
 /** A step takes about a millisecond at most. The unit of work is a value, or 32 bytes. */
 const [WORK_PER_STEP, BYTES_PER_WORK] = [1024, 32]
@@ -103,6 +104,7 @@ function contentOf(tag: string, value: object): Content {
   if (ArrayBuffer.isView(value)) {
     return bytesOf(new Uint8Array(value.buffer, value.byteOffset, value.byteLength))
   }
+  if (isTable(value)) return itemsOf(value[TABLE].ofRows(), add)
   switch (tag) {
     case 'Array':
       return itemsOf(value as unknown[], mix)

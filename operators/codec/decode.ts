@@ -2,9 +2,16 @@ import { EXT, FIRST_RECORD, FORM, RECORDS, WHOLE_DEPTH, type Purpose } from './f
 import { Heads, KIND } from './heads.ts'
 import { SMALL_BYTES, unpack, unpackSmall } from './msgpackr.ts'
 import { Reader } from './reader.ts'
+import type { Detached } from './tables.ts'
 import { isOrdinaryText } from './utf8.ts'
 
-export function decode(bytes: Uint8Array, start: number, end: number, purpose: Purpose): unknown {
+export function decode(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  purpose: Purpose,
+  detached?: Detached,
+): unknown {
   const size = end - start
   const heads = new Heads(bytes, start, end)
   const isWhole = skip(heads, 1, purpose, purpose === 'state' ? [] : undefined) && heads.at === end
@@ -13,7 +20,7 @@ export function decode(bytes: Uint8Array, start: number, end: number, purpose: P
   const view = new Uint8Array(bytes.buffer, bytes.byteOffset + start, size)
   return isWhole
     ? unpack(view, 0, size, purpose)
-    : new Reader(new Heads(view, 0, size), purpose).read()
+    : new Reader(new Heads(view, 0, size), purpose, detached).read()
 }
 
 /** Skips `count` values, and returns whether msgpackr can unpack them whole. Only a state has `records`: their sizes. */

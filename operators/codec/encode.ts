@@ -3,18 +3,24 @@ import { WHOLE_DEPTH, type Purpose } from './format.ts'
 import { BEFORE_MAP } from './heads.ts'
 import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'
 import { pack, Raw } from './msgpackr.ts'
+import type { Detach } from './tables.ts'
 import { hasLoneSurrogate } from './utf8.ts'
 import { Writer } from './writer.ts'
 
 /** Returns bytes that are valid until the next call. Errors call the value `name`. */
-export function encode(value: unknown, purpose: Purpose, name: string): Uint8Array {
+export function encode(
+  value: unknown,
+  purpose: Purpose,
+  name: string,
+  detach?: Detach,
+): Uint8Array {
   const copier = new Copier(purpose)
   const copy = copier.copy(value, 0)
   if (copy !== UNFIT) return pack(copy, purpose, copier.hasRepeats)
-  const writer = new Writer(purpose, name, copier.hasRepeats)
+  const writer = new Writer(purpose, name, copier.hasRepeats, detach)
   const bytes = writer.write(value)
   // Pointers cost msgpackr time for every object, so it writes them only where they prove necessary.
-  return writer.lacksPointers ? new Writer(purpose, name, true).write(value) : bytes
+  return writer.lacksPointers ? new Writer(purpose, name, true, detach).write(value) : bytes
 }
 
 /** For a record, msgpackr creates an object per field. That is slow for an object that serves as a table. */

@@ -13,6 +13,7 @@ import { KIND, type Heads } from './heads.ts'
 import { LEAF_DECODERS } from './leaves.ts'
 import { SMALL_BYTES, unpack, unpackSmall } from './msgpackr.ts'
 import { readShortName } from './names.ts'
+import { TableBuilder, type Detached } from './tables.ts'
 import { decodeText, isOrdinaryText } from './utf8.ts'
 
 /** Builds the containers of a value that msgpackr cannot unpack whole, without recursion. msgpackr unpacks what is in them. */
@@ -20,12 +21,14 @@ export class Reader {
   #open: ContainerBuilder | undefined
   /** The number of the next value, if pointers refer to it. */
   #number: number | undefined
+  #hasTable = false
   readonly #targets = new Map<number, unknown>()
   readonly #records = new Map<number, readonly string[]>()
 
   constructor(
     private readonly heads: Heads,
     private readonly purpose: Purpose,
+    private readonly detached?: Detached,
   ) {}
 
   read(): unknown {
@@ -116,6 +119,8 @@ export class Reader {
       }
       case EXT.map:
         return this.#map(this.heads.expect(KIND.map))
+      case EXT.table:
+        return this.#table(tag)
       case EXT.record: {
         const names = Array.from({ length: this.#sizeOfList() }, () => this.#name())
         this.#records.set(tag, names)
@@ -124,6 +129,14 @@ export class Reader {
       default:
         throw new TypeError(`unknown type ${type} of an extension`)
     }
+  }
+
+  #table(form: number): unknown {
+    // Such a command has always failed, and a replay must give the same state.
+    if (this.purpose === 'command') throw new TypeError(`unknown type ${EXT.table} of an extension`)
+    this.#hasTable = true
+    const size = this.#sizeOfList()
+    return this.#begin(new TableBuilder(this.#open, this.#depth(), size, form, this.detached))
   }
 
   #sizeOfList(): number {
@@ -143,6 +156,9 @@ export class Reader {
   }
 
   #pointed(number: number): unknown {
+    // A table hashes its rows, and a few pointers can stand for billions of values.
+    if (this.#hasTable && this.purpose === 'message')
+      throw new TypeError('a message with a table has a pointer')
     if (this.#targets.has(number)) return this.#targets.get(number)
     throw new TypeError(`no value has the number ${number}`)
   }

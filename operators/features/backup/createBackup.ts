@@ -15,7 +15,7 @@ import {
 } from 'rxjs'
 import { NotConnected, Stopped } from '../../../lib/errors.ts'
 import type { Index } from '../../../lib/types.ts'
-import { msgpack, structuredCodec } from '../../codec.ts'
+import { msgpack } from '../../codec.ts'
 import { checkSignal } from '../../support/abortSignals.ts'
 import type { Core } from '../../node/core.ts'
 import type { MachineDriver } from '../../machines/driver.ts'
@@ -23,6 +23,7 @@ import type { BackupOptions, QueryOptions } from '../../types/node.ts'
 import type { EngineSettings } from '../../options/settings.ts'
 import type { SavedFacts } from '../../machines/common/ways.ts'
 import type { Reporting } from '../../notices/notices.ts'
+import { encoded } from './firstSnapshot.ts'
 import { BackupWriter, bodiesOfFacts } from './format.ts'
 import type { FrozenState } from '../../machines/frozenState.ts'
 import type { BackupHeader } from './types.ts'
@@ -157,6 +158,7 @@ async function* bodiesOf(
 ): AsyncGenerator<Uint8Array> {
   if (facts !== undefined) yield* bodiesOfFacts(facts)
   if (frozen.machine === 'durable') return void (yield* frozen.chunks)
-  const codec = store ? msgpack() : structuredCodec()
+  if (!store) return void (yield* encoded(frozen.pieces))
+  const codec = msgpack()
   for await (const piece of frozen.pieces) yield codec.encode(piece)
 }

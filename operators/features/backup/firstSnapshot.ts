@@ -1,7 +1,8 @@
 import { LENGTH_BYTES } from '../../../lib/batch.ts'
 import { writeU32 } from '../../../lib/support/integers.ts'
 import type { Position, SnapshotOrigin } from '../../../lib/types.ts'
-import { msgpack, structuredCodec } from '../../codec.ts'
+import { msgpack } from '../../codec.ts'
+import { encodePiece } from '../../codec/statePieces.ts'
 import type { SnapshotPieces } from '../../machines/reducer/chunks.ts'
 import { loadFacts, piecesOf, restoreFacts } from '../../machines/common/travel.ts'
 import type { SavedFacts } from '../../machines/common/ways.ts'
@@ -63,8 +64,9 @@ export function snapshotOfReducer(
 }
 
 export async function* encoded(pieces: SnapshotPieces): Bytes {
-  const codec = structuredCodec()
-  for await (const piece of pieces) yield codec.encode(piece)
+  for await (const piece of pieces) {
+    for (const bytes of encodePiece(piece)) yield new Uint8Array(bytes)
+  }
 }
 
 async function* withLengths(pieces: Bytes): Bytes {

@@ -6,6 +6,7 @@ import type { Index, Position } from '../../../lib/types.ts'
 import { ImpureReducer, MachineFailed, WrongDatabase } from '../../../lib/errors.ts'
 import { versionIn } from '../../../lib/entries/upgrades.ts'
 import { rangeDecoder, type Codec } from '../../codec.ts'
+import { fingerprintOf, mayHaveFingerprints } from '../../table/fingerprint.ts'
 import type { Machine } from '../../types/machine.ts'
 import { applyRequests, type AppliedRequests, type Apply } from '../common/deduplication.ts'
 import { addFingerprint, compact, noFacts, record, type Facts } from '../common/facts.ts'
@@ -60,7 +61,7 @@ export const createApplication = <S, C, R, Q, A>(
   new AppliedMachine(
     machine,
     codec,
-    machine.fingerprint === undefined ? Infinity : fingerprintEntries,
+    mayHaveFingerprints(machine) ? fingerprintEntries : Infinity,
     examine(reducerOf(machine)),
     veto,
     maxLagBytes,
@@ -200,15 +201,18 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     for (let from = batch.index; from <= last;) {
       const to = Math.min(last, this.#nextFingerprintAt)
       parts.push(this.#applyAll(slice(batch, from, to)))
-      if (to === this.#nextFingerprintAt) fingerprints.push(this.#fingerprint(to))
+      if (to === this.#nextFingerprintAt) fingerprints.push(...this.#fingerprint(to))
       from = to + 1
     }
-    return { ...joinResults(batch, parts), fingerprints }
+    const joined = joinResults(batch, parts)
+    return fingerprints.length === 0 ? joined : { ...joined, fingerprints }
   }
 
-  #fingerprint(index: Index): Fingerprint {
+  /** A machine without `fingerprint` has one only while its state has a table. */
+  #fingerprint(index: Index): readonly Fingerprint[] {
     this.#nextFingerprintAt = index + this.fingerprintInterval
-    return addFingerprint(this.#facts, toFingerprint(index, this.current.fingerprint!(this.#state)))
+    const value = fingerprintOf(this.current, this.#state)
+    return value === undefined ? [] : [addFingerprint(this.#facts, toFingerprint(index, value))]
   }
 
   readonly #applyOne: Apply<C, R> = (bytes, start, end, index, term) => {
@@ -260,7 +264,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   /** Stored fingerprints count only while the code gives the same ones. */
   #probe(): Partial<Probe> {
     const isNeeded = this.#facts.fingerprints.length > 0
-    return isNeeded ? { probe: String(this.current.fingerprint?.(this.#state)) } : {}
+    return isNeeded ? { probe: String(fingerprintOf(this.current, this.#state)) } : {}
   }
 
   readonly restore = (chunk: SnapshotChunk): void => {

@@ -1,6 +1,6 @@
 import { LENGTH_BYTES } from '../../../lib/batch.ts'
 import { readU32, writeU32 } from '../../../lib/support/integers.ts'
-import { reusingEncoder, structuredCodec } from '../../codec.ts'
+import { encodePiece, PieceDecoder } from '../../codec/statePieces.ts'
 
 /** Bytes of a chunk. */
 const CHUNK_BYTES = 256 * 1024
@@ -14,8 +14,9 @@ export type SnapshotPieces = Iterable<unknown> | AsyncIterable<unknown>
  * state every few chunks.
  */
 export class ChunkEncoder {
-  readonly #encode = reusingEncoder()
   readonly #iterator: Iterator<unknown> | AsyncIterator<unknown>
+  /** What is left of the latest piece, which has several parts if it has tables. */
+  #encoded: Iterator<Uint8Array> | undefined
   #bytes = new Uint8Array(0)
   /** Encoded bytes that no chunk contains yet are between `#start` and `#end`. */
   #start = 0
@@ -31,6 +32,7 @@ export class ChunkEncoder {
   next(give: (bytes: Uint8Array, isLast: boolean) => void, fail: (error: unknown) => void): void {
     try {
       while (!this.#isDone && this.#end - this.#start <= CHUNK_BYTES) {
+        if (this.#appendEncoded()) continue
         const step = this.#iterator.next()
         if ('then' in step) {
           step.then((result) => this.#append(result)).then(() => this.next(give, fail), fail)
@@ -59,11 +61,19 @@ export class ChunkEncoder {
       this.#isDone = true
       return
     }
-    const piece = this.#encode(value)
+    this.#encoded = encodePiece(value)
+    this.#appendEncoded()
+  }
+
+  /** Returns whether the latest piece had another part. */
+  #appendEncoded(): boolean {
+    const piece = this.#encoded?.next().value as Uint8Array | undefined
+    if (piece === undefined) return false
     this.#reserve(LENGTH_BYTES + piece.length)
     writeU32(this.#bytes, this.#end, piece.length)
     this.#bytes.set(piece, this.#end + LENGTH_BYTES)
     this.#end += LENGTH_BYTES + piece.length
+    return true
   }
 
   /** Makes space after `#end`, and reuses that of earlier chunks. */
@@ -80,7 +90,7 @@ export class ChunkEncoder {
 
 /** Decodes the pieces of a state from chunks of bytes. */
 export class ChunkDecoder {
-  readonly #codec = structuredCodec()
+  readonly #decoder = new PieceDecoder()
   /** The beginning of a piece that continues in the next chunk, with its length. */
   #part = new Uint8Array(0)
   #size = 0
@@ -93,12 +103,12 @@ export class ChunkDecoder {
     for (let at = 0; at < bytes.length;) {
       const end = this.#size === 0 ? endOfPiece(bytes, at) : Infinity
       if (end <= bytes.length) {
-        pieces.push(this.#codec.decode(bytes.subarray(at + LENGTH_BYTES, end)))
+        pieces.push(...this.#decoder.decode(bytes.subarray(at + LENGTH_BYTES, end)))
         at = end
       } else {
         const more = bytes.subarray(at, at + this.#wanted - this.#size)
         at += more.length
-        if (this.#extendPart(more)) pieces.push(this.#finishPart())
+        if (this.#extendPart(more)) pieces.push(...this.#finishPart())
       }
     }
     return pieces
@@ -117,12 +127,12 @@ export class ChunkDecoder {
     return this.#size === this.#wanted
   }
 
-  #finishPart(): unknown {
-    const piece = this.#codec.decode(this.#part.subarray(LENGTH_BYTES, this.#size))
+  #finishPart(): readonly unknown[] {
+    const pieces = this.#decoder.decode(this.#part.subarray(LENGTH_BYTES, this.#size))
     if (this.#part.length > CHUNK_BYTES) this.#part = new Uint8Array(0)
     this.#size = 0
     this.#wanted = LENGTH_BYTES
-    return piece
+    return pieces
   }
 }
 

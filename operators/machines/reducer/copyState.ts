@@ -1,3 +1,4 @@
+import { isTable } from '../../../lib/support/tableMark.ts'
 import { isExactly, isInstance, isPlainObject, prototypeOf } from '../../../lib/support/values.ts'
 
 /**
@@ -10,6 +11,7 @@ export const copyState = <T>(value: T): T => copy(value, new Map()) as T
 /** Whether a copy shares this object with its original, although it may change. */
 export const isOfClass = (value: object): boolean =>
   !isPlainObject(value) &&
+  !isTable(value) &&
   !ArrayBuffer.isView(value) &&
   !isInstance(value, ArrayBuffer) &&
   ![Array, Map, Set, Date].some((type) => isExactly<object>(value, type))

@@ -1,3 +1,4 @@
+import { isTable } from '../../../lib/support/tableMark.ts'
 import { isInstance } from '../../../lib/support/values.ts'
 
 /** Searches a value at any depth. Returns the first object that `matches`, with a path such as `.carts.get("a")[0]`. */
@@ -22,6 +23,8 @@ const isObject = (value: unknown): value is object => typeof value === 'object' 
 function childrenOf(value: object): Iterable<unknown> {
   if (Array.isArray(value) || isInstance(value, Set)) return value as Iterable<unknown>
   if (isInstance<Map<unknown, unknown>>(value, Map)) return [...value.values(), ...value.keys()]
+  // A table has checked and frozen its rows.
+  if (isTable(value)) return []
   return ArrayBuffer.isView(value) ? [] : Object.values<unknown>(value as Record<string, unknown>)
 }
 

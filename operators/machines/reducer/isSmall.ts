@@ -1,3 +1,4 @@
+import { isTable } from '../../../lib/support/tableMark.ts'
 import { isInstance } from '../../../lib/support/values.ts'
 
 /** Encoding a value of about this many bytes takes no noticeable time. */
@@ -11,6 +12,8 @@ export function isSmall(value: unknown): boolean {
     size += sizeOf(part)
     if (size > LARGEST) return false
     if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part)) continue
+    // A comparison needs only the hash of a table.
+    if (isTable(part)) continue
     const isCollection = isInstance(part, Map) || isInstance(part, Set)
     for (const inner of isCollection ? part.values() : Object.values(part)) {
       if (parts.push(inner) * 8 > LARGEST) return false

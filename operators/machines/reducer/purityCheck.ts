@@ -1,14 +1,12 @@
 import { ImpureReducer } from '../../../lib/errors.ts'
 import type { Reporting } from '../../notices/notices.ts'
-import { structuredCodec } from '../../codec.ts'
+import { encodeOutline } from '../../codec/statePieces.ts'
 import { isInProduction } from '../../support/production.ts'
 import type { ApplyContext } from '../../types/machine.ts'
 import { withStamp } from './clock.ts'
 import { freeze, isFrozenError } from './freeze.ts'
 import { isSmall } from './isSmall.ts'
 import type { Reducer } from './reducer.ts'
-
-const codec = structuredCodec()
 
 /** Checks this many runs of commands after a start, and then every hundredth. */
 export const FIRST_RUNS = 100
@@ -107,7 +105,7 @@ export function encodeForComparison(
   isWanted = (_: unknown): boolean => true,
 ): EncodedValue {
   try {
-    return isWanted(value) ? codec.encode(value) : undefined
+    return isWanted(value) ? encodeOutline(value) : undefined
   } catch {
     return undefined
   }

@@ -1,4 +1,5 @@
 import { UnrestorableState } from '../../../lib/errors.ts'
+import { isTable } from '../../../lib/support/tableMark.ts'
 import { isPlainObject, prototypeOf } from '../../../lib/support/values.ts'
 import { findObject } from './findObject.ts'
 
@@ -29,7 +30,10 @@ export function findUnrestorable(
 
 /** A class of data alone works as well without its prototype. */
 const losesMethods = (value: object): boolean =>
-  !isPlainObject(value) && !ArrayBuffer.isView(value) && addsMethods(prototypeOf(value))
+  !isPlainObject(value) &&
+  !isTable(value) &&
+  !ArrayBuffer.isView(value) &&
+  addsMethods(prototypeOf(value))
 
 const RESTORED =
   /^function (Object|Array|Map|Set|Date|RegExp|ArrayBuffer|\w*Error)\(\) {\s*\[native code]/

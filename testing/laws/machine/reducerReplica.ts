@@ -3,6 +3,7 @@ import { withStamp } from '../../../operators/machines/reducer/clock.ts'
 import { copyState } from '../../../operators/machines/reducer/copyState.ts'
 import { reducerOf } from '../../../operators/machines/reducer/reducer.ts'
 import { machineAt } from '../../../operators/machines/reducer/shapes.ts'
+import { fingerprintOf } from '../../../operators/table/fingerprint.ts'
 import type { Machine } from '../../../operators/types/machine.ts'
 import { stampFor, stateCodec, type Replica } from './replica.ts'
 
@@ -39,7 +40,7 @@ export class ReducerReplica<C> implements Replica<C> {
   }
 
   fingerprint(): number | string | undefined {
-    return this.machine.fingerprint?.(this.#state)
+    return fingerprintOf(this.machine, this.#state)
   }
 
   snapshot(): () => Promise<Uint8Array[]> {
