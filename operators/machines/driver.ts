@@ -32,6 +32,7 @@ import { vetoOf } from './common/failEntries.ts'
 import { checkMutations } from './reducer/mutationCheck.ts'
 import { barrierFinder, hashState, type Barrier } from './common/hashes.ts'
 import { createPurityCheck } from './reducer/purityCheck.ts'
+import { warnOfSlowCopies } from './reducer/slowCopies.ts'
 import { reportStateAlone } from './reducer/stateAlone.ts'
 import type { CommandResult } from './common/sessions.ts'
 import { findUnrestorable } from './reducer/unrestorable.ts'
@@ -106,7 +107,11 @@ export function reducerDriver<S, C, R, Q, A>(
     const { outcomes, fingerprints } = application.facts
     return { ...event, outcomes, fingerprints, isKept: event.index === ownSnapshot }
   }
-  const applyChecked = checkMutations(application, settings)
+  const applyChecked = warnOfSlowCopies(
+    checkMutations(application, settings),
+    application,
+    settings,
+  )
   const applyBatch: typeof applyChecked = (batch) => {
     const applied = applyChecked(batch)
     if (batch.index > failures.last)

@@ -74,6 +74,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'impure-reducer': quoting(WARNING, '`apply` changes its state or its command in place'),
   'state-changed': INCIDENT,
   'state-alone': WARNING,
+  'slow-commands': quoting(WARNING, 'commands copy a large part of the state: use a Table'),
   'unrestorable-state': quoting(INCIDENT, 'the log grows: the state has an object of a class'),
   'applying-entry': INCIDENT,
   'entry-failed': INCIDENT,
