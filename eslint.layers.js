@@ -83,6 +83,7 @@ export const EXCEPTIONS = {
   'operators/codec/dates.ts': ['Date'],
   'adapters/net/security/renewal.ts': ['Date'],
   'operators/codec/leaves.ts': ['Date'],
+  'operators/table/fingerprint.ts': ['Date'],
   'operators/table/rows.ts': ['Date'],
   'operators/table/sameRow.ts': ['Date'],
 }

@@ -27,7 +27,7 @@ function* withTables(
   value: unknown,
   head: readonly number[],
   numbered: { count: number },
-): Generator<Uint8Array> {
+): Generator<Uint8Array, void, void> {
   const numbers = new Map<MarkedTable, number>()
   const bytes = encode(value, 'state', 'state', (table) => {
     if (!numbers.has(table)) numbers.set(table, numbered.count++)

@@ -81,7 +81,7 @@ class WatchedRows {
   }
 
   row(key: Key): Observable<unknown> {
-    return new Observable((subscriber) => {
+    const rows$ = new Observable((subscriber) => {
       const row$ = this.#subjects.get(key) ?? new Subject()
       this.#subjects.set(key, row$)
       subscriber.add(row$.subscribe((row) => subscriber.next(row)))
@@ -90,7 +90,8 @@ class WatchedRows {
       })
       if (this.#latest !== undefined) subscriber.next(this.#latest.get(key))
       return subscriber.closed ? undefined : this.#connection$.subscribe(subscriber)
-    }).pipe(distinctUntilChanged(isSameRow))
+    })
+    return rows$.pipe(distinctUntilChanged(isSameRow))
   }
 
   #advance(table: AnyRows): void {

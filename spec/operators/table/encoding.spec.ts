@@ -21,7 +21,12 @@ describe('a snapshot', () => {
   })
 
   it('keeps tables anywhere, with their fingerprint', () => {
-    const row = { seats, at: new Date(5), bytes: Uint8Array.of(1), tags: new Map([[-0, [, 2n]]]) }
+    const row = {
+      seats,
+      at: new Date(5),
+      bytes: Uint8Array.of(1),
+      tags: new Map([[-0, [undefined, 2n]]]),
+    }
     const state: Record<string, unknown> = {
       list: [seats, Table.empty()],
       map: new Map([['a', seats]]),

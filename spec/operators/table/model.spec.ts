@@ -59,7 +59,10 @@ const step = fc.record({
   batch: fc.array(command, { minLength: 1, maxLength: 4 }),
   snapshot: fc.constantFrom('none', 'none', 'take', 'restore'),
   ranges: ranges.map((all) =>
-    all.map(([one, dropped]) => ({ ...one, ...Object.fromEntries(dropped.map((n) => [n])) })),
+    all.map(([one, dropped]) => ({
+      ...one,
+      ...Object.fromEntries(dropped.map((n) => [n, undefined] as const)),
+    })),
   ),
 })
 

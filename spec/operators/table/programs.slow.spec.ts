@@ -4,7 +4,7 @@ import { build } from 'esbuild'
 import { Table } from 'rxraft/table'
 import { expect, it } from 'vitest'
 import { LIBRARY } from '../../../build/entries.ts'
-import { message } from '../../../operators/codec.ts'
+import { message, type structuredCodec } from '../../../operators/codec.ts'
 import { encodePiece } from '../../../operators/codec/statePieces.ts'
 import { released } from '../../e2e/released.ts'
 
@@ -56,7 +56,7 @@ it('two copies of the package handle the tables of each other', async () => {
 
 it('a release without tables refuses each piece with one, and so takes no wrong state', async () => {
   const { href } = pathToFileURL(await released('operators/codec.ts', '620b42d'))
-  const earlier = (await import(href)) as typeof import('../../../operators/codec.ts')
+  const earlier = (await import(href)) as { structuredCodec: typeof structuredCodec }
   for (const bytes of encodePiece({ seats }))
     expect(() => earlier.structuredCodec().decode(bytes)).toThrow('unknown type 84')
 })
