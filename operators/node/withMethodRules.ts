@@ -28,15 +28,11 @@ export function withMethodRules<C, R, Q, A, S>(
 ): RaftNode<C, R, Q, A, S> {
   const { strict } = context.settings
   const watch = (strict ?? !isInProduction()) ? watchAwaits(context) : undefined
+  const own = bare as Record<MethodName, Method>
   const members: Record<string, unknown> = {}
   const promises: Record<string, Method> = {}
   for (const [name, row] of Object.entries(METHODS) as [MethodName, MethodRow][]) {
-    const method = checked(
-      name,
-      row,
-      duringStop(row, bare[name] as Method, context),
-      strict,
-    ) as Cold
+    const method = checked(name, row, duringStop(row, own[name], context), strict) as Cold
     const { promise, instead = promise && `await node.promises.${name}() instead` } = row
     if (promise)
       promises[name] = (a, b, c) => answerOf(() => method(a, b, c).pipe(last(), map(promise)))
