@@ -1,7 +1,9 @@
-import { firstValueFrom, map, type Observable, type ObservedValueOf } from 'rxjs'
+import { catchError, firstValueFrom, map, type Observable, type ObservedValueOf } from 'rxjs'
 import {
+  CommandTooLarge,
   ConfigError,
   connect as connectTo,
+  InvalidRequest,
   optionCheck,
   RaftError,
   type ConnectOptions,
@@ -133,6 +135,15 @@ function expectedBytes(condition: { readonly value: string | Uint8Array }): Uint
   throw new ConfigError('if', condition, expected)
 }
 
+/** A server decodes every `put` with a value up to this length, so these need no further operator. */
+const SHORT_BYTES = 128
+
+/** A value above `--max-value` is `InvalidRequest`, also where it is too long for the server to decode. */
+function rejectLongValue(error: unknown): never {
+  if (!(error instanceof CommandTooLarge)) throw error
+  throw new InvalidRequest(`the value is longer than --max-value: ${error.message}`)
+}
+
 /** The default `timeout` of `rxraft/client`. */
 const TIMEOUT = 10_000
 
@@ -180,7 +191,8 @@ export function connect({
     put: (key, value, write = {}) => {
       checkNames('put', write, options.strict)
       const bytes = bytesOf(value)
-      return send(key, (condition) => ['put', key, bytes, condition], write, versionOf)
+      const put$ = send(key, (condition) => ['put', key, bytes, condition], write, versionOf)
+      return bytes?.length > SHORT_BYTES ? put$.pipe(catchError(rejectLongValue)) : put$
     },
     delete: (key, write = {}) => {
       checkNames('delete', write, options.strict)

@@ -242,8 +242,9 @@ export class CommandTooLarge extends RaftError {
   constructor(
     readonly size: number,
     readonly limit: number,
+    message = `the command takes ${size} bytes encoded: at most ${limit} are allowed`,
   ) {
-    super(`the command takes ${size} bytes encoded: at most ${limit} are allowed`)
+    super(message)
   }
 }
 

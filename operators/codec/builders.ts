@@ -23,11 +23,13 @@ export abstract class ContainerBuilder {
 export const HOLE = Symbol('hole')
 
 export class ListBuilder extends ContainerBuilder {
-  readonly value: unknown[] = []
+  /** `push` would reserve 17 slots for one item. A long array grows, because its head may lie. */
+  readonly value = new Array<unknown>(this.left <= 16 ? this.left : 0)
+  #at = 0
 
   add(part: unknown): void {
-    if (part === HOLE) this.value.length++
-    else this.value.push(part)
+    if (part !== HOLE) this.value[this.#at] = part
+    if (++this.#at > this.value.length) this.value.length = this.#at
   }
 }
 

@@ -2,26 +2,38 @@ import { isInstance, isPlainObject } from '../../lib/support/values.ts'
 import { WHOLE_DEPTH, type Purpose } from './format.ts'
 import { BEFORE_MAP } from './heads.ts'
 import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'
+import { COST, isDigit, MAX_MEMORY, memoryOf, ownMemory } from './memory.ts'
 import { pack, Raw } from './msgpackr.ts'
 import type { Detach } from './tables.ts'
 import { hasLoneSurrogate } from './utf8.ts'
 import { Writer } from './writer.ts'
 
-/** Returns bytes that are valid until the next call. Errors call the value `name`. */
+/**
+ * Returns bytes that are valid until the next call. Errors call the value `name`. A request must fit into
+ * `MAX_MEMORY` once decoded.
+ */
 export function encode(
   value: unknown,
   purpose: Purpose,
   name: string,
   detach?: Detach,
+  isRequest = false,
 ): Uint8Array {
-  const copier = new Copier(purpose)
+  const copier = new Copier(purpose, isRequest ? WHOLE_MEMORY : undefined)
   const copy = copier.copy(value, 0)
   if (copy !== UNFIT) return pack(copy, purpose, copier.hasRepeats)
-  const writer = new Writer(purpose, name, copier.hasRepeats, detach)
+  const writer = new Writer(purpose, name, copier.hasRepeats, detach, isRequest)
   const bytes = writer.write(value)
+  if (isRequest && bytes.length > UNMEASURED_BYTES) memoryOf(bytes, 0, bytes.length, name)
   // Pointers cost msgpackr time for every object, so it writes them only where they prove necessary.
   return writer.lacksPointers ? new Writer(purpose, name, true, detach).write(value) : bytes
 }
+
+/** A larger request is written part by part, which needs no copy, and is measured. */
+const WHOLE_MEMORY = MAX_MEMORY / 8
+
+/** So few bytes cannot take `MAX_MEMORY`. */
+const UNMEASURED_BYTES = 4096
 
 /** For a record, msgpackr creates an object per field. That is slow for an object that serves as a table. */
 const WHOLE_FIELDS = 256
@@ -39,11 +51,16 @@ class Copier {
   /** In a state, the copy of each object. */
   readonly #copies: Map<object, unknown> | undefined
 
-  constructor(private readonly purpose: Purpose) {
+  constructor(
+    private readonly purpose: Purpose,
+    /** The memory that the copy may still take. */
+    private room: number | undefined,
+  ) {
     if (purpose === 'state') this.#copies = new Map()
   }
 
   copy(value: unknown, depth: number): unknown {
+    if (this.room !== undefined && (this.room -= ownMemory(value)) < 0) return UNFIT
     if (typeof value !== 'object') return primitiveLeaf(value, this.purpose)
     if (value === null) return null
     const known = this.#copies?.get(value)
@@ -82,6 +99,8 @@ class Copier {
     const copy: Record<string, unknown> = {}
     for (const key of keys) {
       if (isReserved(key) || hasLoneSurrogate(key)) return UNFIT
+      if (this.room !== undefined)
+        this.room -= isDigit(key.charCodeAt(0)) ? COST.indexes : key.length
       if ((copy[key] = this.copy(value[key as never], depth)) === UNFIT) return UNFIT
     }
     return copy

@@ -37,6 +37,8 @@ export class Heads {
   tag = 0
   /** Whether any value so far was binary. */
   hasBinary = false
+  /** Whether any key so far may be a whole number. */
+  hasIndexes = false
 
   constructor(
     readonly bytes: Uint8Array,

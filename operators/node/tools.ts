@@ -19,7 +19,8 @@ export const createTools = (
     peer,
     report,
     restoredAt,
-  }: Pick<NodeTools, 'connected' | 'peer' | 'report' | 'restoredAt'>,
+    maxCommandBytes,
+  }: Pick<NodeTools, 'connected' | 'peer' | 'report' | 'restoredAt' | 'maxCommandBytes'>,
   work: Pick<Work, 'finish'>,
 ): NodeTools => ({
   describe: () => ({ ...storage.describe?.(), ...transport.describe?.() }),
@@ -27,6 +28,7 @@ export const createTools = (
   peer,
   report,
   restoredAt,
+  maxCommandBytes,
   steps$: core.steps$,
   send: (to, bytes) => void core.request({ type: 'datagramWanted', to, bytes }),
   received$: core.steps$.pipe(datagrams, takeUntil(core.ending$)),

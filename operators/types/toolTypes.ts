@@ -31,6 +31,8 @@ export interface NodeTools {
   report(code: string, message: string): void
   /** When the cluster was restored from a backup, in ms since 1970. Each election since then adds about 1 ms. */
   restoredAt(): number | undefined
+  /** The option of that name. */
+  readonly maxCommandBytes: number
   /** The steps of `trace$` alone. A subscriber starts none of the timers and checks behind notices. */
   readonly steps$: Observable<Step>
   /** Sends a few kilobytes through the transport, outside the log. They may be lost, late or repeated. */

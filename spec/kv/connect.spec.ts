@@ -141,6 +141,11 @@ it.each<[unknown, string]>([
   await expect(firstValueFrom(raw.query(question as never))).rejects.toThrow(said)
 })
 
+it('a value that is too long to decode is an invalid request', async () => {
+  const { put } = await open()
+  await expect(put('a', 'x'.repeat(2 ** 21))).rejects.toMatchObject({ code: 'rejected' })
+})
+
 it('a write by value takes effect only if the key has that value', async () => {
   const { client, put, get } = await open()
   const { promises } = client

@@ -1,6 +1,6 @@
 import { identity, map, Observable, throwError } from 'rxjs'
 import { ConfigError, RaftError } from '../../../lib/errors.ts'
-import { message, msgpack, Undecodable, type Codec } from '../../../operators/codec.ts'
+import { msgpack, request, Undecodable, type Codec } from '../../../operators/codec.ts'
 import { Deadlines } from '../../../operators/support/deadlines.ts'
 import { monotonicScheduler } from '../../../operators/support/monotonic.ts'
 import type { DurableMachine } from '../../../operators/types/durableMachine.ts'
@@ -96,8 +96,8 @@ export function createClient<S, C, R, Q, A>(
 ): Client<C, R, Q, A> {
   checkNames('connect', options, options.strict)
   const { timeout: defaultTimeout = 10_000, codec = msgpack<C>() } = options
-  const queries = message<Q>('question')
-  const values = message<unknown>('what')
+  const queries = request<Q>('question')
+  const values = request<unknown>('what')
   const { router, deadlines } = createRouter(options, values, createParser)
   const client: Client<C, R, Q, A> = {
     propose: (command, given = {}) => {

@@ -1,5 +1,11 @@
 import type { Subscriber, Unsubscribable } from 'rxjs'
-import { CommandFailed, InvalidCommand, RaftError, type Outcome } from '../../../lib/errors.ts'
+import {
+  CommandFailed,
+  CommandTooLarge,
+  InvalidCommand,
+  RaftError,
+  type Outcome,
+} from '../../../lib/errors.ts'
 import { SessionExpired } from '../../../lib/requests/sessions.ts'
 import type { Index, Term } from '../../../lib/types.ts'
 import type { Deadlines, DeadlineObserver } from '../../../operators/support/deadlines.ts'
@@ -324,6 +330,8 @@ export class PendingQuery<A> implements PendingRequest {
 function kindOfRefusal(error: RaftError): string | undefined {
   if (error instanceof ServerError) return error.kind
   const isBeforeLog =
-    error instanceof InvalidCommand || (error instanceof CommandFailed && error.index === 0)
+    error instanceof InvalidCommand ||
+    error instanceof CommandTooLarge ||
+    (error instanceof CommandFailed && error.index === 0)
   return isBeforeLog ? error.code : undefined
 }

@@ -101,7 +101,7 @@ function createError(
     case 'invalid-command':
       return new InvalidCommand(String(first), Array.isArray(second) ? second.map(toIssue) : [])
     case 'command-too-large':
-      return new CommandTooLarge(Number(first), Number(second))
+      return new CommandTooLarge(Number(first), Number(second), message)
     case 'compacted':
       return new Compacted(Number(first), Number(second))
     case 'session-expired':

@@ -1,8 +1,16 @@
 import type { IncomingMessage } from 'node:http'
 import type { Subscription } from 'rxjs'
-import { messageOf, NotLeader, Overloaded, RaftError } from '../../../lib/errors.ts'
+import {
+  CommandTooLarge,
+  messageOf,
+  NotLeader,
+  Overloaded,
+  RaftError,
+} from '../../../lib/errors.ts'
+import { codeOf } from '../../../lib/errors/raftError.ts'
 import type { Index, Members, Term } from '../../../lib/types.ts'
 import { message, type Codec } from '../../../operators/codec.ts'
+import { decodeRequest } from '../../../operators/codec/decode.ts'
 import type { Consistency, Leader, RaftNode } from '../../../operators/types/node.ts'
 import { SequenceMap } from '../../../lib/support/sequenceMap.ts'
 import type { Connection } from '../../net/connection.ts'
@@ -24,6 +32,7 @@ import { ProposalCallback, type ResponseSink } from './reply.ts'
 import { FrameWriter } from '../protocol/frameWriter.ts'
 import { LogTailer, type WatchSource } from './logTailer.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
+import type { RequestMemory } from './requestMemory.ts'
 import type { Recipient, ResponseBudget } from './responseBudget.ts'
 
 /** Bytes that a client has not read yet at which the server stops reading its requests. */
@@ -57,6 +66,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     private readonly options: ClientHandlerOptions<C, Q, R>,
     private readonly batch: BatchPerTurn,
     private readonly budget: ResponseBudget,
+    private readonly memory: RequestMemory,
     private readonly from?: IncomingMessage,
   ) {
     this.#results = options.results ?? message('result')
@@ -122,6 +132,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
       if (hasHungUp && request instanceof LogTailer) request.source.onHangUp?.()
     }
     this.#requests.clear()
+    this.memory.releaseAll()
   }
 
   #close(reason: string): void {
@@ -213,16 +224,16 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
       )
     let command: C
     try {
+      const { codec, tools } = this.node
+      if (encoded.length > tools?.maxCommandBytes)
+        throw new CommandTooLarge(encoded.length, tools.maxCommandBytes)
       // A command that cannot be decoded must never reach the log.
-      command = this.node.codec.decode(encoded)
+      command = decodeRequest(codec, encoded, 'command', this.memory, id)
       const fault = this.options.checkCommand?.(command, this.from)
       if (fault instanceof RaftError) return void this.failed(id, fault)
       if (fault !== undefined) throw new InvalidRequest(fault)
     } catch (error) {
-      return this.#fail(
-        id,
-        error instanceof InvalidRequest ? error : new InvalidRequest('malformed command'),
-      )
+      return void this.failed(id, refusalOf(error, 'command'))
     }
     const ordered = this.#order !== 'none'
     this.node.submit(command, new ProposalCallback<R>(this, id), { request, encoded, ordered })
@@ -230,6 +241,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
 
   applied(id: number, result: R, index: Index, term: Term): void {
     this.#openRequests--
+    this.memory.release(id)
     let bytes: Uint8Array
     try {
       bytes = this.#results.encode(result)
@@ -281,9 +293,9 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     if (!this.#startRequest(id)) return
     let question: Q
     try {
-      question = this.#codec.decode(bytes) as Q
-    } catch {
-      return this.#fail(id, new InvalidRequest('malformed query'))
+      question = decodeRequest(this.#codec, bytes, 'question', this.memory, id) as Q
+    } catch (error) {
+      return this.#fail(id, refusalOf(error, 'query'))
     }
     const fault = this.options.checkQuestion?.(question, this.from)
     if (fault !== undefined) return this.#fail(id, new InvalidRequest(fault))
@@ -330,7 +342,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     const { watch } = this.options
     try {
       if (watch === undefined) throw new InvalidRequest('this server has no topics to watch')
-      const source = watch(this.#codec.decode(what), this.from)
+      const source = watch(decodeRequest(this.#codec, what, 'topic', this.memory, id), this.from)
       const first = from === 0 ? source.from : from
       if (from === 0) this.#sendProgress(id, first)
       this.#tailLog(id, source, first, (item) => this.#codec.encode(item))
@@ -351,9 +363,10 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
       next: ({ index, item }, isLast) => {
         // Clients of earlier versions take this mark for progress, which it also is.
         if (hasFailed?.(item) === true) this.#sendProgress(id, index)
+        const bytes = encode(item)
         this.#beginResponse(isLast ? RESPONSE.event : RESPONSE.eventPart, id, 8)
         this.#writer.u53(index)
-        this.#endResponse(encode(item))
+        this.#endResponse(bytes)
       },
       progress: (index) => this.#sendProgress(id, index),
       fail: (error) => this.#fail(id, error),
@@ -385,13 +398,14 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     if (id === KEEP_ORDER) this.#order = 'kept'
     const subscription = this.#requests.remove(id)
     if (subscription === undefined) return
-    this.#openRequests--
+    this.#finishRequest(id)
     subscription.unsubscribe()
   }
 
   #finishRequest(id: number): void {
     this.#openRequests--
     this.#requests.remove(id)
+    this.memory.release(id)
   }
 
   #fail(id: number, error: unknown): undefined {
@@ -435,6 +449,13 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     this.connection.socket.resume()
     this.pumpWatches()
   }
+}
+
+function refusalOf(error: unknown, what: string): RaftError {
+  const isKnown = ['rejected', 'command-too-large', 'not-replicable', 'overloaded'].includes(
+    codeOf(error) ?? '',
+  )
+  return isKnown ? (error as RaftError) : new InvalidRequest(`malformed ${what}`)
 }
 
 /** What all commands of a frame share. */

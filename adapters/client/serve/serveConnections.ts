@@ -12,6 +12,7 @@ import { ClientHandler } from './clientHandler.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
 import { HangUpDetector } from './hangUps.ts'
 import type { ListenerConfig } from './listenerConfig.ts'
+import { createPools, RequestMemory } from './requestMemory.ts'
 import { ResponseBudget } from './responseBudget.ts'
 import { batchPerTurn } from './turnBatcher.ts'
 
@@ -58,6 +59,7 @@ function run<C, R, Q, A>(
   const { report } = limitNotices((notice) => subscriber.next(notice), scheduler)
   const batch = batchPerTurn()
   const budget = new ResponseBudget(scheduler)
+  const pools = createPools()
   const handlers = new Set<ClientHandler<C, R, Q, A>>()
   let isOutvoted = false
   const admit = (hello: Hello): void => {
@@ -66,7 +68,8 @@ function run<C, R, Q, A>(
   }
   const serve = ({ connection, request }: Arrival): void => {
     connection.setFrameLimit(config.maxFrameBytes)
-    const handler = new ClientHandler(connection, node, options, batch, budget, request)
+    const memory = new RequestMemory(pools)
+    const handler = new ClientHandler(connection, node, options, batch, budget, memory, request)
     const detector = new HangUpDetector(request?.socket ?? connection.socket, scheduler)
     handler.onPing = (head) => detector.onPing(decodeNumber(head))
     handlers.add(handler)

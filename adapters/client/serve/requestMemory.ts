@@ -1,0 +1,48 @@
+import { Overloaded } from '../../../lib/errors.ts'
+import { MAX_MEMORY, tooLarge } from '../../../operators/codec/memory.ts'
+
+/** A smaller request is not counted, and never waits for large ones. */
+const SMALL_MEMORY = 4096
+
+interface Pool {
+  readonly limit: number
+  used: number
+}
+
+/** What all clients of a listener share. Queries and watches cannot take the memory of commands. */
+export function createPools(): Readonly<Record<string, Pool>> {
+  const reads = { limit: MAX_MEMORY / 4, used: 0 }
+  return { command: { limit: MAX_MEMORY, used: 0 }, question: reads, topic: reads }
+}
+
+/** Counts the memory that the requests of one client take once decoded, until they have their responses. */
+export class RequestMemory {
+  readonly #byId = new Map<number, readonly [Pool, number]>()
+
+  constructor(private readonly pools: ReturnType<typeof createPools>) {}
+
+  /** Throws `CommandTooLarge` or `Overloaded`. */
+  reserve(id: number, name: string, memory: number): void {
+    if (memory <= SMALL_MEMORY) return
+    const pool = this.pools[name]!
+    if (memory > pool.limit) throw tooLarge(name, memory, pool.limit)
+    if (pool.used + memory > pool.limit)
+      throw new Overloaded(`requests in flight take ${pool.used} bytes of memory already`)
+    // A codec may decode a request in parts, and a client may repeat an id.
+    const [former, reserved] = this.#byId.get(id) ?? [pool, 0]
+    former.used -= reserved
+    pool.used += reserved + memory
+    this.#byId.set(id, [pool, reserved + memory])
+  }
+
+  release(id: number): void {
+    const found = this.#byId.size > 0 ? this.#byId.get(id) : undefined
+    if (found === undefined) return
+    found[0].used -= found[1]
+    this.#byId.delete(id)
+  }
+
+  releaseAll(): void {
+    for (const id of this.#byId.keys()) this.release(id)
+  }
+}
