@@ -1,4 +1,5 @@
 import type { ConfigError } from 'rxraft'
+import { TUNING } from './tuning.ts'
 
 /** Says which flag has made an option of the library invalid. */
 export const formatConfigError = ({ option, message }: ConfigError): string =>
@@ -34,16 +35,10 @@ const FLAGS = new Map([
   ['tls.ca', '--tls-ca'],
   ['tls.cert', '--tls-cert'],
   ['tls.key', '--tls-key'],
-  ['electionTimeout', '--election-timeout'],
-  ['heartbeat', '--heartbeat'],
   ['adaptiveTimeouts', '--adaptive-timeouts'],
-  ['diskStall', '--disk-stall'],
   ['maxCommandBytes', '--max-value'],
   ['maxAppendBytes', '--max-value'],
-  ['snapshotEntries', '--snapshot-entries'],
-  ['snapshotTailBytes', '--snapshot-tail'],
-  ['snapshotChunkBytes', '--snapshot-chunk'],
-  ['catchUpRounds', '--catch-up-rounds'],
   ['maxDescriptors', '--max-descriptors'],
   ['segmentSize', '--segment'],
+  ...Object.entries(TUNING).map(([name, [usage]]) => [name, usage.split(' ')[0]!] as const),
 ])

@@ -5,6 +5,7 @@ import type { Address, Member, MemberAddresses } from '../admin/addresses.ts'
 import type { LimitOptions } from './limits/limits.ts'
 import type { JoinOptions } from './serve/membership/join.ts'
 import type { Setting } from '../admin/monitoring/monitor.ts'
+import type { Tuning } from './tuning.ts'
 
 export type { Setting }
 
@@ -20,7 +21,7 @@ export interface ReplicaSettings extends Pick<
 }
 
 /** Options of one server of the cluster. */
-export interface ServeOptions extends SecurityOptions, LimitOptions {
+export interface ServeOptions extends SecurityOptions, LimitOptions, Tuning {
   /** For a replica with an empty directory, only the beginning of its id. */
   readonly id: string
   readonly cluster: string
@@ -46,16 +47,9 @@ export interface ServeOptions extends SecurityOptions, LimitOptions {
    * false.
    */
   readonly isExisting?: boolean
-  readonly electionTimeout?: readonly [min: number, max: number]
-  readonly heartbeat?: number
   readonly adaptiveTimeouts?: { readonly atLeast: number }
-  readonly diskStall?: number
   /** Maximum size of a value, in bytes. */
   readonly maxValueBytes: number
-  readonly snapshotEntries?: number
-  readonly snapshotTailBytes?: number
-  readonly snapshotChunkBytes?: number
-  readonly catchUpRounds?: number
   /** Size of each log file, in bytes. */
   readonly segmentSize?: number
   /** Number of old log files to keep. Default: 0. */

@@ -6,37 +6,10 @@ import { reduce as reduceEvents } from '../lib/step.ts'
 import type { Step } from '../lib/turn.ts'
 import type { Millis } from '../lib/types.ts'
 import { noStorage, noTransport } from './options/noAdapters.ts'
-import type { RaftOptions } from './options/options.ts'
+import type { CoreOptions } from './options/options.ts'
 import { resolveSettings } from './options/settings.ts'
 import { fnv1a } from '../lib/support/fnv1a.ts'
 import { checkNames } from './options/names.ts'
-
-/** The options of `raft()` that concern the protocol, with the same defaults. `shortcuts` is off, as with a `scheduler`. */
-export type CoreOptions = Pick<
-  RaftOptions<never, never, never>,
-  | 'id'
-  | 'members'
-  | 'witnesses'
-  | 'addresses'
-  | 'priorities'
-  | 'electionTimeout'
-  | 'preVote'
-  | 'checkQuorum'
-  | 'diskStall'
-  | 'catchUpRounds'
-  | 'leaseReads'
-  | 'shortcuts'
-  | 'maxClockDrift'
-  | 'forward'
-  | 'maxAppendBytes'
-  | 'maxInflightMessages'
-  | 'maxInflightBytes'
-  | 'maxUncommittedBytes'
-  | 'snapshotEntries'
-  | 'snapshotBytes'
-  | 'snapshotTailBytes'
-  | 'random'
->
 
 /** Stands in for the options that only the engine reads. */
 const NO_ENGINE = {

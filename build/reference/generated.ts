@@ -1,13 +1,14 @@
 import { readFileSync } from 'node:fs'
 import { format, resolveConfig } from 'prettier'
 import { withOptionTables } from './optionTables.ts'
-import { withLibraryDefaults, withNames, withRangesAndDefaults } from './sources.ts'
+import { withFlags, withLibraryDefaults, withNames, withRangesAndDefaults } from './sources.ts'
 
 /** Each file with generated parts, and how to renew them. A file can depend on those before it. */
 export const GENERATED: Readonly<Record<string, (text: string) => string | Promise<string>>> = {
   'operators/options/options.ts': withRangesAndDefaults,
   'operators/options/names.ts': withNames,
   'docs/reference/options.md': withOptionTables,
+  'kv/tuning.ts': withFlags,
   'cli/serve/libraryDefaults.ts': withLibraryDefaults,
   // The program loads only now, because its help texts hold the defaults from above.
   'docs/reference/command-line.md': async (text) =>

@@ -1,6 +1,5 @@
 // Renews the parts of sources that repeat a declaration, where importing it is no option.
 
-import { OPTION_NAMES } from '../../operators/options/names.ts'
 import { DECLARATIONS, type Declaration } from '../../operators/options/options.ts'
 import { GIB, grouped, KIB, MIB } from '../../operators/options/values.ts'
 import { optionsOf, RAFT_OPTIONS } from './interfaces.ts'
@@ -8,9 +7,10 @@ import { code } from './markdown.ts'
 
 const UNITS = { GiB: GIB, MiB: MIB, KiB: KIB }
 
+const declarations: Partial<Record<string, Declaration<unknown>>> = DECLARATIONS
+
 /** Ends each comment of `RaftOptions` with the range and the default, so that editors show them. */
 export function withRangesAndDefaults(source: string): string {
-  const declarations: Partial<Record<string, Declaration<unknown>>> = DECLARATIONS
   return optionsOf(RAFT_OPTIONS, source).reduceRight((text, option) => {
     const declaration = declarations[option.name]
     if (declaration === undefined || option.default === 'required') return text
@@ -46,22 +46,34 @@ function factsOf(
   return `Range: ${typeof range === 'string' ? range : span(range)}. Default: ${byDefault}.`
 }
 
-/** Adds new options of `raft()` to `ENGINE`. Known names keep their order, which warnings show. */
-export function withNames(source: string): string {
-  const declared = optionsOf(RAFT_OPTIONS).map(({ name }) => name)
-  const list = /(?<=const ENGINE = `)[^`]*/
-  const listed = list.exec(source)![0].split(/\s+/)
-  const known = OPTION_NAMES.raft.split(/\s+/)
-  const elsewhere = known.slice(0, known.indexOf(listed[0]!))
-  const names = [...new Set([...listed, ...declared])].filter(
-    (name) => declared.includes(name) && !elsewhere.includes(name),
-  )
-  return source.replace(list, () =>
-    names
+/** The options that `OPTION_NAMES` names beside its two lists. */
+const NAMED_BESIDE = ['id', 'members', 'initialMembers$', 'transport']
+
+/** Sorts the options of `raft()` into `PROTOCOL` and `ENGINE`. Known names keep their order, which warnings show. */
+export const withNames = (source: string): string =>
+  source.replace(/(?<=const (PROTOCOL|ENGINE) = `)[^`]*/g, (listed, list: string) => {
+    const declared = optionsOf(RAFT_OPTIONS)
+      .map(({ name }) => name)
+      .filter((name) => !NAMED_BESIDE.includes(name))
+      .filter((name) => list === (declarations[name]?.isCore ? 'PROTOCOL' : 'ENGINE'))
+    return [...new Set([...listed.split(/\s+/), ...declared])]
+      .filter((name) => declared.includes(name))
       .join(' ')
       .replace(/(.{1,80})(?: |$)/g, '$1\n  ')
-      .trimEnd(),
-  )
+      .trimEnd()
+  })
+
+/** Writes the flag of each option that declares one into `TUNING`. */
+export function withFlags(source: string): string {
+  const rows = optionsOf(RAFT_OPTIONS).flatMap((option) => {
+    const [usage, help] = declarations[option.name]?.flag ?? []
+    if (help === undefined) return []
+    const text = help.includes('; default: ')
+      ? help
+      : `${help}; default: ${asTyped(option.default)}`
+    return `${option.name}: ${JSON.stringify([usage, text])},`
+  })
+  return source.replace(/(?<=TUNING = \{)[^]*?(?=\} as const)/, () => `\n${rows.join('\n')}\n`)
 }
 
 /** Gives each key below a comment `// FILE#INTERFACE` the default of that option. */

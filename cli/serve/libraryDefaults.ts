@@ -3,13 +3,6 @@
  * Add a key below its interface: `npm run docs:reference` writes the value.
  */
 export const LIBRARY_DEFAULTS = {
-  // operators/options/options.ts#RaftOptions
-  heartbeat: '50',
-  electionTimeout: '150-300',
-  diskStall: '10 × the longest election timeout',
-  catchUpRounds: '10',
-  snapshotEntries: '1000000',
-  snapshotTailBytes: '16777216',
   // adapters/storage/file.ts#FileOptions
   segmentSize: '16777216',
   keepSegments: '0',

@@ -25,6 +25,7 @@ import { LIBRARY_DEFAULTS } from './libraryDefaults.ts'
 import { limitOptions, toLimitOptions, type LimitFlags } from './limitFlags.ts'
 import { replicaOptions, toReplicaOptions, type ReplicaFlags } from './replicaFlags.ts'
 import type { ServeOptions } from '../../kv/serveOptions.ts'
+import { TUNING, tuningFrom } from '../../kv/tuning.ts'
 import {
   checkScheme,
   hasHttpTls,
@@ -34,7 +35,7 @@ import {
   type SecurityFlags,
 } from './serveSecurity.ts'
 
-/** Parsed flags, not yet checked against each other. */
+/** Parsed flags, not yet checked against each other. Those of `TUNING` stand beside them. */
 export interface Flags extends LimitFlags, Omit<LogFlags, 'id'>, ReplicaFlags, SecurityFlags {
   /** Only a replica may lack `id` and `listen`. */
   readonly id?: string
@@ -50,16 +51,9 @@ export interface Flags extends LimitFlags, Omit<LogFlags, 'id'>, ReplicaFlags, S
   readonly witness?: true
   readonly advertise?: MemberAddresses
   readonly cluster: string
-  readonly electionTimeout?: readonly [number, number]
-  readonly heartbeat?: number
   readonly adaptiveTimeouts?: number
   readonly tuned?: number
-  readonly diskStall?: number
   readonly maxValue: number
-  readonly snapshotEntries?: number
-  readonly snapshotTail?: number
-  readonly snapshotChunk?: number
-  readonly catchUpRounds?: number
   readonly segment?: number
   readonly maxDescriptors?: number
   readonly forward?: boolean
@@ -151,53 +145,23 @@ function tuningOptions(): Option[] {
       '--no-forward',
       'redirect clients to the leader instead of forwarding their requests',
     ),
-    new Option(
-      '--election-timeout <min-max>',
-      `time without a leader before an election, in ms; default: ${LIBRARY_DEFAULTS.electionTimeout}, more with a --max-value above 4 MiB`,
-    ).argParser(parseWith(parseRange)),
-    new Option(
-      '--heartbeat <ms>',
-      `interval between heartbeats; default: ${LIBRARY_DEFAULTS.heartbeat}`,
-    ).argParser(parseWith(parseInteger)),
+    ...Object.values(TUNING).map(([usage, help]) =>
+      new Option(usage, help).argParser(
+        parseWith<unknown>(usage.endsWith('<min-max>') ? parseRange : parseInteger),
+      ),
+    ),
     new Option(
       '--adaptive-timeouts <ms>',
       'derive the election timeout from round trips, but make it no shorter than this; alike on all servers; default: off',
     ).argParser(parseWith(parseInteger)),
     // Name of `--adaptive-timeouts` in version 0.1.
     new Option('--tuned <ms>').argParser(parseWith(parseInteger)).hideHelp(),
-    new Option(
-      '--disk-stall <ms>',
-      `a leader steps down if its disk does not respond for this long; default: ${LIBRARY_DEFAULTS.diskStall}`,
-    ).argParser(parseWith(parseInteger)),
     new Option('--max-value <bytes>', 'maximum size of a value, alike on all servers')
       .argParser(parseWith(parseInteger))
       .default(1024 * 1024),
-    ...logOptions(),
-  ]
-}
-
-/** Options for snapshots and log files. */
-function logOptions(): Option[] {
-  return [
-    new Option(
-      '--snapshot-entries <n>',
-      `number of entries between two snapshots; default: ${LIBRARY_DEFAULTS.snapshotEntries}`,
-    ).argParser(parseWith(parseInteger)),
     new Option(
       '--segment <bytes>',
       `size of each log file; default: ${LIBRARY_DEFAULTS.segmentSize}`,
-    ).argParser(parseWith(parseInteger)),
-    new Option(
-      '--snapshot-tail <bytes>',
-      `size of the log to keep before a snapshot; default: ${LIBRARY_DEFAULTS.snapshotTailBytes}`,
-    ).argParser(parseWith(parseInteger)),
-    new Option(
-      '--snapshot-chunk <bytes>',
-      'size of the parts in which a snapshot is sent, from 4096 to 1048576 or --max-value; default: about 262144',
-    ).argParser(parseWith(parseInteger)),
-    new Option(
-      '--catch-up-rounds <n>',
-      `rounds in which a new voter must catch up with the log; default: ${LIBRARY_DEFAULTS.catchUpRounds}`,
     ).argParser(parseWith(parseInteger)),
   ]
 }
@@ -225,26 +189,8 @@ function joinOptions(): Option[] {
 }
 
 export function toServeOptions(flags: Flags, fail: Fail): ServeOptions {
-  const {
-    id = hostname(),
-    data,
-    cluster,
-    listen,
-    http,
-    electionTimeout,
-    heartbeat,
-    maxValue,
-  } = flags
-  const {
-    tuned,
-    adaptiveTimeouts = tuned,
-    diskStall,
-    snapshotEntries,
-    snapshotTail,
-    segment,
-    forward,
-  } = flags
-  const { clients, maxDescriptors, snapshotChunk, catchUpRounds } = flags
+  const { id = hostname(), data, cluster, listen, http, clients, maxDescriptors, maxValue } = flags
+  const { tuned, adaptiveTimeouts = tuned, segment, forward } = flags
   return {
     id,
     cluster,
@@ -260,14 +206,8 @@ export function toServeOptions(flags: Flags, fail: Fail): ServeOptions {
       : clusterSettings({ ...flags, id, listen: listen! }, fail)),
     ...toSecurityOptions(flags, fail),
     ...toLimitOptions(flags, fail),
-    ...(electionTimeout !== undefined && { electionTimeout }),
-    ...(heartbeat !== undefined && { heartbeat }),
+    ...tuningFrom((name) => Reflect.get(flags, new Option(TUNING[name][0]).attributeName())),
     ...(adaptiveTimeouts !== undefined && { adaptiveTimeouts: { atLeast: adaptiveTimeouts } }),
-    ...(diskStall !== undefined && { diskStall }),
-    ...(snapshotEntries !== undefined && { snapshotEntries }),
-    ...(snapshotTail !== undefined && { snapshotTailBytes: snapshotTail }),
-    ...(snapshotChunk !== undefined && { snapshotChunkBytes: snapshotChunk }),
-    ...(catchUpRounds !== undefined && { catchUpRounds }),
     ...(segment !== undefined && { segmentSize: segment }),
     ...(forward !== undefined && { forward }),
   }

@@ -12,6 +12,7 @@ import { filterFingerprints } from '../store/fingerprints.ts'
 import { MAX_KEY_BYTES } from '../store/keys.ts'
 import { store } from '../store/machine.ts'
 import type { StoreNode } from '../store/types.ts'
+import { tuningFrom } from '../tuning.ts'
 
 export type ServedNode = StoreNode & Pick<AnyNode, 'waiting$' | 'isReady$'>
 
@@ -38,8 +39,7 @@ const COMMAND_BYTES = MAX_KEY_BYTES + MAX_IDEMPOTENCY_KEY_BYTES + 128
 
 /** The options that `raft()` and `replica()` share. */
 export function engineOptions(options: ServeOptions, parts?: NodeParts) {
-  const { electionTimeout, heartbeat, diskStall, snapshotEntries, snapshotTailBytes } = options
-  const { adaptiveTimeouts, maxValueBytes, snapshotChunkBytes, catchUpRounds } = options
+  const { adaptiveTimeouts, maxValueBytes } = options
   const maxCommandBytes = maxValueBytes + COMMAND_BYTES
   return {
     ...(parts && { ...parts.limits.sizes.node, full$: parts.limits.full$ }),
@@ -51,14 +51,8 @@ export function engineOptions(options: ServeOptions, parts?: NodeParts) {
     codec: commandCodec(),
     maxCommandBytes,
     maxAppendBytes: Math.max(maxCommandBytes, 1024 * 1024),
-    ...(electionTimeout !== undefined && { electionTimeout }),
-    ...(heartbeat !== undefined && { heartbeat }),
     ...(adaptiveTimeouts !== undefined && { adaptiveTimeouts }),
-    ...(diskStall !== undefined && { diskStall }),
-    ...(snapshotEntries !== undefined && { snapshotEntries }),
-    ...(snapshotTailBytes !== undefined && { snapshotTailBytes }),
-    ...(snapshotChunkBytes !== undefined && { snapshotChunkBytes }),
-    ...(catchUpRounds !== undefined && { catchUpRounds }),
+    ...tuningFrom((name) => options[name]),
   }
 }
 

@@ -1,11 +1,12 @@
 import { METHOD_OPTIONS } from '../support/methods.ts'
 import { optionCheck } from './optionCheck.ts'
 
-const PROTOCOL = `witnesses addresses priorities electionTimeout preVote checkQuorum diskStall catchUpRounds
-  leaseReads shortcuts forward maxClockDrift maxAppendBytes maxInflightMessages maxInflightBytes
-  maxUncommittedBytes snapshotEntries snapshotBytes snapshotTailBytes random`
+// `npm run docs:reference` writes these two lists, because importing the declarations would load the engine.
+const PROTOCOL = `witnesses addresses priorities electionTimeout preVote checkQuorum diskStall
+  catchUpRounds leaseReads shortcuts forward maxClockDrift maxAppendBytes
+  maxInflightMessages maxInflightBytes maxUncommittedBytes snapshotEntries
+  snapshotBytes snapshotTailBytes random`
 
-/** `npm run docs:reference` writes this list, because importing the declarations would load the engine. */
 const ENGINE = `machine storage codec adaptiveTimeouts tuned heartbeat maxCommandBytes slabBytes
   maxConsumerLagBytes full$ maxSessions maxOpenProposals maxOpenQueries
   sessionEntries fingerprintEntries autoUpgrade failEntries now proposeTimeout

@@ -1,11 +1,9 @@
-// An option of `raft()` is a member of `RaftOptions` and a row of `DECLARATIONS`: the compiler demands both.
-// `npm run docs:reference` then writes the line with its range and default into its comment, its name into
-// `names.ts`, and its row into the reference.
+// CONTRIBUTING.md says how to add an option, and what `npm run docs:reference` derives from it.
 
 import { asapScheduler, NEVER, type Observable, type SchedulerLike } from 'rxjs'
 import { CATCH_UP_ROUNDS } from '../../lib/membership/changes.ts'
 import type { Notice } from '../../lib/storage.ts'
-import type { InitialMembers, NodeId } from '../../lib/types.ts'
+import type { InitialMembers, NodeId, ProtocolConfig } from '../../lib/types.ts'
 import type { Storage, Transport } from '../types/adapterTypes.ts'
 import { msgpack, type Codec } from '../codec.ts'
 import type { DurableMachine } from '../types/durableMachine.ts'
@@ -343,6 +341,14 @@ export interface DurableRaftOptions<C, R, Q = never, A = never> extends Omit<
   readonly machine: DurableMachine<C, R, Q, A>
 }
 
+/** The options of `raft()` that concern the protocol, with the same defaults. `shortcuts` is off, as with a `scheduler`. */
+export type CoreOptions = Pick<
+  RaftOptions<never, never, never>,
+  | Exclude<keyof ProtocolConfig & keyof RaftOptions<never, never, never>, 'machine'>
+  | ('witnesses' | 'addresses' | 'priorities' | 'random')
+  | ('electionTimeout' | 'leaseReads' | 'maxClockDrift')
+>
+
 type AnyOptions = RaftOptions<unknown, unknown, unknown>
 
 export interface Declaration<T> {
@@ -354,6 +360,10 @@ export interface Declaration<T> {
   readonly check: is.Check
   /** A rule of `checks.ts` that runs after `check`. */
   readonly next?: (options: is.UncheckedOptions) => void
+  /** It is one of `CoreOptions`. The reducer finds it in its `config`. */
+  readonly isCore?: true
+  /** Its flag in `rxraft serve`, which takes a whole number or `<min-max>`. The help gets the default, unless it has one. */
+  readonly flag?: readonly [usage: `--${string} <${string}>`, help: string]
 }
 
 /** The snapshot of a durable machine costs one sync, and a short log makes a quick start. */
@@ -363,9 +373,10 @@ const COMMAND_MIB = 1
 
 /** The default and the check of each option. Of several invalid options, the first one here is reported. */
 export const DECLARATIONS: {
-  readonly [K in Exclude<keyof AnyOptions, 'tuned' | 'turns'>]: Declaration<AnyOptions[K]>
+  readonly [K in Exclude<keyof AnyOptions, 'tuned' | 'turns'>]: Declaration<AnyOptions[K]> &
+    (K extends keyof CoreOptions ? { isCore: true } : { isCore?: never })
 } = {
-  id: { check: is.value("a non-empty string, such as 'a'", is.isName) },
+  id: { check: is.value("a non-empty string, such as 'a'", is.isName), isCore: true },
   machine: { check: is.withMethods('an object with `initial` and `apply`', 'apply') },
   codec: {
     derive: () => msgpack(),
@@ -397,7 +408,7 @@ export const DECLARATIONS: {
   },
   storage: { default: noStorage, shown: 'in memory, lost with the process', check: is.aFunction },
   transport: { default: noTransport, shown: 'none', check: is.aFunction },
-  random: { default: Math.random, shown: '`Math.random`', check: is.aFunction },
+  random: { default: Math.random, shown: '`Math.random`', check: is.aFunction, isCore: true },
   now: {
     derive:
       ({ scheduler = monotonicScheduler }) =>
@@ -406,15 +417,16 @@ export const DECLARATIONS: {
     shown: '`Date.now`, or the time of `scheduler` if you set one',
     check: is.aFunction,
   },
-  preVote: { default: true, check: is.aBoolean },
-  checkQuorum: { default: true, check: is.aBoolean },
-  leaseReads: { default: false, check: is.aBoolean },
+  preVote: { default: true, check: is.aBoolean, isCore: true },
+  checkQuorum: { default: true, check: is.aBoolean, isCore: true },
+  leaseReads: { default: false, check: is.aBoolean, isCore: true },
   shortcuts: {
     derive: ({ scheduler }) => scheduler === undefined,
     shown: '`true`, or `false` if you set `scheduler`',
     check: is.aBoolean,
+    isCore: true,
   },
-  forward: { default: false, check: is.aBoolean },
+  forward: { default: false, check: is.aBoolean, isCore: true },
   autoUpgrade: { default: false, check: is.aBoolean },
   handleSignals: {
     default: false,
@@ -424,21 +436,36 @@ export const DECLARATIONS: {
     ),
   },
   failEntries: { default: [], check: is.indexesOrFind, next: rules.checkMachine },
-  members: { derive: ({ id }) => [id], shown: '`[id]`', check: { assert: rules.checkMembers } },
-  witnesses: { default: [], check: { assert: rules.checkWitnesses } },
-  addresses: { default: {}, check: { assert: rules.checkAddresses } },
+  members: {
+    derive: ({ id }) => [id],
+    shown: '`[id]`',
+    check: { assert: rules.checkMembers },
+    isCore: true,
+  },
+  witnesses: { default: [], check: { assert: rules.checkWitnesses }, isCore: true },
+  addresses: { default: {}, check: { assert: rules.checkAddresses }, isCore: true },
   priorities: {
     default: {},
     shown: '0 each',
     check: rules.prioritiesOfMembers,
     next: rules.checkLease,
+    isCore: true,
   },
-  maxClockDrift: { default: 0.1, check: is.between(0, 1) },
-  heartbeat: { default: 50, check: is.between(1, 60_000, ' ms') },
+  maxClockDrift: { default: 0.1, check: is.between(0, 1), isCore: true },
+  heartbeat: {
+    default: 50,
+    check: is.between(1, 60_000, ' ms'),
+    flag: ['--heartbeat <ms>', 'interval between heartbeats'],
+  },
   electionTimeout: {
     derive: derived.electionTimeoutFor,
     shown: `\`[${derived.ELECTION_TIMEOUT.join(', ')}]\``,
     check: rules.anElectionTimeout,
+    isCore: true,
+    flag: [
+      '--election-timeout <min-max>',
+      `time without a leader before an election, in ms; default: ${derived.ELECTION_TIMEOUT.join('-')}, more with a --max-value above 4 MiB`,
+    ],
   },
   proposeTimeout: { default: 5_000, check: is.aTimeout },
   queryTimeout: { default: 5_000, check: is.aTimeout },
@@ -447,33 +474,55 @@ export const DECLARATIONS: {
     derive: derived.diskStallFor,
     shown: `${derived.STALL_TIMEOUTS} × the longest election timeout`,
     check: rules.aStall,
+    isCore: true,
+    flag: ['--disk-stall <ms>', 'a leader steps down if its disk does not respond for this long'],
   },
-  catchUpRounds: { default: CATCH_UP_ROUNDS, check: is.whole(1, 1_000_000) },
-  maxAppendBytes: { default: MIB, check: is.whole(KIB, derived.LARGEST_COMMAND) },
+  catchUpRounds: {
+    default: CATCH_UP_ROUNDS,
+    check: is.whole(1, 1_000_000),
+    isCore: true,
+    flag: ['--catch-up-rounds <n>', 'rounds in which a new voter must catch up with the log'],
+  },
+  maxAppendBytes: { default: MIB, check: is.whole(KIB, derived.LARGEST_COMMAND), isCore: true },
   maxCommandBytes: {
     derive: ({ maxAppendBytes }) => Math.min(COMMAND_MIB * MIB, maxAppendBytes || Infinity),
     shown: `${COMMAND_MIB} MiB`,
     check: is.whole(1, derived.LARGEST_COMMAND),
   },
-  maxInflightMessages: { default: 256, check: is.whole(1, 65_536) },
-  maxInflightBytes: { default: 16 * MIB, check: is.whole(KIB, 4 * GIB) },
-  maxUncommittedBytes: { default: 64 * MIB, check: is.whole(KIB, 4 * GIB) },
+  maxInflightMessages: { default: 256, check: is.whole(1, 65_536), isCore: true },
+  maxInflightBytes: { default: 16 * MIB, check: is.whole(KIB, 4 * GIB), isCore: true },
+  maxUncommittedBytes: { default: 64 * MIB, check: is.whole(KIB, 4 * GIB), isCore: true },
   maxSessions: { default: 10_000, check: is.whole(1, 1_000_000) },
   maxOpenProposals: { default: 65_536, check: is.whole(1, 1_000_000) },
   maxOpenQueries: { default: 65_536, check: is.whole(1, 1_000_000) },
   sessionEntries: { default: 100_000_000, check: is.whole(1) },
   fingerprintEntries: { default: 1_024, check: is.whole(1) },
-  snapshotEntries: { default: 1_000_000, check: is.whole(1) },
+  snapshotEntries: {
+    default: 1_000_000,
+    check: is.whole(1),
+    isCore: true,
+    flag: ['--snapshot-entries <n>', 'number of entries between two snapshots'],
+  },
   slabBytes: { default: 64 * MIB, check: is.whole(64 * KIB, GIB) },
   snapshotBytes: {
     derive: ({ machine }) => SNAPSHOT_MIB[rules.isDurable(machine) ? 'durable' : 'reducer'] * MIB,
     shown: `${SNAPSHOT_MIB.reducer} MiB; ${SNAPSHOT_MIB.durable} MiB for a durable machine`,
     check: is.whole(1),
+    isCore: true,
   },
-  snapshotTailBytes: { default: 16 * MIB, check: is.whole(0) },
+  snapshotTailBytes: {
+    default: 16 * MIB,
+    check: is.whole(0),
+    isCore: true,
+    flag: ['--snapshot-tail <bytes>', 'size of the log to keep before a snapshot'],
+  },
   snapshotChunkBytes: {
     shown: 'what the storage reads at once, about 256 KiB; 1 MiB for a durable machine',
     check: rules.aChunkSize,
+    flag: [
+      '--snapshot-chunk <bytes>',
+      'size of the parts in which a snapshot is sent, from 4096 to 1048576 or --max-value; default: about 262144',
+    ],
   },
   maxConsumerLagBytes: { default: 128 * MIB, check: is.whole(0) },
 }

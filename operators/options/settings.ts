@@ -2,7 +2,7 @@ import { initialConfiguration, withPriorities } from '../../lib/members.ts'
 import type { SessionLimits } from '../../lib/requests/sessions.ts'
 import type { ProtocolConfig } from '../../lib/types.ts'
 import { checkAdapters, checkCommandFits, isDurable } from './checks.ts'
-import { DECLARATIONS, type RaftOptions } from './options.ts'
+import { DECLARATIONS, type CoreOptions, type RaftOptions } from './options.ts'
 import type { UncheckedOptions } from './values.ts'
 
 /** The options of a node, checked and with every default. */
@@ -71,40 +71,26 @@ const defaultsFor = (given: UncheckedOptions): UncheckedOptions =>
 
 /** The settings of the reducer. */
 function protocolConfig(options: Omit<EngineSettings, 'protocol' | 'drawSeed'>): ProtocolConfig {
-  const { id, members, witnesses, addresses } = options
-  const { preVote, checkQuorum, leaseReads, maxClockDrift } = options
-  const { diskStall, maxAppendBytes, maxInflightMessages, maxInflightBytes, maxUncommittedBytes } =
-    options
-  const { snapshotEntries, snapshotBytes, snapshotTailBytes } = options
-  const [shortest, electionTimeoutMax] = options.electionTimeout
+  const core = Object.fromEntries(
+    Object.entries(DECLARATIONS).flatMap(([name, { isCore }]) =>
+      isCore ? [[name, (options as UncheckedOptions)[name]]] : [],
+    ),
+  ) as Required<CoreOptions>
+  const { witnesses, addresses, priorities, random, ...rest } = core
+  const { electionTimeout, leaseReads, maxClockDrift, ...unchanged } = rest
+  const [shortest, electionTimeoutMax] = electionTimeout
   // A server refuses votes against its leader only for the shortest election timeout, so no lease may be
   // longer.
   const electionTimeoutMin =
     options.adaptiveTimeouts === false ? shortest : options.adaptiveTimeouts.atLeast
   return {
-    id,
-    identitySeed: drawSeed(options.random, 3),
-    members: withPriorities(
-      initialConfiguration(members, addresses, witnesses),
-      options.priorities,
-    ),
+    ...unchanged,
+    identitySeed: drawSeed(random, 3),
+    members: withPriorities(initialConfiguration(core.members, addresses, witnesses), priorities),
     electionTimeoutMin,
     electionTimeoutMax,
     isAdaptive: options.adaptiveTimeouts !== false,
-    preVote,
-    checkQuorum,
-    diskStall,
-    catchUpRounds: options.catchUpRounds,
     lease: leaseReads ? electionTimeoutMin / (1 + maxClockDrift) : 0,
-    shortcuts: options.shortcuts,
-    forward: options.forward,
-    maxAppendBytes,
-    maxInflightMessages,
-    maxInflightBytes,
-    maxUncommittedBytes,
-    snapshotEntries,
-    snapshotBytes,
-    snapshotTailBytes,
   }
 }
 

@@ -11,8 +11,10 @@ it.each(Object.keys(GENERATED))('%s agrees with the declarations', async (path) 
 it.each([
   ['operators/options/options.ts', /Default: 50\./, 'Default: 51.'],
   ['operators/options/names.ts', /(?<=const ENGINE = `[^`]*) \w+`/, ' clock`'],
+  ['operators/options/names.ts', /(?<=const PROTOCOL = `[^`]*) \w+`/, ' heartbeat`'],
   ['docs/reference/options.md', /^\| `heartbeat` .*\n/m, ''],
-  ['cli/serve/libraryDefaults.ts', /heartbeat: '50'/, "heartbeat: '51'"],
+  ['cli/serve/libraryDefaults.ts', /voters: '3'/, "voters: '5'"],
+  ['kv/tuning.ts', /^ {2}heartbeat: .*\n/m, ''],
   ['docs/reference/command-line.md', /^\| `--heartbeat .*\n/m, ''],
 ])('a change by hand in %s is undone', async (path, part, change) => {
   const changed = read(path).replace(part, change)
