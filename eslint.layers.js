@@ -35,6 +35,11 @@ const CLIENT_VALUES = [
   ...['answerOf', 'awaitWatch', 'production'].map((name) => `./operators/support/${name}.ts`),
 ]
 
+/** The folders of `lib/` that can wait, and the only files of the protocol and the loop that import them. */
+export const TOPICS = ['clock', 'comparison', 'leadership', 'membership', 'requests', 'snapshots']
+export const PLUGS = ['step.ts', 'receiveNote.ts', 'endTurn.ts']
+const IN_TOPICS = TOPICS.map((topic) => `./lib/${topic}/*`)
+
 /** The layers of `operators/`, from the top down. None imports from one above it. */
 const OPERATORS = [
   ['raft.ts', 'main.ts', 'byHand.ts'],
@@ -121,7 +126,11 @@ function without(paths, names) {
 export const layers = [
   { plugins: { layers: { rules: { 'restricted-imports': restrictedImports } } } },
   imports(['tools/', 'bench/', 'spec/'], ['*', './*']),
-  imports(['lib/'], ['./lib/*.ts']),
+  imports(['lib/'], ['./lib/*.ts'], { refuse: IN_TOPICS }),
+  imports(
+    [...TOPICS.map((topic) => `lib/${topic}/`), ...PLUGS.map((file) => `lib/${file}`)],
+    ['./lib/*.ts'],
+  ),
   imports(['operators/'], [...RX, ...BASE]),
   ...OPERATORS.map((layer, i) => {
     const above = OPERATORS.slice(0, i).flat()
@@ -129,7 +138,7 @@ export const layers = [
     return imports(
       layer.map((path) => `operators/${path}`),
       [...RX, ...BASE],
-      { refuse },
+      { refuse: layer.includes('engine/') ? [...refuse, ...IN_TOPICS] : refuse },
     )
   }),
   imports(['operators/codec/msgpackr.ts'], [...RX, ...BASE, 'msgpackr/index-no-eval'], {

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { ESLint } from 'eslint'
 import { describe, expect, it } from 'vitest'
 import { FOLDERS } from './circles.ts'
@@ -8,6 +8,13 @@ const eslint = new ESLint({
   overrideConfig: { languageOptions: { parserOptions: { projectService: false } } },
   ruleFilter: ({ ruleId }) => /^(layers\/|no-restricted-)/.test(ruleId),
 })
+
+const layers = new URL('../../eslint.layers.js', import.meta.url).href
+const { EXCEPTIONS, TOPICS, PLUGS } = (await import(layers)) as {
+  EXCEPTIONS: Record<string, string[]>
+  TOPICS: string[]
+  PLUGS: string[]
+}
 
 async function violations(filePath: string, text: string): Promise<string[]> {
   const [result] = await eslint.lintText(text, { filePath })
@@ -19,9 +26,16 @@ describe('the layers of the project', () => {
     expect(await violations(`${folder}/a/b.ts`, `import 'rxraft/dist'`)).toHaveLength(1)
   })
 
+  it('the reading list has all of lib that cannot wait, and says where the topics are plugged in', () => {
+    const page = readFileSync('docs/internals/architecture.md', 'utf8')
+    const [list, later] = page.split(/^##+ (?:What can wait|A node is a loop)$/m)
+    const namedIn = (text = ''): Set<string | undefined> =>
+      new Set([...text.matchAll(/`lib\/([\w.]+)\/?`/g)].map(([, name]) => name))
+    expect(namedIn(list)).toEqual(new Set(readdirSync('lib').filter((it) => !TOPICS.includes(it))))
+    expect(namedIn(later)).toEqual(new Set([...TOPICS, ...PLUGS]))
+  })
+
   it('every exception to the rules is still needed', async () => {
-    const layers = new URL('../../eslint.layers.js', import.meta.url).href
-    const { EXCEPTIONS } = (await import(layers)) as { EXCEPTIONS: Record<string, string[]> }
     for (const [path, names] of Object.entries(EXCEPTIONS)) {
       const found = await violations('testing/a.ts', readFileSync(path, 'utf8'))
       for (const name of names) expect(found.join(), path).toContain(`'${name}'`)
@@ -39,6 +53,8 @@ const refused = [
   ['lib/a.ts', `const late = import('../cli/index.ts')`, '../cli/index.ts'],
   ['lib/a.ts', `let it: import('rxjs').Observable<1>`, 'types from rxjs'],
   ['lib/a.ts', `import { a } from './b.js'`, './b.js'],
+  ['lib/a.ts', `import { a } from './comparison/a.ts'`, 'values from ./comparison/a.ts'],
+  ['lib/entries/a.ts', `import type { A } from '../snapshots/a.ts'`, 'types from ../snapshots'],
   ['operators/a.ts', `import { file } from '../adapters/storage/file.ts'`, 'adapters/storage'],
   ['operators/a.ts', `import { Packr } from 'msgpackr'`, 'values from msgpackr'],
   ['operators/a.ts', `import { hrtime } from 'node:process'`, 'node:process'],
@@ -74,6 +90,7 @@ const refused = [
   ['operators/machines/a.ts', `import { a } from '../node/a.ts'`, 'node/a.ts'],
   ['operators/notices/a.ts', `import { a } from '../machines/a.ts'`, 'machines/a.ts'],
   ['operators/engine/a.ts', `import { a } from '../notices/a.ts'`, 'notices/a.ts'],
+  ['operators/engine/a.ts', `import { a } from '../../lib/membership/a.ts'`, 'membership/a.ts'],
   ['operators/types/a.ts', `export type * from '../engine/a.ts'`, 'engine/a.ts'],
   ['admin/a.ts', `import { a } from '../kv/a.ts'`, 'kv/a.ts'],
   ['admin/a.ts', `import { a } from 'rxraft/kv'`, 'rxraft/kv'],
@@ -93,6 +110,7 @@ describe('the rules refuse', () => {
 const allowed = [
   ['lib/a.ts', `import { last } from './log.ts'; export const Role = { Date: 1 }; last.Date`],
   ['lib/a.ts', `const floor = Math.floor(1.5); interface At { performance: number }`],
+  ['lib/step.ts', `import { a } from './comparison/a.ts'`],
   ['operators/a.ts', `import { scan } from 'rxjs'; import { step } from '../lib/step.ts'`],
   ['adapters/storage/a.ts', `import type { Save } from '../../lib/storage.ts'`],
   ['adapters/storage/a.ts', `import { type Save } from '../../lib/storage.ts'`],

@@ -9,7 +9,7 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import type { Event } from '../../../lib/events.ts'
-import { mayBeRemoved } from '../../../lib/membership/removal.ts'
+import { mayBeRemoved } from '../../../lib/removal.ts'
 import type { Step } from '../../../lib/turn.ts'
 
 /** Emits `membershipTimeout` each second while this server has no leader, and may have been removed. */

@@ -1,9 +1,9 @@
-import { sendNote, type Removal } from '../notes.ts'
-import { serversOf } from '../members.ts'
-import { leaderOf, type State } from '../state.ts'
-import { update, type Turn } from '../turn.ts'
-import type { NodeId } from '../types.ts'
-import { isMember } from '../configurations.ts'
+import { sendNote, type Removal } from './notes.ts'
+import { serversOf } from './members.ts'
+import { leaderOf, type State } from './state.ts'
+import { update, type Turn } from './turn.ts'
+import type { NodeId } from './types.ts'
+import { isMember } from './configurations.ts'
 
 /**
  * A leader stops sending to a removed server, perhaps before that server knows of its removal (thesis §4.2.3). So a server
