@@ -1,6 +1,7 @@
 import type { Millis } from '../../lib/types.ts'
 import type { FaultEvent } from './faults/faults.ts'
-import type { Violation } from './recorder.ts'
+import type { SimulationRecorder, Violation } from './recorder.ts'
+import type { SimulatedCluster } from './simulatedCluster.ts'
 
 /** Result of a simulation. */
 export interface Report {
@@ -29,3 +30,29 @@ export interface Report {
   /** One line per event, with its time in virtual µs. Only with the option `trace`. */
   readonly trace?: readonly string[]
 }
+
+export function reportOf(
+  seed: number,
+  { clock, servers }: SimulatedCluster,
+  recorder: SimulationRecorder,
+): Report {
+  const { violations, traceLog, elections, commits, operations, schedule } = recorder
+  return {
+    seed,
+    violations,
+    hash: traceLog.hash,
+    virtualMs: clock.now(),
+    elections,
+    commits,
+    snapshots: {
+      taken: sum(servers.map(({ disk }) => disk.snapshots.taken)),
+      installed: sum(servers.map(({ disk }) => disk.snapshots.installed)),
+    },
+    operations,
+    faults: Object.fromEntries([...recorder.faults].sort(([a], [b]) => (a < b ? -1 : 1))),
+    schedule,
+    ...(traceLog.lines === undefined ? {} : { trace: traceLog.lines }),
+  }
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((all, next) => all + next, 0)

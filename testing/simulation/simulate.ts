@@ -4,6 +4,7 @@ import type { Millis, NodeId } from '../../lib/types.ts'
 import { checkers, outsiders } from '../checkers/index.ts'
 import type { CheckerFactory } from '../checkers/observation.ts'
 import { simulateApplication } from './application/applicationRun.ts'
+import { presets } from './application/presets.ts'
 import { AdminWorkload, type Administration } from './members/adminWorkload.ts'
 import { Prng } from './profile/prng.ts'
 import { chaosSchedule, scheduled, type ChaosOptions } from './faults/chaos.ts'
@@ -13,11 +14,10 @@ import type { Fault, FaultEvent } from './faults/faults.ts'
 import { runRecoveryPhase } from './recoveryPhase.ts'
 import { Injector } from './faults/injector.ts'
 import { SimulationRecorder, messageOf } from './recorder.ts'
-import type { Report } from './report.ts'
+import { reportOf, type Report } from './report.ts'
 import { withEditedMembers } from './members/memberLists.ts'
 import { DeadlineMonitor } from './deadlineMonitor.ts'
 import { MembershipTracker } from './members/membershipTracker.ts'
-import { SubscriberRun } from './subscribers/subscriberRun.ts'
 import type { StoreOptions } from './workload/store.ts'
 import { Streams } from './workload/streams.ts'
 import { drawLeaseProfile, drawProfile, withoutClockJumps } from './profile/runProfile.ts'
@@ -65,7 +65,7 @@ export interface Simulation {
   readonly durable?: boolean
   /**
    * Whether the faults are those of an application: commands that throw, mixed releases, rollbacks and stalls. Such a
-   * run has its own machines and checkers, and reads only `nodes`, `seed` and `duration`. Default: false.
+   * run has its own machines and checkers, and reads only `nodes`, `seed`, `duration` and `trace`. Default: false.
    */
   readonly application?: boolean
   /**
@@ -82,6 +82,9 @@ export interface Simulation {
 }
 
 export type { Report }
+
+/** The options that run a simulated application. */
+const PRESETS = ['application', 'subscribers'] as const
 
 /** Virtual ms between two checks for violations. */
 const CHECK_INTERVAL_MS = 100
@@ -106,9 +109,9 @@ const [EVENTS, EVENTS_PER_MS] = [400_000, 20]
 export function simulate(simulation: Simulation): Report {
   checkNames('simulate', simulation)
   checkOptions(simulation)
-  if (simulation.application === true) return simulateApplication(simulation)
-  if (simulation.subscribers === true) return simulateSubscribers(simulation)
   const { nodes, seed, duration, workload = {}, administration = {}, trace = false } = simulation
+  const preset = PRESETS.find((name) => simulation[name] === true)
+  if (preset) return simulateApplication(presets[preset], { nodes, seed, duration, trace })
   const initialMembers = SERVER_IDS.slice(0, nodes)
   const spares = SERVER_IDS.slice(nodes, nodes + (simulation.spares ?? SPARE_SERVERS))
   const { configure = (options) => options } = simulation
@@ -160,36 +163,7 @@ export function simulate(simulation: Simulation): Report {
     recorder.violate('engine', `threw ${messageOf(error)}`)
   }
   recorder.ended()
-  return report(simulation, cluster, recorder)
-}
-
-function simulateSubscribers(simulation: Simulation): Report {
-  const { cluster, recorder } = new SubscriberRun(simulation).run()
-  return report(simulation, cluster, recorder)
-}
-
-function report(
-  { seed }: Simulation,
-  { clock, servers }: SimulatedCluster,
-  recorder: SimulationRecorder,
-): Report {
-  const { violations, traceLog, elections, commits, operations, schedule } = recorder
-  return {
-    seed,
-    violations,
-    hash: traceLog.hash,
-    virtualMs: clock.now(),
-    elections,
-    commits,
-    snapshots: {
-      taken: sum(servers.map(({ disk }) => disk.snapshots.taken)),
-      installed: sum(servers.map(({ disk }) => disk.snapshots.installed)),
-    },
-    operations,
-    faults: Object.fromEntries([...recorder.faults].sort(([a], [b]) => (a < b ? -1 : 1))),
-    schedule,
-    ...(traceLog.lines === undefined ? {} : { trace: traceLog.lines }),
-  }
+  return reportOf(seed, cluster, recorder)
 }
 
 /**
@@ -219,8 +193,6 @@ const drawOptions = (
 /** In half of the runs, servers have different priorities. */
 const drawPriorities = (chance: Prng, ids: readonly NodeId[]): Readonly<Record<NodeId, number>> =>
   chance.is(0.5) ? {} : Object.fromEntries(ids.map((id) => [id, chance.whole(0, 2)]))
-
-const sum = (numbers: readonly number[]): number => numbers.reduce((all, next) => all + next, 0)
 
 function faults$(
   { seed, duration, faults = {} }: Simulation,

@@ -87,7 +87,7 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
   },
   {
     name: 'differing-reads',
-    defect: 'A server that differs answers reads.',
+    defect: 'A server that differs lets its machine run queries, which may be slow or throw.',
     file: 'operators/node/reads/createQuery.ts',
     find: 'if (node.diverged !== undefined) return fail(node.diverged)',
     replace: '',

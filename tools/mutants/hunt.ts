@@ -4,7 +4,7 @@
  */
 import { simulate } from '../../testing/simulation/simulate.ts'
 import { failures, scenarios } from '../../spec/replica/runs.ts'
-import { simulateEverything } from '../sim/everything/everything.ts'
+import { simulateEverything } from '../sim/everything.ts'
 import type { Setting } from './mutant.ts'
 
 /** What to look through. */

@@ -15,7 +15,7 @@ const SHRINK_TIMEOUT_MS = 60_000
 export async function explain(
   name: ProfileName,
   run: Run,
-  { simulate, canShrink }: Profile = profiles[name],
+  { simulate }: Profile = profiles[name],
 ): Promise<string> {
   const { seed, nodes, duration } = run
   const report = await simulate(run)
@@ -23,7 +23,6 @@ export async function explain(
     `seed ${seed} fails: ${messages(report).join('; ')}`,
     `  again:  npm run sim -- --${name} --seed ${seed} --nodes ${nodes} --seconds ${duration / 1000}`,
   ]
-  if (!canShrink) return head.join('\n')
   const end = Date.now() + SHRINK_TIMEOUT_MS
   const stillFails = async (faults: readonly FaultEvent[]): Promise<boolean> =>
     Date.now() < end && isSameFailure(report, await simulate({ ...run, faults }))

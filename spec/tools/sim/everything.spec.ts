@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { simulateEverything } from '../../../tools/sim/everything/everything.ts'
+import { simulateEverything } from '../../../tools/sim/everything.ts'
 
 it('a run with everything on keeps all promises, through deploys and a restore', async () => {
   const { violations, faults } = await simulateEverything({ seed: 2, nodes: 3, duration: 3_000 })

@@ -1,219 +1,110 @@
-import { UnknownVersion } from '../../../lib/errors.ts'
 import { fnv1a } from '../../../lib/support/fnv1a.ts'
-import type { Step } from '../../../lib/turn.ts'
 import type { Index, Millis, NodeId } from '../../../lib/types.ts'
-import { versionIn } from '../../../lib/entries/upgrades.ts'
+import { chaosSchedule } from '../faults/chaos.ts'
+import type { FaultEvent } from '../faults/faults.ts'
 import { Prng } from '../profile/prng.ts'
-import { messageOf, type Violation } from '../recorder.ts'
-import type { Report } from '../report.ts'
-import { SimulatedNetwork } from '../simulatedNetwork.ts'
-import { VirtualClock } from '../time/virtualClock.ts'
-import { ApplicationServer, type Surroundings } from './applicationServer.ts'
-import { OutcomeChecker } from './outcomeChecker.ts'
-import { checkQuietCluster, repairAll } from './quietCluster.ts'
-import { COMMANDS, RELEASES, type LedgerCommand, type Release } from './releases.ts'
+import { messageOf } from '../recorder.ts'
+import { reportOf, type Report } from '../report.ts'
+import { ClusterRun, type Actor } from './clusterRun.ts'
+import { copyHandled, type Handled } from './consumers.ts'
+import type { Preset } from './presets.ts'
+import { checkQuietCluster } from './quietCluster.ts'
+import { Stage, Violated, type Script } from './stage.ts'
+import { drawWorld, type World } from './world.ts'
 
-interface Options {
+export interface RunOptions {
   readonly seed: number
   readonly nodes: number
+  /** Virtual ms with faults. The clusters of a run share them. */
   readonly duration: Millis
+  /** The schedule of a report, or a part of it. Default: drawn from the seed. */
+  readonly faults?: readonly FaultEvent[]
+  readonly trace?: boolean
 }
 
-/** Runs a cluster whose application has bugs, and is deployed, rolled back and stalled. Then an operator repairs it. */
-export const simulateApplication = (options: Options): Report => new ApplicationRun(options).run()
+/** Runs one cluster of a preset without `promises`. */
+export function simulateApplication(preset: Preset, options: RunOptions): Report {
+  const run = new ApplicationRun(preset, options)
+  try {
+    run.addCluster(options.duration)
+    const script = run.play()
+    while (script.next().done !== true);
+  } catch (error) {
+    run.fail(error)
+  }
+  return run.report()
+}
 
-const LEARNER = 'z'
-const NEWEST = RELEASES.at(-1)!
-const FAULTS = [
-  'deploy',
-  'deploy',
-  'deploy',
-  'stall',
-  'isolate',
-  'lossyLinks',
-  'slowDisk',
-  'snapshot',
-  'upgrade',
-  'repair',
-] as const
-const MAX_EVENTS = 400_000
-
-/** Calls fail often during faults. The checkers judge the servers. */
-const IGNORE = { error: () => undefined }
-
-class ApplicationRun implements Surroundings {
-  readonly seed: number
-  readonly kind: Surroundings['kind']
-  readonly clock = new VirtualClock()
-  readonly network: SimulatedNetwork
-  readonly servers: readonly ApplicationServer[]
+/** An application under faults, in one cluster or in one after another. The result depends only on the options. */
+export class ApplicationRun {
   readonly chance: Prng
-  readonly #violations: Violation[] = []
-  readonly #checker = new OutcomeChecker((checker, message) => this.violate(checker, message))
-  /** The releases that this run deploys. With one alone, no server may ever differ. */
-  readonly #releases: readonly Release[]
-  /** Without `invalid`, some servers never have a failure. */
-  readonly #commands: readonly LedgerCommand[]
-  readonly #faults: Record<string, number> = {}
-  readonly #terms = new Set<number>()
-  #operations = 0
-  /** An upgrade may enter the log until then, so no server gives up its version. */
-  #upgradingUntil: Millis = 0
+  readonly members: readonly NodeId[]
+  readonly #world: World
+  /** Each cluster so far, and where its faults begin in the schedule. */
+  readonly #clusters: { readonly run: ClusterRun; readonly start: Millis }[] = []
 
-  constructor(private readonly options: Options) {
-    const chance = (this.chance = new Prng((this.seed = options.seed), 'application'))
-    this.kind = chance.pick(['reducer', 'parts', 'durable'] as const)
-    this.#releases = chance.shuffle(RELEASES).slice(0, chance.whole(1, 4))
-    this.#commands = chance.is(0.5) ? COMMANDS : ['plain', 'buggy']
-    const members = [...'abcdefghi'].slice(0, options.nodes)
-    const witnesses = members.length > 2 && chance.is(0.15) ? members.slice(-1) : []
-    const ids = chance.is(0.2) ? [...members, LEARNER] : members
-    this.network = new SimulatedNetwork(ids, this.clock, new Prng(this.seed, 'network'), {
-      delivered: () => undefined,
-      disturbed: (fault) => this.count(fault),
-    })
-    const logs = chance.is(0.3)
-      ? { snapshotEntries: chance.whole(3, 20), snapshotTailBytes: 0 }
-      : {}
-    const optionsOf = (id: NodeId) =>
-      id === LEARNER ? { ...logs, members: [] } : { ...logs, members, witnesses }
-    this.servers = ids.map((id) => new ApplicationServer(id, optionsOf(id), this))
+  constructor(
+    preset: Preset,
+    private readonly options: RunOptions,
+  ) {
+    this.chance = new Prng(options.seed, 'world')
+    this.members = [...'abcdefghi'].slice(0, options.nodes)
+    this.#world = drawWorld(preset, this.chance)
   }
 
-  run(): Report {
-    const { clock, servers } = this
-    clock.limit(MAX_EVENTS)
-    try {
-      for (const server of servers) server.start(this.#releases[0]!)
-      clock.runUntil(400)
-      if (servers.at(-1)!.id === LEARNER)
-        this.#leader?.node?.change({ learners: [LEARNER] }).subscribe(IGNORE)
-      const end = clock.now() + this.options.duration
-      this.#repeat(80, end, () => this.#propose())
-      this.#repeat(250, end, () =>
-        this.#inject(this.chance.pick(FAULTS), this.chance.pick(servers)),
-      )
-      clock.runUntil(end + 400)
-      checkQuietCluster(this)
-      if (this.#violations.length === 0 && repairAll(this)) checkQuietCluster(this)
-    } catch (error) {
-      this.violate('engine', `threw ${messageOf(error)}`)
-    }
-    return this.#report()
+  /** Its faults last until `end`. A restored cluster begins after the entry `base`. */
+  addCluster(end: Millis, base: Index = 0, handled?: Handled): ClusterRun {
+    const { seed, trace = false } = this.options
+    const start = this.#clusters.reduce((sum, { run }) => sum + run.stage.end, 0)
+    const options = { seed: seed + 1_000_003 * this.#clusters.length, members: this.members }
+    const stage = new Stage(this.#world, { ...options, end, base, trace })
+    const run = new ClusterRun(stage, copyHandled(handled))
+    this.#clusters.push({ run, start })
+    return run
   }
 
-  onStep(server: ApplicationServer, step: Step): void {
-    this.#checker.observe(server, step)
-    if (step.state.role.type === 'leader') this.#terms.add(step.state.term)
-    if (step.save?.batches.some(versionIn)) this.#upgradingUntil = Infinity
+  /** Runs the last cluster through its faults, and checks it afterwards. */
+  *play(...guests: readonly Actor[]): Script {
+    const { run, start } = this.#clusters.at(-1)!
+    const { end: duration, cluster } = run.stage
+    const given = this.options.faults?.filter(({ at }) => at >= start && at < start + duration)
+    const limits = { ...this.#world.preset.faults, ids: this.members, duration }
+    const faults =
+      given?.map((fault) => ({ ...fault, at: fault.at - start })) ??
+      chaosSchedule(cluster.options.seed, limits)
+    yield* run.runWithFaults(faults, guests)
+    yield* checkQuietCluster(run)
   }
 
-  onDecided(index: Index, ok: boolean): void {
-    this.#checker.onDecided(index, ok)
+  /** Call it with whatever a script throws. */
+  fail(error: unknown): void {
+    const { stage } = this.#clusters.at(-1)!.run
+    stage.demand(error instanceof Violated, 'engine', () => `threw ${messageOf(error)}`)
   }
 
-  onError(server: ApplicationServer, error: unknown): void {
-    // An upgrade does not wait for learners.
-    if (error instanceof UnknownVersion && server.id === LEARNER)
-      this.clock.after(1, () => server.start(NEWEST))
-    else this.violate('no server stops', `${server.id} stopped with ${messageOf(error)}`)
-  }
-
-  violate(checker: string, message: string): void {
-    if (this.#violations.length === 0)
-      this.#violations.push({ checker, at: this.clock.now(), message })
-  }
-
-  count(kind: string): void {
-    this.#faults[kind] = (this.#faults[kind] ?? 0) + 1
-  }
-
-  get #leader(): ApplicationServer | undefined {
-    return this.servers.find(({ node, step }) => node && step?.state.role.type === 'leader')
-  }
-
-  #repeat(longestPause: Millis, end: Millis, act: () => void): void {
-    this.clock.after(this.chance.between(0, longestPause), () => {
-      if (this.clock.now() >= end) return
-      act()
-      this.#repeat(longestPause, end, act)
-    })
-  }
-
-  #propose(): void {
-    const server = this.chance.pick(this.servers)
-    // The worst moment for a power cut is right after the caller has heard of a failure.
-    const error = (): void => {
-      if (this.chance.is(0.1)) this.clock.after(0, () => this.#inject('deploy', server))
-    }
-    this.#operations++
-    const command = this.chance.pick(this.#commands)
-    server.clock.deliver(() => server.node?.propose(command, { timeout: 300 }).subscribe({ error }))
-  }
-
-  /** Each fault ends by itself. */
-  #inject(fault: (typeof FAULTS)[number], server: ApplicationServer): unknown {
-    const { chance, network } = this
-    const later = (end: () => void) => this.clock.after(chance.between(1, 350), end)
-    const others = this.servers.filter((other) => other !== server).map(({ id }) => id)
-    const disturb = (rate: number): void => {
-      for (const type of ['lose', 'duplicate', 'reorder'] as const) network.inject({ type, rate })
-    }
-    this.count(fault)
-    switch (fault) {
-      case 'deploy':
-        server.crash(chance.pick([0, 1, chance.next()]))
-        return this.clock.after(chance.between(1, 80), () =>
-          server.start(this.#nextRelease(server)),
-        )
-      case 'stall':
-        server.clock.pause()
-        return later(() => server.clock.resume())
-      case 'isolate':
-        network.inject({ type: 'partition', groups: [[server.id], others] })
-        return later(() => network.inject({ type: 'heal' }))
-      case 'lossyLinks':
-        disturb(0.2)
-        return later(() => disturb(0))
-      case 'slowDisk':
-        server.disk.slow(40)
-        return later(() => server.disk.slow(0))
-      case 'snapshot':
-        return server.node?.snapshot().subscribe(IGNORE)
-      case 'upgrade':
-        this.#upgradingUntil = Math.max(this.#upgradingUntil, this.clock.now() + 600)
-        return this.#leader?.node?.upgrade(undefined, { timeout: 100 }).subscribe(IGNORE)
-      case 'repair':
-        return server.node?.repair({ from: chance.pick(others), timeout: 1_000 }).subscribe(IGNORE)
-    }
-  }
-
-  #nextRelease({ release }: ApplicationServer): Release {
-    if (release === NEWEST && this.clock.now() < this.#upgradingUntil) return release
-    const next = this.chance.pick(this.#releases)
-    // A new cluster begins at the version of its first leader, whatever the others have.
-    if (this.servers.every(({ step }) => !step?.state.cluster.identity.isConfirmed)) return release
-    if (RELEASES.indexOf(next) < RELEASES.indexOf(release)) this.count('rollback')
-    return next
-  }
-
-  #report(): Report {
-    const { seed, servers, clock } = this
-    const total = (kind: 'taken' | 'installed') =>
-      servers.reduce((sum, { disk }) => sum + disk.snapshots[kind], 0)
+  report(): Report {
+    const { seed, trace } = this.options
+    const stages = this.#clusters.map(({ run }) => run.stage)
+    const reports = stages.map(({ cluster, recorder }) => reportOf(seed, cluster, recorder))
+    const sum = (of: (report: Report) => number) => reports.reduce((all, one) => all + of(one), 0)
+    const kinds = [...new Set(reports.flatMap(({ faults }) => Object.keys(faults)))].sort()
     return {
       seed,
-      violations: this.#violations,
-      hash: fnv1a(JSON.stringify(servers.map(({ ledger, step }) => [ledger, step?.at]))).toString(
-        16,
+      violations: reports.flatMap(({ violations }) => violations),
+      hash: fnv1a(reports.map(({ hash }) => hash).join()).toString(16),
+      virtualMs: sum(({ virtualMs }) => virtualMs),
+      elections: sum(({ elections }) => elections),
+      commits: stages.reduce((all, { model }) => all + model.last - model.base, 0),
+      snapshots: {
+        taken: sum(({ snapshots }) => snapshots.taken),
+        installed: sum(({ snapshots }) => snapshots.installed),
+      },
+      operations: sum(({ operations }) => operations),
+      faults: Object.fromEntries(kinds.map((kind) => [kind, sum((one) => one.faults[kind] ?? 0)])),
+      schedule: this.#clusters.flatMap(({ run, start }) =>
+        run.stage.recorder.schedule.map((fault) => ({ ...fault, at: fault.at + start })),
       ),
-      virtualMs: clock.now(),
-      elections: this.#terms.size,
-      commits: Math.max(...servers.map(({ step }) => step?.state.commitIndex ?? 0)),
-      snapshots: { taken: total('taken'), installed: total('installed') },
-      operations: this.#operations,
-      faults: this.#faults,
-      schedule: [],
+      ...(trace === true && { trace: reports.flatMap((one) => one.trace!) }),
     }
   }
 }

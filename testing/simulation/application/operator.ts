@@ -1,6 +1,7 @@
 import { noop } from 'rxjs'
 import { MachineFailed, UnknownVersion } from '../../../lib/errors.ts'
 import type { Index, NodeId } from '../../../lib/types.ts'
+import type { CommandResult } from '../../../operators/machines/common/sessions.ts'
 import type { Verification } from '../../../operators/types/comparison.ts'
 import { LAST_RELEASE, UPGRADE_BUG } from './books.ts'
 import { LEARNER, type Running, type Stage } from './stage.ts'
@@ -14,6 +15,8 @@ export class Operator {
   /** The servers that have voted all the time. No upgrade may stop them. */
   #steadyVoters: readonly NodeId[]
   #mayLoseDatabase: boolean
+  /** Once somebody has asked for a version, it may enter the log at any time. */
+  #wantedVersion = 0
   /** The end of each server's log at its start. */
   readonly #replays = new Map<NodeId, Index>()
 
@@ -22,7 +25,8 @@ export class Operator {
     private readonly states: States,
   ) {
     this.#steadyVoters = stage.cluster.options.initialMembers
-    this.#mayLoseDatabase = stage.world.rules.isDurable && stage.chance.is(0.3)
+    this.#mayLoseDatabase =
+      stage.has('strikes') && stage.world.rules.isDurable && stage.chance.is(0.3)
     stage.step$.subscribe(({ step: { state } }) => {
       if (state.role.type === 'leader')
         this.#steadyVoters = this.#steadyVoters.filter((id) => state.members.voters.includes(id))
@@ -37,29 +41,62 @@ export class Operator {
   start(): void {
     const { stage } = this
     const { chance } = stage
-    this.#addLearner()
     stage.repeat(1_800, () => this.#deploy())
     stage.repeat(500, () => stage.atAny((at) => this.#upgrade(at)))
     stage.repeat(700, () => stage.atAny(({ id }) => this.restart(id)))
     stage.repeat(900, () => stage.atAny(({ node }) => node.snapshot().subscribe(IGNORE)))
+    if (chance.is(0.5)) stage.atAny(({ node }) => node.seal(2).subscribe(IGNORE))
+    if (stage.has('strikes') && chance.is(0.5)) stage.repeat(2_000, () => this.#strike())
+    if (stage.has('repairs')) this.#startRepairs()
+    if (stage.has('bugs')) this.#startBugs()
+  }
+
+  #startRepairs(): void {
+    const { stage } = this
+    if (stage.has('administration') || stage.chance.is(0.25)) this.#addLearner()
     stage.repeat(1_200, () => stage.atAny((at) => this.#verify(at)))
     stage.repeat(1_200, () => this.#repair())
-    if (chance.is(0.5)) stage.repeat(2_000, () => this.#strike())
-    if (chance.is(0.5)) stage.atAny(({ node }) => node.seal(2).subscribe(IGNORE))
     // The worst moment for a restart is while a server differs.
     stage.repeat(500, () => stage.at(this.#differing(), ({ id }) => this.restart(id)))
+  }
+
+  #startBugs(): void {
+    const { stage } = this
+    stage.repeat(600, () => stage.atAny(({ id }) => this.#changeCode(id)))
+    // The worst moment for a power cut is right after a server has reported a failure.
+    stage.step$.subscribe(({ id, step: { applied } }) => {
+      const results = applied.flatMap((batch) => batch.results as readonly CommandResult[])
+      if (stage.hasFaults && results.some(({ ok }) => !ok) && stage.chance.is(0.05))
+        stage.cluster.clock.after(0, () => this.#changeCode(id))
+    })
+  }
+
+  /** Restarts a server with any bug, and sometimes with the release before its own. */
+  #changeCode(id: NodeId): void {
+    const { stage } = this
+    const { application, chance, model, world } = stage
+    const older = application.releases.get(id)! - 1
+    const mayGoBack =
+      !stage.settings.autoUpgrade && older >= Math.max(model.version, this.#wantedVersion)
+    if (mayGoBack && chance.is(0.5)) {
+      stage.act('rollback', `${id} to release ${older}`)
+      application.rollbacks.set(id, older)
+    }
+    application.bugs.set(id, chance.pick(world.bugs))
+    stage.act('deployBug', `${application.bugs.get(id)} on ${id}`)
+    this.restart(id)
   }
 
   restart(id: NodeId): void {
     const { stage } = this
     const server = stage.cluster.server(id)!
     stage.count('restart')
-    server.crash(stage.chance.next())
+    server.crash(stage.chance.pick([0, 1, stage.chance.next()]))
     if (this.#mayLoseDatabase && stage.hasFaults && this.#steadyVoters.length > 2) {
       this.#mayLoseDatabase = false
       stage.act('loseDatabase', id)
       stage.application.loseDatabase(id)
-      this.states.forget(id)
+      this.states.outcomes.forget(id)
     }
     server.start()
   }
@@ -111,7 +148,9 @@ export class Operator {
 
   #upgrade({ id, node }: Running): void {
     const { stage } = this
-    if (stage.application.releases.get(id)! <= stage.model.version) return
+    const release = stage.application.releases.get(id)!
+    if (release <= stage.model.version) return
+    this.#wantedVersion = Math.max(this.#wantedVersion, release)
     const next = (version: number): void => {
       stage.count('upgrade')
       stage.demand(
@@ -128,7 +167,7 @@ export class Operator {
     const next = (found: Verification): void => {
       stage.count('verify')
       stage.demand(
-        found.groups.length <= 1 || stage.application.struck.size > 0,
+        found.groups.length <= 1 || stage.application.firstSplit < Infinity,
         'no false alarm',
         () => `verify() of ${id} gives ${JSON.stringify(found)}, but all servers did the same`,
       )
@@ -145,7 +184,9 @@ export class Operator {
     const { stage } = this
     const { chance } = stage
     stage.at(this.#differing() ?? chance.pick(stage.running), ({ id, node }) => {
-      const from = chance.pick(stage.memberIds.filter((other) => other !== id))
+      const others = stage.memberIds.filter((other) => other !== id)
+      if (others.length === 0) return
+      const from = chance.pick(others)
       const next = (): void => stage.act('repair', `${id} from ${from}`)
       node.repair({ from, timeout: 700 }).subscribe({ next, error: noop })
     })

@@ -3,7 +3,7 @@ import { CommandFailed, RaftError } from '../../../lib/errors.ts'
 import type { Session } from '../../../lib/requests/sessions.ts'
 import type { Index } from '../../../lib/types.ts'
 import type { ProposalProgress, RequestId } from '../../../operators/types/node.ts'
-import { indexOf, PARTS, type Command } from './books.ts'
+import { indexOf, NOTES_SINCE, PARTS, type Command, type Order } from './books.ts'
 import { LONG_ORDER_BYTES } from './settings.ts'
 import type { Running, Stage } from './stage.ts'
 import type { States } from './states.ts'
@@ -28,13 +28,14 @@ export class Callers {
   start(): void {
     const { stage } = this
     const { chance } = stage
-    stage.repeat(90, () =>
+    const { pause } = stage.world.preset
+    stage.repeat(pause, () =>
       stage.atAny((at) => {
         for (let left = chance.whole(1, 3); left > 0; left--) this.#write(at)
       }),
     )
-    stage.repeat(150, () => stage.atAny((at) => this.#repeatRequest(at)))
-    stage.repeat(120, () => stage.atAny((at) => this.#read(at)))
+    stage.repeat(1.7 * pause, () => stage.atAny((at) => this.#repeatRequest(at)))
+    stage.repeat(1.3 * pause, () => stage.atAny((at) => this.#read(at)))
     if (stage.settings.snapshotTailBytes > LONG_ORDER_BYTES)
       stage.at(stage.leader, (at) => this.#writeLongOrder(at))
   }
@@ -53,15 +54,25 @@ export class Callers {
     }
   }
 
-  nextCommand(invalidShare = 0.12): Command {
-    const { chance, world, recorder } = this.stage
+  /** An order on which no code throws. */
+  soundOrder(): Order {
+    const { world, recorder } = this.stage
     recorder.operations++
-    return [chance.pick(PARTS), { id: world.orders++, isInvalid: chance.is(invalidShare) }]
+    return { id: world.orders++, isInvalid: false }
+  }
+
+  /** A command for the notes fails until their version is in force. */
+  #nextCommand(): Command {
+    const { chance, world, model } = this.stage
+    const order = { ...this.soundOrder(), risk: chance.next() }
+    if (world.hasInvalidOrders)
+      return [chance.pick(PARTS), { ...order, isInvalid: chance.is(0.12) }]
+    return [model.version < NOTES_SINCE ? 'ledger' : chance.pick(PARTS), order]
   }
 
   #write(at: Running): void {
     const { chance } = this.stage
-    const command = this.nextCommand()
+    const command = this.#nextCommand()
     const applied = (word: string): void => this.#onResult(at, command, word)
     const failed = (error: unknown): void => {
       const isRefusal = error instanceof RaftError && error.outcome === 'none'
@@ -69,7 +80,8 @@ export class Callers {
         this.#refused.add(command[1].id)
       this.#onError(at, command, error)
     }
-    switch (chance.pick(['submit', 'apply', 'propose', 'request'] as const)) {
+    const awaited = this.stage.has('promises') ? 'apply' : 'submit'
+    switch (chance.pick(['submit', awaited, 'propose', 'request'] as const)) {
       case 'submit':
         return at.node.submit(command, { applied, failed })
       case 'apply':
@@ -82,9 +94,8 @@ export class Callers {
   }
 
   #writeLongOrder(at: Running): void {
-    const order = () => this.nextCommand(0)[1]
     const padding = new Uint8Array(LONG_ORDER_BYTES)
-    for (const one of [order(), { ...order(), padding }])
+    for (const one of [this.soundOrder(), { ...this.soundOrder(), padding }])
       this.#propose(at, ['ledger', one], undefined)
   }
 
@@ -143,7 +154,7 @@ export class Callers {
     const { commits } = this.stage.model
     const index = commits.find(({ command }) => command[1].id === order.id)?.index ?? 0
     this.states.checkOutcome(id, `the caller of order ${order.id}`, index, false)
-    this.states.reportedFailure(id, index)
+    this.states.outcomes.reportedFailure(id, index)
   }
 
   #read({ id, node }: Running): void {

@@ -1,18 +1,19 @@
-import { setImmediate } from 'node:timers/promises'
 import { Subject, type Observable } from 'rxjs'
 import { MachineFailed, UnknownVersion } from '../../../lib/errors.ts'
 import type { State } from '../../../lib/state.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index, Millis, NodeId } from '../../../lib/types.ts'
-import type { CheckerFactory } from '../../../testing/checkers/observation.ts'
-import { MembershipTracker } from '../../../testing/simulation/members/membershipTracker.ts'
-import { Prng } from '../../../testing/simulation/profile/prng.ts'
-import { messageOf, SimulationRecorder } from '../../../testing/simulation/recorder.ts'
-import { SimulatedCluster } from '../../../testing/simulation/simulatedCluster.ts'
-import type { SimulatedServer } from '../../../testing/simulation/simulatedServer.ts'
+import type { Status } from '../../../operators/types/node.ts'
+import type { CheckerFactory } from '../../checkers/observation.ts'
+import { MembershipTracker } from '../members/membershipTracker.ts'
+import { Prng } from '../profile/prng.ts'
+import { messageOf, SimulationRecorder } from '../recorder.ts'
+import { SimulatedCluster } from '../simulatedCluster.ts'
+import type { SimulatedServer } from '../simulatedServer.ts'
 import { Application } from './application.ts'
 import { UPGRADE_BUG, type BooksNode } from './books.ts'
 import { Model } from './model.ts'
+import type { Feature } from './presets.ts'
 import { drawSettings, protocolCheckers, type Settings } from './settings.ts'
 import type { World } from './world.ts'
 
@@ -33,10 +34,20 @@ export interface Running {
   readonly node: BooksNode
 }
 
+interface Stepped {
+  readonly id: NodeId
+  readonly step: Step
+  /** The state after the previous step of this incarnation. */
+  readonly before: State | undefined
+}
+
 export const LEARNER = 'y'
 const SPARE = 'z'
 
-/** Promises settle between two stretches of this many virtual ms. */
+/** Advances the virtual time, and yields after each stretch of it. So one script serves runs with and without promises. */
+export type Script<T = void> = Generator<undefined, T, undefined>
+
+/** Promises can settle between two stretches of this many virtual ms. */
 const STRETCH_MS = 5
 /** A cluster without faults has this long for each thing that it has to do. */
 const LIVENESS_MS = 10_000
@@ -55,7 +66,7 @@ export class Stage {
   readonly application: Application
   readonly #started$ = new Subject<Running>()
   readonly #stopped$ = new Subject<{ readonly id: NodeId; readonly error?: unknown }>()
-  readonly #step$ = new Subject<{ readonly id: NodeId; readonly step: Step }>()
+  readonly #step$ = new Subject<Stepped>()
   /** Emits before the node connects. */
   readonly started$ = this.#started$.asObservable()
   readonly stopped$ = this.#stopped$.asObservable()
@@ -71,7 +82,7 @@ export class Stage {
     const membership = new MembershipTracker()
     this.chance = new Prng(seed, 'everything')
     this.end = end
-    this.settings = drawSettings(this.chance)
+    this.settings = drawSettings(world.preset, this.chance)
     this.application = new Application(this)
     this.model = new Model(world.rules, (...broken) => this.recorder.violate(...broken), base)
     this.recorder = new SimulationRecorder(
@@ -81,23 +92,29 @@ export class Stage {
       trace,
       { differences: true, isError: isOfUpgrade },
     )
+    const hasWitness = this.has('witnesses') && members.length > 2 && this.chance.is(0.15)
     this.cluster = new SimulatedCluster(
       {
         seed,
         initialMembers: members,
         spares: [LEARNER, SPARE],
+        witnesses: new Set(hasWitness ? members.slice(-1) : []),
         configure: (given) => ({
           ...given,
           ...this.settings,
           failEntries: [...this.failEntries],
           now: this.#wallClock(given.id),
-          machine: this.application.reducer(given.id),
+          ...(!world.rules.isDurable && { machine: this.application.reducer(given.id) }),
         }),
         durable: world.rules.isDurable ? (_cluster, id) => this.application.durable(id) : undefined,
       },
       membership,
       this.recorder,
     )
+  }
+
+  has(feature: Feature): boolean {
+    return this.world.preset.features.includes(feature)
   }
 
   get now(): Millis {
@@ -112,9 +129,16 @@ export class Stage {
     return this.cluster.running.map(runningOf)
   }
 
-  /** The members that run, or can return. */
+  /** The members with a state that run, or can return. */
   get memberIds(): readonly NodeId[] {
-    return this.cluster.expectedToConverge.map(({ id }) => id)
+    const { expectedToConverge, witnesses } = this.cluster
+    return expectedToConverge.map(({ id }) => id).filter((id) => !witnesses.has(id))
+  }
+
+  /** The voters with a state. */
+  get voterIds(): readonly NodeId[] {
+    const { membership, witnesses } = this.cluster
+    return membership.members!.voters.filter((id) => !witnesses.has(id))
   }
 
   get leader(): Running | undefined {
@@ -129,6 +153,14 @@ export class Stage {
   /** The latest state of a server that runs. */
   stateOf(id: NodeId): State | undefined {
     return this.#states.get(id)
+  }
+
+  /** The streams of a node get a step before the simulator does, so this can be newer than `stateOf`. */
+  statusOf(id: NodeId): Status | undefined {
+    let latest: Status | undefined
+    const status$ = this.runningAs(id)?.node.status$
+    status$?.subscribe((status) => (latest = status)).unsubscribe()
+    return latest
   }
 
   demand(holds: boolean, checker: string, otherwise: () => string): void {
@@ -168,29 +200,29 @@ export class Stage {
   }
 
   /** Advances the time. Throws `Violated` once a rule is broken. */
-  async runUntil(end: Millis): Promise<void> {
+  *runUntil(end: Millis): Script {
     do {
       this.cluster.clock.runUntil(Math.min(end, this.now + STRETCH_MS))
-      await setImmediate()
+      yield
       if (this.recorder.violations.length > 0) throw new Violated()
     } while (this.now < end)
   }
 
   /** Advances the time until nothing is missing. It is a violation if that takes too long. */
-  async until(checker: string, missing: () => string | undefined): Promise<void> {
+  *until(checker: string, missing: () => string | undefined): Script {
     const deadline = this.now + LIVENESS_MS
     for (let what = missing(); what !== undefined; what = missing()) {
       this.demand(this.now < deadline, checker, () => what)
-      await this.runUntil(this.now + 4 * STRETCH_MS)
+      yield* this.runUntil(this.now + 4 * STRETCH_MS)
     }
   }
 
   /** Repeats a call until it emits. */
-  async succeed<T>(what: string, call: () => Observable<T>): Promise<T> {
+  *succeed<T>(what: string, call: () => Observable<T>): Script<T> {
     const values: T[] = []
     let [isOpen, reason] = [false, 'no result']
     const error = (cause: unknown): void => void ([isOpen, reason] = [false, messageOf(cause)])
-    await this.until('calls succeed', () => {
+    yield* this.until('calls succeed', () => {
       if (values.length > 0) return undefined
       if (!isOpen) {
         isOpen = true
@@ -217,9 +249,12 @@ export class Stage {
         this.#stopped$.next(seen)
       }
       if (seen.type !== 'step') return
+      const before = this.#states.get(seen.id)
       this.#states.set(seen.id, seen.step.state)
+      // A witness has neither commands nor a state.
+      if (this.cluster.witnesses.has(seen.id)) return
       this.model.observe(seen.step.state)
-      this.#step$.next(seen)
+      this.#step$.next({ id: seen.id, step: seen.step, before })
     },
   })
 }

@@ -1,5 +1,5 @@
-import type { Difference } from '../../../lib/state/comparison.ts'
 import type { State } from '../../../lib/state.ts'
+import type { Step } from '../../../lib/turn.ts'
 import type { Index, NodeId } from '../../../lib/types.ts'
 import type { Stage } from './stage.ts'
 
@@ -17,7 +17,10 @@ export class Differences {
   readonly #known = new Map<NodeId, Known>()
 
   constructor(private readonly stage: Stage) {
-    stage.step$.subscribe(({ id, step }) => this.#onStep(id, step.state))
+    stage.step$.subscribe(({ id, step, before }) => {
+      if (before?.comparison.difference) this.#checkResults(id, step)
+      this.#onState(id, step.state)
+    })
     stage.stopped$.subscribe(({ id }) => {
       if (this.#known.get(id)?.isSaved === false) this.#known.delete(id)
     })
@@ -25,10 +28,7 @@ export class Differences {
 
   /** Call it when a server gives anything to the application. */
   checkSilent(id: NodeId, what: string): void {
-    let difference: Difference | undefined
-    // The streams of a node get a step before the simulator does.
-    const status$ = this.stage.runningAs(id)?.node.status$
-    status$?.subscribe((status) => (difference = status.difference)).unsubscribe()
+    const difference = this.stage.statusOf(id)?.difference
     // The step that ends a restore answers reads from the new state, before `status$` shows it.
     const isRestoring = this.stage.stateOf(id)?.snapshots.restoring !== undefined
     this.stage.demand(
@@ -54,14 +54,23 @@ export class Differences {
     return String(this.stage.cluster.membership.members?.index)
   }
 
-  #onStep(id: NodeId, { comparison: { difference }, lastSave, pendingSaves }: State): void {
-    if (difference === undefined) return
-    const struck = [...this.stage.application.struck].filter(([index]) => index <= difference.index)
+  #checkResults(id: NodeId, { state, applied }: Step): void {
     this.stage.demand(
-      struck.length > 0,
+      !state.comparison.difference || applied.every(({ results }) => results.length === 0),
+      'silent while differing',
+      () => `${id} differs, and gives results`,
+    )
+  }
+
+  #onState(id: NodeId, { comparison: { difference }, lastSave, pendingSaves }: State): void {
+    if (difference === undefined) return
+    const { application } = this.stage
+    this.stage.demand(
+      difference.index >= application.firstSplit,
       'no false alarm',
       () => `${id} finds ${JSON.stringify(difference)}, but all servers did the same up to there`,
     )
+    const struck = [...application.struck].filter(([index]) => index <= difference.index)
     const [entry, server] = struck.at(-1) ?? []
     const isOwn =
       server === id &&

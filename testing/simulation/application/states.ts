@@ -14,7 +14,8 @@ import {
   type Part,
 } from './books.ts'
 import { Differences } from './differences.ts'
-import { booksReducer, type BooksReducer } from './machines.ts'
+import { combinedBooks, soundCode, type BooksReducer } from './machines.ts'
+import { Outcomes } from './outcomes.ts'
 import type { Stage } from './stage.ts'
 
 /** How new a state has to be. */
@@ -24,15 +25,14 @@ type Age = { readonly at: Index } | { readonly atLeast: Index }
 export class States {
   /** The struck entries whose effect a snapshot has carried to another server. */
   readonly spread = new Set<Index>()
-  /** The failures that each server has reported to a caller. */
-  readonly #reported = new Map<NodeId, Set<Index>>()
+  readonly outcomes: Outcomes
   readonly #differences: Differences
   readonly #reducer: BooksReducer
 
   constructor(private readonly stage: Stage) {
     this.#differences = new Differences(stage)
-    const { rules } = stage.world
-    this.#reducer = booksReducer({ rules, release: LAST_RELEASE, strike: () => undefined })
+    this.outcomes = new Outcomes(stage)
+    this.#reducer = combinedBooks(soundCode(stage.world.rules, LAST_RELEASE))
     stage.step$.subscribe(({ id, step }) => this.#onStep(id, step))
   }
 
@@ -87,15 +87,6 @@ export class States {
     )
   }
 
-  reportedFailure(id: NodeId, index: Index): void {
-    this.#reported.set(id, (this.#reported.get(id) ?? new Set<Index>()).add(index))
-  }
-
-  /** A server without its database no longer knows what it has reported. */
-  forget(id: NodeId): void {
-    this.#reported.delete(id)
-  }
-
   #describe(part: Part, text: string, index: Index): string {
     const own = wordsIn(text).filter((word) => indexOf(word) === index)
     return `has "${own.join('')}" in ${part}, expected "${this.stage.model.wordsAt(part, index)}"`
@@ -127,10 +118,5 @@ export class States {
   #onApplied(id: NodeId, applied: Applied<Command, string>): void {
     const { index, ok } = applied
     this.checkOutcome(id, 'the machine', index, ok, applied.ok ? applied.result : undefined)
-    this.stage.demand(
-      !ok || this.#reported.get(id)?.has(index) !== true,
-      'failed stays failed',
-      () => `${id} reported that entry ${index} failed, and applied it later`,
-    )
   }
 }

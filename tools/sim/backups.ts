@@ -1,12 +1,12 @@
-import { memory, memoryDisk, type MemoryDisk } from '../../../adapters/storage/memory.ts'
-import type { Index, Millis, NodeId } from '../../../lib/types.ts'
-import { verifyBackup } from '../../../operators/features/backup/format.ts'
-import { restoreCluster } from '../../../operators/features/backup/restoreCluster.ts'
-import type { SimulatedDisk } from '../../../testing/simulation/disk/simulatedDisk.ts'
-import { messageOf } from '../../../testing/simulation/recorder.ts'
-import type { Callers } from './callers.ts'
-import { copyHandled, type Consumers, type Handled } from './consumers.ts'
-import type { Running, Stage } from './stage.ts'
+import { memory, memoryDisk, type MemoryDisk } from '../../adapters/storage/memory.ts'
+import type { Index, Millis, NodeId } from '../../lib/types.ts'
+import { verifyBackup } from '../../operators/features/backup/format.ts'
+import { restoreCluster } from '../../operators/features/backup/restoreCluster.ts'
+import type { SimulatedDisk } from '../../testing/simulation/disk/simulatedDisk.ts'
+import { messageOf } from '../../testing/simulation/recorder.ts'
+import type { ClusterRun } from '../../testing/simulation/application/clusterRun.ts'
+import { copyHandled, type Handled } from '../../testing/simulation/application/consumers.ts'
+import type { Running } from '../../testing/simulation/application/stage.ts'
 
 export interface Backup {
   readonly chunks: readonly Uint8Array[]
@@ -20,23 +20,20 @@ export interface Backup {
 export class Backups {
   readonly taken: Backup[] = []
 
-  constructor(
-    private readonly stage: Stage,
-    private readonly callers: Callers,
-    private readonly consumers: Consumers,
-  ) {}
+  constructor(readonly run: ClusterRun) {}
 
   start(): void {
-    this.stage.repeat(800, () => this.stage.atAny((at) => void this.take(at)))
+    const { stage } = this.run
+    stage.repeat(800, () => stage.atAny((at) => void this.take(at)))
   }
 
   /** Never settles if the server crashes meanwhile. */
   async take(at: Running): Promise<void> {
-    const { stage } = this
-    const { acknowledged } = this.callers
+    const { stage, callers, consumers } = this.run
+    const { acknowledged } = callers
     const chunks = await this.#read(at).catch(() => undefined)
     if (chunks === undefined || !stage.isUp(at)) return
-    const handled = copyHandled(this.consumers.handled)
+    const handled = copyHandled(consumers!.handled)
     try {
       const { index } = await verifyBackup(chunks)
       if (index < acknowledged) throw new Error(`it ends at ${index}, before entry ${acknowledged}`)
@@ -51,7 +48,7 @@ export class Backups {
     const chunks: Uint8Array[] = []
     for await (const chunk of node.backup({ timeout: 400 })) {
       chunks.push(chunk.slice())
-      const pause = 30 * this.stage.chance.next() ** 3
+      const pause = 30 * this.run.stage.chance.next() ** 3
       await new Promise<void>((resolve) => server.clock.after(pause, resolve))
     }
     return chunks

@@ -36,7 +36,7 @@ export class Model {
   commits: ModelCommit[] = []
   /** The entries that have raised the version. */
   upgrades: { readonly index: Index; readonly version: number }[] = []
-  /** The entries at which a fault has changed what one machine did. */
+  /** The entries at which a fault or a bug has changed what a machine did. */
   struck = new Set<Index>()
   /** The highest level of `node.seal` in this cluster's log. */
   seal = 0

@@ -1,5 +1,5 @@
 import { map, of, retry, tap, throwError, timer, type Observable } from 'rxjs'
-import { messageOf } from '../../../testing/simulation/recorder.ts'
+import { messageOf } from '../recorder.ts'
 import type { Running, Stage } from './stage.ts'
 
 const BUG = new Error('a bug of the subscriber')
@@ -7,15 +7,20 @@ const BUG = new Error('a bug of the subscriber')
 /** The work of a subscriber. During the faults it is sometimes slow, and sometimes throws. */
 export function work(stage: Stage, { server }: Running, effect: () => void): Observable<void> {
   const { chance } = stage
-  const throwSometimes = (): void => {
-    if (!stage.hasFaults || !chance.is(0.03)) return
-    stage.count('throwingSubscriber')
-    throw BUG
-  }
   const isSlow = stage.hasFaults && chance.is(0.2)
-  throwSometimes()
+  if (isSlow) stage.count('slowSubscriber')
+  throwSometimes(stage)
   const delay$ = isSlow ? timer(300 * chance.next() ** 3, server.clock) : of(0)
-  return delay$.pipe(tap(throwSometimes), map(effect))
+  return delay$.pipe(
+    tap(() => throwSometimes(stage)),
+    map(effect),
+  )
+}
+
+export function throwSometimes(stage: Stage): void {
+  if (!stage.hasFaults || !stage.chance.is(0.03)) return
+  stage.count('throwingSubscriber')
+  throw BUG
 }
 
 /** Subscribes again after a bug of the subscriber. No other error may end the stream of a node that runs. */

@@ -1,5 +1,6 @@
 import { NEVER, type Observable } from 'rxjs'
-import type { Index, Millis } from '../../../lib/types.ts'
+import type { State } from '../../../lib/state.ts'
+import type { Index, Millis, NodeId } from '../../../lib/types.ts'
 import type { CommitWithResult, FollowedCommit } from '../../../operators/types/streams.ts'
 import type { Command } from './books.ts'
 import { keepRunning, work } from './handlers.ts'
@@ -27,6 +28,8 @@ export class Consumers {
   #outageUntil: Millis = 0
   /** Whether a leader has been the only voter, so that nobody could contradict it. */
   #wasAlone = false
+  /** The servers whose present snapshot need not wait: a caller wants it, or the disk is full. */
+  readonly #urgent = new Set<NodeId>()
 
   constructor(
     private readonly stage: Stage,
@@ -37,8 +40,10 @@ export class Consumers {
     stage.started$.subscribe((at) => {
       for (const name of NAMES) keepRunning(stage, at, this.#consume(at, name))
     })
-    stage.step$.subscribe(({ step: { state } }) => {
+    stage.step$.subscribe(({ id, step: { state }, before }) => {
       this.#wasAlone ||= state.role.type === 'leader' && state.members.voters.length === 1
+      if (before?.snapshots.writing) this.#checkSnapshot(id, before, state)
+      else this.#urgent.delete(id)
     })
   }
 
@@ -87,13 +92,32 @@ export class Consumers {
       () => `the ${name} of ${at.id} handles entry ${index} before ${owed}`,
     )
     stage.demand(
-      ok || name === 'auditor',
+      (ok || name === 'auditor') && index > (at.node.consumers()[name] ?? 0),
       'consume adds nothing',
-      () => `the ${name} of ${at.id} handles the failed entry ${index}`,
+      () => `the ${name} of ${at.id} handles entry ${index}, which had no effect or is done`,
     )
     const isDown = this.isStuck || (stage.hasFaults && stage.now < this.#outageUntil)
     if (name === 'mailer' && isDown) throw new Error('the receiver is down')
     return work(stage, at, () => this.handled[name].add(index))
+  }
+
+  /** A server of the first release ignores the outbox of a snapshot. It finds the commits of consumers only in a log. */
+  #checkSnapshot(id: NodeId, before: State, { snapshots, log }: State): void {
+    const { stage } = this
+    const { writing, waiting } = before.snapshots
+    if (waiting.length > 0 || before.disk.isFull) this.#urgent.add(id)
+    const isTaken = writing!.isWhole && snapshots.latest === writing!.meta
+    if (!isTaken) return
+    const lastGone = this.#urgent.delete(id) ? log.base.index : snapshots.latest!.index
+    const positions = stage.runningAs(id)?.node.consumers() ?? {}
+    for (const name of NAMES) {
+      const owed = this.#firstOwed(name)?.index ?? Infinity
+      stage.demand(
+        owed > lastGone || (positions[name] ?? -1) < before.log.base.index,
+        'snapshots wait for consumers',
+        () => `the snapshot of ${id} takes entry ${owed} from the ${name}`,
+      )
+    }
   }
 
   #firstOwed(name: Name): ModelCommit | undefined {

@@ -6,12 +6,8 @@ import type {
   DurableResult,
   DurableUpgrade,
 } from '../../../operators/types/durableMachine.ts'
-import type { Machine } from '../../../operators/types/machine.ts'
-import type {
-  CountedStore,
-  Perform,
-  SimulatedDatabase,
-} from '../../../testing/simulation/durable/simulatedDatabase.ts'
+import type { ApplyContext, Machine } from '../../../operators/types/machine.ts'
+import type { CountedStore, Perform, SimulatedDatabase } from '../durable/simulatedDatabase.ts'
 import {
   booksOf,
   contextAt,
@@ -21,52 +17,85 @@ import {
   NOTES_SINCE,
   NOTES_UPGRADE,
   ownVersion,
+  PARTS,
   UPGRADE_BUG,
   upgradeWords,
   wordOf,
   wordsIn,
   type Books,
   type Command,
+  type Context,
   type Order,
   type Part,
   type Query,
   type Rules,
 } from './books.ts'
 
-/** A fault within one machine: a command has another effect, or the opposite outcome. */
-export type Strike = 'garbleCommand' | 'flipOutcome'
-
 /** The code of one incarnation. */
 export interface Code {
   readonly rules: Rules
   /** The highest version that it knows. */
   readonly release: number
-  /** Returns the fault that strikes a command, if any. */
-  readonly strike: (index: Index) => Strike | undefined
+  /** Runs the order of an entry, and returns its word. A fault or a bug may change what it does. */
+  readonly run: (index: Index, order: Order, enter: (order: Order) => string) => string
 }
 
 type PartReducer = Machine<string, Order, string, null, string>
 
-export interface BooksReducer extends Machine<Partial<Books>, Command, string, Query, string> {
+export type BooksReducer = Machine<Partial<Books>, Command, string, Query, string>
+
+interface CombinedBooks extends BooksReducer {
   readonly parts: Readonly<Record<Part, PartReducer>>
   readonly main: undefined
 }
 
-function withStrike(
-  strike: Strike | undefined,
-  order: Order,
-  run: (order: Order) => string,
-): string {
-  const word = run(strike === 'flipOutcome' ? { ...order, isInvalid: !order.isInvalid } : order)
-  return strike === 'garbleCommand' ? word.replace(' ', '! ') : word
+/** Code without faults, as a subscriber has it. */
+export const soundCode = (rules: Rules, release: number): Code => ({
+  rules,
+  release,
+  run: (_index, order, enter) => enter(order),
+})
+
+/** The application as one reducer. Its first release has no version. */
+export const plainBooks = ({ rules, release, run }: Code): BooksReducer => ({
+  initial: {},
+  ...(release > 0 && { version: release }),
+  clock: release >= rules.clockSince,
+  apply: (books, [part, given], context) => {
+    const word = run(context.index, given, (one) => enter(rules, [part, one], contextOf(context)))
+    return [withWord(books, [part, word]), word]
+  },
+  upgrade: (books, version, given) =>
+    upgradeWords(rules, upgradeContext(rules, version, given!)).reduce(withWord, books),
+  query: (books, [part]) => books[part as Part] ?? '',
+  ...(rules.hasFingerprints && { fingerprint: (books) => fnv1a(JSON.stringify(booksOf(books))) }),
+  snapshot: (books) => PARTS.flatMap((part) => piecesOf(books[part]).map((text) => [part, text])),
+  restore: (books, piece) => withWord(books, piece as [Part, string]),
+})
+
+const withWord = (books: Partial<Books>, [part, word]: readonly [Part, string]) => ({
+  ...books,
+  [part]: (books[part] ?? '') + word,
+})
+
+const piecesOf = (text = ''): string[] => text.match(/.{1,500}/g) ?? ['']
+
+/** Throws if the upgrade fails. The upgrades of one entry share its `random`, so this does not call it. */
+function upgradeContext(rules: Rules, version: number, given: Given): Context {
+  const { index, now, seed } = given
+  const context = contextAt(index, version, now === undefined ? undefined : { now, seed: seed! })
+  if (failsUpgrade(rules, context)) throw UPGRADE_BUG
+  return context
 }
 
+type Given = Pick<ApplyContext, 'index' | 'now' | 'seed'>
+
 /** The application as combined reducers. */
-export function booksReducer(code: Code): BooksReducer {
+export function combinedBooks(code: Code): CombinedBooks {
   const { release } = code
   const ledger = partOf(code, 'ledger')
   const versions = Array.from({ length: release }, (_, i) => i + 1)
-  if (release < NOTES_SINCE) return combine({ ledger }) as unknown as BooksReducer
+  if (release < NOTES_SINCE) return combine({ ledger }) as unknown as CombinedBooks
   return combine(
     { ledger, notes: partOf(code, 'notes') },
     {
@@ -76,27 +105,22 @@ export function booksReducer(code: Code): BooksReducer {
   )
 }
 
-const partOf = ({ rules, release, strike }: Code, part: Part): PartReducer => ({
+const partOf = ({ rules, release, run }: Code, part: Part): PartReducer => ({
   initial: '',
   version: ownVersion(part, release),
   clock: release >= rules.clockSince,
   apply: (text, given, context) => {
-    const word = withStrike(strike(context.index), given, ({ id, isInvalid }) => {
+    const word = run(context.index, given, ({ id, isInvalid }) => {
       if (isInvalid) throw new Error('refused')
       return wordOf(rules, part, id, contextOf(context))
     })
     return [text + word, word]
   },
-  upgrade: (text, version, given) => {
-    // The upgrades of one entry share its `random`.
-    const { index, now, seed } = given!
-    const context = contextAt(index, version, now === undefined ? undefined : { now, seed: seed! })
-    if (failsUpgrade(rules, context)) throw UPGRADE_BUG
-    return text + wordOf(rules, part, 'up', context)
-  },
+  upgrade: (text, version, given) =>
+    text + wordOf(rules, part, 'up', upgradeContext(rules, version, given!)),
   query: (text) => text,
-  fingerprint: fnv1a,
-  snapshot: (text) => text.match(/.{1,500}/g) ?? [],
+  ...(rules.hasFingerprints && { fingerprint: fnv1a }),
+  snapshot: piecesOf,
   restore: (text, piece) => text + (piece as string),
 })
 
@@ -104,7 +128,7 @@ export const booksIn = ({ contents }: CountedStore): Books => booksOf(Object.fro
 
 /** The same application in a database. Servers compare either its fingerprints or its changes. */
 export function booksDatabase(
-  { rules, release, strike }: Code,
+  { rules, release, run }: Code,
   database: SimulatedDatabase,
   perform: Perform,
   comparesChanges: boolean,
@@ -115,9 +139,7 @@ export function booksDatabase(
     void direct.apply([{ index, term, command: { type: 'append', key, value } }])
   const applyOne = (entry: DurableUpgrade, [part, given]: Command, version: number) => {
     const context = contextAt(entry.index, version, entry.stamp)
-    const word = withStrike(strike(entry.index), given, (order) =>
-      enter(rules, [part, order], context),
-    )
+    const word = run(entry.index, given, (order) => enter(rules, [part, order], context))
     append(entry, part, word)
     return word
   }
@@ -126,7 +148,8 @@ export function booksDatabase(
     version: release,
     clock: release >= rules.clockSince,
     versionHashes: Array.from({ length: release }, (_, i) => String(i)),
-    ...(comparesChanges ? { changes: () => changesIn(database) } : { fingerprint: fingerprint! }),
+    ...(rules.hasFingerprints &&
+      (comparesChanges ? { changes: () => changesIn(database) } : { fingerprint: fingerprint! })),
     apply: (entries, context) =>
       perform('apply', () =>
         entries.map((entry) => resultOf(() => applyOne(entry, entry.command, context!.version))),
@@ -134,8 +157,7 @@ export function booksDatabase(
     upgrade: (version, entry) =>
       perform('upgrade', () =>
         resultOf(() => {
-          const context = contextAt(entry!.index, version, entry!.stamp)
-          if (failsUpgrade(rules, context)) throw UPGRADE_BUG
+          const context = upgradeContext(rules, version, { index: entry!.index, ...entry!.stamp })
           for (const [part, word] of upgradeWords(rules, context)) append(entry!, part, word)
         }),
       ),

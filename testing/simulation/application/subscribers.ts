@@ -12,8 +12,8 @@ import {
   type Command,
   type Order,
 } from './books.ts'
-import { keepRunning, work } from './handlers.ts'
-import { booksReducer } from './machines.ts'
+import { keepRunning, throwSometimes, work } from './handlers.ts'
+import { combinedBooks, soundCode } from './machines.ts'
 import type { Running, Stage } from './stage.ts'
 import type { States } from './states.ts'
 
@@ -31,7 +31,8 @@ export class Subscribers {
       if (stage.hasFaults && stage.chance.is(0.5)) this.#rewind(at)
       this.#follow(at)
       this.#watch(at)
-      if (!stage.world.rules.isDurable && stage.chance.is(0.3)) this.#followPart(at)
+      this.#watchCommits(at)
+      if (stage.world.rules.isCombined && stage.chance.is(0.5)) this.#followPart(at)
     })
   }
 
@@ -133,7 +134,7 @@ export class Subscribers {
     const { stage, states } = this
     const { rules, release } = stage.world
     const part = release < NOTES_SINCE ? 'ledger' : stage.chance.pick(PARTS)
-    const machine = booksReducer({ rules, release, strike: () => undefined })
+    const machine = combinedBooks(soundCode(rules, release))
     const reducer = machine.parts[part]
     let text = ''
     const project = (event: FollowEvent<string, Order>): void => {
@@ -146,6 +147,20 @@ export class Subscribers {
     keepRunning(stage, at, feed$.pipe(tap(project)))
   }
 
+  #watchCommits(at: Running): void {
+    const startTerm = at.server.disk.image.term
+    const checked$ = at.node.commits$.pipe(
+      tap(({ index, term, isReplay }) =>
+        this.stage.demand(
+          isReplay === true || term >= startTerm,
+          'commits are marked',
+          () => `${at.id} shows the old entry ${index} as new`,
+        ),
+      ),
+    )
+    keepRunning(this.stage, at, checked$)
+  }
+
   #watch(at: Running): void {
     const { stage } = this
     const { id, node } = at
@@ -156,8 +171,14 @@ export class Subscribers {
     let atLeast = stage.model.base
     const show = (ledger: string): void => {
       this.states.served(id, 'the live view', { ledger }, { atLeast })
+      stage.demand(
+        stage.statusOf(id)?.isCaughtUp !== false,
+        'live view is current',
+        () => `${id} shows "${ledger}" before it has caught up`,
+      )
       this.#views.set(id, ledger)
       atLeast = Math.max(atLeast, lastIndexIn(ledger))
+      throwSometimes(stage)
     }
     this.#views.delete(id)
     keepRunning(stage, at, text$.pipe(tap(show)))

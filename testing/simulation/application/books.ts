@@ -16,6 +16,8 @@ export type Books = Readonly<Record<Part, string>>
 export interface Order {
   readonly id: number
   readonly isInvalid: boolean
+  /** From 0 to 1. A bug throws on the orders below some risk, and never on one without. */
+  readonly risk?: number
   readonly padding?: Uint8Array
 }
 
@@ -30,6 +32,10 @@ export type BooksNode = RaftNode<Command, string, Query, string, Partial<Books>>
 /** What the seed decides about the application. */
 export interface Rules {
   readonly isDurable: boolean
+  /** Whether each part is a reducer of its own. */
+  readonly isCombined: boolean
+  /** Without them, and without a database's changes, servers compare only which commands have failed. */
+  readonly hasFingerprints: boolean
   /** The first version that has a clock. */
   readonly clockSince: 0 | 1
   readonly canUpgradeFail: boolean
@@ -97,6 +103,12 @@ export const upgradeWords = (rules: Rules, context: Context): (readonly [Part, s
 export const wordsIn = (text: string): string[] => text.match(/\S+ /g) ?? []
 
 export const indexOf = (word: string): Index => parseInt(word, 10)
+
+/** The entries of the commands that have left a word. */
+export const commandsIn = ({ ledger, notes }: Books): Index[] =>
+  wordsIn(ledger + notes)
+    .filter((word) => !word.includes('/up/'))
+    .map(indexOf)
 
 /** The entry of the last word; 0 without one. */
 export const lastIndexIn = (text: string): Index =>

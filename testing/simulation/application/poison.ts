@@ -29,7 +29,8 @@ export class Poison {
 
   start(): void {
     const { chance, cluster, end } = this.stage
-    if (chance.is(0.3)) cluster.clock.after(chance.between(0, end), () => (this.#isWanted = true))
+    if (this.stage.has('deadlyCommits') && chance.is(0.3))
+      cluster.clock.after(chance.between(0, end), () => (this.#isWanted = true))
     this.#poll()
   }
 

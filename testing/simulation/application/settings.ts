@@ -1,14 +1,15 @@
 import type { Index } from '../../../lib/types.ts'
-import { convergence } from '../../../testing/checkers/clients/convergence.ts'
-import { exactlyOnce } from '../../../testing/checkers/clients/exactlyOnce.ts'
-import { orderedStreams } from '../../../testing/checkers/clients/orderedStreams.ts'
-import { checkers, type CheckerFactory } from '../../../testing/checkers/index.ts'
-import { leaderCompleteness } from '../../../testing/checkers/raft/leaderCompleteness.ts'
-import { stateMachineSafety } from '../../../testing/checkers/raft/stateMachineSafety.ts'
-import { snapshotBytesMatch } from '../../../testing/checkers/snapshots/snapshotBytesMatch.ts'
-import { snapshotMatchesReplay } from '../../../testing/checkers/snapshots/snapshotMatchesReplay.ts'
-import { snapshotsCoverCommitted } from '../../../testing/checkers/snapshots/snapshotsCoverCommitted.ts'
-import type { Prng } from '../../../testing/simulation/profile/prng.ts'
+import { convergence } from '../../checkers/clients/convergence.ts'
+import { exactlyOnce } from '../../checkers/clients/exactlyOnce.ts'
+import { orderedStreams } from '../../checkers/clients/orderedStreams.ts'
+import { checkers, type CheckerFactory } from '../../checkers/index.ts'
+import { leaderCompleteness } from '../../checkers/raft/leaderCompleteness.ts'
+import { stateMachineSafety } from '../../checkers/raft/stateMachineSafety.ts'
+import { snapshotBytesMatch } from '../../checkers/snapshots/snapshotBytesMatch.ts'
+import { snapshotMatchesReplay } from '../../checkers/snapshots/snapshotMatchesReplay.ts'
+import { snapshotsCoverCommitted } from '../../checkers/snapshots/snapshotsCoverCommitted.ts'
+import type { Prng } from '../profile/prng.ts'
+import type { Preset } from './presets.ts'
 
 export type Settings = ReturnType<typeof drawSettings>
 
@@ -21,7 +22,7 @@ const ROOM_FOR_LONG_ORDERS = {
 }
 
 /** Quick elections and short logs, so that a short run has many of each. */
-export const drawSettings = (chance: Prng) =>
+export const drawSettings = ({ features, snapshotEntries }: Preset, chance: Prng) =>
   ({
     electionTimeout: [80, 130],
     heartbeat: 40,
@@ -29,12 +30,12 @@ export const drawSettings = (chance: Prng) =>
     strict: false,
     slabBytes: 2 ** 16,
     maxAppendBytes: chance.pick([2_048, 65_536]),
-    snapshotEntries: chance.whole(8, 60),
+    snapshotEntries: chance.whole(...snapshotEntries),
     snapshotTailBytes: chance.pick([0, 1_000, 4_000]),
     fingerprintEntries: chance.whole(4, 16),
     autoUpgrade: chance.is(0.3),
     shortcuts: chance.is(0.5),
-    ...(chance.is(0.1) && ROOM_FOR_LONG_ORDERS),
+    ...(features.includes('subscribers') && chance.is(0.1) && ROOM_FOR_LONG_ORDERS),
   }) as const
 
 /** These know the simulator's own store, or that all servers are equal. The model takes their place. */

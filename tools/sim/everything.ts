@@ -1,0 +1,66 @@
+import { setImmediate } from 'node:timers/promises'
+import type { Millis } from '../../lib/types.ts'
+import {
+  ApplicationRun,
+  type RunOptions,
+} from '../../testing/simulation/application/applicationRun.ts'
+import type { ClusterRun } from '../../testing/simulation/application/clusterRun.ts'
+import { presets } from '../../testing/simulation/application/presets.ts'
+import { serveEverywhere } from '../../testing/simulation/application/quietCluster.ts'
+import type { Script } from '../../testing/simulation/application/stage.ts'
+import type { Prng } from '../../testing/simulation/profile/prng.ts'
+import type { Report } from '../../testing/simulation/report.ts'
+import { Backups, copyDisk, restoreDisks, type Backup } from './backups.ts'
+
+/** The share of the faults' time that each cluster gets. Each but the first begins with a backup of the one before. */
+const SHARES = [
+  [0.6, 0.4],
+  [0.5, 0.25, 0.25],
+]
+
+/** Runs the preset `everything`, with backups and restores. It is asynchronous because they are. */
+export async function simulateEverything(options: RunOptions): Promise<Report> {
+  const run = new ApplicationRun(presets.everything, options)
+  let backups: Backups | undefined
+  try {
+    for (const share of SHARES[Number(run.chance.is(0.25))]!) {
+      const end = Math.round(share * options.duration)
+      backups = new Backups(backups ? await restore(run, backups, end) : run.addCluster(end))
+      await perform(run.play(backups))
+    }
+  } catch (error) {
+    run.fail(error)
+  }
+  return run.report()
+}
+
+/** Lets promises settle wherever the script yields. */
+async function perform<T>(script: Script<T>): Promise<T> {
+  let next = script.next()
+  for (; next.done !== true; next = script.next()) await setImmediate()
+  return next.value
+}
+
+async function restore(run: ApplicationRun, earlier: Backups, end: Millis): Promise<ClusterRun> {
+  const backup = await perform(chooseBackup(earlier, run.chance))
+  const disks = await restoreDisks(backup, run.members)
+  const base = disks.get(run.members[0]!)!.snapshot!.mark.index
+  const restored = run.addCluster(end, base, backup.handled)
+  const { stage } = restored
+  stage.act('restore', `of entry ${backup.index}, as entry ${base}`)
+  stage.model.inherit(earlier.run.stage.model, backup.index)
+  for (const [id, disk] of disks) copyDisk(disk, stage.cluster.server(id)!.disk)
+  return restored
+}
+
+/** A backup from the time of the faults, or a new one with commits that a consumer cannot handle. */
+function* chooseBackup(backups: Backups, chance: Prng): Script<Backup> {
+  const { run, taken } = backups
+  const { length } = taken
+  if (length > 0 && chance.is(0.5)) return chance.pick(taken)
+  run.consumers!.isStuck = true
+  yield* serveEverywhere(run)
+  void backups.take(run.stage.leader!)
+  yield* run.stage.until('calls succeed', () => (taken.length > length ? undefined : 'backup()'))
+  return taken.at(-1)!
+}
