@@ -1,6 +1,7 @@
 import { bundle } from './bundle.ts'
 import { hunting } from './child.ts'
 import type { Catch, Hunt } from './hunt.ts'
+import { rememberSeed, seedsFor } from './killingSeeds.ts'
 import type { Mutant } from './mutant.ts'
 import type { Options } from './options.ts'
 import { unknownNames } from './unknownNames.ts'
@@ -28,24 +29,36 @@ export async function trial(mutant: Mutant, options: Options): Promise<Verdict> 
     ...result,
     took: (performance.now() - began) / 1000,
   })
-  const look = async (planted: Mutant | undefined, seeds: readonly number[]) =>
-    hunting(await bundle(planted), huntFor(mutant, options, seeds), options.limit)
   try {
     const [unknown] = unknownNames(mutant)
     if (unknown !== undefined) return verdict({ missed: `its replacement is stale: ${unknown}` })
-    const caught = await look(
-      mutant,
-      Array.from({ length: options.seeds }, (_, i) => i + 1),
-    )
+    const hunt = huntFor(mutant, options, seedsFor(mutant.name, options.seeds))
+    const caught = await hunting(await bundle(mutant), hunt, options.limit)
     if (caught === null) return verdict({ missed: `${options.seeds} seeds passed` })
     const { seed } = caught
-    const sound = await look(undefined, [seed])
+    rememberSeed(mutant.name, seed)
+    const sound = await withoutMutant({ ...hunt, seeds: [seed] }, options.limit)
     return sound === null
       ? verdict({ caught })
       : verdict({ missed: `the engine without it fails at seed ${seed} too: ${sound.message}` })
   } catch (error) {
     return verdict({ missed: (error as Error).message })
   }
+}
+
+let soundBundle: Promise<string> | undefined
+const soundRuns = new Map<string, Promise<Catch | null>>()
+
+/** Many mutants share a setting and die at the same seed, so each such run is made once. */
+function withoutMutant(hunt: Hunt, limit: number): Promise<Catch | null> {
+  const key = JSON.stringify(hunt)
+  soundBundle ??= bundle()
+  if (!soundRuns.has(key))
+    soundRuns.set(
+      key,
+      soundBundle.then((sound) => hunting(sound, hunt, limit)),
+    )
+  return soundRuns.get(key)!
 }
 
 function huntFor({ setting = {} }: Mutant, options: Options, seeds: readonly number[]): Hunt {
