@@ -83,7 +83,7 @@ export class Application {
       snapshot: (state) => {
         this.#captured.set(id, booksOf(state))
         // Without this piece, `restore` would never see an empty state.
-        return [null, ...machine.snapshot!(state)]
+        return [null, ...(machine.snapshot!(state) as Iterable<unknown>)]
       },
       restore: (state, piece) => {
         const next = piece === null ? state : machine.restore!(state, piece)
