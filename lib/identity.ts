@@ -4,6 +4,7 @@ import { append, emptyLog } from './log.ts'
 import { serversOf } from './members.ts'
 import type { Envelope, Message } from './messages.ts'
 import { namingEntry, namingIn } from './entries/naming.ts'
+import { firstLevel } from './seal.ts'
 import { leaderOf, patchLeader, type ClusterState, type LeaderState, type State } from './state.ts'
 import type { Loaded } from './storage.ts'
 import { patchTurn, saveIdentity, send, update, write, type Turn } from './turn.ts'
@@ -152,11 +153,13 @@ function countIdentified(turn: Turn, from: NodeId, { id }: Identity): Turn {
 }
 
 /** The entry with which a leader begins its term. In an empty log it names the cluster (rule 1). */
-export function openingEntry({ log, term, config, cluster, members, clock }: State): Batch {
+export function openingEntry(state: State): Batch {
+  const { log, term, config, cluster, members, clock: stamp } = state
   const position = { index: log.lastIndex + 1, term }
   if (log.lastIndex > 0 || config.identitySeed === undefined) return noop(position.index, term)
   const identity = cluster.identity.id ?? draw(config, term)
-  return namingEntry(position, { identity, members, version: config.machineVersion, stamp: clock })
+  const version = config.machineVersion
+  return namingEntry(position, { identity, members, version, stamp, seal: firstLevel(state) })
 }
 
 /** The seed is random, and a server leads at most once in a term: no identity is drawn twice. */

@@ -1,6 +1,6 @@
 /**
  * A cluster has a level, which never falls. A release that lacks the level stops, so all servers that apply an entry
- * have the same rules and formats for it. docs/internals/levels.md explains how a cluster gets its level.
+ * have the same rules and formats for it. See docs/internals/comparison.md#levels.
  */
 
 /** The level from which each rule or format counts. All changes between two releases share one level. */
@@ -19,6 +19,21 @@ const LEVELS = {
 /** The highest level of this release. */
 export const LATEST_LEVEL: number = /* @__PURE__ */ Math.max(...Object.values(LEVELS))
 
+export const isLevel = (level: number): boolean =>
+  Number.isInteger(level) && level >= 1 && level <= LATEST_LEVEL
+
 /** Whether a cluster at this level, or a server whose highest level it is, has a rule or format. */
 export const allows = (level: number, feature: keyof typeof LEVELS): boolean =>
   level >= LEVELS[feature]
+
+/** A release stops at a version that its machine lacks. So the formats write a level as such a version, its seal. */
+export const versionOfSeal = (level: number): number => FIRST_SEAL + level - 1
+
+const FIRST_SEAL = 3_000_000_000_000_000
+
+/** Also true for the levels of later releases. */
+export const isVersionOfSeal = (version: number): boolean => version >= FIRST_SEAL
+
+/** 0 for any other version. A level that this release lacks counts as a version, and stops it. */
+export const sealOfVersion = (version = 0): number =>
+  isVersionOfSeal(version) && version <= versionOfSeal(LATEST_LEVEL) ? version - FIRST_SEAL + 1 : 0

@@ -7,7 +7,8 @@ import type { Index, MachineTraits, Millis, NodeId, Term } from './types.ts'
 import type { Changes } from './state/changes.ts'
 import type { Outcomes } from './state/outcomes.ts'
 import type { StateHash } from './state/comparison.ts'
-import { LATEST_SEAL, type WantedUpgrade } from './entries/upgrades.ts'
+import type { WantedUpgrade } from './entries/upgrades.ts'
+import { isLevel } from './levels.ts'
 
 /**
  * What servers tell each other outside the protocol. A note travels as a `forward` of term 0, which has no leader:
@@ -88,7 +89,7 @@ export interface Question {
   readonly applied: Index
   /** Asks for the last fingerprint up to this entry. Default: `applied`. */
   readonly fingerprinted?: Index | undefined
-  /** The highest seal that the sender passes. Default: 1. */
+  /** The highest level of the sender's release. Default: 1. */
   readonly seal?: number
 }
 
@@ -103,7 +104,7 @@ export interface Report {
   readonly hashes: readonly StateHash[]
   readonly changes?: Changes | undefined
   readonly machine?: MachineTraits | undefined
-  /** The sender knows the note `upgrade`, which earlier releases ignore. */
+  /** Only release 0.3 reads it. `seal` says the same. */
   readonly takesUpgrades?: boolean
   readonly seal?: number
 }
@@ -207,7 +208,7 @@ function isValid(note: Note): boolean {
     case 'whole':
       return true
     case 'seal':
-      return note.level === undefined || note.level === 1 || note.level === LATEST_SEAL
+      return note.level === undefined || isLevel(note.level)
     case 'upgrade':
       return areCounts([note.version, note.term, note.after]) && areTexts(note.hashes ?? [])
     case 'mark':

@@ -1,3 +1,4 @@
+import { allows, LATEST_LEVEL } from './levels.ts'
 import { termAt } from './log.ts'
 import { peerOf, type State } from './state.ts'
 import type { Turn } from './turn.ts'
@@ -7,6 +8,24 @@ import { fullMembers } from './members.ts'
 /** The time that the members of a new cluster have to start, after its first leader did. */
 const START_MS = 5_000
 
+/** Marble tests must keep their columns, so they get no further messages. Their servers are of one release. */
+export const asksBeforeBootstrap = ({ log, config }: State): boolean =>
+  log.lastIndex === 0 && config.shortcuts === true && config.compares === true
+
+/**
+ * The level for entry 1: the highest, unless the election has shown that a member lacks it. A member that has voted
+ * without a report is of 0.2 or earlier, which a stamp keeps out anyway.
+ */
+export function firstLevel(state: State): number | undefined {
+  const { members, comparison, config, clock } = state
+  const levels = fullMembers(members)
+    .filter((id) => id !== config.id && comparison.peers.has(id))
+    .map((id) => sealOfPeer(state, id))
+    .filter((level) => clock === undefined || allows(level, 'stamps'))
+  const level = Math.min(LATEST_LEVEL, ...levels)
+  return allows(level, 'levelInFirstEntry') ? level : undefined
+}
+
 /** Not twice in a term, and not while the seal could stop a member. */
 export function maySeal(turn: Turn, level: number): boolean {
   const { term, members, comparison } = turn.state
@@ -14,7 +33,7 @@ export function maySeal(turn: Turn, level: number): boolean {
   return !fullMembers(members).some((id) => mayBeOld(turn, id, level))
 }
 
-/** The highest seal that a peer is known to pass. Servers of 0.2 name no version, and those of 101af34 no seal. */
+/** The highest level that a peer is known to have. Servers of 0.2 name no version, and those of 101af34 no seal. */
 export function sealOfPeer(state: State, id: NodeId): number {
   const { version, seal = 1 } = peerOf(state, id)
   return version === undefined ? 0 : seal

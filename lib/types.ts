@@ -76,7 +76,10 @@ export interface SnapshotMeta extends Position {
 export interface SnapshotOrigin {
   readonly index: Index
   readonly identity?: string | undefined
+  /** With `versionAtLevel`, it is the seal of the new cluster's level, at which earlier releases stop. */
   readonly machineVersion: number
+  readonly versionAtLevel?: number
+  /** Only earlier releases write these two. */
   readonly isSealed?: boolean
   readonly hasSecondSeal?: boolean
   readonly consumers: readonly (readonly [name: string, position: Index])[]

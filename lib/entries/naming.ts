@@ -1,6 +1,7 @@
 import { noop, pack, type Batch } from '../batch.ts'
 import { decodeMembers, encodeMembers } from '../members.ts'
 import { textIn } from './control.ts'
+import { sealOfVersion, versionOfSeal } from '../levels.ts'
 import type { Stamp } from './stamps.ts'
 import type { Members, Position } from '../types.ts'
 
@@ -15,8 +16,10 @@ export interface Naming {
   readonly members: Members
   /** In entry 1, the version with which the state machine begins. Left out for 0. */
   readonly version?: number | undefined
-  /** In entry 1, time and chance for the first upgrades. It also seals the cluster. */
+  /** In entry 1, time and chance for the first upgrades. It gives the cluster level 1 at least. */
   readonly stamp?: Stamp | undefined
+  /** In entry 1, the level at which the cluster begins. */
+  readonly seal?: number | undefined
 }
 
 /** Version 0.2 must read this entry and stop at it, so the stamp is the first digits of a version that no machine has. */
@@ -25,11 +28,19 @@ const STAMPED = /^3(\d{15})(\d{39})(\d+)$/
 const digitsOf = ({ now, seed }: Stamp): string =>
   `3${String(now).padStart(15, '0')}${String(BigInt(`0x${seed}`)).padStart(39, '0')}`
 
-function readVersion(digits: string): Pick<Naming, 'version' | 'stamp'> {
-  const [, now, decimal, version] = STAMPED.exec(digits) ?? []
-  if (decimal === undefined) return { version: Number(digits) }
+function readStamp(digits: string): Pick<Naming, 'version' | 'stamp' | 'seal'> {
+  const [, now, decimal, rest = digits] = STAMPED.exec(digits) ?? []
+  if (decimal === undefined) return readSeal(rest)
   const seed = BigInt(decimal).toString(16).padStart(32, '0')
-  return { version: Number(version), stamp: { now: Number(now), seed } }
+  return { ...readSeal(rest), stamp: { now: Number(now), seed } }
+}
+
+/** The seal stands before the machine's version in the same way, so that every release without its level stops. */
+function readSeal(digits: string): Pick<Naming, 'version' | 'seal'> {
+  const [, first, version] = /^0?(3\d{15})(\d*)$/.exec(digits) ?? []
+  const seal = sealOfVersion(Number(first))
+  if (seal === 0) return { version: Number(first ?? digits) }
+  return version === '' ? { seal } : { seal, version: Number(version) }
 }
 
 const PATTERN = /^\{"identity":"([0-9a-f]{32})"(?:,"version":(\d+))?,"members":(.*)\}$/s
@@ -37,10 +48,11 @@ const PATTERN = /^\{"identity":"([0-9a-f]{32})"(?:,"version":(\d+))?,"members":(
 /** An entry that names a cluster and its members. */
 export function namingEntry(
   { index, term }: Position,
-  { identity, members, version = 0, stamp }: Naming,
+  { identity, members, version = 0, stamp, seal }: Naming,
 ): Batch {
   const text = new TextDecoder().decode(encodeMembers(members))
-  const digits = `${stamp ? `${digitsOf(stamp)}0` : ''}${version}`
+  const sealed = seal === undefined ? version : `${versionOfSeal(seal)}${version || ''}`
+  const digits = `${stamp ? `${digitsOf(stamp)}0` : ''}${sealed}`
   const upgrade = digits === '0' ? '' : `,"version":${digits}`
   const payload = new TextEncoder().encode(`{"identity":"${identity}"${upgrade},"members":${text}}`)
   return { ...noop(index, term), bytes: pack([payload]) }
@@ -55,7 +67,7 @@ export function namingIn(batch: Batch): Naming | undefined {
   if (members === undefined) return undefined
   return version === undefined
     ? { identity, members }
-    : { identity, members, ...readVersion(version) }
+    : { identity, members, ...readStamp(version) }
 }
 
 /** Whether a release after 101af34 wrote this entry 1. It puts a zero before the version, which that release reads past. */

@@ -1,6 +1,7 @@
 import type { Batch } from '../batch.ts'
 import { namingIn } from './naming.ts'
 import { textIn } from './control.ts'
+import { sealOfVersion, versionOfSeal } from '../levels.ts'
 import type { Index } from '../types.ts'
 
 /**
@@ -10,26 +11,13 @@ import type { Index } from '../types.ts'
 
 const PATTERN = /^\{"version":(\d+)(?:,"hashes":(\[.*\]))?\}$/s
 
-/**
- * The seal is an upgrade to this version, which no machine has. So rxraft 0.2 stops at it with `UnknownVersion`. For
- * later releases it is no upgrade.
- */
-export const SEAL = 3_000_000_000_000_000
+/** The level that a batch gives its cluster, or 0. A seal has the form of an upgrade, and is none. */
+export function sealIn(batch: Batch): number {
+  const first = batch.index === 1 ? namingIn(batch) : undefined
+  return first?.seal ?? (first?.stamp === undefined ? sealOfVersion(numberIn(batch)) : 1)
+}
 
-/** The seal of level 2 is the next version. Release 101af34 stops at it too. */
-export const LATEST_SEAL = 2
-
-export const versionOfSeal = (level: number): number => SEAL + level - 1
-
-/** 0 for any other version. A level that this release lacks counts as a version, and stops it. */
-const sealOfVersion = (version = 0): number =>
-  version >= SEAL && version <= versionOfSeal(LATEST_SEAL) ? version - SEAL + 1 : 0
-
-/** The level of the seal in a batch, or 0. */
-export const sealIn = (batch: Batch): number =>
-  batch.index === 1 && namingIn(batch)?.stamp !== undefined ? 1 : sealOfVersion(numberIn(batch))
-
-export const isSeal = (batch: Batch): boolean => sealIn(batch) > 0
+export const encodeSeal = (level: number): Uint8Array => encodeUpgrade(versionOfSeal(level))
 
 /** The payload of an upgrade. Version 0.2 would ignore one with hashes, so the seal must come first. */
 export const encodeUpgrade = (version: number, hashes?: readonly string[]): Uint8Array =>

@@ -1,3 +1,4 @@
+import { isVersionOfSeal } from '../levels.ts'
 import type { Difference } from '../state/comparison.ts'
 import { messageOf } from '../support/messageOf.ts'
 import { RaftError, type Outcome } from './raftError.ts'
@@ -40,8 +41,10 @@ export class UnknownVersion extends RaftError {
     readonly index: Index,
   ) {
     super(
-      `the cluster has version ${version} of the state machine at entry ${index}, and this server knows versions up to ` +
-        `${known}: start it with code that has version or migration ${version}`,
+      isVersionOfSeal(version)
+        ? `the cluster has the rules of a later rxraft at entry ${index}: upgrade rxraft on this server`
+        : `the cluster has version ${version} of the state machine at entry ${index}, and this server knows versions up to ` +
+            `${known}: start it with code that has version or migration ${version}`,
     )
   }
 }

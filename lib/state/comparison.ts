@@ -43,8 +43,7 @@ export interface Peer {
   readonly fingerprints: Finding
   readonly changes: Finding
   readonly machine?: MachineTraits | undefined
-  readonly takesUpgrades?: boolean | undefined
-  /** The highest seal that its code passes. */
+  /** The highest level of its release. */
   readonly seal?: number | undefined
   /** It waits for the state of another server. */
   readonly isLost?: boolean

@@ -34,7 +34,7 @@ export interface NodePromises<C, R> {
   /** Switches all servers to a version of the machine, and resolves with the version in force. */
   upgrade(version?: number, options?: UpgradeOptions): Promise<number>
   /** Keeps servers of earlier releases of rxraft out for good. */
-  seal(level?: 1 | 2): Promise<void>
+  seal(level?: number): Promise<void>
   /** Compares the whole states of all servers. */
   verify(options?: Pick<ProposeOptions, 'timeout'>): Promise<Verification>
   /** **Discards the state of this server**, and takes that of another one. */

@@ -10,7 +10,7 @@ export interface DurableEntry<C> {
   readonly index: Index
   readonly term: Term
   readonly command: C
-  /** For a machine with `clock`, in a sealed cluster. `randomAt(stamp, index)` makes random numbers of it. */
+  /** For a machine with `clock`. `randomAt(stamp, index)` makes random numbers of it. */
   readonly stamp?: Stamp | undefined
 }
 

@@ -404,15 +404,15 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
    */
   upgrade(version?: number, options?: UpgradeOptions): Observable<number>
   /**
-   * Keeps servers of rxraft 0.2 out for good: they stop at the log, snapshots and databases of a sealed cluster. Waits
-   * until every member runs a later release, and emits when this server has applied the seal. Coordination calls it.
-   * `level` 2 keeps out release 101af34 too. Default: 1.
+   * Raises the level of a cluster that an earlier release of rxraft began, which switches on later rules. A new cluster
+   * has the highest level already. Level 1 keeps out release 0.2 for good, 2 also 101af34, and 3 also 0.3. Default: 1.
+   * Waits until every member has the level, and emits when this server has applied it. See docs/operate/upgrades.md#seals.
    *
    * Cold, and asking again is safe. Works on any server. Errors with `NotConnected`, `Stopped`.
    *
    * @group Operating
    */
-  seal(level?: 1 | 2): Observable<void>
+  seal(level?: number): Observable<void>
   /**
    * Takes a snapshot of the applied state, and emits the last index that it covers once it is on disk. Takes none if
    * the latest snapshot covers this state already.

@@ -44,7 +44,8 @@ describe('upgrade on a follower', () => {
       const { message } = envelope
       if (!isNote(message)) return envelope
       const note = readNote(message)!
-      const known = note.type === 'upgrade' ? {} : { ...note, takesUpgrades: undefined }
+      const known =
+        note.type === 'upgrade' ? {} : { ...note, takesUpgrades: undefined, seal: undefined }
       const bytes = pack([Buffer.from(JSON.stringify(known)), new Uint8Array()])
       return { ...envelope, message: { ...message, bytes } }
     }

@@ -72,7 +72,10 @@ it.each(['0.1', '0.2'] as const)(
       await released(fileURLToPath(new URL('library.ts', import.meta.url)), release)
     )) as typeof present
     const { nodes, lead, problems, start, readAll } = await servers()
-    for (const id of members) await start(id, id === 'c' ? old : present)
+    // Only a cluster that the old release has begun is sure to let its servers in.
+    for (const id of members) await start(id, old)
+    await readAll()
+    for (const id of 'ab') await start(id, present)
     const round = async (sum: number) => {
       await expect(nodes.a!.apply('100')).rejects.toMatchObject({ code: 'command-failed' })
       await nodes.a!.apply(1)

@@ -37,6 +37,8 @@ function mixedCluster(isDurable: boolean, snapshotTailBytes: number) {
       scheduler: clock,
       turnScheduler: clock,
       random: () => members.indexOf(id) / 3,
+      // As in production, the first leader then learns of an older member.
+      ...(create === raft && { shortcuts: true }),
     }
     const node = isDurable
       ? create({ ...timed, machine: database.machine() })

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { lastValueFrom } from 'rxjs'
 import { migrationsIn } from 'rxraft/machine/sqlite'
 import { expect, it } from 'vitest'
-import { Server, upgrade } from '../adapters/machine/servers.ts'
+import { Server, threeServers, upgrade } from '../adapters/machine/servers.ts'
 import { folderWith } from '../adapters/machine/support.ts'
 import { oldLibrary } from './oldSqlite.ts'
 
@@ -40,15 +40,13 @@ it('down parts that 101af34 has run keep their effect, and later ones do not run
   expect(String(await server.failure)).toContain('migration 2.sql of')
 })
 
-it('a new cluster runs no down part, and 101af34 reads its first entry', async () => {
+it('a new cluster runs no down part, and a voter of 101af34 reads its first entry', async () => {
   const library = await oldLibrary('101af34')
-  const server = new Server('a', 'libsql')
-  await server.start({ migrations: migrationsIn(folderWith({ '1.sql': step('a') })) })
-  expect(await server.select(INDEXES)).toEqual([{ name: 'a_v' }])
-  await server.stop()
-  server.removeDatabase()
-  await server.start({ library, migrations: [step('a').split('-- migrate:down')[0]!] })
-  expect(await server.select(INDEXES)).toEqual([{ name: 'a_v' }])
+  const [a, b] = threeServers('libsql')
+  const migrations = [step('a').split('-- migrate:down')[0]!]
+  await b.start({ library, migrations, settings: { electionTimeout: [60_000, 90_000] } })
+  await a.start({ migrations: migrationsIn(folderWith({ '1.sql': step('a') })) })
+  for (const server of [a, b]) expect(await server.select(INDEXES)).toEqual([{ name: 'a_v' }])
 })
 
 it('a command that 101af34 has refused fails in a replay, and runs after the second seal', async () => {

@@ -87,8 +87,9 @@ export class Journey {
     return node
   }
 
-  async gather(library = today, isSealedTwice = library === today): Promise<Node> {
-    let a = await this.start('a', { library, version: 1 })
+  /** The release `first` begins the cluster, and so decides its level. */
+  async gather(library = today, first = library): Promise<Node> {
+    let a = await this.start('a', { library: first, version: 1 })
     const mailer = a.consume('mailer', () => undefined).subscribe()
     await a.apply('sent')
     await a.ready()
@@ -104,7 +105,6 @@ export class Journey {
     await a.apply('throws').catch(String)
     this.failedAt = a.history(this.position).find(({ ok }) => ok === false)!.index
     await lastValueFrom(a.upgrade())
-    if (isSealedTwice) await lastValueFrom(a.seal(2))
     for (const command of ['x', 'y', 'z']) await a.apply(command)
     return a
   }
@@ -172,7 +172,7 @@ export const WAYS = {
     journey.restore({ backup: await buffer((await journey.gather(old)).backup()) }),
   'snapshot from 101af34': async (journey, old) => (await journey.gather(old), journey.addB()),
   'snapshot for 101af34': async (journey, old) => {
-    await journey.gather(today, false)
+    await journey.gather(today, old)
     await journey.addB(old)
     return journey.start('b')
   },

@@ -14,9 +14,11 @@ import {
 } from 'rxjs'
 import type { RaftError } from 'rxraft'
 import { beforeAll, describe, expect, it } from 'vitest'
+import { LATEST_LEVEL } from '../../lib/levels.ts'
 import type { Facts } from '../../operators/machines/common/facts.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
 import { released } from '../e2e/released.ts'
+import { levelOf } from '../support/levelOf.ts'
 import { Journey, lead, NOW, WAYS, type Kind, type Library, type Node } from './journeys.ts'
 
 // Every fact against every way on which a state travels. docs/internals/facts.md has the same table.
@@ -44,7 +46,6 @@ async function look(journey: Journey, node: Node): Promise<Seen> {
   await node.ready()
   const trace = firstValueFrom(node.trace$.pipe(filter((it) => it.type === 'step')))
   const consumers = node.consumers()['mailer'] === journey.position
-  let hasSecondSeal = false
   const next = await node.apply('next')
   const { comparison, fingerprints, appliedIndex } = (await trace).step.state
   const followed = await firstValueFrom(node.follow({ after: appliedIndex }))
@@ -53,11 +54,7 @@ async function look(journey: Journey, node: Node): Promise<Seen> {
     .catch(codeOf)
   const inLog = (command: string) =>
     typeof log === 'string' ? log : log.filter((it) => it.command === command).map(({ ok }) => ok)
-  // A cluster that has the seal says so at once.
-  node
-    .seal(2)
-    .subscribe(() => (hasSecondSeal = true))
-    .unsubscribe()
+  const seal = levelOf(node)
   await lead(journey, node)
   const retry$ = node.propose('again', { request: journey.request })
   const outbox$ = node.consume('mailer', noop, { results: true, includeFailed: true }).pipe(
@@ -70,8 +67,7 @@ async function look(journey: Journey, node: Node): Promise<Seen> {
     skipped: inLog('once'),
     failed: inLog('throws'),
     version: next.split(' in ')[1],
-    isSealed: !next.includes('undefined'),
-    hasSecondSeal,
+    seal,
     switchedAt: followed.type === 'commit' && [followed.version, followed.now],
     stamp: next.split(' ')[2],
     consumers,
@@ -96,8 +92,7 @@ const WHOLE: Seen = {
   skipped: [true],
   failed: [false],
   version: '2',
-  isSealed: true,
-  hasSecondSeal: true,
+  seal: LATEST_LEVEL,
   switchedAt: [2, NOW],
   stamp: String(NOW),
   consumers: true,
@@ -110,10 +105,10 @@ const WHOLE: Seen = {
 /** These facts describe entries of the log, and go with them. */
 const NO_LOG = { skipped: 'compacted', failed: 'compacted' }
 const NEW_CLUSTER = { ...NO_LOG, sessions: 'session-expired', outcomes: false, fingerprints: false }
-/** An import and that release have neither. */
-const NO_LATER_FACTS = { outbox: 'consumer-behind', hasSecondSeal: false }
+/** An import and that release have none. */
+const NO_OUTBOX = { outbox: 'consumer-behind' }
 /** A way of that release may bring no fingerprint. The next one comes after `fingerprintEntries`. */
-const OLD = { ...NO_LATER_FACTS, fingerprints: expect.any(Boolean) as unknown }
+const OLD = { ...NO_OUTBOX, seal: 1, fingerprints: expect.any(Boolean) as unknown }
 
 /** What each way may lose. */
 const LOST: Record<Way, (kind: Kind) => Partial<Seen>> = {
@@ -123,15 +118,15 @@ const LOST: Record<Way, (kind: Kind) => Partial<Seen>> = {
   repair: () => NO_LOG,
   'fetched database': () => NO_LOG,
   'backup and restore': () => NEW_CLUSTER,
-  import: () => ({ ...NEW_CLUSTER, ...NO_LATER_FACTS, consumers: false }),
+  import: () => ({ ...NEW_CLUSTER, ...NO_OUTBOX, consumers: false }),
   recovery: () => ({}),
   'directory of 101af34': () => OLD,
-  'backup of 101af34': () => ({ ...NEW_CLUSTER, ...NO_LATER_FACTS }),
+  'backup of 101af34': () => ({ ...NEW_CLUSTER, ...NO_OUTBOX }),
   'snapshot from 101af34': () => ({ ...NO_LOG, ...OLD }),
   'snapshot for 101af34': (kind) => ({
     ...NO_LOG,
-    hasSecondSeal: false,
-    ...(kind === 'SQLite' && NO_LATER_FACTS),
+    seal: 1,
+    ...(kind === 'SQLite' && NO_OUTBOX),
   }),
 }
 

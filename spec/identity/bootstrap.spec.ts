@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { LATEST_LEVEL } from '../../lib/levels.ts'
 import { namingIn } from '../../lib/entries/naming.ts'
 import { append, ask, heartbeat } from '../lib/harness/messages.ts'
 import {
@@ -44,6 +45,7 @@ describe('the first leader (rule 1)', () => {
     expect(naming).toEqual({
       identity: expect.stringMatching(/^[0-9a-f]{32}$/) as string,
       members: named('abc'),
+      seal: LATEST_LEVEL,
     })
     expect(member.state.cluster.identity).toEqual({ id: naming!.identity, isConfirmed: false })
   })

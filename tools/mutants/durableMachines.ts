@@ -78,7 +78,7 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     defect: 'The database does not record an upgrade.',
     file: 'operators/machines/durable/journal.ts',
     find: 'needsCheckpoint(facts, this.#saved)',
-    replace: 'facts.isSealed !== this.#saved.isSealed',
+    replace: 'facts.seal !== this.#saved.seal',
   },
   {
     name: 'upgrade-leaps',

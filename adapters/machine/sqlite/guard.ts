@@ -74,7 +74,8 @@ export class Guard {
   }
 
   setRules(rules: Rules): void {
-    if (rules.purpose !== this.purpose || rules.isExact !== this.#rules.isExact) this.clearCache()
+    const names = ['purpose', 'isExact', 'seesDisguises'] as const
+    if (names.some((name) => rules[name] !== this.#rules[name])) this.clearCache()
     this.#rules = rules
   }
 

@@ -31,7 +31,7 @@ function isInFromClause(tokens: readonly Token[], at: number): boolean {
   return false
 }
 
-function canBeTable(tokens: readonly Token[], at: number): boolean {
+export function canBeTable(tokens: readonly Token[], at: number): boolean {
   if (hasAt(tokens, at - 1, '.')) return ['main', 'temp'].includes(tokens[at - 2]?.text ?? '')
   if (hasOneAt(tokens, at - 1, [',', '(']) && isInFromClause(tokens, at)) return true
   // A virtual table can read the table that an argument names.

@@ -98,7 +98,7 @@ export function checkSchema(connection: Connection): void {
   const schema = "select sql from sqlite_schema where sql not null and name not glob '_rxraft*'"
   const unknown = unknownFunctions(connection)
   for (const [sql] of connection.prepare(schema).rows([]) as [string][]) {
-    const { calls } = parse(sql, { purpose: 'migration', isExact: true })
+    const { calls } = parse(sql, { purpose: 'migration', isExact: true, seesDisguises: true })
     const name = calls.find((call) => unknown.has(call))
     if (name !== undefined) refuse(`${name}() is not known to be the same on all servers`, sql)
   }

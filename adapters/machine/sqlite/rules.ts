@@ -1,6 +1,6 @@
 // The rules read the text of a statement, because its `explain` differs between versions of SQLite. They also cover
 // defaults, triggers and views: the statement that creates one passes through here.
-import { isCompared, isLookalike } from './lookalikes.ts'
+import { canBeTable, isCompared, isLookalike } from './lookalikes.ts'
 import { argumentsAt, hasAt, type Token } from './tokens.ts'
 
 /** Which rules a statement has to keep. */
@@ -8,6 +8,8 @@ export interface Rules {
   readonly purpose: 'command' | 'migration' | 'query'
   /** Without it, a statement gets the verdict of release 101af34, as its logs need. */
   readonly isExact: boolean
+  /** Without it, a statement can name a local table in single quotes, as the logs of 0.3 need. */
+  readonly seesDisguises?: boolean
 }
 
 const READ_VERBS = ['select', 'values', 'with']
@@ -40,6 +42,9 @@ const LOCAL_FUNCTIONS = new Map([
 const LOCAL_NAMES =
   /^(_rxraft|dbstat$|sqlite_(dbpage|stmt|offset|compileoption)|pragma_(?!table_x?info|index_|foreign_key_))/
 
+/** Table-valued functions of libsql that read the disk, or an index that each server builds in its own way. */
+const LOCAL_MODULES = ['fsdir', 'vector_top_k']
+
 export const CLOCK_REMEDY =
   'reads the clock or time zone of one server: put the time into the command'
 
@@ -66,10 +71,19 @@ export function refusalInCommand(tokens: readonly Token[], rules: Rules): string
   if (isExact && hasRandomRowIds(tokens))
     return 'each server would choose other row ids: remove "random rowid"'
   for (let at = 0; at < tokens.length; at++) {
+    if (rules.seesDisguises === true && isDisguised(tokens, at))
+      return `${tokens[at]!.text} differs between servers: read it in a query`
     const refusal = refusalOfKeywords(tokens, at, rules) ?? refusalOfName(tokens, at, isExact)
     if (refusal !== undefined && !(isExact && isLookalike(tokens, at))) return refusal
   }
   return undefined
+}
+
+/** SQLite takes a text for a name where only a name can stand. And a table-valued function needs no parentheses. */
+function isDisguised(tokens: readonly Token[], at: number): boolean {
+  const { kind, text } = tokens[at]!
+  if (LOCAL_MODULES.includes(text)) return canBeTable(tokens, at)
+  return kind === 'string' && LOCAL_NAMES.test(text) && !isLookalike(tokens, at)
 }
 
 /** An option of libsql, which follows the columns of a table. */

@@ -1,5 +1,6 @@
 import { randomAt } from '../../../lib/clock/chance.ts'
 import { StorageError } from '../../../lib/errors.ts'
+import { allows } from '../../../lib/levels.ts'
 import type {
   DurableContext,
   DurableEntry,
@@ -19,6 +20,7 @@ import { Guard } from './guard.ts'
 import { recordDamage } from './localFiles.ts'
 import { checkForeignKeys, dropsParent, formerOf, nameOf } from './migrations.ts'
 import type { Parsed } from './parse.ts'
+import type { Rules } from './rules.ts'
 import { dropTemporaryObjects, runScript } from './script.ts'
 import type { Database, Migration, SqliteContext, SqliteOptions } from './types.ts'
 import { fromSql } from './values.ts'
@@ -63,8 +65,11 @@ function contextOf({ index, term, stamp }: DurableUpgrade, version: number): Sql
 /** Ends the first try of an upgrade: SQLite switches foreign keys off only between transactions. */
 const NEEDS_KEYS_OFF = new Error('the migration starts again without foreign keys')
 
-/** From this level of the seal on, no server of 101af34 applies a command. */
-const EXACT_SEAL = 2
+const rulesAt = (level: number, purpose: Rules['purpose']): Rules => ({
+  purpose,
+  isExact: allows(level, 'exactSqlRules'),
+  seesDisguises: allows(level, 'disguisedSqlNames'),
+})
 
 const NO_ENTRY: DurableUpgrade = { index: 0, term: 0 }
 
@@ -117,7 +122,7 @@ export class Writer<C, R> {
   apply(entries: readonly DurableEntry<C>[], context?: DurableContext<C>): DurableResult<R>[] {
     this.#begin()
     const version = context?.version ?? readNumber(this.connection.prepare('pragma user_version'))
-    this.#guard.setRules({ purpose: 'command', isExact: (context?.seal ?? 0) >= EXACT_SEAL })
+    this.#guard.setRules(rulesAt(context?.seal ?? 0, 'command'))
     const results = this.#attempt(entries, version)
     if (entries.length === 1 || !results.isUndone) return results.list
     return entries.map((entry, i) => {
@@ -232,7 +237,7 @@ export class Writer<C, R> {
     const guard = this.#guard
     const isScript = typeof migration === 'string'
     // Earlier releases do not start with a script that their rules refuse, so their logs have none.
-    guard.setRules({ purpose: 'migration', isExact: isScript ? !isFormer : seal >= EXACT_SEAL })
+    guard.setRules({ ...rulesAt(seal, 'migration'), ...(isScript && { isExact: !isFormer }) })
     // They stop if entry 1 fails. At a later entry, a failure is a result that must stay.
     const mending = index === 1 ? this.connection : undefined
     this.#isInScript = isScript

@@ -7,6 +7,7 @@ import type { SnapshotPieces } from '../../machines/reducer/chunks.ts'
 import { loadFacts, piecesOf, restoreFacts } from '../../machines/common/travel.ts'
 import type { SavedFacts } from '../../machines/common/ways.ts'
 import { MARKER } from '../../machines/common/marker.ts'
+import { sealedOrigin } from '../../machines/common/sealedVersion.ts'
 import type { BackupHeader } from './types.ts'
 
 type Bytes = AsyncIterable<Uint8Array>
@@ -23,9 +24,8 @@ export function snapshotOfBackup(
   bodies: Bytes,
   saved: SavedFacts,
 ): FirstSnapshot {
-  const { index, identity, machineVersion, consumers, isSealed = false, hasSecondSeal } = header
-  const seals = { isSealed, ...(hasSecondSeal && { hasSecondSeal }) }
-  const origin = { index, identity, machineVersion, consumers, ...seals }
+  const { index, identity, machineVersion, consumers } = header
+  const origin = { index, identity, consumers, ...sealedOrigin(machineVersion) }
   switch (header.machine) {
     case 'durable':
       return snapshotOfDatabase(position, origin, bodies)
@@ -46,7 +46,7 @@ export function snapshotOfDatabase(
     yield MARKER
     yield* chunks
   }
-  return { index, term, origin: { ...origin, isSealed: true }, bytes: bytes() }
+  return { index, term, origin, bytes: bytes() }
 }
 
 export function snapshotOfReducer(

@@ -1,4 +1,5 @@
 import { ConfigError, messageOf } from '../../../lib/errors.ts'
+import { LATEST_LEVEL } from '../../../lib/levels.ts'
 import { readU32, writeU32 } from '../../../lib/support/integers.ts'
 import { msgpack, structuredCodec } from '../../codec.ts'
 import { loadFacts, restoreFacts } from '../../machines/common/travel.ts'
@@ -119,6 +120,8 @@ export class BackupReader {
     this.#hash.update(start)
     const text = new TextDecoder().decode(await this.#frame())
     this.#header = this.#decoded('its header', () => parseHeader(text))
+    if ((this.#header.seal ?? 0) > LATEST_LEVEL)
+      throw this.#invalid('has the rules of a later rxraft: upgrade rxraft')
     if (line === FACTS_LINE) this.facts = await this.#readFacts()
     this.options.onProgress?.(this.summary)
     return this.#header

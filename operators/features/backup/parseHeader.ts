@@ -17,6 +17,7 @@ const FIELDS: { readonly [Name in keyof BackupHeader]?: (value: unknown) => bool
   index: isCount,
   term: isCount,
   machineVersion: isCount,
+  seal: (value) => value === undefined || isCount(value),
   server: isName,
   createdAt: isName,
   consumers: (value) => Array.isArray(value) && value.every(isConsumer),

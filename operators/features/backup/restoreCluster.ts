@@ -1,6 +1,7 @@
 import { ConfigError } from '../../../lib/errors.ts'
 import type { Millis, SnapshotOrigin } from '../../../lib/types.ts'
 import type { Storage } from '../../types/adapterTypes.ts'
+import { sealedOrigin } from '../../machines/common/sealedVersion.ts'
 import { checkNames } from '../../options/names.ts'
 import {
   encoded,
@@ -101,5 +102,5 @@ function ofDatabase({ database }: RestoreDatabaseOptions, at: Millis): FirstSnap
 function originAt(machineVersion: number): SnapshotOrigin {
   if (!Number.isSafeInteger(machineVersion) || machineVersion < 0)
     throw new ConfigError('machineVersion', machineVersion, 'a whole number, at least 0')
-  return { index: 0, machineVersion, consumers: [] }
+  return { index: 0, consumers: [], ...sealedOrigin(machineVersion) }
 }

@@ -9,9 +9,11 @@ export interface BackupHeader extends Position {
   readonly machineVersion: number
   /** The position of each consumer. One below `index` gets its waiting commits after a restore. */
   readonly consumers: readonly (readonly [name: string, position: Index])[]
-  /** See `node.seal`. */
+  /** The level of the cluster: see `node.seal`. Backups of 0.3 and earlier have only the next two fields. */
+  readonly seal?: number
+  /** The level is at least 1. */
   readonly isSealed?: boolean
-  /** Set after `node.seal(2)`. */
+  /** The level is at least 2. */
   readonly hasSecondSeal?: true
   readonly server: NodeId
   /** The identity of the cluster. Backups of version 0.2 have none. */

@@ -3,7 +3,7 @@ import { randomAt } from '../../../lib/clock/chance.ts'
 import { isStamp, stampIn, type Stamp } from '../../../lib/entries/stamps.ts'
 import { read, type Log } from '../../../lib/log.ts'
 import type { Index } from '../../../lib/types.ts'
-import { isSeal, versionIn } from '../../../lib/entries/upgrades.ts'
+import { sealIn, versionIn } from '../../../lib/entries/upgrades.ts'
 import type { Facts } from '../../machines/common/facts.ts'
 import { advanceClock, type TermStamp } from '../../machines/common/logClock.ts'
 import type { ApplyContext } from '../../types/machine.ts'
@@ -40,7 +40,7 @@ export interface BatchContext {
 export class LogContext {
   /** The last entry that it has passed. */
   index: Index
-  isSealed: boolean
+  seal: number
   stamp: TermStamp | undefined
   #version: number | undefined
   /** The term whose stamp in force is unknown. */
@@ -50,7 +50,7 @@ export class LogContext {
     const isPresent = !switchesAfter(log, facts, position)
     const isFromStart = !isPresent && log.base.index === 0
     this.index = isFromStart ? 0 : position
-    this.isSealed = !isFromStart && facts.isSealed
+    this.seal = isFromStart ? 0 : facts.seal
     this.#version = isFromStart ? 0 : isPresent ? facts.version : undefined
     if (isFromStart || facts.stamp === undefined) return
     const stampUpTo = (last: Index) =>
@@ -73,17 +73,17 @@ export class LogContext {
     const version = versionIn(batch)
     if (version !== undefined && this.#version !== undefined && !failed.has(batch.index))
       this.#version = Math.max(this.#version, version)
-    this.isSealed ||= isSeal(batch)
+    this.seal = Math.max(this.seal, sealIn(batch))
     this.index = lastIndexOf(batch)
     const isUntimed = stamp === undefined && batch.term === this.#untimedTerm
     return { version: this.#version, stamp, isIncomplete: isUntimed || this.#version === undefined }
   }
 }
 
-/** Whether the present version or seal may not be that of `position`. A database can be ahead of its log. */
+/** Whether the present version or level may not be that of `position`. A database can be ahead of its log. */
 const switchesAfter = (log: Log, { switchedAt }: Facts, position: Index): boolean =>
   switchedAt > position &&
   (switchedAt > log.lastIndex ||
     read(log, position + 1, switchedAt).some(
-      (batch) => isSeal(batch) || versionIn(batch) !== undefined,
+      (batch) => sealIn(batch) > 0 || versionIn(batch) !== undefined,
     ))

@@ -1,6 +1,8 @@
 import { defer, filter, first, ignoreElements, map, merge, tap } from 'rxjs'
 import type { Observable, SchedulerLike } from 'rxjs'
 import { NotLeader, Timeout, UpgradeRefused } from '../../../lib/errors.ts'
+import { allows } from '../../../lib/levels.ts'
+import { sealOfPeer } from '../../../lib/seal.ts'
 import { leaderOf, peerOf } from '../../../lib/state.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index, Millis } from '../../../lib/types.ts'
@@ -41,8 +43,8 @@ export const askLeader = (
     const ask = (): void => {
       const { state } = node
       const leader = leaderOf(state)
-      const peer = leader === undefined ? undefined : peerOf(state, leader)
-      const isOld = peer !== undefined && peer.askedAt >= since && peer.takesUpgrades !== true
+      const hasAnswered = leader !== undefined && peerOf(state, leader).askedAt >= since
+      const isOld = hasAnswered && !allows(sealOfPeer(state, leader), 'upgradeRequests')
       if (isOld || leader === state.config.id) throw new NotLeader(leader)
       requestOrThrow(node, { type: 'upgradeWanted', upgrade })
     }

@@ -11,7 +11,7 @@ import {
 import { ConfigError } from '../../../lib/errors.ts'
 import type { Event } from '../../../lib/events.ts'
 import type { Step } from '../../../lib/turn.ts'
-import { LATEST_SEAL } from '../../../lib/entries/upgrades.ts'
+import { isLevel, LATEST_LEVEL } from '../../../lib/levels.ts'
 import { askUntil, type CallContext } from '../comparison/calls.ts'
 
 /** Old and new servers may run side by side for days. */
@@ -24,7 +24,8 @@ export function createSeal(
   scheduler: SchedulerLike,
 ): (level?: number) => Observable<void> {
   return (level = 1) => {
-    if (level !== 1 && level !== LATEST_SEAL) throw new ConfigError('level', level, '1 or 2')
+    if (!isLevel(level))
+      throw new ConfigError('level', level, `a whole number from 1 to ${LATEST_LEVEL}`)
     const isDone = (): boolean => appliedLevel() >= level
     return askUntil(node, { type: 'sealWanted', level }, isDone, scheduler, REPEAT_MS)
   }

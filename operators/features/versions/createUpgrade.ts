@@ -10,7 +10,8 @@ import {
 import { isStateless } from '../../../lib/witnesses.ts'
 import { leaderOf } from '../../../lib/state.ts'
 import type { Millis } from '../../../lib/types.ts'
-import { encodeUpgrade, SEAL, type WantedUpgrade } from '../../../lib/entries/upgrades.ts'
+import { encodeSeal, encodeUpgrade, type WantedUpgrade } from '../../../lib/entries/upgrades.ts'
+import { allows } from '../../../lib/levels.ts'
 import type { CallContext } from '../comparison/calls.ts'
 import { askLeader } from './askLeader.ts'
 import { awaitVoters, whyUncommitted } from './versions.ts'
@@ -78,8 +79,11 @@ function upgradeTo(version: number, driver: Driver, { state }: CallContext): Upg
   const { machine } = state.config
   const isNew = version > driver.version()
   const hashes = isNew ? machine?.versionHashes?.slice(0, version) : undefined
-  const usesSeal = isNew && (hashes !== undefined || machine?.hasClock === true)
-  return { version, hashes, needsSeal: usesSeal && !driver.facts().isSealed }
+  const { seal } = driver.facts()
+  const needsSeal =
+    (hashes !== undefined && !allows(seal, 'hashesInUpgrades')) ||
+    (isNew && machine?.hasClock === true && !allows(seal, 'stamps'))
+  return { version, hashes, needsSeal }
 }
 
 /** An upgrade with hashes may fail in the log, so it needs no trial. */
@@ -114,6 +118,6 @@ const propose = <C, R>(
     }
     subscriber.add(core.deadlines.set(timeout, { onDeadline }))
     // A leader that refuses the seal refuses the upgrade too, because they share a turn.
-    if (needsSeal) core.proposals.note(encodeUpgrade(SEAL), UNOBSERVED)
+    if (needsSeal) core.proposals.note(encodeSeal(1), UNOBSERVED)
     core.proposals.note(encodeUpgrade(version, hashes), { committed, applied, failed })
   })

@@ -4,7 +4,7 @@ import { NO_CHANGES, type Changes } from '../../../lib/state/changes.ts'
 import { addFailures, NO_OUTCOMES, type Outcomes } from '../../../lib/state/outcomes.ts'
 import type { AppliedBatch, Fingerprint } from '../../../lib/events.ts'
 import type { Index } from '../../../lib/types.ts'
-import { isSeal, sealIn, versionIn } from '../../../lib/entries/upgrades.ts'
+import { sealIn, versionIn } from '../../../lib/entries/upgrades.ts'
 import { ConsumerPositions } from './consumerPositions.ts'
 import { upgradeFailureIn } from './deduplication.ts'
 import { FailedEntries } from './failedEntries.ts'
@@ -25,10 +25,9 @@ export interface Facts {
   failed: FailedEntries
   /** The version in force. */
   version: number
-  /** See `node.seal`. */
-  isSealed: boolean
-  hasSecondSeal: boolean
-  /** No later entry has changed the version or the seal. */
+  /** The level in force (`lib/levels.ts`). */
+  seal: number
+  /** No later entry has changed the version or the level. */
   switchedAt: Index
   stamp: TermStamp | undefined
   consumers: ConsumerPositions
@@ -46,8 +45,7 @@ export const noFacts = (): Facts => ({
   skipped: new SkippedEntries(),
   failed: new FailedEntries(),
   version: 0,
-  isSealed: false,
-  hasSecondSeal: false,
+  seal: 0,
   switchedAt: 0,
   stamp: undefined,
   consumers: new ConsumerPositions(),
@@ -56,10 +54,6 @@ export const noFacts = (): Facts => ({
   fingerprints: [],
   changes: NO_CHANGES,
 })
-
-/** The level of `node.seal`, or 0. */
-export const sealOf = ({ isSealed, hasSecondSeal }: Facts): number =>
-  hasSecondSeal ? 2 : Number(isSealed)
 
 /** Call it for each applied batch of any kind, in order. Returns the entries that failed. */
 export function record(
@@ -74,11 +68,9 @@ export function record(
   for (const { ok, index } of results as readonly CommandResult[]) if (!ok) failed.push(index)
   facts.failed.add(batch.index, failed)
   facts.outcomes = addFailures(facts.outcomes, failed)
-  if (isSeal(batch) || versionIn(batch) !== undefined) {
-    facts.switchedAt = batch.index
-    facts.isSealed ||= isSeal(batch)
-    facts.hasSecondSeal ||= sealIn(batch) === 2
-  }
+  const seal = sealIn(batch)
+  if (seal > 0 || versionIn(batch) !== undefined) facts.switchedAt = batch.index
+  facts.seal = Math.max(facts.seal, seal)
   consumers.apply(batch)
   if (results.length > 0 && outbox.isWanted(consumers.positions))
     outbox.add(waitingIn(applied, failed, facts.version, stamp))

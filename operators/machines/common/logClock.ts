@@ -1,18 +1,19 @@
 import type { Batch } from '../../../lib/batch.ts'
 import { stampIn, type Stamp } from '../../../lib/entries/stamps.ts'
 import { namingIn } from '../../../lib/entries/naming.ts'
+import { allows } from '../../../lib/levels.ts'
 import type { Term } from '../../../lib/types.ts'
 
 /** The latest stamp, and the term in which it counts. */
 export type TermStamp = readonly [term: Term, stamp: Stamp]
 
 export interface LogClock {
-  readonly isSealed: boolean
+  readonly seal: number
   stamp: TermStamp | undefined
 }
 
 /**
- * Call it before each batch. Returns the time and chance of its entries. They have none before the seal, because a
+ * Call it before each batch. Returns the time and chance of its entries. They have none at level 0, because a
  * server of version 0.2 may apply them.
  */
 export function advanceClock(clock: LogClock, batch: Batch): Stamp | undefined {
@@ -23,6 +24,6 @@ export function advanceClock(clock: LogClock, batch: Batch): Stamp | undefined {
     return first
   }
   const found = stampIn(batch)
-  if (found !== undefined && clock.isSealed) clock.stamp = [batch.term, found]
+  if (found !== undefined && allows(clock.seal, 'stamps')) clock.stamp = [batch.term, found]
   return clock.stamp?.[0] === batch.term ? clock.stamp[1] : undefined
 }

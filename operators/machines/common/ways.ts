@@ -7,12 +7,12 @@ import {
 } from '../../../lib/state/outcomes.ts'
 import type { Fingerprint } from '../../../lib/events.ts'
 import type { Index, SnapshotOrigin } from '../../../lib/types.ts'
-import { SEAL, versionOfSeal } from '../../../lib/entries/upgrades.ts'
 import { ConsumerPositions, type ConsumerPositionsPiece } from './consumerPositions.ts'
 import type { Facts } from './facts.ts'
 import { FailedEntries, UNKNOWN_FAILURES, type FailedEntriesPiece } from './failedEntries.ts'
 import type { TermStamp } from './logClock.ts'
 import { Outbox, type OutboxPiece } from './outbox.ts'
+import { loadSealed, saveSealed, sealedIn, type SavedVersion } from './sealedVersion.ts'
 import { Sessions } from './sessions.ts'
 import { SkippedEntries, type SkippedEntriesPiece } from './skippedEntries.ts'
 import { decodeWaiting, encodeWaiting } from './waiting.ts'
@@ -20,12 +20,7 @@ import { decodeWaiting, encodeWaiting } from './waiting.ts'
 // How each fact travels with a state. docs/internals/facts.md has the same table in words.
 
 /** The facts in a snapshot, a checkpoint or a backup: do not rename the fields. Earlier releases lack some, and ignore them. */
-export interface SavedFacts extends Partial<SkippedEntriesPiece> {
-  readonly version?: number
-  /** The machine's version, if `version` is the seal. */
-  readonly sealedVersion?: number
-  /** The machine's version, if `sealedVersion` is the second seal. */
-  readonly twiceSealedVersion?: number
+export interface SavedFacts extends Partial<SkippedEntriesPiece>, SavedVersion {
   readonly failed?: FailedEntriesPiece
   readonly outcomes?: Outcomes
   readonly stamp?: TermStamp
@@ -100,29 +95,17 @@ export const WAYS: { readonly [Name in keyof Facts]: Ways<Facts[Name]> } = {
     restore: () => new FailedEntries(),
   },
   version: {
-    save: ({ version, isSealed }) =>
-      isSealed ? { sealedVersion: version } : version > 0 ? { version } : {},
-    load: ({ twiceSealedVersion, sealedVersion, version = 0 }) =>
-      twiceSealedVersion ?? sealedVersion ?? version,
+    save: saveSealed,
+    load: (saved) => loadSealed(saved).version,
     row: 'checkpoint',
-    restore: (_, { machineVersion }) => machineVersion,
+    restore: (_, origin) => sealedIn(origin).version,
   },
-  isSealed: {
-    // Version 0.2 stops at a version that its machine lacks.
-    save: ({ isSealed }) => (isSealed ? { version: SEAL } : {}),
-    load: ({ version }) => version === SEAL,
+  seal: {
+    // It shares its fields with the version.
+    save: () => ({}),
+    load: (saved) => loadSealed(saved).seal,
     row: 'checkpoint',
-    // No server of version 0.2 has run in the new cluster, so its first command can have a time.
-    restore: () => true,
-  },
-  hasSecondSeal: {
-    // Release 101af34 stops in the same way, at the field that it takes for the machine's version.
-    save: ({ hasSecondSeal, version }) =>
-      hasSecondSeal ? { sealedVersion: versionOfSeal(2), twiceSealedVersion: version } : {},
-    load: ({ twiceSealedVersion }) => twiceSealedVersion !== undefined,
-    row: 'checkpoint',
-    // The state may have rules that need it.
-    restore: (hasSecondSeal, origin) => hasSecondSeal || origin.hasSecondSeal === true,
+    restore: (seal, origin) => Math.max(seal, sealedIn(origin).seal),
   },
   switchedAt: {
     save: () => ({}),
@@ -194,9 +177,9 @@ export const WAYS: { readonly [Name in keyof Facts]: Ways<Facts[Name]> } = {
       replay: (changes, { changeSum }, { last }) =>
         addChanges(changes, last, changeSum === undefined ? undefined : changeSum - sumOf(changes)),
     },
-    restore: ({ versionHashes }, { machineVersion }) => ({
+    restore: ({ versionHashes }, origin) => ({
       ...NO_CHANGES,
-      versionHashes: versionHashes.slice(0, machineVersion),
+      versionHashes: versionHashes.slice(0, sealedIn(origin).version),
     }),
   },
 }

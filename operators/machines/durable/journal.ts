@@ -4,11 +4,11 @@ import type { Evidence } from '../../../lib/state/comparison.ts'
 import { WrongDatabase } from '../../../lib/errors.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
 import type { Index, Position, Term } from '../../../lib/types.ts'
-import { LATEST_SEAL } from '../../../lib/entries/upgrades.ts'
+import { LATEST_LEVEL } from '../../../lib/levels.ts'
 import { structuredCodec } from '../../codec.ts'
 import type { DurableRow, DurableWrite } from '../../types/durableMachine.ts'
 import { applyRequests, type AppliedRequests } from '../common/deduplication.ts'
-import { noFacts, record, sealOf, type Facts } from '../common/facts.ts'
+import { noFacts, record, type Facts } from '../common/facts.ts'
 import { FactsReader, needsCheckpoint, piecesOf, replayRow, rowOf } from '../common/travel.ts'
 import type { FactsRow } from '../common/ways.ts'
 import { batchOf, rangesOf, type RequestIdRange } from './requestIdRanges.ts'
@@ -44,9 +44,9 @@ type Requests = readonly [
   failed: readonly Index[],
 ]
 
-/** Each level of the seal adds one, with the same contents: the releases that it keeps out refuse the number. */
+/** Each level adds one, with the same contents: the releases that it keeps out refuse the number. */
 const FORMAT = 1
-const LATEST_FORMAT = FORMAT + LATEST_SEAL
+const LATEST_FORMAT = FORMAT + LATEST_LEVEL
 const CHECKPOINT = 'checkpoint'
 /** Sorts in the order of the transactions, so that a database appends each row. */
 const keyOf = (row: number): string => `journal/${String(row).padStart(8, '0')}`
@@ -198,7 +198,7 @@ export class Journal {
     const { cluster, evidence, facts } = this
     const { version, changes } = facts
     const sessions = [...piecesOf(facts, { changes: undefined })]
-    const format = FORMAT + sealOf(facts)
+    const format = FORMAT + facts.seal
     const checkpoint: Checkpoint = {
       format,
       cluster,
@@ -230,7 +230,7 @@ export class Journal {
     }
     const reader = new FactsReader()
     for (const piece of sessions) reader.add(piece)
-    this.facts = reader.facts(index, { sealedVersion: version, changes })
+    this.facts = { ...reader.facts(index, { changes }), version }
     this.position = { index, term }
     this.#cluster = cluster
     this.#evidence = evidence

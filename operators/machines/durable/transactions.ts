@@ -8,7 +8,7 @@ import { versionIn } from '../../../lib/entries/upgrades.ts'
 import { rangeDecoder, type Codec } from '../../codec.ts'
 import type { DurableMachine, DurableResult } from '../../types/durableMachine.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
-import { addFingerprint, sealOf, type Facts } from '../common/facts.ts'
+import { addFingerprint, type Facts } from '../common/facts.ts'
 import { advanceClock } from '../common/logClock.ts'
 import { vetoOf, type Veto } from '../common/failEntries.ts'
 import { fingerprintIndexAfter, toFingerprint } from '../common/fingerprints.ts'
@@ -156,7 +156,7 @@ export class Transactions<C> {
     try {
       const returned = this.machine.apply(entries, {
         version: facts.version,
-        seal: sealOf(facts),
+        seal: facts.seal,
         decode,
       })
       // An async function can block, too, before it returns its promise.

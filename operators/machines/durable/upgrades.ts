@@ -3,12 +3,11 @@ import { otherFullMembers } from '../../../lib/comparison/lostState.ts'
 import { MachineFailed, MigrationChanged, UnknownVersion } from '../../../lib/errors.ts'
 import type { AppliedBatch } from '../../../lib/events.ts'
 import type { Stamp } from '../../../lib/entries/stamps.ts'
-import { hasPresentUpgrades } from '../../../lib/entries/naming.ts'
+import { hasPresentUpgrades, namingIn } from '../../../lib/entries/naming.ts'
 import { read } from '../../../lib/log.ts'
 import type { State } from '../../../lib/state.ts'
 import { firstChanged, hashesIn, versionIn } from '../../../lib/entries/upgrades.ts'
 import type { DurableMachine } from '../../types/durableMachine.ts'
-import { sealOf } from '../common/facts.ts'
 import { appliedUpgrade, checkVersion, failedUpgrade } from '../common/versions.ts'
 import type { Journal } from './journal.ts'
 import { wait, type Task } from './tasks.ts'
@@ -40,10 +39,12 @@ export function* applyUpgrade(
   const version = versionIn(batch)!
   checkVersion(machine, version, index)
   const hashes = hashesFor(machine, batch)
+  // The first migrations share entry 1 with the level.
+  const seal = namingIn(batch)?.seal ?? journal.facts.seal
   for (let next = journal.facts.version + 1; next <= version; next++) {
     const isFormer = hashes[next - 1] !== machine.versionHashes?.[next - 1]
     try {
-      const entry = { index, term, stamp, seal: sealOf(journal.facts), isFormer }
+      const entry = { index, term, stamp, seal, isFormer }
       const result = yield* wait(machine.upgrade?.(next, entry))
       if (result?.ok !== false) continue
       // Without hashes, a server with corrected code could not tell that the entry failed on the others.

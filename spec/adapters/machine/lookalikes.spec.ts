@@ -63,6 +63,26 @@ describe.each(drivers)('the rules with %s', (driver) => {
     expect(String(error)).toContain('(in: ')
   })
 
+  it.each([
+    "select * from 'pragma_page_count'",
+    "select * from time, main.'dbstat'",
+    "delete from '_rxraft'",
+    "create virtual table u using 'dbstat'",
+    "select name from fsdir where path = 'no such folder'",
+    "select name from main.fsdir('no such folder')",
+  ])('refuse a local table in disguise, from level 3 on: %s', (sql) => {
+    expect(String(resultOf(3, (db) => db.exec(sql)))).toContain('differs between servers')
+    expect(String(resultOf(2, (db) => db.exec(sql)))).not.toContain('differs between servers')
+  })
+
+  it.each([
+    "insert into time (zone, dbstat) values ('dbstat', '_rxraft')",
+    "select 'fsdir', 1 as fsdir from sqlite_schema where name not in ('_rxraft')",
+    "select 1 from sqlite_schema where name not like '_rxraft%'",
+  ])('accept such names as values: %s', (sql) => {
+    expect(resultOf(3, (db) => db.exec(sql))).toBeUndefined()
+  })
+
   it('give a command that catches a refusal the text of 101af34', () => {
     const command: Command = (db) => {
       try {

@@ -1,3 +1,4 @@
+import { LATEST_LEVEL } from '../../../lib/levels.ts'
 import type {
   DurableEntry,
   DurableMachine,
@@ -24,6 +25,7 @@ export class DurableReplica<C> implements Replica<C> {
         index: 1,
         term: 1,
         stamp: stampFor(machine),
+        seal: LATEST_LEVEL,
       })
       if (result?.ok === false) throw result.error
     }
@@ -40,7 +42,7 @@ export class DurableReplica<C> implements Replica<C> {
     const stamp = stampFor(this.machine)
     const decode = (i: number): C => copyState(entries[i]!.command)
     const given = entries.map((entry, i) => ({ ...entry, command: decode(i), stamp }))
-    const context = { version: this.machine.version ?? 0, decode }
+    const context = { version: this.machine.version ?? 0, seal: LATEST_LEVEL, decode }
     const results = entries.length === 0 ? [] : await this.machine.apply(given, context)
     assertEqual(results.length, entries.length)
     await this.machine.commit(rows)

@@ -228,7 +228,7 @@ function* restartFromSnapshot({ stage, operator, subscribers }: ClusterRun): Scr
 }
 
 function* checkSeal(stage: Stage): Script {
-  const level = stage.model.seal as 0 | 1 | 2
+  const level = stage.model.seal
   if (level === 0) return
   yield* catchUp(stage)
   for (const id of stage.memberIds) {
