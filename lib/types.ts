@@ -79,6 +79,7 @@ export interface SnapshotOrigin {
   /** With `versionAtLevel`, it is the seal of the new cluster's level, at which earlier releases stop. */
   readonly machineVersion: number
   readonly versionAtLevel?: number
+  readonly now?: Millis | undefined
   /** Only earlier releases write these two. */
   readonly isSealed?: boolean
   readonly hasSecondSeal?: boolean

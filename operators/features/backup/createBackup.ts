@@ -78,9 +78,16 @@ async function* backup(context: BackupContext, options: BackupOptions): AsyncGen
     const { term, config, cluster } = core.state
     const consumers = await wait(consumersAfter(context, frozen))
     reportLeftOut(context, consumers, frozen)
-    const { seal } = driver.facts()
+    const { seal, stamp } = driver.facts()
     const seals = { seal, isSealed: seal >= 1, ...(seal >= 2 && { hasSecondSeal: true as const }) }
-    const origin = { ...store, server: config.id, identity: cluster.identity.id, createdAt }
+    const time = stamp && { now: stamp[1].now }
+    const origin = {
+      ...store,
+      ...time,
+      server: config.id,
+      identity: cluster.identity.id,
+      createdAt,
+    }
     const machine = store ? 'store' : frozen.machine
     yield writer.header({ ...origin, index, term, machine, machineVersion, ...seals, consumers })
     let busySince = scheduler.now()

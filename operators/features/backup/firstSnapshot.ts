@@ -1,6 +1,6 @@
 import { LENGTH_BYTES } from '../../../lib/batch.ts'
 import { writeU32 } from '../../../lib/support/integers.ts'
-import type { Position, SnapshotOrigin } from '../../../lib/types.ts'
+import type { Millis, Position, SnapshotOrigin } from '../../../lib/types.ts'
 import { msgpack } from '../../codec.ts'
 import { encodePiece } from '../../codec/statePieces.ts'
 import type { SnapshotPieces } from '../../machines/reducer/chunks.ts'
@@ -25,7 +25,13 @@ export function snapshotOfBackup(
   saved: SavedFacts,
 ): FirstSnapshot {
   const { index, identity, machineVersion, consumers } = header
-  const origin = { index, identity, consumers, ...sealedOrigin(machineVersion) }
+  const origin = {
+    index,
+    identity,
+    consumers,
+    now: timeOf(header),
+    ...sealedOrigin(machineVersion),
+  }
   switch (header.machine) {
     case 'durable':
       return snapshotOfDatabase(position, origin, bodies)
@@ -35,6 +41,10 @@ export function snapshotOfBackup(
       return snapshotOfReducer(position, origin, encoded(movedStore(position, bodies)))
   }
 }
+
+/** For a backup of an earlier release, the clock of its server is the best guess. */
+const timeOf = ({ now, seal, createdAt }: BackupHeader): Millis | undefined =>
+  seal === undefined ? Date.parse(createdAt) || undefined : now
 
 /** Only the machine can write to its database, so the node moves it to the new position at its first start. */
 export function snapshotOfDatabase(

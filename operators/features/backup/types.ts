@@ -15,6 +15,8 @@ export interface BackupHeader extends Position {
   readonly isSealed?: boolean
   /** The level is at least 2. */
   readonly hasSecondSeal?: true
+  /** The time of the log, if the machine has a clock. Backups of 0.3 and earlier lack it. */
+  readonly now?: number
   readonly server: NodeId
   /** The identity of the cluster. Backups of version 0.2 have none. */
   readonly identity?: string | undefined

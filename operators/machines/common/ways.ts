@@ -117,7 +117,11 @@ export const WAYS: { readonly [Name in keyof Facts]: Ways<Facts[Name]> } = {
     save: ({ stamp }) => (stamp ? { stamp } : {}),
     load: ({ stamp }) => stamp,
     row: { write: ({ stamp }) => ({ stamp }), replay: (before, { stamp }) => stamp ?? before },
-    restore: () => undefined,
+    // It counts in no term, but later times must not be before it.
+    restore: (stamp, origin) => {
+      const now = stamp?.[1].now ?? origin.now
+      return now === undefined ? undefined : [0, { now, seed: '' }]
+    },
   },
   consumers: {
     save: ({ consumers }) => (hasAny(consumers) ? { consumers: consumers.piece()! } : {}),
