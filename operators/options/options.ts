@@ -296,7 +296,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    */
   readonly fingerprintEntries?: number
   /**
-   * The leader calls `upgrade()` as soon as all voters have its machine's version. **Then there is no way back to
+   * The leader calls `upgrade()` as soon as all voters and all running learners have its machine's version. **Then there is no way back to
    * the older code.** See docs/guide/deploying.md#the-safe-deploy.
    * Default: `false`.
    */

@@ -211,6 +211,43 @@ describe('an upgrade', () => {
     expect(inForce).toEqual([0, 1])
     expect(servers.status('c').appliedIndex).toBe(servers.status('a').appliedIndex)
   })
+
+  describe('with autoUpgrade, after the last old server has given up its vote', () => {
+    function deployed(): Servers {
+      const servers = new Servers(repaired, { autoUpgrade: true })
+      for (const id of 'ab') servers.start(next, id)
+      servers.finish(servers.nodes.a!.change({ learners: ['c'] }))
+      servers.advance(20_000)
+      return servers
+    }
+
+    it('waits while that server serves, and until it has the code', () => {
+      const servers = deployed()
+      expect(servers.apply(1, 'c')).toMatchObject({ type: 'applied' })
+      expect(servers.status('a').machineVersion).toBe(0)
+      servers.start(next, 'c')
+      expect(servers.status('c').machineVersion).toBe(1)
+    })
+
+    it('waits for a short silence of that server, but not for a long one', () => {
+      const servers = deployed()
+      servers.stop('c')
+      const inForce = [9_000, 2_000].map((ms) => {
+        servers.advance(ms)
+        return servers.status('a').machineVersion
+      })
+      expect(inForce).toEqual([0, 1])
+    })
+
+    it('asks that server again, because it may have been rolled back', () => {
+      const servers = deployed()
+      servers.start(repaired, 'b')
+      servers.start(next, 'c')
+      servers.start(repaired, 'c')
+      servers.start(next, 'b')
+      expect(servers.status('a').machineVersion).toBe(0)
+    })
+  })
 })
 
 it('servers without a failure or a version send no notes', () => {

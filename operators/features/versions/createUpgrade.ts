@@ -14,7 +14,7 @@ import { encodeSeal, encodeUpgrade, type WantedUpgrade } from '../../../lib/entr
 import { allows } from '../../../lib/levels.ts'
 import type { CallContext } from '../comparison/calls.ts'
 import { askLeader } from './askLeader.ts'
-import { awaitVoters, whyUncommitted } from './versions.ts'
+import { awaitCode, voters, whyUncommitted, type Awaited } from './versions.ts'
 import type { Core } from '../../node/core.ts'
 import type { MachineDriver } from '../../machines/driver.ts'
 import type { RaftNode } from '../../types/node.ts'
@@ -33,6 +33,7 @@ export const createUpgrade =
     core: Context<C, R>,
     { proposeTimeout, scheduler }: EngineSettings,
     readIndex: RaftNode<C, R>['readIndex'],
+    awaited: Awaited = voters,
   ): RaftNode<C, R>['upgrade'] =>
   (wanted, { timeout = proposeTimeout, force = false } = {}) =>
     defer(() => {
@@ -58,7 +59,7 @@ export const createUpgrade =
         concat(
           force || version <= driver.version()
             ? EMPTY
-            : awaitVoters(core, version, timeout, scheduler),
+            : awaitCode(core, awaited, version, timeout, scheduler),
           rehearse(version, driver, core),
           // A long trial can cost the leadership, and would do so again in another call.
           submit$.pipe(

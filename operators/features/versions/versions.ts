@@ -15,7 +15,7 @@ import {
   type OperatorFunction,
   type SchedulerLike,
 } from 'rxjs'
-import { fullVoters } from '../../../lib/members.ts'
+import { fullMembers, fullVoters, hasVote } from '../../../lib/members.ts'
 import { UpgradeBlocked, UpgradeRefused } from '../../../lib/errors.ts'
 import type { Event } from '../../../lib/events.ts'
 import { leaderOf, peerOf, type State } from '../../../lib/state.ts'
@@ -29,12 +29,35 @@ import { deadline, polling, type CallContext } from '../comparison/calls.ts'
 /** The pause between two attempts of `autoUpgrade`. A trial can be costly, so a failed one has a longer pause. */
 const [RETRY_MS, RETRY_TRIAL_MS] = [1_000, 60_000]
 
-function lacking(state: State, version: number, since?: Millis): readonly NodeId[] {
+/** A learner counts as dead after this silence. A replica that leaves may pause for as long in its work. */
+const SILENCE_MS = 10_000
+
+/** The servers that must have the code of a version before an upgrade. */
+export type Awaited = (state: State) => readonly NodeId[]
+
+export const voters: Awaited = ({ members }) => fullVoters(members)
+
+/** Nobody has chosen the moment of an upgrade by itself, so it must not stop a learner that serves its callers. */
+const votersAndLiveLearners =
+  (scheduler: SchedulerLike): Awaited =>
+  ({ members, role, config }) => {
+    const deadBefore = scheduler.now() - Math.max(SILENCE_MS, config.electionTimeoutMax)
+    const isDead = (id: NodeId): boolean =>
+      role.type === 'leader' && role.progress.some((it) => it.id === id && it.contact < deadBefore)
+    return fullMembers(members).filter((id) => hasVote(members, id) || !isDead(id))
+  }
+
+function lacking(
+  state: State,
+  awaited: Awaited,
+  version: number,
+  since?: Millis,
+): readonly NodeId[] {
   const known = knownVersions(state, since)
   const own = state.config.machine?.versionHashes?.slice(0, version) ?? []
   const hasOtherCode = (id: NodeId): boolean =>
     firstChanged(own, peerOf(state, id).machine?.versionHashes ?? []) !== undefined
-  return fullVoters(state.members).filter((id) => !(known[id]! >= version) || hasOtherCode(id))
+  return awaited(state).filter((id) => !(known[id]! >= version) || hasOtherCode(id))
 }
 
 /** Says why an upgrade is not committed. With `force`, no earlier step has checked the voters. */
@@ -48,11 +71,12 @@ export function whyUncommitted(state: State, version: number): string {
 }
 
 /**
- * Completes when all voters have the code of `version`. Only new answers count, because a
+ * Completes when the awaited servers have the code of `version`. Only new answers count, because a
  * server may have been rolled back.
  */
-export const awaitVoters = (
+export const awaitCode = (
   node: CallContext,
+  awaited: Awaited,
   version: number,
   timeout: Millis,
   scheduler: SchedulerLike,
@@ -63,27 +87,28 @@ export const awaitVoters = (
       map(() => {
         throw new UpgradeBlocked(
           version,
-          lacking(node.state, version, since),
+          lacking(node.state, awaited, version, since),
           knownVersions(node.state, since),
         )
       }),
     )
     return merge(polling(node, scheduler), late$).pipe(
-      first((state) => lacking(state, version, since).length === 0),
+      first((state) => lacking(state, awaited, version, since).length === 0),
       ignoreElements(),
     )
   })
 
-/** The effect of `autoUpgrade`: a leader upgrades once all voters have its version. Emits a notice if the trial fails. */
+/** The effect of `autoUpgrade`: a leader upgrades once all servers that answer have its version, and all voters. Emits a notice if the trial fails. */
 export function upgradeWhenReady(
-  upgrade: () => Observable<number>,
+  upgrade: (awaited: Awaited) => Observable<number>,
   driver: { version(): number },
   scheduler: SchedulerLike,
 ): OperatorFunction<Step, Event> {
+  const awaited = votersAndLiveLearners(scheduler)
   const isDue = ({ state }: Step): boolean => {
     const { machineVersion = 0 } = state.config
     if (state.role.type !== 'leader' || state.catchUp !== 'done') return false
-    return machineVersion > driver.version() && lacking(state, machineVersion).length === 0
+    return machineVersion > driver.version() && lacking(state, awaited, machineVersion).length === 0
   }
   const pause = (ms: Millis) => timer(ms, scheduler).pipe(ignoreElements())
   const recover = (cause: unknown): Observable<Event> => {
@@ -99,7 +124,11 @@ export function upgradeWhenReady(
     return of({ ...notice, at: scheduler.now() }).pipe(concatWith(pause(RETRY_TRIAL_MS)))
   }
   // Effects get a step before the node does, so the call waits for a moment.
-  const attempt$ = pause(0).pipe(concatWith(defer(upgrade)), ignoreElements(), catchError(recover))
+  const attempt$ = pause(0).pipe(
+    concatWith(defer(() => upgrade(awaited))),
+    ignoreElements(),
+    catchError(recover),
+  )
   // A reducer replays the failures of earlier starts, whose code may have been corrected since.
   let replayEnd = 0
   const hasNewFailure = ({ events, state, applied }: Step): boolean => {
