@@ -67,7 +67,7 @@ async function listJobs(
   return sendLarge(response, async () => {
     const jobs = await list({ limit, offset }, params.get('after'))
     const more = jobs.length > 0 && (await list({ limit: 1 }, jobs.at(-1)!.cursor)).length > 0
-    return json(200, { jobs: jobs.map(decodeJob), more })
+    return json(200, { jobs: decodeJobs(service.node, jobs), more })
   })
 }
 
@@ -139,25 +139,30 @@ function nameIn(params: URLSearchParams, parameter: string): string {
   )
 }
 
-const decodeJob = ({
-  encodedFailure,
-  ...job
-}: CoordinationQueryResult<'jobs'>[number]): JobInfo => ({
-  ...job,
-  failure: decode(encodedFailure) as JobFailure | undefined,
-  value: decode(job.value),
-  progress: decode(job.progress),
-  result: decode(job.result),
-})
-
 const codec = msgpack<unknown>()
 
-/** Shows bytes that cannot be decoded as they are, so that an operator can find and remove their job. */
-function decode(bytes: Uint8Array | undefined): unknown {
-  if (bytes === undefined || bytes.length === 0) return undefined
-  try {
-    return plain(codec.decode(bytes))
-  } catch {
-    return plain(bytes)
+/** The memory for the decoded values of one list. */
+const LIST_MEMORY = 64 * 1024 * 1024
+
+/** Shows bytes that are malformed or take too much memory as they are, so that an operator can remove their job. */
+function decodeJobs({ tools }: AnyNode, jobs: CoordinationQueryResult<'jobs'>): JobInfo[] {
+  let left = LIST_MEMORY
+  const decode = (bytes: Uint8Array | undefined): unknown => {
+    if (bytes === undefined || bytes.length === 0) return undefined
+    try {
+      const memory = tools.memoryOf(bytes)
+      if (memory > left) return plain(bytes)
+      left -= memory
+      return plain(codec.decode(bytes))
+    } catch {
+      return plain(bytes)
+    }
   }
+  return jobs.map(({ encodedFailure, ...job }) => ({
+    ...job,
+    failure: decode(encodedFailure) as JobFailure | undefined,
+    value: decode(job.value),
+    progress: decode(job.progress),
+    result: decode(job.result),
+  }))
 }

@@ -63,6 +63,17 @@ function parsedBody({ body, headers }: IncomingMessage & { readonly body?: unkno
   if (typeof body === 'string') return Buffer.from(body)
   if (body === undefined)
     throw refuse(500, 'internal', 'the application has read the body: put admin() before that code')
-  if (/json/i.test(headers['content-type'] ?? '')) return Buffer.from(JSON.stringify(body))
+  if (/json/i.test(headers['content-type'] ?? '')) return Buffer.from(JSON.stringify(shallow(body)))
   throw refuse(415, 'not-json', 'the body was read as a form: send Content-Type: application/json')
+}
+
+const MAX_DEPTH = 32
+
+/** Refuses JSON that is nested deeply. `JSON.parse` takes any depth, but `JSON.stringify` and `String` overflow the stack. */
+export function shallow(value: unknown, depth = 0): unknown {
+  if (typeof value !== 'object' || value === null) return value
+  if (depth === MAX_DEPTH)
+    throw refuse(400, 'bad-body', `the body has over ${MAX_DEPTH} values inside each other`)
+  for (const part of Object.values(value)) shallow(part, depth + 1)
+  return value
 }

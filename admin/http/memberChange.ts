@@ -1,5 +1,6 @@
 import type { NodeId, MembershipChange } from 'rxraft'
 import { formatMemberAddresses, parseMemberAddresses } from '../addresses.ts'
+import { shallow } from './body.ts'
 import { refuse } from './replies.ts'
 
 /** Maximum length of a server id, in bytes of UTF-8. */
@@ -18,7 +19,8 @@ export function parseBody(bytes: Uint8Array): Body {
   } catch {
     throw bad('the body is not JSON')
   }
-  if (typeof body === 'object' && body !== null && !Array.isArray(body)) return body as Body
+  if (typeof body === 'object' && body !== null && !Array.isArray(body))
+    return shallow(body) as Body
   throw bad('the body is not an object')
 }
 

@@ -1,6 +1,7 @@
 import { take, takeUntil } from 'rxjs'
 import { isNote, readNote } from '../../lib/notes.ts'
 import type { Step } from '../../lib/turn.ts'
+import { memoryOf } from '../codec/memory.ts'
 import type { Described, Storage, Transport } from '../types/adapterTypes.ts'
 import type { Core } from './core.ts'
 import { emitEach } from '../support/emitEach.ts'
@@ -29,6 +30,7 @@ export const createTools = (
   report,
   restoredAt,
   maxCommandBytes,
+  memoryOf: (bytes) => memoryOf(bytes, 0, bytes.length, 'value'),
   steps$: core.steps$,
   send: (to, bytes) => void core.request({ type: 'datagramWanted', to, bytes }),
   received$: core.steps$.pipe(datagrams, takeUntil(core.ending$)),

@@ -33,6 +33,8 @@ export interface NodeTools {
   restoredAt(): number | undefined
   /** The option of that name. */
   readonly maxCommandBytes: number
+  /** Estimates the memory that `msgpack()` takes to decode these bytes. Throws for bytes that no client may send. */
+  memoryOf(bytes: Uint8Array): number
   /** The steps of `trace$` alone. A subscriber starts none of the timers and checks behind notices. */
   readonly steps$: Observable<Step>
   /** Sends a few kilobytes through the transport, outside the log. They may be lost, late or repeated. */

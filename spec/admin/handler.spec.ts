@@ -3,14 +3,16 @@ import type { RequestListener } from 'node:http'
 import { createRequire } from 'node:module'
 import type { AddressInfo } from 'node:net'
 import { fastify } from 'fastify'
+import { Packr } from 'msgpackr'
 import { config, Subject } from 'rxjs'
-import { combine, raft } from 'rxraft'
+import { combine, msgpack, raft } from 'rxraft'
 import { admin, type Admin } from 'rxraft/admin'
 import { coordination } from 'rxraft/coordination'
 import { file } from 'rxraft/storage/file'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { AnyNode } from '../../admin/anyNode.ts'
 import { ask, containing } from '../kv/support.ts'
+import { doubled, repeated } from '../operators/codec/large.ts'
 import { counter, newDirectory } from '../replica/support.ts'
 import { duringTest } from '../support/duringTest.ts'
 import { cli, connected, headers, served, three, token } from './support.ts'
@@ -53,6 +55,9 @@ describe('admin()', () => {
     expect(await cli(url, 'members list')).toEqual({ code: 0, text: 'a  leader\n' })
     expect((await cli(url, 'snapshot z')).text).toContain('z is not a member')
     expect((await ask(url, '/my/raft/snapshot', { method: 'POST', headers })).status).toBe(200)
+    const body = `{"seconds":${'['.repeat(30_000)}${']'.repeat(30_000)}}`
+    const deep = await fetch(`${url}/compare`, { method: 'POST', headers, body })
+    expect([deep.status, await deep.text()]).toEqual([400, containing('over 32 values inside')])
     expect((await ask(url, '/my/raft/other')).status).toBe(404)
   })
 
@@ -72,6 +77,19 @@ describe('admin()', () => {
     expect((await ask(url, '/servers/a/backup', { headers })).status).toBe(403)
     expect((await ask(url, '/repair', { method: 'POST', headers })).status).toBe(403)
     expect(() => admin(single(), { token: 'short' })).toThrow('16 or more')
+  })
+
+  it('lists the values of jobs as bytes if they would fill the memory', async () => {
+    const node = connected(raft({ id: 'a', machine: combine(coordination), log: false }))
+    const url = await served(admin(node, { token }))
+    const sparse = repeated(3_000, [...msgpack().encode({ 1000: 1 })])
+    const shared = new Packr({ structuredClone: true }).pack(doubled(40, (x) => [x, x]))
+    const jobs = [shared, sparse, sparse, msgpack().encode(1n)].map((value) => ({ value }))
+    await node.apply(['coordination', { type: 'add', name: 'mail', jobs }])
+    const bytes = { value: { encoding: 'base64' } }
+    expect(await (await fetch(`${url}/jobs?queue=mail`, { headers })).json()).toMatchObject({
+      jobs: [bytes, { value: Array<object>(3_000).fill({ 1000: 1 }) }, bytes, { value: '1' }],
+    })
   })
 
   it('lets a server close while a dashboard is open', async () => {
