@@ -1,10 +1,12 @@
 import { Packr } from 'msgpackr'
+import { Table } from 'rxraft/table'
 import { describe, expect, it } from 'vitest'
-import { msgpack } from '../../../operators/codec.ts'
+import { message, msgpack } from '../../../operators/codec.ts'
 import { checkMemory, MAX_MEMORY, memoryOf } from '../../../operators/codec/memory.ts'
 import { doubled, repeated } from './large.ts'
 
 const codec = msgpack<unknown>()
+const answers = message<unknown>('answer')
 const measure = (bytes: Uint8Array): number => memoryOf(bytes, 0, bytes.length, 'command')
 const TOO_LARGE = expect.objectContaining({
   code: 'command-too-large',
@@ -29,6 +31,11 @@ describe('the memory of bytes is known before they are decoded', () => {
     ['errors', () => repeated(3e5, [...codec.encode(new Error())])],
     ['objects with a number as key', () => repeated(30_000, [0x81, 0xcd, 0x03, 0xe8, 0])],
     ['regular expressions', () => repeated(60_000, [...codec.encode(/\p{L}/u)])],
+    ['tables', () => repeated(3e5, [...answers.encode(Table.empty())])],
+    [
+      'rows of a table',
+      () => repeated(30_000, [...answers.encode(Table.from([[1, { 1000: 1 }]]))]),
+    ],
     ['errors that repeat a text', () => chainOfErrors()],
   ])('too many %s are refused', (_, make) => expect(() => measure(make())).toThrow(TOO_LARGE))
 

@@ -4,6 +4,7 @@ import type { RaftNode, RaftOptions, StandardSchema } from 'rxraft'
 import { propose } from 'rxraft/operators'
 import { memory } from 'rxraft/storage/memory'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { doubled } from '../codec/large.ts'
 import { schemaOf } from '../define/bank.ts'
 
 type Node = ReturnType<typeof start>
@@ -48,6 +49,14 @@ describe.each(Object.entries(WAYS))('%s', (_, send) => {
     return Promise.all([1, 2, 3].map((n) => send(node, wrap(Object.assign(reused, { n })))))
   }
   const three = [{ n: 1 }, { n: 2 }, { n: 3 }]
+
+  it('refuses a command that would fill the memory before its schema sees it', async () => {
+    let runs = 0
+    const node = start(checkedBy(schemaOf<object>((value) => (runs++, { value: value as object }))))
+    const command = { type: 'put', tree: doubled(40, (x) => [x, x]) }
+    await expect(send(node, command)).rejects.toMatchObject({ code: 'command-too-large' })
+    expect(runs).toBe(0)
+  })
 
   it('logs a reused object as it was at each call', async () => {
     const node = start(echo)
