@@ -1,4 +1,4 @@
-// npm run fuzz -- [--seconds 60] [TARGET...]
+// npm run fuzz -- [--seconds 60] [--memory 512] [TARGET...]
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -14,14 +14,21 @@ const BUNDLE = join(DIRECTORY, 'targets.cjs')
 program
   .name('npm run fuzz --')
   .addArgument(program.createArgument('[targets...]', 'default: all').choices(Object.keys(TARGETS)))
-  .option('--seconds <n>', 'time for each target', secondsOf, 60)
+  .option('--seconds <n>', 'time for each target', countOf, 60)
+  .option(
+    '--memory <MiB>',
+    'cap on the heap; the process may take three times as much',
+    countOf,
+    512,
+  )
   .parse()
 
-function secondsOf(text: string): number {
+function countOf(text: string): number {
   if (/^[1-9]\d*$/.test(text)) return Number(text)
   throw new InvalidArgumentError('Expected a whole number, at least 1.')
 }
 
+const { seconds, memory } = program.opts<{ seconds: number; memory: number }>()
 const [command, ...jazzer] = jazzerIn(DIRECTORY)
 await build({
   entryPoints: ['tools/fuzz/entry.ts'],
@@ -42,7 +49,8 @@ function fuzz(name: string): boolean {
     writeFileSync(join(corpus, `seed-${i}`), seed)
   const options = ['--includes', BUNDLE, '--disableBugDetectors', '.*', '--timeout', '120000']
   const libFuzzer = [
-    `-max_total_time=${program.opts<{ seconds: number }>().seconds}`,
+    `-max_total_time=${seconds}`,
+    `-rss_limit_mb=${3 * memory}`,
     `-artifact_prefix=${join(DIRECTORY, name)}-`,
     ...['-max_len=2048', '-verbosity=0', '-print_final_stats=1'],
   ]
@@ -52,7 +60,7 @@ function fuzz(name: string): boolean {
     [...jazzer, BUNDLE, corpus, ...options, '--', ...libFuzzer],
     {
       stdio: 'inherit',
-      env: { ...process.env, FUZZ_TARGET: name },
+      env: { ...process.env, FUZZ_TARGET: name, NODE_OPTIONS: `--max-old-space-size=${memory}` },
     },
   )
   return status === 0

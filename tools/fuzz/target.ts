@@ -43,3 +43,6 @@ export function assertCounts(...values: unknown[]): void {
   const wrong = values.filter((value) => !Number.isSafeInteger(value) || (value as number) < 0)
   deepStrictEqual(wrong, [], `accepted as an index or a term: ${wrong.map(String).join(', ')}`)
 }
+
+/** Options of a node that leads at once. Each input gets a new one, so a saved input fails alone too. */
+export const ALONE = { id: 'a', log: false, heartbeat: 1, electionTimeout: [2, 3] } as const

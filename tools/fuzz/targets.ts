@@ -1,5 +1,7 @@
 import type { Target } from './target.ts'
 import { backups } from './targets/backups.ts'
+import { bodies } from './targets/bodies.ts'
+import { clients } from './targets/clients.ts'
 import { dumps } from './targets/dumps.ts'
 import { envelopes, frames } from './targets/frames.ts'
 import { log } from './targets/log.ts'
@@ -13,4 +15,6 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   states,
   backups,
   dumps,
+  clients,
+  bodies,
 }
