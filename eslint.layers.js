@@ -70,6 +70,8 @@ export const EXCEPTIONS = {
   'operators/features/backup/types.ts': ['Date'],
   // Servers on other machines watch this file in real time.
   'adapters/storage/file/livenessFile.ts': ['setTimeout', 'setInterval'],
+  // Syncs a real file in real time.
+  'adapters/storage/bookmarkFile.ts': ['setTimeout'],
   // Laws wait for real disks and sockets.
   'testing/laws/eventually.ts': ['performance', 'setTimeout'],
   'testing/laws/storage/storageLaws.ts': ['performance'],

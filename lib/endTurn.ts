@@ -2,6 +2,7 @@ import { compareIfDue } from './comparison/compare.ts'
 import { keepEvidence } from './comparison/evidence.ts'
 import { findSource } from './comparison/lostState.ts'
 import { continueRepair } from './comparison/repair.ts'
+import { checkReplay } from './comparison/replay.ts'
 import { commitWithLeader } from './earlyCommits.ts'
 import { abandonForwarded } from './forwarding.ts'
 import { settleIdentity } from './identity.ts'
@@ -24,6 +25,7 @@ export function endTurn(turn: Turn): Turn {
   let ended = continueRepair(findSource(turn))
   ended = endLeaderTurn(ended)
   ended = commitWithLeader(ended)
+  ended = checkReplay(ended)
   ended = readNextChunk(ended)
   ended = takeSnapshotIfDue(ended)
   ended = reads.answerReads(ended)

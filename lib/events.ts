@@ -25,6 +25,7 @@ import type {
   Term,
 } from './types.ts'
 import type { WantedUpgrade } from './entries/upgrades.ts'
+import type { Doubt } from './state/replay.ts'
 
 /** All events of a server, each with the time at which it came. */
 export type Event =
@@ -101,6 +102,11 @@ export type Event =
       readonly isKept?: boolean
     }
   | AppliedEvent
+  | DoubtedEvent
+  /** The state machine has hashed its state at the entry of the last orderly stop. */
+  | { readonly type: 'replayHashed'; readonly at: Millis; readonly value: string }
+  /** The next save is to carry this bookmark. */
+  | { readonly type: 'bookmarked'; readonly at: Millis; readonly text: string }
   | StateLostEvent
   /** The machine's database has committed a transaction, or was replaced. */
   | { readonly type: 'changesHashed'; readonly at: Millis; readonly changes: Changes }
@@ -118,6 +124,15 @@ export interface AppliedEvent {
   readonly outcomes?: Outcomes
   /** Failures to save before these results are reported. */
   readonly failed?: readonly Index[] | undefined
+}
+
+/** Commands have failed in a replay. The state machine has run the entries up to `index`, and reports their results later. */
+export interface DoubtedEvent {
+  readonly type: 'doubted'
+  readonly at: Millis
+  readonly index: Index
+  readonly outcomes: Outcomes
+  readonly doubts: readonly Doubt[]
 }
 
 /** The log cannot bring the machine's database up to date. The machine drops all entries until it gets a snapshot. */
@@ -147,6 +162,9 @@ export interface LoadedEvent extends Stamped<Loaded> {
   readonly machineVersion?: number | undefined
   readonly machine?: MachineTraits
   readonly evidence?: Evidence | undefined
+  /** From the storage's place for it. */
+  readonly bookmark?: string | undefined
+  readonly directory?: string | undefined
   /** The latest ones of a database. */
   readonly fingerprints?: readonly Fingerprint[]
 }

@@ -7,7 +7,7 @@ import { append, bytesAfter, findConflictByTerm, termAt, truncate, type Log } fr
 import { replaceAfter } from './configurations.ts'
 import { NO_ROUND, type Append, type Heartbeat, type RoundTrip } from './messages.ts'
 import { initialMembersIn } from './entries/naming.ts'
-import { noteCommitted, resendReadIndex } from './reads.ts'
+import { noteCommitted, noteHeartbeat, resendReadIndex } from './reads.ts'
 import { becomeFollower } from './roles.ts'
 import { reply, sendAfterSave, update, write, type Turn } from './turn.ts'
 import type { Index, NodeId, Term } from './types.ts'
@@ -43,7 +43,7 @@ function hasApplyBacklog({ state }: Turn): boolean {
 
 /** The leader sends a heartbeat. The reply does not wait for this server's disk. */
 export function heartbeat(turn: Turn, from: NodeId, message: Heartbeat): Turn {
-  const following = noteCommitted(followLeader(turn, from), message.commit)
+  const following = noteHeartbeat(followLeader(turn, from), from, message.commit)
   const { term, log } = following.state
   const { commit, commitTerm, round } = message
   const checked =

@@ -9,6 +9,7 @@ import type { Outcomes } from './state/outcomes.ts'
 import type { StateHash } from './state/comparison.ts'
 import type { WantedUpgrade } from './entries/upgrades.ts'
 import { isLevel } from './levels.ts'
+import type { Past } from './state/replay.ts'
 
 /**
  * What servers tell each other outside the protocol. A note travels as a `forward` of term 0, which has no leader:
@@ -106,6 +107,8 @@ export interface Report {
   readonly machine?: MachineTraits | undefined
   /** Only release 0.3 reads it. `seal` says the same. */
   readonly takesUpgrades?: boolean
+  /** During the sender's replay: how far `outcomes` go, and what its bookmark says. */
+  readonly replay?: { readonly lastRun: Index; readonly past: Past | undefined } | undefined
   readonly seal?: number
 }
 
@@ -178,6 +181,12 @@ const areChanges = ({ since, latest, regular, versionHashes }: Changes): boolean
   latest.length + regular.length <= MAX_SUMS &&
   areCounts([since, ...[...latest, ...regular].flatMap(([index, sum]) => [index, sum])])
 
+const isReplay = ({ lastRun, past }: NonNullable<Report['replay']>): boolean =>
+  areCounts([lastRun]) &&
+  (past === undefined ||
+    (areCounts([past.after, past.index, past.term ?? 0]) &&
+      past.others.every(([first, last]) => areCounts([first, last]))))
+
 const MAX_SUMS = 1024
 
 /** Throws if an object or a list is missing. */
@@ -197,6 +206,7 @@ function isValid(note: Note): boolean {
         areTexts([note.machine?.build ?? '']) &&
         areTexts(note.machine?.versionHashes ?? []) &&
         (note.changes === undefined || areChanges(note.changes)) &&
+        (note.replay === undefined || isReplay(note.replay)) &&
         note.hashes.every(isValueAtIndex) &&
         (note.fingerprint === undefined || isValueAtIndex(note.fingerprint))
       )

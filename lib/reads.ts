@@ -4,8 +4,9 @@ import { findConflictByTerm, termAt } from './log.ts'
 import { NO_ROUND, type ReadIndex, type ReadIndexReply } from './messages.ts'
 import { reachedByQuorum } from './quorum.ts'
 import { patchLeader, progressOf, type LeaderRead, type LeaderState, type State } from './state.ts'
-import { answer, send, update, type Answer, type Turn } from './turn.ts'
+import { answer, reply, send, update, type Answer, type Turn } from './turn.ts'
 import type { Index, NodeId } from './types.ts'
+import { isUnchecked } from './state/replay.ts'
 
 /**
  * After its start, this server cannot answer stale reads yet. Its leader has not named the commit index, or this server has not
@@ -63,14 +64,15 @@ export function readIndex(turn: Turn, from: NodeId, message: ReadIndex): Turn {
 }
 
 /** The leader has confirmed a read of this server. */
-export function readIndexReply(turn: Turn, from: NodeId, reply: ReadIndexReply): Turn {
+export function readIndexReply(turn: Turn, from: NodeId, message: ReadIndexReply): Turn {
   const { role, confirmedReads } = turn.state
   if (role.type !== 'follower' || role.leader !== from) return turn
-  if (!role.pendingReads.includes(reply.ticket)) return turn
-  const pendingReads = role.pendingReads.filter((ticket) => ticket !== reply.ticket)
+  if (message.ticket === START_TICKET) return noteCommitted(turn, message.index)
+  if (!role.pendingReads.includes(message.ticket)) return turn
+  const pendingReads = role.pendingReads.filter((ticket) => ticket !== message.ticket)
   return update(turn, {
     role: { ...role, pendingReads },
-    confirmedReads: [...confirmedReads, { ticket: reply.ticket, index: reply.index }],
+    confirmedReads: [...confirmedReads, { ticket: message.ticket, index: message.index }],
   })
 }
 
@@ -137,18 +139,36 @@ export function noteCommitted(turn: Turn, index: Index): Turn {
   return isNewGoal ? update(turn, { catchUp: { index, term } }) : turn
 }
 
+/** No caller has this ticket. */
+const START_TICKET = Number.MAX_SAFE_INTEGER
+
+/** A heartbeat names no entry that this server has missed. So after a start it asks the leader, as for a read. */
+export function noteHeartbeat(turn: Turn, leader: NodeId, commit: Index): Turn {
+  const { catchUp, config, term } = turn.state
+  return catchUp === 'unheard' && config.isInRealTime === true
+    ? reply(turn, leader, { type: 'readIndex', term, ticket: START_TICKET })
+    : noteCommitted(turn, commit)
+}
+
 /** Runs at the end of every turn, until this server has applied what was committed when it started. */
 export function noteCaughtUp(turn: Turn): Turn {
   const { catchUp, role, log, appliedIndex, term } = turn.state
-  if (catchUp === 'done') return turn
+  if (catchUp === 'done' || isUnchecked(turn.state.comparison.replay)) return turn
   const goal = role.type === 'leader' ? { index: role.noopIndex, term } : catchUp
   if (goal === 'unheard' || appliedIndex < goal.index) return turn
   // A new leader may name a commit index that is too low. But its first entry comes after all committed ones (§8).
-  const isCaughtUp = (termAt(log, appliedIndex) ?? 0) >= goal.term
-  if (!isCaughtUp) return turn
+  const hasReached = (termAt(log, appliedIndex) ?? 0) >= goal.term
+  if (!hasReached) return turn
   const lastReplayed = Math.max(goal.index, findConflictByTerm(log, appliedIndex, goal.term - 1))
   return update(turn, { catchUp: 'done', lastReplayed })
 }
+
+/**
+ * Whether a server may show its state: it has applied and checked what was committed before its start, and knows of no
+ * difference. `node.ready()`, `status.isCaughtUp`, `isReady$` and `/readyz` all follow from it.
+ */
+export const isCaughtUp = ({ catchUp, snapshots, comparison }: State): boolean =>
+  catchUp === 'done' && snapshots.restoring === undefined && comparison.difference === undefined
 
 /** Runs at the end of every turn: answers confirmed reads whose index is applied. */
 export function answerReads(turn: Turn): Turn {

@@ -3,14 +3,37 @@ import { addFingerprints } from './fingerprints.ts'
 import type { Outcomes } from './state/outcomes.ts'
 import { patchTurn, update, type Turn } from './turn.ts'
 
+/** No save releases the results with this number. */
+const AFTER_CHECK = Infinity
+
 /**
  * Results of the state machine pass through the reducer, so that reads, commits and `trace$` see them in one order. Results of
  * commands that ran before a snapshot replaced the state are reported, too.
  *
- * A failure waits until it is on disk: other code must not turn it into a success in a replay.
+ * A failure waits until it is on disk: other code must not turn it into a success in a replay. A failure in a replay
+ * first waits for its check (`comparison/replay.ts`).
  */
 export function handleApplied(before: Turn, event: AppliedEvent): Turn {
   const turn = setOutcomes(before, event.outcomes)
+  const { heldResults, comparison } = turn.state
+  const { replay } = comparison
+  if (replay.doubts.length === 0) return holdUntilSaved(turn, event)
+  return update(turn, {
+    heldResults: [...heldResults, { sequence: AFTER_CHECK, event }],
+    comparison: { replay: { ...replay, lastRun: event.index } },
+  })
+}
+
+/** The failures of a replay have passed their check. */
+export function releaseChecked(turn: Turn): Turn {
+  const { heldResults } = turn.state
+  const rest = heldResults.filter(({ sequence }) => sequence !== AFTER_CHECK)
+  return heldResults
+    .slice(rest.length)
+    .reduce((next, { event }) => holdUntilSaved(next, event), update(turn, { heldResults: rest }))
+}
+
+function holdUntilSaved(turn: Turn, event: AppliedEvent): Turn {
   const { heldResults, lastSave } = turn.state
   const { failed } = event
   if (failed === undefined && heldResults.length === 0) return reportResults(turn, event)

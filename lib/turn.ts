@@ -215,9 +215,11 @@ function nextCommitted(state: State): Pick<Step, 'state' | 'committed'> {
   const { log, applyingIndex, commitIndex, snapshots, comparison, heldResults } = state
   const isPaused =
     snapshots.restoring !== undefined || comparison.repair !== undefined || heldResults.length > 0
-  if (isPaused || applyingIndex === commitIndex) return { state, committed: [] }
-  const committed = read(log, applyingIndex + 1, commitIndex)
-  return { state: patchState(state, { applyingIndex: commitIndex }), committed }
+  const { doubts, hash } = comparison.replay
+  const last = Math.min(commitIndex, hash?.index ?? commitIndex)
+  if (isPaused || doubts.length > 0 || applyingIndex >= last) return { state, committed: [] }
+  const committed = read(log, applyingIndex + 1, last)
+  return { state: patchState(state, { applyingIndex: last }), committed }
 }
 
 /**

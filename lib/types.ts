@@ -136,6 +136,12 @@ export interface ProtocolConfig {
    * notes, and stops if its fingerprint is not the leader's.
    */
   readonly compares?: boolean
+  /** Commands up to this entry may fail in a replay, even if they have succeeded before. Default 0. */
+  readonly lastAcceptedLoss?: Index
+  /** The server stops if a replay gives another state. Default false. */
+  readonly isStrict?: boolean
+  /** No marble test has drawn this server, so it may send and save more than earlier versions. Default false. */
+  readonly isInRealTime?: boolean
   /**
    * The shortest time without contact to the leader, in ms, after which a follower campaigns. Within this time it refuses its vote
    * to others.

@@ -22,7 +22,7 @@ export type {
   Saved,
   WriteChunk,
 } from '../lib/storage.ts'
-export { NotCaughtUp } from '../lib/reads.ts'
+export { isCaughtUp, NotCaughtUp } from '../lib/reads.ts'
 export { SessionExpired, type Session } from '../lib/requests/sessions.ts'
 export type { Answer, SnapshotChunk, Step } from '../lib/turn.ts'
 export type {
@@ -43,7 +43,14 @@ export type {
   Term,
 } from '../lib/types.ts'
 export type { Role, State } from '../lib/state.ts'
-export type { AdapterFacts, Described, Storage, Transport } from './types/adapterTypes.ts'
+export type {
+  AdapterFacts,
+  Bookmarked,
+  BookmarkPlace,
+  Described,
+  Storage,
+  Transport,
+} from './types/adapterTypes.ts'
 export { bytes, msgpack, NotReplicable, Undecodable, type Codec } from './codec.ts'
 export { combine } from './combine/combine.ts'
 export { partsOf, type NodePart, type PartOf, type PlainPart } from './combine/partsOf.ts'

@@ -21,6 +21,7 @@ export type {
   Problem,
   Verification,
 } from './file/inspection.ts'
+import { bookmarkFile } from './bookmarkFile.ts'
 export { lockDirectory, type LockOwner } from './file/lockDirectory.ts'
 export { readEntries, type StoredBatch } from './file/readEntries.ts'
 export { waitForDirectory } from './file/waitForDirectory.ts'
@@ -121,7 +122,11 @@ export function file(directory: string, options: FileOptions = {}): Storage {
   }
   const files = unsafeNoFsync ? withoutSync(nodeFileSystem) : nodeFileSystem
   const storage = fileStorage(files, directory, segmentSize, { cluster, server, keepSegments })
-  return Object.assign(storage, { describe: () => ({ directory }) })
+  return Object.assign(
+    storage,
+    { describe: () => ({ directory }) },
+    bookmarkFile(directory, { syncs: !unsafeNoFsync }),
+  )
 }
 
 /** @deprecated Use `recoverCluster`. */

@@ -4,6 +4,7 @@ import type { Storage } from '../../operators/types/adapterTypes.ts'
 import type { KeyValueStore, StoredPair, StoreWrite } from './custom/keyValueStore.ts'
 import { storageOn } from './custom/storageOn.ts'
 import { guardDirectory } from './level/guardDirectory.ts'
+import { bookmarkFile } from './bookmarkFile.ts'
 
 /** What the storage uses of an `abstract-level` database or sublevel. */
 export interface LevelDatabase {
@@ -54,7 +55,11 @@ function createStorage(database: LevelDatabase): Storage {
   const root = rootOf(database)
   try {
     const guard = guardDirectory(root.location, database.prefix ?? '')
-    return storageOn(async () => guard(await open(database)))
+    const storage = storageOn(async () => guard(await open(database)))
+    if (root.location === undefined) return storage
+    // LevelDB leaves other files in its directory alone.
+    const suffix = encodeURIComponent(database.prefix ?? '')
+    return Object.assign(storage, bookmarkFile(root.location, { suffix }))
   } catch (error) {
     // A new database opens itself in a microtask, unless it is closed before.
     if (root.status === 'opening') root.close?.().catch(() => undefined)

@@ -11,6 +11,7 @@ import { nodeFileSystem, syncDirectory } from './file/filesystem.ts'
 import { lockDirectory, type LockOwner } from './file/lockDirectory.ts'
 import { checkFile } from './lmdb/checkFile.ts'
 import { isSegment, refuseOtherLog } from './otherLogs.ts'
+import { bookmarkFile } from './bookmarkFile.ts'
 
 type Database = Lmdb.RootDatabase<Uint8Array, string>
 
@@ -30,10 +31,11 @@ export function lmdb(directory: string): Storage {
     throw new ConfigError('directory', directory, 'a path')
   }
   const library = loadLibrary()
-  return (request$) =>
+  const storage: Storage = (request$) =>
     new Observable<DiskEvent>((subscriber) =>
       storageOn(() => open(library, directory, subscriber))(request$).subscribe(subscriber),
     )
+  return Object.assign(storage, bookmarkFile(directory))
 }
 
 function loadLibrary(): typeof Lmdb {

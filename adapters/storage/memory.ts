@@ -2,7 +2,7 @@ import { Observable, type Subscriber } from 'rxjs'
 import type { Batch } from '../../lib/batch.ts'
 import type { DiskEvent, DiskRequest, Loaded, Save } from '../../lib/storage.ts'
 import type { Index } from '../../lib/types.ts'
-import type { Storage } from '../../operators/types/adapterTypes.ts'
+import type { BookmarkPlace, Storage } from '../../operators/types/adapterTypes.ts'
 import { applySave, checkCompaction, dropBefore, emptyLogState, truncateAndAppend } from './log.ts'
 import {
   readChunk,
@@ -78,7 +78,7 @@ export function memoryDisk(): MemoryDisk {
  * all subscriptions of the returned storage share.
  */
 export function memory(disk: MemoryDisk = memoryDisk()): Storage {
-  return (request$) =>
+  const storage: Storage = (request$) =>
     new Observable<DiskEvent>((subscriber) => {
       const early: DiskRequest[] = []
       let isLoaded = false
@@ -100,7 +100,16 @@ export function memory(disk: MemoryDisk = memoryDisk()): Storage {
       isLoaded = true
       if (isComplete) subscriber.complete()
     })
+  return Object.assign(storage, { openBookmark: () => bookmarkOn(disk) })
 }
+
+const bookmarks = new WeakMap<MemoryDisk, string>()
+
+const bookmarkOn = (disk: MemoryDisk): BookmarkPlace => ({
+  text: bookmarks.get(disk),
+  write: (text) => bookmarks.set(disk, text).has(disk),
+  close: () => undefined,
+})
 
 /** Handles the requests of one subscription. An unfinished snapshot is lost when it ends. */
 function requestListener(

@@ -23,9 +23,10 @@ export function evidenceOf(
 /** Saved beside the identity: do not rename the fields. */
 interface Findings extends Partial<Evidence> {
   readonly repairedAt?: number
+  readonly bookmark?: string
 }
 
-/** Without a difference, only the distances between digests and the last repair matter. */
+/** Without a difference, only the distances between digests, the last repair and the bookmark matter. */
 function findingsOf(server: NodeId, comparison: Comparison): Findings {
   const repairedAt = Math.max(comparison.repairedAt, comparison.repairedBefore)
   const findings = [...comparison.peers]
@@ -34,6 +35,7 @@ function findingsOf(server: NodeId, comparison: Comparison): Findings {
   return {
     ...(evidenceOf(server, comparison) ?? (findings.length > 0 && { findings })),
     ...(repairedAt > 0 && { repairedAt }),
+    ...(comparison.bookmark !== undefined && { bookmark: comparison.bookmark }),
   }
 }
 
@@ -58,14 +60,17 @@ const distanceOnly = (finding: Finding): Finding =>
 /** Runs at the end of every turn. */
 export function keepEvidence(turn: Turn): Turn {
   const { comparison, config } = turn.state
-  const { peers, difference, repairedAt, saved } = comparison
+  const { peers, difference, repairedAt, bookmark, saved } = comparison
   const isSame = peers === saved.peers && difference === saved.difference
-  if (isSame && repairedAt === saved.repairedAt) return turn
+  const hasMoved = bookmark !== saved.bookmark
+  if (isSame && repairedAt === saved.repairedAt && !hasMoved) return turn
   // The findings of a difference move with each entry, and the first ones do.
-  const isKnown = difference !== undefined && difference === saved.difference
+  const isKnown = difference !== undefined && difference === saved.difference && !hasMoved
   const found = isKnown ? undefined : JSON.stringify(findingsOf(config.id, comparison))
   const text = isKnown ? saved.text : found === '{}' ? undefined : found
-  const noted = update(turn, { comparison: { saved: { peers, difference, repairedAt, text } } })
+  const noted = update(turn, {
+    comparison: { saved: { peers, difference, repairedAt, bookmark, text } },
+  })
   return text === saved.text ? noted : patchTurn(noted, { hasNewIdentity: true })
 }
 
@@ -84,7 +89,8 @@ export function loadEvidence(turn: Turn, loaded: LoadedEvent): Turn {
         difference,
         isAlert: comparison.isAlert || difference !== undefined,
         repairedBefore: saved.repairedAt ?? 0,
-        saved: { ...comparison.saved, text },
+        bookmark: saved.bookmark,
+        saved: { ...comparison.saved, bookmark: saved.bookmark, text },
       },
     }),
   )

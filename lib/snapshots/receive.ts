@@ -122,11 +122,11 @@ function installSnapshot(turn: Turn, meta: SnapshotMeta): Turn {
 
 /** Runs at the end of every turn: asks the disk for the next chunk that the state machine has to restore. */
 export function readNextChunk(turn: Turn): Turn {
-  const { snapshots, config, heldResults } = turn.state
+  const { snapshots, config, heldResults, comparison } = turn.state
   const { restoring } = snapshots
   if (restoring === undefined || restoring.isBusy) return turn
   // Results of the old state come before the new state.
-  if (heldResults.length > 0) return turn
+  if (heldResults.length > 0 || comparison.replay.doubts.length > 0) return turn
   const { meta, end: offset } = restoring
   const noted = update(turn, { snapshots: { restoring: { ...restoring, isBusy: true } } })
   return requestDisk(noted, { type: 'readChunk', index: meta.index, offset, reader: config.id })

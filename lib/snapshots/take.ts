@@ -8,6 +8,7 @@ import type { ChunkRefused, ChunkWritten } from '../storage.ts'
 import { answer, patchTurn, requestDisk, update, type Turn } from '../turn.ts'
 import type { Index, Members, Millis, SnapshotMeta } from '../types.ts'
 import { isLogLong } from './threshold.ts'
+import { isUnchecked } from '../state/replay.ts'
 
 /**
  * A server takes snapshots of its own state (§7). The state machine gives one chunk at a time, and the disk writes it. Then
@@ -59,7 +60,7 @@ function isDue({ state, at }: Turn): boolean {
   const isRequested = snapshots.waiting.length > 0
   if (!isRequested && !isLogLong(state)) return false
   if (snapshots.writing !== undefined || snapshots.restoring !== undefined) return false
-  if (isDiskBusy(state) || isReceiving(state)) return false
+  if (isDiskBusy(state) || isReceiving(state) || isUnchecked(state.comparison.replay)) return false
   const covered = snapshots.latest?.index ?? 0
   // A request is tried at once: an operator may have freed some space.
   const isPaused = at < snapshots.retryAt && !isRequested
@@ -95,6 +96,9 @@ export function writeCaptured(turn: Turn, chunk: Extract<Event, { type: 'capture
   const { writing } = snapshots
   const { index, term, offset, bytes, isLast, keepAfter } = chunk
   if (writing === undefined || offset !== writing.end) return turn
+  // The machine may have run a failure just before it gave its state.
+  if (offset === 0 && isUnchecked(turn.state.comparison.replay))
+    return update(turn, { snapshots: { writing: undefined } })
   const meta = writing.meta ?? { index, term, members: membersAt(turn.state, index) }
   const end = offset + bytes.length
   const continued = { meta, end, isWhole: isLast, keepAfter }

@@ -1,6 +1,7 @@
 import type { Index, MachineTraits, Millis, NodeId, SnapshotMeta, Term } from '../types.ts'
 import type { Changes } from './changes.ts'
 import { NO_OUTCOMES, type Outcomes } from './outcomes.ts'
+import { NO_REPLAY, type Replay } from './replay.ts'
 
 /** What a server knows about its own state machine and those of its peers. */
 export interface Comparison {
@@ -21,11 +22,15 @@ export interface Comparison {
   readonly repairedAt: Index
   /** `repairedAt` of the earlier starts. */
   readonly repairedBefore: Index
+  readonly replay: Replay
+  /** For a storage that has no place of its own for it. */
+  readonly bookmark?: string | undefined
   /** The findings on disk, and what they were made of. */
   readonly saved: {
     readonly peers: ReadonlyMap<NodeId, Peer>
     readonly difference: Difference | undefined
     readonly repairedAt: Index
+    readonly bookmark?: string | undefined
     readonly text?: string | undefined
   }
   /** When each server under repair last asked this one for a chunk. */
@@ -149,6 +154,7 @@ export const NO_COMPARISON: Comparison = {
   repair: undefined,
   repairedAt: 0,
   repairedBefore: 0,
+  replay: NO_REPLAY,
   saved: { peers: NO_PEERS, difference: undefined, repairedAt: 0 },
   readers: new Map(),
 }

@@ -30,18 +30,31 @@ import type { Facts } from './common/facts.ts'
 import { saveFacts } from './common/travel.ts'
 import { vetoOf } from './common/failEntries.ts'
 import { checkMutations } from './reducer/mutationCheck.ts'
-import { barrierFinder, hashState, type Barrier } from './common/hashes.ts'
+import { barrierFinder, hashPieces, hashState, type Barrier } from './common/hashes.ts'
 import { createPurityCheck } from './reducer/purityCheck.ts'
 import { warnOfSlowCopies } from './reducer/slowCopies.ts'
 import { reportStateAlone } from './reducer/stateAlone.ts'
 import type { CommandResult } from './common/sessions.ts'
 import { findUnrestorable } from './reducer/unrestorable.ts'
 import { outgrowsWitness, reportFailedUpgrade } from './common/versions.ts'
+import { findDoubts } from './replay/doubts.ts'
+import type { Range } from '../../lib/state/replay.ts'
+import type { State } from '../../lib/state.ts'
+import { emitEach } from '../support/emitEach.ts'
 
 /** The state, or the result of a query, after exactly the entry at `index`. */
 export interface View {
   readonly index: Index
   readonly state: unknown
+}
+
+/** What the bookmark needs of a reducer. */
+interface ReplayOfReducer {
+  isUnsaved(index: Index): boolean
+  /** These contain all failures that are not saved. */
+  unsaved(): readonly Range[]
+  /** The last entry in the state, and its hash. Subscribe at once. */
+  hash(): { readonly index: Index; readonly value$: Observable<string> }
 }
 
 /** Connects a node with its state machine, which is a reducer or a durable machine. */
@@ -56,6 +69,8 @@ export interface MachineDriver<Q, A> {
   readonly restored: OperatorFunction<Step, Index>
   /** Resolves when the node has stopped, and its database is closed. */
   readonly released?: Promise<void>
+  /** A database needs none of this: it saves all failures, and replays nothing after an orderly stop. */
+  readonly replay?: ReplayOfReducer
   facts(): Facts
   /** The version in force. */
   version(): number
@@ -93,7 +108,9 @@ export function reducerDriver<S, C, R, Q, A>(
   const findObstacle = () =>
     keepsSnapshots ? findUnrestorable(application.current, application.view.state) : undefined
   let ownSnapshot: Index | undefined
+  let latest: State
   const onStep = (step: Step): void => {
+    latest = step.state
     for (const event of step.events) {
       if (event.type !== 'restored') continue
       failures.load(event)
@@ -120,7 +137,11 @@ export function reducerDriver<S, C, R, Q, A>(
   }
   return {
     storage,
-    apply: pipe(tap(onStep), applyAndReport(application, applyBatch, scheduler)),
+    apply: pipe(
+      tap(onStep),
+      applyAndReport(application, applyBatch, scheduler, () => latest),
+    ),
+    replay: replayOf(application, scheduler),
     snapshots: pipe(snapshots(application, scheduler, findObstacle), map(withFacts)),
     restored,
     facts: () => application.facts,
@@ -142,6 +163,18 @@ export function reducerDriver<S, C, R, Q, A>(
     rehearse: rehearsalOf(application, machine.clock === true, settings),
   }
 }
+
+const replayOf = (
+  application: Pick<Application<never, unknown>, 'view' | 'failures' | 'pieces'>,
+  scheduler: SchedulerLike,
+): ReplayOfReducer => ({
+  isUnsaved: (index) => application.failures.isUnsaved(index),
+  unsaved: () => application.failures.ranges,
+  hash: () => ({
+    index: application.view.index,
+    value$: hashPieces(application.pieces, scheduler),
+  }),
+})
 
 function freeze(
   { view, facts, pieces }: Pick<Application<never, unknown>, 'view' | 'facts' | 'pieces'>,
@@ -181,6 +214,7 @@ const applyAndReport =
     application: Application<Q, A>,
     applyChecked: Application<Q, A>['apply'],
     scheduler: SchedulerLike,
+    latest: () => State,
   ): OperatorFunction<Step, Event> =>
   (steps) => {
     const { failures, pieces } = application
@@ -195,13 +229,16 @@ const applyAndReport =
       if (barrier !== undefined) barriers$.next(barrier)
       return applyChecked(batch)
     }
-    const withFailures = (event: Event): Event => {
+    const isSaved = (index: Index): boolean => failures.hasFailedBefore(index)
+    const withFailures = emitEach<Event, Event>((event, output) => {
       const { type, at, index, batches } = event as AppliedEvent
       const { outcomes } = application.facts
-      return { type, at, index, batches, outcomes, failed: failures.shift() }
-    }
+      const doubted = findDoubts(latest(), { at, batches, outcomes }, isSaved)
+      if (doubted !== undefined) output.next(doubted)
+      output.next({ type, at, index, batches, outcomes, failed: failures.shift() })
+    })
     return merge(
       barriers$.pipe(mergeMap((barrier) => hashState(barrier, pieces, scheduler))),
-      steps.pipe(apply(applyBatch, scheduler), map(withFailures)),
+      steps.pipe(apply(applyBatch, scheduler), withFailures),
     )
   }

@@ -6,20 +6,21 @@ import { leaderOf, peerOf, type State } from '../../lib/state.ts'
 import { checkSignal } from '../support/abortSignals.ts'
 import { failUnlessStarted, type StartState } from './failUnlessStarted.ts'
 import type { RaftNode } from '../types/node.ts'
+import { isCaughtUp } from '../../lib/reads.ts'
 
 /** Whether a leader is known, and this server has applied everything that was committed before it started. */
 const isReady = (state: State): boolean =>
   leaderOf(state) !== undefined &&
-  state.snapshots.restoring === undefined &&
-  (isStateless(state) || (state.catchUp === 'done' && !awaitsJudgement(state)))
+  (isCaughtUp(state) ||
+    (state.snapshots.restoring === undefined && (isStateless(state) || awaitsRepair(state))))
 
-/** A replay with corrected code may have ended the difference that this server had before its start. */
-function awaitsJudgement(state: State): boolean {
-  if (state.comparison.difference === undefined) return false
+/** The others have confirmed a difference from before the start. The program must go on, to call `repair`. */
+function awaitsRepair(state: State): boolean {
+  if (state.catchUp !== 'done' || state.comparison.difference === undefined) return false
   const voters = fullVoters(state.members)
   const hasAnswered = (id: string) =>
     id === state.config.id || peerOf(state, id).askedAt > -Infinity
-  return 2 * voters.filter(hasAnswered).length <= voters.length
+  return 2 * voters.filter(hasAnswered).length > voters.length
 }
 
 /** Creates `node.ready`. */

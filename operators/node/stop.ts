@@ -26,6 +26,7 @@ import type { MachineDriver } from '../machines/driver.ts'
 import type { RaftNode, StopOptions } from '../types/node.ts'
 import type { Reporting } from '../notices/notices.ts'
 import { checkStopTimeout, POLL_MS, type Work } from './work.ts'
+import type { Bookmarks } from '../machines/replay/bookmarks.ts'
 
 /** The steps after the work get half of the timeout, and at most this. It is also the default timeout. */
 const CLOSE_MS = 5_000
@@ -36,10 +37,11 @@ const HAND_OVER_MS = 250
 interface StopContext extends Reporting {
   readonly core: Pick<
     Core<never, never>,
-    'state' | 'isAwaited' | 'isStarted' | 'isStopped' | 'disconnect'
+    'state' | 'isAwaited' | 'isStarted' | 'isStopped' | 'disconnect' | 'steps$'
   >
   readonly driver: Pick<MachineDriver<never, unknown>, 'released' | 'hasQueries'>
   readonly storage: ClosableStorage
+  readonly bookmarks: Pick<Bookmarks, 'beforeStop'>
   readonly work: Work
   readonly admission: { readonly waiting: { readonly isEmpty: boolean } }
 }
@@ -105,7 +107,7 @@ const mayTransfer = (core: StopContext['core']): boolean =>
 /** Each phase must end by its share of the time, so that one that hangs leaves time for the others. */
 function close(
   node: Stopping,
-  { core, driver, storage, notices, admission }: StopContext,
+  { core, driver, storage, bookmarks, notices, admission }: StopContext,
   options: Required<StopOptions>,
 ): Observable<never> {
   const { scheduler } = node
@@ -141,6 +143,7 @@ function close(
     phase('take a snapshot', 0.8, () =>
       options.snapshot && isRunning() ? node.snapshot() : EMPTY,
     ),
+    phase('note its state', 0.85, () => (isRunning() ? bookmarks.beforeStop(core.steps$) : EMPTY)),
     close$,
   )
 }

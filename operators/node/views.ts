@@ -18,6 +18,7 @@ import type { Step } from '../../lib/turn.ts'
 import type { Index, Members, NodeId } from '../../lib/types.ts'
 import { emitEach } from '../support/emitEach.ts'
 import type { Applied, Leader, RoleStatus, Status, Trace } from '../types/node.ts'
+import { isCaughtUp } from '../../lib/reads.ts'
 
 // The streams of a node, as operators on its states or steps.
 
@@ -58,7 +59,7 @@ export const status = (
     leader: leaderOf(state),
     commitIndex: state.commitIndex,
     appliedIndex: state.appliedIndex,
-    isCaughtUp: state.catchUp === 'done' && !differs(state),
+    isCaughtUp: isCaughtUp(state),
     lastIndex: state.log.lastIndex,
     snapshotIndex: state.snapshots.latest?.index ?? 0,
     snapshots: state.snapshots.latest === undefined ? NONE : [state.snapshots.latest],

@@ -9,9 +9,9 @@ const PROTOCOL = `witnesses addresses priorities electionTimeout preVote checkQu
 
 const ENGINE = `machine storage codec adaptiveTimeouts tuned heartbeat maxCommandBytes slabBytes
   maxConsumerLagBytes full$ maxSessions maxOpenProposals maxOpenQueries
-  sessionEntries fingerprintEntries autoUpgrade failEntries now proposeTimeout
-  queryTimeout log strict turnScheduler turns scheduler handleSignals
-  snapshotChunkBytes`
+  sessionEntries fingerprintEntries autoUpgrade failEntries acceptLossUpTo now
+  proposeTimeout queryTimeout log strict turnScheduler turns scheduler
+  handleSignals snapshotChunkBytes`
 
 const CONNECTION =
   'cluster secret insecureTrustNetwork maxFrameBytes helloTimeout idleTimeout scheduler strict'

@@ -283,7 +283,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   readonly log?: false | ((notice: Notice) => void)
   /**
    * `true` stops the node with `ImpureReducer` if `apply` is not pure. Use it in tests: it freezes state and
-   * commands, and applies the first command of each run twice. By default the node warns if `apply` changes its
+   * commands, and applies the first command of each run twice. It also stops with `ReplayDiffers`. By default the node warns if `apply` changes its
    * state in place, except with `NODE_ENV=production`. `false` turns that off.
    *
    * With `true`, an unknown option of the node or of its methods throws `ConfigError`. Otherwise it gives a warning.
@@ -307,6 +307,12 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    * Default: `[]`.
    */
   readonly failEntries?: readonly number[] | 'find'
+  /**
+   * **Same.** Starts in spite of `ReplayFailed` and `ReplayDiffers`, which name the value. **The state loses the commands
+   * up to this entry that the code cannot replay.** See docs/guide/deploying.md#a-success-stays-a-success.
+   * Range: 0 or more. Default: 0.
+   */
+  readonly acceptLossUpTo?: number
   /**
    * The time that a leader writes into the log for a machine with `clock`, in milliseconds since 1970. See
    * docs/guide/state-machines.md#time-and-chance.
@@ -435,6 +441,7 @@ export const DECLARATIONS: {
       (it) => typeof it === 'boolean' || typeof it === 'function',
     ),
   },
+  acceptLossUpTo: { default: 0, check: is.whole(0) },
   failEntries: { default: [], check: is.indexesOrFind, next: rules.checkMachine },
   members: {
     derive: ({ id }) => [id],

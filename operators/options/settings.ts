@@ -48,6 +48,9 @@ export function resolveSettings<S, C, R, Q, A>(
       machine:
         filled.machine.clock === true && !isDurable(given.machine) ? { hasClock: true } : undefined,
       compares: true,
+      lastAcceptedLoss: filled.acceptLossUpTo,
+      isStrict: filled.strict === true,
+      isInRealTime: given.scheduler === undefined || filled.shortcuts,
     },
   }
 }

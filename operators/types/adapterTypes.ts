@@ -42,6 +42,25 @@ export interface AdapterFacts {
   readonly certificates?: readonly { readonly what: string; readonly end: number }[]
 }
 
+/** Keeps one line of text, which says how far a node has applied its log. See docs/internals/replay.md. */
+export interface BookmarkPlace {
+  /** The last text that was written whole, or an earlier one. */
+  readonly text: string | undefined
+  /** Errors name it. */
+  readonly directory?: string
+  /** Runs for each batch of results, so it must not sync. Returns `true` if the text would survive the end of the process. */
+  write(text: string): boolean
+  close(): void
+}
+
+/**
+ * A storage may have this method, which its node calls after `Loaded`. Without it, the bookmark comes in `identity.findings`,
+ * up to a second late. `Object.assign(wrapper, storage)` passes it on.
+ */
+export interface Bookmarked {
+  readonly openBookmark?: () => BookmarkPlace | undefined
+}
+
 /** A storage or a transport may have this method. `Object.assign(wrapper, adapter)` passes it on. */
 export interface Described {
   readonly describe?: () => AdapterFacts

@@ -1,4 +1,12 @@
-import type { Index, Members, Millis, NodeId, Position, State } from 'rxraft'
+import {
+  isCaughtUp,
+  type Index,
+  type Members,
+  type Millis,
+  type NodeId,
+  type Position,
+  type State,
+} from 'rxraft'
 
 /** What the rules need of the engine's state. */
 export interface View {
@@ -18,10 +26,6 @@ export interface View {
 export function viewOf(state: State): View {
   const { role, members, config, log, cluster, commitIndex } = state
   const leading = role.type === 'leader' ? role : undefined
-  const hasState =
-    state.catchUp === 'done' &&
-    state.snapshots.restoring === undefined &&
-    state.comparison.difference === undefined
   return {
     identity: cluster.identityOnDisk.isConfirmed ? cluster.identityOnDisk.id : undefined,
     leader: role.type === 'follower' ? role.leader : leading && config.id,
@@ -30,7 +34,7 @@ export function viewOf(state: State): View {
       Math.max(members.index, leading?.noopIndex ?? 0) <= commitIndex &&
       members.outgoing.length === 0 &&
       leading?.pendingChange === undefined,
-    isCaughtUp: hasState || members.witnesses.includes(config.id),
+    isCaughtUp: isCaughtUp(state) || members.witnesses.includes(config.id),
     last: { index: log.lastIndex, term: log.lastTerm },
     electionTimeout: config.electionTimeoutMax,
     progress: leading?.progress,

@@ -57,7 +57,7 @@ describe('a failed command', () => {
   })
 
   it('succeeds again if it failed only in the replay of a broken release', () => {
-    const servers = new Servers(repaired)
+    const servers = new Servers(repaired, { acceptLossUpTo: 100 })
     servers.apply('100')
     servers.start(buggy, ...'abc')
     servers.start(repaired, ...'abc')
@@ -65,7 +65,7 @@ describe('a failed command', () => {
   })
 
   it('stays failed if a retry has heard of its failure in a replay', () => {
-    const servers = new Servers(repaired, { members: ['a'] })
+    const servers = new Servers(repaired, { members: ['a'], acceptLossUpTo: 100 })
     const request = { session: servers.finish(servers.nodes.a!.session()) as Session, sequence: 0 }
     const attempt = () => servers.finish(servers.nodes.a!.propose('100', { request }))
     attempt()

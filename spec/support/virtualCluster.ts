@@ -52,6 +52,9 @@ export class VirtualCluster<S, C, R, Q = never, A = never> {
     this.#servers.set(id, new TestServer(create, onError))
   }
 
+  /** A transport for a test to wrap. */
+  join = (id: NodeId) => this.#network.join(id)
+
   node = (id: NodeId): RaftNode<C, R, Q, A, S> => this.#servers.get(id)!.node
 
   watch<T>(id: NodeId, look: (node: RaftNode<C, R, Q, A, S>) => ObservableInput<T>): Observable<T> {

@@ -115,7 +115,7 @@ export const durability: readonly Mutant[] = [
     known: ['bug 30', 'bug 31'],
     defect: 'The last entry of a commit is applied again with the next one.',
     file: turn,
-    find: 'read(log, applyingIndex + 1, commitIndex)',
-    replace: 'read(log, Math.max(log.base.index + 1, applyingIndex), commitIndex)',
+    find: 'read(log, applyingIndex + 1, last)',
+    replace: 'read(log, Math.max(log.base.index + 1, applyingIndex), last)',
   },
 ]

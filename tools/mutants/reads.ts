@@ -49,8 +49,8 @@ export const reads: readonly Mutant[] = [
     known: ['bug 23'],
     defect: 'A follower reads as soon as its leader has confirmed, whatever it has applied itself.',
     file,
-    find: '{ ticket: reply.ticket, index: reply.index }',
-    replace: '{ ticket: reply.ticket, index: 0 }',
+    find: '{ ticket: message.ticket, index: message.index }',
+    replace: '{ ticket: message.ticket, index: 0 }',
   },
   {
     name: 'read-for-a-follower-unconfirmed',

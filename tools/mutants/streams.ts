@@ -56,8 +56,8 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     name: 'view-of-the-replay',
     defect: 'A live view shows old states while the server catches up.',
     file: `${STREAMS}/source.ts`,
-    find: "state.catchUp === 'done' &&",
-    replace: '',
+    find: 'isCaughtUp(state) &&',
+    replace: "isCaughtUp({ ...state, catchUp: 'done' }) &&",
   },
   {
     name: 'live-query-misses-a-change',

@@ -19,6 +19,7 @@ import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../options/settings.ts'
 import type { Handlers } from '../../node/work.ts'
 import type { Sequence } from './sequence.ts'
+import { isCaughtUp } from '../../../lib/reads.ts'
 
 /** The parts of a node that its streams read. */
 export interface Source<C = unknown> {
@@ -35,11 +36,7 @@ export interface Source<C = unknown> {
 }
 
 /** Whether the application may see the state and the commits of this server. */
-export const isReadable = (state: State): boolean =>
-  state.catchUp === 'done' &&
-  state.snapshots.restoring === undefined &&
-  state.comparison.difference === undefined &&
-  !isStateless(state)
+export const isReadable = (state: State): boolean => isCaughtUp(state) && !isStateless(state)
 
 /** Whether a repair has replaced the state that this server had at `index`. */
 export const isRepairedAfter = ({ core }: Pick<Source, 'core'>, index: Index): boolean =>

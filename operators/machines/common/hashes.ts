@@ -26,14 +26,21 @@ export function barrierFinder(): (batch: Batch) => Barrier | undefined {
 }
 
 /** Hashes the pieces of a state, in any order. An error of the machine leaves the state without a hash. */
+export const hashPieces = (
+  pieces: () => SnapshotPieces,
+  scheduler: SchedulerLike,
+): Observable<string> =>
+  sumOfPieces(pieces, scheduler).pipe(
+    map((sum) => String(sum)),
+    catchError(() => of(UNHASHED)),
+  )
+
 export const hashState = (
   barrier: Barrier,
   pieces: () => SnapshotPieces,
   scheduler: SchedulerLike,
 ): Observable<Event> =>
-  sumOfPieces(pieces, scheduler).pipe(
-    map((sum) => String(sum)),
-    catchError(() => of(UNHASHED)),
+  hashPieces(pieces, scheduler).pipe(
     map((value) => ({ type: 'hashed', at: scheduler.now(), hash: { ...barrier, value } })),
   )
 

@@ -23,6 +23,7 @@ import { SnapshotSource } from './snapshotSource.ts'
 import { callMachine, wait, type Task } from './tasks.ts'
 import { Transactions } from './transactions.ts'
 import { findOtherCode, hashesBeside, type Obstacle } from './upgrades.ts'
+import type { ReplayCheck } from './replayCheck.ts'
 
 /** Each chunk costs a round trip, and ends the leader's open transaction. */
 const CHUNK_BYTES = 1024 * 1024
@@ -50,8 +51,9 @@ export class Database<C> {
   constructor(
     private readonly machine: DurableMachine<C, unknown, never, unknown>,
     private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
+    replay: Pick<ReplayCheck, 'check'>,
   ) {
-    this.#transactions = new Transactions(machine, settings, this.backlog)
+    this.#transactions = new Transactions(machine, settings, this.backlog, replay)
     const { maxAppendBytes, snapshotChunkBytes = Math.min(CHUNK_BYTES, maxAppendBytes) } = settings
     this.source = new SnapshotSource(machine, snapshotChunkBytes)
   }

@@ -46,6 +46,7 @@ import { Queries } from './queries.ts'
 import { Receivers } from './receivers.ts'
 import { runTask, TaskRunner, wait, type Task } from './tasks.ts'
 import type { Obstacle } from './upgrades.ts'
+import { ReplayCheck } from './replayCheck.ts'
 
 /** Transactions of an asynchronous machine follow each other without a pause for this long. */
 const MAX_BUSY_MS = 20
@@ -63,6 +64,10 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   readonly #queries: Queries<Q, A>
   readonly #findBarrier = barrierFinder()
   readonly #receivers = new Receivers()
+  readonly #replay = new ReplayCheck(
+    (event) => this.#events.next(event),
+    () => this.settings.scheduler.now(),
+  )
   readonly #opened$ = new AsyncSubject<never>()
   readonly #runner = new TaskRunner(
     () => this.#nextTask(),
@@ -96,7 +101,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     private readonly machine: DurableMachine<C, unknown, Q, A>,
     private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
   ) {
-    this.#database = new Database(machine, settings)
+    this.#database = new Database(machine, settings, this.#replay)
     this.#queries = new Queries(machine, new NotConnected(settings.id))
     this.snapshots = snapshots(
       {
@@ -252,6 +257,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
       if (this.#isForFollower(request)) this.#tasks.push(this.#readChunk(request))
     }
     this.#tryCompact?.()
+    this.#replay.onState(state)
     this.#runner.wake()
   }
 
@@ -441,6 +447,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   #fail(cause: unknown): void {
     this.#failure ??= { cause }
     if (this.#stopped === undefined) return this.#events.error(cause)
+    if (cause === this.#stopped) return
     // The streams of a stopped node have ended, so only its log can report the error.
     this.settings.notices.report('machine-failed', messageOf(cause), cause)
   }
@@ -452,6 +459,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     this.#commitTimer?.unsubscribe()
     closing.set(this.machine, this.released)
     this.#queries.stop(this.#stopped)
+    this.#replay.stop(this.#stopped)
     this.#enqueue(this.#close())
   }
 

@@ -20,6 +20,7 @@ import type { Journal } from './journal.ts'
 import { PendingCommands } from './pendingCommands.ts'
 import { callMachine, isPromise, type Task } from './tasks.ts'
 import { applyUpgrade } from './upgrades.ts'
+import type { ReplayCheck } from './replayCheck.ts'
 
 /** Applying pauses after this time. */
 const MAX_MS = 6
@@ -52,6 +53,7 @@ export class Transactions<C> {
     private readonly machine: DurableMachine<C, unknown, never, unknown>,
     private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
     private readonly backlog: Backlog,
+    private readonly replay: Pick<ReplayCheck, 'check'>,
   ) {
     this.#decode = rangeDecoder(settings.codec)
     this.#veto = vetoOf(settings)
@@ -137,7 +139,9 @@ export class Transactions<C> {
         if (batch.kind === 'noop' && to < limit) to++
       }
       const results = yield* this.#callApply(pending, journal.facts, open.first)
-      applied.push(...pending.finish(results))
+      const finished = pending.finish(results)
+      yield* this.replay.check(finished, journal.facts.outcomes)
+      applied.push(...finished)
       // A commit here would report results in two turns, and their callers would go on in ever smaller batches.
       if (lastIndexOf(applied.at(-1)!.batch) === hashAt)
         yield* this.#hashChanges(journal, open, hashAt)

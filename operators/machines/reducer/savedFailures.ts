@@ -5,6 +5,10 @@ import { isMarkedAsFailed } from '../../../lib/entries/marks.ts'
 import type { Loaded } from '../../../lib/storage.ts'
 import type { Index, Term } from '../../../lib/types.ts'
 import type { AppliedRequests } from '../common/deduplication.ts'
+import type { Range } from '../../../lib/state/replay.ts'
+
+/** The bookmark contains the ranges, and is written for each batch. */
+const MAX_RANGES = 16
 
 /** Decides which failures of a reducer go to the disk, and knows those that the disk had at the start. */
 export class SavedFailures {
@@ -16,6 +20,8 @@ export class SavedFailures {
   #replay = { index: 0, term: 0 }
   /** Failures in a replay. They may have been successes before, which a broken release must not undo for good. */
   readonly #unsaved = new Set<Index>()
+  /** These contain all of `#unsaved`. */
+  ranges: readonly Range[] = []
   readonly #toSave: Index[] = []
 
   load({ batches, failed = [] }: Loaded): void {
@@ -56,7 +62,7 @@ export class SavedFailures {
     for (const index of failed) {
       if (this.hasFailedBefore(index)) continue
       if (index > lastReplayed) this.#toSave.push(index)
-      else this.#unsaved.add(index)
+      else this.#leaveUnsaved(index)
     }
     if (this.#unsaved.size === 0) return
     // A retry brings the failure to a caller.
@@ -64,6 +70,14 @@ export class SavedFailures {
       if (result !== undefined && this.#unsaved.delete(result.index))
         this.#toSave.push(result.index)
     }
+  }
+
+  #leaveUnsaved(index: Index): void {
+    const { ranges } = this
+    const last = ranges.at(-1)
+    const isJoined = last !== undefined && (last[1] === index - 1 || ranges.length === MAX_RANGES)
+    this.ranges = isJoined ? ranges.with(-1, [last[0], index]) : [...ranges, [index, index]]
+    this.#unsaved.add(index)
   }
 
   /** Returns the failures that must be saved before the latest results leave, if there are any. */

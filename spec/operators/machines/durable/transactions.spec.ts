@@ -29,7 +29,7 @@ function transactionsOf(count: number, length: number, ms: number): number[] {
     codec: bytes,
     notices,
   }
-  const transactions = new Transactions(machine, settings, backlog)
+  const transactions = new Transactions(machine, settings, backlog, { *check() {} })
   const journal = new Journal([], 0)
   const sizes: number[] = []
   while (backlog.first !== undefined) {

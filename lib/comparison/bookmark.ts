@@ -1,0 +1,62 @@
+import type { LoadedEvent } from '../events.ts'
+import type { State } from '../state.ts'
+import type { Outcomes } from '../state/outcomes.ts'
+import type { Bookmark, Doubt, Past, Range } from '../state/replay.ts'
+import { update, type Turn } from '../turn.ts'
+import type { Index } from '../types.ts'
+
+/**
+ * A server saves each failure before it reports it. So a command before its bookmark has succeeded, unless its failure is saved.
+ */
+
+/** Runs after `loadEvidence`. A storage has its bookmark in a place of its own, or among the findings. */
+export function loadBookmark(turn: Turn, loaded: LoadedEvent): Turn {
+  const { state } = turn
+  const [bookmark] = [loaded.bookmark, state.comparison.bookmark]
+    .flatMap((text) => (text === undefined ? [] : [JSON.parse(text) as Bookmark]))
+    .filter((found) => isOwn(found, state))
+    .sort((a, b) => b.index - a.index)
+  const { directory, failed = [] } = loaded
+  const known = bookmark && { past: pastIn(bookmark, failed), hash: bookmark.hash }
+  const replay = { ...state.comparison.replay, directory, ...known }
+  return update(turn, { comparison: { replay } })
+}
+
+/** A bookmark can outlast its log, and a restore or a recovery begins another cluster. */
+const isOwn = ({ cluster, server, term }: Bookmark, state: State): boolean =>
+  cluster === state.cluster.identity.id && server === state.config.id && term <= state.term
+
+function pastIn({ index, term, lastFailed, unsaved }: Bookmark, saved: readonly Index[]): Past {
+  const after = saved.includes(lastFailed) ? 0 : lastFailed
+  const others = [...saved.map(alone), ...unsaved].sort(([a], [b]) => a - b)
+  return { after, index, term, others }
+}
+
+const alone = (index: Index): Range => [index, index]
+
+export const pastOf = ({ base, failed }: Outcomes, index: Index): Past => ({
+  after: base,
+  index,
+  others: failed.map(alone),
+})
+
+/** Ranges in one note. */
+const MAX_RANGES = 1024
+
+/** Forgets the beginning of a past that has too many failures for a note. */
+export function shortened(past: Past): Past {
+  const dropped = past.others.slice(0, -MAX_RANGES)
+  const after = dropped.reduce((last, [, end]) => Math.max(last, end), past.after)
+  return { ...past, after, others: past.others.slice(-MAX_RANGES) }
+}
+
+/** The first of these commands that has succeeded. */
+export function firstSuccess(past: Past, doubts: readonly Doubt[]): Doubt | undefined {
+  const { others, term: lastTerm = Infinity } = past
+  let [next, excluded] = [0, past.after]
+  return doubts.find(({ index, term }) => {
+    for (; next < others.length && others[next]![0] <= index; next++)
+      excluded = Math.max(excluded, others[next]![1])
+    return index > excluded && index <= past.index && term <= lastTerm
+  })
+}

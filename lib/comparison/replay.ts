@@ -1,0 +1,142 @@
+import { EntryFailed, ReplayDiffers, ReplayFailed } from '../errors.ts'
+import type { DoubtedEvent } from '../events.ts'
+import { termAt } from '../log.ts'
+import { fullMembers } from '../members.ts'
+import { releaseChecked, setOutcomes } from '../results.ts'
+import { leaderOf, type State } from '../state.ts'
+import { UNHASHED } from '../state/comparison.ts'
+import { isUnchecked, type Doubt, type Replay } from '../state/replay.ts'
+import { update, type Turn } from '../turn.ts'
+import type { Index, NodeId, Position } from '../types.ts'
+import { firstSuccess } from './bookmark.ts'
+import { ask } from './compare.ts'
+
+/**
+ * A success stays a success. A failure in a replay waits, with all later results, until the peers have said what the command
+ * did on them. If it has succeeded anywhere, the server stops. docs/internals/replay.md explains the rules.
+ */
+
+/** A peer that is down, or of version 0.2, never answers. */
+const ANSWER_MS = 2_000
+const ASK_AGAIN_MS = 100
+
+const setReplay = (turn: Turn, change: Partial<Replay>): Turn =>
+  update(turn, { comparison: { replay: { ...turn.state.comparison.replay, ...change } } })
+
+/** Whether an entry may have been committed before this server started. */
+export function isReplayed(state: State, { index, term }: Position): boolean {
+  const { catchUp, role, comparison } = state
+  if (catchUp === 'done') return false
+  if (role.type === 'leader') return term < state.term
+  if (catchUp === 'unheard') return true
+  return index <= Math.max(catchUp.index, comparison.replay.past?.index ?? 0) || term < catchUp.term
+}
+
+/** The machine says that commands have failed in a replay. Their results follow. */
+export function addDoubts(before: Turn, { index, outcomes, doubts }: DoubtedEvent): Turn {
+  const { config, comparison } = before.state
+  const isAccepted = (doubt: Doubt): boolean =>
+    doubt.index <= (config.lastAcceptedLoss ?? 0) || doubt.cause instanceof EntryFailed
+  const { replay } = comparison
+  const turn = acceptLoss(setOutcomes(before, outcomes), doubts.filter(isAccepted))
+  return setReplay(turn, {
+    lastRun: index,
+    doubts: replay.doubts.concat(doubts.filter((doubt) => !isAccepted(doubt))),
+    since: replay.doubts.length > 0 ? replay.since : turn.at,
+  })
+}
+
+/** Without a command that it once had, the state has another hash. */
+function acceptLoss(turn: Turn, accepted: readonly Doubt[]): Turn {
+  const { past, warning } = turn.state.comparison.replay
+  const lost = past && firstSuccess(past, accepted)
+  if (lost === undefined) return turn
+  const message = `entry ${lost.index} succeeded before and fails in this replay, and an option accepts that: the state lacks this command, and perhaps later ones`
+  return setReplay(turn, {
+    hash: undefined,
+    warning: warning ?? { code: 'loss-accepted', message },
+  })
+}
+
+/** The machine has hashed its state at the entry of the last orderly stop. */
+export function compareHash(turn: Turn, value: string): Turn {
+  const { config, comparison } = turn.state
+  const { hash, directory } = comparison.replay
+  const compared = setReplay(turn, { hash: undefined })
+  if (hash === undefined || value === hash.value || value === UNHASHED) return compared
+  const error = new ReplayDiffers(hash.index, directory)
+  if (config.isStrict === true && hash.index > (config.lastAcceptedLoss ?? 0)) throw error
+  return setReplay(compared, { warning: { code: error.code, message: error.message } })
+}
+
+/** Runs at the end of every turn. Throws `ReplayFailed`. */
+export function checkReplay(turn: Turn): Turn {
+  const { replay } = turn.state.comparison
+  if (!isUnchecked(replay)) return turn
+  return passBookmark(replay.doubts.length > 0 ? resolveDoubts(turn) : turn)
+}
+
+/** The replay has reached the bookmark, or an entry that proves it to be of another log. */
+function passBookmark(turn: Turn): Turn {
+  const { log, appliedIndex, snapshots, comparison } = turn.state
+  const { past, hash } = comparison.replay
+  const term = termAt(log, appliedIndex) ?? 0
+  const isPassed = past && (appliedIndex >= past.index || term > past.term!)
+  const isVoid = hash && (hash.index <= (snapshots.latest?.index ?? 0) || term > hash.term)
+  if (!isPassed && !isVoid) return turn
+  return setReplay(turn, { past: isPassed ? undefined : past, hash: isVoid ? undefined : hash })
+}
+
+/** A server that knows of a success also waits for its peers: they may need its word. */
+function resolveDoubts(turn: Turn): Turn {
+  const { state, at } = turn
+  const { replay } = state.comparison
+  const loss = findLoss(state)
+  const last = loss?.index ?? replay.doubts.at(-1)!.index
+  const peers = peersOf(state)
+  const behind = peers.filter((id) => (replay.words.get(id)?.lastRun ?? 0) < last)
+  // Silence says nothing about the peers while this server is cut off.
+  const since = loss !== undefined || hasContact(turn) ? replay.since : at
+  if (behind.some((id) => !replay.absent.includes(id)) && at - since < ANSWER_MS) {
+    const isDue = at - replay.askedAt >= ASK_AGAIN_MS || replay.askedAt < replay.since
+    const waiting = setReplay(turn, { since, askedAt: isDue ? at : replay.askedAt })
+    return isDue ? ask(waiting, behind) : waiting
+  }
+  if (loss !== undefined) throw loss
+  const absent = [...new Set([...replay.absent, ...behind])]
+  const isUnconfirmed = behind.length > 0 && behind.length === peers.length
+  const message = `entry ${replay.doubts[0]!.index} fails in this replay, and ${behind.join(', ')} did not say what it did there. This server goes on without the command`
+  const warning = replay.warning ?? (isUnconfirmed && { code: 'replay-unconfirmed', message })
+  return releaseChecked(setReplay(turn, { doubts: [], absent, ...(warning && { warning }) }))
+}
+
+/** The log of a new server may not name its leader yet. */
+function peersOf(state: State): readonly NodeId[] {
+  const { id } = state.config
+  return [...new Set([...fullMembers(state.members), leaderOf(state) ?? id])].filter(
+    (peer) => peer !== id,
+  )
+}
+
+const hasContact = ({ state, at }: Turn): boolean =>
+  state.role.type === 'leader' ||
+  (leaderOf(state) !== undefined && at - state.lastContact <= state.config.electionTimeoutMax)
+
+/** The error for the first failed command that has succeeded, on this server or on a peer. */
+function findLoss(state: State): ReplayFailed | undefined {
+  const { past, words, doubts, directory } = state.comparison.replay
+  const own = { peer: undefined, doubt: past && firstSuccess(past, doubts) }
+  const others = [...words].flatMap(([peer, { pasts }]) =>
+    pasts.map((known) => ({ peer, doubt: firstSuccess(known, doubts) })),
+  )
+  const [first] = [own, ...others]
+    .flatMap(({ peer, doubt }) => (doubt === undefined ? [] : [{ ...doubt, peer }]))
+    .sort((a, b) => a.index - b.index)
+  return first && new ReplayFailed(first, lastKnown(state), directory)
+}
+
+/** The end of the replay, as far as this server knows it. */
+function lastKnown({ log, catchUp, comparison }: State): Index {
+  const goal = typeof catchUp === 'object' ? catchUp.index : 0
+  return Math.max(log.lastIndex, goal, comparison.replay.past?.index ?? 0)
+}

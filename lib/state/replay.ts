@@ -1,0 +1,82 @@
+import type { Index, Millis, NodeId, Position, Term } from '../types.ts'
+
+/** What a server knows while it checks its replay (`comparison/replay.ts`). */
+export interface Replay {
+  /** From the bookmark, until the replay has passed it. */
+  readonly past: Past | undefined
+  /** From the bookmark, until it is compared. The machine gets no later entry before that. */
+  readonly hash: HashAt | undefined
+  /** Where the storage is, for errors. */
+  readonly directory?: string | undefined
+  /** Failures that wait for the peers' word, in the order of the log. */
+  readonly doubts: readonly Doubt[]
+  /** The machine has run the entries up to here. */
+  readonly lastRun: Index
+  /** The latest word of each peer. */
+  readonly words: ReadonlyMap<NodeId, Word>
+  /** The time for answers counts from here. */
+  readonly since: Millis
+  readonly askedAt: Millis
+  /** Peers that have let that time pass once. */
+  readonly absent: readonly NodeId[]
+  /** The latest thing that the operator should hear. */
+  readonly warning?: { readonly code: string; readonly message: string }
+}
+
+/** A command that has failed in a replay, and of which this server has no saved failure. */
+export interface Doubt extends Position {
+  /** The `type` of the command, if it has one. */
+  readonly type: string | undefined
+  readonly cause: unknown
+}
+
+/** The first and the last of some entries. */
+export type Range = readonly [first: Index, last: Index]
+
+/** No command after `after` and up to `index` has failed, except those in `others`. Notes contain these fields: do not rename them. */
+export interface Past {
+  readonly after: Index
+  readonly index: Index
+  /** Entries of a later term are not meant. */
+  readonly term?: Term
+  /** Ascending by their first entry. */
+  readonly others: readonly Range[]
+}
+
+export interface Word {
+  /** The peer's machine has run the entries up to here. */
+  readonly lastRun: Index
+  readonly pasts: readonly Past[]
+}
+
+/** The hash of a reducer's state after an entry. */
+export interface HashAt extends Position {
+  readonly value: string
+}
+
+/** How far a server has reported results. Its storage keeps this as JSON: do not rename the fields. */
+export interface Bookmark extends Position {
+  readonly cluster: string | undefined
+  readonly server: NodeId
+  /** The last failure that it has saved. A storage that lacks this one keeps none. */
+  readonly lastFailed: Index
+  /** These contain all failures that it has not saved. */
+  readonly unsaved: readonly Range[]
+  /** From an orderly stop. */
+  readonly hash?: HashAt | undefined
+}
+
+export const NO_REPLAY: Replay = {
+  past: undefined,
+  hash: undefined,
+  doubts: [],
+  lastRun: 0,
+  words: new Map(),
+  since: 0,
+  askedAt: -Infinity,
+  absent: [],
+}
+
+/** Whether the state may still prove to be wrong. Until then the server does not catch up, and takes no snapshot. */
+export const isUnchecked = ({ past, hash, doubts }: Replay): boolean =>
+  past !== undefined || hash !== undefined || doubts.length > 0

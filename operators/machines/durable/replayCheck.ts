@@ -1,0 +1,53 @@
+import type { AppliedBatch, Event } from '../../../lib/events.ts'
+import type { State } from '../../../lib/state.ts'
+import type { Outcomes } from '../../../lib/state/outcomes.ts'
+import type { Index, Millis } from '../../../lib/types.ts'
+import { findDoubts } from '../replay/doubts.ts'
+import type { Task } from './tasks.ts'
+
+interface Waiter {
+  readonly index: Index
+  readonly resume: () => void
+  readonly abort: (error: unknown) => void
+}
+
+/** Keeps a transaction open while a failure of a replay is checked: a commit would make it final. */
+export class ReplayCheck {
+  #state!: State
+  #waiter: Waiter | undefined
+  #stopped: Error | undefined
+
+  constructor(
+    private readonly emit: (event: Event) => void,
+    private readonly now: () => Millis,
+  ) {}
+
+  /** Returns when the results may be committed. Throws if the node stops before. */
+  *check(batches: readonly AppliedBatch[], outcomes: Outcomes): Task {
+    if (this.#state.catchUp === 'done') return
+    const doubted = findDoubts(this.#state, { at: this.now(), batches, outcomes })
+    if (doubted === undefined) return
+    if (this.#stopped !== undefined) throw this.#stopped
+    // A promise would not resolve in virtual time.
+    const then = (resume: () => void, abort: (error: unknown) => void): void => {
+      this.#waiter = { index: doubted.index, resume, abort }
+      this.emit(doubted)
+    }
+    yield { then } as PromiseLike<unknown>
+  }
+
+  onState(state: State): void {
+    this.#state = state
+    const waiter = this.#waiter
+    const { doubts, lastRun } = state.comparison.replay
+    if (waiter === undefined || doubts.length > 0 || lastRun < waiter.index) return
+    this.#waiter = undefined
+    waiter.resume()
+  }
+
+  stop(error: Error): void {
+    this.#stopped = error
+    this.#waiter?.abort(error)
+    this.#waiter = undefined
+  }
+}

@@ -1,0 +1,40 @@
+import { lastIndexOf } from '../../../lib/batch.ts'
+import { isReplayed } from '../../../lib/comparison/replay.ts'
+import type { AppliedBatch, DoubtedEvent } from '../../../lib/events.ts'
+import type { State } from '../../../lib/state.ts'
+import type { Outcomes } from '../../../lib/state/outcomes.ts'
+import type { Doubt } from '../../../lib/state/replay.ts'
+import type { Index, Millis } from '../../../lib/types.ts'
+import { typeOf } from '../../support/commandRules.ts'
+import type { Applied } from '../../types/node.ts'
+
+interface Results {
+  readonly at: Millis
+  readonly batches: readonly AppliedBatch[]
+  readonly outcomes: Outcomes
+}
+
+/** Returns the event for the commands that have failed in a replay, if there are any. */
+export function findDoubts(
+  state: State,
+  { at, batches, outcomes }: Results,
+  isSaved: (index: Index) => boolean = () => false,
+): DoubtedEvent | undefined {
+  if (state.catchUp === 'done') return undefined
+  const doubts: Doubt[] = []
+  for (const { results } of batches) {
+    for (const result of results as readonly Applied<unknown, unknown>[]) {
+      if (result.ok || isSaved(result.index) || !isReplayed(state, result)) continue
+      const { index, term, command, error } = result
+      doubts.push({ index, term, type: typeIn(command), cause: error })
+    }
+  }
+  if (doubts.length === 0) return undefined
+  return { type: 'doubted', at, index: lastIndexOf(batches.at(-1)!.batch), outcomes, doubts }
+}
+
+/** The command of a part is `[name, command]`. */
+function typeIn(command: unknown): string | undefined {
+  const type = typeOf(Array.isArray(command) ? command[1] : command)
+  return typeof type === 'string' ? type.slice(0, 100) : undefined
+}

@@ -1,0 +1,134 @@
+import { filter, pipe } from 'rxjs'
+import type { Envelope, Transport } from 'rxraft'
+import { describe, expect, it } from 'vitest'
+import { isNote } from '../../lib/notes.ts'
+import { SimulatedDatabase } from '../../testing/simulation/durable/simulatedDatabase.ts'
+import { first, renamed, type Booking, type Shop } from './releases.ts'
+import { dropping, Theatre } from './theatre.ts'
+
+const SOLD = { '1A': 'ada' }
+const oldDirectory = () => dropping('findings')
+const stopped = (peer?: unknown) => ({ code: 'replay-failed', peer })
+const somePeer = expect.stringMatching(/^[abc]$/) as unknown
+
+/** The shop on a database, which keeps the names of the seats. */
+function databases(): (id: string, type?: string) => Shop {
+  const all = new Map([...'abcd'].map((id) => [id, new SimulatedDatabase(true)]))
+  return (id, type = 'book') => {
+    const database = all.get(id)!
+    const store = database.machine()
+    const apply = (entries: readonly { index: number; term: number; command: Booking }[]) =>
+      entries.map(({ command, ...entry }) => {
+        if (command.type !== type) return { ok: false, error: new Error('unknown') }
+        const write = { type: 'append', key: command.seat, value: command.name! } as const
+        void store.apply([{ ...entry, command: write }])
+        return { ok: true, result: 'booked' }
+      })
+    const query = () => Object.fromEntries(database.data.contents)
+    return { ...store, apply, query } as unknown as Shop
+  }
+}
+
+describe.each([
+  ['a reducer', () => (_id: string, type?: string) => (type ? renamed : first)],
+  ['a database', databases],
+])('with %s, a broken release never turns ready, and its rollback needs no repair,', (_, make) => {
+  function expectRefusal(theatre: Theatre, id: string, working: Shop): void {
+    theatre.cluster.pass(600)
+    expect([theatre.errors[id], theatre.ready.has(id)]).toMatchObject([stopped(somePeer), false])
+    expect(theatre.read('a')).toEqual(SOLD)
+    theatre.start(working, id, {}, 1_500)
+    expect(theatre.read(id)).toEqual(SOLD)
+    expect(theatre.notices.filter((it) => /diverged|differs/.test(it))).toEqual([])
+  }
+
+  it('on a new server', () => {
+    const release = make()
+    const theatre = new Theatre('abc', undefined, (id) => release(id))
+    theatre.book('1A')
+    theatre.start(release('d', 'reserve'), 'd', { snapshotEntries: 1 }, 0)
+    theatre.finish(theatre.cluster.node('a').change({ learners: ['d'] }))
+    expectRefusal(theatre, 'd', release('d'))
+  })
+
+  it('on a server that was down during the command', () => {
+    const release = make()
+    const theatre = new Theatre('abc', undefined, (id) => release(id))
+    theatre.cluster.crash('c')
+    theatre.book('1A')
+    theatre.start(release('c', 'reserve'), 'c')
+    expectRefusal(theatre, 'c', release('c'))
+  })
+})
+
+it('a server with an older directory asks its peers', () => {
+  const theatre = new Theatre('abc', oldDirectory)
+  theatre.book('1A')
+  theatre.start(renamed, 'c')
+  expect([theatre.errors.c, theatre.ready.has('c')]).toMatchObject([stopped(somePeer), false])
+})
+
+it('one bookmark stops a whole cluster that restarts with a broken release', () => {
+  const theatre: Theatre = new Theatre('abc', (id) => (id === 'c' ? dropping() : oldDirectory()))
+  theatre.book('1A')
+  theatre.cluster.pass(1_100)
+  theatre.start(renamed, 'abc', {}, 3_000)
+  expect(theatre.errors).toMatchObject({ a: stopped('c'), b: stopped('c'), c: stopped() })
+  expect(theatre.ready.size).toBe(0)
+  theatre.start(first, 'abc')
+  expect(theatre.read()).toEqual(SOLD)
+})
+
+describe('an ordinary failure that a server has not saved', () => {
+  function withFailure(): Theatre {
+    const theatre = new Theatre('abc', () => dropping('failed', 'findings'))
+    for (const seat of ['1A', '1A']) theatre.book(seat)
+    return theatre
+  }
+
+  it.each(['c', 'abc'])('costs a round trip in a restart of %s', (ids) => {
+    const theatre = withFailure()
+    theatre.start(first, ids)
+    expect([theatre.ready.size, theatre.read('c')]).toEqual([3, SOLD])
+  })
+
+  it('waits 2 s for a peer that is down', () => {
+    const theatre = withFailure()
+    theatre.cluster.crash('b')
+    theatre.start(first, 'c', {}, 1_900)
+    expect(theatre.ready.has('c')).toBe(false)
+    theatre.cluster.pass(600)
+    expect(theatre.ready.has('c')).toBe(true)
+    expect(theatre.notices).not.toContain('c replay-unconfirmed')
+  })
+
+  it('passes with a warning among peers that know no notes', () => {
+    const theatre = withFailure()
+    theatre.start(first, 'c', { transport: withoutNotes(theatre) }, 2_500)
+    expect([theatre.ready.has('c'), theatre.notices]).toEqual([
+      true,
+      expect.arrayContaining(['c replay-unconfirmed']),
+    ])
+  })
+})
+
+const withoutNotes = ({ cluster }: Theatre): Transport =>
+  pipe(
+    filter(({ message }: Envelope) => !isNote(message)),
+    cluster.join('c'),
+  )
+
+it('a server that is cut off does not take silence for consent', () => {
+  const theatre = new Theatre('abc', oldDirectory)
+  theatre.book('1A')
+  theatre.start(renamed, 'c', {}, 0)
+  const doubts$ = theatre.cluster.node('c').tools.steps$
+  doubts$.pipe(filter(({ committed }) => committed.length > 0)).subscribe({
+    next: () => theatre.cluster.partition([['a', 'b'], ['c']]),
+    error: () => undefined,
+  })
+  theatre.cluster.pass(3_000)
+  theatre.cluster.partition([['a', 'b', 'c']])
+  theatre.cluster.pass(600)
+  expect([theatre.errors.c, theatre.ready.has('c')]).toMatchObject([stopped(somePeer), false])
+})
