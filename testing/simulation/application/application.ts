@@ -40,6 +40,8 @@ export class Application {
   readonly bugs = new Map<NodeId, number>()
   /** The first entry at which two machines, or two incarnations of one, did not do the same. */
   firstSplit: Index = Infinity
+  /** The entries that have succeeded on any machine. */
+  readonly succeeded = new Set<Index>()
   /** Faults that wait for the next command of a server. */
   readonly strikes = new Map<NodeId, Strike>()
   /** The entries that faults have struck in this cluster, and on which server. */
@@ -137,6 +139,7 @@ export class Application {
         throw new Error(`a bug on ${id}`)
       } finally {
         if (word === undefined) thrown.add(index)
+        else this.succeeded.add(index)
         if (!this.#effects.has(index)) this.#effects.set(index, word)
         if (this.#effects.get(index) !== word) this.firstSplit = Math.min(this.firstSplit, index)
       }

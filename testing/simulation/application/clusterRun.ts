@@ -11,6 +11,7 @@ import { Operator } from './operator.ts'
 import type { Script, Stage } from './stage.ts'
 import { States } from './states.ts'
 import { Subscribers } from './subscribers.ts'
+import { Replays } from './replays.ts'
 
 const [EVENTS, EVENTS_PER_MS] = [400_000, 50]
 
@@ -37,6 +38,7 @@ export class ClusterRun {
       this.subscribers = new Subscribers(stage, this.states)
       this.consumers = new Consumers(stage, this.states, handled)
     }
+    new Replays(stage)
     this.operator = new Operator(stage, this.states)
   }
 

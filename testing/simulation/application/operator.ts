@@ -63,12 +63,32 @@ export class Operator {
   #startBugs(): void {
     const { stage } = this
     stage.repeat(600, () => stage.atAny(({ id }) => this.#changeCode(id)))
+    // A server that has missed commands knows nothing about them, nor does a new one.
+    stage.repeat(900, () => stage.atAny(({ id }) => this.#returnLater(id)))
+    if (stage.chance.is(0.3))
+      stage.cluster.clock.after(stage.chance.between(0, stage.end - stage.now), () =>
+        this.#addNewcomer(),
+      )
     // The worst moment for a power cut is right after a server has reported a failure.
     stage.step$.subscribe(({ id, step: { applied } }) => {
       const results = applied.flatMap((batch) => batch.results as readonly CommandResult[])
       if (stage.hasFaults && results.some(({ ok }) => !ok) && stage.chance.is(0.05))
         stage.cluster.clock.after(0, () => this.#changeCode(id))
     })
+  }
+
+  #returnLater(id: NodeId): void {
+    const { cluster, chance } = this.stage
+    cluster.server(id)!.crash(1)
+    const delay = Math.min(chance.between(50, 250), this.stage.end - this.stage.now)
+    cluster.clock.after(Math.max(0, delay), () => this.#changeCode(id))
+  }
+
+  #addNewcomer(): void {
+    const { application, cluster, chance, world } = this.stage
+    if (cluster.server(LEARNER)!.incarnation > 0) return
+    application.bugs.set(LEARNER, chance.pick(world.bugs))
+    this.#addLearner()
   }
 
   /** Restarts a server with any bug, and sometimes with the release before its own. */

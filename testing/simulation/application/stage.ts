@@ -1,5 +1,5 @@
 import { Subject, type Observable } from 'rxjs'
-import { MachineFailed, UnknownVersion } from '../../../lib/errors.ts'
+import { MachineFailed, ReplayFailed, UnknownVersion } from '../../../lib/errors.ts'
 import type { State } from '../../../lib/state.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index, Millis, NodeId } from '../../../lib/types.ts'
@@ -16,6 +16,7 @@ import { Model } from './model.ts'
 import type { Feature } from './presets.ts'
 import { drawSettings, protocolCheckers, type Settings } from './settings.ts'
 import type { World } from './world.ts'
+import type { BookmarkPlace } from '../../../operators/types/adapterTypes.ts'
 
 export interface StageOptions {
   readonly seed: number
@@ -73,6 +74,11 @@ export class Stage {
   readonly step$ = this.#step$.asObservable()
   /** The option of that name, for each server that starts. */
   readonly failEntries = new Set<Index>()
+  /** The option `acceptLossUpTo` of each server. */
+  readonly acceptedLosses = new Map<NodeId, Index>()
+  /** Whether each disk has a place for its bookmark that survives a crash, as `file()` has in a `kill -9`. */
+  readonly hasBookmarks: boolean
+  readonly #bookmarks = new Map<NodeId, string>()
   readonly #states = new Map<NodeId, State>()
 
   constructor(
@@ -83,6 +89,7 @@ export class Stage {
     this.chance = new Prng(seed, 'everything')
     this.end = end
     this.settings = drawSettings(world.preset, this.chance)
+    this.hasBookmarks = this.has('bugs') && this.settings.shortcuts
     this.application = new Application(this)
     this.model = new Model(world.rules, (...broken) => this.recorder.violate(...broken), base)
     this.recorder = new SimulationRecorder(
@@ -90,7 +97,7 @@ export class Stage {
       membership,
       [this.#watch, ...protocolCheckers(base)],
       trace,
-      { differences: true, isError: isOfUpgrade },
+      { differences: true, isError: isOfDeploy },
     )
     const hasWitness = this.has('witnesses') && members.length > 2 && this.chance.is(0.15)
     this.cluster = new SimulatedCluster(
@@ -103,6 +110,10 @@ export class Stage {
           ...given,
           ...this.settings,
           failEntries: [...this.failEntries],
+          acceptLossUpTo: this.acceptedLosses.get(given.id) ?? 0,
+          ...(this.hasBookmarks && {
+            storage: Object.assign(given.storage!, { openBookmark: () => this.#placeOf(given.id) }),
+          }),
           now: this.#wallClock(given.id),
           ...(!world.rules.isDurable && { machine: this.application.reducer(given.id) }),
         }),
@@ -233,6 +244,11 @@ export class Stage {
     return values[0]!
   }
 
+  #placeOf(id: NodeId): BookmarkPlace {
+    const write = (text: string): boolean => this.#bookmarks.set(id, text).has(id)
+    return { text: this.#bookmarks.get(id), write, close: () => undefined }
+  }
+
   /** Wall clocks differ by up to 10 s, and jump with their server's clock. */
   #wallClock(id: NodeId): () => Millis {
     const { clock } = this.cluster.server(id)!
@@ -260,8 +276,10 @@ export class Stage {
 }
 
 /** The operator judges these. */
-const isOfUpgrade = (error: unknown): boolean =>
-  error instanceof UnknownVersion || (error instanceof MachineFailed && error.cause === UPGRADE_BUG)
+const isOfDeploy = (error: unknown): boolean =>
+  error instanceof ReplayFailed ||
+  error instanceof UnknownVersion ||
+  (error instanceof MachineFailed && error.cause === UPGRADE_BUG)
 
 const runningOf = (server: SimulatedServer): Running => ({
   id: server.id,

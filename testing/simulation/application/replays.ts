@@ -1,0 +1,88 @@
+import { ReplayFailed } from '../../../lib/errors.ts'
+import type { Step } from '../../../lib/turn.ts'
+import type { Index, NodeId } from '../../../lib/types.ts'
+import type { Applied } from '../../../operators/types/node.ts'
+import type { Stage } from './stage.ts'
+
+/** One incarnation, until it is ready. */
+interface Start {
+  /** The last entry that was committed before it. */
+  readonly committed: Index
+  /** The failures that it had saved: they stay failures. */
+  saved: readonly Index[]
+  /** The entries that its code has failed, and that no snapshot has brought since. */
+  failed: Index[]
+}
+
+/** Checks that a success stays a success, and acts as the operator of a server that stops for that. */
+export class Replays {
+  readonly #starts = new Map<NodeId, Start>()
+  /** The entries whose success each server has reported, while it has its own state. */
+  readonly #reported = new Map<NodeId, Index[]>()
+
+  constructor(private readonly stage: Stage) {
+    stage.started$.subscribe(({ id }) =>
+      this.#starts.set(id, { committed: stage.model.last, saved: [], failed: [] }),
+    )
+    stage.stopped$.subscribe(({ id, error }) => {
+      if (error instanceof ReplayFailed) this.#onRefusal(id, error)
+    })
+    // Otherwise a crash can take the only bookmark, and a heartbeat can end a replay early.
+    if (stage.hasBookmarks) stage.step$.subscribe(({ id, step }) => this.#onStep(id, step))
+  }
+
+  /** Rolls a bug back. If sound code fails the command, a fault has let it succeed, and the operator accepts its loss. */
+  #onRefusal(id: NodeId, { index, lastIndex, message }: ReplayFailed): void {
+    const { stage } = this
+    const { application, cluster } = stage
+    stage.demand(
+      application.hasThrown(id, index) && application.succeeded.has(index),
+      'no false alarm',
+      () => `${id} stopped: ${message}`,
+    )
+    stage.act('refusedReplay', `${id} at entry ${index}`)
+    application.bugs.set(id, 0)
+    if (stage.model.commitAt(index)?.word === undefined) stage.acceptedLosses.set(id, lastIndex)
+    cluster.clock.after(20, () => cluster.server(id)!.start())
+  }
+
+  #onStep(id: NodeId, step: Step): void {
+    const reported = this.#reported.get(id) ?? []
+    const isReplaced = step.events.some((it) => it.type === 'pieceRestored' && !it.isKept)
+    for (const { results } of step.applied)
+      for (const { ok, index } of results as readonly Result[]) if (ok) reported.push(index)
+    this.#reported.set(id, isReplaced ? [] : reported)
+    const start = this.#starts.get(id)
+    if (start === undefined) return
+    this.#follow(start, step)
+    const { catchUp, snapshots } = step.state
+    const hasSnapshot = (index: Index): boolean => index <= (snapshots.writing?.meta?.index ?? 0)
+    const isSaved = (index: Index): boolean => step.save?.failed?.includes(index) === true
+    const lost = start.failed.filter(
+      (index) => index <= start.committed && !start.saved.includes(index) && this.#isKnown(index),
+    )
+    const final = lost.find((index) => catchUp === 'done' || hasSnapshot(index) || isSaved(index))
+    this.stage.demand(
+      final === undefined,
+      'a success stays a success',
+      () => `${id} goes on without entry ${final!}, which has succeeded and fails in its replay`,
+    )
+    if (catchUp === 'done') this.#starts.delete(id)
+  }
+
+  #follow(start: Start, { events }: Step): void {
+    for (const event of events) {
+      if (event.type === 'restored') start.saved = event.failed ?? []
+      if (event.type === 'pieceRestored' && event.isLast && !event.isKept) start.failed = []
+      if (event.type !== 'applied') continue
+      for (const { results } of event.batches)
+        for (const { ok, index } of results as readonly Result[]) if (!ok) start.failed.push(index)
+    }
+  }
+
+  #isKnown(index: Index): boolean {
+    return [...this.#reported.values()].some((indexes) => indexes.includes(index))
+  }
+}
+
+type Result = Applied<unknown, unknown>
