@@ -30,6 +30,7 @@ const ADAPTER_VALUES = [
 const CLIENT_VALUES = [
   ...ADAPTER_VALUES,
   ...['./lib/requests/sessions.ts', './operators/codec.ts'],
+  ...['./operators/codec/decode.ts', './operators/codec/memory.ts'],
   ...['./lib/support/sequenceMap.ts', './lib/requests/sessionWindow.ts'],
   ...['./operators/support/deadlines.ts', './operators/support/monotonic.ts'],
   ...['answerOf', 'awaitWatch', 'production'].map((name) => `./operators/support/${name}.ts`),

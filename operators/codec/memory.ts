@@ -150,6 +150,6 @@ export function checkMemory(root: unknown, name: string): void {
 /** An object of a class has none here, because its `toJSON` may leave them out. */
 function partsOf(value: object): Iterable<unknown> {
   if (Array.isArray(value)) return value as unknown[]
-  if (isPlainObject(value)) return Object.values(value)
+  if (isPlainObject(value)) return Object.values(value as Record<string, unknown>)
   return isInstance(value, Map) || isInstance(value, Set) ? value.values() : []
 }

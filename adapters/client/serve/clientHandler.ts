@@ -2,12 +2,12 @@ import type { IncomingMessage } from 'node:http'
 import type { Subscription } from 'rxjs'
 import {
   CommandTooLarge,
+  isRaftError,
   messageOf,
   NotLeader,
   Overloaded,
   RaftError,
 } from '../../../lib/errors.ts'
-import { codeOf } from '../../../lib/errors/raftError.ts'
 import type { Index, Members, Term } from '../../../lib/types.ts'
 import { message, type Codec } from '../../../operators/codec.ts'
 import { decodeRequest } from '../../../operators/codec/decode.ts'
@@ -452,10 +452,9 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
 }
 
 function refusalOf(error: unknown, what: string): RaftError {
-  const isKnown = ['rejected', 'command-too-large', 'not-replicable', 'overloaded'].includes(
-    codeOf(error) ?? '',
-  )
-  return isKnown ? (error as RaftError) : new InvalidRequest(`malformed ${what}`)
+  const known = ['rejected', 'command-too-large', 'not-replicable', 'overloaded']
+  if (isRaftError(error) && known.includes(error.code)) return error
+  return new InvalidRequest(`malformed ${what}`)
 }
 
 /** What all commands of a frame share. */
