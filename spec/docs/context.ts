@@ -29,13 +29,6 @@ declare global {
     readonly initial: Taken
     apply(taken: Taken, command: { seat: string; name: string }): readonly [Taken, string]
   }
-  /** Starts a node. */
-  const start: () => typeof node
-
-  interface ImportMeta {
-    /** What Vite offers. */
-    readonly hot?: { dispose(callback: () => void): void }
-  }
 
   const { catchError, concat, EMPTY, filter, firstValueFrom, lastValueFrom, retry, throwIfEmpty, timeout }: typeof rxjs
 }
