@@ -146,8 +146,8 @@ describe('a log without its beginning is refused [bug 27] [F18]', () => {
   it('a log is refused if the segment with term and vote is missing', async () => {
     const names = Object.keys(made.rest).filter(isSegment)
     const last = names.at(-1)!
-    const header = made.rest[last]!.subarray(0, 4096)
-    const files = { ...without(made.rest, ...names), [last]: Buffer.from(header) }
+    const withoutRecords = Buffer.from(made.rest[last]!).fill(0, 4096)
+    const files = { ...without(made.rest, ...names), [last]: withoutRecords }
     await expectRefusal(files, { file: names.at(-2)!, reason: 'term and vote' })
   })
 
