@@ -1,9 +1,11 @@
 import { constants } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
+import { CorruptLog } from '../../../lib/errors.ts'
 import type { Index } from '../../../lib/types.ts'
 import { syncDirectory, type FileSystem } from './filesystem.ts'
 import { appendAll } from './log/append.ts'
+import { REMEDY } from './log/segment.ts'
 
 export const FAILURES_FILE = 'failures'
 
@@ -23,10 +25,12 @@ export class FailuresFile {
     this.#path = join(directory, FAILURES_FILE)
   }
 
-  /** Returns the failures after entry `covered`. Skips lines that are torn or damaged. */
+  /** Returns the failures after entry `covered`. Skips lines that are torn or damaged. Rejects with `CorruptLog`. */
   async load(covered: Index): Promise<readonly Index[]> {
     if (!(await this.files.list(this.directory)).includes(FAILURES_FILE)) return []
     const lines = (await this.files.readFile(this.#path)).toString('latin1').split('\n')
+    // The first line is durable before the file gets its name.
+    if (lines.length === 1) throw new CorruptLog(this.#path, 0, 'the file is cut short', REMEDY)
     this.#indexes = lines.flatMap((line) => {
       const indexes = line.split(' ').slice(1).map(Number)
       return this.#lineOf(indexes) === `${line}\n` ? indexes : []

@@ -1,4 +1,4 @@
-import { appendFileSync, copyFileSync, readFileSync } from 'node:fs'
+import { appendFileSync, copyFileSync, readFileSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { lastValueFrom, of } from 'rxjs'
@@ -50,6 +50,13 @@ it.each([
   )
   await fail(storage, [6])
   expect((await reopen(storage)).failed).toEqual([5, 4, 6])
+})
+
+it.each([0, 5])('file refuses its failures if only %i bytes are left of them', async (length) => {
+  const path = directory()
+  await fail(small(path), [12])
+  truncateSync(join(path, 'failures'), length)
+  await expect(reopen(small(path))).rejects.toThrow('failures is corrupt at offset 0')
 })
 
 it('file ignores a torn line of failures, and the failures of another log', async () => {
