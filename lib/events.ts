@@ -105,6 +105,8 @@ export type Event =
   | DoubtedEvent
   /** The state machine has hashed its state at the entry of the last orderly stop. */
   | { readonly type: 'replayHashed'; readonly at: Millis; readonly value: string }
+  /** A database has these failures on disk. The storage gets them too, in case the database is lost. */
+  | { readonly type: 'failuresStored'; readonly at: Millis; readonly failed: readonly Index[] }
   /** The next save is to carry this bookmark. */
   | { readonly type: 'bookmarked'; readonly at: Millis; readonly text: string }
   | StateLostEvent

@@ -65,8 +65,9 @@ export function compareHash(turn: Turn, value: string): Turn {
   const compared = setReplay(turn, { hash: undefined })
   if (hash === undefined || value === hash.value || value === UNHASHED) return compared
   const error = new ReplayDiffers(hash.index, directory)
-  if (config.isStrict === true && hash.index > (config.lastAcceptedLoss ?? 0)) throw error
-  return setReplay(compared, { warning: { code: error.code, message: error.message } })
+  const missedHash = hash.index > (config.lastAcceptedLoss ?? 0) ? hash : undefined
+  if (config.isStrict === true && missedHash !== undefined) throw error
+  return setReplay(compared, { missedHash, warning: { code: error.code, message: error.message } })
 }
 
 /** Runs at the end of every turn. Throws `ReplayFailed`. */

@@ -6,6 +6,8 @@ export interface Replay {
   readonly past: Past | undefined
   /** From the bookmark, until it is compared. The machine gets no later entry before that. */
   readonly hash: HashAt | undefined
+  /** The same, if the replay has missed it. It stays in the bookmark, so that the old code passes and this code warns again. */
+  readonly missedHash?: HashAt | undefined
   /** Where the storage is, for errors. */
   readonly directory?: string | undefined
   /** Failures that wait for the peers' word, in the order of the log. */

@@ -69,7 +69,7 @@ export interface MachineDriver<Q, A> {
   readonly restored: OperatorFunction<Step, Index>
   /** Resolves when the node has stopped, and its database is closed. */
   readonly released?: Promise<void>
-  /** A database needs none of this: it saves all failures, and replays nothing after an orderly stop. */
+  /** A database needs none of this: it saves all its failures, and replays nothing after an orderly stop. */
   readonly replay?: ReplayOfReducer
   facts(): Facts
   /** The version in force. */

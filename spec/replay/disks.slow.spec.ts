@@ -104,14 +104,20 @@ describe.each(['this thread', 'a worker thread'])('SQLite in %s', (thread) => {
     }
     const storage = () => file(join(directory, 'log'), small)
     const seats = [{ seat: '1A' }, { seat: '2B' }]
-    expect(await run(await machine('book'), storage(), sale)).toEqual(seats)
-    for (const name of readdirSync(directory).filter((it) => it.startsWith('shop.db')))
-      rmSync(join(directory, name), { recursive: true })
-    expect(await run(await machine('reserve'), storage())).toMatchObject({
-      ...failed,
-      type: 'book',
-    })
-    expect(await run(await machine('book'), storage())).toEqual(seats)
+    const commands = ['1A', '2B', '1A'].map((seat) => booking(seat))
+    expect(await run(await machine('book'), storage(), { commands })).toEqual(seats)
+    function loseDatabase(): void {
+      for (const name of readdirSync(directory).filter((it) => it.startsWith('shop.db')))
+        rmSync(join(directory, name), { recursive: true })
+    }
+    // The successes lie before an ordinary failure. The second round begins with a database that the log has built.
+    for (let round = 0; round < 2; round++) {
+      expect(await run(await machine('book'), storage())).toEqual(seats)
+      loseDatabase()
+      const error = await run(await machine('reserve'), storage())
+      expect(error).toMatchObject({ ...failed, type: 'book' })
+      expect(await run(await machine('book'), storage())).toEqual(seats)
+    }
   })
 })
 

@@ -154,6 +154,16 @@ describe('a replay that gives another state without a throw', () => {
     expect([theatre.notices.at(-1), theatre.ready.size]).toEqual(['a replay-differs', 1])
   })
 
+  it('warns at each start, and not when the old code is back', async () => {
+    const theatre = sold()
+    for (const machine of [changed, changed, first]) {
+      await theatre.stop('a')
+      theatre.start(machine, 'a', { strict: machine === first })
+    }
+    expect(theatre.notices.filter((it) => it === 'a replay-differs')).toHaveLength(2)
+    expect(theatre.read()).toEqual(SOLD)
+  })
+
   it('stops a strict server before a snapshot, until the old code or the option comes', async () => {
     const theatre = sold()
     await theatre.stop('a')

@@ -39,6 +39,18 @@ export class FailedEntries {
     return this.#countUpTo(index) % 2 === 1
   }
 
+  /** The failed entries from `first` to `last`. */
+  between(first: Index, last: Index): Index[] {
+    const bounds = this.#bounds
+    const found: Index[] = []
+    const count = this.#countUpTo(first)
+    for (let at = count - (count % 2); at < bounds.length && bounds[at]! <= last; at += 2) {
+      const end = Math.min(bounds[at + 1]!, last + 1)
+      for (let index = Math.max(bounds[at]!, first); index < end; index++) found.push(index)
+    }
+    return found
+  }
+
   /** Forgets entries before this index, as the log does. */
   compact(before: Index): void {
     const count = this.#countUpTo(before)

@@ -222,6 +222,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
 
   #onDiskEvent(event: DiskEvent): DiskEvent | Omit<LoadedEvent, 'at'> {
     if (event.type === 'restored') {
+      this.#replay.saved = new Set(event.failed)
       const { version: machineVersion, clock, versionHashes, build } = this.machine
       const machine = { hasClock: clock === true, versionHashes, build }
       // A crash can leave a backup's database with the rows of the old cluster.
@@ -351,7 +352,8 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     this.#applied = { index, term: batch.term }
     if (this.#database.hasOpenTransaction) this.#delayCommit()
     else this.#onCommitted()
-    const { outcomes } = this.facts()
+    const { outcomes, failed } = this.facts()
+    this.#replay.copyFailures(failed, batches[0]!.batch.index, index)
     this.#events.next({ type: 'applied', at: scheduler.now(), index, batches, outcomes })
     const barrier = batch.index === this.#database.index ? this.#findBarrier(batch) : undefined
     if (barrier !== undefined) yield* this.#hash(barrier)

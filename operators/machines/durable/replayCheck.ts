@@ -4,6 +4,7 @@ import type { Outcomes } from '../../../lib/state/outcomes.ts'
 import type { Index, Millis } from '../../../lib/types.ts'
 import { findDoubts } from '../replay/doubts.ts'
 import type { Task } from './tasks.ts'
+import type { FailedEntries } from '../common/failedEntries.ts'
 
 interface Waiter {
   readonly index: Index
@@ -13,6 +14,8 @@ interface Waiter {
 
 /** Keeps a transaction open while a failure of a replay is checked: a commit would make it final. */
 export class ReplayCheck {
+  /** The failures that the storage had at the start. */
+  saved: ReadonlySet<Index> = new Set()
   #state!: State
   #waiter: Waiter | undefined
   #stopped: Error | undefined
@@ -34,6 +37,14 @@ export class ReplayCheck {
       this.emit(doubted)
     }
     yield { then } as PromiseLike<unknown>
+  }
+
+  /** Call it before the results of these entries leave. Without their failures, the bookmark could not check a new database. */
+  copyFailures(entries: FailedEntries, first: Index, last: Index): void {
+    // Marble tests keep their columns only without further saves.
+    if (this.#state.config.isInRealTime !== true) return
+    const failed = entries.between(first, last).filter((index) => !this.saved.has(index))
+    if (failed.length > 0) this.emit({ type: 'failuresStored', at: this.now(), failed })
   }
 
   onState(state: State): void {

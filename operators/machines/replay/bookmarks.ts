@@ -49,7 +49,7 @@ export class Bookmarks {
   #unsaved: string | undefined
 
   constructor(
-    private readonly driver: Pick<MachineDriver<never, unknown>, 'storage' | 'replay'>,
+    private readonly driver: Pick<MachineDriver<never, unknown>, 'storage' | 'replay' | 'facts'>,
     private readonly settings: EngineSettings & Reporting,
     /** `undefined` for the default storage, which ends with its node. */
     private readonly given: (Storage & Bookmarked) | undefined,
@@ -107,8 +107,9 @@ export class Bookmarks {
       cluster: cluster.identity.id,
       server: config.id,
       lastFailed: failed.findLast((it) => it <= index && !replay?.isUnsaved(it)) ?? base,
-      unsaved: replay?.unsaved() ?? [],
-      hash: this.#hash,
+      // A database of version 0.2 does not say which of its entries have failed.
+      unsaved: replay?.unsaved() ?? [[0, Math.min(index, this.driver.facts().failed.base)]],
+      hash: missedHashOf(state) ?? this.#hash,
     }
     const text = JSON.stringify(bookmark)
     this.#index = index
@@ -134,6 +135,7 @@ export class Bookmarks {
     const state = this.#state
     const { replay } = this.driver
     if (!this.given || !state || !replay || !hasCheckedState(state)) return EMPTY
+    if (missedHashOf(state) !== undefined) return EMPTY
     const { comparison, snapshots, log } = state
     const { index, value$ } = replay.hash()
     const term = termAt(log, index)
@@ -154,6 +156,12 @@ const hasCheckedState = (state: State): boolean =>
   !isUnchecked(state.comparison.replay) &&
   state.snapshots.restoring === undefined &&
   !isStateless(state)
+
+/** It counts until a snapshot covers its entry. */
+function missedHashOf({ comparison, snapshots }: State): HashAt | undefined {
+  const { missedHash } = comparison.replay
+  return missedHash && missedHash.index > (snapshots.latest?.index ?? 0) ? missedHash : undefined
+}
 
 const isAtHash = ({ comparison, appliedIndex }: State): boolean =>
   comparison.replay.hash?.index === appliedIndex

@@ -5,6 +5,16 @@ import {
   UNKNOWN_FAILURES,
 } from '../../../../operators/machines/common/failedEntries.ts'
 
+it('lists the failed entries between two indexes', () => {
+  const entries = new FailedEntries()
+  entries.add(1, [2, 3, 4, 7, 9, 10])
+  expect([entries.between(3, 9), entries.between(5, 6), entries.between(1, 20)]).toEqual([
+    [3, 4, 7, 9],
+    [],
+    [2, 3, 4, 7, 9, 10],
+  ])
+})
+
 it('failed entries are those that were added, after compaction and a snapshot too', () => {
   fc.assert(
     fc.property(fc.array(fc.boolean()), fc.nat(10), (failures, dropped) => {
