@@ -40,9 +40,9 @@ it.each([1, 2, 3])(
 )
 
 it.each([
-  ['log', /version 300000000000000[01]/],
+  ['log', /version 3000000000000002/],
   ['snapshot', /version 3000000000000000/],
-  ['database', /format 3.*upgrade rxraft/],
+  ['database', /format 4.*upgrade rxraft/],
 ])('after the switch, version 0.2 stops at the %s, and harms nothing', async (kind, refusal) => {
   const directory = mkdtempSync(join(tmpdir(), 'rxraft-seal-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
