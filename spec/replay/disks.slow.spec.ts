@@ -23,7 +23,11 @@ const small = { segmentSize: 1 << 16 }
 async function run<C, T>(
   machine: Shop | DurableMachine<C, unknown>,
   storage: Storage,
-  { commands = [] as readonly T[], isOrderly = true, query = ALL as unknown } = {},
+  {
+    commands = [],
+    isOrderly = true,
+    query = ALL,
+  }: { commands?: readonly T[]; isOrderly?: boolean; query?: unknown } = {},
 ): Promise<unknown> {
   const node = raft({ ...OPTIONS, machine: machine as Shop, storage, strict: true })
   const running = node.connect()

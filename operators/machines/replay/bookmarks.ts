@@ -142,12 +142,12 @@ export class Bookmarks {
     // A replay that corrects a difference is welcome, and a snapshot leaves nothing to replay.
     if (comparison.difference || !term || index <= (snapshots.latest?.index ?? 0)) return EMPTY
     return value$.pipe(
-      takeUntil(timer(HASH_MS, this.settings.scheduler)),
       filter((value) => value !== UNHASHED),
       tap((value) => {
         this.#hash = { index, term, value }
         this.#write(this.#state!)
       }),
+      takeUntil(timer(HASH_MS, this.settings.scheduler)),
     )
   }
 }
