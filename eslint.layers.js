@@ -14,6 +14,7 @@ const ADAPTERS = [...RX, 'node:*', './adapters/*']
 const ADAPTER_VALUES = [
   './lib/clock/chance.ts',
   './lib/comparison/hashValue.ts',
+  './lib/levels.ts',
   ...[
     './lib/errors.ts',
     './lib/batch.ts',
@@ -67,6 +68,7 @@ export const EXCEPTIONS = {
   'operators/options/options.ts': ['Math.random', 'Date'],
   // A backup names its time, and a restored cluster takes its indexes from the wall clock.
   'operators/features/backup/createBackup.ts': ['Date'],
+  'operators/features/backup/firstSnapshot.ts': ['Date'],
   'operators/features/backup/newPosition.ts': ['Date'],
   'operators/features/backup/types.ts': ['Date'],
   // Servers on other machines watch this file in real time.

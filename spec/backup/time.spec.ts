@@ -61,7 +61,9 @@ describe.each([
 
 it("a reducer's backup of an earlier release continues at the time when it was taken", async () => {
   const backup = await backupAt(reducer(), TIME)
-  const { seal: _seal, now: _now, ...header } = await verifyBackup(backup)
+  const header = { ...(await verifyBackup(backup)) }
+  delete header.seal
+  delete header.now
   const [reader, writer] = [new BackupReader(backup, {}), new BackupWriter()]
   const createdAt = new Date(TIME + 1).toISOString()
   const earlier = [writer.firstLine(2), writer.header({ ...header, createdAt })]

@@ -31,7 +31,7 @@ export const shop = (commands: object): Shop =>
     initial: {},
     commands: commands as { book: typeof book },
     queries: { all: (seats: Seats) => seats },
-  }) as unknown as Shop
+  })
 
 export const first = shop({ book })
 export const renamed = shop({ reserve: book })
