@@ -18,6 +18,7 @@ export const asksBeforeBootstrap = ({ log, config }: State): boolean =>
  */
 export function firstLevel(state: State): number | undefined {
   const { members, comparison, config, clock } = state
+  if (config.sealsLater === true) return undefined
   const levels = fullMembers(members)
     .filter((id) => id !== config.id && comparison.peers.has(id))
     .map((id) => sealOfPeer(state, id))

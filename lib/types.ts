@@ -142,6 +142,8 @@ export interface ProtocolConfig {
   readonly isStrict?: boolean
   /** No marble test has drawn this server, so it may send and save more than earlier versions. Default false. */
   readonly isInRealTime?: boolean
+  /** Entry 1 gets no level: marble tests have drawn the seals that follow it. Default false. */
+  readonly sealsLater?: boolean
   /**
    * The shortest time without contact to the leader, in ms, after which a follower campaigns. Within this time it refuses its vote
    * to others.

@@ -36,6 +36,7 @@ export function resolveSettings<S, C, R, Q, A>(
   checkCommandFits(filled)
   checkAdapters(given)
   const { random } = given
+  const isInRealTime = given.scheduler === undefined || filled.shortcuts
   const isSnapshotProportional =
     (given.snapshotEntries ?? given.snapshotBytes) === undefined && !isDurable(given.machine)
   return {
@@ -50,7 +51,9 @@ export function resolveSettings<S, C, R, Q, A>(
       compares: true,
       lastAcceptedLoss: filled.acceptLossUpTo,
       isStrict: filled.strict === true,
-      isInRealTime: given.scheduler === undefined || filled.shortcuts,
+      isInRealTime,
+      // A database needs its level for the first migration.
+      ...(!isInRealTime && !isDurable(given.machine) && { sealsLater: true }),
     },
   }
 }

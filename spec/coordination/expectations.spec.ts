@@ -219,10 +219,13 @@ it('every call with a signal as its only option finds unknown ones', async () =>
   await Promise.all(calls.map((call) => expect(call).rejects.toThrow('write signal')))
 })
 
-it("a new cluster gives its first job today's rules, also without a member that has never run", async () => {
-  const { b, settle } = createWorld({ absent: 'c' })
-  const job = await settle(b.queue('q').get(await settle(b.queue('q').add(1))))
-  expect(job!.addedAt).toBeDefined()
+it('a new cluster switches its rules without a member that has never run, after 5 s', async () => {
+  const { b, pass, settle } = createWorld({ absent: 'c' })
+  const addedAt = async () =>
+    (await settle(b.queue('q').get(await settle(b.queue('q').add(1)))))!.addedAt
+  expect(await addedAt()).toBeUndefined()
+  pass(5000)
+  expect(await addedAt()).toBeDefined()
 })
 
 it('add tells that once has swallowed a job, and keeps its order', async () => {
