@@ -16,8 +16,8 @@ export function loadBookmark(turn: Turn, loaded: LoadedEvent): Turn {
     .flatMap((text) => (text === undefined ? [] : [JSON.parse(text) as Bookmark]))
     .filter((found) => isOwn(found, state))
     .sort((a, b) => b.index - a.index)
-  const { directory, failed = [] } = loaded
-  const known = bookmark && { past: pastIn(bookmark, failed), hash: bookmark.hash }
+  const { directory } = loaded
+  const known = bookmark && { past: pastIn(bookmark, loaded), hash: bookmark.hash }
   const replay = { ...state.comparison.replay, directory, ...known }
   return update(turn, { comparison: { replay } })
 }
@@ -26,8 +26,10 @@ export function loadBookmark(turn: Turn, loaded: LoadedEvent): Turn {
 const isOwn = ({ cluster, server, term }: Bookmark, state: State): boolean =>
   cluster === state.cluster.identity.id && server === state.config.id && term <= state.term
 
-function pastIn({ index, term, lastFailed, unsaved }: Bookmark, saved: readonly Index[]): Past {
-  const after = saved.includes(lastFailed) ? 0 : lastFailed
+/** A storage forgets the failures that its snapshot covers. */
+function pastIn({ index, term, lastFailed, unsaved }: Bookmark, loaded: LoadedEvent): Past {
+  const { failed: saved = [], snapshot } = loaded
+  const after = saved.includes(lastFailed) ? Math.min(snapshot?.index ?? 0, lastFailed) : lastFailed
   const others = [...saved.map(alone), ...unsaved].sort(([a], [b]) => a - b)
   return { after, index, term, others }
 }

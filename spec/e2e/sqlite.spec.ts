@@ -67,7 +67,8 @@ describe('SQLite in a worker thread', () => {
 
 describe('SQLite in real processes', () => {
   it('has each acknowledged command once after kills of the leader, in a copy, and of all servers', async () => {
-    expect(await runSqliteTest(3, 1, 0)).toMatchObject({ verdict: 'clean', problems: [] })
+    const { verdict, problems } = await runSqliteTest(3, 1, 0)
+    expect(verdict, problems.join('\n')).toBe('clean')
   })
 
   it('keeps the sum of the example bank under kill -9', async () => {

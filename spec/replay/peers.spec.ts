@@ -112,6 +112,26 @@ describe('an ordinary failure that a server has not saved', () => {
   })
 })
 
+it('a bookmark says nothing of the failures that its snapshot covers', () => {
+  const theatre = new Theatre()
+  const { cluster } = theatre
+  theatre.book('1A')
+  cluster.crash('c')
+  theatre.book('1A')
+  cluster.pass(100)
+  theatre.finish(cluster.node('b').snapshot())
+  theatre.book('1A')
+  cluster.pass(100)
+  // Without a leader, b stays in its replay, and answers c with its bookmark.
+  const withoutLeader = pipe(
+    cluster.join('b'),
+    filter((event) => !('from' in event) || event.from !== 'a'),
+  )
+  theatre.start(first, 'b', { transport: withoutLeader }, 0)
+  theatre.start(first, 'c', {}, 2_500)
+  expect([theatre.errors.c, theatre.ready.has('c')]).toEqual([undefined, true])
+})
+
 const withoutNotes = ({ cluster }: Theatre): Transport =>
   pipe(
     filter(({ message }: Envelope) => !isNote(message)),
