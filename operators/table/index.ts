@@ -43,17 +43,18 @@ export interface Table<K extends Key, V> extends ReadonlyMap<K, V> {
  */
 export const Table = {
   /** Returns a table without rows. */
-  empty: <K extends Key, V>(options?: TableOptions<V>): Table<K, V> => from([], options),
+  empty: <K extends Key, V>(options?: TableOptions<V>): Table<K, V> => from<K, V>([], options),
   from,
   /** Whether this is a table, of any copy of the package. */
   isTable: (value: unknown): value is Table<Key, unknown> => isTable(value),
 }
 
 /** Returns a table with the rows of a `Map`, another table, or any pairs of key and row. Of equal keys the last counts. */
-function from<K extends Key, V>(
-  entries: Iterable<readonly [K, V]>,
+function from<K, V>(
+  // With `K extends Key`, the first keys would be the only ones that the compiler allows.
+  entries: Iterable<readonly [K, V]> & Iterable<readonly [Key, unknown]>,
   options: TableOptions<NoInfer<V>> = {},
-): Table<K, V> {
+): Table<Extract<K, Key>, V> {
   if (typeof entries !== 'object' || entries === null || !(Symbol.iterator in entries)) {
     throw new TypeError(
       `Table.from got ${describe(entries)}: expected pairs of key and row, such as a Map or Object.entries(object)`,
@@ -63,7 +64,7 @@ function from<K extends Key, V>(
   const [unknown] = Object.keys(rest)
   if (unknown !== undefined)
     throw new TypeError(`a table has no option "${unknown}": expected { indexes }`)
-  return withRows(emptyTable(indexes), pairsIn(entries)) as unknown as Table<K, V>
+  return withRows(emptyTable(indexes), pairsIn(entries)) as unknown as Table<Extract<K, Key>, V>
 }
 
 function* pairsIn(entries: Iterable<unknown>): Generator<readonly [unknown, unknown]> {

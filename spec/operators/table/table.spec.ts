@@ -70,6 +70,16 @@ describe('a table', () => {
   it('has the types of its keys, rows and indexes', () => {
     expectTypeOf(seats.by('price', 20)).toEqualTypeOf<IterableIterator<[string, Seat]>>()
     expectTypeOf(Table.from(new Map([[1, 'a']]))).toEqualTypeOf<Table<number, string>>()
+    const named = Table.from([['1A', 1]])
+    const listed = Table.from([[['a', 1], 1]])
+    const paired: Table<[string, number], number> = Table.from([[['a', 1], 1]])
+    const sides = Table.from(new Map<'left' | 'right', number>())
+    expectTypeOf(named).toEqualTypeOf<Table<string, number>>()
+    expectTypeOf(listed).toEqualTypeOf<Table<(string | number)[], number>>()
+    expectTypeOf(sides).toEqualTypeOf<Table<'left' | 'right', number>>()
+    expect(paired).toEqual(listed)
+    // @ts-expect-error -- A boolean is no key.
+    expect(() => Table.from([[true, 1]])).toThrow(TypeError)
     // @ts-expect-error A price is a number.
     seats.by('price', '20')
     // @ts-expect-error A boolean is no key.
