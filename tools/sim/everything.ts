@@ -11,6 +11,7 @@ import type { Script } from '../../testing/simulation/application/stage.ts'
 import type { Prng } from '../../testing/simulation/profile/prng.ts'
 import type { Report } from '../../testing/simulation/report.ts'
 import { Backups, copyDisk, restoreDisks, type Backup } from './backups.ts'
+import { tables } from './tables.ts'
 
 /** The share of the faults' time that each cluster gets. Each but the first begins with a backup of the one before. */
 const SHARES = [
@@ -18,9 +19,9 @@ const SHARES = [
   [0.5, 0.25, 0.25],
 ]
 
-/** Runs the preset `everything`, with backups and restores. It is asynchronous because they are. */
+/** Runs the preset `everything`, with tables, backups and restores. It is asynchronous because they are. */
 export async function simulateEverything(options: RunOptions): Promise<Report> {
-  const run = new ApplicationRun(presets.everything, options)
+  const run = new ApplicationRun({ ...presets.everything, tables }, options)
   let backups: Backups | undefined
   try {
     for (const share of SHARES[Number(run.chance.is(0.25))]!) {

@@ -3,6 +3,7 @@ import type { Stamp } from '../../../lib/entries/stamps.ts'
 import type { Index } from '../../../lib/types.ts'
 import type { ApplyContext } from '../../../operators/types/machine.ts'
 import type { RaftNode } from '../../../operators/types/node.ts'
+import { textOf, type Tables, type Words } from './words.ts'
 
 // The rules of the application. Each effect appends a word with all that `apply` was given, so a state shows each
 // command that was lost, doubled, or applied with another time, chance or version.
@@ -12,6 +13,9 @@ export type Part = (typeof PARTS)[number]
 
 /** The words of each part. Each ends with a space. */
 export type Books = Readonly<Record<Part, string>>
+
+/** The state of a reducer. */
+export type Kept = Readonly<Partial<Record<Part, Words>>>
 
 export interface Order {
   readonly id: number
@@ -27,7 +31,7 @@ export type Command = readonly [Part, Order]
 export type Query = readonly [Part | 'all', null]
 
 /** The result of a command is its word. */
-export type BooksNode = RaftNode<Command, string, Query, string, Partial<Books>>
+export type BooksNode = RaftNode<Command, string, Query, string, Kept>
 
 /** What the seed decides about the application. */
 export interface Rules {
@@ -39,6 +43,8 @@ export interface Rules {
   /** The first version that has a clock. */
   readonly clockSince: 0 | 1
   readonly canUpgradeFail: boolean
+  /** Without them, a reducer keeps texts. */
+  readonly tables: Tables | undefined
 }
 
 /** What a word records of its entry. `chance` is the entry's first random number. */
@@ -114,4 +120,7 @@ export const commandsIn = ({ ledger, notes }: Books): Index[] =>
 export const lastIndexIn = (text: string): Index =>
   indexOf(text.slice(text.lastIndexOf(' ', text.length - 2) + 1)) || 0
 
-export const booksOf = ({ ledger = '', notes = '' }: Partial<Books>): Books => ({ ledger, notes })
+export const booksOf = ({ ledger, notes }: Kept): Books => ({
+  ledger: textOf(ledger),
+  notes: textOf(notes),
+})

@@ -25,11 +25,13 @@ import {
   type Books,
   type Command,
   type Context,
+  type Kept,
   type Order,
   type Part,
   type Query,
   type Rules,
 } from './books.ts'
+import { addWord, textOf, type Words } from './words.ts'
 
 /** The code of one incarnation. */
 export interface Code {
@@ -40,9 +42,9 @@ export interface Code {
   readonly run: (index: Index, order: Order, enter: (order: Order) => string) => string
 }
 
-type PartReducer = Machine<string, Order, string, null, string>
+type PartReducer = Machine<Words, Order, string, null, string>
 
-export type BooksReducer = Machine<Partial<Books>, Command, string, Query, string>
+export type BooksReducer = Machine<Kept, Command, string, Query, string>
 
 interface CombinedBooks extends BooksReducer {
   readonly parts: Readonly<Record<Part, PartReducer>>
@@ -63,22 +65,35 @@ export const plainBooks = ({ rules, release, run }: Code): BooksReducer => ({
   clock: release >= rules.clockSince,
   apply: (books, [part, given], context) => {
     const word = run(context.index, given, (one) => enter(rules, [part, one], contextOf(context)))
-    return [withWord(books, [part, word]), word]
+    return [withWord(rules, books, [part, word]), word]
   },
   upgrade: (books, version, given) =>
-    upgradeWords(rules, upgradeContext(rules, version, given!)).reduce(withWord, books),
-  query: (books, [part]) => books[part as Part] ?? '',
+    upgradeWords(rules, upgradeContext(rules, version, given!)).reduce(
+      (next, word) => withWord(rules, next, word),
+      books,
+    ),
+  query: (books, [part]) => textOf(books[part as Part]),
   ...(rules.hasFingerprints && { fingerprint: (books) => fnv1a(JSON.stringify(booksOf(books))) }),
-  snapshot: (books) => PARTS.flatMap((part) => piecesOf(books[part]).map((text) => [part, text])),
-  restore: (books, piece) => withWord(books, piece as [Part, string]),
+  snapshot: (books) =>
+    PARTS.flatMap((part) => piecesOf(books[part] ?? emptyOf(rules)).map((words) => [part, words])),
+  restore: (books, piece) => {
+    const [part, words] = piece as [Part, Words]
+    return { ...books, [part]: withPiece(books[part] ?? '', words) }
+  },
 })
 
-const withWord = (books: Partial<Books>, [part, word]: readonly [Part, string]) => ({
+const emptyOf = ({ tables }: Rules): Words => tables?.empty ?? ''
+
+const withWord = (rules: Rules, books: Kept, [part, word]: readonly [Part, string]): Kept => ({
   ...books,
-  [part]: (books[part] ?? '') + word,
+  [part]: addWord(books[part] ?? emptyOf(rules), word),
 })
 
-const piecesOf = (text = ''): string[] => text.match(/.{1,500}/g) ?? ['']
+const piecesOf = (words: Words): Words[] =>
+  typeof words === 'string' ? (words.match(/.{1,500}/g) ?? ['']) : [words]
+
+const withPiece = (words: Words, piece: unknown): Words =>
+  typeof piece === 'string' ? addWord(words, piece) : (piece as Words)
 
 /** Throws if the upgrade fails. The upgrades of one entry share its `random`, so this does not call it. */
 function upgradeContext(rules: Rules, version: number, given: Given): Context {
@@ -106,22 +121,25 @@ export function combinedBooks(code: Code): CombinedBooks {
 }
 
 const partOf = ({ rules, release, run }: Code, part: Part): PartReducer => ({
-  initial: '',
+  initial: emptyOf(rules),
   version: ownVersion(part, release),
   clock: release >= rules.clockSince,
-  apply: (text, given, context) => {
+  apply: (words, given, context) => {
     const word = run(context.index, given, ({ id, isInvalid }) => {
       if (isInvalid) throw new Error('refused')
       return wordOf(rules, part, id, contextOf(context))
     })
-    return [text + word, word]
+    return [addWord(words, word), word]
   },
-  upgrade: (text, version, given) =>
-    text + wordOf(rules, part, 'up', upgradeContext(rules, version, given!)),
-  query: (text) => text,
-  ...(rules.hasFingerprints && { fingerprint: fnv1a }),
-  snapshot: piecesOf,
-  restore: (text, piece) => text + (piece as string),
+  upgrade: (words, version, given) =>
+    addWord(words, wordOf(rules, part, 'up', upgradeContext(rules, version, given!))),
+  query: (words) => textOf(words),
+  // A table needs no hook.
+  ...(rules.tables === undefined && {
+    ...(rules.hasFingerprints && { fingerprint: (words: Words) => fnv1a(textOf(words)) }),
+    snapshot: piecesOf,
+    restore: withPiece,
+  }),
 })
 
 export const booksIn = ({ contents }: CountedStore): Books => booksOf(Object.fromEntries(contents))

@@ -1,5 +1,6 @@
 import type { Millis } from '../../../lib/types.ts'
 import type { ChaosOptions } from '../faults/chaos.ts'
+import type { Tables } from './words.ts'
 
 /** What a run can have beside callers, deploys, upgrades, restarts and snapshots. */
 export type Feature =
@@ -29,6 +30,7 @@ export interface Preset {
   readonly pause: Millis
   /** The range of the option of that name. */
   readonly snapshotEntries: readonly [number, number]
+  readonly tables?: Tables
 }
 
 export const presets = {

@@ -1,4 +1,4 @@
-import { defer, takeWhile, tap, type Observable } from 'rxjs'
+import { defer, map, takeWhile, tap, type Observable } from 'rxjs'
 import type { Index, NodeId } from '../../../lib/types.ts'
 import { partsOf } from '../../../operators/combine/partsOf.ts'
 import { contextOf } from '../../../operators/features/streams/contexts.ts'
@@ -10,14 +10,16 @@ import {
   PARTS,
   type Books,
   type Command,
+  type Kept,
   type Order,
 } from './books.ts'
 import { keepRunning, throwSometimes, work } from './handlers.ts'
 import { combinedBooks, soundCode } from './machines.ts'
 import type { Running, Stage } from './stage.ts'
 import type { States } from './states.ts'
+import { textOf, type Words, type WordTable } from './words.ts'
 
-type Event = FollowEvent<Partial<Books> | string, Command>
+type Event = FollowEvent<Kept | string, Command>
 
 /** A projection with a saved index and a live view, on each server. */
 export class Subscribers {
@@ -136,12 +138,17 @@ export class Subscribers {
     const part = release < NOTES_SINCE ? 'ledger' : stage.chance.pick(PARTS)
     const machine = combinedBooks(soundCode(rules, release))
     const reducer = machine.parts[part]
-    let text = ''
-    const project = (event: FollowEvent<string, Order>): void => {
-      if (event.type === 'reset') text = event.state
+    let words = reducer.initial
+    const project = (event: FollowEvent<Words, Order>): void => {
+      if (event.type === 'reset') words = event.state
       else if (!event.command.isInvalid)
-        [text] = reducer.apply(text, event.command, contextOf(event))
-      states.check(at.id, 'the projection of a part', { [part]: text }, { at: event.index })
+        [words] = reducer.apply(words, event.command, contextOf(event))
+      states.check(
+        at.id,
+        'the projection of a part',
+        { [part]: textOf(words) },
+        { at: event.index },
+      )
     }
     const feed$ = partsOf(at.node, machine)[part].follow()
     keepRunning(stage, at, feed$.pipe(tap(project)))
@@ -164,10 +171,13 @@ export class Subscribers {
   #watch(at: Running): void {
     const { stage } = this
     const { id, node } = at
+    const { tables } = stage.world.rules
     const usesQuery = stage.world.rules.isDurable || stage.chance.is(0.5)
     const text$ = usesQuery
       ? node.liveQuery(['ledger', null])
-      : node.select(({ ledger = '' }) => ledger)
+      : node
+          .select(({ ledger }) => ledger as WordTable | undefined)
+          .pipe(tables?.view ?? map((words) => textOf(words)))
     let atLeast = stage.model.base
     const show = (ledger: string): void => {
       this.states.served(id, 'the live view', { ledger }, { atLeast })

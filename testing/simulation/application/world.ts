@@ -34,6 +34,7 @@ export function drawWorld(preset: Preset, chance: Prng): World {
     hasFingerprints: !has('bugs') || has('strikes'),
     clockSince: chance.pick([0, 1] as const),
     canUpgradeFail: has('failingUpgrades') && chance.is(0.6),
+    tables: preset.tables,
   }
   return {
     preset,
