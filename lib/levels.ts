@@ -14,6 +14,10 @@ const LEVELS = {
   // The next release.
   levelInFirstEntry: 3,
   disguisedSqlNames: 3,
+  tuningInMigrations: 3,
+  textsLikeTimes: 3,
+  stepwiseFirstMigrations: 3,
+  foldersAsTheirTools: 3,
 } as const
 
 /** The highest level of this release. */

@@ -28,6 +28,8 @@ export interface DurableContext<C> {
 export interface DurableUpgrade extends Omit<DurableEntry<never>, 'command'> {
   /** The log has this upgrade under its hash in `formerHashes`. */
   readonly isFormer?: boolean
+  /** The log has this upgrade under its hash in `earlierHashes`. */
+  readonly isEarlier?: boolean
   /** The level of `node.seal` in force, or 0. */
   readonly seal?: number
 }
@@ -88,6 +90,8 @@ export interface DurableMachine<C, R, Q = never, A = never> {
    * upgrade as it ran there, and does so for an entry with `isFormer`. Read after `open`.
    */
   readonly formerHashes?: readonly string[]
+  /** The same for release 0.3, and an entry with `isEarlier`. Default: `versionHashes`. */
+  readonly earlierHashes?: readonly string[]
   /** What errors call the upgrade to each version, such as the name of its file. Read after `open`. */
   readonly versionNames?: readonly string[]
   /** Names the database's software. Servers warn if theirs differ. Read after `open`. */

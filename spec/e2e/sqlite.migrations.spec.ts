@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { lastValueFrom } from 'rxjs'
 import { migrationsIn } from 'rxraft/machine/sqlite'
@@ -62,4 +62,43 @@ it('a command that 101af34 has refused fails in a replay, and runs after the sec
   server.removeDatabase()
   await server.start()
   expect(await server.select()).toEqual([{ v: 1 }])
+})
+
+const FLYWAY = {
+  'V1__a.sql': 'create table t (v); insert into t values (7)',
+  'V2__b.sql': 'update t set v = v * 100;\n-- == DOWN ==\nupdate t set v = v + 1',
+  'V2.1__c.sql': 'update t set v = v + 50',
+}
+
+it('a folder keeps the order and the parts that 0.3 has run, and a new cluster has the right ones', async () => {
+  const library = await oldLibrary('620b42d')
+  const folder = folderWith({ ...FLYWAY, 'V1.5__d.java': '' })
+  const server = new Server('a', 'libsql')
+  await server.start({ library, migrations: library.machine.migrationsIn(folder) })
+  expect(await server.select()).toEqual([{ v: 5701 }])
+  writeFileSync(join(folder, 'V3__e.sql'), 'update t set v = -v;\n/* down */\ndelete from t')
+  await server.start({ migrations: migrationsIn(folder) })
+  await upgrade([server])
+  await server.stop()
+  server.removeDatabase()
+  await server.start({ migrations: migrationsIn(folder) })
+  expect(await server.select()).toEqual([{ v: -5701 }])
+
+  const fresh = new Server('a', 'libsql')
+  await fresh.start({ migrations: migrationsIn(folderWith(FLYWAY)) })
+  expect(await fresh.select()).toEqual([{ v: 750 }])
+})
+
+it('a file that 0.3 has run too early does not run again', async () => {
+  const library = await oldLibrary('620b42d')
+  const folder = folderWith(FLYWAY)
+  const server = new Server('a', 'libsql')
+  await server.start({ library, migrations: library.machine.migrationsIn(folder).slice(0, 2) })
+  await server.select()
+  await server.start({ migrations: migrationsIn(folder) })
+  await expect(upgrade([server])).rejects.toThrow('V2.1__c.sql has run already')
+  renameSync(join(folder, 'V2__b.sql'), join(folder, 'V3__b.sql'))
+  await server.start({ migrations: migrationsIn(folder) })
+  await upgrade([server])
+  expect(await server.select()).toEqual([{ v: 5700 }])
 })

@@ -5,8 +5,9 @@ import { resultCodeOf, type Connection, type Statement } from './drivers.ts'
 import { ConstraintViolated, messageOf, SqlError } from './errors.ts'
 import { isCorruption, isRepeatable } from './faults.ts'
 import { parse, refuse, split, type Parsed } from './parse.ts'
-import { DRIVER_REMEDY, PRESENT, SEAL_REMEDY, type Rules } from './rules.ts'
+import { DATE_FUNCTIONS, DRIVER_REMEDY, PRESENT, SEAL_REMEDY, type Rules } from './rules.ts'
 import { prepareSafely } from './safeText.ts'
+import { storedPresent, watchStoredDates } from './storedDates.ts'
 import type { Database, SqlParameters, SqlValue } from './types.ts'
 import { bind, fromSql, toRow } from './values.ts'
 
@@ -33,6 +34,8 @@ const EXACT_REMEDIES = {
   query: '',
 }
 
+const TUNING_REMEDY = '. A migration skips this statement once you have called node.seal(3)'
+
 function isAccepted(sql: string, rules: Rules): boolean {
   try {
     parse(sql, rules)
@@ -43,6 +46,11 @@ function isAccepted(sql: string, rules: Rules): boolean {
 }
 
 const NO_STATEMENT: Statement = { columns: () => [], run: () => 0, rows: () => [] }
+
+const run = ({ statement, columns }: Prepared, values: readonly SqlValue[]) =>
+  columns.length > 0 ? statement.rows(values) : statement.run(values)
+
+const isPresent = (value: SqlValue): boolean => typeof value === 'string' && PRESENT.test(value)
 
 /** Stands between the application and a connection, so that a statement has the same result on every server. */
 export class Guard {
@@ -56,8 +64,8 @@ export class Guard {
   corruption: Error | undefined
   /** Fails the running command, even if it catches the error. */
   #refusal: SqlError | undefined
-  /** The latest refusal that the exact rules would not make. */
-  #inexact: SqlError | undefined
+  /** The latest refusal that the rules of a higher level would not make. */
+  #inexact: { readonly error: SqlError; readonly remedy: string } | undefined
   #isLent = false
   #rules: Rules = { purpose: 'query', isExact: false }
   /** The callbacks of `onUndo` in the running command. */
@@ -74,7 +82,7 @@ export class Guard {
   }
 
   setRules(rules: Rules): void {
-    const names = ['purpose', 'isExact', 'seesDisguises'] as const
+    const names = ['purpose', 'isExact', 'seesDisguises', 'skipsTuning'] as const
     if (names.some((name) => rules[name] !== this.#rules[name])) this.clearCache()
     this.#rules = rules
   }
@@ -88,8 +96,8 @@ export class Guard {
       return result
     } catch (error) {
       // Within the command, the error keeps the text that servers of 101af34 give it.
-      if (this.#inexact !== undefined && error === this.#inexact)
-        this.#inexact.message += EXACT_REMEDIES[this.purpose]
+      if (this.#inexact !== undefined && error === this.#inexact.error)
+        this.#inexact.error.message += this.#inexact.remedy
       throw error
     } finally {
       this.#inexact = undefined
@@ -202,14 +210,17 @@ export class Guard {
     try {
       return parse(sql, this.#rules)
     } catch (error) {
-      if (isAccepted(sql, { ...this.#rules, isExact: true })) this.#inexact = error as SqlError
+      if (isAccepted(sql, { ...this.#rules, isExact: true }))
+        this.#inexact = { error: error as SqlError, remedy: EXACT_REMEDIES[this.purpose] }
+      else if (isAccepted(sql, { ...this.#rules, skipsTuning: true }))
+        this.#inexact = { error: error as SqlError, remedy: TUNING_REMEDY }
       throw error
     }
   }
 
   /** Reads all rows, because an unfinished statement blocks commits and checkpoints. */
   #execute(prepared: Prepared, parameters: SqlParameters): SqlValue[][] | number {
-    const { sql, statement, changes, clockUse, unknownCall } = prepared
+    const { sql, changes, clockUse, unknownCall } = prepared
     const clock = this.writing?.clock
     const remedy = this.#clockRemedy()
     if (clockUse !== undefined && remedy !== undefined) refuse(clockUse + remedy, sql)
@@ -226,7 +237,9 @@ export class Guard {
     }
     try {
       if (changes !== 'nothing' || prepared.framing) this.writing?.beforeWrite(prepared)
-      const result = prepared.columns.length > 0 ? statement.rows(values) : statement.run(values)
+      if (changes === 'rows' && this.#mayStorePresent(prepared, values))
+        return watchStoredDates(this.connection, () => run(prepared, values))
+      const result = run(prepared, values)
       if (clock?.readers.size) this.#checkPresent(prepared, values, [...clock.readers])
       return result
     } catch (error) {
@@ -241,22 +254,25 @@ export class Guard {
     return this.connection.define === undefined ? DRIVER_REMEDY : SEAL_REMEDY
   }
 
+  /** Only the rows can tell whether such a parameter is a time or a text, such as a title. */
+  #mayStorePresent(prepared: Prepared, values: readonly SqlValue[]): boolean {
+    if (!this.#rules.followsDates || !this.writing!.clock.isRunning || !values.some(isPresent))
+      return false
+    const program = (prepared.program ??= programCalls(this.connection, prepared.sql, values))
+    return [...DATE_FUNCTIONS.keys()].some((name) => program.has(`PureFunc ${name}`))
+  }
+
   /** SQLite keeps the present time out of indexes, whose entries it would not find again. But only for its own functions. */
   #checkPresent(prepared: Prepared, values: readonly SqlValue[], readers: readonly string[]): void {
     const isStored = (name: string): boolean => {
       if (prepared.changes === 'schema') return !prepared.makesTable && prepared.verb !== 'drop'
       const program = (prepared.program ??= programCalls(this.connection, prepared.sql, values))
       if (!program.has(`PureFunc ${name}`)) return false
-      return (
-        !program.has(`Function ${name}`) ||
-        values.some((value) => typeof value === 'string' && PRESENT.test(value))
-      )
+      return !program.has(`Function ${name}`) || values.some(isPresent)
     }
     const name = readers.find(isStored)
     if (name === undefined) return
-    this.#refusal = new SqlError(
-      `non-deterministic use of ${name}() in an index, a check or a generated column`,
-    )
+    this.#refusal = new SqlError(storedPresent(name))
     throw this.#refusal
   }
 

@@ -1,15 +1,17 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ConfigError } from '../../../lib/errors.ts'
 import { messageOf } from './errors.ts'
-import { migrationOf } from './migrationText.ts'
-import { lineCommentsOf } from './tokens.ts'
+import { headingsIn, markersIn } from './downParts.ts'
+import { byName, byVersion, needOfTool, NEEDS_CODE } from './migrationTools.ts'
+import { migrationOf, withEarlier } from './migrationText.ts'
+import { commentsOf } from './tokens.ts'
 
 /**
  * Reads the migrations of a folder: its `.sql` files, and the `migration.sql` or `up.sql` of each subfolder. They are in
- * the order of drizzle-kit's journal, or else of their names. Files and parts that undo a migration do not run. Throws
- * `ConfigError`.
+ * the order of drizzle-kit's journal, or else of their versions. Files and parts that undo a migration do not run. One
+ * that needs its own tool fails when it would run. Throws `ConfigError`.
  *
  * ```ts
  * const migrations = migrationsIn(new URL('./drizzle', import.meta.url))
@@ -18,13 +20,46 @@ import { lineCommentsOf } from './tokens.ts'
 export function migrationsIn(folder: string | URL): string[] {
   try {
     const path = typeof folder === 'string' ? folder : fileURLToPath(folder.href)
-    const names = namesInJournal(path) ?? sortedNames(path)
+    const journal = namesInJournal(path)
+    const { names, programs } = journal ? { names: journal, programs: [] } : listFolder(path)
     if (names.length === 0) throw new Error('it has none')
-    return names.map((name) => migrationOf(name, readSql(join(path, name))))
+    const texts = new Map(names.map((name) => [name, readSql(join(path, name))]))
+    const ordered = journal ?? [...names, ...programs].sort(byVersion)
+    const earlier = [...texts].map(([name, text]) => migrationOf(name, text, markersIn(text)))
+    return migrationsOf(ordered, texts).map((migration, i) => {
+      const other = earlier[i] ?? migration
+      return other === migration ? migration : withEarlier(migration, other)
+    })
   } catch (error) {
     throw new ConfigError('folder', String(folder), `a folder of .sql files (${messageOf(error)})`)
   }
 }
+
+/** A program takes no place of its own while SQL follows it, so that versions stay as earlier releases counted them. */
+function migrationsOf(names: readonly string[], texts: ReadonlyMap<string, string>): string[] {
+  const migrations: string[] = []
+  let program: string | undefined
+  for (const [i, name] of names.entries()) {
+    const text = texts.get(name)
+    if (text === undefined) {
+      program ??= name
+      continue
+    }
+    const { headings, unclear } = headingsIn(text)
+    const refusal = program
+      ? `${program}, which comes before it, ${NEEDS_CODE}`
+      : (needOfTool(name, text, names.slice(i + 1), names) ?? doubtAt(unclear))
+    migrations.push(migrationOf(name, text, headings, refusal))
+    program = undefined
+  }
+  if (program) migrations.push(migrationOf(program, '', new Map(), `it ${NEEDS_CODE}`))
+  return migrations
+}
+
+const doubtAt = (line: number | undefined): string | undefined =>
+  line === undefined
+    ? undefined
+    : `line ${line} may begin a down part: head the parts with "-- Up" and "-- Down", or else reword that comment`
 
 function namesInJournal(folder: string): string[] | undefined {
   const path = join(folder, 'meta', '_journal.json')
@@ -37,20 +72,30 @@ function namesInJournal(folder: string): string[] | undefined {
   }
 }
 
-/** Puts 2 before 10, in every locale. */
-const sortKey = (name: string): string =>
-  `${name.replace(/\d+/g, (n) => n.padStart(24, '0'))} ${name}`
+const PROGRAM = /^v?\d.*\.([cm]?[jt]s|go|py|rb|rs|java|kt|cs|php|sh)$/i
 
-function sortedNames(folder: string): string[] {
-  const names = readdirSync(folder)
-  return names
-    .filter((name) => !name.startsWith('.') && !isUndo(name, names))
-    .sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
-    .flatMap((name) => {
-      const nested = [`${name}/migration.sql`, `${name}/up.sql`]
-      const found = nested.find((path) => existsSync(join(folder, path)))
-      return found ?? (/\.sql$/i.test(name) ? name : [])
-    })
+/** `names` are the files of SQL, as release 0.3 ordered them. `programs` are the migrations that only their tool runs. */
+function listFolder(folder: string): { names: string[]; programs: string[] } {
+  const all = readdirSync(folder)
+  const [names, programs]: [string[], string[]] = [[], []]
+  for (const name of all.filter((one) => !one.startsWith('.') && !isUndo(one, all)).sort(byName)) {
+    const nested = [`${name}/migration.sql`, `${name}/up.sql`]
+    const found = nested.find((path) => existsSync(join(folder, path)))
+    if (found !== undefined || /\.sql$/i.test(name)) names.push(found ?? name)
+    else if (PROGRAM.test(name)) programs.push(name)
+    else programs.push(...hiddenIn(folder, name))
+  }
+  return { names, programs }
+}
+
+/** A program in a subfolder, or a file of Flyway, which also searches subfolders. */
+function hiddenIn(folder: string, name: string): string[] {
+  const path = join(folder, name)
+  if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) return []
+  return readdirSync(path)
+    .map((file) => `${name}/${file}`)
+    .filter((file) => PROGRAM.test(file) || /\/V\d[\d._]*__.*\.sql$/.test(file))
+    .sort(byName)
 }
 
 /** Knows the names of golang-migrate, yoyo, Postgrator, Flyway and db-migrate. */
@@ -66,7 +111,7 @@ function isUndo(name: string, names: readonly string[]): boolean {
 function readSql(path: string): string {
   // Git changes line ends on Windows, and all servers need the same texts.
   const text = readText(path).replaceAll('\r\n', '\n')
-  if (lineCommentsOf(text).some((comment) => /\r\s*[^\s-]/.test(comment.text)))
+  if (commentsOf(text).some((comment) => /^--[^]*\r\s*[^\s-]/.test(comment.text)))
     throw new Error(`${path} ends lines with CR, which ends no comment in SQL: save it with LF`)
   return text
 }

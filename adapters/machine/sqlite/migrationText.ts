@@ -1,41 +1,49 @@
-// A migration from a file is still a string of SQL. Comments in it carry the file's name and its down part.
-import { lineCommentsOf, lineEndsIn } from './tokens.ts'
+// A migration from a file is still a string of SQL. Comments in it carry the file's name, its down part, why it cannot
+// run, and what earlier releases ran in its place.
 
 const NAME = /^\/\* rxraft:file (.*?) \*\/ /
+const REFUSAL = /^\/\* rxraft:file .*? \*\/ \/\* rxraft:refused (.*?) \*\/ /
 const DOWN_LINE = '--rxraft:down '
+const EARLIER_LINE = '\n--rxraft:earlier '
 
-/** The markers of dbmate, goose, sql-migrate and the package `sqlite`. */
-const MARKER = /^--+\s*(migrate:|\+goose\s+|\+migrate\s+)?(up|down)\b(.*)/i
-/** What can follow a bare "up" or "down", so that a sentence which begins with that word is no marker. */
-const AFTER_BARE_MARKER = /^(\s*migrations?)?[\s-]*$/i
+const comment = (kind: string, text: string): string =>
+  `/* rxraft:${kind} ${text.replace(/[*\n\r]/g, '?')} */ `
 
-/** Keeps the numbers of all lines. */
-export function migrationOf(name: string, text: string): string {
-  const markers = markersIn(text)
+/** For each line with a heading, whether it begins a down part. */
+export type Headings = ReadonlyMap<number, boolean>
+
+/** Keeps the numbers of all lines. A refusal waits until the migration runs, because the data may have it already. */
+export function migrationOf(
+  name: string,
+  text: string,
+  headings: Headings,
+  refusal?: string,
+): string {
   let isDown = false
   const lines = text.split('\n').map((line, i) => {
-    isDown = markers.get(i) ?? isDown
+    isDown = headings.get(i) ?? isDown
     return isDown ? DOWN_LINE + line : line
   })
-  return `/* rxraft:file ${name.replace(/[*\n\r]/g, '?')} */ ${lines.join('\n')}`
-}
-
-/** For each line with a marker, whether it begins a down part. */
-function markersIn(text: string): Map<number, boolean> {
-  const markers = new Map<number, boolean>()
-  for (const comment of lineCommentsOf(text)) {
-    const [, tool, direction, rest = ''] = MARKER.exec(comment.text) ?? []
-    if (direction === undefined) continue
-    const before = text.slice(0, comment.start)
-    if (before.slice(before.lastIndexOf('\n') + 1).trim() !== '') continue
-    if (tool !== undefined || AFTER_BARE_MARKER.test(rest) || rest.startsWith(':'))
-      markers.set(lineEndsIn(before), direction.toLowerCase() === 'down')
-  }
-  return markers
+  // The word gives the migration another hash, and stops every other reader of the text.
+  const stop = refusal === undefined ? '' : `${comment('refused', refusal)}refused; `
+  return comment('file', name) + stop + lines.join('\n')
 }
 
 export const fileOf = (migration: string): string | undefined => NAME.exec(migration)?.[1]
 
+export const refusalOf = (migration: string): string | undefined => REFUSAL.exec(migration)?.[1]
+
+export const withEarlier = (migration: string, earlier: string): string =>
+  migration + `\n${earlier}`.replaceAll('\n', EARLIER_LINE)
+
+/** The text that release 0.3 had at this place of the list. */
+export function earlierText(migration: string): string {
+  const [present, ...lines] = migration.split(EARLIER_LINE)
+  return lines.length === 0 ? present! : lines.join('\n')
+}
+
 /** The text as release 101af34 ran it. */
 export const withDownPart = (migration: string): string =>
-  migration.replace(NAME, '').replace(new RegExp(`(^|\n)${DOWN_LINE}`, 'g'), '$1')
+  earlierText(migration)
+    .replace(NAME, '')
+    .replace(new RegExp(`(^|\n)${DOWN_LINE}`, 'g'), '$1')

@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto'
 import { ConfigError } from '../../../lib/errors.ts'
+import type { DurableUpgrade } from '../../../operators/types/durableMachine.ts'
 import type { Connection } from './drivers.ts'
 import { ConstraintViolated } from './errors.ts'
-import { fileOf, withDownPart } from './migrationText.ts'
+import { earlierText, fileOf, withDownPart } from './migrationText.ts'
 import type { Parsed } from './parse.ts'
 import { hasRandomRowIds } from './rules.ts'
 import { statementsOf } from './tokens.ts'
@@ -21,21 +22,31 @@ export function checkMigrations(migrations: unknown): void {
 export const nameOf = (migration: Migration, version: number): string =>
   (typeof migration === 'string' ? fileOf(migration) : undefined) ?? String(version)
 
-/** A migration that release 101af34 ran in another way has two hashes, so that the log says which way counts. */
+/** A migration that an earlier release ran in another way has several hashes, so that the log says which way counts. */
 export function traitsOf(migrations: readonly Migration[]) {
-  const versionHashes = migrations.map((migration) => {
+  const hashOf = (migration: Migration): string => {
     const isRefused = typeof migration === 'string' && statementsOf(migration).some(hasRandomRowIds)
     return hashMigration(migration) + (isRefused ? '!' : '')
-  })
+  }
   return {
-    versionHashes,
-    formerHashes: migrations.map((migration) => hashMigration(formerOf(migration))),
+    versionHashes: migrations.map(hashOf),
+    earlierHashes: migrations.map((migration) => hashOf(wayOf(migration, { isEarlier: true }))),
+    formerHashes: migrations.map((migration) =>
+      hashMigration(wayOf(migration, { isFormer: true })),
+    ),
     versionNames: migrations.map((migration, i) => nameOf(migration, i + 1)),
   }
 }
 
-export const formerOf = (migration: Migration): Migration =>
-  typeof migration === 'string' ? withDownPart(migration) : migration
+/** The migration as this entry runs it. */
+export function wayOf(
+  migration: Migration,
+  { isEarlier, isFormer }: Pick<DurableUpgrade, 'isEarlier' | 'isFormer'>,
+): Migration {
+  if (typeof migration !== 'string') return migration
+  if (isFormer) return withDownPart(migration)
+  return isEarlier ? earlierText(migration) : migration
+}
 
 const shortHash = (text: string): string =>
   createHash('sha256').update(text).digest('hex').slice(0, 12)
@@ -68,6 +79,6 @@ export function checkForeignKeys(connection: Connection): void {
   if (table === undefined) return
   throw new ConstraintViolated(
     `FOREIGN KEY constraint failed: a row of ${table} refers to no row of ${parent!}. ` +
-      'Nothing cascades in an upgrade that rebuilds a table, so delete or update such rows in the migration',
+      'Nothing cascades in an upgrade that rebuilds a table, so upgrade one version at a time, or delete or update such rows in the migration that rebuilds',
   )
 }

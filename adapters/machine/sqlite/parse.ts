@@ -77,7 +77,7 @@ export function parse(sql: string, rules: Rules): Parsed {
   }
   const tokens = statements[0]!
   const refusal = purpose === 'query' ? refusalInQuery(tokens) : refusalInCommand(tokens, rules)
-  const framing = purpose === 'migration' ? framingOf(tokens) : undefined
+  const framing = purpose === 'migration' ? framingOf(tokens, rules) : undefined
   if (refusal !== undefined && framing === undefined) refuse(refusal, sql)
   return {
     sql: wellFormed(withPlainParameters(sql, tokens)),

@@ -10,6 +10,10 @@ export interface Rules {
   readonly isExact: boolean
   /** Without it, a statement can name a local table in single quotes, as the logs of 0.3 need. */
   readonly seesDisguises?: boolean
+  /** Without it, a migration fails for a pragma that only tunes the file, as the logs of 0.3 need. */
+  readonly skipsTuning?: boolean
+  /** Without it, a parameter "now" fails wherever it might reach an index, as the logs of 0.3 need. */
+  readonly followsDates?: boolean
 }
 
 const READ_VERBS = ['select', 'values', 'with']
@@ -173,8 +177,25 @@ function dateInputsAt(
 export const dateInputsOf = (tokens: readonly Token[], isExact: boolean): DateInput[] =>
   tokens.flatMap((_, at) => dateInputsAt(tokens, at, isExact) ?? [])
 
-/** What generators put around a migration. The machine runs none of it: it has its own transaction and check. */
-export function framingOf(tokens: readonly Token[]): 'keys off' | 'ignored' | undefined {
+/** Pragmas that change neither schema nor rows, nor what a later statement does. Logs replay with this list. */
+const TUNING =
+  `analysis_limit application_id auto_vacuum busy_timeout cache_size cache_spill checkpoint_fullfsync fullfsync
+  incremental_vacuum integrity_check journal_mode journal_size_limit locking_mode max_page_count mmap_size optimize
+  page_size quick_check secure_delete shrink_memory synchronous temp_store threads user_version wal_autocheckpoint
+  wal_checkpoint foreign_key_list index_info index_list table_info table_xinfo`.split(/\s+/)
+
+function isTuning(tokens: readonly Token[]): boolean {
+  if (hasAt(tokens, 0, 'vacuum')) return tokens.length === 1
+  const name = tokens[hasAt(tokens, 2, '.') ? 3 : 1]
+  return hasAt(tokens, 0, 'pragma') && TUNING.includes(name?.text ?? '')
+}
+
+/** What generators put around a migration. The machine runs none of it: it has its own transaction, check and settings. */
+export function framingOf(
+  tokens: readonly Token[],
+  { skipsTuning }: Rules,
+): 'keys off' | 'ignored' | undefined {
+  if (skipsTuning === true && isTuning(tokens)) return 'ignored'
   const words = tokens.flatMap(({ kind, text }) => (kind === 'symbol' ? [] : [text])).join(' ')
   if (/^pragma (foreign_keys (off|no|false|0)|defer_foreign_keys (on|yes|true|1))$/.test(words))
     return 'keys off'

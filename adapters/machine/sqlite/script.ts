@@ -2,12 +2,15 @@
 import type { Connection } from './drivers.ts'
 import { adviceOnQuotes, errorOfPrepare, withSingleQuotes } from './doubleQuotes.ts'
 import { SqlError } from './errors.ts'
+import { refusalOf } from './migrationText.ts'
 import { checkedStatements } from './parse.ts'
 import { lineEndsIn, quote } from './tokens.ts'
 import type { Database } from './types.ts'
 
 /** Adds the line to an error. With `mending`, a word in double quotes that names no column is a text. */
 export function runScript(db: Database, script: string, mending: Connection | undefined): void {
+  const refusal = refusalOf(script)
+  if (refusal !== undefined) throw new SqlError(refusal)
   for (const tokens of checkedStatements(script)) {
     const { start } = tokens[0]!
     const sql = script.slice(start, tokens.at(-1)!.end)

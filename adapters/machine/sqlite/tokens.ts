@@ -34,10 +34,10 @@ function* tokensOf(sql: string): Generator<Token> {
   }
 }
 
-/** The comments that begin with `--`, and where each begins. */
-export const lineCommentsOf = (sql: string): { text: string; start: number }[] =>
+/** The comments of both forms, and where each begins. */
+export const commentsOf = (sql: string): { text: string; start: number }[] =>
   [...sql.matchAll(TOKEN)].flatMap(({ 0: text, index: start }) =>
-    text.startsWith('--') ? [{ text, start }] : [],
+    text.startsWith('--') || text.startsWith('/*') ? [{ text, start }] : [],
   )
 
 export const lineEndsIn = (text: string): number => text.split('\n').length - 1

@@ -18,10 +18,11 @@ import { isRepeatable } from './faults.ts'
 import { unknownFunctions } from './functions.ts'
 import { Guard } from './guard.ts'
 import { recordDamage } from './localFiles.ts'
-import { checkForeignKeys, dropsParent, formerOf, nameOf } from './migrations.ts'
+import { checkForeignKeys, dropsParent, nameOf, wayOf } from './migrations.ts'
 import type { Parsed } from './parse.ts'
 import type { Rules } from './rules.ts'
 import { dropTemporaryObjects, runScript } from './script.ts'
+import { markUnfinished, markFinished, dropUnfinished } from './unfinished.ts'
 import type { Database, Migration, SqliteContext, SqliteOptions } from './types.ts'
 import { fromSql } from './values.ts'
 
@@ -69,6 +70,8 @@ const rulesAt = (level: number, purpose: Rules['purpose']): Rules => ({
   purpose,
   isExact: allows(level, 'exactSqlRules'),
   seesDisguises: allows(level, 'disguisedSqlNames'),
+  skipsTuning: allows(level, 'tuningInMigrations'),
+  followsDates: allows(level, 'textsLikeTimes'),
 })
 
 const NO_ENTRY: DurableUpgrade = { index: 0, term: 0 }
@@ -83,6 +86,8 @@ export class Writer<C, R> {
   #isInScript = false
   /** The hash of the changes that the transaction has summed up so far. */
   #sum = 0
+  /** The hash of the first migrations that are committed, while the node still takes them for part of its transaction. */
+  #sumOfSteps: number | undefined
   /** Changes when another connection writes. */
   #dataVersion: number | undefined
   readonly #changes: Changes
@@ -97,6 +102,7 @@ export class Writer<C, R> {
     private readonly options: Pick<SqliteOptions<C, R>, 'apply' | 'migrations'>,
     driver: Driver,
   ) {
+    dropUnfinished(connection)
     this.#changes = new Changes(connection)
     this.#clock = new SqlClock(connection, driver)
     this.#deferredKeys = new DeferredKeys(connection)
@@ -188,16 +194,33 @@ export class Writer<C, R> {
 
   /** Throws `SqlError` if the migration fails on every server, after a rollback of the transaction. */
   upgrade(version: number, entry = NO_ENTRY): void {
+    const isStepwise = entry.index === 1 && allows(entry.seal ?? 0, 'stepwiseFirstMigrations')
+    if (isStepwise && this.#upgrades.size > 0) this.#commitStep()
     const upgrades = [...this.#upgrades.set(version, entry)]
     try {
       this.#migrate(version, entry)
     } catch (error) {
       this.rollback()
+      if (error instanceof SqlError && this.#sumOfSteps !== undefined) this.#dropSteps()
       if (error !== NEEDS_KEYS_OFF) throw error
       this.connection.exec('pragma foreign_keys = off')
       this.#areKeysOff = true
       for (const upgrade of upgrades) this.upgrade(...upgrade)
     }
+  }
+
+  /** Each migration of a new cluster has foreign keys on or off as if it ran alone, so each needs a transaction. */
+  #commitStep(): void {
+    this.#sumOfSteps = this.changes()
+    markUnfinished(this.connection)
+    this.#sql.commit.run([])
+    this.#end()
+  }
+
+  #dropSteps(): void {
+    dropUnfinished(this.connection)
+    this.#sumOfSteps = undefined
+    this.#end()
   }
 
   rehearse(from: number, to: number): void {
@@ -207,15 +230,19 @@ export class Writer<C, R> {
 
   #migrate(version: number, entry: DurableUpgrade): void {
     const guard = this.#guard
-    const migration = this.options.migrations![version - 1]!
+    const given = this.options.migrations![version - 1]!
+    const name = nameOf(
+      wayOf(given, { isEarlier: Boolean(entry.isEarlier || entry.isFormer) }),
+      version,
+    )
     const failed = (cause: unknown) =>
-      new SqlError(`migration ${nameOf(migration, version)} failed: ${messageOf(cause)}`, { cause })
+      new SqlError(`migration ${name} failed: ${messageOf(cause)}`, { cause })
     this.#begin()
     this.changes()
     this.#changes.suspend()
     this.#clock.set(entry, version)
     try {
-      this.#run(entry.isFormer ? formerOf(migration) : migration, entry)
+      this.#run(wayOf(given, entry), entry)
     } catch (cause) {
       throw guard.failure ?? failed(cause)
     }
@@ -266,7 +293,9 @@ export class Writer<C, R> {
       if (value === undefined) this.#sql.remove.run([key])
       else this.#sql.put.run([key, value])
     }
+    if (this.#sumOfSteps !== undefined) markFinished(this.connection)
     this.#sql.commit.run([])
+    this.#sumOfSteps = undefined
     this.#end()
   }
 
@@ -303,7 +332,7 @@ export class Writer<C, R> {
     if (this.#areKeysOff) this.connection.exec('pragma foreign_keys = on')
     this.#isInTransaction = this.#areKeysOff = false
     this.#upgrades.clear()
-    this.#sum = 0
+    this.#sum = this.#sumOfSteps ?? 0
   }
 
   checkSoleWriter(): void {

@@ -4,6 +4,7 @@ import { MachineFailed, MigrationChanged, UnknownVersion } from '../../../lib/er
 import type { AppliedBatch } from '../../../lib/events.ts'
 import type { Stamp } from '../../../lib/entries/stamps.ts'
 import { hasPresentUpgrades, namingIn } from '../../../lib/entries/naming.ts'
+import { allows } from '../../../lib/levels.ts'
 import { read } from '../../../lib/log.ts'
 import type { State } from '../../../lib/state.ts'
 import { firstChanged, hashesIn, versionIn } from '../../../lib/entries/upgrades.ts'
@@ -14,19 +15,33 @@ import { wait, type Task } from './tasks.ts'
 
 type Upgradable = Pick<
   DurableMachine<never, unknown>,
-  'version' | 'versionHashes' | 'formerHashes' | 'versionNames' | 'upgrade'
+  'version' | 'versionHashes' | 'earlierHashes' | 'formerHashes' | 'versionNames' | 'upgrade'
 >
 
-/** The machine's hashes, with the former one wherever a log or a database has that. */
+/** The machine's hashes, with that of an earlier release wherever a log or a database has that. */
 export const hashesBeside = (
-  { versionHashes = [], formerHashes = [] }: Upgradable,
+  { versionHashes = [], earlierHashes = [], formerHashes = [] }: Upgradable,
   recorded: readonly string[] = [],
 ): string[] =>
-  versionHashes.map((hash, i) => (recorded[i] === formerHashes[i] ? (recorded[i] ?? hash) : hash))
+  versionHashes.map((hash, i) =>
+    [earlierHashes[i], formerHashes[i]].includes(recorded[i]) ? (recorded[i] ?? hash) : hash,
+  )
 
 /** Only earlier releases write an upgrade without hashes, except in entry 1. */
-const hashesFor = (machine: Upgradable, batch: Batch): string[] =>
-  hashesBeside(machine, hashesIn(batch) ?? (hasPresentUpgrades(batch) ? [] : machine.formerHashes))
+function hashesFor(machine: Upgradable, batch: Batch): string[] {
+  const isPresent = allows(namingIn(batch)?.seal ?? 0, 'foldersAsTheirTools')
+  const ofRelease = hasPresentUpgrades(batch) ? machine.earlierHashes : machine.formerHashes
+  return hashesBeside(machine, hashesIn(batch) ?? (isPresent ? [] : ofRelease))
+}
+
+/** The first new version whose migration the database has had at another place, in the order of an earlier release. */
+function findRepeated(machine: Upgradable, { facts }: Journal, hashes: readonly string[]): number {
+  const { versionHashes = [], earlierHashes = versionHashes } = machine
+  const moved = facts.changes.versionHashes.filter((hash, i) => hash !== versionHashes[i])
+  const isRepeated = (hash: string, i: number): boolean =>
+    i >= facts.version && hash !== earlierHashes[i] && moved.includes(hash)
+  return hashes.findIndex(isRepeated) + 1
+}
 
 /** Runs all upgrades of an entry, or none. */
 export function* applyUpgrade(
@@ -39,12 +54,19 @@ export function* applyUpgrade(
   const version = versionIn(batch)!
   checkVersion(machine, version, index)
   const hashes = hashesFor(machine, batch)
+  const repeated = findRepeated(machine, journal, hashes.slice(0, version))
+  if (repeated > 0) {
+    const name = machine.versionNames?.[repeated - 1] ?? repeated
+    const text = `migration ${name} has run already: rename the files that have not run, so that they come last`
+    return failedUpgrade(batch, new Error(text))
+  }
   // The first migrations share entry 1 with the level.
   const seal = namingIn(batch)?.seal ?? journal.facts.seal
   for (let next = journal.facts.version + 1; next <= version; next++) {
-    const isFormer = hashes[next - 1] !== machine.versionHashes?.[next - 1]
+    const isOther = hashes[next - 1] !== machine.versionHashes?.[next - 1]
+    const isEarlier = isOther && hashes[next - 1] === machine.earlierHashes?.[next - 1]
     try {
-      const entry = { index, term, stamp, seal, isFormer }
+      const entry = { index, term, stamp, seal, isEarlier, isFormer: isOther && !isEarlier }
       const result = yield* wait(machine.upgrade?.(next, entry))
       if (result?.ok !== false) continue
       // Without hashes, a server with corrected code could not tell that the entry failed on the others.

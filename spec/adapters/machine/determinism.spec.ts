@@ -60,6 +60,28 @@ describe.each(drivers.filter((name) => name !== 'libsql'))('time and chance with
     expect(run(`update t set v = 'now'`)).toBeInstanceOf(SqlError)
     expect(run('select v from t')).toEqual([['2020-01-01']])
   })
+
+  it.each([
+    'create index i on t (date(lower(v)))',
+    "create index i on t (title) where strftime('%Y', v) > '2000'",
+    'alter table t add day as (date(v))',
+    "alter table t add u check (date(t.v) > '2000')",
+  ])('leave a text that only looks like a time alone, from level 3 on: %s', (sql) => {
+    const at = (level: number) => {
+      const { run } = inMemory(driver, [], level)
+      run(`create table t (title, v default (date('now')), w default (strftime('%Y')))`)
+      run(sql)
+      return run
+    }
+    const insert = 'insert into t (title) values (?)'
+    expect(at(2)(insert, 'Now')).toBeInstanceOf(SqlError)
+    const run = at(3)
+    expect(run(insert, 'Now')).toEqual([])
+    expect(run("update t set v = date('now', '+1 day') where title = ?", 'Now')).toEqual([])
+    expect(String(run('insert into t (v) values (?)', 'Now'))).toContain('non-deterministic use')
+    expect(String(run('update t set v = title where title = ?', 'Now'))).toContain('non-determ')
+    expect(run('select title, v from t')).toEqual([['Now', '2001-09-10']])
+  })
 })
 
 it('libsql names the drivers that have time and chance, and refuses its own random function', () => {

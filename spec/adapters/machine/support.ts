@@ -89,14 +89,17 @@ export const STAMPED: DurableUpgrade = {
 }
 
 /** A writer without files, whose entries have a stamp. */
-export function inMemory(name: DriverName, migrations: Migration[] = []) {
+export function inMemory(name: DriverName, migrations: Migration[] = [], seal = 0) {
   const driver = loadDriver(name)
   const connection = driver.connect(':memory:')
   claim(connection, 'memory')
   const options = { migrations, apply: (db: Database, command: Command) => command(db) }
   const writer = new Writer(connection, 'memory', options, driver)
-  const apply = (...commands: Command[]) =>
-    writer.apply(entriesOf(commands).map((entry) => ({ ...STAMPED, ...entry }))).map(valueOf)
+  const apply = (...commands: Command[]) => {
+    const entries = entriesOf(commands).map((entry) => ({ ...STAMPED, ...entry }))
+    const context = { version: migrations.length, seal, decode: (i: number) => commands[i]! }
+    return writer.apply(entries, seal === 0 ? undefined : context).map(valueOf)
+  }
   const run = (sql: string, ...values: SqlValue[]) => apply((db) => db.values(sql, ...values))[0]
   return { writer, apply, run }
 }
