@@ -29,6 +29,15 @@ export function decodeBinary(kind: number, bytes: Uint8Array): ArrayBufferView |
   return new Kind(buffer)
 }
 
+/** A reducer may call the methods of a `Buffer` in its state, so a snapshot keeps that class. A browser has none. */
+export const isBuffer = (value: object): boolean => globalThis.Buffer?.isBuffer(value) === true
+
+/** Creates a `Buffer` with memory of its own. */
+export function decodeBuffer(bytes: Uint8Array): Uint8Array {
+  const copy = new Uint8Array(bytes)
+  return globalThis.Buffer?.from(copy.buffer) ?? copy
+}
+
 const isLittleEndian = new Uint8Array(Uint16Array.of(1).buffer)[0] === 1
 
 function toLittleEndian(bytes: Uint8Array, kind: number): Uint8Array {

@@ -81,7 +81,8 @@ function skip(
     let parts = 0
     if (kind === KIND.text) {
       if (!isOrdinaryText(bytes, at - size, at, purpose !== 'command')) return false
-    } else if (kind === KIND.list) parts = size
+    } else if (kind === KIND.binary && purpose === 'state') return false
+    else if (kind === KIND.list) parts = size
     else if (kind === KIND.map) parts = 2 * size
     else if (kind !== KIND.extension) parts = records?.[form] ?? 0
     else if (records === undefined || !isRecord(heads)) return false

@@ -1,5 +1,5 @@
 import { isInstance } from '../../lib/support/values.ts'
-import { decodeBinary, encodeBinary, kindOfBinary } from './binary.ts'
+import { decodeBinary, encodeBinary, isBuffer, kindOfBinary } from './binary.ts'
 import { decodeDate, encodeDate } from './dates.ts'
 import { BINARY, EXT, FORM, type Purpose } from './format.ts'
 import { dataHead, extensionHead } from './heads.ts'
@@ -33,7 +33,7 @@ export function objectLeaf(value: object, purpose: Purpose): Raw | undefined {
   const kind = kindOfBinary(value)
   if (kind < 0) return undefined
   const bytes = encodeBinary(value, kind)
-  return BINARY[kind] === Uint8Array && purpose !== 'state'
+  return BINARY[kind] === Uint8Array && (purpose !== 'state' || isBuffer(value))
     ? new Raw(dataHead(FORM.bin8, bytes.length), bytes)
     : new Raw([...extensionHead(EXT.binary, 1 + bytes.length), kind], bytes)
 }

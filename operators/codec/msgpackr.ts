@@ -54,7 +54,7 @@ export function pack(value: unknown, purpose: Purpose, hasRepeats: boolean): Uin
 
 // Version 0.1.0 read 64 bits in a command as a number, so its logs must replay that way.
 const ofCommands = new Unpackr({ useRecords: false, int64AsType: 'number' })
-const ofStates = new Unpackr({ mapsAsObjects: false, copyBuffers: true })
+const ofStates = new Unpackr({ mapsAsObjects: false })
 
 /** msgpackr adds a field to `bytes`, and returns binary values of the same class: pass a plain view of your own. */
 export const unpack = (bytes: Uint8Array, start: number, end: number, purpose: Purpose): unknown =>
@@ -64,7 +64,7 @@ export const unpack = (bytes: Uint8Array, start: number, end: number, purpose: P
 export const SMALL_BYTES = 179
 const small = new Uint8Array(SMALL_BYTES)
 
-/** Unpacks up to `SMALL_BYTES`, and changes nothing in `bytes`. Only a state may contain binary values. */
+/** Unpacks up to `SMALL_BYTES`, and changes nothing in `bytes`. They must contain no binary value. */
 export function unpackSmall(
   bytes: Uint8Array,
   start: number,

@@ -1,3 +1,4 @@
+import { decodeBuffer } from './binary.ts'
 import {
   HOLE,
   ErrorBuilder,
@@ -72,7 +73,10 @@ export class Reader {
     }
     const names = form < FORM.map ? this.#records.get(form) : undefined
     if (names !== undefined) return this.#begin(this.#record(names))
-    if (kind === KIND.binary && this.purpose !== 'state') return bytes.subarray(at - size, at)
+    if (kind === KIND.binary) {
+      const data = bytes.subarray(at - size, at)
+      return this.purpose === 'state' ? decodeBuffer(data) : data
+    }
     return (at - start <= SMALL_BYTES ? unpackSmall : unpack)(bytes, start, at, this.purpose)
   }
 

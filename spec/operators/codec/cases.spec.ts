@@ -150,14 +150,19 @@ describe('a state', () => {
     expect(depthOf(restored(nested(20_000)))).toBe(20_000)
   })
 
-  it('binary values of a restored state have their own memory and are never a Buffer', () => {
+  it('binary values of a restored state have their own memory and keep their class', () => {
     const bytes = state.encode([Buffer.from('ab'), Uint8Array.of(1)])
     const old = releasedStates().encode([Buffer.from('ab'), Uint8Array.of(1)])
     for (const source of [bytes, Buffer.from(bytes), old, Buffer.from(old)]) {
       const found = state.decode(source) as Uint8Array[]
       source.fill(0)
-      expect(found).toStrictEqual([Uint8Array.of(97, 98), Uint8Array.of(1)])
+      expect(found).toStrictEqual([Buffer.from('ab'), Uint8Array.of(1)])
     }
+    expect(restored({ row: { hash: Buffer.from('ab') } })).toStrictEqual({
+      row: { hash: Buffer.from('ab') },
+    })
+    const inRelease = releasedStates().decode(state.encode(Buffer.from('ab'))) as Uint8Array
+    expect([...inRelease]).toEqual([97, 98])
   })
 })
 
