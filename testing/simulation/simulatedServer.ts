@@ -1,6 +1,6 @@
-import type { Subscription } from 'rxjs'
+import { noop, type Subscription } from 'rxjs'
 import type { Step } from '../../lib/turn.ts'
-import type { NodeId } from '../../lib/types.ts'
+import type { Millis, NodeId } from '../../lib/types.ts'
 import type { SimulatedDisk } from './disk/simulatedDisk.ts'
 import type { ServerClock } from './time/serverClock.ts'
 import { ObservedStore } from './workload/observedStore.ts'
@@ -65,6 +65,18 @@ export class SimulatedServer {
     const running = this.#running
     this.#onStopped()
     running?.unsubscribe()
+  }
+
+  /** Stops the node in order. `then` runs when it is down, unless it crashes or fails before. */
+  stop(timeout: Millis, then: () => void): void {
+    const { node } = this
+    const complete = (): void => {
+      if (this.node !== node) return
+      this.crash(1)
+      then()
+    }
+    node?.tools.steps$.subscribe({ complete, error: noop })
+    void node?.stop({ timeout })
   }
 
   #onStopped(error?: unknown): void {

@@ -2,6 +2,8 @@
  * Runs seeds, in a process of its own, until one reports a violation: the argument is a {@link Hunt} and
  * the last line of the output a {@link Catch}, or `null` when every seed passed.
  */
+import { simulateApplication } from '../../testing/simulation/application/applicationRun.ts'
+import { presets } from '../../testing/simulation/application/presets.ts'
 import { simulate } from '../../testing/simulation/simulate.ts'
 import { failures, scenarios } from '../../spec/replica/runs.ts'
 import { simulateEverything } from '../sim/everything.ts'
@@ -31,8 +33,6 @@ function hunt({ seeds, nodes, seconds, setting }: Hunt): Catch | null {
       seed,
       duration: seconds * 1000,
       durable: setting.durable ?? false,
-      application: setting.application ?? false,
-      subscribers: setting.subscribers ?? false,
       faults,
       workload,
       administration,
@@ -46,9 +46,20 @@ function hunt({ seeds, nodes, seconds, setting }: Hunt): Catch | null {
   return null
 }
 
-async function huntEverything({ seeds, nodes, seconds }: Hunt): Promise<Catch | null> {
+type PresetName = keyof typeof presets
+
+async function huntApplication(
+  name: PresetName,
+  { seeds, nodes, seconds, setting }: Hunt,
+): Promise<Catch | null> {
+  const preset = { ...presets[name], ...setting.preset }
   for (const seed of seeds) {
-    const [first] = (await simulateEverything({ seed, nodes, duration: seconds * 1000 })).violations
+    const run = { seed, nodes, duration: seconds * 1000 }
+    const { violations } =
+      name === 'everything'
+        ? await simulateEverything(run, preset)
+        : simulateApplication(preset, run)
+    const [first] = violations
     if (first !== undefined) return { seed, checker: first.checker, message: first.message }
   }
   return null
@@ -63,8 +74,7 @@ async function huntReplicas(seeds: readonly number[], words: string): Promise<Ca
 }
 
 const asked = JSON.parse(process.argv[2]!) as Hunt
-const { replicas, everything } = asked.setting
-const huntSeeds = everything === true ? huntEverything : hunt
-console.log(
-  JSON.stringify(await (replicas ? huntReplicas(asked.seeds, replicas) : huntSeeds(asked))),
-)
+const { replicas } = asked.setting
+const name = (Object.keys(presets) as PresetName[]).find((it) => asked.setting[it] === true)
+const huntSeeds = () => (name ? huntApplication(name, asked) : hunt(asked))
+console.log(JSON.stringify(await (replicas ? huntReplicas(asked.seeds, replicas) : huntSeeds())))

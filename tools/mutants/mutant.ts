@@ -1,4 +1,5 @@
 import type { Administration } from '../../testing/simulation/members/adminWorkload.ts'
+import type { Preset } from '../../testing/simulation/application/presets.ts'
 import type { ChaosOptions } from '../../testing/simulation/faults/chaos.ts'
 import type { EarlierCluster } from '../../testing/simulation/disk/earlierCluster.ts'
 import type { StoreOptions } from '../../testing/simulation/workload/store.ts'
@@ -33,8 +34,10 @@ export interface Setting {
   readonly application?: boolean
   /** Whether the servers have slow and throwing subscribers. */
   readonly subscribers?: boolean
-  /** Whether all features are on at once. Such a run reads only `nodes` and `seconds`. */
+  /** Whether all features are on at once. Such a run reads only `nodes`, `seconds` and `preset`. */
   readonly everything?: boolean
+  /** Changes the preset of the three above, so that more of its seeds meet the defect. */
+  readonly preset?: Partial<Preset>
   /** Runs the scenarios of `spec/replica` with these words in their names instead. */
   readonly replicas?: string
   /** Virtual seconds of faults. */

@@ -5,7 +5,7 @@ import {
   type RunOptions,
 } from '../../testing/simulation/application/applicationRun.ts'
 import type { ClusterRun } from '../../testing/simulation/application/clusterRun.ts'
-import { presets } from '../../testing/simulation/application/presets.ts'
+import { presets, type Preset } from '../../testing/simulation/application/presets.ts'
 import { serveEverywhere } from '../../testing/simulation/application/quietCluster.ts'
 import type { Script } from '../../testing/simulation/application/stage.ts'
 import type { Prng } from '../../testing/simulation/profile/prng.ts'
@@ -20,8 +20,11 @@ const SHARES = [
 ]
 
 /** Runs the preset `everything`, with tables, backups and restores. It is asynchronous because they are. */
-export async function simulateEverything(options: RunOptions): Promise<Report> {
-  const run = new ApplicationRun({ ...presets.everything, tables }, options)
+export async function simulateEverything(
+  options: RunOptions,
+  preset: Preset = presets.everything,
+): Promise<Report> {
+  const run = new ApplicationRun({ ...preset, tables }, options)
   let backups: Backups | undefined
   try {
     for (const share of SHARES[Number(run.chance.is(0.25))]!) {

@@ -13,7 +13,7 @@ import {
   type BooksReducer,
   type Code,
 } from './machines.ts'
-import type { World } from './world.ts'
+import type { Bug, World } from './world.ts'
 
 /** What the application needs of its stage. */
 interface Stage {
@@ -30,6 +30,13 @@ interface Stage {
 /** A fault within one machine: a command has another effect, or the opposite outcome. */
 type Strike = 'garbleCommand' | 'flipOutcome'
 
+/** What the code of one incarnation has done. */
+export interface Work {
+  readonly bug: Bug
+  /** The word of each entry that it has run; `undefined` for a failure. */
+  readonly words: ReadonlyMap<Index, string | undefined>
+}
+
 /** Gives each server that starts its code, and knows what its machine really has. */
 export class Application {
   /** The release of each server's last start. */
@@ -37,7 +44,7 @@ export class Application {
   /** The release that a server starts with once, in place of the newest. */
   readonly rollbacks = new Map<NodeId, number>()
   /** The bug that each server starts with. Default: the first of the world. */
-  readonly bugs = new Map<NodeId, number>()
+  readonly bugs = new Map<NodeId, Bug>()
   /** The first entry at which two machines, or two incarnations of one, did not do the same. */
   firstSplit: Index = Infinity
   /** The entries that have succeeded on any machine. */
@@ -48,8 +55,7 @@ export class Application {
   readonly struck = new Map<Index, NodeId>()
   /** The first word that a machine has made of each entry; `undefined` for a failure. */
   readonly #effects = new Map<Index, string | undefined>()
-  /** The entries at which the running code of each server has thrown. */
-  readonly #thrown = new Map<NodeId, Set<Index>>()
+  readonly #works = new Map<NodeId, Work>()
   readonly #databases = new Map<NodeId, SimulatedDatabase>()
   /** What each reducer has last restored, or put into a snapshot or a hash. */
   readonly #restored = new Map<NodeId, Books>()
@@ -118,28 +124,35 @@ export class Application {
     return database && booksIn(database.latest)
   }
 
+  /** The work of a server's last start. */
+  workOf(id: NodeId): Work {
+    return this.#works.get(id)!
+  }
+
   hasThrown(id: NodeId, index: Index): boolean {
-    return this.#thrown.get(id)!.has(index)
+    const { words } = this.workOf(id)
+    return words.has(index) && words.get(index) === undefined
   }
 
   #code(id: NodeId): Code {
     const { world, model } = this.stage
     const release = this.rollbacks.get(id) ?? world.release
     const bug = this.bugs.get(id) ?? world.bugs[0]!
-    const thrown = new Set<Index>()
+    const words = new Map<Index, string | undefined>()
     this.rollbacks.delete(id)
     this.releases.set(id, release)
-    this.#thrown.set(id, thrown)
+    this.#works.set(id, { bug, words })
     const run: Code['run'] = (index, order, enter) => {
       let word: string | undefined
       try {
-        if ((order.risk ?? 1) >= bug) return (word = this.#withStrike(id, index, order, enter))
+        if ((order.risk ?? 1) >= bug.risk) return (word = this.#withStrike(id, index, order, enter))
         model.struck.add(index)
+        if (bug.effect === 'changes the result') return (word = enter(order).replace(' ', '? '))
         // The text differs between servers, which must raise no alarm.
         throw new Error(`a bug on ${id}`)
       } finally {
-        if (word === undefined) thrown.add(index)
-        else this.succeeded.add(index)
+        words.set(index, word)
+        if (word !== undefined) this.succeeded.add(index)
         if (!this.#effects.has(index)) this.#effects.set(index, word)
         if (this.#effects.get(index) !== word) this.firstSplit = Math.min(this.firstSplit, index)
       }

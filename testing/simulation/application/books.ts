@@ -20,7 +20,7 @@ export type Kept = Readonly<Partial<Record<Part, Words>>>
 export interface Order {
   readonly id: number
   readonly isInvalid: boolean
-  /** From 0 to 1. A bug throws on the orders below some risk, and never on one without. */
+  /** From 0 to 1. A bug strikes the orders below some risk, and never one without. */
   readonly risk?: number
   readonly padding?: Uint8Array
 }

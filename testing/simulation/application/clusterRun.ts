@@ -8,6 +8,7 @@ import { AdminWorkload } from '../members/adminWorkload.ts'
 import { Callers } from './callers.ts'
 import { Consumers, type Handled } from './consumers.ts'
 import { Operator } from './operator.ts'
+import { OrderlyStops } from './orderlyStops.ts'
 import type { Script, Stage } from './stage.ts'
 import { States } from './states.ts'
 import { Subscribers } from './subscribers.ts'
@@ -26,6 +27,7 @@ export class ClusterRun {
   readonly callers: Callers
   readonly subscribers: Subscribers | undefined
   readonly consumers: Consumers | undefined
+  readonly stops: OrderlyStops
   readonly operator: Operator
 
   constructor(
@@ -39,7 +41,8 @@ export class ClusterRun {
       this.consumers = new Consumers(stage, this.states, handled)
     }
     new Replays(stage)
-    this.operator = new Operator(stage, this.states)
+    this.stops = new OrderlyStops(stage)
+    this.operator = new Operator(stage, this.states, this.stops)
   }
 
   /** Starts the cluster, and runs it until its faults have ended. */
@@ -61,6 +64,7 @@ export class ClusterRun {
     // They would stop at their next read, in the middle of a check.
     for (const server of cluster.running) if (server.disk.isCorrupt) server.crash(0)
     recorder.healed()
+    yield* stage.until('a stop ends', () => this.stops.missing())
     yield* stage.until('the cluster begins', () =>
       hasBegun() ? undefined : 'nothing is committed, or a consumer has no position',
     )

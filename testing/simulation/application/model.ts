@@ -5,7 +5,7 @@ import { read } from '../../../lib/log.ts'
 import { RequestReader, SESSION_HEADER_BYTES } from '../../../lib/requests/sessions.ts'
 import type { RequestHeader } from '../../../lib/requests/sessions.ts'
 import type { State } from '../../../lib/state.ts'
-import type { Index, Term } from '../../../lib/types.ts'
+import type { Index, Millis, Term } from '../../../lib/types.ts'
 import { sealIn, versionIn } from '../../../lib/entries/upgrades.ts'
 import { msgpack } from '../../../operators/codec.ts'
 import {
@@ -44,7 +44,8 @@ export class Model {
   last: Index
   #words: Record<Part, string[]> = { ledger: [], notes: [] }
   #stamp: (Stamp & { readonly term: Term }) | undefined
-  #isTimed = false
+  /** The stamps that count, also those of earlier clusters. */
+  #times: { readonly index: Index; readonly now: Millis }[] = []
   readonly #sessions = new Map<string, { lowest: number; readonly seen: Set<number> }>()
 
   constructor(
@@ -66,6 +67,7 @@ export class Model {
     this.commits = earlier.commits.filter(({ index }) => index <= last)
     this.upgrades = earlier.upgrades.filter(({ index }) => index <= last)
     this.struck = new Set([...earlier.struck].filter((index) => index <= last))
+    this.#times = earlier.#times.filter(({ index }) => index <= last)
     this.#words = { ledger: wordsOf('ledger'), notes: wordsOf('notes') }
   }
 
@@ -132,7 +134,7 @@ export class Model {
     const { index, term } = batch
     const stamp = index === 1 ? namingIn(batch)?.stamp : stampIn(batch)
     if (stamp !== undefined) this.#setStamp(batch, stamp)
-    this.seal = Math.max(this.seal, sealIn(batch) ?? 0)
+    this.seal = Math.max(this.seal, sealIn(batch))
     const target = versionIn(batch) ?? 0
     if (target <= this.version || failsUpgrade(this.rules, this.#contextAt(index, term))) return
     for (let version = this.version + 1; version <= target; version++) {
@@ -143,12 +145,12 @@ export class Model {
   }
 
   #setStamp({ index, term }: Batch, stamp: Stamp): void {
-    const before = this.#stamp?.now ?? 0
-    // Earlier stamps may be before the seal, where none counts.
-    if (stamp.now < before && this.#isTimed)
+    const before = this.#times.at(-1)?.now ?? 0
+    if (stamp.now < before)
       this.violate('time never goes back', `entry ${index} has ${stamp.now}, after ${before}`)
     this.#stamp = { ...stamp, term }
-    this.#isTimed = this.version >= this.rules.clockSince
+    // Earlier stamps may be before the seal, where none counts.
+    if (this.version >= this.rules.clockSince) this.#times.push({ index, now: stamp.now })
   }
 
   #addWord(part: Part, word: string): void {

@@ -1,14 +1,20 @@
 import { noop } from 'rxjs'
 import { MachineFailed, UnknownVersion } from '../../../lib/errors.ts'
+import { LATEST_LEVEL } from '../../../lib/levels.ts'
+import { fullMembers } from '../../../lib/members.ts'
 import type { Index, NodeId } from '../../../lib/types.ts'
 import type { CommandResult } from '../../../operators/machines/common/sessions.ts'
 import type { Verification } from '../../../operators/types/comparison.ts'
 import { LAST_RELEASE, UPGRADE_BUG } from './books.ts'
+import type { OrderlyStops } from './orderlyStops.ts'
 import { LEARNER, type Running, type Stage } from './stage.ts'
 import type { States } from './states.ts'
+import type { Bug } from './world.ts'
 
 /** Calls fail often during faults. */
 const IGNORE = { error: noop }
+
+const describeBug = ({ effect, risk }: Bug): string => `${effect} below risk ${risk}`
 
 /** Deploys, upgrades, verifies and repairs during the faults, and lets machines go wrong. */
 export class Operator {
@@ -17,19 +23,27 @@ export class Operator {
   #mayLoseDatabase: boolean
   /** Once somebody has asked for a version, it may enter the log at any time. */
   #wantedVersion = 0
+  /** The servers that have been members since the deploy of each release. An upgrade by itself must wait for them. */
+  readonly #membersAt = new Map<number, readonly NodeId[]>()
   /** The end of each server's log at its start. */
   readonly #replays = new Map<NodeId, Index>()
 
   constructor(
     private readonly stage: Stage,
     private readonly states: States,
+    private readonly stops: OrderlyStops,
   ) {
     this.#steadyVoters = stage.cluster.options.initialMembers
     this.#mayLoseDatabase =
       stage.has('strikes') && stage.world.rules.isDurable && stage.chance.is(0.3)
     stage.step$.subscribe(({ step: { state } }) => {
-      if (state.role.type === 'leader')
-        this.#steadyVoters = this.#steadyVoters.filter((id) => state.members.voters.includes(id))
+      if (state.role.type !== 'leader') return
+      this.#steadyVoters = this.#steadyVoters.filter((id) => state.members.voters.includes(id))
+      for (const [release, ids] of this.#membersAt)
+        this.#membersAt.set(
+          release,
+          ids.filter((id) => fullMembers(state.members).includes(id)),
+        )
     })
     stage.stopped$.subscribe(({ id, error }) => {
       if (error instanceof UnknownVersion) this.#onOldCode(id, error)
@@ -42,10 +56,11 @@ export class Operator {
     const { stage } = this
     const { chance } = stage
     stage.repeat(1_800, () => this.#deploy())
-    stage.repeat(500, () => stage.atAny((at) => this.#upgrade(at)))
+    if (!stage.settings.autoUpgrade || chance.is(0.3))
+      stage.repeat(500, () => stage.atAny((at) => this.#upgrade(at)))
     stage.repeat(700, () => stage.atAny(({ id }) => this.restart(id)))
     stage.repeat(900, () => stage.atAny(({ node }) => node.snapshot().subscribe(IGNORE)))
-    if (chance.is(0.5)) stage.atAny(({ node }) => node.seal(2).subscribe(IGNORE))
+    stage.repeat(800, () => stage.atAny((at) => this.#raiseLevel(at)))
     if (stage.has('strikes') && chance.is(0.5)) stage.repeat(2_000, () => this.#strike())
     if (stage.has('repairs')) this.#startRepairs()
     if (stage.has('bugs')) this.#startBugs()
@@ -62,7 +77,10 @@ export class Operator {
 
   #startBugs(): void {
     const { stage } = this
-    stage.repeat(600, () => stage.atAny(({ id }) => this.#changeCode(id)))
+    stage.repeat(900, () => stage.atAny(({ id }) => this.#changeCode(id)))
+    stage.repeat(700, () => stage.atAny((at) => this.#stopInOrder(at)))
+    // Then each server asks peers that are in their own replay.
+    stage.repeat(2_500, () => this.#restartAll())
     // A server that has missed commands knows nothing about them, nor does a new one.
     stage.repeat(900, () => stage.atAny(({ id }) => this.#returnLater(id)))
     if (stage.chance.is(0.3))
@@ -74,6 +92,28 @@ export class Operator {
       const results = applied.flatMap((batch) => batch.results as readonly CommandResult[])
       if (stage.hasFaults && results.some(({ ok }) => !ok) && stage.chance.is(0.05))
         stage.cluster.clock.after(0, () => this.#changeCode(id))
+    })
+  }
+
+  /** With the same code, or with one bug for all. */
+  #restartAll(): void {
+    const { application, chance, running, world } = this.stage
+    const bug = chance.is(0.5) ? chance.pick(world.bugs) : undefined
+    this.stage.act('restartAll', bug ? describeBug(bug) : 'with the same code')
+    for (const { id } of running) {
+      if (bug !== undefined) application.bugs.set(id, bug)
+      this.restart(id)
+    }
+  }
+
+  #stopInOrder(at: Running): void {
+    const { stage } = this
+    const { id, server } = at
+    this.stops.stop(at, () => {
+      // Without a snapshot, the log builds the database anew.
+      const isWhole = server.disk.image.snapshot === undefined
+      if (stage.world.rules.isDurable && isWhole && stage.chance.is(0.5)) this.#loseDatabase(id)
+      this.#changeCode(id)
     })
   }
 
@@ -102,8 +142,9 @@ export class Operator {
       stage.act('rollback', `${id} to release ${older}`)
       application.rollbacks.set(id, older)
     }
-    application.bugs.set(id, chance.pick(world.bugs))
-    stage.act('deployBug', `${application.bugs.get(id)} on ${id}`)
+    const bug = chance.pick(world.bugs)
+    application.bugs.set(id, bug)
+    stage.act('deployBug', `on ${id}: ${describeBug(bug)}`)
     this.restart(id)
   }
 
@@ -114,11 +155,22 @@ export class Operator {
     server.crash(stage.chance.pick([0, 1, stage.chance.next()]))
     if (this.#mayLoseDatabase && stage.hasFaults && this.#steadyVoters.length > 2) {
       this.#mayLoseDatabase = false
-      stage.act('loseDatabase', id)
-      stage.application.loseDatabase(id)
-      this.states.outcomes.forget(id)
+      this.#loseDatabase(id)
     }
     server.start()
+  }
+
+  #loseDatabase(id: NodeId): void {
+    this.stage.act('loseDatabase', id)
+    this.stage.application.loseDatabase(id)
+    this.states.outcomes.forget(id)
+  }
+
+  /** Only reducers without `shortcuts` begin below the highest level. */
+  #raiseLevel({ node }: Running): void {
+    const { chance, model } = this.stage
+    if (model.seal < LATEST_LEVEL)
+      node.seal(chance.whole(model.seal + 1, LATEST_LEVEL)).subscribe(IGNORE)
   }
 
   #addLearner(): void {
@@ -133,6 +185,7 @@ export class Operator {
     const { world, cluster, chance } = stage
     if (world.release === LAST_RELEASE) return
     stage.act('deploy', `release ${++world.release}`)
+    this.#membersAt.set(world.release, stage.memberIds)
     for (const { id } of stage.running) {
       cluster.clock.after(chance.between(0, 400), () => {
         const isOld = stage.application.releases.get(id) !== world.release
@@ -147,6 +200,13 @@ export class Operator {
     stage.demand(
       application.releases.get(id)! < world.release && !this.#steadyVoters.includes(id),
       'an upgrade stops no voter',
+      () => `${id} stopped: ${error.message}`,
+    )
+    const next = application.releases.get(id)! + 1
+    const isAwaited = this.#membersAt.get(next)?.includes(id) === true
+    stage.demand(
+      !isAwaited || this.#wantedVersion >= next,
+      'an upgrade by itself stops no member',
       () => `${id} stopped: ${error.message}`,
     )
     stage.count('oldCode')

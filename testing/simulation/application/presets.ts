@@ -1,6 +1,8 @@
 import type { Millis } from '../../../lib/types.ts'
 import type { ChaosOptions } from '../faults/chaos.ts'
 import type { Tables } from './words.ts'
+import type { StoreOptions } from '../workload/store.ts'
+import type { Rules } from './books.ts'
 
 /** What a run can have beside callers, deploys, upgrades, restarts and snapshots. */
 export type Feature =
@@ -19,7 +21,7 @@ export type Feature =
   | 'strikes'
   /** After the faults, servers restart from snapshots, and must know what they knew. */
   | 'lateRestarts'
-  /** Deploys bring bugs that throw on some commands, and are rolled back. */
+  /** Deploys bring bugs that throw or change results, and are rolled back. Servers also stop in order. */
   | 'bugs'
 
 /** A kind of run. Each feature costs time, so a preset with few of them tries more seeds. */
@@ -31,6 +33,9 @@ export interface Preset {
   /** The range of the option of that name. */
   readonly snapshotEntries: readonly [number, number]
   readonly tables?: Tables
+  /** Takes the place of what the seed draws. */
+  readonly rules?: Partial<Rules>
+  readonly settings?: Pick<StoreOptions, 'autoUpgrade' | 'shortcuts' | 'strict'>
 }
 
 export const presets = {

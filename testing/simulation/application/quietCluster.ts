@@ -5,6 +5,7 @@ import type { Index, NodeId } from '../../../lib/types.ts'
 import type { BooksNode } from './books.ts'
 import type { ClusterRun } from './clusterRun.ts'
 import type { Script, Stage } from './stage.ts'
+import { changesResults } from './world.ts'
 
 /** Servers find a difference of outcomes within this time. */
 const DETECTION_MS = 1_000
@@ -108,6 +109,8 @@ function* findDifferences(run: ClusterRun): Script {
   const { stage } = run
   yield* stage.world.rules.hasFingerprints ? passFingerprint(stage) : compareOutcomes(run)
   const groups = [...(yield* verify(run)).values()]
+  // Outcomes do not show a changed result.
+  if (!stage.world.rules.hasFingerprints && stage.world.bugs.some(changesResults)) return
   yield* stage.until('differences are found', () => wrongSide(stage, groups))
   if (groups.length === 1) return
   stage.count('lastingDifference')

@@ -3,6 +3,7 @@ import type { Step } from '../../../lib/turn.ts'
 import type { Index, NodeId } from '../../../lib/types.ts'
 import type { Applied } from '../../../operators/types/node.ts'
 import type { Stage } from './stage.ts'
+import { NO_BUG } from './world.ts'
 
 /** One incarnation, until it is ready. */
 interface Start {
@@ -41,7 +42,7 @@ export class Replays {
       () => `${id} stopped: ${message}`,
     )
     stage.act('refusedReplay', `${id} at entry ${index}`)
-    application.bugs.set(id, 0)
+    application.bugs.set(id, NO_BUG)
     if (stage.model.commitAt(index)?.word === undefined) stage.acceptedLosses.set(id, lastIndex)
     cluster.clock.after(20, () => cluster.server(id)!.start())
   }

@@ -22,12 +22,12 @@ const ROOM_FOR_LONG_ORDERS = {
 }
 
 /** Quick elections and short logs, so that a short run has many of each. */
-export const drawSettings = ({ features, snapshotEntries }: Preset, chance: Prng) =>
+export const drawSettings = ({ features, snapshotEntries, settings }: Preset, chance: Prng) =>
   ({
     electionTimeout: [80, 130],
     heartbeat: 40,
     forward: true,
-    strict: false,
+    strict: features.includes('bugs') && chance.is(0.25),
     slabBytes: 2 ** 16,
     maxAppendBytes: chance.pick([2_048, 65_536]),
     snapshotEntries: chance.whole(...snapshotEntries),
@@ -36,6 +36,7 @@ export const drawSettings = ({ features, snapshotEntries }: Preset, chance: Prng
     autoUpgrade: chance.is(0.3),
     shortcuts: chance.is(0.5),
     ...(features.includes('subscribers') && chance.is(0.1) && ROOM_FOR_LONG_ORDERS),
+    ...settings,
   }) as const
 
 /** These know the simulator's own store, or that all servers are equal. The model takes their place. */

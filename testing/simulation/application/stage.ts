@@ -1,5 +1,5 @@
 import { Subject, type Observable } from 'rxjs'
-import { MachineFailed, ReplayFailed, UnknownVersion } from '../../../lib/errors.ts'
+import { MachineFailed, ReplayDiffers, ReplayFailed, UnknownVersion } from '../../../lib/errors.ts'
 import type { State } from '../../../lib/state.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index, Millis, NodeId } from '../../../lib/types.ts'
@@ -269,7 +269,9 @@ export class Stage {
       this.#states.set(seen.id, seen.step.state)
       // A witness has neither commands nor a state.
       if (this.cluster.witnesses.has(seen.id)) return
+      const { seal, last } = this.model
       this.model.observe(seen.step.state)
+      if (last > this.model.base && this.model.seal > seal) this.count('raiseLevel')
       this.#step$.next({ id: seen.id, step: seen.step, before })
     },
   })
@@ -278,6 +280,7 @@ export class Stage {
 /** The operator judges these. */
 const isOfDeploy = (error: unknown): boolean =>
   error instanceof ReplayFailed ||
+  error instanceof ReplayDiffers ||
   error instanceof UnknownVersion ||
   (error instanceof MachineFailed && error.cause === UPGRADE_BUG)
 

@@ -4,12 +4,23 @@ import type { Prng } from '../profile/prng.ts'
 import type { Command, Rules } from './books.ts'
 import type { Feature, Preset } from './presets.ts'
 
+/** A flaw of a release. */
+export interface Bug {
+  /** It strikes the orders with a lower `risk`. */
+  readonly risk: number
+  readonly effect: 'throws' | 'changes the result'
+}
+
+export const NO_BUG: Bug = { risk: 0, effect: 'throws' }
+
+export const changesResults = ({ effect }: Bug): boolean => effect === 'changes the result'
+
 /** What lies outside of a cluster, and so outlasts a restore. */
 export interface World {
   readonly preset: Preset
   readonly rules: Rules
   /** The bugs that deploys can bring. With one alone, no server may ever differ. */
-  readonly bugs: readonly number[]
+  readonly bugs: readonly Bug[]
   /** Without invalid orders, some servers never have a failure. */
   readonly hasInvalidOrders: boolean
   /** The release that a starting server gets. */
@@ -22,24 +33,33 @@ export interface World {
   readonly requests: { readonly command: Command; readonly request: RequestId }[]
 }
 
-/** Each bug throws on the orders with a lower `risk`: from none to all. */
-const BUGS = [0, 0.25, 0.5, 1]
+/** To throw on all orders is what a renamed command does. */
+const THROWING = [0.25, 0.5, 1].map((risk): Bug => ({ risk, effect: 'throws' }))
+const CHANGING = [0.25, 1].map((risk): Bug => ({ risk, effect: 'changes the result' }))
+
+function drawBugs(chance: Prng): readonly Bug[] {
+  const bugs = [NO_BUG, ...THROWING, ...(chance.is(0.5) ? CHANGING : [])]
+  return chance.shuffle(bugs).slice(0, chance.whole(1, bugs.length))
+}
 
 export function drawWorld(preset: Preset, chance: Prng): World {
   const has = (feature: Feature): boolean => preset.features.includes(feature)
-  const isDurable = chance.is(0.45)
+  const isDurable = preset.rules?.isDurable ?? chance.is(0.45)
+  const bugs = has('bugs') ? drawBugs(chance) : [NO_BUG]
   const rules = {
     isDurable,
     isCombined: !isDurable && chance.is(0.65),
-    hasFingerprints: !has('bugs') || has('strikes'),
+    hasFingerprints:
+      !has('bugs') || has('strikes') || (bugs.some(changesResults) && chance.is(0.5)),
     clockSince: chance.pick([0, 1] as const),
     canUpgradeFail: has('failingUpgrades') && chance.is(0.6),
     tables: preset.tables,
+    ...preset.rules,
   }
   return {
     preset,
     rules,
-    bugs: has('bugs') ? chance.shuffle(BUGS).slice(0, chance.whole(1, BUGS.length)) : [0],
+    bugs,
     hasInvalidOrders: !has('bugs') || chance.is(0.5),
     release: chance.pick([0, 0, 1]),
     orders: 0,

@@ -63,6 +63,8 @@ export class DiskImage implements Ballot {
   store(snapshot: StoredSnapshot): void {
     this.checkNotOlder(snapshot.mark)
     this.#snapshot = snapshot
+    // Every shipped storage forgets these.
+    this.#failed = this.#failed.filter((index) => index > snapshot.mark.index)
     this.isDamaged = false
   }
 
