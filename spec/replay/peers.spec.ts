@@ -3,7 +3,7 @@ import type { Envelope, Transport } from 'rxraft'
 import { describe, expect, it } from 'vitest'
 import { isNote } from '../../lib/notes.ts'
 import { SimulatedDatabase } from '../../testing/simulation/durable/simulatedDatabase.ts'
-import { first, renamed, type Booking, type Shop } from './releases.ts'
+import { changed, first, renamed, type Booking, type Shop } from './releases.ts'
 import { dropping, Theatre } from './theatre.ts'
 
 const SOLD = { '1A': 'ada' }
@@ -130,6 +130,14 @@ it('a bookmark says nothing of the failures that its snapshot covers', () => {
   theatre.start(first, 'b', { transport: withoutLeader }, 0)
   theatre.start(first, 'c', {}, 2_500)
   expect([theatre.errors.c, theatre.ready.has('c')]).toEqual([undefined, true])
+})
+
+it('a leader that hands over at its stop keeps its hash on a storage of a user', async () => {
+  const theatre = new Theatre('abc', () => dropping())
+  theatre.book('1A')
+  await theatre.stop('a')
+  theatre.start(changed, 'a', { strict: true })
+  expect(theatre.errors.a).toMatchObject({ code: 'replay-differs' })
 })
 
 const withoutNotes = ({ cluster }: Theatre): Transport =>

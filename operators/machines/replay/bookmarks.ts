@@ -122,7 +122,8 @@ export class Bookmarks {
     const save$ = new Observable((subscriber) => {
       // A full disk would hold the stop back.
       if (this.#unsaved === undefined || this.#state!.disk.isFull) return subscriber.complete()
-      subscriber.add(steps$.pipe(take(1)).subscribe(subscriber))
+      // The stop may go on in the middle of a step, which then comes first.
+      subscriber.add(steps$.pipe(filter(hasBookmark), take(1)).subscribe(subscriber))
       this.#last$.next()
     })
     return concat(
@@ -151,6 +152,8 @@ export class Bookmarks {
     )
   }
 }
+
+const hasBookmark = ({ events }: Step): boolean => events.some(({ type }) => type === 'bookmarked')
 
 const hasCheckedState = (state: State): boolean =>
   !isUnchecked(state.comparison.replay) &&
