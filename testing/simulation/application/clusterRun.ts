@@ -36,10 +36,8 @@ export class ClusterRun {
   ) {
     this.states = new States(stage)
     this.callers = new Callers(stage, this.states)
-    if (stage.has('subscribers')) {
-      this.subscribers = new Subscribers(stage, this.states)
-      this.consumers = new Consumers(stage, this.states, handled)
-    }
+    if (stage.has('subscribers')) this.subscribers = new Subscribers(stage, this.states)
+    if (stage.has('consumers')) this.consumers = new Consumers(stage, this.states, handled)
     new Replays(stage)
     this.stops = new OrderlyStops(stage)
     this.operator = new Operator(stage, this.states, this.stops)

@@ -8,8 +8,9 @@ import type { Rules } from './books.ts'
 export type Feature =
   /** Callers use promises, so the run has to await between its stretches of time. */
   | 'promises'
-  /** Projections, live views and consumers. */
+  /** Projections and live views. */
   | 'subscribers'
+  | 'consumers'
   | 'deadlyCommits'
   | 'failingUpgrades'
   /** Membership changes and leadership transfers. */
@@ -41,7 +42,7 @@ export interface Preset {
 export const presets = {
   everything: {
     features: [
-      ...(['promises', 'subscribers', 'deadlyCommits', 'failingUpgrades'] as const),
+      ...(['promises', 'subscribers', 'consumers', 'deadlyCommits', 'failingUpgrades'] as const),
       ...(['administration', 'repairs', 'strikes', 'lateRestarts'] as const),
     ],
     faults: { every: 400, longest: 400 },
@@ -60,7 +61,7 @@ export const presets = {
     snapshotEntries: [3, 120],
   },
   subscribers: {
-    features: ['subscribers', 'administration'],
+    features: ['subscribers', 'consumers', 'administration'],
     faults: { every: 400, longest: 300, early: 0 },
     pause: 160,
     snapshotEntries: [4, 20],

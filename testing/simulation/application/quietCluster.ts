@@ -19,7 +19,7 @@ export function* checkQuietCluster(run: ClusterRun): Script {
   if (stage.application.firstSplit < Infinity || stage.application.struck.size > 0) {
     yield* findDifferences(run)
     yield* repairAll(run)
-  }
+  } else yield* awaitLiveViews(run)
   yield* finishDeploy(run)
   if (stage.has('lateRestarts')) yield* restartFromSnapshot(run)
   yield* checkSeal(stage)
@@ -72,6 +72,10 @@ function* removeBroken(stage: Stage): Script {
   )
   yield* catchUp(stage)
 }
+
+/** It comes before the next entry, which would wake a view that has missed the last one. */
+const awaitLiveViews = ({ stage, subscribers }: ClusterRun): Script =>
+  stage.until('live view is current', () => firstOf(stage, (id) => subscribers?.missingInView(id)))
 
 /** The members by their true states. */
 type Groups = ReadonlyMap<string, readonly NodeId[]>

@@ -49,6 +49,15 @@ export class Subscribers {
     return undefined
   }
 
+  /** What the live view of a quiet server lacks, if no fault has struck a machine. */
+  missingInView(id: NodeId): string | undefined {
+    const { model } = this.stage
+    const index = model
+      .differences('ledger', this.#views.get(id) ?? '', model.last)
+      .find((at) => !model.struck.has(at))
+    return index === undefined ? undefined : `the live view of ${id} lacks entry ${index}`
+  }
+
   /** Reads the oldest commits that a server has, up to the first reset. They may be older than its version. */
   rereadLog(at: Running): void {
     const { stage, states } = this
