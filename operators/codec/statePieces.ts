@@ -1,7 +1,7 @@
 // A table can be far larger than a piece should be. So its rows get pieces of their own, before the piece that has it.
 import { isTable, TABLE, type MarkedTable } from '../../lib/support/tableMark.ts'
 import { isInstance } from '../../lib/support/values.ts'
-import { emptyTable, withRows, type UntypedTable } from '../table/table.ts'
+import { TableLoader } from '../table/table.ts'
 import { decode } from './decode.ts'
 import { encode } from './encode.ts'
 import { EXT } from './format.ts'
@@ -72,7 +72,7 @@ function roughSize(value: unknown): number {
 
 /** Decodes what `encodePiece` has yielded, in the same order. */
 export class PieceDecoder {
-  readonly #tables = new Map<unknown, UntypedTable>()
+  readonly #tables = new Map<unknown, TableLoader>()
 
   /** Returns the piece of the machine, or none for rows. */
   decode(bytes: Uint8Array): readonly unknown[] {
@@ -84,14 +84,10 @@ export class PieceDecoder {
       return [value]
     }
     const [number, indexes] = value as RowsPiece
-    const table = this.#tables.get(number) ?? emptyTable(indexes)
-    this.#tables.set(number, withRows(table, pairsIn(value as RowsPiece)))
+    const loader = this.#tables.get(number) ?? new TableLoader(indexes)
+    this.#tables.set(number, loader.add(value as RowsPiece, 2))
     return []
   }
-}
-
-function* pairsIn(piece: RowsPiece): Generator<readonly [unknown, unknown]> {
-  for (let i = 2; i < piece.length; i += 2) yield [piece[i], piece[i + 1]]
 }
 
 /** Encodes a value with a hash in place of each table, for a comparison whose cost does not grow with tables. */

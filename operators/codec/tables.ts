@@ -1,5 +1,5 @@
 import type { MarkedTable } from '../../lib/support/tableMark.ts'
-import { tableOfParts } from '../table/table.ts'
+import { tableOfParts, type TableLoader } from '../table/table.ts'
 import { ContainerBuilder } from './builders.ts'
 
 /** The byte of the extension `table`. */
@@ -16,7 +16,7 @@ export const TABLE_FORM = {
 export type Detach = (table: MarkedTable) => number
 
 /** The tables of earlier pieces, by their numbers. */
-export type Detached = ReadonlyMap<unknown, object>
+export type Detached = ReadonlyMap<unknown, TableLoader>
 
 export function partsOfTable(table: MarkedTable): readonly unknown[] {
   const parts: unknown[] = [table.indexes]
@@ -45,7 +45,9 @@ export class TableBuilder extends ContainerBuilder {
     this.#parts.push(part)
     if (this.left > 1) return
     const table =
-      this.form === TABLE_FORM.whole ? tableOfParts(this.#parts) : this.detached?.get(part)
+      this.form === TABLE_FORM.whole
+        ? tableOfParts(this.#parts)
+        : this.detached?.get(part)?.finish()
     if (table === undefined) throw new TypeError('the rows of a table are missing')
     this.value = table
   }

@@ -2,7 +2,7 @@
 import { isTable } from '../../lib/support/tableMark.ts'
 import { createBtree } from './btree.ts'
 import { describe } from './keys.ts'
-import { emptyTable, withRows } from './table.ts'
+import { tableOf } from './table.ts'
 import { registerTree } from './tree.ts'
 import type { IndexField, IndexValue, Key, KeyRange, TableOptions } from './types.ts'
 
@@ -64,7 +64,7 @@ function from<K, V>(
   const [unknown] = Object.keys(rest)
   if (unknown !== undefined)
     throw new TypeError(`a table has no option "${unknown}": expected { indexes }`)
-  return withRows(emptyTable(indexes), pairsIn(entries)) as unknown as Table<Extract<K, Key>, V>
+  return tableOf(indexes, pairsIn(entries)) as unknown as Table<Extract<K, Key>, V>
 }
 
 function* pairsIn(entries: Iterable<unknown>): Generator<readonly [unknown, unknown]> {

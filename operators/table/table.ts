@@ -50,16 +50,6 @@ class Table {
     Object.defineProperty(this, 'rows', ROWS)
   }
 
-  /** Copies each node of the trees once, however many rows it gets. */
-  static withAll(table: Table, entries: Iterable<readonly [unknown, unknown]>): Table {
-    const next = table.#clone(newTrail())
-    for (const [given, row] of entries) {
-      const key = toKey(given)
-      next.#change(key, next.#rows.get(key), row, admitRow(key, row))
-    }
-    return next
-  }
-
   get size(): number {
     return this.#rows.size
   }
@@ -145,10 +135,7 @@ class Table {
   }
 
   #cloneFor(key: Key): Table {
-    return this.#clone(extendTrail(this.#trail, key))
-  }
-
-  #clone(trail: Trail): Table {
+    const trail = extendTrail(this.#trail, key)
     const trees = this.#builtIndexes().map((index) => index.clone())
     return new Table(this.indexes, this.#rows.clone(), this.#sum, trees, trail)
   }
@@ -168,25 +155,55 @@ function* hashesOf(rows: Tree): Generator<number> {
   for (const [key, row] of rows.entries()) yield admitRow(key as Key, row)
 }
 
-export type UntypedTable = Table
+/** Returns a table with these rows. Of equal keys the last counts. */
+export function tableOf(indexes: unknown, entries: Iterable<readonly [unknown, unknown]>): Table {
+  const fields = toIndexFields(indexes)
+  const rows = createTree()
+  for (const [key, row] of entries) rows.set(toKey(key), row)
+  let sum = 0
+  for (const hash of hashesOf(rows)) sum = (sum + hash) | 0
+  const trees = fields.map((field) => buildIndex(rows, field))
+  return new Table(fields, rows, sum, trees)
+}
 
-export const emptyTable = (indexes: unknown): Table =>
-  new Table(toIndexFields(indexes), createTree(), 0)
+/** Collects rows that come in the order of their keys. It copies nothing, because no table has its trees yet. */
+export class TableLoader {
+  readonly #indexes: readonly string[]
+  readonly #rows = createTree()
+  readonly #indexTrees: readonly Tree[] | undefined
+  #sum = 0
+  #last: Key | undefined
+  #table: Table | undefined
 
-export const withRows = (table: Table, entries: Iterable<readonly [unknown, unknown]>): Table =>
-  Table.withAll(table, entries)
+  /** With `isLazy`, the table builds its indexes at their first use, in one step. */
+  constructor(indexes: unknown, isLazy = false) {
+    this.#indexes = toIndexFields(indexes)
+    this.#indexTrees = isLazy ? undefined : this.#indexes.map(() => createTree())
+  }
+
+  /** Takes keys and rows in turns, from the position `from` on. */
+  add(parts: readonly unknown[], from: number): this {
+    if (this.#table !== undefined) throw new TypeError('a table gets rows after its end')
+    for (let i = from; i < parts.length; i += 2) this.#addRow(toKey(parts[i]), parts[i + 1])
+    return this
+  }
+
+  finish(): Table {
+    return (this.#table ??= new Table(this.#indexes, this.#rows, this.#sum, this.#indexTrees))
+  }
+
+  #addRow(key: Key, row: unknown): void {
+    if (this.#last !== undefined && compareKeys(this.#last, key) >= 0)
+      throw new TypeError('the keys of a table are not in order')
+    this.#last = key
+    this.#sum = (this.#sum + admitRow(key, row)) | 0
+    this.#rows.set(key, row)
+    this.#indexTrees?.forEach((tree, i) =>
+      moveInIndex(tree, this.#indexes[i]!, key, undefined, row),
+    )
+  }
+}
 
 /** Makes a table of its indexes, and then its keys and rows in turns. The cost follows the number of parts alone. */
-export function tableOfParts(parts: readonly unknown[]): Table {
-  const rows = createTree()
-  let sum = 0
-  let last: Key | undefined
-  for (let i = 1; i < parts.length; i += 2) {
-    const key = toKey(parts[i])
-    if (last !== undefined && compareKeys(last, key) >= 0)
-      throw new TypeError('the keys of a table are not in order')
-    sum = (sum + admitRow(key, parts[i + 1])) | 0
-    rows.set((last = key), parts[i + 1])
-  }
-  return new Table(toIndexFields(parts[0]), rows, sum)
-}
+export const tableOfParts = (parts: readonly unknown[]): Table =>
+  new TableLoader(parts[0], true).add(parts, 1).finish()

@@ -61,6 +61,11 @@ describe('a snapshot', () => {
   it('is refused without the rows of a table', () => {
     expect(() => restored(piecesOf({ seats }).slice(1))).toThrow('the rows of a table are missing')
   })
+
+  it('is refused with rows that are out of order', () => {
+    const [rows, state] = piecesOf({ seats })
+    expect(() => restored([rows!, rows!, state!])).toThrow('the keys of a table are not in order')
+  })
 })
 
 it('the search for fingerprints passes over large containers, and machines with `restore`', () => {
