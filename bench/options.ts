@@ -21,6 +21,7 @@ export const USAGE = `npm run bench -- [SUITE…] [options]
   --bytes N[,N…]  sizes of the values that these clients write (default 64,4096)
   --megabytes N[,N…]  sizes of the large databases of \`machine\` (default 100,2000)
   --jobs N[,N…]   numbers of jobs of \`backlog\` (default 100000,1000000)
+  --rows N[,N…]   numbers of rows of \`application\` and \`table\` (default 1000,100000,1000000)
   --entries N     number of commands of \`flat\` (default 10000000)
   --json FILE     also write the results to this file
   --dir DIR       working directory, on a real disk (default data/bench)
@@ -53,6 +54,7 @@ export function parse(args: string[]): Options | undefined {
       bytes: { type: 'string' },
       megabytes: { type: 'string' },
       jobs: { type: 'string' },
+      rows: { type: 'string', default: '1000,100000,1000000' },
       entries: { type: 'string', default: '10000000' },
       json: { type: 'string' },
       dir: { type: 'string', default: 'data/bench' },
@@ -79,6 +81,7 @@ export function parse(args: string[]): Options | undefined {
     bytes: wholeNumbers('--bytes', values.bytes ?? (values.quick ? '64' : '64,4096')),
     megabytes: wholeNumbers('--megabytes', values.megabytes ?? (values.quick ? '20' : '100,2000')),
     jobs: wholeNumbers('--jobs', values.jobs ?? (values.quick ? '10000' : '100000,1000000')),
+    rows: wholeNumbers('--rows', values.rows),
     entries: wholeNumber('--entries', values.entries),
     command: commandOf(tokens),
     json: values.json,

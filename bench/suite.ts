@@ -37,6 +37,8 @@ export interface Effort {
   readonly megabytes: readonly number[]
   /** Numbers of jobs of `backlog`. */
   readonly jobs: readonly number[]
+  /** Numbers of rows of `application` and `table`. */
+  readonly rows: readonly number[]
   /** Number of commands of `flat`. */
   readonly entries: number
 }

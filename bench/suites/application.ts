@@ -1,151 +1,200 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { actAll, fill, launchAll, startAll, underLoad } from '../harness/applications.ts'
 import { installLibraries } from '../harness/libraries.ts'
 import { freePorts } from '../harness/ports.ts'
-import { launch, type Environment, type Server } from '../harness/server.ts'
+import type { Environment, Server } from '../harness/server.ts'
 import { spread } from '../harness/statistics.ts'
 import { formatResults } from '../report/format.ts'
-import { summarize, type Aim } from '../report/report.ts'
+import { summarize, type Aim, type Result } from '../report/report.ts'
 import { etcd, etcdIsMissing } from '../stores/etcd.ts'
-import type { Load, Span } from '../subjects/application/actions.ts'
+import type { Span } from '../subjects/application/actions.ts'
 import type { Suite } from '../suite.ts'
 
 const CLIENT = 'etcd3@1.1.2'
 /** Milliseconds between two single calls. */
 const PAUSE_MS = 10
-/** Single calls of each kind, for each second of `--seconds`. */
+/** Single calls of each kind. */
 const CALLS = 150
+/** Calls of each process between the fresh and the warm ones. */
+const WARM_UP_CALLS = 3_000
+const POLL_MS = 250
 
-/** Each name has its unit, and the aim of its ratio to etcd. */
-const METRICS = {
-  'write on a follower': ['ms', { atMost: 0.85 }],
-  'write until all have seen it': ['ms', { atMost: 0.85 }],
-  'write on the leader': ['ms', { atMost: 0.8 }],
-  'write on the slower of both': ['ms', undefined],
-  'read on a follower': ['ms', { atMost: 0.4 }],
-  'read on the leader': ['ms', undefined],
-  'read on the slower of both': ['ms', undefined],
-  '3 callers': ['writes/s', { atLeast: 3 }],
-  '48 callers': ['writes/s', { atLeast: 12 }],
-  '255 callers': ['writes/s', { atLeast: 20 }],
-} as const satisfies Record<string, readonly [unit: string, aim: Aim | undefined]>
+/** Only this size has aims, and single calls, which take long to warm up. */
+const MAIN_ROWS = 100_000
 
-type Figures = Readonly<Record<keyof typeof METRICS, number>>
+/** Aims of the ratios to etcd. */
+const AIMS: Readonly<Record<string, Aim>> = {
+  'warm write on a follower': { atMost: 0.7 },
+  '48 callers': { atLeast: 8 },
+  '255 callers': { atLeast: 12 },
+}
+
+/** By the name of the metric. */
+type Figures = Readonly<Record<string, number>>
+
+interface Run {
+  readonly rows: number
+  readonly seconds: number
+  readonly environment: Environment
+}
 
 export const application: Suite = {
   name: 'application',
   about: 'three processes with a node each, compared with three that each call a member of etcd',
   notQuick: true,
-  run: async ({ runs, seconds }, environment, print) => {
+  run: async ({ runs, seconds, rows: sizes }, environment, print) => {
     const missing = etcdIsMissing()
     if (missing !== undefined) print(missing)
-    const [own, theirs]: [Figures[], Figures[]] = [[], []]
+    const all = sizes.map((rows) => ({ rows, own: [] as Figures[], theirs: [] as Figures[] }))
     for (let run = 0; run < runs; run++) {
-      own.push(await withRxraft(environment, seconds))
-      if (missing === undefined) theirs.push(await withEtcd(environment, seconds))
+      for (const { rows, own, theirs } of all) {
+        own.push(await withRxraft({ rows, seconds, environment }))
+        if (missing === undefined) theirs.push(await withEtcd({ rows, seconds, environment }))
+      }
     }
-    const results = (Object.keys(METRICS) as (keyof Figures)[]).flatMap((metric) => {
-      const [unit, aim] = METRICS[metric]
-      const named = { suite: 'application', metric, unit }
-      const ours = { ...named, case: 'rxraft', values: own.map((run) => run[metric]) }
-      if (missing !== undefined) return [summarize(ours)]
-      const values = theirs.map((run) => run[metric])
-      return [
-        summarize({ ...ours, baseline: { name: 'etcd', values }, aim }),
-        summarize({ ...named, case: 'etcd', values }),
-      ]
-    })
-    print(formatResults(results.toSorted((a, b) => b.case.localeCompare(a.case))))
+    const results = all.flatMap(({ rows, own, theirs }) => compare(rows, own, theirs))
+    print(formatResults(results))
     return results
   },
 }
 
-async function withRxraft(environment: Environment, seconds: number): Promise<Figures> {
+function compare(rows: number, own: readonly Figures[], theirs: readonly Figures[]): Result[] {
+  const metrics = Object.keys(own[0]!)
+  const quantity = (name: string, runs: readonly Figures[], metric: string) => ({
+    suite: 'application',
+    case: `${name}, ${rows.toLocaleString('en')} rows`,
+    metric,
+    unit: metric.endsWith('callers') ? 'writes/s' : 'ms',
+    values: runs.map((run) => run[metric]!),
+  })
+  if (theirs.length === 0) return metrics.map((it) => summarize(quantity('rxraft', own, it)))
+  const ofEtcd = metrics.map((metric) => quantity('etcd', theirs, metric))
+  const ours = ofEtcd.map(({ metric, values }) => ({
+    ...quantity('rxraft', own, metric),
+    baseline: { name: 'etcd', values },
+    aim: rows === MAIN_ROWS ? AIMS[metric] : undefined,
+  }))
+  return [...ours, ...ofEtcd].map(summarize)
+}
+
+async function withRxraft(run: Run): Promise<Figures> {
+  const { rows, environment } = run
   const directory = mkdtempSync(join(environment.directory, 'application-'))
-  const servers = launchAll('rxraft', await freePorts(3), '', { ...environment, directory })
+  const ports = await freePorts(3)
+  const start = () => launchAll('rxraft', ports, { rows }, { ...environment, directory })
   try {
-    const leads = await Promise.all(servers.map((server) => server.call('start')))
-    return await measure(servers, leads.indexOf(true), seconds)
+    await using(start(), async (servers) => {
+      await fill(servers[await startAll(servers)]!, rows)
+      // The fresh processes then replay no commands, which would warm them up.
+      await actAll(servers, 'read', 0)
+      await actAll(servers, 'snapshot')
+    })
+    return await using(start(), async (servers) =>
+      measure(servers, await startAll(servers), run, () => nextSnapshots(servers)),
+    )
   } finally {
-    await Promise.all(servers.map((server) => server.stop()))
     rmSync(directory, { recursive: true })
   }
 }
 
-async function withEtcd(environment: Environment, seconds: number): Promise<Figures> {
+async function withEtcd(run: Run): Promise<Figures> {
+  const { rows, environment } = run
   const libraries = resolve(environment.directory, 'etcd-client')
   installLibraries(libraries, [CLIENT])
   const store = await etcd(environment.directory)
   const ports = store.addresses.map((address) => Number(address.split(':')[1]))
-  const servers = launchAll('etcd', ports, libraries, environment)
+  const start = () => launchAll('etcd', ports, { rows, libraries }, environment)
   try {
-    await store.leader()
-    await Promise.all(servers.map((server) => server.call('start')))
-    return await measure(servers, await store.leader(), seconds)
+    await using(start(), async (servers) => {
+      await startAll(servers)
+      await fill(servers[await store.leader()]!, rows)
+    })
+    return await using(start(), async (servers) => {
+      await startAll(servers)
+      return measure(servers, await store.leader(), run)
+    })
   } finally {
-    await Promise.all(servers.map((server) => server.stop()))
     await store.stop()
   }
 }
 
-function launchAll(name: string, ports: readonly number[], mode: string, place: Environment) {
-  const members = ports.map((port, i) => ({ id: `s${i + 1}`, port }))
-  const subject = { name, script: `application/${name}.ts`, mode }
-  const { directory } = place
-  return members.map(({ id }) =>
-    launch(subject, { id, members, joins: false, directory, mode }, place),
-  )
+async function using<T>(servers: Server[], work: (servers: Server[]) => Promise<T>): Promise<T> {
+  try {
+    return await work(servers)
+  } finally {
+    await Promise.all(servers.map((server) => server.stop()))
+  }
+}
+
+/** Resolves when each server has written another snapshot, by the default rules. */
+async function nextSnapshots(servers: readonly Server[]): Promise<void> {
+  const indexes = () => actAll<number>(servers, 'snapshotIndex')
+  const before = await indexes()
+  while ((await indexes()).some((index, i) => index === before[i])) await sleep(POLL_MS)
+}
+
+/** The largest load lasts until `snapshots` resolves, too. */
+async function measure(
+  servers: readonly Server[],
+  leader: number,
+  { rows, seconds }: Run,
+  snapshots?: () => Promise<void>,
+): Promise<Figures> {
+  await actAll(servers, 'watch')
+  const wait = () => sleep(1_000 * seconds)
+  return {
+    ...(rows === MAIN_ROWS ? await freshAndWarm(servers, leader) : {}),
+    '3 callers': await underLoad(servers, 3, wait),
+    '48 callers': await underLoad(servers, 48, wait),
+    '255 callers': await underLoad(servers, 255, () => Promise.all([wait(), snapshots?.()])),
+  }
+}
+
+async function freshAndWarm(servers: readonly Server[], leader: number): Promise<Figures> {
+  const fresh = await singleCalls(servers, leader, 'fresh', 0)
+  await actAll(servers, 'warmUp', WARM_UP_CALLS)
+  return { ...fresh, ...(await singleCalls(servers, leader, 'warm', CALLS)) }
 }
 
 const median = (values: readonly number[]): number => spread(values).median
 
-/** Single calls come first, while the processes are fresh. */
-async function measure(
+/** `first` is the number of the first call of each kind. */
+async function singleCalls(
   servers: readonly Server[],
   leader: number,
-  seconds: number,
+  age: string,
+  first: number,
 ): Promise<Figures> {
-  const writes = await roundRobin(servers, 'write', CALLS * seconds)
-  const reads = await roundRobin(servers, 'read', CALLS * seconds)
-  const seen = (await actAll(servers, 'seen')) as number[][]
+  const writes = await roundRobin(servers, 'write', first)
+  const reads = await roundRobin(servers, 'read', first)
+  const seen = await actAll<number[]>(servers, 'seen')
   const latency = (spans: readonly Span[], isLeader: boolean): number =>
     median(
       spans
         .filter((_, n) => (n % servers.length === leader) === isLeader)
         .map(({ begun, ended }) => ended - begun),
     )
-  const rate = async (callers: number): Promise<number> => {
-    const load: Load = { callers: callers / servers.length, seconds }
-    return ((await actAll(servers, 'load', load)) as number[]).reduce((sum, one) => sum + one)
-  }
   return {
-    'write on a follower': latency(writes, false),
-    'write until all have seen it': median(
-      writes.map(({ begun }, n) => Math.max(...seen.map((times) => times[n]!)) - begun),
+    [`${age} write on a follower`]: latency(writes, false),
+    [`${age} write on the leader`]: latency(writes, true),
+    [`${age} write until all have seen it`]: median(
+      writes.map(({ begun }, n) => Math.max(...seen.map((times) => times[first + n]!)) - begun),
     ),
-    'write on the leader': latency(writes, true),
-    'write on the slower of both': Math.max(latency(writes, false), latency(writes, true)),
-    'read on a follower': latency(reads, false),
-    'read on the leader': latency(reads, true),
-    'read on the slower of both': Math.max(latency(reads, false), latency(reads, true)),
-    '3 callers': await rate(3),
-    '48 callers': await rate(48),
-    '255 callers': await rate(255),
+    [`${age} read on a follower`]: latency(reads, false),
+    [`${age} read on the leader`]: latency(reads, true),
   }
 }
-
-const actAll = (servers: readonly Server[], action: string, argument?: unknown) =>
-  Promise.all(servers.map((server) => server.call('act', action, argument)))
 
 async function roundRobin(
   servers: readonly Server[],
   action: string,
-  calls: number,
+  first: number,
 ): Promise<Span[]> {
   const spans: Span[] = []
-  for (let n = 0; n < calls; n++) {
-    spans.push((await servers[n % servers.length]!.call('act', action, n)) as Span)
+  for (let n = 0; n < CALLS; n++) {
+    spans.push((await servers[n % servers.length]!.call('act', action, first + n)) as Span)
     await sleep(PAUSE_MS)
   }
   return spans

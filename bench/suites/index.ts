@@ -27,6 +27,7 @@ import { slowFollower } from './slowFollower.ts'
 import { snapshot } from './snapshot.ts'
 import { soak } from './soak.ts'
 import { streams } from './streams.ts'
+import { table } from './table.ts'
 import type { Suite } from '../suite.ts'
 import { wan } from './wan.ts'
 
@@ -34,6 +35,7 @@ const floor = { name: 'floor', script: 'floor.ts', mode: '' }
 
 export const suites: readonly Suite[] = [
   application,
+  table,
   counts,
   engineSuite({
     name: 'engine',

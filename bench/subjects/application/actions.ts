@@ -1,11 +1,15 @@
 /** What a process of an application does with its store, and how long that takes. */
 import type { RunningSubject } from '../../harness/worker.ts'
 
+export type Row = readonly [key: string, value: string]
+
 export interface Store {
   write(key: string, value: string): Promise<unknown>
+  /** Writes up to `ROWS_PER_CALL` rows at once. */
+  writeAll(rows: readonly Row[]): Promise<unknown>
   /** A linearizable read. */
   read(key: string): Promise<unknown>
-  /** Calls back with the value of each write, from any process. */
+  /** Calls back with the value of each `write`, from any process. */
   watch(onValue: (value: string) => void): Promise<unknown>
 }
 
@@ -15,17 +19,28 @@ export interface Span {
   readonly ended: number
 }
 
-export interface Load {
-  readonly callers: number
-  readonly seconds: number
+/** The numbers of some rows, without `to`. */
+export interface RowRange {
+  readonly from: number
+  readonly to: number
 }
 
 const VALUE_BYTES = 64
-const KEYS = 1_000
+/** The most that a transaction of etcd takes by default. */
+const ROWS_PER_CALL = 128
+const FILLING_CALLERS = 8
 
 const now = (): number => Number(process.hrtime.bigint()) / 1e6
-const keyOf = (n: number): string => `key/${n % KEYS}`
-const valueOf = (n: number): string => String(n).padStart(VALUE_BYTES, '0')
+const keyOf = (row: number): string => `key/${String(row).padStart(8, '0')}`
+/** Only the value of a timed write begins with a zero. */
+const valueOf = (n: number, pad: '0' | 'x'): string => String(n).padStart(VALUE_BYTES, pad)
+
+/** Returns a random number that depends on `n` alone, so that each store gets the same keys. */
+function scramble(n: number): number {
+  const product = Math.imul(n ^ (n >>> 16), 0x85ebca6b)
+  const again = Math.imul(product ^ (product >>> 13), 0xc2b2ae35)
+  return (again ^ (again >>> 16)) >>> 0
+}
 
 async function timed(call: () => Promise<unknown>): Promise<Span> {
   const begun = now()
@@ -33,31 +48,61 @@ async function timed(call: () => Promise<unknown>): Promise<Span> {
   return { begun, ended: now() }
 }
 
-export async function actionsOf(store: Store): Promise<Required<RunningSubject>['actions']> {
-  /** When this process saw each single write. */
+const inParallel = (callers: number, call: () => Promise<void>): Promise<unknown> =>
+  Promise.all(Array.from({ length: callers }, call))
+
+/** `place` tells the processes apart, so that each writes other keys. */
+export function actionsOf(
+  store: Store,
+  rows: number,
+  place: number,
+): Required<RunningSubject>['actions'] {
+  const randomKey = (n: number): string => keyOf(scramble(n) % rows)
+  /** When this process saw each timed write. */
   const seen: number[] = []
-  let isLoaded = false
-  await store.watch((value) => {
-    if (!isLoaded) seen[Number(value)] = now()
-  })
+  let next = (place + 1) * 2 ** 28
+  const writeNext = () => store.write(randomKey(next), valueOf(next++, 'x'))
+  let endLoad: () => Promise<number>
   return {
-    write: (n) => timed(() => store.write(keyOf(n as number), valueOf(n as number))),
-    read: (n) => timed(() => store.read(keyOf(n as number))),
-    seen: () => seen,
-    load: (load) => {
-      isLoaded = true
-      return writeRate(store, load as Load)
+    fill: (range) => fill(store, range as RowRange),
+    watch: async () => {
+      await store.watch((value) => {
+        if (value.startsWith('0')) seen[Number(value)] = now()
+      })
     },
+    write: (n) => timed(() => store.write(randomKey(n as number), valueOf(n as number, '0'))),
+    read: (n) => timed(() => store.read(randomKey(~(n as number)))),
+    seen: () => seen,
+    warmUp: async (calls) => {
+      for (let i = 0; i < (calls as number); i++)
+        await (i % 2 === 0 ? writeNext() : store.read(randomKey(next++)))
+    },
+    beginLoad: (callers) => void (endLoad = load(callers as number, writeNext)),
+    endLoad: () => endLoad(),
   }
 }
 
-/** Writes a second. Each caller waits for its result before it writes again. */
-async function writeRate(store: Store, { callers, seconds }: Load): Promise<number> {
+async function fill(store: Store, { from, to }: RowRange): Promise<void> {
+  let next = from
+  await inParallel(FILLING_CALLERS, async () => {
+    while (next < to) {
+      const length = Math.min(ROWS_PER_CALL, to - next)
+      await store.writeAll(Array.from({ length }, () => [keyOf(next), valueOf(next++, 'x')]))
+    }
+  })
+}
+
+/** Each caller waits for its result before it writes again. The returned function ends that, and gives writes a second. */
+function load(callers: number, write: () => Promise<unknown>): () => Promise<number> {
   const begun = now()
   let count = 0
-  const call = async (): Promise<void> => {
-    while (now() - begun < 1_000 * seconds) await store.write(keyOf(count), valueOf(count++))
+  let isOn = true
+  const done = inParallel(callers, async () => {
+    for (; isOn; count++) await write()
+  })
+  return async () => {
+    isOn = false
+    await done
+    return (1_000 * count) / (now() - begun)
   }
-  await Promise.all(Array.from({ length: callers }, call))
-  return (1_000 * count) / (now() - begun)
 }

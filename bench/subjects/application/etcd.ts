@@ -1,8 +1,9 @@
-/** An application with the npm client `etcd3`, and a member of etcd beside it. `mode` is the directory of that library. */
+/** An application with the npm client `etcd3`, and a member of etcd beside it. */
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { runWorker } from '../../harness/worker.ts'
-import { actionsOf } from './actions.ts'
+import { actionsOf, type Store } from './actions.ts'
+import { placeOf, settingsOf } from './settings.ts'
 
 interface Watcher {
   on(event: 'put', listener: (put: { readonly value: Buffer }) => void): unknown
@@ -12,19 +13,27 @@ interface Client {
   put(key: string): { value(value: string): { exec(): Promise<unknown> } }
   get(key: string): { string(): Promise<unknown> }
   watch(): { prefix(prefix: string): { create(): Promise<Watcher> } }
+  readonly kv: { txn(request: { readonly success: readonly object[] }): Promise<unknown> }
 }
 
-runWorker(async ({ id, members, mode }) => {
-  const { Etcd3 } = createRequire(join(mode, 'index.js'))('etcd3') as {
+runWorker((config) => {
+  const { rows, libraries } = settingsOf(config)
+  const { Etcd3 } = createRequire(join(libraries!, 'index.js'))('etcd3') as {
     Etcd3: new (options: { readonly hosts: string }) => Client
   }
-  const { port } = members.find((member) => member.id === id)!
-  const client = new Etcd3({ hosts: `127.0.0.1:${port}` })
-  const actions = await actionsOf({
+  const place = placeOf(config)
+  const client = new Etcd3({ hosts: `127.0.0.1:${config.members[place]!.port}` })
+  const store: Store = {
     write: (key, value) => client.put(key).value(value).exec(),
+    writeAll: (all) =>
+      client.kv.txn({
+        success: all.map(([key, value]) => ({
+          request_put: { key: Buffer.from(key), value: Buffer.from(value) },
+        })),
+      }),
     read: (key) => client.get(key).string(),
     watch: async (onValue) =>
       (await client.watch().prefix('key/').create()).on('put', (put) => onValue(String(put.value))),
-  })
-  return { leads: false, actions }
+  }
+  return Promise.resolve({ leads: false, actions: actionsOf(store, rows, place) })
 })

@@ -1,33 +1,71 @@
-/** An application with a node in its own process. */
+/** An application with a node in its own process, and its rows in a table. */
+import { deserialize, serialize } from 'node:v8'
 import { firstValueFrom } from 'rxjs'
-import { raft, type Machine } from 'rxraft'
+import { defineMachine, raft } from 'rxraft'
+import { Table } from 'rxraft/table'
 import { fail } from '../../harness/load.ts'
 import { runWorker } from '../../harness/worker.ts'
 import { leads, serverOptionsOf } from '../../node.ts'
-import { actionsOf } from './actions.ts'
+import { actionsOf, type Row, type Store } from './actions.ts'
+import { placeOf, settingsOf } from './settings.ts'
+import { watchSteps } from './steps.ts'
 
-interface Put {
-  readonly key: string
-  readonly value: string
-}
+const machine = defineMachine({
+  initial: Table.empty<string, string>(),
+  commands: {
+    put: (table, { key, value }: { key: string; value: string }) => [table.with(key, value), null],
+    putAll: (table, { rows }: { rows: readonly Row[] }) => [
+      rows.reduce((next, [key, value]) => next.with(key, value), table),
+      null,
+    ],
+  },
+  queries: { get: (table, { key }: { key: string }) => table.get(key) },
+})
 
-const machine: Machine<Map<string, string>, Put, null, string, string | undefined> = {
-  initial: new Map(),
-  apply: (values, { key, value }) => [values.set(key, value), null],
-  snapshot: (values) => [new Map(values)],
-  query: (values, key) => values.get(key),
+/** Returns the bytes that the same rows take in a `Map`. */
+function bytesAsMap(table: ReadonlyMap<string, string>): number {
+  const bytes = serialize(new Map(table))
+  const heap = (): number => (globalThis.gc!(), process.memoryUsage().heapUsed)
+  const before = heap()
+  const copy = deserialize(bytes) as Map<string, string>
+  const after = heap()
+  copy.clear()
+  return after - before
 }
 
 runWorker(async (config) => {
-  const node = raft({ ...serverOptionsOf(config), machine, strict: false })
+  const { rows, isImpatient } = settingsOf(config)
+  const { electionTimeout, ...options } = serverOptionsOf(config)
+  let endWatch = isImpatient === true ? watchSteps() : undefined
+  const timeouts = isImpatient === true ? {} : { electionTimeout }
+  const node = raft({ ...options, ...timeouts, machine, strict: false })
   node.status$.subscribe({ error: fail })
   node.connect()
   await node.ready()
-  const actions = await actionsOf({
-    write: (key, value) => node.apply({ key, value }),
-    read: (key) => firstValueFrom(node.query(key)),
+  const store: Store = {
+    write: (key, value) => node.apply({ type: 'put', key, value }),
+    writeAll: (all) => node.apply({ type: 'putAll', rows: all }),
+    read: (key) => node.read({ type: 'get', key }),
     watch: (onValue) =>
-      Promise.resolve(node.commits$.subscribe(({ command }) => onValue(command.value))),
-  })
+      Promise.resolve(
+        node.commits$.subscribe(({ command }) => {
+          if (command.type === 'put') onValue(command.value)
+        }),
+      ),
+  }
+  const actions = {
+    ...actionsOf(store, rows, placeOf(config)),
+    term: async () => (await firstValueFrom(node.status$)).term,
+    snapshotIndex: async () => (await firstValueFrom(node.status$)).snapshotIndex,
+    snapshot: () => node.promises.snapshot(),
+    verify: () => node.promises.verify({ timeout: 100_000 }),
+    bytesAsMap: async () => bytesAsMap(await firstValueFrom(node.state$)),
+    /** Returns the longest pause since the start, or since the last call. */
+    longestPause: async () => {
+      const pause = await endWatch!()
+      endWatch = watchSteps()
+      return pause
+    },
+  }
   return { leads: await leads(node), actions }
 })

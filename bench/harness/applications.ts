@@ -1,0 +1,47 @@
+/** Processes of an application, which the suites `application` and `table` drive. */
+import type { RowRange } from '../subjects/application/actions.ts'
+import type { Settings } from '../subjects/application/settings.ts'
+import { launch, type Environment, type Server } from './server.ts'
+
+/** A call must answer within two minutes. */
+const ROWS_PER_FILL = 100_000
+
+export function launchAll(
+  name: 'rxraft' | 'etcd',
+  ports: readonly number[],
+  settings: Settings,
+  place: Environment,
+): Server[] {
+  const members = ports.map((port, i) => ({ id: `s${i + 1}`, port }))
+  const mode = JSON.stringify(settings)
+  const subject = { name, script: `application/${name}.ts`, mode }
+  const { directory } = place
+  return members.map(({ id }) =>
+    launch(subject, { id, members, joins: false, directory, mode }, place),
+  )
+}
+
+/** Returns the position of the leader. */
+export const startAll = async (servers: readonly Server[]): Promise<number> =>
+  (await Promise.all(servers.map((server) => server.call('start')))).indexOf(true)
+
+export const actAll = <T>(servers: readonly Server[], action: string, argument?: unknown) =>
+  Promise.all(servers.map((server) => server.call('act', action, argument) as Promise<T>))
+
+export async function fill(server: Server, rows: number): Promise<void> {
+  for (let from = 0; from < rows; from += ROWS_PER_FILL) {
+    const range: RowRange = { from, to: Math.min(rows, from + ROWS_PER_FILL) }
+    await server.call('act', 'fill', range)
+  }
+}
+
+/** Returns the writes a second that the callers make while `during` runs. */
+export async function underLoad(
+  servers: readonly Server[],
+  callers: number,
+  during: () => Promise<unknown>,
+): Promise<number> {
+  await actAll(servers, 'beginLoad', callers / servers.length)
+  await during()
+  return (await actAll<number>(servers, 'endLoad')).reduce((sum, one) => sum + one)
+}

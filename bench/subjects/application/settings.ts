@@ -1,0 +1,15 @@
+import type { WorkerConfig } from '../../harness/worker.ts'
+
+/** What a process of an application gets as its `mode`, in JSON. */
+export interface Settings {
+  readonly rows: number
+  /** The directory of the client of etcd. */
+  readonly libraries?: string
+  /** Leaves the election timeout at its default, so that a long step causes an election. */
+  readonly isImpatient?: boolean
+}
+
+export const settingsOf = ({ mode }: WorkerConfig): Settings => JSON.parse(mode) as Settings
+
+export const placeOf = ({ id, members }: WorkerConfig): number =>
+  members.findIndex((member) => member.id === id)
