@@ -5,7 +5,7 @@ export const TUNING = {
   heartbeat: ['--heartbeat <ms>', 'interval between heartbeats; default: 50'],
   electionTimeout: [
     '--election-timeout <min-max>',
-    'time without a leader before an election, in ms; default: 150-300, more with a --max-value above 4 MiB',
+    'time without a leader before an election, in ms; default: 150-300, 850 more while the leader is connected, and more with a --max-value above 4 MiB',
   ],
   diskStall: [
     '--disk-stall <ms>',

@@ -234,6 +234,8 @@ export interface FollowerState {
   readonly roundTrip?: Millis
   /** The leader has its log up to here on disk (`earlyCommits.ts`). */
   readonly leaderMatch?: Index
+  /** The last time without a connection to the leader (`grace.ts`). `until` is `Infinity` while it lasts. */
+  readonly outage?: { readonly since: Millis; readonly until: Millis }
 }
 
 /** Asks whether it would win an election, before it raises the term (thesis §9.6). */

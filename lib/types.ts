@@ -151,6 +151,10 @@ export interface ProtocolConfig {
   readonly electionTimeoutMin: number
   /** The longest time, in ms, that a leader leads without contact to a quorum. */
   readonly electionTimeoutMax: number
+  /** How much longer, in ms, timers wait for a silent leader or quorum (`grace.ts`). Default: no longer. */
+  readonly grace?: Millis | undefined
+  /** Elections that fail one after another lengthen the timeouts. Default false. */
+  readonly backsOff?: boolean
   /** Followers shorten their election timeout to suit measured round trips, at most to `electionTimeoutMin`. */
   readonly isAdaptive: boolean
   /** Ask for pre-votes before an election raises the term (thesis §9.6). */

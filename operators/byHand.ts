@@ -27,7 +27,7 @@ export function initialState(options: CoreOptions): State {
   checkNames('initialState', options)
   const { shortcuts = false } = options
   const { protocol } = resolveSettings({ ...options, shortcuts, ...NO_ENGINE })
-  return stateOf({ ...protocol, compares: false })
+  return stateOf({ ...protocol, compares: false, grace: undefined, backsOff: false })
 }
 
 /**

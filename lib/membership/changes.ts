@@ -181,7 +181,7 @@ function catchUp(
       return at - contact < state.config.electionTimeoutMax ? match : 0
     }),
   )
-  const isLate = at - round.at >= state.config.electionTimeoutMin
+  const isLate = at - round.at >= state.config.electionTimeoutMin + (state.config.grace ?? 0)
   if (reached < round.index)
     return isNewVoterSilent(turn, role, pendingChange, target)
       ? abortChange(turn, role, 'slow')

@@ -20,7 +20,7 @@ export function stallWatch(
     if (at - stall.end < 4 * state.config.electionTimeoutMax) {
       notice(
         `the event loop stalled for ${Math.round(stall.length)} ms, and an election followed: ` +
-          'move long work to a worker thread, or raise `electionTimeout`',
+          'move long work to a worker thread, or raise `electionTimeout` above that time',
       )
     }
     stall = undefined
@@ -30,5 +30,6 @@ export function stallWatch(
 function longestGap(state: State): Millis {
   const { role, members, config } = state
   if (members.voters.length < 2 || leaderOf(state) === undefined) return Infinity
-  return role.type === 'leader' ? config.electionTimeoutMin : 2 * config.electionTimeoutMax
+  const gap = role.type === 'leader' ? config.electionTimeoutMin : 2 * config.electionTimeoutMax
+  return gap + (config.grace ?? 0)
 }

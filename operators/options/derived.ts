@@ -11,6 +11,9 @@ interface Given {
 
 export const ELECTION_TIMEOUT = [150, 300] as const
 
+/** With the shortest default timeout this makes a second, which is what etcd waits. */
+export const GRACE = 850
+
 /** The default `diskStall`, in longest election timeouts. */
 export const STALL_TIMEOUTS = 10
 

@@ -96,8 +96,9 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    */
   readonly heartbeat?: number
   /**
-   * A follower that hears no leader for this long campaigns. The time is drawn anew each time. Raise both if leaders
-   * change although no server failed, as between distant hosts.
+   * A follower that hears no leader for this long campaigns. The time is drawn anew each time. By default, it waits
+   * 850 ms longer while its connection to the leader is open, and failed elections lengthen the time. A value that you
+   * set is exact. See docs/operate/leadership.md#timeouts.
    *
    * A server stands still while it copies a large command. So for each MiB of `maxCommandBytes` above 4 MiB, the
    * default `min` grows by 25 ms, and `max` is twice `min`. That does not apply if `diskStall` is set.
@@ -118,7 +119,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    */
   readonly preVote?: boolean
   /**
-   * A leader that hears no majority for the longest election timeout steps down. Leave it on.
+   * A leader that hears no majority for the longest election timeout, and by default 850 ms more, steps down. Leave it on.
    * Default: `true`.
    */
   readonly checkQuorum?: boolean
@@ -471,7 +472,7 @@ export const DECLARATIONS: {
     isCore: true,
     flag: [
       '--election-timeout <min-max>',
-      `time without a leader before an election, in ms; default: ${derived.ELECTION_TIMEOUT.join('-')}, more with a --max-value above 4 MiB`,
+      `time without a leader before an election, in ms; default: ${derived.ELECTION_TIMEOUT.join('-')}, ${derived.GRACE} more while the leader is connected, and more with a --max-value above 4 MiB`,
     ],
   },
   proposeTimeout: { default: 5_000, check: is.aTimeout },

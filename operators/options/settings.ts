@@ -2,6 +2,7 @@ import { initialConfiguration, withPriorities } from '../../lib/members.ts'
 import type { SessionLimits } from '../../lib/requests/sessions.ts'
 import type { ProtocolConfig } from '../../lib/types.ts'
 import { checkAdapters, checkCommandFits, isDurable } from './checks.ts'
+import { GRACE } from './derived.ts'
 import { DECLARATIONS, type CoreOptions, type RaftOptions } from './options.ts'
 import type { UncheckedOptions } from './values.ts'
 
@@ -39,6 +40,7 @@ export function resolveSettings<S, C, R, Q, A>(
   const isInRealTime = given.scheduler === undefined || filled.shortcuts
   const isSnapshotProportional =
     (given.snapshotEntries ?? given.snapshotBytes) === undefined && !isDurable(given.machine)
+  const mayWaitLonger = given.electionTimeout === undefined
   return {
     ...filled,
     drawSeed: () => (random ? drawSeed(random, 4) : crypto.randomUUID().replaceAll('-', '')),
@@ -52,6 +54,9 @@ export function resolveSettings<S, C, R, Q, A>(
       lastAcceptedLoss: filled.acceptLossUpTo,
       isStrict: filled.strict === true,
       isInRealTime,
+      grace: mayWaitLonger && isInRealTime && filled.adaptiveTimeouts === false ? GRACE : undefined,
+      // Without pre-votes, the terms of a server that is cut off rise although no election is slow.
+      backsOff: mayWaitLonger && filled.preVote,
       // A database needs its level for the first migration.
       ...(!isInRealTime && !isDurable(given.machine) && { sealsLater: true }),
     },

@@ -7,6 +7,7 @@ import { readIndexSafety } from './raft/readIndexSafety.ts'
 import { convergence } from './clients/convergence.ts'
 import { checkQuorum } from './raft/checkQuorum.ts'
 import { durableCommit } from './raft/durableCommit.ts'
+import { graceKept } from './raft/graceKept.ts'
 import { electionSafety } from './raft/electionSafety.ts'
 import { exactlyOnce } from './clients/exactlyOnce.ts'
 import { leaderAppendOnly } from './raft/leaderAppendOnly.ts'
@@ -77,6 +78,7 @@ export const checkers: readonly CheckerFactory[] = [
   readIndexSafety,
   boundedStaleness,
   randomizedTimeouts,
+  graceKept,
   // What clients see
   operationsComplete,
   exactlyOnce,

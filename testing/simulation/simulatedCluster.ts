@@ -1,5 +1,6 @@
 import { OutsideCluster, UnknownMembers } from '../../lib/errors.ts'
 import { initialConfiguration } from '../../lib/members.ts'
+import { ELECTION_TIMEOUT } from '../../operators/options/derived.ts'
 import { raft } from '../../operators/raft.ts'
 import type { Envelope } from '../../lib/messages.ts'
 import type { NodeId, MembershipChange } from '../../lib/types.ts'
@@ -18,7 +19,7 @@ import { SimulatedServer, type ServerObserver } from './simulatedServer.ts'
 import { ServerClock } from './time/serverClock.ts'
 import type { MembershipTracker } from './members/membershipTracker.ts'
 import type { ObservedStore } from './workload/observedStore.ts'
-import type { RunProfile } from './profile/runProfile.ts'
+import { hasOldTiming, type RunProfile } from './profile/runProfile.ts'
 import type { StoreOptions } from './workload/store.ts'
 
 /** Receives all events of a simulated cluster. */
@@ -186,9 +187,11 @@ export class SimulatedCluster {
         addresses: this.addressesOf(members),
         priorities: pickKeys(priorities, members),
         ...profile?.options,
+        ...(profile?.options.shortcuts &&
+          hasOldTiming(seed, id) && { electionTimeout: ELECTION_TIMEOUT }),
         machine: store.machine(profile?.paddingBytes ?? 0),
         storage: disk.open(deliver),
-        transport: this.network.join(id, deliver),
+        transport: this.network.join(id, deliver, profile?.options.shortcuts),
         scheduler: clock,
         turnScheduler: clock,
         random,

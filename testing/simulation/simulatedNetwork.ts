@@ -1,6 +1,7 @@
 import { Observable } from 'rxjs'
 import { InvariantError } from '../../lib/errors.ts'
 import type { Envelope, Message } from '../../lib/messages.ts'
+import type { Notice } from '../../lib/storage.ts'
 import type { Millis, NodeId } from '../../lib/types.ts'
 import type { Transport } from '../../operators/types/adapterTypes.ts'
 import type { Prng } from './profile/prng.ts'
@@ -21,8 +22,12 @@ export type Latency = (chance: Prng) => Millis
 const lanLatency: Latency = (chance) => chance.between(0.5, 2)
 
 interface Mailbox {
-  readonly receive: (envelope: Envelope) => void
+  readonly receive: (inbound: Envelope | Notice) => void
+  readonly seesConnections: boolean
 }
+
+/** Share of the crashes that a peer does not notice, as when a host loses power. */
+const SILENT_CRASHES = 0.25
 
 /**
  * A network in virtual time. Without faults it keeps the order of messages between two servers, like a
@@ -53,14 +58,21 @@ export class SimulatedNetwork {
     private readonly latency: Latency = lanLatency,
   ) {}
 
-  /** Returns the transport of a server, which receives its messages through `post`. */
-  join(id: NodeId, deliver: (run: () => void) => void): Transport {
+  /**
+   * Returns the transport of a server, which receives its messages through `deliver`. With
+   * `seesConnections`, it reports the peers that leave and join, as TCP does.
+   */
+  join(id: NodeId, deliver: (run: () => void) => void, seesConnections = false): Transport {
     return (outbound) =>
-      new Observable<Envelope>((subscriber) => {
-        const receive = (envelope: Envelope): void => subscriber.next(envelope)
-        const mailbox: Mailbox = { receive: (envelope) => deliver(() => receive(envelope)) }
-        this.#mailboxes.set(id, mailbox)
-        subscriber.add(() => this.#mailboxes.delete(id))
+      new Observable<Envelope | Notice>((subscriber) => {
+        const receive = (inbound: Envelope | Notice): void =>
+          deliver(() => subscriber.next(inbound))
+        this.#announce(id, 'peer-connected')
+        this.#mailboxes.set(id, { receive, seesConnections })
+        subscriber.add(() => {
+          this.#mailboxes.delete(id)
+          this.#announce(id, 'peer-disconnected')
+        })
         subscriber.add(
           outbound.subscribe({
             next: ({ address, ...envelope }) => {
@@ -110,6 +122,18 @@ export class SimulatedNetwork {
 
   releaseAll(): void {
     for (const direction of [...this.#heldMessages.keys()]) this.#release(direction)
+  }
+
+  /** A notice may overtake the last messages of a crashed server. */
+  #announce(peer: NodeId, code: 'peer-connected' | 'peer-disconnected'): void {
+    const notice: Notice = { type: 'notice', source: 'transport', code, message: code, peer }
+    for (const [id, mailbox] of this.#mailboxes) {
+      if (!mailbox.seesConnections || this.#cuts.has(directionKey(peer, id))) continue
+      if (code === 'peer-disconnected' && this.#happens(SILENT_CRASHES)) continue
+      this.clock.after(this.latency(this.chance), () => {
+        if (this.#mailboxes.get(id) === mailbox) mailbox.receive(notice)
+      })
+    }
   }
 
   #release(direction: string): void {

@@ -15,11 +15,13 @@ import { replication } from './replication.ts'
 import { shortcuts } from './shortcuts.ts'
 import { snapshots } from './snapshots.ts'
 import { streams } from './streams.ts'
+import { timeouts } from './timeouts.ts'
 import { witnesses } from './witnesses.ts'
 
 /** Every defect that can be planted. */
 export const mutants: readonly Mutant[] = [
   ...elections,
+  ...timeouts,
   ...replication,
   ...durability,
   ...reads,

@@ -1,11 +1,13 @@
 import { map, type OperatorFunction, type SchedulerLike } from 'rxjs'
 import { needsElectionTimer } from '../../../lib/election.ts'
 import type { Event } from '../../../lib/events.ts'
+import { graceOfLeader } from '../../../lib/grace.ts'
 import { isOutranked } from '../../../lib/members.ts'
 import type { Step } from '../../../lib/turn.ts'
 import { minElectionTimeout } from '../../../lib/roundTrips.ts'
 import type { Millis } from '../../../lib/types.ts'
 import { alarm } from './alarm.ts'
+import { electionBackoff } from './backoff.ts'
 import { monotonicScheduler } from '../../support/monotonic.ts'
 
 /**
@@ -13,7 +15,8 @@ import { monotonicScheduler } from '../../support/monotonic.ts'
  *
  * The timeout is drawn between the two bounds in ms, again for every term and after every election, so that two servers
  * seldom campaign at once. A server with a lower priority than another voter waits longer, by the difference of the
- * bounds. With adaptive timeouts, both bounds shrink alike.
+ * bounds. With adaptive timeouts, both bounds shrink alike. A node with the default `electionTimeout` adds a grace for a
+ * silent leader, and lengthens both bounds after failed elections.
  *
  * ```
  * steps            f--f--f-------------c----l---     the leader is heard three times, then no more
@@ -32,20 +35,22 @@ export function electionTimer(
   return (steps) => {
     let term = -1
     let share = 0
+    const backoff = electionBackoff()
     const draw = (): void => {
       share = random()
     }
     return steps.pipe(
       alarm(({ state, at }) => {
+        const factor = backoff(state)
         // A server with a stalled disk needs no timer: the answer of the disk is a step, which comes here again.
         if (!state.disk.isLoaded || !needsElectionTimer(state, at)) return undefined
         if (state.term !== term) draw()
         term = state.term
-        const shortest = minElectionTimeout(state, heartbeat, min)
+        const shortest = factor * minElectionTimeout(state, heartbeat, min)
         const range = (max - min) * (shortest / min)
         // So a server with the highest priority always campaigns first.
         const priorityDelay = isOutranked(state.members, state.config.id) ? range : 0
-        return state.lastContact + (shortest + share * range) + priorityDelay
+        return state.lastContact + (shortest + share * range) + priorityDelay + graceOfLeader(state)
       }, scheduler),
       map((at) => {
         draw()

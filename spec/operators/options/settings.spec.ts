@@ -32,6 +32,8 @@ describe('options', () => {
       identitySeed: expect.stringMatching(/^[0-9a-f]{24}$/) as string,
       electionTimeoutMin: 150,
       electionTimeoutMax: 300,
+      grace: 850,
+      backsOff: true,
       isAdaptive: false,
       isInRealTime: true,
       isStrict: false,

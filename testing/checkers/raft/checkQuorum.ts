@@ -49,7 +49,7 @@ export const checkQuorum: CheckerFactory = (violate) => {
       }
       const elapsed =
         awake - reachedByMost(members, (voter) => (voter === id ? awake : since(voter)))
-      if (elapsed <= 2 * config.electionTimeoutMax) return
+      if (elapsed <= 2 * config.electionTimeoutMax + (config.grace ?? 0)) return
       violate(
         `${id} still leads term ${term}, ${Math.round(elapsed)} ms after a majority responded`,
       )

@@ -1,3 +1,4 @@
+import type { NodeId } from '../../../lib/types.ts'
 import { Prng } from './prng.ts'
 import { survivable, type ChaosOptions } from '../faults/chaos.ts'
 import type { FaultEvent } from '../faults/faults.ts'
@@ -23,6 +24,13 @@ export function drawProfile(seed: number, maxClockDrift: number | undefined): Ru
   const options = { ...snapshots.options, ...calls, ...leases, shortcuts }
   return { ...snapshots, options }
 }
+
+/**
+ * Runs with shortcuts have the timing of production. In half of them, some servers have the exact timeouts of earlier
+ * versions, as during an upgrade.
+ */
+export const hasOldTiming = (seed: number, id: NodeId): boolean =>
+  new Prng(seed, 'timing').is(0.5) && new Prng(seed, `timing ${id}`).is(0.5)
 
 /** Number of entries between two fingerprints. Most runs never reach it. */
 const drawFingerprintEntries = (chance: Prng): number =>

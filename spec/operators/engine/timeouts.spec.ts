@@ -1,0 +1,184 @@
+import { delay, merge, pipe, Subject } from 'rxjs'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { memory } from '../../../adapters/storage/memory.ts'
+import { latency } from '../../../adapters/transport/memory.ts'
+import { leaderOf, type State } from '../../../lib/state.ts'
+import type { Notice } from '../../../lib/storage.ts'
+import type { RaftOptions } from '../../../operators/main.ts'
+import { seeded } from '../../../testing/seeded.ts'
+import { VirtualClock } from '../../../testing/simulation/time/virtualClock.ts'
+import { VirtualCluster } from '../../support/virtualCluster.ts'
+
+const ids = ['a', 'b', 'c']
+const machine = { initial: 0, apply: (count: number) => [count + 1, null] as const }
+
+interface Host extends Partial<RaftOptions<number, number, null>> {
+  readonly seed?: number
+  readonly syncMs?: number
+  readonly roundTripMs?: number
+}
+
+/** Three servers with the timing of production. Their network reports no crashes by itself. */
+function running({ seed = 1, syncMs = 1, roundTripMs = 2, ...options }: Host = {}) {
+  const clock = new VirtualClock()
+  const servers = new VirtualCluster<number, number, null>(
+    { link: () => latency(roundTripMs / 2, clock) },
+    clock,
+  )
+  const notices$ = new Subject<Notice>()
+  const states = new Map<string, State>()
+  for (const [i, id] of ids.entries()) {
+    servers.add(id, {
+      machine,
+      members: ids,
+      shortcuts: true,
+      random: seeded(seed * 7_919 + i),
+      storage: pipe(delay(syncMs, clock), memory()),
+      transport: (outbound$) => merge(servers.join(id)(outbound$), notices$),
+      ...options,
+    })
+    servers.watch(id, (node) => node.tools.steps$).subscribe(({ state }) => states.set(id, state))
+    servers.start(id)
+  }
+  onTestFinished(servers.stop)
+  const until = (holds: () => boolean): number => {
+    const start = clock.now()
+    while (!holds() && clock.now() - start < 15_000) servers.pass(10)
+    return holds() ? clock.now() - start : Infinity
+  }
+  const leaderAfter = (term: number) =>
+    [...states.values()].find(
+      ({ role, commitIndex, term: own }) =>
+        own > term && role.type === 'leader' && commitIndex >= role.noopIndex,
+    )
+  const firstElection = until(() => leaderAfter(0) !== undefined)
+  servers.pass(1_000)
+  const { term = 0, config } = leaderAfter(0) ?? {}
+  const leader = config?.id ?? ''
+  const others = ids.filter((id) => id !== leader)
+  return {
+    servers,
+    states,
+    leader,
+    others,
+    term,
+    firstElection,
+    until,
+    isolateLeader: () => servers.partition([[leader], others]),
+    report: (code: string, peer = leader) =>
+      notices$.next({ type: 'notice', source: 'transport', code, message: code, peer }),
+    /** Milliseconds until the next leader has committed. */
+    gap: () => until(() => leaderAfter(term) !== undefined),
+  }
+}
+
+describe('a silent leader', () => {
+  it('keeps its term through twelve pauses of up to 600 ms', () => {
+    const { servers, states, leader, term, isolateLeader } = running()
+    for (let i = 1; i <= 12; i++) {
+      isolateLeader()
+      servers.pass(200 + (i * 400) / 12)
+      servers.partition(undefined)
+      servers.pass(200)
+    }
+    expect([...states.values()].map((it) => [it.term, leaderOf(it)])).toEqual(
+      ids.map(() => [term, leader]),
+    )
+  })
+
+  it('is replaced after a second, and steps down', () => {
+    const { states, leader, isolateLeader, gap, until } = running()
+    isolateLeader()
+    expect(gap()).toSatisfy((ms: number) => ms >= 950 && ms <= 1_200)
+    expect(until(() => states.get(leader)!.role.type !== 'leader')).toBeLessThanOrEqual(200)
+  })
+
+  it.each<[string, Host]>([
+    ['an explicit `electionTimeout`', { electionTimeout: [150, 300] }],
+    ['adaptive timeouts', { adaptiveTimeouts: { atLeast: 100 } }],
+    ['the timing of a marble test', { shortcuts: false }],
+  ])('gets no grace with %s', (_, host) => {
+    const { isolateLeader, gap } = running(host)
+    isolateLeader()
+    expect(gap()).toBeLessThanOrEqual(320)
+  })
+
+  it('keeps its grace when another server crashes', () => {
+    const { others, isolateLeader, report, gap } = running()
+    report('peer-disconnected', others[0])
+    isolateLeader()
+    expect(gap()).toBeGreaterThanOrEqual(950)
+  })
+
+  it('has its grace again after it was heard on a new connection', () => {
+    const { servers, isolateLeader, report, gap } = running()
+    report('peer-disconnected')
+    report('peer-connected')
+    servers.pass(100)
+    isolateLeader()
+    expect(gap()).toBeGreaterThanOrEqual(950)
+  })
+})
+
+describe('a crashed leader', () => {
+  it.each(['peer-disconnected', 'peer-down'])('is replaced without a grace after %s', (code) => {
+    const { servers, leader, report, gap } = running()
+    servers.crash(leader)
+    report(code)
+    expect(gap()).toBeLessThanOrEqual(320)
+  })
+
+  it('gets no grace for messages that arrive after the notice, nor for a new connection', () => {
+    const { servers, leader, report, gap } = running()
+    report('peer-disconnected')
+    servers.pass(60)
+    servers.crash(leader)
+    servers.pass(10)
+    report('peer-connected')
+    expect(gap()).toBeLessThanOrEqual(320)
+  })
+
+  it('is replaced in one election if it froze first', () => {
+    const { servers, states, leader, others, term, report, gap } = running()
+    servers.crash(leader)
+    servers.pass(600)
+    report('peer-disconnected')
+    expect(gap()).toBeLessThanOrEqual(170)
+    expect(states.get(others[0]!)!.term).toBe(term + 1)
+  })
+})
+
+describe('failed elections lengthen the next timeout', () => {
+  const hosts: [Host, number][] = [
+    [{ syncMs: 200 }, 3_000],
+    [{ syncMs: 1_000 }, 15_000],
+    [{ roundTripMs: 300 }, 6_000],
+    [{ syncMs: 200, shortcuts: false }, 3_000],
+    [{ roundTripMs: 400, shortcuts: false }, 15_000],
+  ]
+
+  it.each(hosts)('%j has a leader within %i ms', (host, limit) => {
+    for (const seed of [1, 2, 3]) {
+      const { servers, leader, firstElection, report, gap } = running({ ...host, seed })
+      servers.crash(leader)
+      report('peer-disconnected')
+      expect(Math.max(firstElection, gap())).toBeLessThanOrEqual(limit)
+    }
+  })
+
+  it('until a leader works', () => {
+    const { servers, states, leader, others, report, until } = running({ syncMs: 1_000 })
+    servers.crash(leader)
+    report('peer-disconnected')
+    const isCampaigning = (id: string) => states.get(id)!.role.type !== 'follower'
+    expect(until(() => others.some(isCampaigning))).toBeLessThanOrEqual(310)
+  })
+
+  it.each<Host>([{ electionTimeout: [150, 300] }, { preVote: false }])(
+    'but not with %j',
+    (host) => {
+      const { states } = running({ ...host, syncMs: 1_000, diskStall: Infinity })
+      expect(states.get('a')!.term).toBeGreaterThan(25)
+    },
+  )
+})
