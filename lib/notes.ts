@@ -29,6 +29,14 @@ export type Note =
   | MarkRequest
   | StateNote
   | Offer
+  | WindowOffer
+
+/** The sender keeps this many bytes of chunks from the leader of `term`, while its disk is busy. */
+export interface WindowOffer {
+  readonly type: 'window'
+  readonly term: Term
+  readonly maxBytes: number
+}
 
 /** The sender can count a quorum of itself and its leader. */
 interface Offer {
@@ -225,6 +233,8 @@ function isValid(note: Note): boolean {
       return isMark(note.mark)
     case 'removal':
       return areCounts([note.index, note.leaderTerm])
+    case 'window':
+      return areCounts([note.term, note.maxBytes])
     case 'barrier':
       return areCounts([note.ticket])
     case 'fetch':

@@ -36,9 +36,28 @@ export interface SnapshotSend {
   readonly index: Index
   /** Bytes that the follower has. */
   readonly offset: number
-  /** The last heartbeat before the present chunk was read from disk. `undefined` when no chunk is on its way. */
+  /** The last heartbeat before `at`. `undefined` makes the leader begin again at `offset`. */
   readonly round: number | undefined
-  /** When the present chunk was read from disk. */
+  /** Since when the leader waits for the follower to write the chunk at `offset`. */
+  readonly at: Millis
+  /** Chunks on their way, oldest first. */
+  readonly inflight: readonly SentChunk[]
+  /** The disk reads the next chunk. */
+  readonly isReading: boolean
+  /** How many chunks may be on their way (`snapshots/window.ts`). */
+  readonly window: number
+  /** Bytes of chunks that the follower keeps while its disk is busy. 0 until it says so, which earlier versions never do. */
+  readonly offeredBytes: number
+  /** The chunk at `offset` may have been sent before, so its reply says nothing about the link. */
+  readonly mayBeRepeat: boolean
+  /** The shortest time from sending a chunk to its reply. */
+  readonly shortestTrip: Millis
+}
+
+interface SentChunk {
+  readonly offset: number
+  readonly end: number
+  readonly isLast: boolean
   readonly at: Millis
 }
 

@@ -5,6 +5,7 @@ import { appendControl } from './controls.ts'
 import { acceptOffer } from './earlyCommits.ts'
 import { answerMembership, noteRemoval } from './removal.ts'
 import type { Note } from './notes.ts'
+import { acceptWindow } from './snapshots/send.ts'
 import { updatePeer, type Turn } from './turn.ts'
 import type { NodeId } from './types.ts'
 import { isStateless } from './witnesses.ts'
@@ -12,6 +13,7 @@ import { isStateless } from './witnesses.ts'
 /** The rule for each note of a member. */
 export function receiveNote(turn: Turn, from: NodeId, note: Note | undefined): Turn {
   if (note?.type === 'counts') return acceptOffer(turn, from)
+  if (note?.type === 'window') return acceptWindow(turn, from, note)
   if (note === undefined || turn.state.config.compares !== true) return turn
   if (note.type === 'membership') return answerMembership(turn, from)
   if (note.type === 'removal') return noteRemoval(turn, note)

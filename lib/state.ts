@@ -2,7 +2,7 @@ import { NO_COMPARISON, UNKNOWN_PEER, type Comparison, type Peer } from './state
 import type { AppliedEvent, Fingerprint, ProposeEvent } from './events.ts'
 import { emptyLog, type Log } from './log.ts'
 import { hasVote, serversOf } from './members.ts'
-import type { Envelope, ForwardRejected, Forwarded } from './messages.ts'
+import type { Envelope, ForwardRejected, Forwarded, InstallSnapshot } from './messages.ts'
 import type { Progress, SentHeartbeat } from './progress.ts'
 import { reachedByQuorum } from './quorum.ts'
 import type { Stamp } from './entries/stamps.ts'
@@ -166,6 +166,8 @@ export interface SnapshotReceipt {
   readonly end: number
   /** The disk was given all chunks, and may have written them. */
   readonly isWhole: boolean
+  /** Chunks that have arrived before the disk could take them. */
+  readonly early?: readonly InstallSnapshot[]
 }
 
 export interface SnapshotRestore {

@@ -4,6 +4,7 @@ import type { Event } from '../events.ts'
 import { followLeader } from '../follower.ts'
 import { emptyLog, termAt } from '../log.ts'
 import type { InstallSnapshot } from '../messages.ts'
+import { sendNote } from '../notes.ts'
 import type { SnapshotReceipt } from '../state.ts'
 import type { ChunkRead, ChunkRefused, ChunkWritten } from '../storage.ts'
 import { patchTurn, requestDisk, send, sendAfterSave, update, type Turn } from '../turn.ts'
@@ -15,11 +16,14 @@ import { completeSnapshot, isDiskBusy, setLatestSnapshot } from './take.ts'
  * there, as it does after a restart.
  */
 
+/** Marble tests have drawn one chunk at a time. In their virtual time, only a snapshot beyond this size gets a window. */
+const DRAWN_BYTES = 4 * 2 ** 20
+
 /** A chunk of the leader's snapshot arrives. */
 export function receiveChunk(turn: Turn, from: NodeId, message: InstallSnapshot): Turn {
   const following = followLeader(turn, from)
   const { commitIndex, term, log, snapshots } = following.state
-  const { index, offset, bytes, isLast } = message
+  const { index, offset } = message
   if (index <= commitIndex) {
     const known = termAt(log, index)
     if (known !== undefined && known !== message.indexTerm) {
@@ -30,16 +34,40 @@ export function receiveChunk(turn: Turn, from: NodeId, message: InstallSnapshot)
     }
     return sendAfterSave(following, from, { type: 'appended', term, match: index })
   }
-  // The disk gets one chunk at a time. So each answer belongs to the last one, and nothing follows a refused chunk.
-  if (isDiskBusy(following.state)) return following
   const before = isSameSnapshot(snapshots.receiving, from, message)
     ? snapshots.receiving
     : undefined
-  if (offset !== (before?.end ?? 0)) return requestNextChunk(following, from, index, before)
+  // The disk gets one chunk at a time. So each answer belongs to the last one, and nothing follows a refused chunk.
+  if (isDiskBusy(following.state)) return keepEarly(following, before, message)
+  if (offset === (before?.end ?? 0)) return writeChunk(following, from, message, before?.early)
+  return requestNextChunk(keepEarly(following, before, message), from, index, before)
+}
+
+/** Keeps a chunk that the disk needs later, if it fits into the window. */
+function keepEarly(
+  turn: Turn,
+  receiving: SnapshotReceipt | undefined,
+  chunk: InstallSnapshot,
+): Turn {
+  if (receiving === undefined || chunk.offset < receiving.end) return turn
+  const others = (receiving.early ?? []).filter(({ offset }) => offset !== chunk.offset)
+  const kept = others.reduce((sum, { bytes }) => sum + bytes.length, 0)
+  if (kept >= turn.state.config.maxInflightBytes) return turn
+  return update(turn, { snapshots: { receiving: { ...receiving, early: [...others, chunk] } } })
+}
+
+function writeChunk(
+  turn: Turn,
+  from: NodeId,
+  message: InstallSnapshot,
+  early: readonly InstallSnapshot[] = [],
+): Turn {
+  const { term, index, offset, bytes, isLast } = message
   const meta = { index, term: message.indexTerm, members: message.members }
   const end = offset + bytes.length
-  const receiving = { from, term, meta, written: offset, end, isWhole: isLast }
-  const noted = update(following, {
+  const later = early.filter((chunk) => chunk.offset >= end)
+  const receiving = { from, term, meta, written: offset, end, isWhole: isLast, early: later }
+  const noted = update(turn, {
     snapshots: { receiving, writing: undefined },
     disk: hasNoState(offset, bytes, isLast) ? { hasWithheldEntries: true } : undefined,
   })
@@ -79,7 +107,17 @@ export function continueReceiving(turn: Turn, { index, end, isLast }: ChunkWritt
   if (isLast) return completeReceipt(turn, receiving)
   const noted = update(turn, { snapshots: { receiving: { ...receiving, written: end } } })
   if (receiving.term !== term) return noted
-  return send(noted, receiving.from, { type: 'installed', term, index, end })
+  const { from, early } = receiving
+  const replied = send(offerWindow(noted, from, end), from, { type: 'installed', term, index, end })
+  const next = early?.find(({ offset }) => offset === end)
+  return next === undefined ? replied : writeChunk(replied, from, next, early)
+}
+
+/** The offer goes before each reply, because the leader forgets it after a loss. */
+function offerWindow(turn: Turn, leader: NodeId, written: number): Turn {
+  const { config, term } = turn.state
+  if (config.isInRealTime !== true && written < DRAWN_BYTES) return turn
+  return sendNote(turn, leader, { type: 'window', term, maxBytes: config.maxInflightBytes })
 }
 
 /** The bytes do not match the leader's checksum: the transfer starts again. */

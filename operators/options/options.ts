@@ -194,7 +194,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    */
   readonly maxInflightMessages?: number
   /**
-   * The same limit as `maxInflightMessages`, in bytes of entries.
+   * The same limit as `maxInflightMessages`, in bytes of entries or of a snapshot.
    * Range: 1 KiB to 4 GiB. Default: 16 MiB.
    */
   readonly maxInflightBytes?: number
@@ -250,8 +250,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    */
   readonly snapshotTailBytes?: number
   /**
-   * Bytes of a snapshot in one message to another server, up to `maxAppendBytes`. Each chunk takes a round trip, so raise
-   * it between distant hosts. Lower it if a chunk delays the heartbeats on a slow link.
+   * Bytes of a snapshot in one message to another server, up to `maxAppendBytes`. Lower it if a chunk delays the heartbeats on a slow link.
    * Range: 4 KiB to `maxAppendBytes`. Default: what the storage reads at once, about 256 KiB; 1 MiB for a durable machine.
    */
   readonly snapshotChunkBytes?: number

@@ -5,6 +5,7 @@ import { elections } from './elections.ts'
 import { facts } from './facts.ts'
 import { fingerprints } from './fingerprints.ts'
 import { forwarding } from './forwarding.ts'
+import { growth } from './growth.ts'
 import { identity } from './identity.ts'
 import type { Mutant } from './mutant.ts'
 import { members } from './members.ts'
@@ -28,6 +29,7 @@ export const mutants: readonly Mutant[] = [
   ...shortcuts,
   ...proposals,
   ...snapshots,
+  ...growth,
   ...members,
   ...forwarding,
   ...witnesses,
