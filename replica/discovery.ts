@@ -119,16 +119,23 @@ function createDns(servers: readonly string[] | undefined) {
   const addresses = async (name: string, port: number): Promise<string[]> =>
     (await hosts(name)).map((host) => joinAddress(host, port))
 
-  /** A target without an address is a stale record. */
+  let lastFound = new Map<string, readonly string[]>()
+
+  /** A target without an address is a stale record. One whose lookup fails keeps its last addresses. */
   async function services(service: string): Promise<string[]> {
-    const targets = await resolver.resolveSrv(service)
-    const found = targets.map(({ name, port }) =>
-      addresses(name, port).catch((error: NodeJS.ErrnoException) => {
+    const failures: unknown[] = []
+    const targets = (await resolver.resolveSrv(service)).map(async ({ name, port }) => {
+      const target = joinAddress(name, port)
+      const found = await addresses(name, port).catch((error: NodeJS.ErrnoException) => {
         if (error.code === 'ENOTFOUND' || error.code === 'ENODATA') return []
-        throw error
-      }),
-    )
-    return (await Promise.all(found)).flat()
+        failures.push(error)
+        return lastFound.get(target) ?? []
+      })
+      return [target, found] as const
+    })
+    lastFound = new Map(await Promise.all(targets))
+    if (failures.length > 0 && failures.length === targets.length) throw failures[0]
+    return [...lastFound.values()].flat()
   }
 
   return { addresses, services }

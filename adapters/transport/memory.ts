@@ -212,12 +212,15 @@ function inbox(
   scheduler: SchedulerLike,
 ): Attachment['arrive'] {
   let waiting: (Envelope | Notice)[] = []
+  // The subscriber would keep each delivery that is added to it.
+  let delivery: Subscription | undefined
+  subscriber.add(() => delivery?.unsubscribe())
   const deliver = (): void => {
     const arrived = waiting
     waiting = []
     for (const envelope of arrived) subscriber.next(envelope)
   }
   return (envelope) => {
-    if (waiting.push(envelope) === 1) subscriber.add(scheduler.schedule(deliver))
+    if (!subscriber.closed && waiting.push(envelope) === 1) delivery = scheduler.schedule(deliver)
   }
 }

@@ -9,11 +9,13 @@ export interface DnsServer {
   close(): void
 }
 
-/** Serves the present records on a free port of 127.0.0.1. Answers SERVFAIL while there are none. */
-export async function dnsServer(records: () => readonly Answer[] | undefined): Promise<DnsServer> {
+/** Serves the present records on a free port of 127.0.0.1. Answers SERVFAIL while there are none for the name in question. */
+export async function dnsServer(
+  records: (name: string | undefined) => readonly Answer[] | undefined,
+): Promise<DnsServer> {
   const socket = createSocket('udp4', (bytes, { port, address }) => {
     const { id, questions = [] } = decode(bytes)
-    const answers = records()?.filter((it) =>
+    const answers = records(questions[0]?.name.toLowerCase())?.filter((it) =>
       questions.some(({ name, type }) => name.toLowerCase() === it.name && type === it.type),
     )
     socket.send(

@@ -52,6 +52,7 @@ import { submitTo, type CoordinationNode } from '../server/node.ts'
 import { serverOf, topicKey } from '../server/serve.ts'
 import { createAlarms } from './alarms.ts'
 import { inSubscriberContext } from './context.ts'
+import { warnOnce } from './options.ts'
 import { presenceOf, type CoordinationClient, type Presence } from './presence.ts'
 import { firstProbes, laterProbes, PROBE } from './rules.ts'
 import { createWindow } from './window.ts'
@@ -249,6 +250,13 @@ export class Link {
 
   wallClock(): number {
     return wallClock(this.scheduler)
+  }
+
+  /** A client has no notices, so it writes to `stderr`. */
+  warn(code: string, message: string): void {
+    const tools = 'submit' in this.target ? this.target.tools : undefined
+    if (tools === undefined) warnOnce(message)
+    else tools.report(code, message)
   }
 
   #probe(): Observable<Result> {

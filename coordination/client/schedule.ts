@@ -31,6 +31,12 @@ import type { AttemptResult, QueueContext, WorkOptions } from './workTypes.ts'
 /** Runs of one schedule in one process, with `overlap: 'allow'`. */
 const MAX_OVERLAP = 100
 
+/** Clocks of hosts differ by less. A firing that is further ahead came from a wrong clock. */
+const MAX_SKEW = 60_000
+
+/** Milliseconds between two looks at a schedule whose times are used up. */
+const USED_UP_PAUSE = 10_000
+
 export interface ScheduleOptions extends TimetableOptions, AbortOptions {}
 
 export interface Firing {
@@ -142,10 +148,22 @@ export function firings(
         tap(advance),
         mergeMap(({ fence }) => (fence === undefined ? EMPTY : of({ due: new Date(due), fence }))),
       )
+    let reportedAfter: number | undefined
+    // Nobody knows which clock was right, and no time may fire twice. So an operator decides.
+    const awaitReset = (now: number): Observable<never> => {
+      if (reportedAfter !== after) link.warn('schedule-ahead', usedUp(name, after, now))
+      reportedAfter = after
+      return timer(USED_UP_PAUSE, link.scheduler).pipe(
+        mergeMap(() => register(true)),
+        tap(advance),
+        ignoreElements(),
+      )
+    }
     const step$ = defer(() => {
       // A stopping node leaves the next firings to others, because each is emitted only once.
       if (isStopping) return NEVER
       const now = link.wallClock()
+      if (after > now + MAX_SKEW) return awaitReset(now)
       if (next !== undefined && next <= now) next = timetable.nextWanted(after, now)
       if (next === undefined) return of(undefined)
       return next <= now ? take(next) : link.alarm(next)
@@ -160,6 +178,10 @@ export function firings(
     )
   }).pipe(link.untilStopped(), takeUntil(whenClosed(link, name)))
 }
+
+const usedUp = (name: string, after: number, now: number): string =>
+  `the schedule ${name} cannot fire before ${new Date(after).toISOString()}, because a wall clock has shown that time. ` +
+  `This host shows ${new Date(now).toISOString()}. Correct the wrong clock, then call unschedule(${JSON.stringify(name)}): the schedule begins again`
 
 function commandsOf(link: Link, name: string, timetable: Timetable, jobs: FiringJobs | undefined) {
   const { expression, timeZone } = timetable

@@ -44,7 +44,8 @@ spec:
   podManagementPolicy: Parallel
   # Replaces one pod at a time, from the last one down. It overlooks an unready pod with a lower
   # number, unless the feature gate MaxUnavailableStatefulSet is on: apply changes only while all are ready.
-  updateStrategy: { type: RollingUpdate }
+  # Without `partition`, a deleted pod returns with the old image while a rollout is stuck.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
   # Older versions of Kubernetes ignore this with `Parallel`, and go on when the pod is ready.
   minReadySeconds: 10
   selector:

@@ -32,6 +32,15 @@ export class CommandTimes {
     return made
   }
 
+  /** Forgets the servers that have left. */
+  keepOnly(ids: readonly NodeId[]): void {
+    for (const id of this.#ackTimes.keys()) {
+      if (ids.includes(id)) continue
+      this.#ackTimes.delete(id)
+      this.#acked.delete(id)
+    }
+  }
+
   onAppended(appended: Appended): void {
     this.#appended.push(appended)
     if (this.#appended.length > MAX_FOLLOWED) this.#remove(MAX_FOLLOWED / 2)

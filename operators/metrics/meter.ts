@@ -151,6 +151,7 @@ export class Meter {
     const { id, role, term, leader, commitIndex, appliedIndex, lastIndex } = status
     const { snapshotIndex, members, sessions } = status
     const isDiskFull = this.#state?.disk.isFull ?? false
+    this.#commandTimes.keepOnly(serversOf(members))
     const peers = serversOf(members).flatMap((peer) => (peer === id ? [] : this.#peer(peer, now)))
     return {
       at,

@@ -106,6 +106,10 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'job-failed': quoting(INCIDENT, 'jobs have failed for good'),
   'job-lost': quoting(INCIDENT, 'jobs have lost their workers'),
   'done-jobs-removed': WARNING,
+  'schedule-ahead': quoting(
+    INCIDENT,
+    'a wall clock was ahead, and has used up the times of a schedule',
+  ),
 
   // Replicas
   'members-healed': INFO,

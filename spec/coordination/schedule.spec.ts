@@ -21,6 +21,33 @@ describe('a schedule', () => {
     ])
   })
 
+  it('says so when a wall clock has used up its times, and begins again after `unschedule`', async () => {
+    const { a, on, scheduler, servers, now, pass, settle } = createWorld()
+    let error = 0
+    const jumping = {
+      isVirtual: true,
+      now: () => now() + error,
+      schedule: scheduler.schedule.bind(scheduler),
+    }
+    const { values: notices } = record(servers.node('a').trace$)
+    const shops = [a, on('b', { scheduler: jumping })]
+    const { values } = record(merge(...shops.map((shop) => shop.schedule('x', EACH_SECOND))))
+    pass(1100)
+    error = 86_400_000
+    pass(1000)
+    error = 0
+    values.length = 0
+    pass(25_000)
+    expect(values).toEqual([])
+    const warnings = notices.filter((it) => 'code' in it && it.code === 'schedule-ahead')
+    expect(warnings).toMatchObject([
+      { message: expect.stringContaining('unschedule("x")') as string },
+    ])
+    await settle(a.unschedule('x'))
+    pass(12_000)
+    expect(secondsOf(values).slice(-3)).toEqual([37, 38, 39])
+  })
+
   it('does not repeat a firing whose subscriber died while it took it', () => {
     const { b, c, crash, pass } = createWorld()
     const first = record(b.schedule('x', EACH_SECOND))

@@ -40,7 +40,7 @@ const COMPOSE = services[0]!.environment
 
 const { spec } = parseAllDocuments(read('kubernetes.yaml'))
   .find((it) => it.get('kind') === 'StatefulSet')!
-  .toJS() as { spec: { template: { spec: { containers: [Container] } } } }
+  .toJS() as { spec: { updateStrategy: object; template: { spec: { containers: [Container] } } } }
 const [{ env, startupProbe, livenessProbe, readinessProbe }] = spec.template.spec.containers
 const KUBERNETES: Variables = Object.fromEntries(
   env.map(({ name, value = '' }) => [name, value.replaceAll('$(NAMESPACE)', 'shop')]),
@@ -59,6 +59,10 @@ const block = (word: string): string =>
 it('all servers have the same settings, under Compose and Kubernetes', () => {
   expect({ ...KUBERNETES, HEALTH_URL: COMPOSE['HEALTH_URL'] }).toMatchObject(COMPOSE)
   for (const { environment } of services) expect(environment).toEqual(COMPOSE)
+})
+
+it('the StatefulSet names its partition, without which deleted pods return with the old image', () => {
+  expect(spec.updateStrategy).toMatchObject({ rollingUpdate: { partition: 0 } })
 })
 
 it('each service of Compose has a volume of its own, and mounts the folder of the access file', () => {

@@ -14,7 +14,7 @@ const RECORDS: Answer[] = [
   { type: 'SRV', name: '_raft._tcp.test', data: { target: 'stale.test', port: 8 } },
 ]
 
-async function lookUp(discover: Discover, records: () => Answer[] | undefined) {
+async function lookUp(discover: Discover, records: (name?: string) => Answer[] | undefined) {
   const server = await dnsServer(records)
   onTestFinished(() => server.close())
   return discovery(discover, [server.address], asyncScheduler)
@@ -38,6 +38,23 @@ it.each<[Discover, string[]]>([
 it.each([[undefined], [[]]])('a name with the records %j is a failed lookup', async (records) => {
   const { lookups$ } = await lookUp('peers.test:7', () => records)
   expect(await firstValueFrom(lookups$)).toMatchObject({ type: 'lookupFailed' })
+})
+
+it('a target that fails to resolve keeps its last address, and only all together fail the lookup', async () => {
+  const records: Answer[] = [...RECORDS, { type: 'A', name: 'stale.test', data: '127.0.0.3' }]
+  let failing: string[] = []
+  const { lookups$ } = await lookUp('_raft._tcp.test', (name = '') =>
+    failing.includes(name) ? undefined : records,
+  )
+  const whileFailing = (...names: string[]) => {
+    failing = names
+    return firstValueFrom(lookups$)
+  }
+  const both = { type: 'listed', addresses: ['[::1]:9', '127.0.0.3:8'] }
+  expect(await whileFailing('stale.test')).toEqual({ type: 'listed', addresses: ['[::1]:9'] })
+  expect(await whileFailing()).toEqual(both)
+  expect(await whileFailing('stale.test')).toEqual(both)
+  expect(await whileFailing('stale.test', 'six.test')).toMatchObject({ type: 'lookupFailed' })
 })
 
 it('an Observable goes on after an invalid list, and is subscribed again after an error', () => {

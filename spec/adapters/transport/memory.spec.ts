@@ -6,10 +6,10 @@ import {
   NEVER,
   pipe,
   Subject,
+  Subscription,
   take,
   tap,
   type Observable,
-  type Subscription,
 } from 'rxjs'
 import { TestScheduler, type RunHelpers } from 'rxjs/testing'
 import { describe, expect, it } from 'vitest'
@@ -254,6 +254,25 @@ describe('links', () => {
     expect(() => latency(-1)).toThrow(ConfigError)
     expect(() => reorder(0.5, NaN, () => 0)).toThrow(ConfigError)
   })
+})
+
+it('a server keeps nothing of the messages that it has received', () => {
+  const deliveries: Subscription[] = []
+  const due: (() => void)[] = []
+  const schedule = (work: () => void) => {
+    due.push(work)
+    return (deliveries[deliveries.length] = new Subscription())
+  }
+  const net = network({ scheduler: { now: () => 0, schedule: schedule as never } })
+  const outbound$ = new Subject<Envelope>()
+  const servers = merge(net.join('a')(outbound$), net.join('b')(NEVER)).subscribe()
+  for (let round = 0; round < 3; round++) {
+    outbound$.next({ from: 'a', to: 'b', message: heartbeat(round) })
+    due.pop()!()
+  }
+  // The end reaches whatever the server still holds.
+  servers.unsubscribe()
+  expect(deliveries.map(({ closed }) => closed)).toEqual([false, false, true])
 })
 
 const roundOf = ({ message }: Envelope): number =>

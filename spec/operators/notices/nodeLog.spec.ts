@@ -1,5 +1,5 @@
 import { NEVER, Subject, throwError, timer, VirtualTimeScheduler } from 'rxjs'
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { memory } from '../../../adapters/storage/memory.ts'
 import type { Storage } from '../../../operators/types/adapterTypes.ts'
 import type { Notice } from '../../../lib/storage.ts'
@@ -112,6 +112,21 @@ describe('warnings', () => {
     for (const peer of ['b', 'c', 'b']) log(notice('peer-refused', peer))
     const refused = 'rxraft a: peer-refused!'
     expect(lines).toEqual(['rxraft a: no-space!', 'rxraft a: no-space!', refused, refused])
+  })
+
+  it('pods that are gone silence neither other problems nor, after an hour, new pods', () => {
+    const now = vi.spyOn(performance, 'now').mockReturnValue(0)
+    onTestFinished(() => now.mockRestore())
+    const lines: string[] = []
+    const log = warnings('a', (line) => lines.push(line))
+    for (let pod = 0; pod < 126; pod++) log(notice('peer-refused', `pod-${pod}`))
+    expect(lines.splice(0)).toHaveLength(100)
+    for (const minutes of [0, 40, 80]) {
+      now.mockReturnValue(minutes * 60_000)
+      log(notice('no-space'))
+    }
+    log(notice('peer-refused', 'new'))
+    expect(lines).toEqual(['rxraft a: no-space!', 'rxraft a: peer-refused!'])
   })
 
   it('the warning of an expiring certificate is repeated when less time is left', () => {
