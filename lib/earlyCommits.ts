@@ -52,7 +52,7 @@ export function acknowledgeToFollowers(turn: Turn): Turn {
   const progress = leader.progress.map((follower) => {
     if (!awaitsLeaderDisk(state, follower)) return follower
     sent = send(sent, follower.id, { type: 'appended', term, match })
-    return patchProgress(follower, { sentCommit: match })
+    return patchProgress(follower, { sentCommit: match, sharedMatch: match })
   })
   if (sent === turn) return turn
   return update(sent, { role: patchLeader(leader, { progress, sharedMatch: match }) })

@@ -9,6 +9,7 @@ import { NO_ROUND, type Append, type Heartbeat, type RoundTrip } from './message
 import { initialMembersIn } from './entries/naming.ts'
 import { noteCommitted, noteHeartbeat, resendReadIndex } from './reads.ts'
 import { becomeFollower } from './roles.ts'
+import { reportIfStuck } from './stuckDisk.ts'
 import { reply, sendAfterSave, update, write, type Turn } from './turn.ts'
 import type { Index, NodeId, Term } from './types.ts'
 
@@ -53,7 +54,11 @@ export function heartbeat(turn: Turn, from: NodeId, message: Heartbeat): Turn {
   if (round === NO_ROUND && checked.state.config.shortcuts === true)
     return offerToCount(checked, from)
   const reported = checked.state.isFull ? reply(checked, from, { type: 'full', term }) : checked
-  const answered = reply(reported, from, { type: 'heartbeatReply', term, round })
+  const answered = reply(reportIfStuck(reported, from, round), from, {
+    type: 'heartbeatReply',
+    term,
+    round,
+  })
   return resendForwarded(resendReadIndex(answered), from)
 }
 

@@ -1,12 +1,13 @@
 import { appendProposal, defersProposals, type ProposalAnswer } from './leader.ts'
 import type { Forward, Forwarded, ForwardRejected } from './messages.ts'
+import { becomeFollower } from './roles.ts'
 import { patchLeader, type Channel } from './state.ts'
 import { send, update, type Turn } from './turn.ts'
 import type { NodeId } from './types.ts'
 
 /** The leader's side of forwarding; the follower's side is `forwarding.ts`. */
 
-/** Incarnations of followers that can forward in one term. The leader ignores any further ones. */
+/** Incarnations of followers that can forward in one term. The leader cannot forget one, because its batches may arrive again. */
 const MAX_CHANNELS = 1024
 
 /**
@@ -22,7 +23,9 @@ export function handleForward(turn: Turn, from: NodeId, message: Forward): Turn 
   const { channel: id, sequence, lowest } = message
   const isSender = (channel: Channel): boolean => channel.from === from && channel.id === id
   const known = role.channels.find(isSender)
-  if (known === undefined && role.channels.length >= MAX_CHANNELS) return turn
+  // The next term begins without channels.
+  if (known === undefined && role.channels.length >= MAX_CHANNELS)
+    return becomeFollower(turn, turn.state.term, undefined)
   const channel = known ?? { from, id, next: 0, replies: [] }
   if (sequence < channel.next) return replyAgain(turn, channel, sequence)
   if (sequence > channel.next) return turn

@@ -30,6 +30,22 @@ export type Note =
   | StateNote
   | Offer
   | WindowOffer
+  | Stuck
+  | Missed
+
+/** At the heartbeat of `round`, the sender's disk is full or hangs, and has no entry after `saved`. */
+export interface Stuck {
+  readonly type: 'stuck'
+  readonly term: Term
+  readonly round: number
+  readonly saved: Index
+}
+
+/** The answer to `stuck` of a leader that has committed more. */
+export interface Missed {
+  readonly type: 'missed'
+  readonly commitIndex: Index
+}
 
 /** The sender keeps this many bytes of chunks from the leader of `term`, while its disk is busy. */
 export interface WindowOffer {
@@ -235,6 +251,10 @@ function isValid(note: Note): boolean {
       return areCounts([note.index, note.leaderTerm])
     case 'window':
       return areCounts([note.term, note.maxBytes])
+    case 'stuck':
+      return areCounts([note.term, note.round, note.saved])
+    case 'missed':
+      return areCounts([note.commitIndex])
     case 'barrier':
       return areCounts([note.ticket])
     case 'fetch':

@@ -19,6 +19,10 @@ export interface Progress {
   readonly sentCommit: Index
   /** The follower can count a quorum of itself and the leader (`earlyCommits.ts`). */
   readonly counts: boolean
+  /** The last entry that the leader has acknowledged to the follower, which may have committed it. */
+  readonly sharedMatch: Index
+  /** The follower's last report of a stuck disk (`stuckDisk.ts`). */
+  readonly stuck: { readonly round: number; readonly saved: Index } | undefined
   /** When the leader last received a message from the follower. */
   readonly contact: Millis
   /** The last heartbeat that the follower answered. */
@@ -79,6 +83,8 @@ const copyProgress = (progress: Progress): Progress => ({
   inflight: progress.inflight,
   sentCommit: progress.sentCommit,
   counts: progress.counts,
+  sharedMatch: progress.sharedMatch,
+  stuck: progress.stuck,
   contact: progress.contact,
   round: progress.round,
   snapshotSend: progress.snapshotSend,
@@ -102,6 +108,8 @@ export const initialProgress = (
   inflight: [],
   sentCommit: 0,
   counts: false,
+  sharedMatch: 0,
+  stuck: undefined,
   contact: at,
   round: 0,
   snapshotSend: undefined,

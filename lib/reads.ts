@@ -3,10 +3,13 @@ import { RaftError } from './errors.ts'
 import { findConflictByTerm, termAt } from './log.ts'
 import { NO_ROUND, type ReadIndex, type ReadIndexReply } from './messages.ts'
 import { reachedByQuorum } from './quorum.ts'
-import { patchLeader, progressOf, type LeaderRead, type LeaderState, type State } from './state.ts'
+import { leaderOf, patchLeader, progressOf } from './state.ts'
+import type { LeaderRead, LeaderState, State } from './state.ts'
+import { isLeftBehind, isNobodyAhead } from './stuckDisk.ts'
 import { answer, reply, send, update, type Answer, type Turn } from './turn.ts'
 import type { Index, NodeId } from './types.ts'
 import { isUnchecked } from './state/replay.ts'
+import { isStateless } from './witnesses.ts'
 
 /**
  * After its start, this server cannot answer stale reads yet. Its leader has not named the commit index, or this server has not
@@ -94,8 +97,10 @@ export function releaseReads(turn: Turn): Turn {
   // Before it has committed an entry of its own term, a leader does not know the commit index (§8).
   if (commitIndex < role.noopIndex) return turn
   const answered = confirmedRound(turn.state, role)
-  const isReleased = ({ round, index }: LeaderRead) =>
-    round !== undefined && round <= answered && index <= commitIndex
+  const isReleased = (read: LeaderRead) =>
+    read.round !== undefined &&
+    read.round <= answered &&
+    (read.index <= commitIndex || isNobodyAhead(role, read, commitIndex))
   const reads = role.reads.filter((read) => !isReleased(read))
   if (reads.length === role.reads.length) return turn
   const kept = update(turn, { role: patchLeader(role, { reads }) })
@@ -165,10 +170,16 @@ export function noteCaughtUp(turn: Turn): Turn {
 
 /**
  * Whether a server may show its state: it has applied and checked what was committed before its start, and knows of no
- * difference. `node.ready()`, `status.isCaughtUp`, `isReady$` and `/readyz` all follow from it.
+ * difference.
  */
 export const isCaughtUp = ({ catchUp, snapshots, comparison }: State): boolean =>
   catchUp === 'done' && snapshots.restoring === undefined && comparison.difference === undefined
+
+/** Whether calls work on this server. `node.ready()`, `status.isReady`, `isReady$` and `/readyz` all follow from it. */
+export const isReady = (state: State): boolean =>
+  leaderOf(state) !== undefined &&
+  !isLeftBehind(state) &&
+  (isCaughtUp(state) || (state.snapshots.restoring === undefined && isStateless(state)))
 
 /** Runs at the end of every turn: answers confirmed reads whose index is applied. */
 export function answerReads(turn: Turn): Turn {
@@ -197,12 +208,14 @@ function addPendingRead(
 ): Turn {
   // A follower may have given out results that this leader has not committed yet.
   const index = Math.max(turn.state.commitIndex, leader.noopIndex, leader.sharedMatch)
-  const read: LeaderRead = { from, ticket, index, round }
+  const read: LeaderRead = { from, ticket, index, afterRound: leader.round, round }
   return update(turn, { role: patchLeader(leader, { reads: [...leader.reads, read] }) })
 }
 
-function release(turn: Turn, { from, ticket, index }: LeaderRead): Turn {
-  const { config, term, confirmedReads } = turn.state
+function release(turn: Turn, read: LeaderRead): Turn {
+  const { config, term, confirmedReads, commitIndex } = turn.state
+  const { from, ticket } = read
+  const index = Math.min(read.index, commitIndex)
   if (from === config.id)
     return update(turn, { confirmedReads: [...confirmedReads, { ticket, index }] })
   return send(turn, from, { type: 'readIndexReply', term, ticket, index })

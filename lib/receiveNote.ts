@@ -6,6 +6,7 @@ import { acceptOffer } from './earlyCommits.ts'
 import { answerMembership, noteRemoval } from './removal.ts'
 import type { Note } from './notes.ts'
 import { acceptWindow } from './snapshots/send.ts'
+import { noteMissed, noteStuck } from './stuckDisk.ts'
 import { updatePeer, type Turn } from './turn.ts'
 import type { NodeId } from './types.ts'
 import { isStateless } from './witnesses.ts'
@@ -14,6 +15,8 @@ import { isStateless } from './witnesses.ts'
 export function receiveNote(turn: Turn, from: NodeId, note: Note | undefined): Turn {
   if (note?.type === 'counts') return acceptOffer(turn, from)
   if (note?.type === 'window') return acceptWindow(turn, from, note)
+  if (note?.type === 'stuck') return noteStuck(turn, from, note)
+  if (note?.type === 'missed') return noteMissed(turn, note)
   if (note === undefined || turn.state.config.compares !== true) return turn
   if (note.type === 'membership') return answerMembership(turn, from)
   if (note.type === 'removal') return noteRemoval(turn, note)

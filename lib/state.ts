@@ -74,6 +74,8 @@ export interface DiskState {
   /** When the disk was read. This server may have extended a leader's lease shortly before. */
   readonly loadedAt: Millis
   readonly isFull: boolean
+  /** The leader had committed this entry while the disk was stuck (`stuckDisk.ts`). */
+  readonly missedCommit: Index
   /** The last record of the log was torn at the start, and is missing. */
   readonly isTorn: boolean
   /** The log or the snapshot lacks the commands: this server is a witness, or was one. */
@@ -131,6 +133,8 @@ export interface PendingSave {
   /** When the disk received the save. */
   readonly at: Millis
   readonly term: Term
+  /** The last entry before those of this save. */
+  readonly after: Index
   /** The identity that the disk has after this save. */
   readonly identity: Identity
   /** Messages that leave when the save is on disk. */
@@ -323,6 +327,8 @@ export interface LeaderRead {
   readonly ticket: number
   /** The read may be answered when this entry is applied. */
   readonly index: Index
+  /** The last heartbeat before the read arrived. */
+  readonly afterRound: number
   /** The heartbeat that a quorum must answer; `undefined` until it is sent. */
   readonly round: number | undefined
 }
@@ -368,6 +374,7 @@ export const initialState = (config: ProtocolConfig): State => ({
     isLoaded: false,
     loadedAt: 0,
     isFull: false,
+    missedCommit: 0,
     isTorn: false,
     hasWithheldEntries: false,
     hasOwner: config.identitySeed === undefined,

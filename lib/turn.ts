@@ -235,6 +235,7 @@ function buildSave(turn: Turn): Pick<Step, 'state' | 'save' | 'send'> {
       sequence,
       at,
       term,
+      after: batches.length === 0 ? state.log.lastIndex : batches[0]!.index - 1,
       identity: cluster.identity,
       afterSave: dropLowerAcks(afterSave),
     }

@@ -22,7 +22,7 @@ export type {
   Saved,
   WriteChunk,
 } from '../lib/storage.ts'
-export { isCaughtUp, NotCaughtUp } from '../lib/reads.ts'
+export { isCaughtUp, isReady, NotCaughtUp } from '../lib/reads.ts'
 export { SessionExpired, type Session } from '../lib/requests/sessions.ts'
 export type { Answer, SnapshotChunk, Step } from '../lib/turn.ts'
 export type {

@@ -95,6 +95,8 @@ async function readiness({ node, contacts, isStopping }: StatusServices): Promis
   if (!isCaughtUp || appliedIndex < commitIndex) {
     return unavailable('behind', `applied ${appliedIndex} of ${commitIndex} committed entries`)
   }
+  if (now.isReady === false)
+    return unavailable('behind', 'the disk is full or hangs, and the cluster goes on without it')
   if (isReady === false) return unavailable('waiting', 'this replica is joining or leaving')
   if (isStopping?.()) return unavailable('waiting', 'this server is stopping')
   return json(200, { ok: true })

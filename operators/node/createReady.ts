@@ -1,27 +1,23 @@
 import { filter, take, type Observable, type SchedulerLike } from 'rxjs'
 import { fullVoters } from '../../lib/members.ts'
 import { Stopped } from '../../lib/errors.ts'
-import { isStateless } from '../../lib/witnesses.ts'
 import { leaderOf, peerOf, type State } from '../../lib/state.ts'
 import { checkSignal } from '../support/abortSignals.ts'
 import { failUnlessStarted, type StartState } from './failUnlessStarted.ts'
 import type { RaftNode } from '../types/node.ts'
-import { isCaughtUp } from '../../lib/reads.ts'
-
-/** Whether a leader is known, and this server has applied everything that was committed before it started. */
-const isReady = (state: State): boolean =>
-  leaderOf(state) !== undefined &&
-  (isCaughtUp(state) ||
-    (state.snapshots.restoring === undefined && (isStateless(state) || awaitsRepair(state))))
+import { isReady } from '../../lib/reads.ts'
 
 /** The others have confirmed a difference from before the start. The program must go on, to call `repair`. */
 function awaitsRepair(state: State): boolean {
+  if (leaderOf(state) === undefined || state.snapshots.restoring !== undefined) return false
   if (state.catchUp !== 'done' || state.comparison.difference === undefined) return false
   const voters = fullVoters(state.members)
   const hasAnswered = (id: string) =>
     id === state.config.id || peerOf(state, id).askedAt > -Infinity
   return 2 * voters.filter(hasAnswered).length > voters.length
 }
+
+const mayGoOn = (state: State): boolean => isReady(state) || awaitsRepair(state)
 
 /** Creates `node.ready`. */
 export const createReady =
@@ -37,7 +33,7 @@ export const createReady =
         reject(error)
       }
       const abort = (): void => cancel(signal?.reason as Error)
-      const waiting = node.state$.pipe(filter(isReady), take(1)).subscribe({
+      const waiting = node.state$.pipe(filter(mayGoOn), take(1)).subscribe({
         next: () => resolve(),
         error: (cause: unknown) => reject(new Stopped('none', { cause })),
         // `take` also completes after `next`: rejecting a resolved promise does nothing.

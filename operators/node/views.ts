@@ -18,7 +18,7 @@ import type { Step } from '../../lib/turn.ts'
 import type { Index, Members, NodeId } from '../../lib/types.ts'
 import { emitEach } from '../support/emitEach.ts'
 import type { Applied, Leader, RoleStatus, Status, Trace } from '../types/node.ts'
-import { isCaughtUp } from '../../lib/reads.ts'
+import { isCaughtUp, isReady } from '../../lib/reads.ts'
 
 // The streams of a node, as operators on its states or steps.
 
@@ -60,6 +60,7 @@ export const status = (
     commitIndex: state.commitIndex,
     appliedIndex: state.appliedIndex,
     isCaughtUp: isCaughtUp(state),
+    isReady: isReady(state),
     lastIndex: state.log.lastIndex,
     snapshotIndex: state.snapshots.latest?.index ?? 0,
     snapshots: state.snapshots.latest === undefined ? NONE : [state.snapshots.latest],

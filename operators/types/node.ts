@@ -101,6 +101,11 @@ export interface Status {
   readonly appliedIndex: Index
   /** Whether this server has applied everything that was committed before it started, and does not differ. */
   readonly isCaughtUp: boolean
+  /**
+   * Whether calls work here: this server knows a leader and has caught up, and the cluster does not go on without its full
+   * or hanging disk. A node always sets it.
+   */
+  readonly isReady?: boolean
   readonly lastIndex: Index
   /** The last index that the snapshot covers; 0 without a snapshot. */
   readonly snapshotIndex: Index

@@ -31,7 +31,7 @@ export const latestLead = (state: ReplicaState): Lead | undefined =>
   leadOf(state) ?? state.peers.get(state.view.leader ?? '')?.profile.lead
 
 const isServing = ({ view, saved }: ReplicaState): boolean =>
-  view.leader !== undefined && view.isCaughtUp && isMember(view, saved.id)
+  view.isReady && isMember(view, saved.id)
 
 export const isReady = (state: ReplicaState): boolean =>
   isServing(state) && !state.saved.isNewcomer && state.leaving === undefined

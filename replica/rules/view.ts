@@ -1,5 +1,6 @@
 import {
   isCaughtUp,
+  isReady,
   type Index,
   type Members,
   type Millis,
@@ -17,6 +18,7 @@ export interface View {
   /** The configuration is committed, and no change is under way. */
   readonly isSettled: boolean
   readonly isCaughtUp: boolean
+  readonly isReady: boolean
   readonly last: Position
   readonly electionTimeout: Millis
   /** Only at the leader. A new leader begins each `contact` with the time of its election. */
@@ -35,6 +37,7 @@ export function viewOf(state: State): View {
       members.outgoing.length === 0 &&
       leading?.pendingChange === undefined,
     isCaughtUp: isCaughtUp(state) || members.witnesses.includes(config.id),
+    isReady: isReady(state),
     last: { index: log.lastIndex, term: log.lastTerm },
     electionTimeout: config.electionTimeoutMax,
     progress: leading?.progress,
@@ -47,7 +50,8 @@ export const isAlike = (a: View, b: View): boolean =>
   a.leader === b.leader &&
   a.members === b.members &&
   a.isSettled === b.isSettled &&
-  a.isCaughtUp === b.isCaughtUp
+  a.isCaughtUp === b.isCaughtUp &&
+  a.isReady === b.isReady
 
 export const hasVote = ({ members }: View, id: NodeId): boolean =>
   members.voters.includes(id) || members.outgoing.includes(id)

@@ -214,6 +214,12 @@ function forMembers(state: ReplicaState): Waiting | undefined {
       "this replica does not have the cluster's state yet",
       'If that lasts, look for warnings in its log',
     )
+  if (!view.isReady)
+    return waiting(
+      'catching-up',
+      "this replica's disk is full or hangs, and the cluster goes on without it",
+      'Free space, or check the disk',
+    )
   if (saved.isNewcomer) {
     const { unsteady = [] } = latestLead(state) ?? {}
     const names = unsteady.length === 0 ? '' : `: it waits for ${list(unsteady)}${seen(state)}`

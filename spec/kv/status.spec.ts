@@ -25,6 +25,7 @@ describe('the status of a server', () => {
       appliedIndex: index,
       sessions: aNumber,
       isCaughtUp: true,
+      isReady: true,
       lastIndex: index,
       snapshotIndex: 0,
       snapshots: [],

@@ -188,6 +188,14 @@ describe('a leader', () => {
     expect(server.state.log.lastIndex).toBe(lastIndex + 1)
   })
 
+  it('that has served 1,024 incarnations steps down, so that a new term serves the next', () => {
+    const server = leader()
+    for (let channel = 0; channel < 1_024; channel++) server.receive('b', passed(0, { channel }))
+    expect(server.role).toBe('leader')
+    server.receive('b', passed(0, { channel: 1_024 }))
+    expect(server.role).toBe('follower')
+  })
+
   it('that has stepped down does not reply, because it may have appended the batch', () => {
     const server = leader()
     server.receive('b', passed(0))

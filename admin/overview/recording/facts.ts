@@ -123,6 +123,9 @@ class PeerReports {
     const { role, config, commitIndex, term } = state
     const { isConnected } = this.node.tools.peer(id)
     const progress = role.type === 'leader' ? role.progress.find((it) => it.id === id) : undefined
+    for (const other of this.#copiesSince.keys())
+      if (role.type !== 'leader' || !role.progress.some((it) => it.id === other))
+        this.#copiesSince.delete(other)
     if (progress === undefined)
       return { id, isAnswering: isConnected ?? (role.type === 'follower' && role.leader === id) }
     const bytes = progress.snapshotSend?.offset ?? 0

@@ -80,6 +80,7 @@ describe('the streams of a node', () => {
           snapshotIndex: 0,
           snapshots: [],
           isCaughtUp: false,
+          isReady: false,
           sessions: 7,
           machineVersion: 0,
           versions: { a: 0 },
