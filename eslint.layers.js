@@ -23,6 +23,7 @@ const ADAPTER_VALUES = [
     './lib/support/integers.ts',
   ],
   ...['./lib/support/fifo.ts', './lib/support/values.ts', './operators/support/crc32.ts'],
+  './operators/support/memory.ts',
   ...['./operators/options/names.ts', './operators/options/optionCheck.ts'],
   ...['./operators/define/handlers.ts', './operators/support/commandRules.ts'],
 ]

@@ -122,6 +122,8 @@ export interface AppliedEvent {
   readonly at: Millis
   readonly index: Index
   readonly batches: readonly AppliedBatch[]
+  /** How long the state machine took. */
+  readonly took?: Millis
   /** All failures so far. */
   readonly outcomes?: Outcomes
   /** Failures to save before these results are reported. */

@@ -216,8 +216,16 @@ function afterSending(progress: Progress, { batches, commit }: Append): Progress
 }
 
 /** Has the log dropped the entry that a follower needs next? */
-export const needsSnapshot = (state: State, { next }: Progress): boolean =>
-  next <= state.log.base.index
+export const needsSnapshot = (state: State, { next, snapshotSend }: Progress): boolean =>
+  next <= state.log.base.index ||
+  (next === 1 && (snapshotSend !== undefined || isSnapshotCheaper(state)))
+
+/** Is the snapshot smaller than the entries that it covers? A new member would have to apply them, too. */
+const isSnapshotCheaper = ({ config, log, snapshots: { latest, latestBytes } }: State): boolean =>
+  config.isTailAutomatic === true &&
+  latest !== undefined &&
+  latestBytes > 0 &&
+  latestBytes < bytesAfter(log, 0) - bytesAfter(log, latest.index)
 
 function canSend(state: State, progress: Progress, last: Index): boolean {
   const { config } = state

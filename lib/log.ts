@@ -148,12 +148,13 @@ export function bytesAfter(log: Log, index: Index): number {
 }
 
 /** Where to compact the log at `index`, so that a tail of at least `bytes` stays before it. Returns the last index to drop. */
-export function tailStart(log: Log, index: Index, bytes: number): Index {
+export function tailStart(log: Log, index: Index, bytes: number, batchBytes = 0): Index {
   const last = positionOf(log, index)
   const total = log.cumulativeBytes[last] ?? 0
   for (let i = last; i >= 0; i--) {
     const batch = log.batches[i]!
-    if (total - log.cumulativeBytes[i]! >= bytes) return Math.min(index, lastIndexOf(batch))
+    const kept = total - log.cumulativeBytes[i]! + batchBytes * (last - i)
+    if (kept >= bytes) return Math.min(index, lastIndexOf(batch))
   }
   return log.base.index
 }

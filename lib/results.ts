@@ -52,14 +52,14 @@ export function releaseResults(turn: Turn, saved: number): Turn {
     .reduce((next, { event }) => reportResults(next, event), update(turn, { heldResults: rest }))
 }
 
-function reportResults(turn: Turn, { index, batches }: AppliedEvent): Turn {
+function reportResults(turn: Turn, { index, batches, took = 0 }: AppliedEvent): Turn {
   const appliedIndex = Math.max(turn.state.appliedIndex, index)
   const differs = turn.state.comparison.difference !== undefined
   const applied = [...turn.applied, ...(differs ? batches.map(withoutResults) : batches)]
   return batches.reduce(
     (noted, { fingerprints }) =>
       fingerprints === undefined ? noted : addFingerprints(noted, fingerprints),
-    patchTurn(update(turn, { appliedIndex }), { applied }),
+    patchTurn(update(turn, { appliedIndex, applyTime: turn.state.applyTime + took }), { applied }),
   )
 }
 

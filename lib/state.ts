@@ -35,6 +35,8 @@ export interface State extends Ballot {
   readonly applyingIndex: Index
   /** The last entry that the state machine has applied. */
   readonly appliedIndex: Index
+  /** How long the state machine has applied entries since this server last began a snapshot. */
+  readonly applyTime: Millis
   /** When this server last received from its leader, granted a vote or campaigned. Election timeouts count from here. */
   readonly lastContact: Millis
   /** The number of the last save. */
@@ -357,6 +359,7 @@ export const initialState = (config: ProtocolConfig): State => ({
   commitIndex: 0,
   applyingIndex: 0,
   appliedIndex: 0,
+  applyTime: 0,
   lastContact: 0,
   lastSave: 0,
   pendingSaves: [],
@@ -440,6 +443,7 @@ const copyState = (state: State): State => ({
   commitIndex: state.commitIndex,
   applyingIndex: state.applyingIndex,
   appliedIndex: state.appliedIndex,
+  applyTime: state.applyTime,
   lastContact: state.lastContact,
   lastSave: state.lastSave,
   pendingSaves: state.pendingSaves,

@@ -184,10 +184,12 @@ export interface ProtocolConfig {
   readonly snapshotEntries: number
   /** Take a snapshot after this many bytes of applied entries. */
   readonly snapshotBytes: number
-  /** Also wait until the log is larger than the last snapshot (thesis §5.1.2). Default: false. */
+  /** Also wait until the log is larger than the last snapshot (thesis §5.1.2), or slow to apply. Default: false. */
   readonly isSnapshotProportional?: boolean
   /** Bytes of entries before a snapshot that stay in the log, for followers that are a little behind. */
   readonly snapshotTailBytes: number
+  /** The tail counts the memory of its batches, and a new member gets the snapshot if that is smaller. Default: false. */
+  readonly isTailAutomatic?: boolean
   /**
    * A leader refuses proposals while more bytes than this are not committed, saved and applied. A follower stops acknowledging
    * entries while it has more bytes than this to apply.

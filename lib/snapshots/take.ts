@@ -7,7 +7,7 @@ import type { State } from '../state.ts'
 import type { ChunkRefused, ChunkWritten } from '../storage.ts'
 import { answer, patchTurn, requestDisk, update, type Turn } from '../turn.ts'
 import type { Index, Members, Millis, SnapshotMeta } from '../types.ts'
-import { isLogLong } from './threshold.ts'
+import { BATCH_BYTES, isLogLong, isReplaySlow } from './threshold.ts'
 import { isUnchecked } from '../state/replay.ts'
 
 /**
@@ -36,7 +36,7 @@ export function takeSnapshotIfDue(turn: Turn): Turn {
   if (!isDue(turn)) return turn
   if (turn.state.disk.hasWithheldEntries) return writeEmptySnapshot(turn)
   const writing = { meta: undefined, end: 0, isWhole: false }
-  const begun = update(turn, { snapshots: { writing, receiving: undefined } })
+  const begun = update(turn, { applyTime: 0, snapshots: { writing, receiving: undefined } })
   return patchTurn(begun, { capture: 'first' })
 }
 
@@ -58,7 +58,7 @@ function writeEmptySnapshot(turn: Turn): Turn {
 function isDue({ state, at }: Turn): boolean {
   const { appliedIndex, snapshots } = state
   const isRequested = snapshots.waiting.length > 0
-  if (!isRequested && !isLogLong(state)) return false
+  if (!isRequested && !isLogLong(state) && !isReplaySlow(state)) return false
   if (snapshots.writing !== undefined || snapshots.restoring !== undefined) return false
   if (isDiskBusy(state) || isReceiving(state) || isUnchecked(state.comparison.replay)) return false
   const covered = snapshots.latest?.index ?? 0
@@ -150,7 +150,13 @@ export function abandonSnapshot(turn: Turn, error?: Error): Turn {
 /** A snapshot is on disk: the log keeps only a tail of the entries that it covers. */
 export function completeSnapshot(turn: Turn, meta: SnapshotMeta): Turn {
   const { state } = turn
-  const kept = tailStart(state.log, meta.index, state.config.snapshotTailBytes)
+  const { snapshotTailBytes, isTailAutomatic } = state.config
+  const kept = tailStart(
+    state.log,
+    meta.index,
+    snapshotTailBytes,
+    isTailAutomatic ? BATCH_BYTES : 0,
+  )
   const log = compact(state.log, Math.min(kept, state.snapshots.writing?.keepAfter ?? kept))
   const configurations = dropSuperseded(state.configurations, meta.index)
   const compacted = update(setLatestSnapshot(turn, meta), { log, configurations })

@@ -11,6 +11,21 @@ export const isLogLong = (state: State): boolean =>
   isLong(state, state.log.base.index, state.log.lastIndex) &&
   isLong(state, state.snapshots.latest?.index ?? 0, state.appliedIndex)
 
+/** A start replays for about this long at most, unless the state is large. */
+const REPLAY_MS = 1_000
+
+/** A snapshot is written about ten times as fast. So snapshots add a tenth to the time of applying. */
+const SNAPSHOT_BYTES_PER_MS = 4_096
+
+/** Would a start take long to apply the entries since the last snapshot? A doubtful replay keeps the way back to the old code. */
+export const isReplaySlow = (state: State): boolean =>
+  state.applyTime >= REPLAY_MS &&
+  state.config.isSnapshotProportional === true &&
+  state.catchUp === 'done' &&
+  state.comparison.replay.warning === undefined &&
+  state.applyTime >=
+    Math.max(REPLAY_MS, state.snapshots.latestBytes / SNAPSHOT_BYTES_PER_MS) * spread(state)
+
 function isLong(state: State, after: Index, through: Index): boolean {
   const { log, config, snapshots } = state
   const isMany = through - after >= config.snapshotEntries

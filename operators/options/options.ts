@@ -12,6 +12,7 @@ import type { RaftNode } from '../types/node.ts'
 import { microtaskScheduler } from '../support/microtasks.ts'
 import { monotonicScheduler } from '../support/monotonic.ts'
 import * as rules from './checks.ts'
+import { SLAB_SHARE } from '../support/memory.ts'
 import * as derived from './derived.ts'
 import { noStorage, noTransport } from './noAdapters.ts'
 import * as is from './values.ts'
@@ -201,13 +202,13 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   /**
    * Proposals fail with `Overloaded` while more bytes than this wait at the leader to be saved, committed and
    * applied, or wait here for the leader's answer. A follower with more than this left to apply stops acknowledging.
-   * Lower it to save memory, raise it for longer bursts.
+   * Raise it for longer bursts. The default is at most 1/16 of the memory.
    * Range: 1 KiB to 4 GiB. Default: 64 MiB.
    */
   readonly maxUncommittedBytes?: number
   /**
    * The most memory that is allocated at once for proposals. Lower it to save memory; the garbage collector then
-   * runs more often.
+   * runs more often. The default is at most 1/64 of the memory.
    * Range: 64 KiB to 1 GiB. Default: 64 MiB.
    */
   readonly slabBytes?: number
@@ -234,18 +235,18 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   /**
    * Takes a snapshot after this many applied entries. Lower it for faster starts and less memory; each snapshot
    * writes the whole state. Without this option and `snapshotBytes`, a reducer's snapshot also waits until the log
-   * is larger than the last one. See docs/internals/snapshots.md.
+   * is larger than the last one, or has taken a second to apply. See docs/internals/snapshots.md.
    * Range: 1 or more. Default: 1,000,000.
    */
   readonly snapshotEntries?: number
   /**
-   * Takes a snapshot after this many bytes of applied entries.
+   * Takes a snapshot after this many bytes of applied entries. The default is at most 1/16 of the memory.
    * Range: 1 byte or more. Default: 64 MiB; 4 MiB for a durable machine.
    */
   readonly snapshotBytes?: number
   /**
    * Keeps this many bytes of the log before a snapshot, for followers that are a little behind. Raise it if short
-   * restarts make the leader send whole snapshots.
+   * restarts make the leader send whole snapshots. The default is at most 1/64 of the memory, and counts 256 bytes more for each batch.
    * Range: 0 or more. Default: 16 MiB.
    */
   readonly snapshotTailBytes?: number
@@ -361,6 +362,8 @@ export interface Declaration<T> {
   readonly default?: T
   /** In place of `default`: computes it from the given options, which are not checked yet. */
   readonly derive?: (given: AnyOptions) => T
+  /** The default is at most one part in this many of the process's memory. */
+  readonly memoryShare?: number
   /** How the reference writes a default that is no plain value. */
   readonly shown?: string
   readonly check: is.Check
@@ -498,7 +501,12 @@ export const DECLARATIONS: {
   },
   maxInflightMessages: { default: 256, check: is.whole(1, 65_536), isCore: true },
   maxInflightBytes: { default: 16 * MIB, check: is.whole(KIB, 4 * GIB), isCore: true },
-  maxUncommittedBytes: { default: 64 * MIB, check: is.whole(KIB, 4 * GIB), isCore: true },
+  maxUncommittedBytes: {
+    default: 64 * MIB,
+    memoryShare: 16,
+    check: is.whole(KIB, 4 * GIB),
+    isCore: true,
+  },
   maxSessions: { default: 10_000, check: is.whole(1, 1_000_000) },
   maxOpenProposals: { default: 65_536, check: is.whole(1, 1_000_000) },
   maxOpenQueries: { default: 65_536, check: is.whole(1, 1_000_000) },
@@ -510,15 +518,17 @@ export const DECLARATIONS: {
     isCore: true,
     flag: ['--snapshot-entries <n>', 'number of entries between two snapshots'],
   },
-  slabBytes: { default: 64 * MIB, check: is.whole(64 * KIB, GIB) },
+  slabBytes: { default: 64 * MIB, memoryShare: SLAB_SHARE, check: is.whole(64 * KIB, GIB) },
   snapshotBytes: {
     derive: ({ machine }) => SNAPSHOT_MIB[rules.isDurable(machine) ? 'durable' : 'reducer'] * MIB,
     shown: `${SNAPSHOT_MIB.reducer} MiB; ${SNAPSHOT_MIB.durable} MiB for a durable machine`,
+    memoryShare: 16,
     check: is.whole(1),
     isCore: true,
   },
   snapshotTailBytes: {
     default: 16 * MIB,
+    memoryShare: 64,
     check: is.whole(0),
     isCore: true,
     flag: ['--snapshot-tail <bytes>', 'size of the log to keep before a snapshot'],

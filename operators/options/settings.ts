@@ -1,6 +1,7 @@
 import { initialConfiguration, withPriorities } from '../../lib/members.ts'
 import type { SessionLimits } from '../../lib/requests/sessions.ts'
 import type { ProtocolConfig } from '../../lib/types.ts'
+import { withinMemory } from '../support/memory.ts'
 import { checkAdapters, checkCommandFits, isDurable } from './checks.ts'
 import { GRACE } from './derived.ts'
 import { DECLARATIONS, type CoreOptions, type RaftOptions } from './options.ts'
@@ -47,6 +48,7 @@ export function resolveSettings<S, C, R, Q, A>(
     protocol: {
       ...protocolConfig(filled),
       isSnapshotProportional,
+      isTailAutomatic: isInRealTime && given.snapshotTailBytes === undefined,
       machineVersion: filled.machine.version,
       machine:
         filled.machine.clock === true && !isDurable(given.machine) ? { hasClock: true } : undefined,
@@ -74,10 +76,12 @@ const defaultsFor = (given: UncheckedOptions): UncheckedOptions =>
   Object.fromEntries(
     Object.entries(DECLARATIONS)
       .filter(([name]) => !(name in given))
-      .map(([name, option]) => [
-        name,
-        option.derive ? option.derive(given as never) : option.default,
-      ]),
+      .map(([name, { derive, default: fixed, memoryShare }]) => {
+        const usual = derive ? derive(given as never) : fixed
+        // A test in virtual time must do the same on every host.
+        const isShare = memoryShare !== undefined && given['scheduler'] === undefined
+        return [name, isShare ? withinMemory(usual as number, memoryShare) : usual]
+      }),
   )
 
 /** The settings of the reducer. */

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { SchedulerLike } from 'rxjs'
 import { ConfigError } from '../../../lib/errors.ts'
+import { SLAB_SHARE, withinMemory } from '../../../operators/support/memory.ts'
 import type { NodeId } from '../../../lib/types.ts'
 import { parseAddress, type Address } from '../../net/address.ts'
 import { resolveLimits, checkBytes, checkRange, type ConnectionLimits } from '../../net/limits.ts'
@@ -78,7 +79,7 @@ export interface TcpOptions extends StrictOption {
    */
   readonly maxQueueBytes?: number
   /**
-   * The most memory that is allocated at once for the entries of a peer. Lower it to save memory. Range: 64 KiB to 1
+   * The most memory that is allocated at once for the entries of a peer. Lower it to save memory. The default is at most 1/64 of the memory. Range: 64 KiB to 1
    * GiB. Default: 64 MiB.
    */
   readonly slabBytes?: number
@@ -164,7 +165,10 @@ export function resolveSettings(options: TcpOptions): Settings {
         ),
     ),
     maxQueueBytes: checkBytes('maxQueueBytes', maxQueueBytes),
-    slabBytes: checkBytes('slabBytes', options.slabBytes ?? 64 * 1024 * 1024),
+    slabBytes: checkBytes(
+      'slabBytes',
+      options.slabBytes ?? withinMemory(64 * 1024 * 1024, SLAB_SHARE),
+    ),
     newIncarnation: () => withFeatures(incarnation ?? randomUUID()),
   }
 }

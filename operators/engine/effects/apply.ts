@@ -2,6 +2,7 @@ import { Observable, type OperatorFunction, type SchedulerLike, type Subscriptio
 import { lastIndexOf, type Batch } from '../../../lib/batch.ts'
 import type { Event, AppliedBatch } from '../../../lib/events.ts'
 import type { Step } from '../../../lib/turn.ts'
+import type { Millis } from '../../../lib/types.ts'
 import { Fifo } from '../../../lib/support/fifo.ts'
 import { monotonicScheduler } from '../../support/monotonic.ts'
 
@@ -34,15 +35,21 @@ export function apply(
         nextSlice = undefined
         const at = scheduler.now()
         const batches: AppliedBatch[] = []
+        let took: Millis
         try {
           do batches.push(applyBatch(backlog.shift()!))
-          while (backlog.length > 0 && scheduler.now() - at < MAX_APPLY_MS)
+          while ((took = scheduler.now() - at) < MAX_APPLY_MS && backlog.length > 0)
         } catch (error) {
           return subscriber.error(error)
         }
         if (backlog.length > 0) nextSlice = scheduler.schedule(applySlice)
         const index = lastIndexOf(batches.at(-1)!.batch)
-        subscriber.next({ type: 'applied', at, index, batches })
+        // Marble tests of this operator compare whole events, and their time stands still.
+        subscriber.next(
+          took > 0
+            ? { type: 'applied', at, index, batches, took }
+            : { type: 'applied', at, index, batches },
+        )
       }
 
       subscriber.add(() => nextSlice?.unsubscribe())

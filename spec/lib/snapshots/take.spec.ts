@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { isLogLong } from '../../../lib/snapshots/threshold.ts'
+import { isLogLong, isReplaySlow } from '../../../lib/snapshots/threshold.ts'
 import { initialState } from '../../../lib/state.ts'
 import { reduce } from '../../../lib/step.ts'
 import { batchOf, logOf, termsIn } from '../harness/entries.ts'
@@ -389,6 +389,29 @@ describe('snapshots in proportion to the state', () => {
   it('the next snapshot waits until the log is as large as the last one', () => {
     expect(entriesUntilNext(afterSnapshotOf(12 * ENTRY, proportional))).toBe(12)
     expect(entriesUntilNext(afterSnapshotOf(12 * ENTRY, { snapshotBytes: 1 }))).toBe(1)
+  })
+
+  it.each([
+    [1, 1_000],
+    [8 * 2 ** 20, 2_048],
+  ])('after a snapshot of %i bytes, the next follows %i ms of applying', (bytes, ms) => {
+    const server = afterSnapshotOf(bytes, { ...proportional, snapshotBytes: 2 ** 26 })
+    grow(server)
+    const applyFor = (took: number) =>
+      server.take({ type: 'applied', index: server.state.appliedIndex, batches: [], took })
+    expect(applyFor(ms - 1).capture).toBeUndefined()
+    expect(applyFor(1).capture).toBe('first')
+    expect(server.state.applyTime).toBe(0)
+  })
+
+  it('a slow replay takes none before its end, nor after a warning', () => {
+    const { state } = ready(1, proportional)
+    const slow = { ...state, applyTime: 5_000 }
+    const warning = { code: 'replay-differs', message: '' } as const
+    const replay = { ...state.comparison.replay, warning }
+    expect(isReplaySlow(slow)).toBe(true)
+    expect(isReplaySlow({ ...slow, catchUp: 'unheard' })).toBe(false)
+    expect(isReplaySlow({ ...slow, comparison: { ...state.comparison, replay } })).toBe(false)
   })
 
   it('the servers of a cluster wait for logs of different sizes', () => {

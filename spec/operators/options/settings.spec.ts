@@ -1,6 +1,7 @@
 import { initialConfiguration } from '../../../lib/members.ts'
-import { NEVER } from 'rxjs'
-import { describe, expect, it } from 'vitest'
+import v8 from 'node:v8'
+import { NEVER, VirtualTimeScheduler } from 'rxjs'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ConfigError } from '../../../lib/errors.ts'
 import type { Storage, Transport } from '../../../operators/types/adapterTypes.ts'
 import { resolveSettings } from '../../../operators/options/settings.ts'
@@ -23,8 +24,32 @@ function refusal(options: object): ConfigError {
   throw new Error('nothing was refused')
 }
 
+/** Sets the limits of memory, in MiB. A container of 0 has none. */
+function onHost({ container, heap }: { container: number; heap: number }): void {
+  const statistics = { ...v8.getHeapStatistics(), heap_size_limit: heap * 2 ** 20 }
+  vi.spyOn(v8, 'getHeapStatistics').mockReturnValue(statistics)
+  vi.spyOn(process, 'constrainedMemory').mockReturnValue(container * 2 ** 20)
+  onTestFinished(() => void vi.restoreAllMocks())
+}
+
 describe('options', () => {
+  it.each([
+    { container: 256, heap: 4_096 },
+    { container: 0, heap: 256 / 1.5 },
+  ])('the log and its slabs shrink with the memory, but not in virtual time: %o', (limits) => {
+    onHost(limits)
+    const mebibytes = (options: object) => {
+      const it = resolveSettings({ ...alone, ...options })
+      const sizes = [it.snapshotBytes, it.snapshotTailBytes, it.maxUncommittedBytes, it.slabBytes]
+      return sizes.map((bytes) => Math.round(bytes / 2 ** 20))
+    }
+    expect(mebibytes({})).toEqual([16, 4, 16, 4])
+    expect(mebibytes({ snapshotBytes: 2 ** 27 })).toEqual([128, 4, 16, 4])
+    expect(mebibytes({ scheduler: new VirtualTimeScheduler() })).toEqual([64, 16, 64, 64])
+  })
+
   it('an id and a machine are enough for a cluster of one server in memory', () => {
+    onHost({ container: 0, heap: 4_096 })
     const { protocol, ...rest } = resolveSettings(alone)
     expect(protocol).toEqual({
       id: 'a',
@@ -52,6 +77,7 @@ describe('options', () => {
       snapshotEntries: 1_000_000,
       snapshotBytes: 2 ** 26,
       isSnapshotProportional: true,
+      isTailAutomatic: true,
       compares: true,
       snapshotTailBytes: 2 ** 24,
     })

@@ -1,0 +1,47 @@
+import { expect, it, onTestFinished } from 'vitest'
+import { currentStatus } from '../../admin/currentStatus.ts'
+import { tailStart } from '../../lib/log.ts'
+import type { State } from '../../lib/state.ts'
+import { VirtualCluster } from '../support/virtualCluster.ts'
+
+type Words = readonly string[]
+
+/** `a` applies 50 commands one by one, and takes a snapshot. Then `b` joins. */
+async function join(keep: (words: Words, word: string) => Words, options: object = {}) {
+  const servers = new VirtualCluster<Words, string, null>()
+  onTestFinished(servers.stop)
+  const applied = { a: 0, b: 0 }
+  const optionsOf = (id: 'a' | 'b') => ({
+    machine: {
+      initial: [] as Words,
+      apply: (words: Words, word: string) => (applied[id]++, [keep(words, word), null] as const),
+    },
+    ...{ shortcuts: true, strict: false, ...options },
+  })
+  const a = servers.restart('a', optionsOf('a'))
+  let state: State | undefined
+  a.trace$.subscribe((trace) => trace.type === 'step' && (state = trace.step.state))
+  for (let i = 0; i < 50; i++) await servers.settle(a.apply(`word ${i}`))
+  a.snapshot().subscribe()
+  servers.pass(100)
+  const b = servers.restart('b', { ...optionsOf('b'), members: [] })
+  a.change({ learners: ['b'] }).subscribe()
+  servers.pass(1_000)
+  expect(currentStatus(b).appliedIndex).toBe(currentStatus(a).appliedIndex)
+  return { replayed: applied.b, state: state! }
+}
+
+const last = (_: Words, word: string): Words => [word]
+const padded = (words: Words, word: string): Words => [...words, word.repeat(50)]
+
+it('a new member gets the snapshot if that is smaller than the history', async () => {
+  expect((await join(last)).replayed).toBe(0)
+  expect((await join(padded)).replayed).toBe(50)
+  expect((await join(last, { snapshotTailBytes: 2 ** 24 })).replayed).toBe(50)
+})
+
+it('a tail of small batches counts their memory', async () => {
+  const { log } = (await join(last)).state
+  expect(tailStart(log, 40, 10_000)).toBe(0)
+  expect(40 - tailStart(log, 40, 10_000, 1_000)).toBe(10)
+})
