@@ -136,7 +136,7 @@ export interface PendingSave {
   readonly at: Millis
   readonly term: Term
   /** The last entry before those of this save. */
-  readonly after: Index
+  readonly after?: Index
   /** The identity that the disk has after this save. */
   readonly identity: Identity
   /** Messages that leave when the save is on disk. */

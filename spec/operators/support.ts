@@ -96,6 +96,8 @@ export const leaderRole = (
     inflight: [],
     sentCommit: 0,
     counts: false,
+    sharedMatch: 0,
+    stuck: undefined,
     contact,
     round: 0,
     snapshotSend: undefined,

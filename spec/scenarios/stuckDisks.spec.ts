@@ -1,4 +1,4 @@
-import { BehaviorSubject, concatMap, distinctUntilChanged, filter, map } from 'rxjs'
+import { BehaviorSubject, concatMap, distinctUntilChanged, filter, firstValueFrom, map } from 'rxjs'
 import { merge, pipe, skip, take } from 'rxjs'
 import { expect, it, onTestFinished } from 'vitest'
 import { memory } from '../../adapters/storage/memory.ts'
@@ -75,7 +75,7 @@ it.each(TROUBLES)(
     const waiting = servers.node('c').ready()
     stick('c', false)
     await servers.settle(waiting)
-    expect(await servers.settle(servers.node('c').read(null))).toBe(2)
+    expect(await servers.settle(firstValueFrom(servers.node('c').query(null)))).toBe(2)
   },
 )
 
@@ -84,7 +84,8 @@ it.each(TROUBLES)('reads go on everywhere while the disk of each follower %s', a
   stick('bc')
   const written = servers.node('a').apply(1, { timeout: 60_000 })
   servers.pass(4_000)
-  for (const id of 'abc') expect(await servers.settle(servers.node(id).read(null))).toBe(1)
+  for (const id of 'abc')
+    expect(await servers.settle(firstValueFrom(servers.node(id).query(null)))).toBe(1)
   expect(ready()).toBe('abc')
   stick('bc', false)
   expect(await servers.settle(written)).toBe(2)
@@ -101,7 +102,7 @@ it('a read waits for a follower that has committed early since its last report',
   losesAcks = true
   stick('b', false)
   expect(await servers.settle(written)).toBe(2)
-  const read = servers.node('c').read(null)
+  const read = firstValueFrom(servers.node('c').query(null))
   servers.pass(500)
   losesAcks = false
   stick('c', false)

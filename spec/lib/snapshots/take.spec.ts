@@ -395,7 +395,9 @@ describe('snapshots in proportion to the state', () => {
     [1, 1_000],
     [8 * 2 ** 20, 2_048],
   ])('after a snapshot of %i bytes, the next follows %i ms of applying', (bytes, ms) => {
-    const server = afterSnapshotOf(bytes, { ...proportional, snapshotBytes: 2 ** 26 })
+    const server = afterSnapshotOf(bytes, proportional)
+    const { config } = server.state
+    server.state = { ...server.state, config: { ...config, snapshotBytes: 2 ** 26 } }
     grow(server)
     const applyFor = (took: number) =>
       server.take({ type: 'applied', index: server.state.appliedIndex, batches: [], took })
