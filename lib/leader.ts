@@ -13,6 +13,7 @@ import { reachedByQuorum } from './quorum.ts'
 import { roundTripBound, sampleRoundTrip, timing } from './roundTrips.ts'
 import { awaitsLastTime, stampBefore } from './stamping.ts'
 import { leaderOf, patchLeader, progressOf, type LeaderState, type State } from './state.ts'
+import { isUnchecked } from './state/replay.ts'
 import { answer, send, sendAfterSave, update, write, type Step, type Turn } from './turn.ts'
 import type { Index, NodeId, Term } from './types.ts'
 
@@ -29,7 +30,7 @@ export function propose(turn: Turn, proposal: ProposeEvent): Turn {
   const { ticket, within = term } = proposal
   if (within !== term) return answer(turn, { type: 'notLeader', ticket, leader: undefined })
   if (role.type !== 'leader') return forwardProposal(turn, proposal)
-  if (defersProposals(turn.state) || role.earlyProposals.length > 0)
+  if (defersOwnProposals(turn.state) || role.earlyProposals.length > 0)
     return deferProposal(turn, role, proposal)
   const [appended, result] = appendProposal(turn, role, proposal)
   return answer(appended, { ticket, ...result })
@@ -38,6 +39,11 @@ export function propose(turn: Turn, proposal: ProposeEvent): Turn {
 /** A new cluster accepts no commands before its identity is confirmed (`identity.ts`), and no leader before it knows the time of its log. */
 export const defersProposals = (state: State): boolean =>
   isBootstrapping(state) || awaitsLastTime(state)
+
+/** Code that may yet fail its replay adds no command to the log. Marble tests keep their columns. */
+const defersOwnProposals = (state: State): boolean =>
+  defersProposals(state) ||
+  (state.config.isInRealTime === true && state.catchUp !== 'done' && isUnchecked(state.comparison.replay))
 
 function deferProposal(turn: Turn, leader: LeaderState, proposal: ProposeEvent): Turn {
   if (isOverloaded(turn.state, leader)) {
@@ -51,7 +57,7 @@ function deferProposal(turn: Turn, leader: LeaderState, proposal: ProposeEvent):
 export function appendEarlyProposals(turn: Turn): Turn {
   const { role } = turn.state
   if (role.type !== 'leader' || role.earlyProposals.length === 0) return turn
-  if (defersProposals(turn.state)) return turn
+  if (defersOwnProposals(turn.state)) return turn
   const ready = update(turn, { role: patchLeader(role, { earlyProposals: [] }) })
   return role.earlyProposals.reduce(propose, ready)
 }

@@ -1,5 +1,5 @@
 import { lastIndexOf, slice, type Batch } from './batch.ts'
-import { InvariantError } from './errors.ts'
+import { InvariantError, StorageError } from './errors.ts'
 import type { LoadedEvent } from './events.ts'
 import { loadIdentity } from './identity.ts'
 import { append, emptyLog, termAt, type Log } from './log.ts'
@@ -18,6 +18,7 @@ export function restart(turn: Turn, loaded: LoadedEvent): Turn {
     throw new InvariantError(`the log ends in term ${lastTerm}, but the saved term is ${term}`)
   }
   const log = loadLog(batches, snapshot)
+  if (log.lastIndex === 0) checkNeverCommitted(loaded)
   const first =
     snapshot?.members ??
     initialMembersIn(batches) ??
@@ -46,6 +47,16 @@ export function restart(turn: Turn, loaded: LoadedEvent): Turn {
   const restarted = patchTurn(identified, { state, reset })
   // Its saved term may be older than the snapshot, too. In the snapshot's term it has not voted.
   return snapshot.term > term ? setTermAndVote(restarted, snapshot.term, undefined) : restarted
+}
+
+/** A server that has begun a cluster alone confirms its identity only when its own disk has entry 1. */
+function checkNeverCommitted({ identity, directory = 'its storage' }: LoadedEvent): void {
+  if (identity?.isConfirmed !== true || identity.initialMembers.voters.join() !== identity.server)
+    return
+  throw new StorageError(
+    `${identity.server} has committed entries, but the log in ${directory} is empty: its files were emptied or overwritten. ` +
+      'Restore a backup, or start this server with another id and an empty directory',
+  )
 }
 
 /** The option `members` counts only until the cluster has an identity. */

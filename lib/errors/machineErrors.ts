@@ -120,10 +120,15 @@ export class UnrestorableState extends RaftError {
   constructor(
     /** Where the object is, such as `state.carts[0]`. */
     readonly path: string,
-    className: string,
+    /** `undefined` for a function or a symbol. */
+    className?: string,
   ) {
+    const loss =
+      className === undefined
+        ? 'a function or a symbol, which'
+        : `an object of the class ${className}, whose methods`
     super(
-      `${path} is an object of the class ${className}, whose methods a snapshot loses. This server takes no snapshot, ` +
+      `${path} is ${loss} a snapshot loses. This server takes no snapshot, ` +
         'so its log grows: give the machine `snapshot` and `restore`, or keep plain data in the state',
     )
   }

@@ -1,14 +1,8 @@
 import type { SnapshotPieces } from '../machines/reducer/chunks.ts'
 import { copyState } from '../machines/reducer/copyState.ts'
+import { isNamed, lacksPart, markTaken, TAG } from '../machines/reducer/namedPieces.ts'
+import type { NamedPiece } from '../machines/reducer/namedPieces.ts'
 import type { Part, Parts, States } from './types.ts'
-
-/** Tells the pieces of named parts from those of the main part, which stay as they are. */
-const TAG = 'rxraft.part'
-
-/** Without a piece, it begins a part. So a part that yields nothing is restored too. */
-type NamedPiece = readonly [tag: typeof TAG, name: string, piece?: unknown]
-
-const isNamed = (piece: unknown): piece is NamedPiece => Array.isArray(piece) && piece[0] === TAG
 
 interface Source<T = SnapshotPieces> {
   /** `undefined` for the main part. */
@@ -59,12 +53,8 @@ export function restorePiece(
 }
 
 function restoreNamed(parts: Parts, states: States, named: NamedPiece): States {
-  const [, name, piece] = named
-  if (!Object.hasOwn(parts, name)) {
-    throw new TypeError(
-      `the snapshot contains the part "${name}", which this server lacks: start it with a release that has this part`,
-    )
-  }
+  const [, name, piece] = markTaken(named)
+  if (!Object.hasOwn(parts, name)) throw lacksPart(named)
   const part = parts[name]!
   const state = named.length === 2 ? copyState(part.initial) : addPiece(part, states[name], piece)
   return { ...states, [name]: state }

@@ -75,7 +75,10 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'state-changed': INCIDENT,
   'state-alone': WARNING,
   'slow-commands': quoting(WARNING, 'commands copy a large part of the state: use a Table'),
-  'unrestorable-state': quoting(INCIDENT, 'the log grows: the state has an object of a class'),
+  'unrestorable-state': quoting(
+    INCIDENT,
+    'the log grows: the state has what a snapshot would lose',
+  ),
   'applying-entry': INCIDENT,
   'entry-failed': INCIDENT,
   'replay-differs': INCIDENT,

@@ -1,4 +1,4 @@
-import { filter, pipe } from 'rxjs'
+import { filter, firstValueFrom, map, pipe } from 'rxjs'
 import { combine, ReplayDiffers, ReplayFailed, type Storage } from 'rxraft'
 import { memory, memoryDisk } from 'rxraft/storage/memory'
 import { describe, expect, it } from 'vitest'
@@ -195,4 +195,60 @@ describe('a replay that gives another state without a throw', () => {
     theatre.start(changed, 'a', { strict: true })
     expect(theatre.ready.size).toBe(1)
   })
+})
+
+it('a command that waits for a refused start stays out of the log', async () => {
+  const theatre = sold()
+  theatre.start(throwing, 'a', {}, 0)
+  const applied = theatre.cluster.node('a').apply({ ...booking('2B'), email: 'bob@example.com' })
+  await expect(theatre.cluster.settle(applied)).rejects.toThrow()
+  expect(theatre.errors.a).toBeInstanceOf(ReplayFailed)
+  theatre.start(first, 'a')
+  expect(theatre.read()).toEqual(SOLD)
+})
+
+it.each([
+  ['without', first],
+  [
+    'with',
+    { ...first, restore: (seats: Seats, piece: unknown) => ({ ...seats, ...(piece as Seats) }) },
+  ],
+])('a machine %s `restore` refuses a snapshot that has a second part', (_, plain) => {
+  const theatre = sold()
+  const flags = { initial: 0, apply: (_: number, flag: number) => [flag, flag] as const }
+  const both = combine({ shop: plain, flags }, { main: 'shop' }) as unknown as Shop
+  theatre.start(both, 'a')
+  theatre.finish(theatre.cluster.node('a').propose(['flags', 1] as never))
+  theatre.finish(theatre.cluster.node('a').snapshot())
+  theatre.start(plain, 'a')
+  expect(String(theatre.errors.a)).toContain('the snapshot contains the part "flags"')
+  theatre.start(both, 'a')
+  expect(theatre.read()).toEqual(SOLD)
+})
+
+it('a server that began its cluster alone refuses an empty log', () => {
+  const theatre = sold()
+  const { identity, term } = theatre.disks.get('a')!.read()
+  const emptied = pipe(
+    memory(),
+    map((event) => (event.type === 'restored' ? { ...event, identity: identity!, term } : event)),
+  )
+  theatre.start(first, 'a', { storage: emptied })
+  expect(String(theatre.errors.a)).toContain('is empty: its files were emptied or overwritten')
+})
+
+it('a read answers the query as it was asked, though its object is reused', async () => {
+  const asked: unknown[] = []
+  const query = (_: Seats, question: unknown) => (asked.push(question), structuredClone(question))
+  const theatre = new Theatre('a', undefined, () => ({ ...first, query }) as Shop)
+  const reused = { seats: [''] }
+  const answers = ['1A', '2B'].map((seat) => {
+    reused.seats[0] = seat
+    return firstValueFrom(theatre.cluster.node('a').query(reused as never))
+  })
+  expect(await theatre.cluster.settle(Promise.all(answers))).toEqual([
+    { seats: ['1A'] },
+    { seats: ['2B'] },
+  ])
+  expect(asked[1]).toBe(reused)
 })

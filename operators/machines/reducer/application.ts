@@ -15,6 +15,7 @@ import { FactsReader, piecesOf } from '../common/travel.ts'
 import { undecodable } from '../commandsIn.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
 import { copyState } from './copyState.ts'
+import { isDropped, lacksPart } from './namedPieces.ts'
 import { ChunkEncoder, ChunkDecoder, type SnapshotPieces } from './chunks.ts'
 import { withStamp } from './clock.ts'
 import type { Veto } from '../common/failEntries.ts'
@@ -298,6 +299,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     const part = this.#partOf(restoring)
     const { machine, state } = part
     part.state = machine.restore === undefined ? (piece as S) : machine.restore(state, piece)
+    if (isDropped(piece)) throw lacksPart(piece)
   }
 
   /** The state begins after the facts, whose version says what shape it has. */

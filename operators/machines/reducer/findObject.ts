@@ -5,6 +5,7 @@ import { isInstance } from '../../../lib/support/values.ts'
 export function findObject(
   root: unknown,
   matches: (value: object) => boolean,
+  isObject = isAnyObject,
 ): { readonly value: object; readonly path: string } | undefined {
   if (!isObject(root)) return undefined
   // A map also iterates over what is added meanwhile, so it is the queue too.
@@ -18,7 +19,7 @@ export function findObject(
   return undefined
 }
 
-const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null
+const isAnyObject = (value: unknown): value is object => typeof value === 'object' && value !== null
 
 function childrenOf(value: object): Iterable<unknown> {
   if (Array.isArray(value) || isInstance(value, Set)) return value as Iterable<unknown>

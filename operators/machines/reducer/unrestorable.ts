@@ -10,15 +10,17 @@ interface Restorer {
   readonly parts?: Readonly<Record<string, Restorer>>
 }
 
-/** Finds an object that would lose its methods in a snapshot. A machine with `restore` rebuilds its own objects. */
+/** Finds what a snapshot would lose: methods, functions and symbols. A machine with `restore` rebuilds its own objects. */
 export function findUnrestorable(
   { restore, parts }: Restorer,
   state: unknown,
   path = 'state',
 ): UnrestorableState | undefined {
   if (restore === undefined) {
-    const found = findObject(state, losesMethods)
-    return found && new UnrestorableState(path + found.path, classOf(prototypeOf(found.value)!))
+    const found = findObject(state, (value) => isCode(value) || losesMethods(value), isSearched)
+    if (found === undefined) return undefined
+    const className = isCode(found.value) ? undefined : classOf(prototypeOf(found.value)!)
+    return new UnrestorableState(path + found.path, className)
   }
   // A part enters the state with an upgrade.
   const stateOf = (name: string, { initial }: Restorer): unknown =>
@@ -27,6 +29,11 @@ export function findUnrestorable(
     .map(([name, part]) => findUnrestorable(part, stateOf(name, part), `${path}.${name}`))
     .find((error) => error !== undefined)
 }
+
+const isCode = (value: unknown): boolean => typeof value === 'function' || typeof value === 'symbol'
+
+const isSearched = (value: unknown): value is object =>
+  (typeof value === 'object' && value !== null) || isCode(value)
 
 /** A class of data alone works as well without its prototype. */
 const losesMethods = (value: object): boolean =>

@@ -15,6 +15,7 @@ import type { Deadlines } from '../../support/deadlines.ts'
 import type { StartState } from '../failUnlessStarted.ts'
 import type { MachineDriver } from '../../machines/driver.ts'
 import type { Consistency, RaftNode, ReadCounts } from '../../types/node.ts'
+import { asAsked } from './asAsked.ts'
 import type { IndexReads } from './indexReads.ts'
 import type { QuorumReads, ReadObserver } from './quorumReads.ts'
 
@@ -42,11 +43,16 @@ export const createQuery =
       // This server may learn that it differs while a database computes the answer.
       const next = (answer: A): void =>
         node.diverged === undefined ? subscriber.next(answer) : fail(node.diverged)
+      let asked: (() => Q) | undefined
       const ready = (): void => {
         if (isStateless(node.state)) return fail(new NoState(leaderOf(node.state)))
         if (node.diverged !== undefined) return fail(node.diverged)
         try {
-          machine.query(query, { next, error: fail, complete: () => subscriber.complete() })
+          machine.query(asked ? asked() : query, {
+            next,
+            error: fail,
+            complete: () => subscriber.complete(),
+          })
         } catch (error) {
           fail(error)
         }
@@ -54,6 +60,7 @@ export const createQuery =
       const isReady =
         isFreshEnough(consistency, node) || isStateless(node.state) || node.diverged !== undefined
       if (isReady) ready()
+      else asked = asAsked(query)
       // A durable machine may answer later, so its query still needs the deadline.
       if (subscriber.closed) return
       const onDeadline = (): void =>
