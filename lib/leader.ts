@@ -43,7 +43,9 @@ export const defersProposals = (state: State): boolean =>
 /** Code that may yet fail its replay adds no command to the log. Marble tests keep their columns. */
 const defersOwnProposals = (state: State): boolean =>
   defersProposals(state) ||
-  (state.config.isInRealTime === true && state.catchUp !== 'done' && isUnchecked(state.comparison.replay))
+  (state.config.isInRealTime === true &&
+    state.catchUp !== 'done' &&
+    isUnchecked(state.comparison.replay))
 
 function deferProposal(turn: Turn, leader: LeaderState, proposal: ProposeEvent): Turn {
   if (isOverloaded(turn.state, leader)) {
