@@ -123,7 +123,7 @@ export interface AppliedEvent {
   readonly index: Index
   readonly batches: readonly AppliedBatch[]
   /** How long the state machine took. */
-  readonly took?: Millis
+  readonly took?: Millis | undefined
   /** All failures so far. */
   readonly outcomes?: Outcomes
   /** Failures to save before these results are reported. */

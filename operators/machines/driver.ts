@@ -231,11 +231,11 @@ const applyAndReport =
     }
     const isSaved = (index: Index): boolean => failures.hasFailedBefore(index)
     const withFailures = emitEach<Event, Event>((event, output) => {
-      const { type, at, index, batches } = event as AppliedEvent
+      const { type, at, index, batches, took } = event as AppliedEvent
       const { outcomes } = application.facts
       const doubted = findDoubts(latest(), { at, batches, outcomes }, isSaved)
       if (doubted !== undefined) output.next(doubted)
-      output.next({ type, at, index, batches, outcomes, failed: failures.shift() })
+      output.next({ type, at, index, batches, took, outcomes, failed: failures.shift() })
     })
     return merge(
       barriers$.pipe(mergeMap((barrier) => hashState(barrier, pieces, scheduler))),

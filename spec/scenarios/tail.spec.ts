@@ -45,3 +45,20 @@ it('a tail of small batches counts their memory', async () => {
   expect(tailStart(log, 40, 10_000)).toBe(0)
   expect(40 - tailStart(log, 40, 10_000, 1_000)).toBe(10)
 })
+
+it('a slow machine gets a snapshot after a second of applying', async () => {
+  const servers = new VirtualCluster<number, null, null>()
+  onTestFinished(servers.stop)
+  const { clock } = servers
+  let spent = 0
+  const scheduler = { now: () => clock.now() + spent, schedule: clock.schedule.bind(clock) }
+  const machine = { initial: 0, apply: (n: number) => ((spent += 100), [n + 1, null] as const) }
+  const a = servers.restart('a', { machine, scheduler, strict: false })
+  const snapshotAfter = async (commands: number): Promise<number> => {
+    for (let i = 0; i < commands; i++) await servers.settle(a.apply(null))
+    servers.pass(100)
+    return currentStatus(a).snapshotIndex
+  }
+  expect(await snapshotAfter(9)).toBe(0)
+  expect(await snapshotAfter(1)).toBeGreaterThan(10)
+})
