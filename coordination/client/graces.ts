@@ -1,10 +1,11 @@
-import { merge, take, timer } from 'rxjs'
+import { merge, Subject, take, timer } from 'rxjs'
 import type { Link } from './link.ts'
 
 /** Work of this process that was aborted, and has not ended yet. */
 export class Graces {
   /** By the lock, key or job that the work uses: what waits for it. */
   readonly #waiting = new Map<string, (() => void)[]>()
+  readonly #over$ = new Subject<void>()
 
   constructor(
     private readonly link: Link,
@@ -20,12 +21,18 @@ export class Graces {
     if (ending === undefined) return onEnd()
     const waiting = [onEnd]
     this.#waiting.set(resource, waiting)
-    merge(Promise.allSettled([ending]), timer(this.grace, this.link.scheduler), this.link.closed$)
+    const { scheduler, closed$ } = this.link
+    merge(Promise.allSettled([ending]), timer(this.grace, scheduler), closed$, this.#over$)
       .pipe(take(1))
       .subscribe(() => {
         if (this.#waiting.get(resource) === waiting) this.#waiting.delete(resource)
         for (const call of waiting) call()
       })
+  }
+
+  /** The node is about to stop, and could release nothing later. */
+  endAll(): void {
+    this.#over$.next()
   }
 
   /** After a lost session the cluster may hand a resource to this process again, while the old work still runs. */

@@ -1,3 +1,4 @@
+import { filter, Subject, take, type Subscription } from 'rxjs'
 import { isRaftError, Timeout } from 'rxraft'
 import type { NewJob } from '../protocol.ts'
 import type { Link } from './link.ts'
@@ -29,6 +30,11 @@ export class Producer {
   /** The last batch of each queue, until it is sent. */
   readonly #open = new Map<string, Batch>()
   #inFlight = 0
+  /** Batches without a result. */
+  readonly #unfinished = new Set<Batch>()
+  readonly #finished$ = new Subject<void>()
+  #stopTask: Subscription | undefined
+  #isStopping = false
 
   constructor(private readonly link: Link) {}
 
@@ -51,8 +57,28 @@ export class Producer {
   #openBatch(name: string): Batch {
     const batch = { name, jobs: [], calls: [], bytes: 0 }
     this.#open.set(name, batch)
+    this.#unfinished.add(batch)
+    if (!this.#isStopping) this.#stopTask ??= this.link.onStop(() => this.#onStop())
     if (this.#waiting.push(batch) === 1) this.link.atEndOfTurn(this.#flush)
     return batch
+  }
+
+  /** A stop waits for the jobs from before it, but not for later ones: those may never end. */
+  #onStop() {
+    this.#isStopping = true
+    const earlier = [...this.#unfinished]
+    return this.#finished$.pipe(
+      filter(() => !earlier.some((batch) => this.#unfinished.has(batch))),
+      take(1),
+    )
+  }
+
+  #finish(batch: Batch): void {
+    this.#unfinished.delete(batch)
+    this.#finished$.next()
+    if (this.#unfinished.size > 0) return
+    this.#stopTask?.unsubscribe()
+    this.#stopTask = undefined
   }
 
   readonly #flush = (): void => {
@@ -66,10 +92,12 @@ export class Producer {
     return batch
   }
 
-  #send({ name, jobs, calls, bytes }: Batch): void {
+  #send(batch: Batch): void {
+    const { name, jobs, calls, bytes } = batch
     const weight = Math.max(jobs.length, Math.ceil((bytes / BATCH_BYTES) * BATCH_JOBS))
     const onEnd = (): void => {
       this.#inFlight -= weight
+      this.#finish(batch)
       if (this.#waiting.length > 0) this.link.atEndOfTurn(this.#flush)
     }
     this.#inFlight += weight
@@ -92,6 +120,10 @@ export class Producer {
   /** Otherwise each window would wait for a timeout of its own. */
   #failWaiting(): void {
     const error = new Timeout(this.link.timeout, 'none', 'earlier jobs could not be added')
-    while (this.#waiting.length > 0) for (const { reject } of this.#shift().calls) reject(error)
+    while (this.#waiting.length > 0) {
+      const batch = this.#shift()
+      for (const { reject } of batch.calls) reject(error)
+      this.#finish(batch)
+    }
   }
 }

@@ -117,9 +117,14 @@ export class Worker<T, R> implements AttemptOwner<T, R> {
   /** An idle worker holds up no stop, so the node refuses calls at once. */
   #onStop(signal: AbortSignal): Observable<never> {
     const isIdle = this.link.isPending || (!this.#isBusy && this.#running.size === 0)
-    signal.addEventListener('abort', () =>
-      this.#leave(new ClaimLost('the job did not end before its node stopped')),
-    )
+    const { scheduler } = this.link
+    const begunAt = scheduler.now()
+    signal.addEventListener('abort', () => {
+      this.#leave(new ClaimLost('the job did not end before its node stopped'))
+      // A job that is still held at the end would count as a death. The signal comes a tenth of the time early, 1 s at most.
+      const left = Math.min(1_000, (scheduler.now() - begunAt) / 9)
+      this.#stopTask.add(scheduler.schedule(() => this.session.graces.endAll(), 0.75 * left))
+    })
     this.#drain(this.options.drainTimeout ?? Infinity)
     return isIdle ? EMPTY : NEVER
   }

@@ -53,6 +53,31 @@ describe('a node that stops', () => {
     expect(worker.isComplete).toBe(true)
   })
 
+  it('gives back a job that ignores its signal, which counts as no death', async () => {
+    const { a, b, servers, pass, settle } = createWorld()
+    await settle(a.queue('q').add('x'))
+    record(b.queue('q').work(() => new Promise(() => undefined)))
+    pass(100)
+    await settle(servers.node('b').stop({ timeout: 1000 }))
+    pass(5000)
+    expect(await settle(a.queue('q').counts())).toMatchObject({ waiting: 1, totals: { losses: 0 } })
+  })
+
+  it('finishes the adds from before the stop, and waits for no later ones', async () => {
+    const { a, b, servers, now, settle } = createWorld()
+    const queue = b.queue('q')
+    await settle(queue.add(0))
+    const added = Promise.all(Array.from({ length: 3000 }, (_, i) => queue.add(i)))
+    const addOn = (): Promise<unknown> => b.queue('later').add(0).then(addOn)
+    const refused = addOn().catch((error: unknown) => error)
+    const begun = now()
+    await settle(servers.node('b').stop())
+    expect(now() - begun).toBeLessThan(200)
+    expect(await added).toHaveLength(3000)
+    expect(await settle(refused)).toMatchObject({ code: 'stopped' })
+    expect(await settle(a.queue('q').counts())).toMatchObject({ waiting: 3001 })
+  })
+
   it('takes as long with idle workers, schedules and waiters as without, and refuses calls at once', () => {
     const durations = [false, true].map((isUsed) => {
       const { a, b, servers, now, pass } = createWorld()
