@@ -57,6 +57,18 @@ export function healthOf(situation: Situation, outage: Outage | undefined): Heal
     const who = blocked === 1 ? 'A consumer is' : 'Consumers are'
     return state('warning', `Working. ${who} blocked.`, attention(situation), '')
   }
+  if (voters.length === 1 && members.length > 1) {
+    const detail = [
+      { strong: 'Writes stop if it fails.' },
+      ' Run rxraft members resize 3, or promote two servers.',
+    ]
+    return state(
+      'fine',
+      'Healthy. One server votes.',
+      [...detail, ' ', ...attention(situation)],
+      '',
+    )
+  }
   if (voters.length === 1) {
     return state('fine', 'Healthy. This is the only server.', attention(situation), '')
   }

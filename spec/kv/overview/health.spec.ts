@@ -65,6 +65,15 @@ describe('the first sentence about a cluster', () => {
     ])
   })
 
+  it('one voter beside a learner', () => {
+    const [a, b] = members('a', 'b')
+    const story = new Story([a!, { ...b!, role: 'learner' }]).led('a', 2, 3 * DAY)
+    expect(bandOf(story.view()).slice(1, 3)).toEqual([
+      'Healthy. One server votes.',
+      expect.stringContaining('rxraft members resize 3'),
+    ])
+  })
+
   it('electing', () => {
     expect(
       bandOf(
