@@ -18,6 +18,7 @@ import type { Index, MembershipChange, NodeId } from '../../lib/types.ts'
 import type { Codec } from '../codec.ts'
 import { AdminCalls } from './adminCalls.ts'
 import { Broadcast } from '../support/broadcast.ts'
+import { captureContext } from '../support/asyncContext.ts'
 import { Deadlines } from '../support/deadlines.ts'
 import { NodeSubscription } from './nodeSubscription.ts'
 import type { Notices } from '../notices/notices.ts'
@@ -207,8 +208,14 @@ export class Core<C, R> {
       this.#fail(cause)
       subscription.unsubscribe()
     }
+    // A turn begins in the context of its first caller, which must not reach the subscribers.
+    const inContext = captureContext()
+    const next = (step: Step): void => this.#onStep(step)
     subscription.add(
-      this.#events$.pipe(this.engine).subscribe({ next: (step) => this.#onStep(step), error }),
+      this.#events$.pipe(this.engine).subscribe({
+        next: (step) => inContext(next, step),
+        error: (cause: unknown) => inContext(error, cause),
+      }),
     )
     return subscription
   }

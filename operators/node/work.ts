@@ -41,6 +41,8 @@ export interface Handlers {
   readonly running: Set<string>
   /** The consumers whose position is on its way into the log. */
   readonly storing: Set<string>
+  /** Runs a task when a stop begins. */
+  add(task: StopTask): Subscription
 }
 
 export function checkStopTimeout(timeout: Millis): void {

@@ -2,6 +2,7 @@ import {
   catchError,
   concat,
   EMPTY,
+  finalize,
   from,
   ignoreElements,
   interval,
@@ -9,10 +10,12 @@ import {
   startWith,
   takeWhile,
   type Observable,
+  type Subscription,
 } from 'rxjs'
 import { termAt } from '../../../lib/log.ts'
 import type { Index, Term } from '../../../lib/types.ts'
 import { isPromise } from '../../machines/durable/tasks.ts'
+import { askUntil } from '../comparison/calls.ts'
 import { proposeMark } from './positions.ts'
 import type { Sequence } from './sequence.ts'
 import { whileRunning, type Source } from './source.ts'
@@ -42,6 +45,7 @@ export class AttemptLog {
   readonly #term: Term
   #watched = 0
   #last: Index = 0
+  #stopTask: Subscription | undefined
   /** What the handler has returned last. */
   inHand: unknown
 
@@ -61,6 +65,7 @@ export class AttemptLog {
   *begin(index: Index): Sequence {
     if (index !== this.#last) this.#watched++
     this.#last = index
+    this.#stopTask ??= this.source.handlers.add(() => this.#stopping$)
     yield proposeMark(this.source, { consumer: this.name, begins: index })
   }
 
@@ -76,20 +81,35 @@ export class AttemptLog {
     const { inHand, source } = this
     const handled$ = isPromise(inHand) ? from(inHand).pipe(catchError(() => EMPTY)) : EMPTY
     concat(handled$.pipe(ignoreElements()), this.#reporting$)
-      .pipe(whileRunning(source))
+      .pipe(
+        whileRunning(source),
+        finalize(() => this.#stopTask?.unsubscribe()),
+      )
       .subscribe({ error: noop })
   }
 
+  get #isOpen(): boolean {
+    const { attempts } = this.source.driver.facts().consumers
+    return attempts.get(this.name)?.terms.includes(this.#term) === true
+  }
+
+  /** An orderly stop is no death, however long the handler takes. */
+  get #stopping$(): Observable<unknown> {
+    const { core, settings } = this.source
+    const mark = { consumer: this.name, survived: [this.#term] }
+    return askUntil(core, { type: 'markWanted', mark }, () => !this.#isOpen, settings.scheduler)
+  }
+
   get #reporting$(): Observable<unknown> {
-    const { core, driver, settings } = this.source
+    const { core, settings } = this.source
     const mark = { consumer: this.name, survived: [this.#term] }
     const report = (): boolean => {
       const { log, appliedIndex } = core.state
-      const isOpen = driver.facts().consumers.attempts.get(this.name)?.terms.includes(this.#term)
+      const isOpen = this.#isOpen
       // The attempt itself may still be on its way into the log.
       const isFinal = termAt(log, appliedIndex)! > this.#term || appliedIndex === log.lastIndex
-      if (isOpen === true) core.request({ type: 'markWanted', mark })
-      return isOpen === true || !isFinal
+      if (isOpen) core.request({ type: 'markWanted', mark })
+      return isOpen || !isFinal
     }
     return interval(REPEAT_MS, settings.scheduler).pipe(startWith(0), takeWhile(report))
   }

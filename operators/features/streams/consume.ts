@@ -17,6 +17,7 @@ import {
 import { ConfigError } from '../../../lib/errors.ts'
 import type { State } from '../../../lib/state.ts'
 import type { Term } from '../../../lib/types.ts'
+import { captureContext } from '../../support/asyncContext.ts'
 import type { ConsumeOptions, FollowedCommit } from '../../types/streams.ts'
 import { checkConsume, checkConsumerName } from './checks.ts'
 import { ConsumerBehind } from './consumerBehind.ts'
@@ -39,7 +40,9 @@ export function createConsume<C>(source: Source<C>) {
         )
       }
       subscribed.add(name)
-      const consumer = { ...given, subscribedAt: source.core.state.appliedIndex }
+      const inContext = captureContext()
+      const handle = (commit: FollowedCommit<C>) => inContext(given.handle, commit)
+      const consumer = { ...given, handle, subscribedAt: source.core.state.appliedIndex }
       const work$ = concat(
         register(consumer),
         defer(() => work(consumer)),

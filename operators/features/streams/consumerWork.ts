@@ -1,4 +1,4 @@
-import { finalize, merge, type Observable } from 'rxjs'
+import { filter, finalize, merge, type Observable } from 'rxjs'
 import { confirmedIndex } from '../../../lib/comparison/judge.ts'
 import { ConfigError } from '../../../lib/errors.ts'
 import { messageOf } from '../../../lib/support/messageOf.ts'
@@ -130,13 +130,15 @@ function nextPage<C>(work: Work<C>, pages: LogPages<C>, last: Index): Omit<Page<
 /** Returns `false` if an operator has skipped the commit. */
 function* handleUntilDone<C>(work: Work<C>, commit: FollowedCommit<C>): Sequence<boolean> {
   const { source, name, handle, attempts, pace, retryDelay = RETRY_DELAY_MS } = work
-  const { handlers } = source
+  const { handlers, core } = source
+  const isSkipped = (): boolean => work.position.index >= commit.index
+  const skipped$ = core.state$.pipe(filter(isSkipped))
   for (let factor = 1; ; factor = Math.min(2 * factor, MAX_RETRY_FACTOR)) {
     if (!(yield* awaitTurn(work, commit))) return false
     handlers.running.add(name)
     try {
-      yield* settled((attempts.inHand = handle(commit)))
-      return true
+      yield* settled((attempts.inHand = handle(commit)), skipped$)
+      return !isSkipped()
     } catch (cause) {
       logFailure(work, commit.index, cause)
     } finally {

@@ -1,4 +1,4 @@
-import { from, isObservable, Observable } from 'rxjs'
+import { from, isObservable, NEVER, Observable, takeUntil } from 'rxjs'
 import { isPromise } from '../../machines/durable/tasks.ts'
 
 /** Like an async function. It yields an Observable to wait for its end, so it also runs in virtual time. */
@@ -9,10 +9,9 @@ export function* lastOf<T>(source$: Observable<T>): Sequence<T> {
   return (yield source$) as T
 }
 
-/** Waits for the result of a handler, if that is a promise or an Observable. */
-export function* settled(returned: unknown): Sequence {
-  if (isObservable(returned)) yield returned
-  else if (isPromise(returned)) yield from(returned)
+/** Waits for the result of a handler, if that is a promise or an Observable, or until `until$` emits. */
+export function* settled(returned: unknown, until$: Observable<unknown> = NEVER): Sequence {
+  if (isObservable(returned) || isPromise(returned)) yield from(returned).pipe(takeUntil(until$))
 }
 
 /**

@@ -1,4 +1,5 @@
-import { concatMap, firstValueFrom, NEVER, noop, timer } from 'rxjs'
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { concatMap, firstValueFrom, NEVER, noop, skip, timer } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { combine, partsOf, raft } from '../../../../operators/main.ts'
 import { append, Servers } from '../../machines/durable/support.ts'
@@ -81,4 +82,50 @@ it('a node whose consumer is idle refuses new calls from the call of stop on', (
   write([1])
   void a.stop()
   expect(collect(a.propose(1))).toMatchObject([REFUSED])
+})
+
+it('six orderly stops with a hanging commit in hand pause no consumer', async () => {
+  const { servers, write, pass, restart } = bank()
+  let worker = ''
+  const consume = (id: string) =>
+    collect(servers.node(id).consume('mailer', () => ((worker = id), new Promise(noop))))
+  servers.ids.forEach(consume)
+  write([1])
+  for (let stops = 0; stops < 6; stops++) {
+    const id = worker
+    await servers.settle(servers.node(id).stop({ timeout: 400 }))
+    restart(id)
+    consume(id)
+    pass()
+    expect(worker).not.toBe(id)
+  }
+  expect(servers.node('a').consumerStatus()).toMatchObject([{ state: 'running' }])
+})
+
+it('a skip ends the wait for a handler that hangs', () => {
+  const { a, write, run } = bank()
+  let hangsAt = 0
+  const handle = ({ command, index }: { command: number; index: number }) =>
+    command === 2 ? ((hangsAt = index), new Promise(noop)) : undefined
+  const handled = collect(a.consume('webhooks', handle), brief)
+  write([1, 2, 3])
+  run(a.resumeConsumer('webhooks', { skip: hangsAt }))
+  expect(handled).toEqual([1, 3])
+})
+
+it("handlers and subscribers never run in a caller's context", async () => {
+  const tenant = new AsyncLocalStorage<string>()
+  const node = raft({ id: 'a', machine: account })
+  tenant.run('start', () => node.connect())
+  const seen = { handler: new Set(), commits: new Set() }
+  const note = (who: keyof typeof seen) => () => void seen[who].add(tenant.getStore())
+  const handled = tenant.run('mailer', () =>
+    firstValueFrom(node.consume('mailer', note('handler')).pipe(skip(1))),
+  )
+  node.commits$.subscribe(note('commits'))
+  await node.ready()
+  for (const name of ['ada', 'bob']) await tenant.run(name, () => node.apply(1))
+  await handled
+  await node.stop()
+  expect(seen).toEqual({ handler: new Set(['mailer']), commits: new Set(['start']) })
 })
