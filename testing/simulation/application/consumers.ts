@@ -30,6 +30,8 @@ export class Consumers {
   #wasAlone = false
   /** The servers whose present snapshot need not wait: a caller wants it, or the disk is full. */
   readonly #urgent = new Set<NodeId>()
+  /** The positions before the disk got the last chunk. A later one may move into a log that lacked the earlier. */
+  readonly #decidedWith = new Map<NodeId, Readonly<Record<string, Index>>>()
 
   constructor(
     private readonly stage: Stage,
@@ -44,6 +46,8 @@ export class Consumers {
       this.#wasAlone ||= state.role.type === 'leader' && state.members.voters.length === 1
       if (before?.snapshots.writing) this.#checkSnapshot(id, before, state)
       else this.#urgent.delete(id)
+      if (state.snapshots.writing?.isWhole === false)
+        this.#decidedWith.set(id, stage.runningAs(id)?.node.consumers() ?? {})
     })
   }
 
@@ -109,13 +113,14 @@ export class Consumers {
     const isTaken = writing!.isWhole && snapshots.latest === writing!.meta
     if (!isTaken) return
     const lastGone = this.#urgent.delete(id) ? log.base.index : snapshots.latest!.index
-    const positions = stage.runningAs(id)?.node.consumers() ?? {}
+    const positions = this.#decidedWith.get(id) ?? {}
     for (const name of NAMES) {
       const owed = this.#firstOwed(name)?.index ?? Infinity
       stage.demand(
         owed > lastGone || (positions[name] ?? -1) < before.log.base.index,
         'snapshots wait for consumers',
-        () => `the snapshot of ${id} takes entry ${owed} from the ${name}`,
+        () =>
+          `the snapshot of ${id} takes entry ${owed} from the ${name}, which stood at ${positions[name]}`,
       )
     }
   }
