@@ -1,6 +1,11 @@
+import { NO_BUG } from '../../testing/simulation/application/world.ts'
 import type { Mutant } from './mutant.ts'
+import { calm } from './settings.ts'
 
-const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
+/** Few commands and no faults: such a run is cheap. */
+const idle = { faults: calm, pause: 1_000 }
+
+const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'failure-forgotten',
     defect: 'A replay applies a command that has failed.',
@@ -21,55 +26,6 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     file: 'operators/machines/durable/database.ts',
     find: 'journal.facts.outcomes !== outcomes',
     replace: 'false',
-  },
-  {
-    name: 'replay-failure-saved',
-    defect: 'One start with a broken release undoes commands for good.',
-    file: 'operators/machines/reducer/savedFailures.ts',
-    find: 'index > lastReplayed',
-    replace: 'true',
-  },
-  {
-    name: 'replay-unchecked',
-    defect: 'A server goes on although a command that has succeeded fails in its replay.',
-    file: 'lib/comparison/replay.ts',
-    find: 'if (loss !== undefined) throw loss',
-    replace: '',
-  },
-  {
-    name: 'replay-asks-nobody',
-    defect: 'A server that cannot know by itself does not wait for its peers.',
-    file: 'lib/comparison/replay.ts',
-    find: 'at - since < ANSWER_MS',
-    replace: 'false',
-  },
-  {
-    name: 'replay-ends-at-heartbeat',
-    defect: 'The commands that a server has missed do not count as its replay.',
-    file: 'lib/reads.ts',
-    find: 'config.isInRealTime === true',
-    replace: 'false',
-  },
-  {
-    name: 'doubted-results-reported',
-    defect: 'A failure in a replay is saved and reported before its check.',
-    file: 'lib/results.ts',
-    find: 'replay.doubts.length === 0',
-    replace: 'true',
-  },
-  {
-    name: 'doubted-failure-committed',
-    defect: 'A database commits a failure of its replay before the check.',
-    file: 'operators/machines/durable/transactions.ts',
-    find: 'yield* this.replay.check(finished, journal.facts.outcomes)',
-    replace: '',
-  },
-  {
-    name: 'failure-taken-for-success',
-    defect: 'An ordinary failure in a replay stops the server.',
-    file: 'lib/comparison/bookmark.ts',
-    find: 'index > excluded',
-    replace: 'index > past.after',
   },
   {
     name: 'outcomes-not-in-snapshot',
@@ -125,7 +81,13 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     defect: 'Learners count for the majority of outcomes.',
     file: 'lib/comparison/judge.ts',
     find: 'fullVoters(state.members)',
-    replace: 'fullMembers(state.members)',
+    replace: '[...fullVoters(state.members), ...state.members.learners]',
+    setting: {
+      preset: {
+        features: ['repairs', 'administration', 'bugs'],
+        bugs: [NO_BUG, { risk: 0.25, effect: 'throws' }],
+      },
+    },
   },
   {
     name: 'differing-reads',
@@ -175,6 +137,23 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     file: 'operators/features/versions/createUpgrade.ts',
     find: 'force || version <= driver.version()',
     replace: 'true',
+    setting: {
+      nodes: 5,
+      seconds: 2,
+      preset: { ...idle, features: ['administration'], settings: { autoUpgrade: false } },
+    },
+  },
+  {
+    name: 'upgrade-stops-a-learner',
+    defect: 'An upgrade by itself does not wait for a learner that serves.',
+    file: 'operators/features/versions/versions.ts',
+    find: 'hasVote(members, id) || !isDead(id)',
+    replace: 'hasVote(members, id)',
+    setting: {
+      nodes: 1,
+      seconds: 2,
+      preset: { ...idle, features: ['repairs', 'administration'], settings: { autoUpgrade: true } },
+    },
   },
 ]
 
@@ -182,5 +161,5 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
 export const applications: readonly Mutant[] = defects.map((defect) => ({
   ...defect,
   known: [],
-  setting: { application: true, nodes: 3, seconds: 1 },
+  setting: { application: true, nodes: 3, seconds: 1, ...defect.setting },
 }))

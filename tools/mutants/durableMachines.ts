@@ -1,7 +1,7 @@
 import { databases } from '../sim/durable.ts'
 import type { Mutant } from './mutant.ts'
 
-const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
+const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'compacts-before-sync',
     defect: 'The log is compacted before the database is on disk.',
@@ -58,6 +58,11 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     file: 'operators/machines/durable/journal.ts',
     find: 'result: values[next++]',
     replace: 'result: {}',
+    setting: {
+      application: true,
+      nodes: 1,
+      preset: { features: [], pause: 40, rules: { isDurable: true } },
+    },
   },
   {
     name: 'placeholder-as-result',
@@ -114,6 +119,11 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     file: 'operators/machines/durable/durableDriver.ts',
     find: 'const position = this.#applied',
     replace: 'const { position } = this.#database.journal',
+    setting: {
+      engine: { ...databases.engine, snapshotEntries: 2 },
+      faults: { kinds: ['crash', 'slowDisk', 'loseWrites'], every: 100, longest: 200, early: 0 },
+      administration: { changes: 1e9, transfers: 1e9 },
+    },
   },
   {
     name: 'snapshot-with-later-members',
@@ -128,5 +138,5 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
 export const durableMachines: readonly Mutant[] = defects.map((defect) => ({
   ...defect,
   known: [],
-  setting: databases,
+  setting: { ...databases, ...defect.setting },
 }))

@@ -1,5 +1,5 @@
 import type { Mutant } from './mutant.ts'
-import { electionStorm, handovers, lateMessages } from './settings.ts'
+import { electionStorm, handovers, lateMessages, longTails } from './settings.ts'
 
 const file = 'lib/election.ts'
 
@@ -22,6 +22,7 @@ export const elections: readonly Mutant[] = [
   return request.lastIndex >= log.lastIndex`,
     replace: `  if (request.lastIndex !== log.lastIndex) return request.lastIndex > log.lastIndex
   return request.lastTerm >= log.lastTerm`,
+    setting: longTails,
   },
   {
     name: 'index-alone',
@@ -30,6 +31,7 @@ export const elections: readonly Mutant[] = [
     file,
     find: 'if (request.lastTerm !== log.lastTerm) return request.lastTerm > log.lastTerm',
     replace: '',
+    setting: longTails,
   },
   {
     name: 'term-alone',

@@ -131,6 +131,13 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     find: 'outbox.base < origin.index',
     replace: 'false',
   },
+  {
+    name: 'fact-time-not-restored',
+    defect: 'Time goes back after a restore on a host whose clock is behind.',
+    file: WAYS,
+    find: 'stamp?.[1].now ?? origin.now',
+    replace: 'undefined',
+  },
 ]
 
 const { nodes, seconds } = profiles.everything

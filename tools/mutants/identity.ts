@@ -1,5 +1,5 @@
 import type { Mutant } from './mutant.ts'
-import { foundings, intruders, waverers } from './settings.ts'
+import { calm, foundings, intruders, waverers } from './settings.ts'
 
 const file = 'lib/identity.ts'
 
@@ -50,7 +50,7 @@ export const identity: readonly Mutant[] = [
     file,
     find: "if (isUnconfirmedCluster(state)) return [dropLog(turn), 'term']",
     replace: '',
-    setting: waverers,
+    setting: { ...waverers, seconds: 1, faults: calm, workload: { clients: 1 } },
   },
   {
     name: 'members-by-option',
@@ -59,6 +59,11 @@ export const identity: readonly Mutant[] = [
     file: 'lib/restart.ts',
     find: 'initialMembersIn(batches) ??',
     replace: '',
-    setting: foundings,
+    setting: {
+      ...waverers,
+      seconds: 1,
+      faults: { early: 30, every: 1e9 },
+      workload: { clients: 0, streams: 1e9 },
+    },
   },
 ]

@@ -1,5 +1,5 @@
 import type { Mutant } from './mutant.ts'
-import { leases, restlessMembers } from './settings.ts'
+import { handovers, leases, restlessMembers } from './settings.ts'
 
 const changes = 'lib/membership/changes.ts'
 
@@ -82,7 +82,7 @@ export const members: readonly Mutant[] = [
     file: 'lib/leadership/transfer.ts',
     find: 'at - transfer.since >= config.electionTimeoutMax',
     replace: 'at < 0',
-    setting: restlessMembers,
+    setting: handovers,
   },
   {
     name: 'snapshot-with-members-of-options',

@@ -80,7 +80,17 @@ export const reads: readonly Mutant[] = [
     find: 'this.#confirmedAt = Math.max(this.#confirmedAt, sentAt)',
     replace:
       'this.#confirmedAt = Math.max(this.#confirmedAt, sentAt < 0 ? sentAt : this.clock.now())',
-    setting: lateAnswers,
+    setting: {
+      application: true,
+      nodes: 3,
+      seconds: 1,
+      preset: {
+        features: [],
+        faults: { kinds: ['delay'], every: 300, early: 0 },
+        pause: 10,
+        pauses: { restart: 1e9 },
+      },
+    },
   },
   {
     name: 'at-least-what-is-in-the-log',
@@ -89,5 +99,6 @@ export const reads: readonly Mutant[] = [
     file: 'operators/node/reads/createQuery.ts',
     find: 'state.appliedIndex >= index',
     replace: 'state.log.lastIndex >= index',
+    setting: { ...lateAnswers, seconds: 3, workload: { clients: 12, think: 10, keys: 1 } },
   },
 ]

@@ -1,5 +1,5 @@
 import type { Mutant } from './mutant.ts'
-import { lateMessages } from './settings.ts'
+import { lateMessages, returningLeaders } from './settings.ts'
 
 const follower = 'lib/follower.ts'
 const leader = 'lib/leader.ts'
@@ -105,6 +105,7 @@ export const replication: readonly Mutant[] = [
       ? leader.appended(turn, from, message)
       : replyWithTerm(turn, from, message)
   }`,
+    setting: returningLeaders,
   },
   {
     name: 'counts-the-unheard',

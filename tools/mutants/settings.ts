@@ -140,3 +140,25 @@ export const foundings: Setting = {
 /** The same where one server has the log of an earlier cluster, or its first entry. */
 export const intruders: Setting = { ...foundings, earlier: 'confirmed' }
 export const waverers: Setting = { ...foundings, earlier: 'unconfirmed' }
+
+/** Leaders that are cut off one after another, and whose logs grow meanwhile. */
+export const longTails: Setting = {
+  nodes: 3,
+  seconds: 4,
+  engine: { electionTimeout: [40, 80], heartbeat: 15 },
+  faults: { kinds: ['partition'], every: 150, longest: 500, aim: 1, early: 0 },
+  administration: { changes: 1e9, transfers: 1e9 },
+  workload: { clients: 3, think: 50, streams: 100 },
+}
+
+/** Servers that lead again while the answers to their last leadership are on their way. */
+export const returningLeaders: Setting = {
+  nodes: 3,
+  seconds: 3,
+  faults: { kinds: ['echo', 'crash'], every: 150, longest: 1_500, early: 0 },
+  administration: { changes: 1e9, transfers: 60 },
+  workload: { clients: 3, think: 50, streams: 1e9 },
+}
+
+/** An application whose network and disks have no faults, so that its operator's acts follow closely on each other. */
+export const calm = { every: 1e9, early: 0 } as const

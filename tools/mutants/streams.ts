@@ -1,8 +1,9 @@
 import type { Mutant } from './mutant.ts'
+import { calm } from './settings.ts'
 
 const STREAMS = 'operators/features/streams'
 
-const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
+const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'failure-unmarked',
     defect: 'A reader takes a failed command for a successful one.',
@@ -65,6 +66,11 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
     file: `${STREAMS}/liveViews.ts`,
     find: 'pace.pause(REST_FACTOR * elapsed)',
     replace: 'pace.pause(REST_FACTOR * elapsed); next = core.state.appliedIndex + 1',
+    setting: {
+      nodes: 1,
+      seconds: 0.2,
+      preset: { features: ['subscribers'], faults: calm, pause: 8, rules: { isDurable: true } },
+    },
   },
   {
     name: 'position-before-handling',
@@ -121,5 +127,5 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
 export const streams: readonly Mutant[] = defects.map((defect) => ({
   ...defect,
   known: [],
-  setting: { subscribers: true, nodes: 3, seconds: 1 },
+  setting: { subscribers: true, nodes: 3, seconds: 1, ...defect.setting },
 }))

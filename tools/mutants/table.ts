@@ -11,6 +11,7 @@ import type { Mutant } from './mutant.ts'
 import { members } from './members.ts'
 import { proposals } from './proposals.ts'
 import { reads } from './reads.ts'
+import { replays } from './replays.ts'
 import { replicas } from './replicas.ts'
 import { replication } from './replication.ts'
 import { shortcuts } from './shortcuts.ts'
@@ -38,6 +39,7 @@ export const mutants: readonly Mutant[] = [
   ...durableMachines,
   ...streams,
   ...applications,
+  ...replays,
   ...facts,
   ...replicas,
 ]

@@ -1,5 +1,7 @@
 import type { Batch } from '../../../lib/batch.ts'
+import { namingIn } from '../../../lib/entries/naming.ts'
 import { OutsideCluster } from '../../../lib/errors.ts'
+import type { State } from '../../../lib/state.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { NodeId } from '../../../lib/types.ts'
 import type { CheckerFactory } from '../observation.ts'
@@ -8,8 +10,8 @@ import type { CheckerFactory } from '../observation.ts'
  * Servers with the same initial members form one cluster, whatever fails while it starts.
  *
  * A leader accepts commands only after the cluster's identity is confirmed on its disk. All commands are
- * committed under one identity, and no server changes a confirmed one. Only a server of another cluster stops
- * with `OutsideCluster`.
+ * committed under one identity, and no server changes a confirmed one, or confirms one while its log names
+ * another. Only a server of another cluster stops with `OutsideCluster`.
  */
 export const oneCluster: CheckerFactory = (violate) => {
   const confirmed = new Map<NodeId, string>()
@@ -28,6 +30,13 @@ export const oneCluster: CheckerFactory = (violate) => {
     }
   }
 
+  const checkFirstEntry = (id: NodeId, { cluster: { identity }, log }: State): void => {
+    const [first] = log.batches
+    const named = log.length > 0 && first?.index === 1 ? namingIn(first)?.identity : undefined
+    if (identity.isConfirmed && named !== undefined && named !== identity.id)
+      violate(`${id} belongs to cluster ${identity.id}, but its log begins in cluster ${named}`)
+  }
+
   return {
     name: 'one cluster',
     observe: (seen) => {
@@ -40,6 +49,7 @@ export const oneCluster: CheckerFactory = (violate) => {
       const { id, step } = seen
       const { identityOnDisk } = step.state.cluster
       const known = confirmed.get(id)
+      if (known === undefined) checkFirstEntry(id, step.state)
       if (identityOnDisk.isConfirmed && known === undefined) confirmed.set(id, identityOnDisk.id!)
       else if (known !== undefined && step.state.disk.isLoaded && identityOnDisk.id !== known) {
         violate(

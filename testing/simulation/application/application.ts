@@ -4,7 +4,7 @@ import { SimulatedDatabase, type DurableStore } from '../durable/simulatedDataba
 import type { Prng } from '../profile/prng.ts'
 import type { SimulatedCluster } from '../simulatedCluster.ts'
 import type { StoreMachine } from '../workload/store.ts'
-import { booksOf, type Books, type Order } from './books.ts'
+import { booksOf, type Books, type Bug, type Order } from './books.ts'
 import {
   booksDatabase,
   booksIn,
@@ -13,7 +13,7 @@ import {
   type BooksReducer,
   type Code,
 } from './machines.ts'
-import type { Bug, World } from './world.ts'
+import type { World } from './world.ts'
 
 /** What the application needs of its stage. */
 interface Stage {

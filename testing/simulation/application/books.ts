@@ -25,6 +25,13 @@ export interface Order {
   readonly padding?: Uint8Array
 }
 
+/** A flaw of a release. */
+export interface Bug {
+  /** It strikes the orders with a lower `risk`. */
+  readonly risk: number
+  readonly effect: 'throws' | 'changes the result'
+}
+
 export type Command = readonly [Part, Order]
 
 /** Only a database has a query for all parts, which it answers as JSON. */

@@ -1,7 +1,7 @@
 import { noop } from 'rxjs'
 import { CommandFailed, RaftError } from '../../../lib/errors.ts'
 import type { Session } from '../../../lib/requests/sessions.ts'
-import type { Index } from '../../../lib/types.ts'
+import type { Index, Millis } from '../../../lib/types.ts'
 import type { ProposalProgress, RequestId } from '../../../operators/types/node.ts'
 import { indexOf, NOTES_SINCE, PARTS, type Command, type Order } from './books.ts'
 import { LONG_ORDER_BYTES } from './settings.ts'
@@ -9,11 +9,15 @@ import type { Running, Stage } from './stage.ts'
 import type { States } from './states.ts'
 
 const TIMEOUT_MS = 400
+/** The largest `within` of a read. */
+const STALE_MS = 200
 
 /** Sends commands and queries to any server, in each way that a node has, and checks what comes back. */
 export class Callers {
   /** The last entry whose result a caller has. */
   acknowledged: Index
+  /** Each value that `acknowledged` has taken, and when. */
+  readonly #history: { readonly at: Millis; readonly index: Index }[] = []
   /** The orders that a server has refused without an effect. */
   readonly #refused = new Set<number>()
   #session: Session | undefined
@@ -145,6 +149,7 @@ export class Callers {
       () => `${id} answers order ${order.id} with "${word}"`,
     )
     this.acknowledged = Math.max(this.acknowledged, index)
+    this.#history.push({ at: this.stage.now, index: this.acknowledged })
   }
 
   #onError({ id }: Running, [part, order]: Command, error: unknown): void {
@@ -157,12 +162,18 @@ export class Callers {
     this.states.outcomes.reportedFailure(id, index)
   }
 
-  #read({ id, node }: Running): void {
+  #read({ id, node, server }: Running): void {
     const { chance, recorder } = this.stage
     const part = chance.pick(PARTS)
     const { acknowledged } = this
-    const consistency = chance.pick(['linearizable', 'stale', { atLeast: acknowledged }] as const)
-    const atLeast = consistency === 'stale' ? 0 : acknowledged
+    const within = chance.next() ** 2 * STALE_MS
+    const asOf = server.clock.when(server.clock.now() - within)
+    const [consistency, atLeast] = chance.pick([
+      ['linearizable', acknowledged],
+      ['stale', 0],
+      [{ atLeast: acknowledged }, acknowledged],
+      [{ within }, this.#history.findLast(({ at }) => at < asOf)?.index ?? 0],
+    ] as const)
     const what = `a read (${JSON.stringify(consistency)})`
     recorder.operations++
     node.query([part, null], { consistency, timeout: TIMEOUT_MS }).subscribe({

@@ -5,11 +5,11 @@ import { fullMembers } from '../../../lib/members.ts'
 import type { Index, NodeId } from '../../../lib/types.ts'
 import type { CommandResult } from '../../../operators/machines/common/sessions.ts'
 import type { Verification } from '../../../operators/types/comparison.ts'
-import { LAST_RELEASE, UPGRADE_BUG } from './books.ts'
+import { LAST_RELEASE, UPGRADE_BUG, type Bug } from './books.ts'
 import type { OrderlyStops } from './orderlyStops.ts'
+import { PAUSES } from './presets.ts'
 import { LEARNER, type Running, type Stage } from './stage.ts'
 import type { States } from './states.ts'
-import type { Bug } from './world.ts'
 
 /** Calls fail often during faults. */
 const IGNORE = { error: noop }
@@ -58,12 +58,16 @@ export class Operator {
     stage.repeat(1_800, () => this.#deploy())
     if (!stage.settings.autoUpgrade || chance.is(0.3))
       stage.repeat(500, () => stage.atAny((at) => this.#upgrade(at)))
-    stage.repeat(700, () => stage.atAny(({ id }) => this.restart(id)))
-    stage.repeat(900, () => stage.atAny(({ node }) => node.snapshot().subscribe(IGNORE)))
+    this.#repeat('restart', () => stage.atAny(({ id }) => this.restart(id)))
+    this.#repeat('snapshot', () => stage.atAny(({ node }) => node.snapshot().subscribe(IGNORE)))
     stage.repeat(800, () => stage.atAny((at) => this.#raiseLevel(at)))
     if (stage.has('strikes') && chance.is(0.5)) stage.repeat(2_000, () => this.#strike())
     if (stage.has('repairs')) this.#startRepairs()
     if (stage.has('bugs')) this.#startBugs()
+  }
+
+  #repeat(name: keyof typeof PAUSES, act: () => void): void {
+    this.stage.repeat(this.stage.world.preset.pauses?.[name] ?? PAUSES[name], act)
   }
 
   #startRepairs(): void {
@@ -77,12 +81,21 @@ export class Operator {
 
   #startBugs(): void {
     const { stage } = this
-    stage.repeat(900, () => stage.atAny(({ id }) => this.#changeCode(id)))
-    stage.repeat(700, () => stage.atAny((at) => this.#stopInOrder(at)))
+    this.#repeat('changeCode', () => stage.atAny(({ id }) => this.#changeCode(id)))
+    this.#repeat('orderlyStop', () => stage.atAny((at) => this.#stopInOrder(at)))
     // Then each server asks peers that are in their own replay.
-    stage.repeat(2_500, () => this.#restartAll())
+    this.#repeat('restartAll', () => this.#restartAll())
     // A server that has missed commands knows nothing about them, nor does a new one.
-    stage.repeat(900, () => stage.atAny(({ id }) => this.#returnLater(id)))
+    this.#repeat('absence', () => stage.atAny(({ id }) => this.#returnLater(id)))
+    // Then only the bookmarks of its peers know what it has missed.
+    this.#repeat('absenceInDeploy', () =>
+      stage.atAny(({ id }) =>
+        this.#returnLater(
+          id,
+          stage.running.filter((at) => at.id !== id),
+        ),
+      ),
+    )
     if (stage.chance.is(0.3))
       stage.cluster.clock.after(stage.chance.between(0, stage.end - stage.now), () =>
         this.#addNewcomer(),
@@ -92,6 +105,14 @@ export class Operator {
       const results = applied.flatMap((batch) => batch.results as readonly CommandResult[])
       if (stage.hasFaults && results.some(({ ok }) => !ok) && stage.chance.is(0.05))
         stage.cluster.clock.after(0, () => this.#changeCode(id))
+    })
+    // The worst moment for a snapshot is while a server asks its peers about a failure.
+    stage.step$.subscribe(({ id, step: { events } }) => {
+      if (!events.some(({ type }) => type === 'doubted') || stage.chance.is(0.5)) return
+      const at = stage.runningAs(id)
+      stage.cluster.clock.after(0, () =>
+        stage.at(at, ({ node }) => node.snapshot().subscribe(IGNORE)),
+      )
     })
   }
 
@@ -117,11 +138,15 @@ export class Operator {
     })
   }
 
-  #returnLater(id: NodeId): void {
+  /** Those of the `others` that still run restart at the same moment. */
+  #returnLater(id: NodeId, others: readonly Running[] = []): void {
     const { cluster, chance } = this.stage
     cluster.server(id)!.crash(1)
     const delay = Math.min(chance.between(50, 250), this.stage.end - this.stage.now)
-    cluster.clock.after(Math.max(0, delay), () => this.#changeCode(id))
+    cluster.clock.after(Math.max(0, delay), () => {
+      this.#changeCode(id)
+      for (const at of others) if (this.stage.isUp(at)) this.#changeCode(at.id)
+    })
   }
 
   #addNewcomer(): void {

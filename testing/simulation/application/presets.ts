@@ -2,7 +2,7 @@ import type { Millis } from '../../../lib/types.ts'
 import type { ChaosOptions } from '../faults/chaos.ts'
 import type { Tables } from './words.ts'
 import type { StoreOptions } from '../workload/store.ts'
-import type { Rules } from './books.ts'
+import type { Bug, Rules } from './books.ts'
 
 /** What a run can have beside callers, deploys, upgrades, restarts and snapshots. */
 export type Feature =
@@ -25,6 +25,17 @@ export type Feature =
   /** Deploys bring bugs that throw or change results, and are rolled back. Servers also stop in order. */
   | 'bugs'
 
+/** The longest pause between two acts of the operator, in virtual ms. All but the first two need the feature `bugs`. */
+export const PAUSES = {
+  restart: 700,
+  snapshot: 900,
+  changeCode: 900,
+  orderlyStop: 700,
+  restartAll: 2_500,
+  absence: 900,
+  absenceInDeploy: 2_500,
+}
+
 /** A kind of run. Each feature costs time, so a preset with few of them tries more seeds. */
 export interface Preset {
   readonly features: readonly Feature[]
@@ -33,10 +44,15 @@ export interface Preset {
   readonly pause: Millis
   /** The range of the option of that name. */
   readonly snapshotEntries: readonly [number, number]
+  readonly pauses?: Partial<typeof PAUSES>
   readonly tables?: Tables
-  /** Takes the place of what the seed draws. */
+  /** These three take the place of what the seed draws. */
+  readonly bugs?: readonly Bug[]
   readonly rules?: Partial<Rules>
-  readonly settings?: Pick<StoreOptions, 'autoUpgrade' | 'shortcuts' | 'strict'>
+  readonly settings?: Pick<
+    StoreOptions,
+    'autoUpgrade' | 'shortcuts' | 'snapshotTailBytes' | 'strict'
+  >
 }
 
 export const presets = {

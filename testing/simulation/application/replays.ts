@@ -1,4 +1,5 @@
 import { ReplayFailed } from '../../../lib/errors.ts'
+import type { Envelope } from '../../../lib/messages.ts'
 import type { Step } from '../../../lib/turn.ts'
 import type { Index, NodeId } from '../../../lib/types.ts'
 import type { Applied } from '../../../operators/types/node.ts'
@@ -9,6 +10,8 @@ import { NO_BUG } from './world.ts'
 interface Start {
   /** The last entry that was committed before it. */
   readonly committed: Index
+  /** Where its replay ends at the earliest: a late message or an old leader can name a lower commit index. */
+  end: Index
   /** The failures that it had saved: they stay failures. */
   saved: readonly Index[]
   /** The entries that its code has failed, and that no snapshot has brought since. */
@@ -22,9 +25,10 @@ export class Replays {
   readonly #reported = new Map<NodeId, Index[]>()
 
   constructor(private readonly stage: Stage) {
-    stage.started$.subscribe(({ id }) =>
-      this.#starts.set(id, { committed: stage.model.last, saved: [], failed: [] }),
-    )
+    stage.started$.subscribe(({ id }) => {
+      const { last } = stage.model
+      this.#starts.set(id, { committed: last, end: last, saved: [], failed: [] })
+    })
     stage.stopped$.subscribe(({ id, error }) => {
       if (error instanceof ReplayFailed) this.#onRefusal(id, error)
     })
@@ -56,7 +60,7 @@ export class Replays {
     const start = this.#starts.get(id)
     if (start === undefined) return
     this.#follow(start, step)
-    const { catchUp, snapshots } = step.state
+    const { catchUp, snapshots, appliedIndex } = step.state
     const hasSnapshot = (index: Index): boolean => index <= (snapshots.writing?.meta?.index ?? 0)
     const isSaved = (index: Index): boolean => step.save?.failed?.includes(index) === true
     const lost = start.failed.filter(
@@ -68,11 +72,18 @@ export class Replays {
       'a success stays a success',
       () => `${id} goes on without entry ${final!}, which has succeeded and fails in its replay`,
     )
-    if (catchUp === 'done') this.#starts.delete(id)
+    if (catchUp !== 'done') return
+    this.stage.demand(
+      appliedIndex >= start.end,
+      'a success stays a success',
+      () => `${id} turns ready at entry ${appliedIndex}, and has not replayed entry ${start.end}`,
+    )
+    this.#starts.delete(id)
   }
 
   #follow(start: Start, { events }: Step): void {
     for (const event of events) {
+      if (event.type === 'received') start.end = Math.min(start.end, commitIn(event.envelope))
       if (event.type === 'restored') start.saved = event.failed ?? []
       if (event.type === 'pieceRestored' && event.isLast && !event.isKept) start.failed = []
       if (event.type !== 'applied') continue
@@ -84,6 +95,12 @@ export class Replays {
   #isKnown(index: Index): boolean {
     return [...this.#reported.values()].some((indexes) => indexes.includes(index))
   }
+}
+
+/** A heartbeat does not count: it names only entries that its receiver has. */
+function commitIn({ message }: Envelope): Index {
+  if (message.type === 'append') return message.commit
+  return message.type === 'readIndexReply' ? message.index : Infinity
 }
 
 type Result = Applied<unknown, unknown>

@@ -1,15 +1,8 @@
 import type { Index, NodeId } from '../../../lib/types.ts'
 import type { RequestId } from '../../../operators/types/node.ts'
 import type { Prng } from '../profile/prng.ts'
-import type { Command, Rules } from './books.ts'
+import type { Bug, Command, Rules } from './books.ts'
 import type { Feature, Preset } from './presets.ts'
-
-/** A flaw of a release. */
-export interface Bug {
-  /** It strikes the orders with a lower `risk`. */
-  readonly risk: number
-  readonly effect: 'throws' | 'changes the result'
-}
 
 export const NO_BUG: Bug = { risk: 0, effect: 'throws' }
 
@@ -45,7 +38,7 @@ function drawBugs(chance: Prng): readonly Bug[] {
 export function drawWorld(preset: Preset, chance: Prng): World {
   const has = (feature: Feature): boolean => preset.features.includes(feature)
   const isDurable = preset.rules?.isDurable ?? chance.is(0.45)
-  const bugs = has('bugs') ? drawBugs(chance) : [NO_BUG]
+  const bugs = preset.bugs ?? (has('bugs') ? drawBugs(chance) : [NO_BUG])
   const rules = {
     isDurable,
     isCombined: !isDurable && chance.is(0.65),
