@@ -48,32 +48,44 @@ export const removed: OperatorFunction<State, Index> = pipe(
 )
 
 /** `countSessions`: the sessions are a part of the state machine's state. */
-export const status = (
+export function status(
   countSessions: () => number,
   machineVersion: () => number = () => 0,
-): OperatorFunction<State, Status> =>
-  map((state) => ({
-    id: state.config.id,
-    role: state.role.type,
-    term: state.term,
-    leader: leaderOf(state),
-    commitIndex: state.commitIndex,
-    appliedIndex: state.appliedIndex,
-    isCaughtUp: isCaughtUp(state),
-    isReady: isReady(state),
-    lastIndex: state.log.lastIndex,
-    snapshotIndex: state.snapshots.latest?.index ?? 0,
-    snapshots: state.snapshots.latest === undefined ? NONE : [state.snapshots.latest],
-    sessions: countSessions(),
-    machineVersion: machineVersion(),
-    versions: knownVersions(state),
-    difference: state.comparison.difference,
-    fingerprint: state.fingerprints.taken.at(-1),
-    members: state.members,
-    identity: state.cluster.identity,
-    unidentified: state.cluster.identity.isConfirmed ? NONE : unidentified(state),
-    full: fullServers(state),
-  }))
+): OperatorFunction<State, Status> {
+  // A server has several subscribers, and each gets every step.
+  const shared = new WeakMap<State, Status>()
+  return map((state) => {
+    const [sessions, version] = [countSessions(), machineVersion()]
+    const known = shared.get(state)
+    if (known?.sessions === sessions && known.machineVersion === version) return known
+    const next = statusOf(state, sessions, version)
+    shared.set(state, next)
+    return next
+  })
+}
+
+const statusOf = (state: State, sessions: number, machineVersion: number): Status => ({
+  id: state.config.id,
+  role: state.role.type,
+  term: state.term,
+  leader: leaderOf(state),
+  commitIndex: state.commitIndex,
+  appliedIndex: state.appliedIndex,
+  isCaughtUp: isCaughtUp(state),
+  isReady: isReady(state),
+  lastIndex: state.log.lastIndex,
+  snapshotIndex: state.snapshots.latest?.index ?? 0,
+  snapshots: state.snapshots.latest === undefined ? NONE : [state.snapshots.latest],
+  sessions,
+  machineVersion,
+  versions: knownVersions(state),
+  difference: state.comparison.difference,
+  fingerprint: state.fingerprints.taken.at(-1),
+  members: state.members,
+  identity: state.cluster.identity,
+  unidentified: state.cluster.identity.isConfirmed ? NONE : unidentified(state),
+  full: fullServers(state),
+})
 
 /** The highest version in the code of each server, as it said at `since` or later. */
 export function knownVersions(

@@ -1,6 +1,6 @@
-import { asyncScheduler, NEVER } from 'rxjs'
+import { asyncScheduler, firstValueFrom, NEVER, of } from 'rxjs'
 import { map } from 'rxjs'
-import { describe, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import type { Notice } from '../../../lib/storage.ts'
 import { Peers } from '../../../operators/node/peers.ts'
 import { Notices } from '../../../operators/notices/notices.ts'
@@ -60,6 +60,14 @@ describe('the streams of a node', () => {
       const result = '     t---v-|'
       expectObservable(states$.pipe(members)).toBe(result, { t: three.members, v: two.members })
     })
+  })
+
+  it('status$ gives its subscribers one object, while the sessions are the same', async () => {
+    let sessions = 1
+    const status$ = of(following(3, 'b')).pipe(status(() => sessions))
+    expect(await firstValueFrom(status$)).toBe(await firstValueFrom(status$))
+    sessions = 2
+    expect(await firstValueFrom(status$)).toMatchObject({ sessions: 2 })
   })
 
   it('status$ emits after every step', () => {
