@@ -1,4 +1,4 @@
-import { isInstance } from '../../lib/support/values.ts'
+import { isInstance, prototypeOf } from '../../lib/support/values.ts'
 import { ARRAY_BUFFER, BINARY, DATA_VIEW } from './format.ts'
 
 /**
@@ -7,12 +7,15 @@ import { ARRAY_BUFFER, BINARY, DATA_VIEW } from './format.ts'
  */
 export function kindOfBinary(value: ArrayBufferView | ArrayBuffer): number {
   if (!ArrayBuffer.isView(value)) return ARRAY_BUFFER
+  if (value instanceof Uint8Array) return BINARY.indexOf(Uint8Array)
   const kind = BINARY.findIndex((type) => isInstance<object>(value, type))
   return kind < 0 && isInstance(value, DataView) ? DATA_VIEW : kind
 }
 
 /** Returns the bytes of a binary value, with little-endian numbers. */
 export function encodeBinary(value: ArrayBufferView | ArrayBuffer, kind: number): Uint8Array {
+  // To ask a small array for its `buffer` moves it out of the heap, which is slow.
+  if (prototypeOf(value) === Uint8Array.prototype) return value as Uint8Array
   const bytes = ArrayBuffer.isView(value)
     ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
     : new Uint8Array(value, 0, value.byteLength)
