@@ -1,5 +1,6 @@
 import type { Notice } from '../../lib/storage.ts'
 import type { Millis, NodeId } from '../../lib/types.ts'
+import { monotonicScheduler } from '../support/monotonic.ts'
 import { ruleOf } from './codes.ts'
 
 /** Problems of one code that last at a time. Unknown peers can connect under any name, and must fill neither memory nor disk. */
@@ -21,7 +22,7 @@ export function warnings(
     if (prints === 'each') return write(`rxraft ${id}: ${message}`)
     if (ends !== undefined) lasting.get(ends)?.delete(peer)
     if (prints === 'never') return
-    const now = performance.now()
+    const now = monotonicScheduler.now()
     const problems = lasting.get(code) ?? new Map<string, Millis>()
     lasting.set(code, problems)
     for (const [other, at] of problems) if (now - at >= OVER_AFTER_MS) problems.delete(other)
