@@ -1,9 +1,9 @@
-import { delay, merge, pipe, Subject } from 'rxjs'
+import { concatMap, delay, merge, of, pipe, Subject } from 'rxjs'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { memory } from '../../../adapters/storage/memory.ts'
 import { latency } from '../../../adapters/transport/memory.ts'
 import { leaderOf, type State } from '../../../lib/state.ts'
-import type { Notice } from '../../../lib/storage.ts'
+import type { DiskRequest, Notice } from '../../../lib/storage.ts'
 import type { RaftOptions } from '../../../operators/main.ts'
 import { seeded } from '../../../testing/seeded.ts'
 import { VirtualClock } from '../../../testing/simulation/time/virtualClock.ts'
@@ -15,11 +15,13 @@ const machine = { initial: 0, apply: (count: number) => [count + 1, null] as con
 interface Host extends Partial<RaftOptions<number, number, null>> {
   readonly seed?: number
   readonly syncMs?: number
+  /** The further time that a confirmed identity takes: its file needs syncs of its own. */
+  readonly identityMs?: number
   readonly roundTripMs?: number
 }
 
 /** Three servers with the timing of production. Their network reports no crashes by itself. */
-function running({ seed = 1, syncMs = 1, roundTripMs = 2, ...options }: Host = {}) {
+function running({ seed = 1, syncMs = 1, identityMs, roundTripMs = 2, ...options }: Host = {}) {
   const clock = new VirtualClock()
   const servers = new VirtualCluster<number, number, null>(
     { link: () => latency(roundTripMs / 2, clock) },
@@ -27,13 +29,18 @@ function running({ seed = 1, syncMs = 1, roundTripMs = 2, ...options }: Host = {
   )
   const notices$ = new Subject<Notice>()
   const states = new Map<string, State>()
+  const slowIdentity = concatMap((request: DiskRequest) =>
+    identityMs !== undefined && request.type === 'save' && request.identity?.isConfirmed === true
+      ? of(request).pipe(delay(identityMs, clock))
+      : of(request),
+  )
   for (const [i, id] of ids.entries()) {
     servers.add(id, {
       machine,
       members: ids,
       shortcuts: true,
       random: seeded(seed * 7_919 + i),
-      storage: pipe(delay(syncMs, clock), memory()),
+      storage: pipe(delay(syncMs, clock), slowIdentity, memory()),
       transport: (outbound$) => merge(servers.join(id)(outbound$), notices$),
       ...options,
     })
@@ -118,6 +125,12 @@ describe('a silent leader', () => {
     isolateLeader()
     expect(gap()).toBeGreaterThanOrEqual(950)
   })
+})
+
+it('the first leader keeps its term while slow disks confirm the identity', () => {
+  const { servers, states } = running({ identityMs: 1_500 })
+  servers.pass(2_000)
+  expect([...states.values()].map(({ term }) => term)).toEqual([1, 1, 1])
 })
 
 describe('a crashed leader', () => {
