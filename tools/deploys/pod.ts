@@ -1,10 +1,11 @@
-import { spawn, type ChildProcess } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import { Agent, request, type ClientRequest, type IncomingMessage } from 'node:http'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import type { Command, Settings } from './application.ts'
+import type { Host } from './host.ts'
 
 /** As in Kubernetes. */
 const GRACE_MS = 30_000
@@ -24,11 +25,12 @@ export class Pod {
   readonly #agent = new Agent({ keepAlive: true })
 
   constructor(
+    host: Host,
     program: string,
     readonly settings: Settings,
     onEffect: (effect: Effect, id: number) => void,
   ) {
-    const child = (this.#child = spawn(process.execPath, [program, JSON.stringify(settings)]))
+    const child = (this.#child = host([program, JSON.stringify(settings)]))
     child.stderr.on('data', (chunk) => (this.log += String(chunk)))
     createInterface(child.stdout).on('line', (line) => {
       const [effect, id] = line.split(' ') as [Effect, string]

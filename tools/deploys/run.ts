@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { freePorts } from '../../bench/harness/ports.ts'
 import { dnsServer } from '../../bench/replicas/dnsServer.ts'
 import type { Settings } from './application.ts'
+import { plainHost, poorHost } from './host.ts'
 import { install } from './install.ts'
 import { Pod } from './pod.ts'
 import { ENDLESS_MS, Traffic } from './traffic.ts'
@@ -26,12 +27,16 @@ export const BUSY_HOST: Partial<Settings> = {
 export interface Plan {
   /** Each one replaces three pods and their disks. */
   readonly deploys: number
+  /** Further deploys follow until this time is over. */
+  readonly minutes?: number
   /** The first of the two deploys that rotate the secret. */
   readonly rotateAt?: number
   /** Milliseconds of the nth export. */
   readonly lengthOf: (n: number) => number
   readonly options?: Partial<Settings>
-  readonly onDeploy?: (deploy: number) => void
+  readonly isHostPoor?: boolean
+  /** Gets the milliseconds from the start of each new pod until it was ready. */
+  readonly onDeploy?: (deploy: number, startMs: readonly number[]) => void
 }
 
 /** Deploys as Kubernetes does with `maxSurge: 1` and `maxUnavailable: 0`, on 127.0.0.2 and up. macOS lacks these addresses. */
@@ -46,9 +51,11 @@ export async function rollingDeploys(plan: Plan) {
   )
   try {
     const program = await install(folder)
+    const launch = plan.isHostPoor === true ? poorHost(folder) : plainHost
     const [peerPort, port, adminPort] = (await freePorts(3)) as [number, number, number]
     const secretsOf = rotation(plan.rotateAt)
-    const start = async (deploy: number): Promise<void> => {
+    const start = async (deploy: number): Promise<number> => {
+      const begun = performance.now()
       const host = `127.0.0.${2 + (pods.length % 250)}`
       const settings: Settings = {
         ...{ host, port, adminPort, listen: `${host}:${peerPort}`, directory: join(folder, host) },
@@ -61,24 +68,31 @@ export async function rollingDeploys(plan: Plan) {
         bootstrap: deploy === 0 && 3,
         ...plan.options,
       }
-      const pod = new Pod(program, settings, (effect, id) => traffic.effects[effect].push(id))
+      const pod = new Pod(launch, program, settings, (effect, id) =>
+        traffic.effects[effect].push(id),
+      )
       pods.push(pod)
       await until(`${host} is ready`, () => {
         if (!pod.isRunning) throw new Error(`${host} has ended`)
         return pod.isReady()
       })
       traffic.serving.push(pod)
+      return Math.round(performance.now() - begun)
     }
     await Promise.all([0, 0, 0].map(start))
-    traffic.start(plan.lengthOf)
-    for (let deploy = 1; deploy <= plan.deploys; deploy++) {
+    // A slow disk makes every call slow, so clients that back off would send next to nothing.
+    traffic.start(plan.lengthOf, plan.isHostPoor !== true)
+    const end = performance.now() + (plan.minutes ?? 0) * 60_000
+    const startMs: number[] = []
+    for (let deploy = 1; deploy <= plan.deploys || performance.now() < end; deploy++) {
       for (let replaced = 0; replaced < 3; replaced++) {
-        await start(deploy)
+        startMs.push(await start(deploy))
         await retire(traffic.serving.shift()!, traffic)
       }
-      plan.onDeploy?.(deploy)
+      plan.onDeploy?.(deploy, startMs.slice(-3))
     }
-    return await verdictOf(pods.slice(0, -3), traffic)
+    const verdict = await verdictOf(pods.slice(0, -3), traffic)
+    return { ...verdict, firstStartsMs: startMs.slice(0, 3), lastStartsMs: startMs.slice(-3) }
   } catch (cause) {
     throw new Error(`${String(cause)}\n${pods.map(({ log }) => log).join('')}`, { cause })
   } finally {

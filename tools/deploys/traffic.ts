@@ -23,21 +23,24 @@ export class Traffic {
   #clients: Promise<void>[] = []
   #isOver = false
 
-  /** `lengthOf` gives the milliseconds of the nth export. */
-  start(lengthOf: (n: number) => number): void {
+  /** `lengthOf` gives the milliseconds of the nth export. Clients that back off pause longer after a slow call. */
+  start(lengthOf: (n: number) => number, backsOff: boolean): void {
     const order = () => this.order(this.#next())
+    let waiting: number | undefined
     const supply = async (): Promise<void> => {
-      if (this.exports.size > new Set(this.effects.started).size) return
+      if (waiting !== undefined && !this.effects.started.includes(waiting)) return
       const [id, ms] = [this.exports.size, lengthOf(this.exports.size)]
       this.exports.set(id, ms)
-      await this.#send(this.#next(), { type: 'export', id, ms })
+      // An export whose call has failed may never start.
+      waiting = (await this.#send(this.#next(), { type: 'export', id, ms })) ? id : undefined
     }
     this.#clients = [supply, ...Array<typeof order>(CLIENTS).fill(order)].map(async (call) => {
       while (!this.#isOver) {
         const begun = performance.now()
         await call()
         // On a busy host, a new pod could otherwise never catch up.
-        await sleep(PAUSE_MS + Math.min(MAX_BACKOFF_MS, 20 * (performance.now() - begun)))
+        const backoff = Math.min(MAX_BACKOFF_MS, 20 * (performance.now() - begun))
+        await sleep(PAUSE_MS + (backsOff ? backoff : 0))
       }
     })
   }
@@ -47,21 +50,23 @@ export class Traffic {
     await Promise.all(this.#clients)
   }
 
-  order(pod: Pod, meanwhile?: () => Promise<void>): Promise<void> {
+  async order(pod: Pod, meanwhile?: () => Promise<void>): Promise<void> {
     const id = this.orders.length
     this.orders.push(id)
-    return this.#send(pod, { type: 'order', id }, meanwhile)
+    await this.#send(pod, { type: 'order', id }, meanwhile)
   }
 
   #next(): Pod {
     return this.serving[this.#calls++ % this.serving.length]!
   }
 
-  async #send(pod: Pod, command: Command, meanwhile?: () => Promise<void>): Promise<void> {
+  /** Returns whether the call succeeded. */
+  async #send(pod: Pod, command: Command, meanwhile?: () => Promise<void>): Promise<boolean> {
     const begun = performance.now()
-    await pod.send(command, meanwhile).catch((error: unknown) => {
-      this.failures.push(`${JSON.stringify(command)} at ${pod.settings.host}: ${String(error)}`)
-    })
+    const failure = await pod.send(command, meanwhile).then(() => undefined, String)
+    if (failure !== undefined)
+      this.failures.push(`${JSON.stringify(command)} at ${pod.settings.host}: ${failure}`)
     this.slowestCallMs = Math.max(this.slowestCallMs, Math.round(performance.now() - begun))
+    return failure === undefined
   }
 }
