@@ -14,14 +14,18 @@ export function etcdIsMissing(): string | undefined {
   return 'etcd is not installed, so there is no comparison with it (Debian: apt-get install etcd-server)'
 }
 
-const STATUS_REQUEST = { method: 'POST', path: '/v3/maintenance/status', body: '{}' }
+export const STATUS_REQUEST = { method: 'POST', path: '/v3/maintenance/status', body: '{}' }
 
-/** Starts three etcd servers on loopback with default settings. */
-export async function etcd(directory: string): Promise<Store> {
+/** Starts three etcd servers on loopback with default settings. `expose` returns the port at which peers reach a port. */
+export async function etcd(
+  directory: string,
+  expose = (port: number) => Promise.resolve(port),
+): Promise<Store & { readonly servers: readonly Daemon[] }> {
   const home = mkdtempSync(join(directory, 'etcd-'))
   const names = ['s1', 's2', 's3']
   const ports = await freePorts(2 * names.length)
-  const peers = names.map((_, i) => `http://127.0.0.1:${ports[2 * i]}`)
+  const exposed = await Promise.all(names.map((_, i) => expose(ports[2 * i]!)))
+  const peers = exposed.map((port) => `http://127.0.0.1:${port}`)
   const addresses = names.map((_, i) => `127.0.0.1:${ports[2 * i + 1]}`)
   const cluster = names.map((name, i) => `${name}=${peers[i]}`).join()
   const servers = names.map((name, i) => {
@@ -34,7 +38,7 @@ export async function etcd(directory: string): Promise<Store> {
       '--log-level',
       'error',
       '--listen-peer-urls',
-      peers[i]!,
+      `http://127.0.0.1:${ports[2 * i]}`,
       '--initial-advertise-peer-urls',
       peers[i]!,
       '--listen-client-urls',
@@ -55,6 +59,7 @@ export async function etcd(directory: string): Promise<Store> {
   return {
     name: 'etcd',
     addresses,
+    servers,
     put: (key, value) => {
       const body = JSON.stringify({ key: btoa(key), value: btoa(value) })
       return { method: 'POST', path: '/v3/kv/put', body }

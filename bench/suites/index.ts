@@ -11,6 +11,7 @@ import { election } from './election.ts'
 import { failover } from './failover.ts'
 import { flat } from './flat.ts'
 import { growth } from './growth.ts'
+import { hosts } from './hosts.ts'
 import { http } from './http.ts'
 import { idle } from './idle.ts'
 import { jobs } from './jobs.ts'
@@ -74,6 +75,7 @@ export const suites: readonly Suite[] = [
     floor,
   }),
   failover,
+  hosts,
   replicas,
   restart,
   streams,
