@@ -12,7 +12,7 @@ import { file } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
 
 const BLOCKS = 12
-const BLOCK_MS = 600
+const BLOCK_MS = 1_500
 const PAUSE_MS = 1_500
 const peers = { a: '127.0.0.1:7791', b: '127.0.0.1:7792', c: '127.0.0.1:7793' }
 const program = fileURLToPath(import.meta.url)

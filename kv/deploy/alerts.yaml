@@ -99,7 +99,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.job }} had more than 5 elections in 15 minutes.'
-          description: Look for a slow disk, a busy processor or lost packets. On a slow network, raise the election timeout.
+          description: Look for a slow disk, a busy processor or lost packets. If you have set an election timeout, remove it or raise it above your longest pause.
 
       - alert: RxraftSlowDisk
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(rxraft_fsync_duration_seconds_bucket[5m]))) > 0.1

@@ -164,7 +164,7 @@ function noLeader({ voters, source, now, leaderlessSince = now }: Situation): Ou
           text: `Let the servers reach each other at their ${source.facts.host ? 'listen' : '--listen'} ports.`,
         },
         {
-          text: `If disks or the network are slow, raise ${source.facts.host ? 'electionTimeout' : '--election-timeout'}.`,
+          text: `If disks or the network are slow, remove ${source.facts.host ? 'electionTimeout' : '--election-timeout'}: only the default grows.`,
         },
       ],
     },
