@@ -1,4 +1,4 @@
-import { defer, first, forkJoin, last, noop, tap } from 'rxjs'
+import { defer, first, forkJoin, last, noop, of, tap, type Observable } from 'rxjs'
 import { ASK_MS } from '../../../lib/state/comparison.ts'
 import { Diverged } from '../../../lib/errors.ts'
 import type { Index, NodeId } from '../../../lib/types.ts'
@@ -250,11 +250,13 @@ function* checkSeal(stage: Stage): Script {
 
 export function* serveEverywhere({ stage, callers }: ClusterRun): Script {
   for (const id of stage.memberIds) {
-    yield* stage.succeed(`a command at ${id}`, () =>
-      defer(() =>
-        nodeOf(stage, id).propose(['ledger', callers.soundOrder()], { timeout: 700 }),
-      ).pipe(first(({ type }) => type === 'applied')),
-    )
+    const command$ = defer(() =>
+      nodeOf(stage, id).propose(['ledger', callers.soundOrder()], { timeout: 700 }),
+    ).pipe(first(({ type }) => type === 'applied'))
+    // A change of the members may have been under way.
+    const call = (): Observable<unknown> =>
+      stage.memberIds.includes(id) ? command$ : of('removed')
+    yield* stage.succeed(`a command at ${id}`, call)
   }
 }
 

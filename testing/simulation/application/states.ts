@@ -18,6 +18,8 @@ import { combinedBooks, soundCode, type BooksReducer } from './machines.ts'
 import { Outcomes } from './outcomes.ts'
 import type { Stage } from './stage.ts'
 
+const RECHECK_MS = 5
+
 /** How new a state has to be. */
 type Age = { readonly at: Index } | { readonly atLeast: Index }
 
@@ -95,18 +97,29 @@ export class States {
   #onStep(id: NodeId, { events }: Step): void {
     for (const event of events) {
       if (event.type === 'pieceRestored' && event.isLast)
-        this.#onRestored(id, event.index, event.outcomes?.failed)
+        this.#onRestored(
+          id,
+          this.stage.application.restored(id),
+          event.index,
+          event.outcomes?.failed,
+        )
       if (event.type !== 'applied') continue
       for (const { results } of event.batches)
         for (const result of results) this.#onApplied(id, result as Applied<Command, string>)
     }
   }
 
-  #onRestored(id: NodeId, index: Index, failed: readonly Index[] = []): void {
-    const { application, model, world } = this.stage
+  #onRestored(id: NodeId, books: Books, index: Index, failed: readonly Index[] = []): void {
+    const { application, cluster, model, world } = this.stage
+    // A database that fails stops its server before the model gets the step that commits these entries.
+    if (
+      Object.values(books).some((text) => lastIndexIn(text) > model.last) &&
+      world.rules.isDurable
+    )
+      return void cluster.clock.after(RECHECK_MS, () => this.#onRestored(id, books, index, failed))
     // A database may be ahead of its snapshot.
     const age = world.rules.isDurable ? { atLeast: index } : { at: index }
-    const wrong = this.check(id, 'the snapshot', application.restored(id), age)
+    const wrong = this.check(id, 'the snapshot', books, age)
     // A command that has failed leaves no word, so only the outcomes show it at the end of a database.
     const flipped = failed.filter(
       (at) => application.struck.has(at) && model.commitAt(at)?.word !== undefined,
