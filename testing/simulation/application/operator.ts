@@ -14,6 +14,8 @@ import type { States } from './states.ts'
 /** Calls fail often during faults. */
 const IGNORE = { error: noop }
 
+const takeSnapshot = ({ node }: Running): void => void node.snapshot().subscribe(IGNORE)
+
 const describeBug = ({ effect, risk }: Bug): string => `${effect} below risk ${risk}`
 
 /** Deploys, upgrades, verifies and repairs during the faults, and lets machines go wrong. */
@@ -59,7 +61,7 @@ export class Operator {
     if (!stage.settings.autoUpgrade || chance.is(0.3))
       stage.repeat(500, () => stage.atAny((at) => this.#upgrade(at)))
     this.#repeat('restart', () => stage.atAny(({ id }) => this.restart(id)))
-    this.#repeat('snapshot', () => stage.atAny(({ node }) => node.snapshot().subscribe(IGNORE)))
+    this.#repeat('snapshot', () => stage.atAny(takeSnapshot))
     stage.repeat(800, () => stage.atAny((at) => this.#raiseLevel(at)))
     if (stage.has('strikes') && chance.is(0.5)) stage.repeat(2_000, () => this.#strike())
     if (stage.has('repairs')) this.#startRepairs()
@@ -110,9 +112,7 @@ export class Operator {
     stage.step$.subscribe(({ id, step: { events } }) => {
       if (!events.some(({ type }) => type === 'doubted') || stage.chance.is(0.5)) return
       const at = stage.runningAs(id)
-      stage.cluster.clock.after(0, () =>
-        stage.at(at, ({ node }) => node.snapshot().subscribe(IGNORE)),
-      )
+      stage.cluster.clock.after(0, () => stage.at(at, takeSnapshot))
     })
   }
 
