@@ -15,15 +15,19 @@ import { wallClock } from '../ambient.ts'
 /** Milliseconds between two looks at the wall clock, which may jump. */
 const MAX_SLEEP = 1000
 
-/** Returns streams that complete at a time of the wall clock. Thousands of schedules with one time share one timer. */
+/** Clocks of hosts differ by less. A larger step back shows that a clock was wrong. */
+export const MAX_SKEW = 60_000
+
+/** Returns streams that complete at a time of the wall clock, or when that steps back. Thousands of schedules with one time share one timer. */
 export function createAlarms(scheduler: SchedulerLike): (time: number) => Observable<never> {
   const alarms = new Map<number, Observable<never>>()
   const create = (time: number): Observable<never> => {
     const left = (): number => Math.max(0, time - wallClock(scheduler))
-    const alarm$ = defer(() => timer(Math.min(left(), MAX_SLEEP), scheduler)).pipe(
+    let before = 0
+    const alarm$ = defer(() => timer(Math.min((before = left()), MAX_SLEEP), scheduler)).pipe(
       repeat(),
       map(left),
-      takeWhile((ms) => ms > 0),
+      takeWhile((ms) => ms > 0 && ms < before + MAX_SKEW),
       ignoreElements(),
       finalize(() => alarms.delete(time)),
       share(),

@@ -86,7 +86,7 @@ export class Link {
   readonly scheduler: SchedulerLike
   /** Emits when the node stops. A closed client shows that by its errors. */
   readonly stopped$: Observable<unknown>
-  /** Completes at a time of the wall clock. */
+  /** Completes at a time of the wall clock, or when that steps back. */
   readonly alarm: (time: number) => Observable<never>
   readonly #topics = new Map<string, OpenTopic>()
   readonly #window = createWindow(WINDOW)

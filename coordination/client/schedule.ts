@@ -21,6 +21,7 @@ import {
 import * as check from '../checks.ts'
 import { newJob } from '../newJob.ts'
 import { CHALLENGE_TIMEOUT, type JobOptions, type NewJob, type ResultOf } from '../protocol.ts'
+import { MAX_SKEW } from './alarms.ts'
 import type { Job } from './attempt.ts'
 import { untilAborted, type AbortOptions, type Work } from './calls.ts'
 import type { Link } from './link.ts'
@@ -30,9 +31,6 @@ import type { AttemptResult, QueueContext, WorkOptions } from './workTypes.ts'
 
 /** Runs of one schedule in one process, with `overlap: 'allow'`. */
 const MAX_OVERLAP = 100
-
-/** Clocks of hosts differ by less. A firing that is further ahead came from a wrong clock. */
-const MAX_SKEW = 60_000
 
 /** Milliseconds between two looks at a schedule whose times are used up. */
 const USED_UP_PAUSE = 10_000

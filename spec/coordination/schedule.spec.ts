@@ -21,7 +21,7 @@ describe('a schedule', () => {
     ])
   })
 
-  it('says so when a wall clock has used up its times, and begins again after `unschedule`', async () => {
+  it.each([1, 2])('with %i subscribers, says that a clock has used up its times, and begins again after `unschedule`', async (subscribers) => {
     const { a, on, scheduler, servers, now, pass, settle } = createWorld()
     let error = 0
     const jumping = {
@@ -29,8 +29,8 @@ describe('a schedule', () => {
       now: () => now() + error,
       schedule: scheduler.schedule.bind(scheduler),
     }
-    const { values: notices } = record(servers.node('a').trace$)
-    const shops = [a, on('b', { scheduler: jumping })]
+    const { values: notices } = record(servers.node('b').trace$)
+    const shops = [on('b', { scheduler: jumping }), a].slice(0, subscribers)
     const { values } = record(merge(...shops.map((shop) => shop.schedule('x', EACH_SECOND))))
     pass(1100)
     error = 86_400_000

@@ -51,7 +51,9 @@ function addsMethods(prototype: object | null): boolean {
   if (prototype === null) return false
   if (!verdicts.has(prototype)) {
     const { constructor, ...members } = Object.getOwnPropertyDescriptors(prototype)
-    const isRestored = RESTORED.test(String((constructor as PropertyDescriptor).value))
+    const maker: unknown = (constructor as PropertyDescriptor).value
+    // The constructor of a generator is no function.
+    const isRestored = typeof maker === 'function' && RESTORED.test(String(maker))
     const hasMethods = Object.values(members).some(
       (member) => 'get' in member || typeof member.value === 'function',
     )

@@ -46,6 +46,7 @@ it.each([
   ['state.shops.get("north")[1]', { shops: new Map([['north', [0, new Cart()]]]) }],
   ['state["a b"][0]', { 'a b': new Set([new URL('http://localhost')]) }],
   ['state.keys()[0]', new Map([[new (class extends Cart {})(), 1]])],
+  ['state.due', { due: (function* () {})() }],
   ['state.format', { count: 0, format: String }],
   ['state.doors[0]', { doors: [Symbol('open')] }],
   ['state', new (class Map extends Cart {})()],
