@@ -14,6 +14,8 @@ export function toIndexFields(fields: unknown): readonly string[] {
   if (!Array.isArray(fields)) throw wrong(describe(fields))
   for (const field of fields as unknown[]) {
     if (typeof field !== 'string') throw wrong(`a list with ${describe(field)}`)
+    // A path would find no row, in silence.
+    if (field.includes('.')) throw wrong(`a list with the path "${field}"`)
   }
   if (fields.length > MAX_INDEXES)
     throw new TypeError(`a table has ${fields.length} indexes: expected at most ${MAX_INDEXES}`)

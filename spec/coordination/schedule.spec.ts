@@ -21,32 +21,35 @@ describe('a schedule', () => {
     ])
   })
 
-  it.each([1, 2])('with %i subscribers, says that a clock has used up its times, and begins again after `unschedule`', async (subscribers) => {
-    const { a, on, scheduler, servers, now, pass, settle } = createWorld()
-    let error = 0
-    const jumping = {
-      isVirtual: true,
-      now: () => now() + error,
-      schedule: scheduler.schedule.bind(scheduler),
-    }
-    const { values: notices } = record(servers.node('b').trace$)
-    const shops = [on('b', { scheduler: jumping }), a].slice(0, subscribers)
-    const { values } = record(merge(...shops.map((shop) => shop.schedule('x', EACH_SECOND))))
-    pass(1100)
-    error = 86_400_000
-    pass(1000)
-    error = 0
-    values.length = 0
-    pass(25_000)
-    expect(values).toEqual([])
-    const warnings = notices.filter((it) => 'code' in it && it.code === 'schedule-ahead')
-    expect(warnings).toMatchObject([
-      { message: expect.stringContaining('unschedule("x")') as string },
-    ])
-    await settle(a.unschedule('x'))
-    pass(12_000)
-    expect(secondsOf(values).slice(-3)).toEqual([37, 38, 39])
-  })
+  it.each([1, 2])(
+    'with %i subscribers, says that a clock has used up its times, and begins again after `unschedule`',
+    async (subscribers) => {
+      const { a, on, scheduler, servers, now, pass, settle } = createWorld()
+      let error = 0
+      const jumping = {
+        isVirtual: true,
+        now: () => now() + error,
+        schedule: scheduler.schedule.bind(scheduler),
+      }
+      const { values: notices } = record(servers.node('b').trace$)
+      const shops = [on('b', { scheduler: jumping }), a].slice(0, subscribers)
+      const { values } = record(merge(...shops.map((shop) => shop.schedule('x', EACH_SECOND))))
+      pass(1100)
+      error = 86_400_000
+      pass(1000)
+      error = 0
+      values.length = 0
+      pass(25_000)
+      expect(values).toEqual([])
+      const warnings = notices.filter((it) => 'code' in it && it.code === 'schedule-ahead')
+      expect(warnings).toMatchObject([
+        { message: expect.stringContaining('unschedule("x")') as string },
+      ])
+      await settle(a.unschedule('x'))
+      pass(12_000)
+      expect(secondsOf(values).slice(-3)).toEqual([37, 38, 39])
+    },
+  )
 
   it('does not repeat a firing whose subscriber died while it took it', () => {
     const { b, c, crash, pass } = createWorld()

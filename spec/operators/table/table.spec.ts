@@ -132,6 +132,7 @@ describe('a mistake', () => {
     [() => Table.from({ a: 1 } as never), 'Table.from got an object'],
     [() => Table.from(['ab'] as never), 'Table.from got a text in place of a pair'],
     [() => Table.empty({ index: [] } as never), 'a table has no option "index"'],
+    [() => Table.empty({ indexes: ['a.b'] } as never), 'a list with the path "a.b"'],
     [() => Table.empty({ indexes: 'a' } as never), '`indexes` of a table is a text'],
   ])('gets a clear error, and the table stays: %s', (call, text) => {
     expect(call).toThrow(TypeError)

@@ -144,11 +144,14 @@ export class Model {
     this.upgrades.push({ index, version: target })
   }
 
-  #setStamp({ index, term }: Batch, stamp: Stamp): void {
+  #setStamp(batch: Batch, stamp: Stamp): void {
+    const { index, term } = batch
     const before = this.#times.at(-1)?.now ?? 0
     if (stamp.now < before)
       this.violate('time never goes back', `entry ${index} has ${stamp.now}, after ${before}`)
     this.#stamp = { ...stamp, term }
+    // Only an upgrade sees the time of entry 1, and without one a database does not keep it.
+    if (index === 1 && this.rules.isDurable && versionIn(batch) === undefined) return
     // Earlier stamps may be before the seal, where none counts.
     if (this.version >= this.rules.clockSince) this.#times.push({ index, now: stamp.now })
   }
