@@ -80,19 +80,7 @@ export const reads: readonly Mutant[] = [
     find: 'this.#confirmedAt = Math.max(this.#confirmedAt, sentAt)',
     replace:
       'this.#confirmedAt = Math.max(this.#confirmedAt, sentAt < 0 ? sentAt : this.clock.now())',
-    setting: {
-      application: true,
-      nodes: 3,
-      seconds: 1.5,
-      preset: {
-        features: [],
-        faults: { kinds: ['delay'], every: 150, longest: 3_000, volleys: 0, early: 0 },
-        pause: 30,
-        pauses: { restart: 1e9 },
-        rules: { isDurable: false },
-        settings: { shortcuts: false },
-      },
-    },
+    setting: lateAnswers,
   },
   {
     name: 'at-least-what-is-in-the-log',
