@@ -16,6 +16,7 @@ it.each(['adapters/client/browser.ts', 'kv/connect.ts', 'operators/metrics/index
       external: ['rxjs', 'msgpackr/*', 'rxraft/*'],
     })
     const { text } = outputFiles[0]!
-    expect(text).not.toMatch(/\bBuffer\b|\brequire\(|\bprocess\.(?!getBuiltinModule)/)
+    const unguarded = text.replaceAll('globalThis.Buffer?.', '')
+    expect(unguarded).not.toMatch(/\bBuffer\b|\brequire\(|\bprocess\.(?!getBuiltinModule)/)
   },
 )

@@ -105,7 +105,7 @@ export const lateAnswers: Setting = {
   seconds: 5,
   engine: { electionTimeout: [800, 1_000], heartbeat: 100 },
   faults: { kinds: ['delay'], every: 200 },
-  workload: { clients: 12, think: 30, keys: 3 },
+  workload: { clients: 24, think: 10, keys: 1 },
 }
 
 /** Two servers with a state and one without, of which any may be away, and others that come. */
