@@ -37,6 +37,7 @@ type Figures = Readonly<Record<string, number>>
 interface Run {
   readonly rows: number
   readonly seconds: number
+  readonly warmup: number
   readonly environment: Environment
 }
 
@@ -44,14 +45,15 @@ export const application: Suite = {
   name: 'application',
   about: 'three processes with a node each, compared with three that each call a member of etcd',
   notQuick: true,
-  run: async ({ runs, seconds, rows: sizes }, environment, print) => {
+  run: async ({ runs, seconds, warmup, rows: sizes }, environment, print) => {
     const missing = etcdIsMissing()
     if (missing !== undefined) print(missing)
     const all = sizes.map((rows) => ({ rows, own: [] as Figures[], theirs: [] as Figures[] }))
     for (let run = 0; run < runs; run++) {
       for (const { rows, own, theirs } of all) {
-        own.push(await withRxraft({ rows, seconds, environment }))
-        if (missing === undefined) theirs.push(await withEtcd({ rows, seconds, environment }))
+        const one = { rows, seconds, warmup, environment }
+        own.push(await withRxraft(one))
+        if (missing === undefined) theirs.push(await withEtcd(one))
       }
     }
     const results = all.flatMap(({ rows, own, theirs }) => compare(rows, own, theirs))
@@ -139,13 +141,15 @@ async function nextSnapshots(servers: readonly Server[]): Promise<void> {
 async function measure(
   servers: readonly Server[],
   leader: number,
-  { rows, seconds }: Run,
+  { rows, seconds, warmup }: Run,
   snapshots?: () => Promise<void>,
 ): Promise<Figures> {
   await actAll(servers, 'watch')
+  const single = rows === MAIN_ROWS ? await freshAndWarm(servers, leader) : {}
+  await underLoad(servers, 48, () => sleep(1_000 * warmup))
   const wait = () => sleep(1_000 * seconds)
   return {
-    ...(rows === MAIN_ROWS ? await freshAndWarm(servers, leader) : {}),
+    ...single,
     '3 callers': await underLoad(servers, 3, wait),
     '48 callers': await underLoad(servers, 48, wait),
     '255 callers': await underLoad(servers, 255, () => Promise.all([wait(), snapshots?.()])),
