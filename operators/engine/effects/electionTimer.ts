@@ -8,6 +8,7 @@ import { minElectionTimeout } from '../../../lib/roundTrips.ts'
 import type { Millis } from '../../../lib/types.ts'
 import { alarm } from './alarm.ts'
 import { electionBackoff } from './backoff.ts'
+import { ballotDelay } from './ballotDelay.ts'
 import { monotonicScheduler } from '../../support/monotonic.ts'
 
 /**
@@ -16,7 +17,7 @@ import { monotonicScheduler } from '../../support/monotonic.ts'
  * The timeout is drawn between the two bounds in ms, again for every term and after every election, so that two servers
  * seldom campaign at once. A server with a lower priority than another voter waits longer, by the difference of the
  * bounds. With adaptive timeouts, both bounds shrink alike. A node with the default `electionTimeout` adds a grace for a
- * silent leader, and lengthens both bounds after failed elections.
+ * silent leader and the time that disks take for votes. It lengthens both bounds after failed elections.
  *
  * ```
  * steps            f--f--f-------------c----l---     the leader is heard three times, then no more
@@ -36,21 +37,26 @@ export function electionTimer(
     let term = -1
     let share = 0
     const backoff = electionBackoff()
+    const delayOf = ballotDelay()
     const draw = (): void => {
       share = random()
     }
     return steps.pipe(
-      alarm(({ state, at }) => {
+      alarm((step) => {
+        const { state, at } = step
         const factor = backoff(state)
+        const diskDelay = delayOf(step)
         // A server with a stalled disk needs no timer: the answer of the disk is a step, which comes here again.
-        if (!state.disk.isLoaded || !needsElectionTimer(state, at)) return undefined
+        if (!state.disk.isLoaded || diskDelay === Infinity || !needsElectionTimer(state, at))
+          return undefined
         if (state.term !== term) draw()
         term = state.term
         const shortest = factor * minElectionTimeout(state, heartbeat, min)
         const range = (max - min) * (shortest / min)
         // So a server with the highest priority always campaigns first.
         const priorityDelay = isOutranked(state.members, state.config.id) ? range : 0
-        return state.lastContact + (shortest + share * range) + priorityDelay + graceOfLeader(state)
+        const delay = diskDelay + graceOfLeader(state)
+        return state.lastContact + (shortest + share * range) + priorityDelay + delay
       }, scheduler),
       map((at) => {
         draw()

@@ -161,6 +161,16 @@ describe('a crashed leader', () => {
   })
 })
 
+it.each([200, 1_000])('an election waits for votes whose saves take %i ms', (syncMs) => {
+  for (const seed of [1, 2, 3]) {
+    const { servers, states, leader, others, term, report, gap } = running({ syncMs, seed })
+    servers.crash(leader)
+    report('peer-disconnected')
+    gap()
+    expect(others.map((id) => states.get(id)!.term - term)).toEqual([1, 1])
+  }
+})
+
 describe('failed elections lengthen the next timeout', () => {
   const hosts: [Host, number][] = [
     [{ syncMs: 200 }, 3_000],
