@@ -1,10 +1,14 @@
-import { firstValueFrom } from 'rxjs'
+import { filter, firstValueFrom, pipe } from 'rxjs'
 import { VirtualClock } from 'rxraft/testing'
-import { describe, expect, it, vi } from 'vitest'
+import { latency } from 'rxraft/transport/memory'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { currentStatus } from '../../admin/currentStatus.ts'
 import { hashInSteps, hashValue } from '../../lib/comparison/hashValue.ts'
+import type { Envelope } from '../../lib/messages.ts'
 import { hashState } from '../../operators/machines/common/hashes.ts'
 import { delayed } from '../../testing/simulation/durable/databaseFaults.ts'
 import { Servers as Databases } from '../operators/machines/durable/support.ts'
+import { VirtualCluster } from '../support/virtualCluster.ts'
 import { repaired, Servers } from './servers.ts'
 
 /** Three databases that take 300 ms for a hash. */
@@ -105,4 +109,29 @@ describe('the hash of a state', () => {
     }
     expect(vi.mocked(schedule).mock.calls.length).toBeGreaterThan(2)
   })
+})
+
+it('a leader resigns if verify is the first to show that it is outvoted', async () => {
+  const clock = new VirtualClock()
+  // Followers would find the difference too, and alert the leader.
+  const isHeard = ({ message }: Envelope) => message.type !== 'fingerprint'
+  const servers = new VirtualCluster<number, number, null>(
+    { link: () => pipe(filter(isHeard), latency(1, clock)) },
+    clock,
+  )
+  onTestFinished(servers.stop)
+  const differing = new Set<string>()
+  servers.failures$.subscribe(({ id }) => differing.add(id))
+  const members = [...'abc']
+  for (const [i, id] of members.entries()) {
+    const apply = (sum: number, by: number) => [sum + (id === 'a' ? -by : by), null] as const
+    const machine = { initial: 0, apply, fingerprint: (sum: number) => sum >>> 0 }
+    servers.restart(id, { members, machine, fingerprintEntries: 1, random: () => i / 3 })
+  }
+  const a = servers.node('a')
+  await servers.settle(a.apply(1))
+  await servers.settle(firstValueFrom(a.verify()))
+  servers.pass(2_000)
+  expect([...differing]).toEqual(['a'])
+  expect(currentStatus(a)).toMatchObject({ role: 'follower', difference: { isOutvoted: true } })
 })
