@@ -8,8 +8,8 @@ import { NO_BUG } from './world.ts'
 
 /** One incarnation, until it is ready. */
 interface Start {
-  /** The last entry that was committed before it. */
-  readonly committed: Index
+  /** The entries whose success a server had reported before it. A later success races with its check, and the comparison finds that. */
+  readonly succeeded: ReadonlySet<Index>
   /** Where its replay ends at the earliest: a late message or an old leader can name a lower commit index. */
   end: Index
   /** The failures that it had saved: they stay failures. */
@@ -27,7 +27,8 @@ export class Replays {
   constructor(private readonly stage: Stage) {
     stage.started$.subscribe(({ id }) => {
       const { last } = stage.model
-      this.#starts.set(id, { committed: last, end: last, saved: [], failed: [] })
+      const succeeded = new Set([...this.#reported.values()].flat())
+      this.#starts.set(id, { succeeded, end: last, saved: [], failed: [] })
     })
     stage.stopped$.subscribe(({ id, error }) => {
       if (error instanceof ReplayFailed) this.#onRefusal(id, error)
@@ -64,7 +65,7 @@ export class Replays {
     const hasSnapshot = (index: Index): boolean => index <= (snapshots.writing?.meta?.index ?? 0)
     const isSaved = (index: Index): boolean => step.save?.failed?.includes(index) === true
     const lost = start.failed.filter(
-      (index) => index <= start.committed && !start.saved.includes(index) && this.#isKnown(index),
+      (index) => start.succeeded.has(index) && !start.saved.includes(index) && this.#isKnown(index),
     )
     const final = lost.find((index) => catchUp === 'done' || hasSnapshot(index) || isSaved(index))
     this.stage.demand(
