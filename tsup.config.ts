@@ -42,6 +42,8 @@ export default defineConfig([
     ...common,
     entry: PROGRAM,
     format: 'esm',
+    // This keeps names and lines for stack traces.
+    minifySyntax: true,
     // The program looks for the dashboard beside its own files.
     esbuildOptions: (options) => void (options.chunkNames = 'kv/[name]-[hash]'),
   },

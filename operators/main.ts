@@ -6,7 +6,7 @@ export type { Stamp } from '../lib/entries/stamps.ts'
 export type { Difference } from '../lib/state/comparison.ts'
 export * from '../lib/errors.ts'
 export type { Event, Fingerprint, AppliedBatch } from '../lib/events.ts'
-export type { Envelope, Message } from '../lib/messages.ts'
+export type { Envelope, InstallSnapshot, Message } from '../lib/messages.ts'
 export type {
   ChunkRead,
   ChunkRefused,

@@ -1,5 +1,5 @@
 /** The memory of this process in bytes, by its container and its heap. `Infinity` in a browser. */
-export function memoryLimit(): number {
+function memoryLimit(): number {
   const runtime = globalThis.process as Partial<NodeJS.Process> | undefined
   const heap = runtime?.getBuiltinModule?.('node:v8').getHeapStatistics().heap_size_limit
   // Buffers are not on the heap. Where a container limits the heap, it is about half as large again.
