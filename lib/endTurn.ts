@@ -23,9 +23,10 @@ import { checkFormerWitness } from './witnesses.ts'
 /** What follows from all events of a turn together. One line a step, in the order in which they run. */
 export function endTurn(turn: Turn): Turn {
   let ended = continueRepair(findSource(turn))
+  // A leader's own proposals wait for this check.
+  ended = checkReplay(ended)
   ended = endLeaderTurn(ended)
   ended = commitWithLeader(ended)
-  ended = checkReplay(ended)
   ended = readNextChunk(ended)
   ended = takeSnapshotIfDue(ended)
   ended = reads.answerReads(ended)

@@ -252,3 +252,19 @@ it('a read answers the query as it was asked, though its object is reused', asyn
   ])
   expect(asked[1]).toBe(reused)
 })
+
+it('the turn that passes the bookmark appends the commands that have waited for it', async () => {
+  const theatre = sold()
+  theatre.start(first, 'a', {}, 0)
+  const node = theatre.cluster.node('a')
+  const waitingWhenReady: number[] = []
+  node.trace$.subscribe((trace) => {
+    if (trace.type !== 'step') return
+    const { role, catchUp } = trace.step.state
+    // A lone server has no heartbeats, so no later turn need follow.
+    if (role.type === 'leader' && catchUp === 'done')
+      waitingWhenReady.push(role.earlyProposals.length)
+  })
+  await theatre.cluster.settle(node.apply(booking('2B')))
+  expect(new Set(waitingWhenReady)).toEqual(new Set([0]))
+})
