@@ -89,8 +89,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a read without a round of heartbeats',
-    text: 'round !== undefined && round <= answered && index <= commitIndex',
-    by: '(round === undefined || round <= answered) && index <= commitIndex',
+    text: 'read.round !== undefined &&\n    read.round <= answered &&',
+    by: '(read.round === undefined || read.round <= answered) &&',
     bounds: bounded({ terms: 2, messages: 2, reads: 1, preVote: false }),
     via: [
       leads('a', 1),

@@ -6,7 +6,7 @@ const run = (seed: number) => simulate({ ...durableOptions, nodes: 3, seed, dura
 
 describe('a simulation of durable machines', () => {
   it('finds every database equal to the commands applied once, after power cuts and lost transactions', () => {
-    const reports = Array.from({ length: 20 }, (_, i) => run(i + 1))
+    const reports = Array.from({ length: 27 }, (_, i) => run(i + 1))
     expect(reports.flatMap(({ violations }) => violations)).toEqual([])
     expect(reports.flatMap(({ faults }) => Object.keys(faults))).toEqual(
       expect.arrayContaining([
