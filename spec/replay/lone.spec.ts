@@ -1,4 +1,4 @@
-import { filter, firstValueFrom, map, pipe } from 'rxjs'
+import { concatMap, delay, filter, firstValueFrom, map, pipe, take } from 'rxjs'
 import { combine, ReplayDiffers, ReplayFailed, type Storage } from 'rxraft'
 import { memory, memoryDisk } from 'rxraft/storage/memory'
 import { describe, expect, it } from 'vitest'
@@ -197,11 +197,19 @@ describe('a replay that gives another state without a throw', () => {
   })
 })
 
-it('a command that waits for a refused start stays out of the log', async () => {
+it('a command that waits for a refused start stays out of the log', () => {
   const theatre = sold()
-  theatre.start(throwing, 'a', {}, 0)
-  const applied = theatre.cluster.node('a').apply({ ...booking('2B'), email: 'bob@example.com' })
-  await expect(theatre.cluster.settle(applied)).rejects.toThrow()
+  // The command must reach the disk before the first entry of the term is committed.
+  const disk = memory(theatre.disks.get('a'))
+  const storage = Object.assign(pipe(disk, delay(5, theatre.cluster.clock)), disk)
+  theatre.start(throwing, 'a', { storage }, 0)
+  const node = theatre.cluster.node('a')
+  const applied$ = node.role$.pipe(
+    filter(({ role }) => role === 'leader'),
+    take(1),
+    concatMap(() => node.propose({ ...booking('2B'), email: 'bob@example.com' })),
+  )
+  expect(theatre.finish(applied$)).toBeInstanceOf(Error)
   expect(theatre.errors.a).toBeInstanceOf(ReplayFailed)
   theatre.start(first, 'a')
   expect(theatre.read()).toEqual(SOLD)

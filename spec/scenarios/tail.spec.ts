@@ -1,7 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { currentStatus } from '../../admin/currentStatus.ts'
-import { tailStart } from '../../lib/log.ts'
-import type { State } from '../../lib/state.ts'
 import { VirtualCluster } from '../support/virtualCluster.ts'
 
 type Words = readonly string[]
@@ -19,8 +17,6 @@ async function join(keep: (words: Words, word: string) => Words, options: object
     ...{ shortcuts: true, strict: false, ...options },
   })
   const a = servers.restart('a', optionsOf('a'))
-  let state: State | undefined
-  a.trace$.subscribe((trace) => trace.type === 'step' && (state = trace.step.state))
   for (let i = 0; i < 50; i++) await servers.settle(a.apply(`word ${i}`))
   a.snapshot().subscribe()
   servers.pass(100)
@@ -28,7 +24,7 @@ async function join(keep: (words: Words, word: string) => Words, options: object
   a.change({ learners: ['b'] }).subscribe()
   servers.pass(1_000)
   expect(currentStatus(b).appliedIndex).toBe(currentStatus(a).appliedIndex)
-  return { replayed: applied.b, state: state! }
+  return { replayed: applied.b }
 }
 
 const last = (_: Words, word: string): Words => [word]
@@ -38,12 +34,6 @@ it('a new member gets the snapshot if that is smaller than the history', async (
   expect((await join(last)).replayed).toBe(0)
   expect((await join(padded)).replayed).toBe(50)
   expect((await join(last, { snapshotTailBytes: 2 ** 24 })).replayed).toBe(50)
-})
-
-it('a tail of small batches counts their memory', async () => {
-  const { log } = (await join(last)).state
-  expect(tailStart(log, 40, 10_000)).toBe(0)
-  expect(40 - tailStart(log, 40, 10_000, 1_000)).toBe(10)
 })
 
 it('a slow machine gets a snapshot after a second of applying', async () => {

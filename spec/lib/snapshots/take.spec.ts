@@ -435,3 +435,16 @@ describe('snapshots in proportion to the state', () => {
     expect(entriesUntilNext(afterSnapshotOf(500 * ENTRY, proportional))).toBe(100)
   })
 })
+
+it.each([
+  [false, 0],
+  [true, 18],
+])(
+  'with isTailAutomatic %s, a tail of 500 bytes begins after entry %i',
+  (isTailAutomatic, base) => {
+    const server = ready(20, { snapshotEntries: 20, snapshotTailBytes: 500, isTailAutomatic })
+    server.take(captured({ index: 20, term: 1 }, 0, 1, true))
+    server.work()
+    expect(server.state.log.base.index).toBe(base)
+  },
+)
