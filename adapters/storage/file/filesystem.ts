@@ -95,7 +95,8 @@ async function preallocate(path: string, size: number, directFlag: number): Prom
       // this flag.
       const length = at === 0 ? BLOCK : Math.min(ZEROS_BYTES, alignUp(size - at))
       at += alignDown((await handle.write(zeros, 0, length, at)).bytesWritten)
-      await handle.datasync()
+      // Direct writes leave nothing to flush, and on a slow disk these syncs would take seconds of a first start.
+      if (directFlag === 0) await handle.datasync()
     }
     await handle.sync()
   } finally {
