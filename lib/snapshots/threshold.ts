@@ -20,11 +20,16 @@ const SNAPSHOT_BYTES_PER_MS = 4_096
 /** Would a start take long to apply the entries since the last snapshot? A doubtful replay keeps the way back to the old code. */
 export const isReplaySlow = (state: State): boolean =>
   state.applyTime >= REPLAY_MS &&
-  state.config.isSnapshotProportional === true &&
+  isTimed(state) &&
   state.catchUp === 'done' &&
   state.comparison.replay.warning === undefined &&
   state.applyTime >=
     Math.max(REPLAY_MS, state.snapshots.latestBytes / SNAPSHOT_BYTES_PER_MS) * spread(state)
+
+/** A database replays nothing at a start, and each new member copies it as it is then. So one early snapshot serves all. */
+const isTimed = ({ config, snapshots }: State): boolean =>
+  config.isSnapshotProportional === true ||
+  (config.isFirstSnapshotTimed === true && snapshots.latest === undefined)
 
 function isLong(state: State, after: Index, through: Index): boolean {
   const { log, config, snapshots } = state

@@ -39,15 +39,15 @@ export function resolveSettings<S, C, R, Q, A>(
   checkAdapters(given)
   const { random } = given
   const isInRealTime = given.scheduler === undefined || filled.shortcuts
-  const isSnapshotProportional =
-    (given.snapshotEntries ?? given.snapshotBytes) === undefined && !isDurable(given.machine)
+  const choosesSnapshots = (given.snapshotEntries ?? given.snapshotBytes) === undefined
   const mayWaitLonger = given.electionTimeout === undefined
   return {
     ...filled,
     drawSeed: () => (random ? drawSeed(random, 4) : crypto.randomUUID().replaceAll('-', '')),
     protocol: {
       ...protocolConfig(filled),
-      isSnapshotProportional,
+      isSnapshotProportional: choosesSnapshots && !isDurable(given.machine),
+      isFirstSnapshotTimed: choosesSnapshots && isInRealTime,
       isTailAutomatic: isInRealTime && given.snapshotTailBytes === undefined,
       machineVersion: filled.machine.version,
       machine:

@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { currentStatus } from '../../admin/currentStatus.ts'
+import { Servers } from '../operators/machines/durable/support.ts'
 import { VirtualCluster } from '../support/virtualCluster.ts'
 
 type Words = readonly string[]
@@ -51,4 +52,30 @@ it('a slow machine gets a snapshot after a second of applying', async () => {
   }
   expect(await snapshotAfter(9)).toBe(0)
   expect(await snapshotAfter(1)).toBeGreaterThan(10)
+})
+
+it('a new member copies a database whose history has taken a second to apply', async () => {
+  const servers = new Servers()
+  const { clock } = servers
+  let [spent, replayed] = [0, 0]
+  const scheduler = { now: () => clock.now() + spent, schedule: clock.schedule.bind(clock) }
+  const a = servers.add('a', { scheduler, shortcuts: true }).start(({ apply }) => ({
+    apply: (entries, context) => ((spent += 100), apply(entries, context)),
+  }))
+  const snapshotAfter = async (commands: number): Promise<number> => {
+    for (let i = 0; i < commands; i++) await a.append(['x'])
+    await servers.advance(100)
+    return currentStatus(a.node).snapshotIndex
+  }
+  expect(await snapshotAfter(9)).toBe(0)
+  const first = await snapshotAfter(1)
+  expect(first).toBeGreaterThan(10)
+  expect(await snapshotAfter(20)).toBe(first)
+
+  const b = servers.add('b', { members: [], shortcuts: true }).start(({ apply }) => ({
+    apply: (entries, context) => ((replayed += entries.length), apply(entries, context)),
+  }))
+  a.node.change({ learners: ['b'] }).subscribe()
+  await servers.advance(1_000)
+  expect([b.list, replayed]).toEqual([a.list, 0])
 })

@@ -345,7 +345,8 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
       this.#announced = next.index
       return this.#pauseFor(this.settings.heartbeat)
     }
-    const busySince = (this.#busySince ??= scheduler.now())
+    const begun = scheduler.now()
+    const busySince = (this.#busySince ??= begun)
     const batches = yield* this.#database.applyNext(step.state.log)
     const { batch } = batches.at(-1)!
     const index = lastIndexOf(batch)
@@ -354,7 +355,8 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     else this.#onCommitted()
     const { outcomes, failed } = this.facts()
     this.#replay.copyFailures(failed, batches[0]!.batch.index, index)
-    this.#events.next({ type: 'applied', at: scheduler.now(), index, batches, outcomes })
+    const at = scheduler.now()
+    this.#events.next({ type: 'applied', at, index, batches, outcomes, took: at - begun })
     const barrier = batch.index === this.#database.index ? this.#findBarrier(batch) : undefined
     if (barrier !== undefined) yield* this.#hash(barrier)
     const hasMore = this.#database.backlog.first !== undefined && !this.#events.closed

@@ -77,6 +77,7 @@ describe('options', () => {
       snapshotEntries: 1_000_000,
       snapshotBytes: 2 ** 26,
       isSnapshotProportional: true,
+      isFirstSnapshotTimed: true,
       isTailAutomatic: true,
       compares: true,
       snapshotTailBytes: 2 ** 24,
