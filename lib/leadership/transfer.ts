@@ -17,8 +17,8 @@ import type { Index, Millis, NodeId } from '../types.ts'
 
 /**
  * A leader transfers its leadership to another server (thesis §3.10): it accepts no proposals, waits until the target has the
- * whole log, and tells it to campaign. If the target does not lead within the longest election timeout, the transfer ends, and
- * the leader goes on.
+ * whole log, and tells it to campaign. If the target does not lead within the longest election timeout and the grace, the
+ * transfer ends, and the leader goes on.
  *
  * There are four reasons: a caller asks for it, a server with a higher priority keeps up, this server's disk is full, or its
  * state differs. A leader whose disk has stalled steps down without waiting.
@@ -98,7 +98,7 @@ export function continueTransfer(turn: Turn): Turn {
   const { role, term, log, config } = state
   if (role.type !== 'leader' || role.transfer === undefined) return turn
   const { transfer } = role
-  const isLate = at - transfer.since >= config.electionTimeoutMax
+  const isLate = at - transfer.since >= config.electionTimeoutMax + (config.grace ?? 0)
   const target = progressOf(role, transfer.to)
   if (isLate || target === undefined) {
     const ended = update(turn, { role: patchLeader(role, { transfer: undefined }) })

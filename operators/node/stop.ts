@@ -18,7 +18,7 @@ import {
   type Observable,
 } from 'rxjs'
 import { messageOf, TransferFailed } from '../../lib/errors.ts'
-import { otherVoters } from '../../lib/state.ts'
+import { otherVoters, type State } from '../../lib/state.ts'
 import type { Millis } from '../../lib/types.ts'
 import type { ClosableStorage } from './closableStorage.ts'
 import type { Core } from './core.ts'
@@ -138,7 +138,7 @@ function close(
   return concat(
     phase('finish its calls', 0.5, () => timer(0, POLL_MS, scheduler).pipe(takeWhile(isBusy))),
     phase('transfer the leadership', 0.8, () =>
-      mayTransfer(core) ? transfer(node, core.state.config.electionTimeoutMax) : EMPTY,
+      mayTransfer(core) ? transfer(node, core.state.config) : EMPTY,
     ),
     phase('take a snapshot', 0.8, () =>
       options.snapshot && isRunning() ? node.snapshot() : EMPTY,
@@ -151,7 +151,7 @@ function close(
 /** Completes when another server leads: the transfer target may need this server's vote. */
 function transfer(
   node: Pick<RaftNode<never, never>, 'id' | 'scheduler' | 'transfer' | 'leader$'>,
-  electionTimeout: Millis,
+  { electionTimeoutMax, grace = 0 }: State['config'],
 ): Observable<unknown> {
   // After any other refusal the others elect a leader, unless they stop too.
   const whileBusy = (error: unknown): Observable<unknown> =>
@@ -160,7 +160,7 @@ function transfer(
       : EMPTY
   const election$ = node.leader$.pipe(
     takeWhile((leader) => leader === undefined || leader.id === node.id),
-    takeUntil(timer(electionTimeout, node.scheduler)),
+    takeUntil(timer(electionTimeoutMax + grace, node.scheduler)),
   )
   return node.transfer().pipe(
     retry({ delay: whileBusy }),

@@ -389,7 +389,7 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
   change(plan: MembershipChange): Observable<ChangeProgress>
   /**
    * Transfers the leadership to the voter `to`, or to the one with the most complete log, and emits the new leader.
-   * Works on the leader. Until then, for the longest election timeout at most, proposals fail with `NotLeader`.
+   * Works on the leader. Until then, for 1.15 s at most by default, proposals fail with `NotLeader`.
    *
    * Cold: each subscription asks once. Errors with `TransferFailed`, `Stopped`.
    *

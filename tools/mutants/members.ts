@@ -80,7 +80,7 @@ export const members: readonly Mutant[] = [
     known: ['bug 43'],
     defect: 'A failed transfer never ends, and no command is accepted meanwhile.',
     file: 'lib/leadership/transfer.ts',
-    find: 'at - transfer.since >= config.electionTimeoutMax',
+    find: 'at - transfer.since >= config.electionTimeoutMax + (config.grace ?? 0)',
     replace: 'at < 0',
     setting: handovers,
   },

@@ -43,7 +43,8 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
       ...silentLeaders,
       engine: { shortcuts: true, leaseReads: true, maxClockDrift: 0.1 },
       faults: { kinds: ['partition'], every: 500, aim: 0.7 },
-      workload: { clients: 10, think: 20, keys: 1 },
+      // Eager clients would all hang in a write to the old leader, and none would read there.
+      workload: { clients: 30, think: 600, keys: 1 },
     },
   },
 ]

@@ -14,7 +14,7 @@ interface BallotSave extends Pick<State, 'term' | 'vote'> {
 /**
  * Returns a function that sees each step, and returns the time that disks add to the election under way. An election
  * takes two saves in a row, the candidate's and a voter's. This server's own save of term and vote shows how long one
- * takes, so the time is `Infinity` until that ends.
+ * takes, so the time is `Infinity` until that ends. A voter also gives its candidate the grace of a leader.
  */
 export function ballotDelay(): (step: Step) => Millis {
   let last: BallotSave | undefined
@@ -28,7 +28,9 @@ export function ballotDelay(): (step: Step) => Millis {
     if (!isPending && last.until === undefined) last = { ...last, until: at }
     if (leaderOf(state) !== undefined) return 0
     if (last.until === undefined) return Infinity
+    if (last.until < lastContact) return 0
     const took = last.until - last.since
-    return last.until < lastContact ? 0 : took + Math.min(took, MAX_SAVE_MS)
+    const grace = vote === undefined || vote === config.id ? 0 : (config.grace ?? 0)
+    return took + Math.min(took, MAX_SAVE_MS) + grace
   }
 }

@@ -1,4 +1,4 @@
-import { concatMap, delay, merge, of, pipe, Subject } from 'rxjs'
+import { concatMap, delay, merge, noop, of, pipe, Subject } from 'rxjs'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { memory } from '../../../adapters/storage/memory.ts'
 import { latency } from '../../../adapters/transport/memory.ts'
@@ -169,6 +169,39 @@ it.each([200, 1_000])('an election waits for votes whose saves take %i ms', (syn
     gap()
     expect(others.map((id) => states.get(id)!.term - term)).toEqual([1, 1])
   }
+})
+
+describe('a transfer', () => {
+  const transferring = (host: Host) => {
+    const cluster = running(host)
+    const { servers, leader, others } = cluster
+    const outcomes: unknown[] = []
+    const node = servers.node(leader)
+    node.propose(1).subscribe({ error: noop })
+    servers.pass(1)
+    node.transfer(others[0]).subscribe({
+      next: (to) => outcomes.push(to),
+      error: (error: unknown) => outcomes.push(error),
+    })
+    return { ...cluster, outcomes, target: others[0]! }
+  }
+
+  it('waits for a target with a slow disk', () => {
+    const { servers, states, outcomes, target, term } = transferring({ syncMs: 400 })
+    servers.pass(3_000)
+    expect(outcomes).toEqual([target])
+    expect([...states.values()].map((it) => [it.term, leaderOf(it)])).toEqual(
+      ids.map(() => [term + 1, target]),
+    )
+  })
+
+  it('starts no second election while its candidate is silent for 600 ms', () => {
+    const { servers, states, target, term, until } = transferring({ syncMs: 20 })
+    until(() => ids.every((id) => states.get(id)!.term > term))
+    servers.partition([[target], ids.filter((id) => id !== target)])
+    servers.pass(600)
+    expect(ids.map((id) => states.get(id)!.term)).toEqual(ids.map(() => term + 1))
+  })
 })
 
 describe('failed elections lengthen the next timeout', () => {

@@ -102,7 +102,8 @@ export class AdminWorkload {
       server,
       (refused) => finish(undefined, refused),
       () => {
-        const within = 2 * this.cluster.membership.electionTimeout
+        const { electionTimeout, grace } = this.cluster.membership
+        const within = 2 * electionTimeout + grace
         onResponse = this.deadlines.expect(`the transfer by ${id}`, clock, within)
         node.transfer(to).subscribe({
           next: (leader) => finish(leader),

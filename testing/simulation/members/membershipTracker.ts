@@ -27,6 +27,8 @@ type VoterGroup = Pick<Members, 'voters' | 'learners'>
 export class MembershipTracker {
   /** The longest election timeout of any server. */
   electionTimeout: Millis = 0
+  /** The longest grace of any server. */
+  grace: Millis = 0
   readonly #known = new Map<NodeId, ServerView>()
   readonly #changes = new Set<MembershipChange>()
   #identity: string | undefined
@@ -40,6 +42,7 @@ export class MembershipTracker {
       this.#identity = cluster.identity.id
     }
     this.electionTimeout = config.electionTimeoutMax
+    this.grace = Math.max(this.grace, config.grace ?? 0)
     const known = this.#known.get(id)
     const committed = configurations.findLast(({ index }) => index <= commitIndex)
     if (known?.configurations === configurations && known.committed === committed) return
