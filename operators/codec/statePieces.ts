@@ -1,7 +1,7 @@
 // A table can be far larger than a piece should be. So its rows get pieces of their own, before the piece that has it.
 import { isTable, TABLE, type MarkedTable } from '../../lib/support/tableMark.ts'
 import { isInstance } from '../../lib/support/values.ts'
-import { TableLoader } from '../table/table.ts'
+import { TableLoader, type TableInternals } from '../table/table.ts'
 import { decode } from './decode.ts'
 import { encode } from './encode.ts'
 import { EXT } from './format.ts'
@@ -14,7 +14,7 @@ const PIECE_BYTES = 32 * 1024
 const ROWS_HEAD = /* @__PURE__ */ tag(EXT.table, TABLE_FORM.rows)
 
 /** What follows `ROWS_HEAD`. */
-type RowsPiece = readonly [table: number, indexes: readonly string[], ...keysAndRows: unknown[]]
+type RowsPiece = [table: number, indexes: readonly string[], ...keysAndRows: unknown[]]
 
 /**
  * Encodes one piece of a machine into one or more of a snapshot. Reads all but its tables at the first step. The bytes
@@ -46,18 +46,18 @@ function* withTables(
 
 /** An empty table has one piece too. */
 function* piecesOfRows(table: MarkedTable, number: number): Generator<RowsPiece> {
-  let parts: unknown[] = []
+  let piece: RowsPiece = [number, table.indexes]
   let bytes = 0
-  for (const [key, row] of table) {
+  for (const entry of (table[TABLE] as TableInternals).tree.entries()) {
     if (bytes >= PIECE_BYTES) {
-      yield [number, table.indexes, ...parts]
-      parts = []
+      yield piece
+      piece = [number, table.indexes]
       bytes = 0
     }
-    parts.push(key, row)
-    bytes += roughSize(key) + roughSize(row)
+    piece.push(entry[0], entry[1])
+    bytes += roughSize(entry[0]) + roughSize(entry[1])
   }
-  yield [number, table.indexes, ...parts]
+  yield piece
 }
 
 function roughSize(value: unknown): number {

@@ -1,15 +1,15 @@
 // The entry point `rxraft/table`.
 import { isTable } from '../../lib/support/tableMark.ts'
-import { createBtree } from './btree.ts'
+import { btrees } from './btree.ts'
 import { describe } from './keys.ts'
 import { tableOf } from './table.ts'
-import { registerTree } from './tree.ts'
+import { registerTrees } from './tree.ts'
 import type { IndexField, IndexValue, Key, KeyRange, TableOptions } from './types.ts'
 
 export { rowsOf, type Rows } from './rowsOf.ts'
 export type { IndexField, IndexValue, Key, KeyRange, RowChange, TableOptions } from './types.ts'
 
-registerTree(createBtree)
+registerTrees(btrees)
 
 /**
  * An immutable map in the order of its keys. A changed table shares nearly all memory with the old one, so a change

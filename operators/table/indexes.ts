@@ -1,5 +1,5 @@
 import { compareKeys, describe, toKey, type TreeKey } from './keys.ts'
-import { createTree, type Tree } from './tree.ts'
+import { currentTrees, type Tree } from './tree.ts'
 import type { Key } from './types.ts'
 
 // An index is a tree from the pair `[value, key]` to the row.
@@ -56,9 +56,13 @@ export function buildIndex(rows: Tree, field: string): Tree {
     const pair = pairOf(field, key, row)
     if (pair !== undefined) entries.push([pair, row])
   }
-  const index = createTree()
-  for (const [pair, row] of entries.sort((a, b) => compareKeys(a[0], b[0]))) index.set(pair, row)
-  return index
+  entries.sort((a, b) => compareKeys(a[0], b[0]))
+  const trees = currentTrees()
+  return trees.append(
+    trees.create(),
+    entries.map(([pair]) => pair),
+    entries.map(([, row]) => row),
+  )
 }
 
 export function* withRowKeys(

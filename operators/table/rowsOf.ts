@@ -11,7 +11,7 @@ import {
 } from 'rxjs'
 import { isTable } from '../../lib/support/tableMark.ts'
 import { isInstance } from '../../lib/support/values.ts'
-import { createBtree, fewChanges } from './btree.ts'
+import { btrees, fewChanges } from './btree.ts'
 import { changes, ROWS_PER_SLICE, type AnyRows } from './changes.ts'
 import { describe, toKey, type TreeKey } from './keys.ts'
 import { isSameRow } from './sameRow.ts'
@@ -66,7 +66,7 @@ const LOOKUPS_PER_CHANGE = 8
 
 /** Gives each change to the subscribers of its row alone. */
 class WatchedRows {
-  readonly #subjects = createBtree<Subject<unknown>>()
+  readonly #subjects = btrees.create<Subject<unknown>>()
   readonly #connection$: Observable<never>
   #latest: AnyRows | undefined
 

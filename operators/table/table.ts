@@ -4,7 +4,7 @@ import { compareKeys, toKey, type TreeKey } from './keys.ts'
 import { entriesIn, inIndex, spanOf } from './ranges.ts'
 import { admitRow } from './rows.ts'
 import { extendTrail, newTrail, type Trail } from './trail.ts'
-import { createTree, type Tree } from './tree.ts'
+import { currentTrees, type Tree } from './tree.ts'
 import type { Key, KeyRange } from './types.ts'
 
 type Entries = IterableIterator<[TreeKey, unknown]>
@@ -158,7 +158,7 @@ function* hashesOf(rows: Tree): Generator<number> {
 /** Returns a table with these rows. Of equal keys the last counts. */
 export function tableOf(indexes: unknown, entries: Iterable<readonly [unknown, unknown]>): Table {
   const fields = toIndexFields(indexes)
-  const rows = createTree()
+  const rows = currentTrees().create()
   for (const [key, row] of entries) rows.set(toKey(key), row)
   let sum = 0
   for (const hash of hashesOf(rows)) sum = (sum + hash) | 0
@@ -169,7 +169,8 @@ export function tableOf(indexes: unknown, entries: Iterable<readonly [unknown, u
 /** Collects rows that come in the order of their keys. It copies nothing, because no table has its trees yet. */
 export class TableLoader {
   readonly #indexes: readonly string[]
-  readonly #rows = createTree()
+  readonly #trees = currentTrees()
+  #rows = this.#trees.create()
   readonly #indexTrees: readonly Tree[] | undefined
   #sum = 0
   #last: Key | undefined
@@ -178,13 +179,18 @@ export class TableLoader {
   /** With `isLazy`, the table builds its indexes at their first use, in one step. */
   constructor(indexes: unknown, isLazy = false) {
     this.#indexes = toIndexFields(indexes)
-    this.#indexTrees = isLazy ? undefined : this.#indexes.map(() => createTree())
+    this.#indexTrees = isLazy ? undefined : this.#indexes.map(() => this.#trees.create())
   }
 
   /** Takes keys and rows in turns, from the position `from` on. */
   add(parts: readonly unknown[], from: number): this {
     if (this.#table !== undefined) throw new TypeError('a table gets rows after its end')
-    for (let i = from; i < parts.length; i += 2) this.#addRow(toKey(parts[i]), parts[i + 1])
+    const [keys, rows]: [Key[], unknown[]] = [[], []]
+    for (let i = from; i < parts.length; i += 2) {
+      keys.push(this.#admit(toKey(parts[i]), parts[i + 1]))
+      rows.push(parts[i + 1])
+    }
+    this.#rows = this.#trees.append(this.#rows, keys, rows)
     return this
   }
 
@@ -192,15 +198,15 @@ export class TableLoader {
     return (this.#table ??= new Table(this.#indexes, this.#rows, this.#sum, this.#indexTrees))
   }
 
-  #addRow(key: Key, row: unknown): void {
+  /** Checks a row, adds it to the sum and the indexes, and returns its key. */
+  #admit(key: Key, row: unknown): Key {
     if (this.#last !== undefined && compareKeys(this.#last, key) >= 0)
       throw new TypeError('the keys of a table are not in order')
     this.#last = key
     this.#sum = (this.#sum + admitRow(key, row)) | 0
-    this.#rows.set(key, row)
-    this.#indexTrees?.forEach((tree, i) =>
-      moveInIndex(tree, this.#indexes[i]!, key, undefined, row),
-    )
+    for (let i = 0; i < (this.#indexTrees?.length ?? 0); i++)
+      moveInIndex(this.#indexTrees![i]!, this.#indexes[i]!, key, undefined, row)
+    return key
   }
 }
 

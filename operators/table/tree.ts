@@ -13,16 +13,32 @@ export interface Tree<V = unknown> {
   entriesReversed(highest?: TreeKey): IterableIterator<[TreeKey, V]>
 }
 
+/** How a program makes trees. */
+export interface Trees {
+  create<V>(): Tree<V>
+  /** Adds rows in order, whose keys come after all keys of `tree`. It may change `tree`, and keep the lists. */
+  append<V>(tree: Tree<V>, keys: TreeKey[], values: V[]): Tree<V>
+}
+
+const LISTS: Trees = {
+  create: () => new SortedList(),
+  append(list, keys, values) {
+    keys.forEach((key, i) => list.set(key, values[i]!))
+    return list
+  },
+}
+
 /** `rxraft/table` leaves its B-tree here, for every copy of the package. So no other entry point has to load it. */
-const CREATE_TREE: unique symbol = Symbol.for('rxraft.table.tree')
+const TREES: unique symbol = Symbol.for('rxraft.table.trees')
 
-const registry = globalThis as { [CREATE_TREE]?: <V>() => Tree<V> }
+const registry = globalThis as { [TREES]?: Trees }
 
-export function registerTree(create: <V>() => Tree<V>): void {
-  registry[CREATE_TREE] ??= create
+export function registerTrees(trees: Trees): void {
+  registry[TREES] ??= trees
 }
 
 /** Whether this program can make tables of its own. */
-export const usesTables = (): boolean => registry[CREATE_TREE] !== undefined
+export const usesTables = (): boolean => registry[TREES] !== undefined
 
-export const createTree = <V>(): Tree<V> => registry[CREATE_TREE]?.<V>() ?? new SortedList<V>()
+/** Keep the result for the life of a tree: a program may load `rxraft/table` meanwhile. */
+export const currentTrees = (): Trees => registry[TREES] ?? LISTS
