@@ -519,12 +519,12 @@ export const otherVoters = ({ members, config }: State): readonly NodeId[] =>
   serversOf({ ...members, learners: [] }).filter((id) => id !== config.id)
 
 /** Servers that are short of memory or of disk space. A follower knows only about itself. */
-export const fullServers = ({ isFull, role, config }: State): readonly NodeId[] => [
-  ...(isFull ? [config.id] : []),
-  ...(role.type === 'leader' ? role.progress : [])
-    .filter((peer) => peer.fullUntil > 0)
-    .map(({ id }) => id),
-]
+export function fullServers({ isFull, role, config }: State): readonly NodeId[] {
+  const full = isFull ? [config.id] : []
+  if (role.type === 'leader')
+    for (const peer of role.progress) if (peer.fullUntil > 0) full.push(peer.id)
+  return full
+}
 
 export const peerOf = ({ comparison }: State, id: NodeId): Peer =>
   comparison.peers.get(id) ?? UNKNOWN_PEER

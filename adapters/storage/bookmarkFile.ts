@@ -51,10 +51,10 @@ class BookmarkFile implements BookmarkPlace {
     const { fs } = this
     if (this.#isClosed) return false
     try {
-      const line = Buffer.from(lineOf(text))
+      const line = lineOf(text)
       this.#fd ??= fs.openSync(this.path, fs.constants.O_WRONLY | fs.constants.O_CREAT)
       if (this.syncs) this.#timer ??= setTimeout(() => this.#sync(), SYNC_MS)
-      return fs.writeSync(this.#fd, line, 0, line.length, 0) === line.length
+      return fs.writeSync(this.#fd, line, 0) === Buffer.byteLength(line)
     } catch {
       return false
     }

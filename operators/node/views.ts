@@ -52,19 +52,37 @@ export function status(
   countSessions: () => number,
   machineVersion: () => number = () => 0,
 ): OperatorFunction<State, Status> {
+  const versionsOf = lastVersions()
   // A server has several subscribers, and each gets every step.
   const shared = new WeakMap<State, Status>()
   return map((state) => {
     const [sessions, version] = [countSessions(), machineVersion()]
     const known = shared.get(state)
     if (known?.sessions === sessions && known.machineVersion === version) return known
-    const next = statusOf(state, sessions, version)
+    const next = statusOf(state, sessions, version, versionsOf(state))
     shared.set(state, next)
     return next
   })
 }
 
-const statusOf = (state: State, sessions: number, machineVersion: number): Status => ({
+/** Versions seldom change, and would cost more than all the rest of a status. It keeps no state, which has the log. */
+function lastVersions(): (state: State) => Status['versions'] {
+  let [config, members, peers]: unknown[] = []
+  let versions: Status['versions']
+  return (state) => {
+    if (state.config === config && state.members === members && state.comparison.peers === peers)
+      return versions
+    ;[config, members, peers] = [state.config, state.members, state.comparison.peers]
+    return (versions = knownVersions(state))
+  }
+}
+
+const statusOf = (
+  state: State,
+  sessions: number,
+  machineVersion: number,
+  versions: Status['versions'],
+): Status => ({
   id: state.config.id,
   role: state.role.type,
   term: state.term,
@@ -78,7 +96,7 @@ const statusOf = (state: State, sessions: number, machineVersion: number): Statu
   snapshots: state.snapshots.latest === undefined ? NONE : [state.snapshots.latest],
   sessions,
   machineVersion,
-  versions: knownVersions(state),
+  versions,
   difference: state.comparison.difference,
   fingerprint: state.fingerprints.taken.at(-1),
   members: state.members,
