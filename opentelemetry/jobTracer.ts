@@ -1,7 +1,7 @@
 import { context, SpanKind, trace, type Attributes } from '@opentelemetry/api'
 import type { JobTracer } from 'rxraft/coordination'
 import { markFailed, tracerFor, type TracingOptions } from './spans.ts'
-import { contextOfTrace, textOf } from './traceText.ts'
+import { contextOfTrace, IN_JOB, isFromJob, textOf } from './traceText.ts'
 
 /** The names are those of OpenTelemetry's conventions for messaging. */
 const attributesOf = (operation: 'send' | 'process', queue: string): Attributes => ({
@@ -13,6 +13,7 @@ const attributesOf = (operation: 'send' | 'process', queue: string): Attributes 
 
 /**
  * The option `tracer` of `coordinate`. A job keeps the trace in which it was added, and its handler continues it.
+ * A job that another job adds begins a trace of its own, with a link: a chain of jobs may never end.
  *
  * ```ts
  * const shop = coordinate(node, { tracer: jobTracer() })
@@ -35,13 +36,16 @@ export function jobTracer(options: TracingOptions = {}): JobTracer {
       }
     },
     attempt(queue, job, run) {
-      const parent = contextOfTrace(job.trace)
+      const stored = contextOfTrace(job.trace)
+      const sender = trace.getSpanContext(stored)
+      const parent = sender && isFromJob(sender) ? trace.deleteSpan(stored) : stored
+      const links = sender ? [{ context: sender }] : []
       const attributes = attributesOf('process', queue)
       attributes['messaging.message.id'] = String(job.id)
       attributes['rxraft.attempt'] = job.attempt
       const kind = SpanKind.CONSUMER
-      const span = tracer.startSpan(`process ${queue}`, { kind, attributes }, parent)
-      context.with(trace.setSpan(parent, span), () =>
+      const span = tracer.startSpan(`process ${queue}`, { kind, attributes, links }, parent)
+      context.with(trace.setSpan(parent, span).setValue(IN_JOB, true), () =>
         run((failure) => {
           if (failure !== undefined) markFailed(span, failure.error)
           span.end()

@@ -64,6 +64,28 @@ it('each attempt has a span, which ends with its error, its timeout or its worke
   expect(pathOf('process q', 2)).toEqual(['request', 'send q', 'process q'])
 })
 
+it.each(['add', 'currentTrace'])(
+  'a job that another one adds begins a trace of its own, with a link: %s',
+  async (way) => {
+    const { b, on, settle, flow, within, named, pathOf } = start()
+    const [traced, plain] = [b.queue<number>('q'), on('b', {}).queue<number>('q')]
+    const add = (n: number) =>
+      way === 'add' ? traced.add(n) : plain.add(n, { trace: currentTrace() })
+    record(traced.work(async ({ value }) => value < 3 && add(value + 1)))
+    await settle(within('request', () => add(1)))
+    await flow(200)
+    const runs = named('process q')
+    expect(runs.map((_, i) => pathOf('process q', i)[0])).toEqual([
+      'request',
+      'process q',
+      'process q',
+    ])
+    const traces = [named('request')[0]!, ...runs].map((span) => span.spanContext().traceId)
+    expect(new Set(traces).size).toBe(3)
+    expect(runs.map(({ links }) => links[0]!.context.traceId)).toEqual(traces.slice(0, 3))
+  },
+)
+
 it('processes with and without a tracer share a queue', async () => {
   const { a, on, settle, flow, within, pathOf } = start()
   await settle(on('b', {}).queue('plain').add('x'))
@@ -82,7 +104,7 @@ it('a job of a request without a sample gets no span', async () => {
   await settle(context.with(unsampled, () => a.queue('q').add(1)))
   const worker = record(b.queue('q').work(() => currentTrace()))
   await flow(100)
-  expect(worker.values[0]!.result).toMatch(/^00-a{32}-.{16}-00$/)
+  expect(worker.values[0]!.result).toMatch(/^00-a{32}-.{16}-00 rxraft=job$/)
   expect(spans()).toEqual([])
 })
 
