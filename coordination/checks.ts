@@ -157,7 +157,8 @@ const share = expecting(
   (value) => typeof value === 'number' && value >= 0 && value <= 1,
 )
 const laterJob = fields({ jitter: optional(share), maxLosses: optional(positive) })
-export const job = both(both(job02, laterJob), fields({ trace: optional(name) }))
+const onceFields = { onceUntil: optional(oneOf('start', 'end')), replace: optional(flag) }
+export const job = both(both(job02, laterJob), fields({ trace: optional(name), ...onceFields }))
 
 /** Earlier releases accept any `trace` in a command, so the machine must not refuse one either. */
 export const isTrace = (value: unknown): value is string => isText(value, 1, MAX_NAME_LENGTH)
@@ -178,7 +179,7 @@ export const retention = fields({
 const extended = (type: keyof typeof COMMANDS_02, later: Readonly<Record<string, Check>>): Check =>
   both(COMMANDS_02[type], fields(later))
 
-const command = byType<CommandType>({
+const COMMANDS_03 = {
   ...COMMANDS_02,
   add: extended('add', { at, jobs: listOf(laterJob), marksKnown: optional(flag) }),
   work: extended('work', {
@@ -208,6 +209,18 @@ const command = byType<CommandType>({
   deleteShared: fields({ name }),
   deleteLimit: fields({ name, isPrefix: flag }),
   listen: fields({ name }),
+}
+
+/** What version 0.3 accepts. It ignores later fields. */
+export const command03 = byType(COMMANDS_03)
+
+const command = byType<CommandType>({
+  ...COMMANDS_03,
+  add: both(COMMANDS_03.add, fields({ jobs: listOf(fields(onceFields)) })),
+  fire: both(COMMANDS_03.fire, fields({ add: optional(fields({ job: fields(onceFields) })) })),
+  upgrade: fields({ rules: oneOf(...Object.values(RULES)) }),
+  removeByOnce: fields({ name, once: name }),
+  refund: fields({ name, per: rateFields.per, cost: count, window: count }),
 })
 
 const page = fields({ name, state, limit: whole(1, 10_000), offset: optional(count) })
@@ -222,6 +235,7 @@ const query = byType<QueryType>({
   overview: fields({ name: text(0, 1024) }),
   counts: fields({ name }),
   job: fields(jobAddress),
+  jobByOnce: fields({ name, once: name }),
   jobs: page,
   laterJobs: page,
   jobsAfter: both(page, fields({ after: cursor })),

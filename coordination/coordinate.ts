@@ -3,6 +3,7 @@ import { ConfigError } from 'rxraft'
 import { runtime } from './ambient.ts'
 import * as check from './checks.ts'
 import { toPromise, type AbortOptions } from './client/calls.ts'
+import { limit, type LimitOptions, type LimitReceipt } from './client/limit.ts'
 import { Link } from './client/link.ts'
 import { createLeadership, createLock, type Leadership, type Lock } from './client/lock.ts'
 import { createNameCheck, createPlainCall } from './client/options.ts'
@@ -15,7 +16,7 @@ import { Session } from './client/session.ts'
 import { createShared, type Shared } from './client/shared.ts'
 import type { JobTracer } from './client/tracer.ts'
 import type { QueueContext } from './client/workTypes.ts'
-import { RULES, type LimitResult, type Overview, type Rate } from './protocol.ts'
+import { RULES, type Overview } from './protocol.ts'
 import type { CoordinationNode } from './server/node.ts'
 
 export interface CoordinateOptions {
@@ -45,11 +46,6 @@ export interface CoordinateOptions {
   readonly tracer?: JobTracer | undefined
 }
 
-export interface LimitOptions extends Rate, AbortOptions {
-  /** How much of `max` this call uses. With 0 it only looks. Default: 1. */
-  readonly cost?: number
-}
-
 /** Each kind has names of its own, of 1 to 1,024 characters. */
 export interface Coordinator {
   /** `expression` is a cron expression of five fields, or of six with the seconds first. */
@@ -60,7 +56,7 @@ export interface Coordinator {
   leader(name: string): Leadership
   queue<T = unknown, R = unknown>(name: string): Queue<T, R>
   /** Allows `max` calls in the `per` ms from the first one on. Refused calls do not count. Each `per` counts on its own. */
-  limit(name: string, options: LimitOptions): Promise<LimitResult>
+  limit(name: string, options: LimitOptions): Promise<LimitReceipt>
   /** Ends the windows of a name, or with `isPrefix` of all names that begin with it. Resolves with their number. */
   deleteLimit(
     name: string,
@@ -135,13 +131,7 @@ function createCoordinator(context: Omit<QueueContext, 'name'>): Coordinator {
     lock: (name) => createLock({ ...contextOf(name), kind: 'lock' }),
     leader: (name) => createLeadership({ ...contextOf(name), kind: 'leader' }),
     queue: (name) => createQueue(contextOf(name), producer),
-    async limit(name, options) {
-      checkNames('limit', options)
-      check.rate(options, 'options')
-      const { per, max, cost = 1 } = options
-      check.whole(0, max)(cost, 'cost')
-      return toPromise(link.send({ type: 'limit', name, per, max, cost }), options)
-    },
+    limit: (name, options) => limit({ link, name, checkNames, call }, options),
     async deleteLimit(name, options = {}) {
       checkNames('deleteLimit', options)
       const { isPrefix = false } = options

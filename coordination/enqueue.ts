@@ -1,7 +1,14 @@
 import { ConfigError, type PartContext } from 'rxraft'
 import { createNameCheck } from './client/options.ts'
 import { newJob } from './newJob.ts'
-import { PART, RULES, type Command, type JobOptions, type Result } from './protocol.ts'
+import {
+  needsThirdRules,
+  PART,
+  RULES,
+  type Command,
+  type JobOptions,
+  type Result,
+} from './protocol.ts'
 
 const checkNames = /* @__PURE__ */ createNameCheck(false)
 
@@ -43,8 +50,9 @@ export function enqueue<T>(
   }
   const jobs = [newJob({ wallClock }, value, options)]
   const command: Command = { type: 'add', name: queue, jobs, ...(now !== undefined && { at: now }) }
-  // The rules of 0.2 would drop these options, and no server of 0.2 can apply this command.
-  if (now === undefined && (options?.jitter ?? options?.maxLosses) !== undefined) {
+  // Earlier rules would drop these options, and no server with only those rules can apply this command.
+  if (jobs.some(needsThirdRules)) context.callService(PART, { type: 'upgrade', rules: RULES.third })
+  else if (now === undefined && (options?.jitter ?? options?.maxLosses) !== undefined) {
     context.callService(PART, { type: 'upgrade', rules: RULES.first })
   }
   return (context.callService(PART, command) as Result<'add'>).value[0]!

@@ -5,18 +5,14 @@ export type { Job } from './client/attempt.ts'
 export type { AbortOptions, Work } from './client/calls.ts'
 export type { CoordinationClient } from './client/presence.ts'
 export type { Held, Holder, HoldOptions, Leadership, Lock } from './client/lock.ts'
-export type { AddOptions, Queue } from './client/queue.ts'
+export type { LimitOptions, LimitReceipt } from './client/limit.ts'
+export type { AddOptions, JobName, Queue } from './client/queue.ts'
 export type { Firing, RunOptions, Schedule, ScheduleOptions } from './client/schedule.ts'
 export type { Shared } from './client/shared.ts'
 export type { TimetableOptions } from './client/timetable.ts'
 export type { JobTracer } from './client/tracer.ts'
 export type { AttemptResult, WorkOptions } from './client/workTypes.ts'
-export {
-  coordinate,
-  type CoordinateOptions,
-  type Coordinator,
-  type LimitOptions,
-} from './coordinate.ts'
+export { coordinate, type CoordinateOptions, type Coordinator } from './coordinate.ts'
 export { enqueue } from './enqueue.ts'
 export { ClaimLost, JobFailed, JobNotFound, LockBusy, RetryLater } from './errors.ts'
 export { coordination, type CoordinationState } from './machine/memory.ts'
@@ -33,6 +29,7 @@ export type {
   JobState,
   LimitResult,
   LockInfo,
+  OnceUntil,
   Overview,
   QueueEvent,
   QueueInfo,

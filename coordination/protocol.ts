@@ -4,13 +4,15 @@
 export const PART = 'coordination'
 
 /** The rules that the command `upgrade` switches to. Those of version 0.2 have no number. */
-export const RULES = { first: 1, second: 2 } as const
+export const RULES = { first: 1, second: 2, third: 3 } as const
 
 /** At most `max` in a window of `per` ms. */
 export interface Rate {
   readonly per: number
   readonly max: number
 }
+
+export type OnceUntil = 'start' | 'end'
 
 export interface JobOptions {
   /** Jobs with the same key run one at a time, in the order in which they were added. Default: none. */
@@ -19,6 +21,10 @@ export interface JobOptions {
   readonly delay?: number | undefined
   /** Adds nothing if the queue remembers a job with this text, and returns that job's id. Default: none. */
   readonly once?: string | undefined
+  /** The queue forgets `once` at the job's first `start`, or at its `end`: done, or failed for good. Default: see `onceFor`. */
+  readonly onceUntil?: OnceUntil | undefined
+  /** Adds the job although `once` is known. Removes the earlier job, unless that runs or is done. Default: `false`. */
+  readonly replace?: boolean | undefined
   /** Higher priorities start first, from -1,000,000 to 1,000,000. Default: 0. */
   readonly priority?: number | undefined
   /** The job fails for good after this many errors. Default: 3. */
@@ -39,6 +45,10 @@ export interface JobOptions {
 export interface NewJob extends Omit<JobOptions, 'runAt'> {
   readonly value: Uint8Array
 }
+
+/** Earlier rules ignore these options. */
+export const needsThirdRules = ({ onceUntil, replace }: NewJob): boolean =>
+  onceUntil !== undefined || replace === true
 
 /** How an attempt ended: with a result if the job is done. */
 export interface Report {
@@ -117,6 +127,8 @@ export interface JobInfo<T = unknown, R = unknown, P = unknown> {
   readonly finishedAt?: number | undefined
   /** When the delay or backoff of a delayed job ends, by the clock of a server. Only `get` and `jobs` give it. */
   readonly dueAt?: number
+  /** The option `once` of the job. Only `get` and `jobs` give it. */
+  readonly once?: string
   /** Its place in a list of `jobs`, for the option `after`. */
   readonly cursor?: string
 }
@@ -186,7 +198,8 @@ export type TakenJob = readonly [
   attempt: number,
   value: Uint8Array,
   key: string | undefined,
-  trace?: string,
+  trace?: string | undefined,
+  isLastAttempt?: boolean,
 ]
 
 /** The jobs that a queue has in each state. */
@@ -316,8 +329,11 @@ interface Commands {
   observe: [JobAddress, JobChange]
   retry: [JobAddress & Dated, boolean]
   remove: [JobAddress, boolean]
+  removeByOnce: [Named & { once: string }, boolean]
   pause: [Named & { isPaused: boolean }, undefined]
-  limit: [Named & Rate & { cost: number }, LimitResult]
+  /** The third rules add the rest of the window, and its number if one is open. */
+  limit: [Named & Rate & { cost: number }, LimitResult & { resetAfter?: number; window?: number }]
+  refund: [Named & { per: number; cost: number; window: number }, boolean]
   /** The result is the present value if it does not have the expected version. Version 0 expects no value. */
   set: [Named & { value: Uint8Array; version?: number }, Versioned | undefined]
   /** `after` is the time up to which no firing is left. */
@@ -362,6 +378,7 @@ interface Queries {
   overview: [Named, Overview]
   counts: [Named, QueueInfo]
   job: [JobAddress, { job: EncodedJob | undefined }]
+  jobByOnce: [Named & { once: string }, { job: EncodedJob | undefined }]
   jobs: [Named & { state: JobState; limit: number; offset?: number }, EncodedJob[]]
   laterJobs: Queries['jobs']
   jobsAfter: [

@@ -21,9 +21,11 @@ export interface Job<T> extends Held {
   readonly key: string | undefined
   /** 1 at the first start. */
   readonly attempt: number
+  /** An error of this attempt fails the job for good. Absent until every member runs a version after 0.3. */
+  readonly isLastAttempt?: boolean
   /** The trace that was stored with the job, if any. */
   readonly trace?: string
-  /** Stores how far the job has come. A value replaces an earlier one that is not sent yet. */
+  /** Stores how far the job has come. A value replaces an earlier one that is not sent yet. The job keeps the last. */
   readonly progress: (progress: unknown) => void
 }
 
@@ -55,8 +57,9 @@ export class Attempt<T, R> implements ClaimObserver {
   #run: Run<R> | undefined
   #timer: Subscription | undefined
   #endSpan: ((failure?: { readonly error: unknown }) => void) | undefined
-  /** The latest progress, while one is on its way. */
-  #progress: Uint8Array | undefined
+  #isSendingProgress = false
+  /** The latest progress, while an earlier one is on its way. */
+  #unsentProgress: Uint8Array | undefined
 
   constructor(
     private readonly owner: AttemptOwner<T, R>,
@@ -89,18 +92,19 @@ export class Attempt<T, R> implements ClaimObserver {
   }
 
   setProgress(value: unknown): void {
-    const isSending = this.#progress !== undefined
-    this.#progress = encodeValue(value)
-    if (!isSending) this.#sendProgress(this.#progress)
+    const progress = encodeValue(value)
+    if (this.#isOver) return
+    this.#unsentProgress = progress
+    if (!this.#isSendingProgress) this.#sendProgress()
   }
 
-  #sendProgress(progress: Uint8Array): void {
-    if (this.#isOver) return
+  #sendProgress(): void {
+    const progress = this.#unsentProgress
+    this.#isSendingProgress = progress !== undefined
+    if (progress === undefined) return
+    this.#unsentProgress = undefined
     const { link, name } = this.owner
-    const onEnd = (): void => {
-      if (this.#progress === progress) this.#progress = undefined
-      else this.#sendProgress(this.#progress!)
-    }
+    const onEnd = (): void => this.#sendProgress()
     link
       .deliver({ type: 'progress', name, id: this.id, fence: this.fence, progress })
       .subscribe({ next: onEnd, error: onEnd })
@@ -183,6 +187,8 @@ export class Attempt<T, R> implements ClaimObserver {
     if (this.#isOver) return false
     this.#isOver = true
     this.#timer?.unsubscribe()
+    // Commands keep their order, so the last progress arrives before the report.
+    this.#sendProgress()
     this.#endSpan?.(failure)
     return true
   }
@@ -206,12 +212,14 @@ class RunningJob<T> implements Job<T> {
   readonly progress: Job<T>['progress']
   declare readonly signal: AbortSignal
   declare readonly trace?: string
+  declare readonly isLastAttempt?: boolean
   readonly #source: Pick<Attempt<T, unknown>, 'controller'>
 
   constructor(source: Pick<Attempt<T, unknown>, 'controller' | 'taken' | 'value' | 'setProgress'>) {
     ;[this.id, this.fence, this.attempt, , this.key] = source.taken
     this.value = source.value as T
     if (source.taken[5] !== undefined) this.trace = source.taken[5]
+    if (source.taken[6] !== undefined) this.isLastAttempt = source.taken[6]
     this.progress = (value) => source.setProgress(value)
     this.#source = source
     Object.defineProperty(this, 'signal', RunningJob.#signal)

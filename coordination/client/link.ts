@@ -93,8 +93,8 @@ export class Link {
   readonly presence: Presence
   /** Emits when the node stops or the client is closed, but never for a client of servers of version 0.2. */
   readonly closed$: Observable<unknown>
-  /** False as long as the cluster may have the rules of version 0.2. */
-  isUpgraded = false
+  /** The cluster has at least these rules. 0 stands for those of version 0.2. */
+  rules = 0
   /** The first commands wait for this. */
   #probed$: Observable<unknown> | undefined
   /** The latest refusal, while the machine has not reached the version that brings coordination. */
@@ -122,6 +122,11 @@ export class Link {
       hasBegun,
       rules,
     )
+  }
+
+  /** False as long as the cluster may have the rules of version 0.2. */
+  get isUpgraded(): boolean {
+    return this.rules > 0
   }
 
   /** No command has been sent, because the machine does not have coordination yet. */
@@ -152,14 +157,14 @@ export class Link {
     }).pipe(map((result) => (this.#noteRules(result) as Result<T>).value))
   }
 
-  /** Subscribes to a call that version 0.2 lacks, once the cluster has today's rules. */
-  afterUpgrade<T>(call: Observable<T>): Observable<T> {
+  /** Subscribes to a call that earlier rules lack, once the cluster has the wanted ones. */
+  afterUpgrade<T>(call: Observable<T>, wanted: number = RULES.first): Observable<T> {
     return defer(() => {
-      if (this.isUpgraded) return call
+      if (this.rules >= wanted) return call
       let error: Error = new Timeout(this.timeout, 'none')
-      const probe$ = this.#probe().pipe(tap(() => (error = oldRules())))
-      return laterProbes(probe$, this.timeout, this.scheduler).pipe(
-        concatMap(() => (this.isUpgraded ? call : throwError(() => error))),
+      const probe$ = this.#probe().pipe(tap(() => (error = oldRules(wanted))))
+      return laterProbes(probe$, this.timeout, this.scheduler, wanted).pipe(
+        concatMap(() => (this.rules >= wanted ? call : throwError(() => error))),
       )
     })
   }
@@ -281,8 +286,9 @@ export class Link {
   }
 
   #noteRules(result: unknown): Result {
-    if (!this.isUpgraded && (result as Result).rules !== undefined) {
-      this.isUpgraded = true
+    const { rules = 0 } = result as Result
+    if (rules > this.rules) {
+      this.rules = rules
       this.presence.open()
     }
     return result as Result
@@ -339,10 +345,10 @@ const isPending = (error: unknown): boolean =>
 const isFull = (error: unknown): boolean =>
   isRaftError(error) && 'kind' in error && error.kind === 'over-limit'
 
-const oldRules = (): ConfigError =>
+const oldRules = (wanted: number): ConfigError =>
   new ConfigError(
     "the version of the cluster's coordination",
-    '0.2',
+    wanted === RULES.first ? '0.2' : '0.3 or earlier',
     'a later one for this call: upgrade every member, and start or remove those that are down',
   )
 
@@ -363,7 +369,10 @@ const explainWatchError = (error: unknown): unknown =>
 const KEYS_ONLY = /a key should be a text|should be 'get' or 'list'|a prefix should be a string/
 
 const explainOldServer = catchError<unknown, never>((error: unknown) => {
-  if (isRaftError(error) && error.message.includes('type is "laterJobs"')) throw oldRules()
+  if (isRaftError(error) && error.message.includes('type is "laterJobs"'))
+    throw oldRules(RULES.first)
+  if (isRaftError(error) && error.message.includes('type is "jobByOnce"'))
+    throw oldRules(RULES.third)
   if (!isRaftError(error) || !KEYS_ONLY.test(error.message)) throw error
   throw new ConfigError('the version of rxraft serve', '0.1', '0.2 or later on every member')
 })

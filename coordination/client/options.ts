@@ -8,6 +8,8 @@ export const JOB_OPTIONS = [
   'key',
   'delay',
   'once',
+  'onceUntil',
+  'replace',
   'priority',
   'attempts',
   'backoff',
@@ -103,6 +105,7 @@ const PLAIN_CALLS = [
   'set',
   'update',
   'unschedule',
+  'refund',
 ] as const
 
 const checkPlain = optionCheck(Object.fromEntries(PLAIN_CALLS.map((call) => [call, 'signal'])), {

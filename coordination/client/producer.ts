@@ -1,6 +1,6 @@
-import { filter, Subject, take, type Subscription } from 'rxjs'
+import { filter, of, Subject, take, type Subscription } from 'rxjs'
 import { isRaftError, Timeout } from 'rxraft'
-import type { NewJob } from '../protocol.ts'
+import { needsThirdRules, RULES, type NewJob } from '../protocol.ts'
 import type { Link } from './link.ts'
 import { BATCH_BYTES } from './values.ts'
 
@@ -18,6 +18,8 @@ interface Batch {
   readonly name: string
   readonly jobs: NewJob[]
   readonly calls: Call[]
+  /** The cluster may still have rules that would ignore an option of these jobs. */
+  readonly awaitsRules: boolean
   bytes: number
 }
 
@@ -26,7 +28,7 @@ const sizeOf = ({ value, key = '', once = '', trace = '' }: NewJob): number =>
 
 /** Packs the jobs that a process adds to a queue in one turn into one command, in their order. */
 export class Producer {
-  readonly #waiting: Batch[] = []
+  #waiting: Batch[] = []
   /** The last batch of each queue, until it is sent. */
   readonly #open = new Map<string, Batch>()
   #inFlight = 0
@@ -35,6 +37,7 @@ export class Producer {
   readonly #finished$ = new Subject<void>()
   #stopTask: Subscription | undefined
   #isStopping = false
+  #isAwaitingRules = false
 
   constructor(private readonly link: Link) {}
 
@@ -42,11 +45,12 @@ export class Producer {
   add(name: string, jobs: readonly NewJob[]): Promise<number[]> {
     const bytes = jobs.reduce((sum, job) => sum + sizeOf(job), 0)
     const open = this.#open.get(name)
+    const awaitsRules = this.link.rules < RULES.third && jobs.some(needsThirdRules)
     const fits =
-      open !== undefined &&
+      open?.awaitsRules === awaitsRules &&
       open.bytes + bytes <= BATCH_BYTES &&
       open.jobs.length + jobs.length <= BATCH_JOBS
-    const batch = fits ? open : this.#openBatch(name)
+    const batch = fits ? open : this.#openBatch(name, awaitsRules)
     for (const job of jobs) batch.jobs.push(job)
     batch.bytes += bytes
     return new Promise((resolve, reject) =>
@@ -54,8 +58,8 @@ export class Producer {
     )
   }
 
-  #openBatch(name: string): Batch {
-    const batch = { name, jobs: [], calls: [], bytes: 0 }
+  #openBatch(name: string, awaitsRules: boolean): Batch {
+    const batch = { name, jobs: [], calls: [], awaitsRules, bytes: 0 }
     this.#open.set(name, batch)
     this.#unfinished.add(batch)
     if (!this.#isStopping) this.#stopTask ??= this.link.onStop(() => this.#onStop())
@@ -82,12 +86,30 @@ export class Producer {
   }
 
   readonly #flush = (): void => {
-    while (this.#inFlight < WINDOW * BATCH_JOBS && this.#waiting.length > 0)
-      this.#send(this.#shift())
+    while (this.#inFlight < WINDOW * BATCH_JOBS && this.#waiting.length > 0) {
+      if (this.#waiting[0]!.awaitsRules && this.link.rules < RULES.third) return this.#awaitRules()
+      this.#send(this.#close(this.#waiting.shift()!))
+    }
   }
 
-  #shift(): Batch {
-    const batch = this.#waiting.shift()!
+  /** Later jobs wait too, which keeps their order. */
+  #awaitRules(): void {
+    if (this.#isAwaitingRules) return
+    this.#isAwaitingRules = true
+    const goOn = (): void => {
+      this.#isAwaitingRules = false
+      this.link.atEndOfTurn(this.#flush)
+    }
+    this.link.afterUpgrade(of(true), RULES.third).subscribe({
+      next: goOn,
+      error: (error: unknown) => {
+        this.#failWaiting(error, ({ awaitsRules }) => awaitsRules)
+        goOn()
+      },
+    })
+  }
+
+  #close(batch: Batch): Batch {
     if (this.#open.get(batch.name) === batch) this.#open.delete(batch.name)
     return batch
   }
@@ -110,19 +132,21 @@ export class Producer {
       },
       error: (error: unknown) => {
         for (const { reject } of calls) reject(error)
+        // Otherwise each window would wait for a timeout of its own.
         if (isRaftError(error) && ['timeout', 'unreachable'].includes(error.code))
-          this.#failWaiting()
+          this.#failWaiting(
+            new Timeout(this.link.timeout, 'none', 'earlier jobs could not be added'),
+          )
         onEnd()
       },
     })
   }
 
-  /** Otherwise each window would wait for a timeout of its own. */
-  #failWaiting(): void {
-    const error = new Timeout(this.link.timeout, 'none', 'earlier jobs could not be added')
-    while (this.#waiting.length > 0) {
-      const batch = this.#shift()
-      for (const { reject } of batch.calls) reject(error)
+  #failWaiting(error: unknown, isAffected: (batch: Batch) => boolean = () => true): void {
+    const failed = this.#waiting.filter(isAffected)
+    this.#waiting = this.#waiting.filter((batch) => !isAffected(batch))
+    for (const batch of failed) {
+      for (const { reject } of this.#close(batch).calls) reject(error)
       this.#finish(batch)
     }
   }

@@ -20,6 +20,7 @@ import { JobFailed, JobNotFound } from '../errors.ts'
 import { newJob } from '../newJob.ts'
 import {
   LISTEN_PERIOD,
+  RULES,
   type EncodedJob,
   type Failure,
   type JobInfo,
@@ -44,6 +45,9 @@ export interface AddOptions extends JobOptions, AbortOptions {
   readonly onDuplicate?: ((id: number) => void) | undefined
 }
 
+/** Names a job by its id, or by its `once` for as long as the queue remembers that. */
+export type JobName = number | { readonly once: string }
+
 /** Jobs with values of type `T` and results of type `R`. */
 export interface Queue<T, R = unknown> {
   /** Resolves with the id of the job once a majority of the servers has it on disk. */
@@ -63,7 +67,7 @@ export interface Queue<T, R = unknown> {
     name: string,
     expression: string,
     value: T,
-    options?: ScheduleOptions & Omit<JobOptions, 'once' | 'runAt'>,
+    options?: ScheduleOptions & Omit<JobOptions, 'once' | 'onceUntil' | 'replace' | 'runAt'>,
   ): Observable<Firing>
   /**
    * Runs jobs, and emits the end of each attempt once it is committed. The last value of `handle` is the result, and an
@@ -89,7 +93,7 @@ export interface Queue<T, R = unknown> {
   watch(id: number): Observable<JobInfo<T, R>>
   /** Emits each change of a job's state, from a moment after subscribing on. A lost connection loses events. Cold. */
   readonly events$: Observable<QueueEvent>
-  get(id: number, options?: AbortOptions): Promise<JobInfo<T, R> | undefined>
+  get(job: JobName, options?: AbortOptions): Promise<JobInfo<T, R> | undefined>
   /**
    * Lists the jobs in a state: at most `limit` (default 100), and about 1 MiB. The list begins behind the job whose
    * `cursor` is `after`, even if that job has left. `offset` leaves out that many jobs, and takes time to count them.
@@ -106,8 +110,8 @@ export interface Queue<T, R = unknown> {
   counts(options?: AbortOptions): Promise<QueueInfo>
   /** Puts a failed job at the end of the queue, with all its attempts. Resolves with false for any other job. */
   retry(id: number, options?: AbortOptions): Promise<boolean>
-  /** Removes a job in any state, and aborts it if it runs. Resolves with false if there is none. */
-  remove(id: number, options?: AbortOptions): Promise<boolean>
+  /** Removes a job in any state, and aborts it if it runs. By `once`, it also forgets that text. Resolves with false if there is none. */
+  remove(job: JobName, options?: AbortOptions): Promise<boolean>
   /** Retries all jobs that have failed so far, and resolves with their number. */
   retryAll(options?: AbortOptions): Promise<number>
   /** Removes all jobs that are in a state, and resolves with their number. */
@@ -194,7 +198,10 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
     },
     watch: (id) => watchJob(context, id),
     async get(id, options) {
-      const { job } = await call('get', link.query({ type: 'job', name, id }), options)
+      const found$ = isByOnce(id)
+        ? link.query({ type: 'jobByOnce', name, once: id.once })
+        : link.query({ type: 'job', name, id })
+      const { job } = await call('get', found$, options)
       return job && decodeJob(job)
     },
     async jobs(state, options = {}) {
@@ -214,7 +221,7 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
     counts: (options) => call('counts', link.query({ type: 'counts', name }), options),
     retry: (id, options) =>
       call('retry', link.send({ type: 'retry', name, id, at: link.wallClock() }), options),
-    remove: (id, options) => call('remove', link.send({ type: 'remove', name, id }), options),
+    remove: (id, options) => call('remove', removeJob(context, id), options),
     retryAll: (options) =>
       call('retryAll', link.sendAll({ type: 'retryAll', name, at: link.wallClock() }), options),
     removeAll: (state, options) =>
@@ -225,6 +232,14 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
       call('resume', link.send({ type: 'pause', name, isPaused: false }), options),
   }
 }
+
+const isByOnce = (job: JobName): job is Exclude<JobName, number> =>
+  typeof job === 'object' && job !== null
+
+const removeJob = ({ link, name }: QueueContext, id: JobName): Observable<boolean> =>
+  isByOnce(id)
+    ? link.afterUpgrade(link.send({ type: 'removeByOnce', name, once: id.once }), RULES.third)
+    : link.send({ type: 'remove', name, id })
 
 function eventsOf({ link, name }: QueueContext): Observable<QueueEvent> {
   const events$ = link.changes({ type: 'events', name }).pipe(mergeMap((events) => events ?? []))

@@ -15,7 +15,7 @@ import {
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
-import { RULES, type Command, type Result } from '../protocol.ts'
+import type { Command, Result } from '../protocol.ts'
 
 /** Changes nothing, in any version. Its result names the rules, and it makes the servers switch if they can. */
 export const PROBE: Command = {
@@ -31,7 +31,7 @@ const LATER_DELAY = 250
 const untilUpgraded = (
   probes: Observable<Result>,
   end$: Observable<unknown>,
-  wanted: number = RULES.first,
+  wanted: number,
 ): Observable<unknown> =>
   probes.pipe(
     takeWhile(({ rules = 0 }) => rules < wanted),
@@ -66,8 +66,10 @@ export const laterProbes = (
   probe: Observable<Result>,
   ms: number,
   scheduler: SchedulerLike,
+  wanted: number,
 ): Observable<unknown> =>
   untilUpgraded(
     probe.pipe(repeat({ delay: () => timer(LATER_DELAY, scheduler) })),
     timer(ms, scheduler),
+    wanted,
   )

@@ -1,19 +1,27 @@
 import type { PartContext } from 'rxraft'
-import { checkCommand } from '../checks.ts'
+import { checkCommand, command03 } from '../checks.ts'
 import { RULES, type Command, type CommandType, type Result, type ResultOf } from '../protocol.ts'
 import { loseJob, releaseJob, setProgress } from './attempts.ts'
 import { changeAll, deleteQueue } from './bulk.ts'
 import { releaseRemoved } from './jobs.ts'
-import { deleteLimit, limit } from './limits.ts'
+import { closeWindow, deleteLimit, limit, refund } from './limits.ts'
 import { acquire, releaseLock } from './locks.ts'
-import { addJobs, endDelay, listen, observeJob, removeJob, retryJob } from './queues.ts'
+import {
+  addJobs,
+  endDelay,
+  listen,
+  observeJob,
+  removeByOnce,
+  removeJob,
+  retryJob,
+} from './queues.ts'
 import { age, expire, trim } from './retention.ts'
 import { fire, schedule, unschedule } from './schedules.ts'
 import { checkSession, markGone, renew } from './sessions.ts'
 import { deleteShared, setShared } from './shared.ts'
 import type { Claim, Tables, TimerSubject } from './tables.ts'
 import { tick } from './timers.ts'
-import { hasWork, queueOf, Transaction } from './transaction.ts'
+import { Transaction } from './transaction.ts'
 import { asVersion02 } from './version02.ts'
 import { work } from './workers.ts'
 
@@ -24,7 +32,8 @@ export function applyCommand(tables: Tables, command: Command, context: PartCont
   if (!tx.isUpgraded && context.now !== undefined)
     applyRule(tx, { type: 'upgrade', rules: RULES.first })
   const isCurrent = tx.isUpgraded || command?.type === 'upgrade'
-  if (isCurrent) checkCommand(command)
+  if (tx.hasThirdRules || command?.type === 'upgrade') checkCommand(command)
+  else if (isCurrent) command03(command, 'command')
   return tx.finish(applyRule(tx, isCurrent ? command : asVersion02(command)))
 }
 
@@ -46,11 +55,13 @@ const RULE_OF: { [T in CommandType]: (tx: Transaction, command: Command<T>) => R
   listen: (tx, { name }) => listen(tx, name),
   retry: (tx, { name, id, at }) => retryJob(tx, name, id, at),
   remove: (tx, { name, id }) => removeJob(tx, name, id),
+  removeByOnce,
   retryAll: changeAll,
   removeAll: changeAll,
   pause: (tx, { name, isPaused }) => void (tx.queue(name).isPaused = isPaused),
   deleteQueue: (tx, { name }) => deleteQueue(tx, name),
   limit,
+  refund,
   deleteLimit,
   set: setShared,
   deleteShared: (tx, { name }) => deleteShared(tx, name),
@@ -77,10 +88,8 @@ function onTimer(tx: Transaction, subject: TimerSubject): void {
     case 'once':
       return tx.tables.once.delete([name, subject[2]])
     case 'limit':
-      return tx.tables.windows.delete(subject)
     case 'rate':
-      if (hasWork(queueOf(tx.tables, name))) tx.publish('queue', name, true)
-      return tx.tables.windows.delete(subject)
+      return closeWindow(tx, subject)
   }
 }
 

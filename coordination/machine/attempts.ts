@@ -3,6 +3,7 @@
 import { LONE_SURROGATE } from '../checks.ts'
 import type { Command, QueueTotals, Report, ReportedState } from '../protocol.ts'
 import { releaseRemoved, replaceJob } from './jobs.ts'
+import { releaseOnce } from './once.ts'
 import { trim } from './retention.ts'
 import type { JobRow, QueueRow } from './tables.ts'
 import { setTimerAfter } from './timers.ts'
@@ -82,9 +83,13 @@ export function finish(
   if (job.failure !== undefined) done.failure = undefined
   if (job.trace !== undefined) done.trace = undefined
   replaceJob(tx, queue, job, done)
-  if (job.once !== undefined) setTimerAfter(tx, ['once', queue.name, job.once], onceFor)
+  const endsNow = job.onceUntil === 'end' || (tx.hasThirdRules && onceFor === 0)
+  releaseOnce(tx, queue.name, job, endsNow ? undefined : onceFor)
   return 'done'
 }
+
+/** Whether an error of the running attempt fails the job for good. */
+export const isLastAttempt = ({ errors, attempts }: JobRow): boolean => errors + 1 >= attempts
 
 function fail(
   tx: Transaction,
@@ -94,12 +99,13 @@ function fail(
   at: number | undefined,
 ): ReportedState {
   const errors = job.errors + 1
-  const state = isFinal || errors >= job.attempts ? 'failed' : 'delayed'
+  const state = isFinal || isLastAttempt(job) ? 'failed' : 'delayed'
   const details = tx.isUpgraded && {
     failure: failure && copyBytes(failure),
     ...(state === 'failed' && { order: ++queue.lastOrder, finishedAt: at }),
   }
   replaceJob(tx, queue, job, { ...job, state, session: undefined, errors, error, ...details })
+  if (state === 'failed' && job.onceUntil === 'end') releaseOnce(tx, queue.name, job)
   if (state === 'delayed') setTimerAfter(tx, ['job', queue.name, job.id], retryAfter)
   else if (tx.hasSecondRules) {
     const { totals = NO_TOTALS } = queue

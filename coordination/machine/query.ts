@@ -1,5 +1,13 @@
 import { checkQuery } from '../checks.ts'
-import type { EncodedJob, LockInfo, Overview, Query, QueryResult, QueueInfo } from '../protocol.ts'
+import {
+  RULES,
+  type EncodedJob,
+  type LockInfo,
+  type Overview,
+  type Query,
+  type QueryResult,
+  type QueueInfo,
+} from '../protocol.ts'
 import {
   cursorOf,
   describeJob,
@@ -9,9 +17,11 @@ import {
   sizeOf,
   waitingByPriority,
 } from './jobs.ts'
+import { idByOnce } from './once.ts'
 import { sharedOf } from './shared.ts'
 import { grows, spaceUses, surplus } from './space.ts'
 import type { JobRow, Key, QueueRow, Tables } from './tables.ts'
+import { dueOf } from './timers.ts'
 import { countersOf, hasWork, queueOf } from './transaction.ts'
 
 /** A list of jobs ends after about this many bytes, so that it fits into a response. */
@@ -28,9 +38,12 @@ export function answerQuery(tables: Tables, query: Query): QueryResult {
       return overview(tables, query.name)
     case 'counts':
       return describeQueue(tables, queueOf(tables, query.name))
-    case 'job': {
-      const job = tables.jobs.get([query.name, query.id])
-      return { job: job && showJob(tables, query.name, job) }
+    case 'job':
+      return findJob(tables, query.name, query.id)
+    case 'jobByOnce': {
+      const { clock, rules } = countersOf(tables)
+      const state = { tables, clock, hasThirdRules: rules === RULES.third }
+      return findJob(tables, query.name, idByOnce(state, query.name, query.once))
     }
     case 'jobs':
     case 'laterJobs':
@@ -96,18 +109,29 @@ function headsOf(tables: Tables, name: string): JobRow[] {
   return heads
 }
 
+function findJob(tables: Tables, name: string, id: number | undefined): QueryResult<'job'> {
+  const job = id === undefined ? undefined : tables.jobs.get([name, id])
+  return { job: job && showJob(tables, name, job) }
+}
+
 /** Adds what no result of a command may contain, since the rules fix those. */
 function showJob(tables: Tables, name: string, job: JobRow): EncodedJob {
   const dueAt = job.state === 'delayed' ? dueAtOf(tables, name, job) : undefined
-  return { ...describeJob(tables, job), ...(dueAt !== undefined && { dueAt }) }
+  const { once } = job
+  return {
+    ...describeJob(tables, job),
+    ...(dueAt !== undefined && { dueAt }),
+    ...(once && { once }),
+  }
 }
 
 function dueAtOf(tables: Tables, name: string, job: JobRow): number | undefined {
-  const { isStarted, time } = tables.timers.get(['job', name, job.id])!
+  const timer = tables.timers.get(['job', name, job.id])!
+  const due = dueOf(tables, timer)
   const { now, wall } = countersOf(tables).clock
-  if (isStarted) return wall === undefined ? undefined : wall + time - now
+  if (due < Infinity) return wall === undefined ? undefined : wall + due - now
   // The next tick starts the timer. Until then, only the first delay has a known beginning.
-  return job.attempt === 0 && job.addedAt !== undefined ? job.addedAt + time : undefined
+  return job.attempt === 0 && job.addedAt !== undefined ? job.addedAt + timer.time : undefined
 }
 
 type Page = Query<'jobs' | 'laterJobs' | 'jobsAfter'>

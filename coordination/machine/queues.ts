@@ -9,28 +9,34 @@ import {
   type ResultOf,
 } from '../protocol.ts'
 import { changeOf, processOf, readyState, replaceJob } from './jobs.ts'
+import { assignOnce, idByOnce, releaseOnce } from './once.ts'
 import type { JobRow, QueueRow } from './tables.ts'
-import { setTimerAfter } from './timers.ts'
+import { dueJobs, setTimerAfter } from './timers.ts'
 import { copyBytes, type Transaction, type Writable } from './transaction.ts'
 import { without } from './version02.ts'
 
 export function addJob(tx: Transaction, queue: QueueRow, job: NewJob, at?: number): number {
   const { key, once, delay = 0 } = job
   const { name } = queue
-  const known = once === undefined ? undefined : tx.tables.once.get([name, once])
-  if (known !== undefined) return known
+  const known = once === undefined ? undefined : idByOnce(tx, name, once)
+  if (known !== undefined) {
+    if (!tx.hasThirdRules || job.replace !== true) return known
+    const state = tx.tables.jobs.get([name, known])?.state
+    if (state !== 'running' && state !== 'done') removeJob(tx, name, known)
+  }
   skipLostIds(tx, queue)
   const id = ++queue.lastId
   const state = delay > 0 ? 'delayed' : readyState(tx, name, id, key)
   const row = rowOf(job, { id, state, order: ++queue.lastOrder, addedAt: at })
   if (tx.hasSecondRules && isTrace(job.trace)) row.trace = job.trace
+  if (tx.hasThirdRules && job.onceUntil !== undefined) row.onceUntil = job.onceUntil
   replaceJob(
     tx,
     queue,
     undefined,
     tx.isUpgraded ? row : without(row, 'addedAt', 'startedAt', 'finishedAt'),
   )
-  if (once !== undefined) tx.tables.once.set([name, once], id)
+  if (once !== undefined) assignOnce(tx, name, once, id)
   if (delay > 0) setTimerAfter(tx, ['job', name, id], delay)
   return id
 }
@@ -103,6 +109,12 @@ export function endDelay(tx: Transaction, name: string, id: number): void {
   replaceJob(tx, tx.queue(name), job, { ...job, state, ...readyAt(tx) })
 }
 
+/** A worker takes jobs faster than ticks end their delays. */
+export function endDueDelays(tx: Transaction, { name, delayed }: QueueRow, most: number): void {
+  if (!tx.hasThirdRules || delayed === 0 || most === 0) return
+  for (const id of dueJobs(tx, name, most)) endDelay(tx, name, id)
+}
+
 /** The first rules accept a retry with any `at`, so no check has seen it. */
 const readyAt = ({ hasSecondRules, clock }: Transaction, at?: number) =>
   hasSecondRules && { readyAt: Number.isSafeInteger(at) ? at : clock.wall }
@@ -132,7 +144,16 @@ export function removeJob(tx: Transaction, name: string, id: number): boolean {
   const process = processOf(tx, job)
   if (process !== undefined) tx.publish('process', process, true)
   // A job that is done has had its effect: its `once` stays until its timer fires.
-  if (job.once !== undefined && job.state !== 'done') tx.tables.once.delete([name, job.once])
+  if (job.state !== 'done') releaseOnce(tx, name, job)
+  return true
+}
+
+/** Forgets the text even if its job is done, so that the caller can use it again. */
+export function removeByOnce(tx: Transaction, { name, once }: Command<'removeByOnce'>): boolean {
+  const id = idByOnce(tx, name, once)
+  if (id === undefined) return false
+  removeJob(tx, name, id)
+  assignOnce(tx, name, once)
   return true
 }
 

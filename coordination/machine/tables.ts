@@ -2,6 +2,7 @@ import type {
   Clock,
   JobState,
   LockKind,
+  OnceUntil,
   Origin,
   QueueTotals,
   Retention,
@@ -34,6 +35,8 @@ interface Rows {
   timerOrder: Timer
   /** `[...lane, ...key in timerOrder]`, for timers that were set under the second rules: see `timers.ts`. */
   laneOrder: Timer
+  /** `[upTo]`, while a tick of the third rules has left timers that it knew. */
+  timerStarts: TimerStart
   /** `[session]` */
   sessions: SessionRow
   /** `[session, 'held', 'waiting' or 'removed', fence]` */
@@ -87,6 +90,7 @@ export const TABLE_NAMES: readonly TableName[] = [
   'shared',
   'schedules',
   'laneOrder',
+  'timerStarts',
 ]
 
 export function createTables(create: (name: TableName) => Table<unknown>): Tables {
@@ -103,6 +107,8 @@ export interface Counters {
   readonly lastDeletedId?: number
   /** The version of all absent shared values: the index of the latest deletion. */
   readonly absentVersion?: number
+  /** Under the third rules, the number of the latest timer that a tick has known. */
+  readonly knownTimers?: number
 }
 
 export type WindowKey =
@@ -127,6 +133,12 @@ export interface Timer {
   readonly isStarted: boolean
   /** When the timer is due; before its start, its length. */
   readonly time: number
+}
+
+/** The timers up to a number count from this time, unless an earlier row covers them. */
+export interface TimerStart {
+  readonly upTo: number
+  readonly at: number
 }
 
 export interface SessionRow {
@@ -223,4 +235,6 @@ export interface JobRow {
   readonly readyAt?: number | undefined
   /** Under the second rules, until the job is done. */
   readonly trace?: string | undefined
+  /** Under the third rules. */
+  readonly onceUntil?: OnceUntil
 }

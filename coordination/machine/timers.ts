@@ -1,5 +1,5 @@
 import type { Command } from '../protocol.ts'
-import type { Key, Table, Timer, TimerSubject } from './tables.ts'
+import type { Key, Table, Tables, Timer, TimerStart, TimerSubject } from './tables.ts'
 import type { Transaction } from './transaction.ts'
 
 /** A tick starts and fires at most this many timers, so that no command takes long. */
@@ -8,6 +8,8 @@ const TIMERS_PER_TICK = 1000
 const TIMERS_PER_TURN = 50
 /** It starts more than it fires, because that is cheap, and a timer that starts late fires late. */
 const STARTS_PER_TURN = 250
+/** Under the third rules, it also starts and fires as many as were set since the previous tick, up to this many. So it keeps up with any callers. */
+const MAX_EXTRA = 5000
 /** New timers within this many ms share the tick that starts them. */
 const START_INTERVAL = 10
 /** Milliseconds between ticks while a limit is open: the precision of `retryAfter`. */
@@ -68,10 +70,36 @@ export function cancelTimer(tx: Transaction, subject: TimerSubject): void {
   unlist(tx, timer)
 }
 
-export function timeLeft({ tables, clock }: Transaction, subject: TimerSubject): number {
-  const timer = tables.timers.get(subject)
+/** `Infinity` until a tick has known the timer. */
+export function dueOf({ timerStarts }: Tables, { isStarted, time, number }: Timer): number {
+  return isStarted ? time : (timerStarts.scan([], 1, [number])[0]?.at ?? Infinity) + time
+}
+
+export function timeLeft({ tables, clock }: Transaction, timer: Timer | undefined): number {
   if (timer === undefined) return 0
-  return timer.isStarted ? Math.max(1, timer.time - clock.now) : timer.time
+  const due = dueOf(tables, timer)
+  return due === Infinity ? timer.time : Math.max(1, due - clock.now)
+}
+
+/** Whether the time of a subject is over, although its timer may wait behind others. Earlier rules wait for the timer. */
+export function isOver(
+  { tables, clock, hasThirdRules }: Pick<Transaction, 'tables' | 'clock' | 'hasThirdRules'>,
+  subject: TimerSubject,
+): boolean {
+  const timer = hasThirdRules ? tables.timers.get(subject) : undefined
+  return timer !== undefined && dueOf(tables, timer) <= clock.now
+}
+
+/** Returns the ids of the first jobs of a queue whose delays are over. */
+export function dueJobs(tx: Transaction, queue: string, most: number): number[] {
+  const lane = ['job', queue, ...STARTED]
+  const isDue = ({ time }: Timer): boolean => time <= tx.clock.now
+  const { laneOrder, timerOrder } = tx.tables
+  if (!laneOrder.scan(lane, 1).some(isDue)) return []
+  return laneOrder
+    .scan(lane, most)
+    .filter((timer) => isDue(timer) && timerOrder.get(orderOf(timer)) !== undefined)
+    .map(({ subject }) => subject[2] as number)
 }
 
 /** Moves the clock. Ignores a tick whose server did not know the previous tick, or the present term. */
@@ -89,19 +117,37 @@ export function tick(
   const start = (timer: Timer): void => {
     unlist(tx, timer)
     const passed = tx.hasSecondRules && timer.number <= restored ? timeSinceAdding(tx, timer) : 0
-    store(tx, { ...timer, isStarted: true, time: now + Math.max(0, timer.time - passed) })
+    const due = tx.hasThirdRules ? dueOf(tx.tables, timer) : Infinity
+    const time = Math.min(due, now + Math.max(0, timer.time - passed))
+    store(tx, { ...timer, isStarted: true, time })
   }
   const end = ({ subject }: Timer): void => {
     cancelTimer(tx, subject)
     fire(subject)
   }
-  const most = tx.hasSecondRules ? TIMERS_PER_TURN : TIMERS_PER_TICK
-  const mostStarts = tx.hasSecondRules ? STARTS_PER_TURN : TIMERS_PER_TICK
+  const { knownTimers = 0 } = tx.counters
+  const known = Math.min(timers, tx.clock.timers)
+  const extra = tx.hasThirdRules ? Math.max(0, Math.min(known - knownTimers, MAX_EXTRA)) : 0
+  const most = tx.hasSecondRules ? TIMERS_PER_TURN + extra : TIMERS_PER_TICK
+  const mostStarts = tx.hasSecondRules ? STARTS_PER_TURN + extra : TIMERS_PER_TICK
   timerOrder.scan(NEW, mostStarts).filter(isKnown).forEach(start)
   serveLanes(tx, NEW, isKnown, start)
   serveFirst(timerOrder, STARTED, most, isDue, end)
   serveLanes(tx, STARTED, isDue, end)
+  if (tx.hasThirdRules) noteStart(tx, known)
   tx.clock = { ...tx.clock, wakeAt: nextTickAt(tx) }
+}
+
+/** A timer counts from the first tick that knows it, even if a later one starts it. */
+function noteStart(tx: Transaction, upTo: number): void {
+  const { timerOrder, timerStarts } = tx.tables
+  const first = timerOrder.scan(NEW, 1)[0]?.number ?? Infinity
+  if (upTo > (tx.counters.knownTimers ?? 0)) {
+    tx.counters = { ...tx.counters, knownTimers: upTo }
+    if (first <= upTo) timerStarts.set([upTo], { upTo, at: tx.clock.now })
+  }
+  const isSpent = (start: TimerStart): boolean => start.upTo < first
+  serveFirst(timerStarts, [], Infinity, isSpent, (start) => timerStarts.delete([start.upTo]))
 }
 
 /** A backup can have delays that no tick has started yet. They must not begin anew. */
@@ -110,18 +156,18 @@ function timeSinceAdding({ tables, clock: { wall = 0 } }: Transaction, { subject
   return job?.attempt === 0 ? Math.max(0, wall - (job.addedAt ?? wall)) : 0
 }
 
-/** Reads one timer at a time, because serving it can cancel or set others. */
-function serveFirst(
-  table: Table<Timer>,
+/** Reads one row at a time, because serving a timer can cancel or set others. */
+function serveFirst<T>(
+  table: Table<T>,
   prefix: Key,
   most: number,
-  isReady: (timer: Timer) => boolean,
-  serve: (timer: Timer) => void,
+  isReady: (row: T) => boolean,
+  serve: (row: T) => void,
 ): void {
   for (let served = 0; served < most; served++) {
-    const [timer] = table.scan(prefix, 1)
-    if (timer === undefined || !isReady(timer)) return
-    serve(timer)
+    const [row] = table.scan(prefix, 1)
+    if (row === undefined || !isReady(row)) return
+    serve(row)
   }
 }
 

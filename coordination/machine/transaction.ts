@@ -76,7 +76,12 @@ export class Transaction {
 
   /** False while servers of release 101af34 may apply the same log. */
   get hasSecondRules(): boolean {
-    return this.counters.rules === RULES.second
+    return (this.counters.rules ?? 0) >= RULES.second
+  }
+
+  /** False while servers of version 0.3 may apply the same log. */
+  get hasThirdRules(): boolean {
+    return this.counters.rules === RULES.third
   }
 
   /** Never below the index, so fences skip ahead with the log of a recovered cluster. */

@@ -1,9 +1,11 @@
 // Which jobs a worker gets.
 
 import type { Command, ResultOf, TakenJob } from '../protocol.ts'
-import { addTotals, finish, NO_TOTALS, timeBetween, type Tally } from './attempts.ts'
+import { addTotals, finish, isLastAttempt, NO_TOTALS, timeBetween, type Tally } from './attempts.ts'
 import { firstSuspects, idsIn, replaceJob } from './jobs.ts'
 import { leftInWindow, useWindow } from './limits.ts'
+import { releaseOnce } from './once.ts'
+import { endDueDelays } from './queues.ts'
 import { retain } from './retention.ts'
 import { markHolding, touchSession } from './sessions.ts'
 import type { JobRow, QueueRow } from './tables.ts'
@@ -23,7 +25,9 @@ export function work(tx: Transaction, command: Command<'work'>): ResultOf<'work'
   const states = reports.map((report) => finish(tx, queue, command, report, tally))
   retain(tx, queue, command)
   const allowed = limit === undefined ? Infinity : leftInWindow(tx, ['rate', name], limit)
-  const count = Math.min(command.take, allowed, MAX_JOBS, shareOf(queue, command))
+  const most = Math.min(command.take, allowed, MAX_JOBS)
+  endDueDelays(tx, queue, most)
+  const count = Math.min(most, shareOf(queue, command))
   const jobs = count > 0 && hasWork(queue) ? take(tx, queue, command, count, tally) : []
   if (limit !== undefined) useWindow(tx, ['rate', name], limit, jobs.length)
   if (reports.length + jobs.length > 0) addTotals(tx, queue, tally)
@@ -111,8 +115,15 @@ function take(
       tally.waitTime += timeBetween(job.addedAt, at)
     }
     replaceJob(tx, queue, job, running)
-    const fields = [id, fence, attempt, job.value, job.key] as const
-    taken.push(job.trace === undefined ? fields : [...fields, job.trace])
+    if (job.onceUntil === 'start') releaseOnce(tx, name, job)
+    taken.push(takenJob(tx, running))
   }
   return taken
+}
+
+function takenJob({ hasThirdRules }: Transaction, job: JobRow): TakenJob {
+  const { id, fence, attempt, value, key, trace } = job
+  if (hasThirdRules) return [id, fence, attempt, value, key, trace, isLastAttempt(job)]
+  const fields = [id, fence, attempt, value, key] as const
+  return trace === undefined ? fields : [...fields, trace]
 }

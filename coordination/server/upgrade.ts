@@ -19,18 +19,16 @@ const RETRY_DELAY = 1000
 
 /**
  * Switches the machine to the latest rules that all members have. An earlier release would ignore the switch, so the
- * seal of the same number comes first. The higher one leads, which spares a new cluster the entries of the other.
+ * seal of the same number comes first. The highest one leads, which spares a new cluster the entries of the others.
  */
 export function upgradeRules(
   node: CoordinationNode,
   inForce$: BehaviorSubject<number>,
 ): Observable<unknown> {
-  const sealed = (level: 1 | 2) => (node.seal?.(level) ?? EMPTY).pipe(map(() => level))
-  return merge(
-    sealed(RULES.second),
-    inForce$.value < RULES.first ? sealed(RULES.first) : EMPTY,
-  ).pipe(
-    takeWhile((rules) => rules < RULES.second, true),
+  const sealed = (level: number) => (node.seal?.(level) ?? EMPTY).pipe(map(() => level))
+  const earlier = [RULES.second, RULES.first].filter((rules) => rules > inForce$.value)
+  return merge(...[RULES.third, ...earlier].map(sealed)).pipe(
+    takeWhile((rules) => rules < RULES.third, true),
     concatMap((rules) =>
       submitTo(node, { type: 'upgrade', rules }).pipe(
         takeUntil(inForce$.pipe(filter((inForce) => inForce >= rules))),

@@ -64,6 +64,65 @@ describe('behind thousands of jobs of another queue', () => {
   })
 })
 
+describe('what is due, behind thousands of other timers', () => {
+  const rate = { per: 100, max: 1, cost: 1 }
+  const work = { type: 'work', name: 'q', session: sessionOf('s'), keep: 9, onceFor: 100 } as const
+
+  it('a window and a `once` end on time, although no tick has started or fired their timers', () => {
+    const { tables, apply, add, tick } = machineWith(3)
+    const addOnce = () => apply({ type: 'add', name: 'q', jobs: [{ value, once: 'x' }] }).value
+    const limit = () => apply({ type: 'limit', name: 'l', ...rate }).value
+    const find = () => answerQuery(tables, { type: 'jobByOnce', name: 'q', once: 'x' })
+    for (let i = 0; i < 7000; i++) apply({ type: 'limit', name: `other ${i}`, ...rate })
+    add('news', 1, 1)
+    addOnce()
+    apply({ ...work, reports: [], take: 1 })
+    const { fence } = tables.jobs.get(['q', 1])!
+    apply({ ...work, reports: [{ id: 1, fence, result: value }], take: 0 })
+    limit()
+    tick(0)
+    tick(99)
+    expect([limit(), addOnce(), find()]).toMatchObject([{ retryAfter: 1 }, [1], { job: { id: 1 } }])
+    tick(1)
+    expect(tables.timers.get(['once', 'q', 'x'])).toMatchObject({ isStarted: false })
+    expect([find(), limit(), addOnce()]).toMatchObject([{ job: undefined }, { allowed: true }, [2]])
+    expect([limit(), addOnce()]).toMatchObject([{ allowed: false }, [2]])
+    for (let i = 0; i < 10; i++) tick(1)
+    expect(tables.timerStarts.scan([])).toEqual([])
+    expect(tables.timers.get(['limit', 'other 6999', 100])).toMatchObject({ time: 100 })
+    expect(tables.timers.get(['once', 'q', 'x'])).toBeUndefined()
+  })
+
+  it('ticks keep up with callers that use a new name each time', () => {
+    const { tables, apply, tick } = machineWith(3)
+    for (let round = 0; round < 8; round++) {
+      for (let i = 0; i < 500; i++) apply({ type: 'limit', name: `${round} ${i}`, ...rate })
+      tick(50)
+    }
+    expect(tables.windows.scan([])).toHaveLength(1000)
+  })
+
+  it('a short delay ends on time behind longer ones of its own queue', () => {
+    const { add, tick, waiting } = machineWith(3)
+    add('q', 2000, DAY)
+    add('q', 1, 200)
+    tick(0)
+    tick(200)
+    expect(waiting('q')).toBe(1)
+  })
+
+  it('a worker fills its slots with due jobs, and with no others', () => {
+    const { apply, add, tick } = machineWith(3)
+    add('q', 300, 10)
+    add('q', 1, 11)
+    tick(0)
+    tick(10)
+    expect(apply({ ...work, reports: [], take: 400 }).value).toMatchObject({
+      jobs: { length: 300 },
+    })
+  })
+})
+
 describe('pages', () => {
   const { tables, apply } = machineWith(2)
   const jobs = Array.from({ length: 20 }, (_, i) => ({

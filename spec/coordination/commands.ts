@@ -43,6 +43,7 @@ export function randomCommand(
     value,
     key: pick(undefined, ...NAMES),
     once: pick(undefined, undefined, name),
+    ...pick({}, {}, { onceUntil: pick('start' as const, 'end' as const) }, { replace: true }),
     delay: pick(0, 50),
     priority: pick(-1, 0, 999_999),
     attempts: pick(1, 2),
@@ -65,6 +66,13 @@ export function randomCommand(
     timeZone: 'UTC',
     next: 1,
     process: session.id,
+  }
+  if (countersOf(state.tables).rules === 3 && random() < 0.05) {
+    const window = state.tables.timers.get(['limit', name, limit.per])?.number ?? 0
+    return pick<Command>(
+      { type: 'removeByOnce', name, once: name },
+      { type: 'refund', name, per: limit.per, cost: 1, window },
+    )
   }
   if (countersOf(state.tables).rules !== undefined && random() < 0.1) {
     return pick<Command>(

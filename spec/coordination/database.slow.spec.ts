@@ -72,7 +72,7 @@ it.each(seeds)('coordination in SQLite equals coordination in memory: seed %i', 
         ]
   for (let round = 0; round < 100; round++) {
     if (round === 3) await durable.upgrade!((version = SINCE))
-    const rules = { 10: 1, 30: 2 }[round]
+    const rules = { 10: 1, 30: 2, 50: 3 }[round]
     // Commands of one call share a savepoint, and run again if a later one throws.
     const steps = Array.from({ length: 4 }, (_, i) =>
       step(rules && i === 0 ? ['coordination', { type: 'upgrade', rules }] : nextCommand()),

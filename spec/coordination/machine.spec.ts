@@ -26,7 +26,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
 const piecesOf = (state: CoordinationState) => [...machine.snapshot(state)]
 
 describe('the machine of coordination', () => {
-  const history = randomHistory(1, 1000, 300, 500)
+  const history = randomHistory(1, 1200, 200, 400, 600)
 
   it('gives the same results on SQLite as in memory', async () => {
     const durable = sqlite(join(folder, 'same.db'), sqliteCoordination)
@@ -82,6 +82,20 @@ describe('the machine of coordination', () => {
         expect(suspects).toBe(jobs('waiting').filter((job) => job.suspicion).length)
         if (doneBytes !== undefined)
           expect(doneBytes).toBe(jobs('done').reduce((sum, job) => sum + sizeOf(job), 0))
+      }
+    }
+  })
+
+  it('remembers a `once` only for its own job, or with a timer that ends it', () => {
+    for (const { state } of history) {
+      const { once, jobs, timers } = state.tables
+      for (const name of NAMES) {
+        const id = once.get([name, name])
+        const job = id === undefined ? undefined : jobs.get([name, id])
+        const isKept = job !== undefined && job.state !== 'done'
+        expect(timers.get(['once', name, name]) !== undefined).toBe(id !== undefined && !isKept)
+        if (job?.onceUntil === 'start') expect(job.attempt).toBe(0)
+        if (job?.onceUntil === 'end') expect(['done', 'failed']).not.toContain(job.state)
       }
     }
   })

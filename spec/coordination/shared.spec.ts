@@ -53,7 +53,38 @@ describe('a limit', () => {
     const { allowed, retryAfter } = await settle(b.limit('x', rate))
     expect([allowed, retryAfter]).toEqual([false, 3000])
     pass(retryAfter)
-    expect(await settle(b.limit('x', rate))).toEqual({ allowed: true, left: 2, retryAfter: 0 })
+    expect(await settle(b.limit('x', rate))).toEqual({
+      allowed: true,
+      left: 2,
+      retryAfter: 0,
+      resetAfter: 5000,
+    })
+  })
+
+  it('tells an allowed call when its window ends', async () => {
+    const { a, pass, settle } = createWorld()
+    const rest = async (cost: number) => (await settle(a.limit('x', { ...rate, cost }))).resetAfter
+    expect([await rest(0), await rest(1)]).toEqual([0, 5000])
+    pass(2500)
+    expect([await rest(1), await rest(0)]).toEqual([3000, 3000])
+  })
+
+  it('refunds an allowed call once, and only within its own window', async () => {
+    const { b, pass, settle } = createWorld()
+    const use = (cost: number) => settle(b.limit('x', { ...rate, cost }))
+    const [late, { refund }, refused] = [await use(1), await use(2), await use(1)]
+    expect(await settle(Promise.all([refused.refund(), refund(), refund()]))).toEqual([
+      false,
+      true,
+      false,
+    ])
+    expect(await use(0)).toMatchObject({ left: 2 })
+    pass(6000)
+    const next = await use(3)
+    expect(await settle(late.refund())).toBe(false)
+    expect(await use(0)).toMatchObject({ left: 0 })
+    await settle(next.refund())
+    expect(await use(0)).toMatchObject({ left: 3, resetAfter: 0 })
   })
 
   it('does not count a refused call', async () => {

@@ -8,27 +8,39 @@ import { network } from 'rxraft/transport/memory'
 import { firstValueFrom, lastValueFrom } from 'rxjs'
 import { expect, it, onTestFinished } from 'vitest'
 import { temporaryPath } from '../adapters/machine/support.ts'
-import { randomHistory, tickOf, value } from '../coordination/commands.ts'
+import { randomHistory, sessionOf, tickOf, value } from '../coordination/commands.ts'
 import { record } from '../coordination/world.ts'
 import { eventually } from '../support/eventually.ts'
-import { released } from './released.ts'
+import { released, type Release } from './released.ts'
 
-const load = async <T>(source: string) =>
-  (await import(pathToFileURL(await released(source, '101af34')).href)) as T
+const load = async <T>(source: string, release: Release) =>
+  (await import(pathToFileURL(await released(source, release)).href)) as T
 const NEW = { engine, parts: today }
 const OLD = {
-  engine: await load<typeof engine>('operators/engine/index.ts'),
-  parts: await load<typeof today>('coordination/index.ts'),
+  engine: await load<typeof engine>('operators/engine/index.ts', '101af34'),
+  parts: await load<typeof today>('coordination/index.ts', '101af34'),
 }
+const V03 = {
+  engine: await load<typeof engine>('operators/main.ts', '620b42d'),
+  parts: await load<typeof today>('coordination/index.ts', '620b42d'),
+}
+/** By the latest rules that each release has. */
+const MACHINES = { 1: OLD.parts.coordination.coordination, 2: V03.parts.coordination.coordination }
 const [machine, own] = [OLD.parts.coordination.coordination, today.coordination.coordination]
 const codec = engine.msgpack<unknown>()
 const bytesOf = (value: unknown) => Buffer.from(codec.encode(value)).toString('latin1')
 
-it.each([1, 2])(
-  "before the second switch, today's commands give the bytes of 101af34: seed %i",
-  (seed) => {
+it.each([
+  [1, 1],
+  [1, 2],
+  [2, 3],
+  [2, 4],
+] as const)(
+  "under the rules %i, today's commands give the bytes of their release: seed %i",
+  (rules, seed) => {
+    const machine = MACHINES[rules]
     let state = machine.initial
-    for (const entry of randomHistory(seed, 1500, 100)) {
+    for (const entry of randomHistory(seed, 1500, ...[100, 200].slice(0, rules))) {
       const [next, result] = machine.apply(state, entry.command, entry)
       state = next
       expect(bytesOf(entry.result)).toBe(bytesOf(result))
@@ -39,7 +51,8 @@ it.each([1, 2])(
   },
 )
 
-it('so does a backlog of timers', () => {
+it.each([1, 2] as const)('so does a backlog of timers: rules %i', (rules) => {
+  const machine = MACHINES[rules]
   let [theirs, ours, index] = [machine.initial, own.initial, 0]
   const apply = (command: today.CoordinationCommand) => {
     const context = { index: ++index, term: 1 }
@@ -49,14 +62,38 @@ it('so does a backlog of timers', () => {
       bytesOf([now[1], ...own.snapshot(ours)]) === bytesOf([old[1], ...machine.snapshot(theirs)]),
     ).toBe(true)
   }
-  apply({ type: 'upgrade', rules: 1 })
+  apply({ type: 'upgrade', rules })
   apply({
     type: 'add',
     name: 'news',
     jobs: Array.from({ length: 2100 }, () => ({ value, delay: 1 })),
   })
   apply({ type: 'add', name: 'sms', jobs: [{ value, delay: 2 }] })
-  for (let i = 0; i < 4; i++) apply(tickOf(ours, 5))
+  const limit = { type: 'limit', name: 'l', per: 1, max: 1, cost: 1 } as const
+  const work = { type: 'work', name: 'news', session: sessionOf('s'), keep: 0, onceFor: 0 } as const
+  for (let i = 0; i < 4; i++) {
+    apply(limit)
+    apply(tickOf(ours, 5))
+    apply({ ...work, reports: [], take: 200 })
+  }
+})
+
+it('the second rules refuse and ignore what 0.3 does', () => {
+  const outcomeOf = (machine: typeof own, command: object) => {
+    const context = { index: 1, term: 1 }
+    const [state] = machine.apply(machine.initial, { type: 'upgrade', rules: 2 }, context)
+    try {
+      return machine.apply(state, command as today.CoordinationCommand, context)[1]
+    } catch (error) {
+      return String(error)
+    }
+  }
+  for (const command of [
+    { type: 'removeByOnce', name: 'q', once: 'x' },
+    { type: 'refund', name: 'l', per: 1, cost: 1, window: 1 },
+    { type: 'add', name: 'q', jobs: [{ value, onceUntil: 7, replace: 7 }] },
+  ])
+    expect(outcomeOf(own, command)).toEqual(outcomeOf(MACHINES[2], command))
 })
 
 it.each([7, '', 'x'.repeat(2000)])('no rules refuse a trace that 101af34 ignores: %#', (trace) => {
@@ -93,9 +130,9 @@ async function rulesOf(node: Node): Promise<unknown> {
 }
 
 it.each([
-  ['log', /version 3000000000000001/],
+  ['log', /version 300000000000000[12]/],
   ['snapshot', /version 3000000000000001/],
-  ['database', /format 3.*upgrade rxraft/],
+  ['database', /format 4.*upgrade rxraft/],
 ])('after the second switch, 101af34 stops at the %s, and harms nothing', async (kind, refusal) => {
   const path = temporaryPath()
   const on = (release: typeof NEW) => start(release, path, kind === 'database', {})
@@ -104,7 +141,7 @@ it.each([
   await first.node.stop()
 
   const { node } = on(NEW)
-  await eventually(async () => (await rulesOf(node)) === 2)
+  await eventually(async () => (await rulesOf(node)) === 3)
   if (kind === 'snapshot') await lastValueFrom(node.snapshot())
   await node.stop()
 
@@ -142,7 +179,7 @@ it('servers of 101af34 apply the same beside new ones, can come back, and all sw
     [NEW, 1, 1],
     [OLD, 0, 1],
     [NEW, 2, 1],
-    [NEW, 0, 2],
+    [NEW, 0, 3],
   ] as const) {
     await servers[i]!.node.stop()
     const { node } = (servers[i] = on(release, i))
@@ -153,4 +190,34 @@ it('servers of 101af34 apply the same beside new ones, can come back, and all sw
   expect(servers.map(({ status }) => [status.error, status.values.at(-1)!.difference])).toEqual(
     members.map(() => [undefined, undefined]),
   )
+})
+
+it('beside a server of 0.3 the later calls are refused without an effect, and work once it is upgraded', async () => {
+  const [members, net] = [[...'ab'], network()]
+  const paths = members.map(temporaryPath)
+  const on = (release: typeof NEW, i: number) =>
+    start(release, paths[i]!, false, { id: members[i], members, transport: net.join(members[i]!) })
+  const [first, old] = [on(V03, 0), on(V03, 1)]
+  await eventually(async () => (await rulesOf(old.node)) === 2)
+  await first.node.stop()
+  const { node, shop } = on(NEW, 0)
+  const [queue, once] = [shop.queue('q'), 'x']
+  await queue.add('first', { once })
+  expect(await queue.get({ once })).toMatchObject({ value: 'first' })
+  const early = await shop.limit('l', { per: 3_600_000, max: 9 })
+  expect(early.resetAfter).toBe(3_600_000)
+
+  const hasty = today.coordinate(node, { timeout: 300 }).queue('q')
+  const isRefused = (call: () => Promise<unknown>) =>
+    eventually(async () => (await call().then(String, String)).includes('upgrade every member'))
+  await isRefused(() => hasty.add('second', { once, replace: true }))
+  await isRefused(() => hasty.remove({ once }))
+  expect(await queue.jobs('waiting')).toMatchObject([{ value: 'first' }])
+  expect(await firstValueFrom(node.verify({ timeout: 60_000 }))).toMatchObject({ isEqual: true })
+
+  await old.node.stop()
+  on(NEW, 1)
+  await queue.add('second', { once, replace: true })
+  expect(await queue.jobs('waiting')).toMatchObject([{ value: 'second' }])
+  expect([await queue.remove({ once }), await early.refund()]).toEqual([true, false])
 })

@@ -1,0 +1,47 @@
+import { defer, of, tap } from 'rxjs'
+import { isRaftError } from 'rxraft'
+import * as check from '../checks.ts'
+import { RULES, type LimitResult, type Rate } from '../protocol.ts'
+import { toPromise, type AbortOptions } from './calls.ts'
+import type { QueueContext } from './workTypes.ts'
+
+export interface LimitOptions extends Rate, AbortOptions {
+  /** How much of `max` this call uses. With 0 it only looks. Default: 1. */
+  readonly cost?: number
+}
+
+/** What `limit` resolves with. */
+export interface LimitReceipt extends LimitResult {
+  /** Milliseconds until the window ends, up to a second too many. 0 if none is open. */
+  readonly resetAfter: number
+  /**
+   * Gives the cost of this call back, at most once. Resolves with false if the call has used nothing, or its window has
+   * ended. It is not enumerable, so the rest is plain data.
+   */
+  readonly refund: (options?: AbortOptions) => Promise<boolean>
+}
+
+export async function limit(
+  { link, name, checkNames, call }: Pick<QueueContext, 'link' | 'name' | 'checkNames' | 'call'>,
+  options: LimitOptions,
+): Promise<LimitReceipt> {
+  checkNames('limit', options)
+  check.rate(options, 'options')
+  const { per, max, cost = 1 } = options
+  check.whole(0, max)(cost, 'cost')
+  const result = await toPromise(link.send({ type: 'limit', name, per, max, cost }), options)
+  const { allowed, left, retryAfter, window } = result
+  // Earlier rules do not tell an allowed call, and no window lasts longer than `per`.
+  const { resetAfter = allowed && left < max ? Math.ceil(per) : retryAfter } = result
+  let isOwed = allowed && cost > 0
+  const send = () => {
+    if (!isOwed || window === undefined) return of(false)
+    isOwed = false
+    const error = (error: unknown) => (isOwed = isRaftError(error) && error.outcome === 'none')
+    return link.send({ type: 'refund', name, per, cost, window }).pipe(tap({ error }))
+  }
+  const refund: LimitReceipt['refund'] = (options) =>
+    call('refund', isOwed ? link.afterUpgrade(defer(send), RULES.third) : of(false), options)
+  const plain = { allowed, left, retryAfter, resetAfter }
+  return Object.defineProperty(plain, 'refund', { value: refund }) as LimitReceipt
+}
