@@ -1,6 +1,7 @@
 import { defer, distinctUntilChanged, filter, map, pipe, type Observable } from 'rxjs'
 import { createFeed } from '../features/streams/feed.ts'
 import { pipeUnwatched } from '../features/streams/unwatched.ts'
+import { ALL_PARTS } from '../support/hiddenParts.ts'
 import type {
   ConsumeOptions,
   FollowedCommit,
@@ -51,10 +52,16 @@ export function partStreams(node: Streams, lens: Lens): Streams {
       narrow(
         lens,
         handle,
-        (handleAny) => node.consume(name, handleAny as never, options) as Observable<T>,
+        (handleAny) => node.consume(name, handleAny as never, ofAllParts(options)) as Observable<T>,
       ),
   }
 }
+
+/** `consume` refuses options that are no object. */
+const ofAllParts = (options: ConsumeOptions = {}): ConsumeOptions =>
+  typeof options === 'object' && options !== null
+    ? { ...options, ...{ [ALL_PARTS]: true } }
+    : options
 
 /** Gives the handler and the subscriber only the events of the part, without its name. */
 function narrow<E extends AnyEvent>(

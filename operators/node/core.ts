@@ -18,7 +18,7 @@ import type { Index, MembershipChange, NodeId } from '../../lib/types.ts'
 import type { Codec } from '../codec.ts'
 import { AdminCalls } from './adminCalls.ts'
 import { Broadcast } from '../support/broadcast.ts'
-import { captureContext } from '../support/asyncContext.ts'
+import { captureContext, type InContext } from '../support/asyncContext.ts'
 import { Deadlines } from '../support/deadlines.ts'
 import { NodeSubscription } from './nodeSubscription.ts'
 import type { Notices } from '../notices/notices.ts'
@@ -50,6 +50,12 @@ export class Core<C, R> {
   #failure: ErrorOptions | undefined
   readonly #drain$ = new Subject<void>()
   readonly #ending$ = new ReplaySubject<void>(1)
+  readonly #proposing$ = new Subject<void>()
+  #inContext: InContext = (call, value) => call(value)
+  /** Calls a function in the `AsyncLocalStorage` of the node's start. Work for several callers belongs to none of them. */
+  readonly inContext: InContext = (call, value) => this.#inContext(call, value)
+  /** Emits right before each batch of this server goes to the reducer. */
+  readonly proposing$: Observable<void> = this.#proposing$
   /** Every step, from the moment of subscription. */
   readonly steps$ = this.#steps.all$
   /** The steps that are not routine. */
@@ -85,11 +91,12 @@ export class Core<C, R> {
     // The time keeps them apart in tests, whose random numbers may be constant.
     const ticket = Math.floor(random() * 2 ** 48 + Math.abs(scheduler.now()) * 2 ** 10) % 2 ** 48
     this.#state = initialState(protocol)
-    this.deadlines = new Deadlines(scheduler)
+    this.deadlines = new Deadlines(scheduler, this.inContext)
     this.proposals = new Proposals(
       codec,
       settings,
       (event) => {
+        this.#proposing$.next()
         if (this.#emit(Object.assign(event, { at: scheduler.now() }))) return
         const { message } = new NotConnected(protocol.id)
         this.proposals.onNotStarted(event.ticket, new NotLeader(undefined, message))
@@ -133,9 +140,11 @@ export class Core<C, R> {
       if (!this.isStarted) this.notices.onCallBeforeStart()
       return false
     }
-    this.#events$.next(event)
+    this.#inContext(this.#push, event)
     return true
   }
+
+  readonly #push = (event: Event): void => this.#events$.next(event)
 
   /** Emits when calls are accepted again after `Overloaded`. */
   get drain$(): Observable<void> {
@@ -202,14 +211,15 @@ export class Core<C, R> {
       return this.#subscription
     }
     this.notices.onStart(this.state)
-    const subscription = new NodeSubscription(() => this.#end(), released)
+    const inContext = (this.#inContext = captureContext())
+    const end = (): void => this.#end()
+    const subscription = new NodeSubscription(() => inContext(end, undefined), released)
     this.#subscription = subscription
     const error = (cause: unknown): void => {
       this.#fail(cause)
       subscription.unsubscribe()
     }
-    // A turn begins in the context of its first caller, which must not reach the subscribers.
-    const inContext = captureContext()
+    // A turn can also begin in the context of a socket, or of another node's caller.
     const next = (step: Step): void => this.#onStep(step)
     subscription.add(
       this.#events$.pipe(this.engine).subscribe({

@@ -22,6 +22,7 @@ import { ConfigError, messageOf } from '../../lib/errors.ts'
 import type { Millis } from '../../lib/types.ts'
 import type { Reporting } from '../notices/notices.ts'
 import { assertOption, has } from '../options/values.ts'
+import { captureContext } from '../support/asyncContext.ts'
 import { MAX_TIMER_MS } from '../support/deadlines.ts'
 import type { StopTask } from '../types/node.ts'
 import { isServer, whenClosed } from './closingServer.ts'
@@ -55,7 +56,7 @@ export class Work implements Handlers {
   readonly running = new Set<string>()
   readonly storing = new Set<string>()
   #phase: 'working' | 'finishing' | 'over' = 'working'
-  readonly #registered = new Map<Subscription, StopTask>()
+  readonly #registered = new Map<Subscription, () => void>()
   readonly #begun = new Map<Subscription, AbortController>()
   readonly #taskEnded$ = new Subject<void>()
   #isAborted = false
@@ -90,7 +91,12 @@ export class Work implements Handlers {
       if (this.#begun.delete(registration)) this.#taskEnded$.next()
     })
     if (this.isStopping) this.#begin(registration, task)
-    else this.#registered.set(registration, task)
+    else {
+      const inContext = captureContext()
+      this.#registered.set(registration, () =>
+        inContext(() => this.#begin(registration, task), undefined),
+      )
+    }
     return registration
   }
 
@@ -136,7 +142,7 @@ export class Work implements Handlers {
   #beginAll(timeout: Millis): void {
     this.#phase = 'finishing'
     this.#handOverBy = this.scheduler.now() + timeout / 2
-    for (const [registration, task] of this.#registered) this.#begin(registration, task)
+    for (const begin of this.#registered.values()) begin()
   }
 
   #begin(registration: Subscription, task: StopTask): void {

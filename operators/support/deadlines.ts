@@ -2,6 +2,7 @@ import type { SchedulerLike, Subscription, Unsubscribable } from 'rxjs'
 import { ConfigError } from '../../lib/errors.ts'
 import { Fifo } from '../../lib/support/fifo.ts'
 import type { Millis } from '../../lib/types.ts'
+import type { InContext } from './asyncContext.ts'
 
 /** The longest delay of `setTimeout`. */
 export const MAX_TIMER_MS = 2 ** 31 - 1
@@ -21,7 +22,11 @@ export class Deadlines {
 
   #isStopped = false
 
-  constructor(private readonly scheduler: SchedulerLike) {}
+  /** Callers share a timer, so it must not ring in the context of the first. */
+  constructor(
+    private readonly scheduler: SchedulerLike,
+    private readonly inContext: InContext = (call, value) => call(value),
+  ) {}
 
   /**
    * Calls the observer after `ms`, unless the returned object is unsubscribed before. `Infinity` never expires. Throws
@@ -38,7 +43,7 @@ export class Deadlines {
     if (ms === Infinity || this.#isStopped) return NEVER
     let queue = this.#queues.get(ms)
     if (queue === undefined) {
-      queue = new TimeoutQueue(ms, this.scheduler, this.#queues)
+      queue = new TimeoutQueue(ms, this.scheduler, this.#queues, this.inContext)
       this.#queues.set(ms, queue)
     }
     return queue.add(observer)
@@ -66,6 +71,7 @@ class TimeoutQueue {
     private readonly ms: Millis,
     private readonly scheduler: SchedulerLike,
     private readonly all: Map<Millis, TimeoutQueue>,
+    private readonly inContext: InContext,
   ) {}
 
   get size(): number {
@@ -109,7 +115,7 @@ class TimeoutQueue {
     this.#dropPast()
     if (this.#open > 0) this.#arm()
     else this.stop()
-    for (const deadline of past) deadline.expire()
+    for (const deadline of past) this.inContext(expire, deadline)
   }
 
   #dropPast(): void {
@@ -122,6 +128,8 @@ class TimeoutQueue {
     this.#waiting = new Fifo([...this.#waiting].filter(({ isOver }) => !isOver))
   }
 }
+
+const expire = (deadline: Deadline): void => deadline.expire()
 
 class Deadline implements Unsubscribable {
   #observer: DeadlineObserver | undefined

@@ -75,7 +75,7 @@ export interface ConsumeOptions {
   readonly includeFailed?: boolean
   /**
    * Gives each commit its `result`. In a cluster with a past, a new consumer then needs `after: 'now'`, and begins
-   * when a leader first runs it. Default: `false`.
+   * ahead of the commands that this server proposes after the subscription. Default: `false`.
    */
   readonly results?: boolean
   /** Milliseconds until a handler that failed is called again. They double up to 64 times as many. Default: 250. */

@@ -53,7 +53,7 @@ coordinate(node)
 
 node
   .consume('mailer', async ({ command }) => {
-    if (!('type' in command) || command.type !== 'order') return
+    if (command.type !== 'order') return
     await sleep(20)
     console.log('mailed', command.id)
   })

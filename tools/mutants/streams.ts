@@ -77,13 +77,13 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     defect: 'A consumer stores its position before it has handled the commit.',
     file: `${STREAMS}/consumerWork.ts`,
     find: 'yield* settled((attempts.inHand',
-    replace: 'work.position.moveTo(commit.index); yield* settled((attempts.inHand',
+    replace: 'this.position.moveTo(commit.index); yield* settled((attempts.inHand',
   },
   {
     name: 'failed-handler-skipped',
     defect: 'A consumer goes on after its handler has failed.',
     file: `${STREAMS}/consumerWork.ts`,
-    find: 'logFailure(work, commit.index, cause)',
+    find: 'logFailure(consumer, commit.index, cause)',
     replace: 'return true',
   },
   {

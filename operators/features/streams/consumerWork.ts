@@ -4,10 +4,12 @@ import { ConfigError } from '../../../lib/errors.ts'
 import { messageOf } from '../../../lib/support/messageOf.ts'
 import type { State } from '../../../lib/state.ts'
 import type { Index } from '../../../lib/types.ts'
+import type { InContext } from '../../support/asyncContext.ts'
 import type { ConsumeOptions, FollowedCommit } from '../../types/streams.ts'
-import { AttemptLog, pausedAt } from './attempts.ts'
+import { AttemptLog } from './attempts.ts'
 import { ConsumerBehind, type Lack } from './consumerBehind.ts'
 import { deliverableAfter } from './consumerCalls.ts'
+import { nextLife, READING, type Life, type Situation } from './life.ts'
 import { LogPages, readOutbox, resumableAfter, type Page } from './pages.ts'
 import { ConsumerPosition } from './positions.ts'
 import { sequence, settled, type Output, type Sequence } from './sequence.ts'
@@ -26,36 +28,183 @@ export interface Consumer<C> extends ConsumeOptions {
   readonly handle: (commit: FollowedCommit<C>) => unknown
   /** The last entry that was applied before the subscription. */
   readonly subscribedAt: Index
+  readonly inContext: InContext
+  /** Whether the handler gets a command. */
+  readonly takes: (command: C) => boolean
+  /** Whether the subscriber takes errors. */
+  readonly isWatched: boolean
 }
 
 /** The log takes no position during a transfer, so the next leader would repeat the work. */
 const takesPositions = ({ role }: State): boolean =>
   role.type === 'leader' && role.transfer === undefined
 
-/** A consumer during one term of its leader. */
-interface Work<C> extends Consumer<C> {
-  readonly position: ConsumerPosition<C>
-  readonly attempts: AttemptLog
-  readonly pace: Pace
-}
-
 /** Handles commits for as long as it is subscribed. */
 export function work<C>(consumer: Consumer<C>): Observable<FollowedCommit<C>> {
-  const { source, name } = consumer
+  const { source, name, inContext } = consumer
   const position = new ConsumerPosition(source, name, startOf(consumer))
-  checkDeliverable(consumer, position.index)
   const attempts = new AttemptLog(source, name)
-  const term = { ...consumer, position, attempts, pace: new Pace(source) }
-  return merge(
-    position.storing$,
-    sequence<FollowedCommit<C>>((output) => handleAll(term, output)),
-  ).pipe(
+  const live = (output: Output<FollowedCommit<C>>): Sequence =>
+    new TermWork(consumer, position, attempts, output).live()
+  return merge(position.storing$, sequence(live, inContext)).pipe(
     finalize(() => {
       source.handlers.running.delete(name)
       attempts.close()
     }),
   )
 }
+
+/** Does the work of each phase of `life.ts`, during one term of the leader. */
+class TermWork<C> {
+  readonly #source: Source<C>
+  readonly #pace: Pace
+  readonly #pages: LogPages<C>
+  readonly #skipped$: Observable<unknown>
+  #page: Omit<Page<C>, 'needsReset'> | undefined
+  #offset = 0
+  /** The entries up to here need no confirmation. */
+  #trusted: Index
+  /** The commit in hand. */
+  #commit: FollowedCommit<C> | undefined
+  #lack: ConsumerBehind | undefined
+
+  constructor(
+    private readonly consumer: Consumer<C>,
+    private readonly position: ConsumerPosition<C>,
+    private readonly attempts: AttemptLog,
+    private readonly output: Output<FollowedCommit<C>>,
+  ) {
+    const { source, includeFailed } = consumer
+    this.#source = source
+    this.#pace = new Pace(source)
+    this.#pages = new LogPages(source, includeFailed === true)
+    this.#skipped$ = source.core.state$.pipe(filter(() => this.#isSkipped))
+    this.#trusted = position.index
+  }
+
+  *live(): Sequence {
+    for (let life = READING; !this.output.closed;) {
+      const ok = yield* this.#work(life)
+      life = nextLife(life, ok !== false, this.#situation())
+      this.attempts.onPhase(life.phase)
+    }
+  }
+
+  get #isSkipped(): boolean {
+    return this.position.index >= (this.#commit?.index ?? 0)
+  }
+
+  #situation(): Situation {
+    const { attempts } = this
+    const { core, handlers } = this.#source
+    const commit = this.#commit
+    const isSuspect = commit !== undefined && attempts.isSuspect(commit)
+    return {
+      isSkipped: this.#isSkipped,
+      deaths: attempts.deathsAt(commit?.index),
+      isHeld: handlers.isStopping || !takesPositions(core.state),
+      isSuspect,
+      hasRival: isSuspect && attempts.hasRival(commit.index),
+    }
+  }
+
+  /** Returns `false` if the work has failed. */
+  *#work(life: Life): Sequence<boolean | void> {
+    const { consumer, attempts } = this
+    const { heartbeat } = this.#source.settings
+    const commit = this.#commit!
+    switch (life.phase) {
+      case 'reading':
+        return yield* this.#read()
+      case 'behind':
+        return yield* this.#awaitOperator(this.#lack!)
+      case 'paused':
+        reportPause(consumer, commit.index)
+        return yield* this.#awaitChange(life)
+      case 'held':
+        return yield* this.#awaitChange(life)
+      case 'queued':
+        return yield* attempts.wait(commit.index)
+      case 'announcing':
+        return yield* attempts.begin(commit.index)
+      case 'handling':
+        return yield* this.#handle(commit)
+      case 'handled':
+        this.position.moveTo(commit.index)
+        return this.output.next(commit)
+      case 'withdrawing':
+        return yield* attempts.survive()
+      case 'resting': {
+        const ms = life.failures === 0 ? heartbeat : retryDelayAfter(consumer, life.failures)
+        return yield* this.#pace.pause(ms, this.#skipped$)
+      }
+    }
+  }
+
+  #awaitChange(life: Life): Sequence {
+    return this.#pace.until(() => nextLife(life, true, this.#situation()).phase !== life.phase)
+  }
+
+  *#awaitOperator(lack: ConsumerBehind): Sequence {
+    if (this.consumer.isWatched) throw lack
+    yield* this.#pace.until(() => this.position.index > lack.position)
+    this.#page = undefined
+    this.#pages.reset()
+  }
+
+  *#handle(commit: FollowedCommit<C>): Sequence<boolean> {
+    const { consumer, attempts } = this
+    const { name, handle } = consumer
+    const { running } = this.#source.handlers
+    running.add(name)
+    try {
+      yield* settled((attempts.inHand = handle(commit)), this.#skipped$)
+      return true
+    } catch (cause) {
+      logFailure(consumer, commit.index, cause)
+      return false
+    } finally {
+      running.delete(name)
+    }
+  }
+
+  /** Takes the next commit in hand. */
+  *#read(): Sequence<boolean> {
+    try {
+      do {
+        while ((this.#commit = this.#page?.commits[this.#offset++]) === undefined)
+          yield* this.#turnPage()
+        if (this.#pace.isPauseDue) yield* this.#pace.pause()
+      } while (!this.consumer.takes(this.#commit.command))
+      return true
+    } catch (error) {
+      if (!(error instanceof ConsumerBehind)) throw error
+      this.#lack = error
+      return false
+    }
+  }
+
+  *#turnPage(): Sequence {
+    const { consumer, position } = this
+    const { core, settings } = this.#source
+    // A new consumer that lacks its first commits stores no position, so that it can begin elsewhere.
+    if (this.#page === undefined) checkDeliverable(consumer, position.index)
+    position.moveTo(this.#page?.last ?? position.index)
+    yield* this.#pace.until((state) => state.appliedIndex > position.index)
+    // A command may have failed on this server alone: to pass it would skip it for the whole cluster.
+    const confirmed = (state: State): Index => confirmedIndex(state, this.#trusted)
+    const isConfirmed = (state: State): boolean => confirmed(state) > position.index
+    const { appliedIndex } = core.state
+    const deadline = settings.scheduler.now() + CONFIRM_MS
+    yield* this.#pace.until((state) => isConfirmed(state) || settings.scheduler.now() >= deadline)
+    if (!isConfirmed(core.state)) this.#trusted = appliedIndex
+    this.#page = nextPage(consumer, this.#pages, position.index, confirmed(core.state))
+    this.#offset = 0
+  }
+}
+
+const retryDelayAfter = ({ retryDelay = RETRY_DELAY_MS }: ConsumeOptions, failures: number) =>
+  retryDelay * Math.min(2 ** (failures - 1), MAX_RETRY_FACTOR)
 
 /** The entries up to here need no handling, whatever the position in the log is. */
 function startOf<C>({ source, name, after = 0, subscribedAt }: Consumer<C>): Index {
@@ -86,86 +235,25 @@ function behind<C>({ source, name }: Consumer<C>, position: Index, after: Index,
   return error
 }
 
-function* handleAll<C>(work: Work<C>, output: Output<FollowedCommit<C>>): Sequence {
-  const { source, position, pace } = work
-  const { core, settings } = source
-  const pages = new LogPages(source, work.includeFailed === true)
-  let trusted = position.index
-  for (;;) {
-    yield* pace.until((state) => state.appliedIndex > position.index)
-    // A command may have failed on this server alone: to pass it would skip it for the whole cluster.
-    const isConfirmed = (state: State): boolean => confirmedIndex(state, trusted) > position.index
-    const { appliedIndex } = core.state
-    const deadline = settings.scheduler.now() + CONFIRM_MS
-    yield* pace.until((state) => isConfirmed(state) || settings.scheduler.now() >= deadline)
-    if (!isConfirmed(core.state)) trusted = appliedIndex
-    const page = nextPage(work, pages, confirmedIndex(core.state, trusted))
-    for (const commit of page.commits) {
-      if (output.closed) return
-      if (!(yield* handleUntilDone(work, commit))) continue
-      position.moveTo(commit.index)
-      output.next(commit)
-    }
-    position.moveTo(page.last)
-  }
-}
-
 /** The log has the commits from before the outbox, without their results. */
-function nextPage<C>(work: Work<C>, pages: LogPages<C>, last: Index): Omit<Page<C>, 'needsReset'> {
-  const { source, results = false } = work
-  const { index } = work.position
+function nextPage<C>(
+  consumer: Consumer<C>,
+  pages: LogPages<C>,
+  index: Index,
+  last: Index,
+): Omit<Page<C>, 'needsReset'> {
+  const { source, results = false } = consumer
   if (last <= index) return { commits: [], last: index }
-  checkDeliverable(work, index)
+  checkDeliverable(consumer, index)
   const { base } = source.driver.facts().outbox
   if (index >= base) {
-    const page = readOutbox(source, index, last, work)
-    if (page.last === index) throw behind(work, index, index + 1, 'results')
+    const page = readOutbox(source, index, last, consumer)
+    if (page.last === index) throw behind(consumer, index, index + 1, 'results')
     return page
   }
   const page = pages.read(index, Math.min(last, base))
-  if (results && page.commits.length > 0) throw behind(work, index, base, 'results')
+  if (results && page.commits.length > 0) throw behind(consumer, index, base, 'results')
   return page
-}
-
-/** Returns `false` if an operator has skipped the commit. */
-function* handleUntilDone<C>(work: Work<C>, commit: FollowedCommit<C>): Sequence<boolean> {
-  const { source, name, handle, attempts, pace, retryDelay = RETRY_DELAY_MS } = work
-  const { handlers, core } = source
-  const isSkipped = (): boolean => work.position.index >= commit.index
-  const skipped$ = core.state$.pipe(filter(isSkipped))
-  for (let factor = 1; ; factor = Math.min(2 * factor, MAX_RETRY_FACTOR)) {
-    if (!(yield* awaitTurn(work, commit))) return false
-    handlers.running.add(name)
-    try {
-      yield* settled((attempts.inHand = handle(commit)), skipped$)
-      return !isSkipped()
-    } catch (cause) {
-      logFailure(work, commit.index, cause)
-    } finally {
-      handlers.running.delete(name)
-    }
-    if (attempts.isSuspect(commit)) yield* attempts.survive()
-    yield* pace.pause(factor * retryDelay)
-  }
-}
-
-/** Waits until the handler may begin. Returns `false` if an operator has skipped the commit. */
-function* awaitTurn<C>(work: Work<C>, commit: FollowedCommit<C>): Sequence<boolean> {
-  const { source, name, position, attempts, pace } = work
-  const mayBegin = (state: State): boolean => takesPositions(state) && !source.handlers.isStopping
-  for (;;) {
-    if (pausedAt(source, name) === commit.index) reportPause(work, commit.index)
-    yield* pace.until((state) => mayBegin(state) && pausedAt(source, name) !== commit.index)
-    if (position.index >= commit.index) return false
-    if (!attempts.isSuspect(commit)) return true
-    try {
-      yield* attempts.begin(commit.index)
-      if (mayBegin(source.core.state)) return true
-      yield* attempts.survive()
-    } catch {
-      yield* pace.pause(source.settings.heartbeat)
-    }
-  }
 }
 
 function reportPause<C>({ source, name }: Consumer<C>, index: Index): void {

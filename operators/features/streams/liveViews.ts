@@ -60,7 +60,7 @@ const states = <C>(source: Source<C>): Observable<View> =>
       next = view.index + 1
       output.next(view)
     }
-  }).pipe(whileRunning(source))
+  }, source.core.inContext).pipe(whileRunning(source))
 
 /** Creates `node.liveQuery`. Subscribers of equal queries share one reader. */
 export function createLiveQuery<C, Q, A>(
@@ -102,5 +102,5 @@ function results<C>(source: Source<C>, query: unknown): Observable<View> {
       const elapsed = settings.scheduler.now() - start
       if (elapsed > 0) yield* pace.pause(REST_FACTOR * elapsed)
     }
-  }).pipe(whileRunning(source))
+  }, core.inContext).pipe(whileRunning(source))
 }

@@ -34,16 +34,18 @@ export const proposeMark = <C>({ core, settings }: Source<C>, mark: Mark): Obser
 /** The position of a consumer that runs on this server. The one in the log follows it, one entry at a time. */
 export class ConsumerPosition<C> {
   readonly #moved$ = new Subject<void>()
+  /** Nothing is stored before the first move. */
+  private handled: Index = -1
 
   constructor(
     private readonly source: Source<C>,
     private readonly name: string,
-    private handled: Index,
+    private readonly start: Index,
   ) {}
 
   /** The position in the log can be ahead, by entries without commands. */
   get index(): Index {
-    return Math.max(this.handled, this.#stored)
+    return Math.max(this.start, this.handled, this.#stored)
   }
 
   get #stored(): Index {

@@ -1,5 +1,6 @@
 import { from, isObservable, NEVER, Observable, takeUntil } from 'rxjs'
 import { isPromise } from '../../machines/durable/tasks.ts'
+import { captureContext, type InContext } from '../../support/asyncContext.ts'
 
 /** Like an async function. It yields an Observable to wait for its end, so it also runs in virtual time. */
 export type Sequence<T = void> = Generator<Observable<unknown>, T, unknown>
@@ -16,10 +17,14 @@ export function* settled(returned: unknown, until$: Observable<unknown> = NEVER)
 
 /**
  * Runs a sequence for each subscriber. It pulls its next step only after the last, and in a loop: `concatMap` would
- * buffer, and `repeat` would overflow the stack.
+ * buffer, and `repeat` would overflow the stack. Like an async function it keeps its `AsyncLocalStorage`, whoever ends a wait.
  */
-export const sequence = <T>(start: (output: Output<T>) => Sequence): Observable<T> =>
+export const sequence = <T>(
+  start: (output: Output<T>) => Sequence,
+  context?: InContext,
+): Observable<T> =>
   new Observable<T>((subscriber) => {
+    const inContext = context ?? captureContext()
     const steps = start(subscriber)
     let advance: (() => ReturnType<Sequence['next']>) | undefined
     let isLooping = false
@@ -34,7 +39,9 @@ export const sequence = <T>(start: (output: Output<T>) => Sequence): Observable<
     }
     const resume = (how: typeof advance): void => {
       advance = how
-      if (isLooping) return
+      if (!isLooping) inContext(loop, undefined)
+    }
+    const loop = (): void => {
       isLooping = true
       try {
         while (advance !== undefined && !subscriber.closed) {

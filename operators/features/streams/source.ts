@@ -2,10 +2,12 @@ import {
   endWith,
   filter,
   ignoreElements,
+  NEVER,
   take,
   takeUntil,
   timer,
   type MonoTypeOperatorFunction,
+  type Observable,
   type SchedulerLike,
 } from 'rxjs'
 import { NoState } from '../../../lib/errors.ts'
@@ -18,21 +20,37 @@ import type { MachineDriver } from '../../machines/driver.ts'
 import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../options/settings.ts'
 import type { Handlers } from '../../node/work.ts'
+import type { Hiding } from '../../support/hiddenParts.ts'
 import type { Sequence } from './sequence.ts'
 import { isCaughtUp } from '../../../lib/reads.ts'
 
+/** A consumer's place among the watched attempts of its server. */
+interface QueuedAttempt {
+  readonly hasDeaths: boolean
+  /** Until when it may hold up later ones. */
+  readonly until: Millis
+}
+
 /** The parts of a node that its streams read. */
 export interface Source<C = unknown> {
-  readonly core: Pick<Core<C, unknown>, 'state' | 'state$' | 'notableState$' | 'request'> & {
+  readonly core: Pick<
+    Core<C, unknown>,
+    'state' | 'state$' | 'notableState$' | 'proposing$' | 'request' | 'inContext'
+  > & {
     readonly proposals: Pick<Core<C, unknown>['proposals'], 'note'>
     readonly quorumReads: Pick<Core<C, unknown>['quorumReads'], 'submit'>
   }
   readonly handlers: Handlers
   /** The last error of each consumer that has lacked commits here. */
   readonly shortfalls: Map<string, { readonly position: Index; readonly after: Index }>
+  /** The consumers that make a watched attempt here, or wait to, in the order in which they came. */
+  readonly attemptQueue: Map<string, QueuedAttempt>
   readonly driver: MachineDriver<unknown, unknown>
   readonly settings: EngineSettings &
-    Reporting & { readonly codec: Codec<C>; readonly machine: { readonly version?: number } }
+    Reporting & {
+      readonly codec: Codec<C>
+      readonly machine: { readonly version?: number } & Hiding
+    }
 }
 
 /** Whether the application may see the state and the commits of this server. */
@@ -65,8 +83,8 @@ export class Pace {
     return this.#scheduler.now() - this.#busySince >= MAX_BUSY_MS
   }
 
-  *pause(ms: Millis = 0): Sequence {
-    yield timer(ms, this.#scheduler)
+  *pause(ms: Millis = 0, until$: Observable<unknown> = NEVER): Sequence {
+    yield timer(ms, this.#scheduler).pipe(takeUntil(until$))
     this.#busySince = this.#scheduler.now()
   }
 

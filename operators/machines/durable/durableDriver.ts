@@ -129,6 +129,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   readonly apply: OperatorFunction<Step, Event> = (steps) =>
     new Observable<Event>((subscriber) => {
       this.#events = subscriber
+      this.#runner.keepContext()
       this.#queries.start()
       subscriber.add(() => this.#stop())
       subscriber.add(

@@ -1,5 +1,6 @@
 import { MachineFailed } from '../../../lib/errors.ts'
 import type { Index } from '../../../lib/types.ts'
+import { captureContext, type InContext } from '../../support/asyncContext.ts'
 import type { Awaitable } from '../../types/durableMachine.ts'
 
 /**
@@ -50,15 +51,24 @@ export function runTask<T>(
 export class TaskRunner {
   #isBusy = false
   #isLooping = false
+  #inContext: InContext = (call, value) => call(value)
 
   constructor(
     private readonly next: () => Task | undefined,
     private readonly fail: (error: unknown) => void,
   ) {}
 
+  /** Tasks serve several callers, so from now on they run in the present `AsyncLocalStorage`, whoever wakes them. */
+  keepContext(): void {
+    this.#inContext = captureContext()
+  }
+
   /** Call it when `next` may have a task again. */
   wake(): void {
-    if (this.#isLooping) return
+    if (!this.#isLooping && !this.#isBusy) this.#inContext(this.#loop, undefined)
+  }
+
+  readonly #loop = (): void => {
     this.#isLooping = true
     while (!this.#isBusy) {
       const task = this.next()

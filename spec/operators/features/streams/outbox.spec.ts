@@ -7,11 +7,13 @@ import {
   NoState,
   partsOf,
 } from '../../../../operators/main.ts'
+import { memory } from '../../../../adapters/storage/memory.ts'
 import { account, bank, collect, upTo } from './support.ts'
 
 type World = ReturnType<typeof bank>
 
 const SHORT_LOG = { snapshotEntries: 3, snapshotTailBytes: 0 }
+const FROM_NOW = { after: 'now', results: true } as const
 const resultOf = ({ result }: { readonly result: unknown }) => result
 const leaderOf = ({ servers }: World): string =>
   servers.ids.find((id) => collect(servers.node(id).role$, ({ role }) => role)[0] === 'leader')!
@@ -44,6 +46,39 @@ describe('a consumer with results', () => {
     const sent = collect(world.a.consume('mailer', noop, { results: true, after: 'now' }), resultOf)
     world.write([1, 1])
     expect(sent).toEqual([16, 17])
+  })
+
+  it.each([
+    ['a new cluster', false, ['a', 'b', 'c']],
+    ['a new lone server', false, ['a']],
+    ['a restarted cluster', true, ['a', 'b', 'c']],
+    ['a restarted lone server', true, ['a']],
+  ])("with `after: 'now'` gets what %s proposes before it has a leader", (_, hasPast, ids) => {
+    const { servers, write, run, pass } = bank({ ids })
+    if (hasPast) write([100])
+    for (const id of ids) run(servers.node(id).snapshot())
+    ids.forEach(servers.crash)
+    for (const id of ids)
+      servers.restart(
+        id,
+        hasPast ? undefined : { machine: account, members: ids, storage: memory() },
+      )
+    const consume = (id: string) => servers.node(id).consume('mailer', noop, FROM_NOW)
+    const sent = collect(merge(...ids.map(consume)), ({ command }) => command)
+    ids.forEach((id, i) => void servers.node(id).apply(i + 1))
+    pass(3_000)
+    expect(sent.toSorted()).toEqual(upTo(ids.length))
+  })
+
+  it("with `after: 'now'` on a follower misses nothing while the leader lacks the consumer", () => {
+    const { a, servers, write, run } = bank(SHORT_LOG)
+    write(upTo(5))
+    const b = servers.node('b')
+    const sent = collect(b.consume('mailer', noop, FROM_NOW), resultOf)
+    void b.apply(1)
+    write([0, 0, 0, 1])
+    run(a.transfer('b'))
+    expect(sent.slice(-4)).toEqual([16, 16, 16, 17])
   })
 
   it('gets no commit whose result is unknown', () => {
