@@ -1,4 +1,5 @@
-import { Controller, Get, Inject, Post } from '@nestjs/common'
+import { Controller, Get, Inject, Post, Sse, type MessageEvent } from '@nestjs/common'
+import { map, type Observable } from 'rxjs'
 import { NODE, type Node } from './cluster.ts'
 
 @Controller('visits')
@@ -13,5 +14,11 @@ export class Visits {
   @Get()
   sum(): Promise<number> {
     return this.node.read({ type: 'sum' })
+  }
+
+  /** A stop completes the view, so it waits for no browser. */
+  @Sse('live')
+  live(): Observable<MessageEvent> {
+    return this.node.liveQuery({ type: 'sum' }).pipe(map((sum) => ({ data: String(sum) })))
   }
 }

@@ -73,6 +73,18 @@ app.get<Route>('/orders/:id', async ({ params: { id } }, reply) => {
   return (await firstValueFrom(node.query(id))) ?? reply.callNotFound()
 })
 
+// A stop completes the view, so it waits for no browser.
+app.get<Route>('/orders/:id/live', ({ params: { id } }, reply) => {
+  const { raw } = reply.hijack()
+  raw.writeHead(200, { 'content-type': 'text/event-stream', connection: 'close' })
+  const view = node.liveQuery(id).subscribe({
+    next: (order) => raw.write(`data: ${JSON.stringify(order ?? null)}\n\n`),
+    error: () => raw.destroy(),
+    complete: () => raw.end(),
+  })
+  raw.on('close', () => view.unsubscribe())
+})
+
 app.delete<Route>('/orders/:id', async ({ params: { id } }, reply) => {
   await node.apply({ type: 'cancel', id })
   return reply.code(204).send()

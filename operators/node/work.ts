@@ -3,6 +3,7 @@ import {
   defer,
   EMPTY,
   finalize,
+  first,
   from,
   ignoreElements,
   interval,
@@ -34,6 +35,16 @@ export const POLL_MS = 5
 /** Aborted tasks get this long to give back what they hold, and at most a tenth of the time. */
 const ABORT_MS = 1_000
 
+/** A live view gets this long during a stop, and at most half of the time: a request may wait for its next value. */
+const VIEW_MS = 1_000
+
+/** A task of a stop that has not ended. */
+interface BegunTask {
+  readonly controller: AbortController
+  /** What it has returned. Workers and locks return an Observable. */
+  kind: 'observable' | 'promise' | 'server'
+}
+
 /** Lets a stop wait for the commits that consumers have in hand. */
 export interface Handlers {
   /** No handler begins any more. */
@@ -42,6 +53,8 @@ export interface Handlers {
   readonly running: Set<string>
   /** The consumers whose position is on its way into the log. */
   readonly storing: Set<string>
+  /** Emits when a live view that subscribes now may be all that a stop waits for. */
+  readonly viewEnd$: Observable<unknown>
   /** Runs a task when a stop begins. */
   add(task: StopTask): Subscription
 }
@@ -57,8 +70,11 @@ export class Work implements Handlers {
   readonly storing = new Set<string>()
   #phase: 'working' | 'finishing' | 'over' = 'working'
   readonly #registered = new Map<Subscription, () => void>()
-  readonly #begun = new Map<Subscription, AbortController>()
+  readonly #begun = new Map<Subscription, BegunTask>()
   readonly #taskEnded$ = new Subject<void>()
+  /** Emits again and again while a stop waits only for servers and promises. */
+  readonly #stalled$ = new Subject<{ readonly onlyServers: boolean }>()
+  #viewMs: Millis = VIEW_MS
   #isAborted = false
   #handOverBy: Millis = -Infinity
 
@@ -83,6 +99,20 @@ export class Work implements Handlers {
   get hasCommitInHand(): boolean {
     return this.running.size + this.storing.size > 0
   }
+
+  /**
+   * A server closes only when its responses end, and a stream of server-sent events only when its view does. A promise
+   * may be a closing server too, or wait for a view that it has subscribed to during the stop.
+   */
+  readonly viewEnd$ = defer(() => {
+    const lateAt = this.isStopping ? this.scheduler.now() : undefined
+    return this.#stalled$.pipe(
+      first(
+        ({ onlyServers }) =>
+          lateAt === undefined || (onlyServers && this.scheduler.now() >= lateAt + this.#viewMs),
+      ),
+    )
+  })
 
   add(task: StopTask): Subscription {
     assertOption('the task of onStop', task, typeof task === 'function', 'a function')
@@ -111,7 +141,8 @@ export class Work implements Handlers {
         tap(() => this.#onLateTasks()),
       )
       const deadline$ = timer(timeout, scheduler).pipe(tap(() => this.#onDeadline()))
-      return merge(this.#taskEnded$, timer(0, POLL_MS, scheduler), abort$, deadline$).pipe(
+      const views$ = timer(this.#viewMs, POLL_MS, scheduler).pipe(tap(() => this.#endViews()))
+      return merge(this.#taskEnded$, timer(0, POLL_MS, scheduler), abort$, deadline$, views$).pipe(
         map(() => this.isAwaited),
         takeWhile(Boolean),
         ignoreElements(),
@@ -142,20 +173,28 @@ export class Work implements Handlers {
   #beginAll(timeout: Millis): void {
     this.#phase = 'finishing'
     this.#handOverBy = this.scheduler.now() + timeout / 2
+    this.#viewMs = Math.min(VIEW_MS, timeout / 2)
     for (const begin of this.#registered.values()) begin()
   }
 
   #begin(registration: Subscription, task: StopTask): void {
     const controller = new AbortController()
     if (this.#isAborted) controller.abort()
-    this.#begun.set(registration, controller)
+    const begun: BegunTask = { controller, kind: 'observable' }
+    this.#begun.set(registration, begun)
     registration.add(
-      defer(() => endOf(task(controller.signal)))
+      defer(() => endOf(task(controller.signal), begun))
         .pipe(finalize(() => registration.unsubscribe()))
         .subscribe({
           error: (error: unknown) => this.#report('a task of onStop', messageOf(error)),
         }),
     )
+  }
+
+  #endViews(): void {
+    const kinds = new Set([...this.#begun.values()].map(({ kind }) => kind))
+    if (kinds.size === 0 || kinds.has('observable') || this.running.size > 0) return
+    this.#stalled$.next({ onlyServers: !kinds.has('promise') })
   }
 
   #onLateTasks(): void {
@@ -173,7 +212,7 @@ export class Work implements Handlers {
 
   #abort(): void {
     this.#isAborted = true
-    for (const controller of [...this.#begun.values()]) controller.abort()
+    for (const { controller } of [...this.#begun.values()]) controller.abort()
   }
 
   #report(what: string, reason: string): void {
@@ -181,8 +220,9 @@ export class Work implements Handlers {
   }
 }
 
-function endOf(result: unknown): Observable<unknown> {
+function endOf(result: unknown, begun: BegunTask): Observable<unknown> {
   if (isObservable(result)) return result
-  if (has(result, 'then')) return from(result as PromiseLike<unknown>)
+  begun.kind = has(result, 'then') ? 'promise' : 'server'
+  if (begun.kind === 'promise') return from(result as PromiseLike<unknown>)
   return isServer(result) ? whenClosed(result) : EMPTY
 }

@@ -103,7 +103,8 @@ export interface ResumeOptions {
 
 /**
  * The state and the commits of a machine, as cold streams. They wait until this server has caught up, so you can
- * subscribe at any time. They complete when the node stops, and error when it fails.
+ * subscribe at any time. They complete when the node stops, and error when it fails. All but `consume` complete
+ * earlier if a stop may be waiting for them, as it does for a server with a stream of server-sent events.
  */
 export interface MachineStreams<S, C, Q, A, R = unknown> {
   /**

@@ -59,8 +59,11 @@ it('replicas of the NestJS example share a counter and a cron job, and one leave
   const dashboard = await ask(0, '/raft/overview', { headers })
   expect(dashboard.headers.get('content-type')).toContain('text/event-stream')
   const closed = dashboard.text().catch(String)
+  const live = await ask(0, '/visits/live')
   replicas[0]!.process.kill('SIGTERM')
-  await Promise.all([closed, replicas[0]!.exited])
+  // The text rejects if the process ends before the response does.
+  const [events] = await Promise.all([live.text(), closed, replicas[0]!.exited])
+  expect(events).toContain('data: 1')
   expect(replicas[0]!.output.stderr).toContain('remains a voter')
   expect(await read(1, '/visits', { method: 'POST' })).toBe('2')
   await awaitFirings(1)

@@ -163,6 +163,12 @@ it('the shop moves in, rebuilds a table under writes and kill -9, comes back fro
   await begin(next, backup)
   await customers.during(['cat'], () => Promise.resolve())
   await expectLikePlain()
+
+  // The text rejects if the process ends before the response does.
+  const live = await fetch(`${servers[0]!.url}/orders/cat-0/live`)
+  const [events] = await Promise.all([live.text(), servers[0]!.kill('SIGTERM')])
+  expect(events).toContain('cat@example.com')
+  expect(servers[0]!.log()).not.toContain('could not finish the work')
 })
 
 it('the entry point for Drizzle loads with require, too', async () => {

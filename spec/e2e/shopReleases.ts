@@ -68,7 +68,7 @@ export async function shopServers(folder: string) {
       SECRET: 'a secret that only this spec uses',
       RXRAFT_TOKEN: TOKEN,
     }
-    let kill = (): Promise<unknown> => Promise.resolve()
+    let kill = (_signal?: NodeJS.Signals): Promise<unknown> => Promise.resolve()
     let log = ''
     const isReady = () =>
       fetch(`${url}/raft/readyz`).then(
@@ -78,11 +78,17 @@ export async function shopServers(folder: string) {
     const start = async (release: string): Promise<void> => {
       const child = spawn(process.execPath, [join(release, 'server.js')], { env })
       const exited = once(child, 'exit')
-      kill = () => (child.kill('SIGKILL'), exited)
+      kill = (signal = 'SIGKILL') => (child.kill(signal), exited)
       child.stderr.on('data', (chunk) => (log += String(chunk)))
       await eventually(isReady, `${directory} is ready`, { instead: () => log })
     }
     onTestFinished(async () => void (await kill()))
-    return { url, directory, start, kill: () => kill(), log: () => log }
+    return {
+      url,
+      directory,
+      start,
+      kill: (signal?: NodeJS.Signals) => kill(signal),
+      log: () => log,
+    }
   })
 }

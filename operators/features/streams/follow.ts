@@ -1,4 +1,4 @@
-import { defer, fromEvent, NEVER, of, takeUntil, type Observable } from 'rxjs'
+import { defer, fromEvent, merge, NEVER, of, takeUntil, type Observable } from 'rxjs'
 import type { Index } from '../../../lib/types.ts'
 import { checkFollow } from './checks.ts'
 import { createFeed } from './feed.ts'
@@ -17,7 +17,10 @@ export function follow<S, C>(source: Source<C>, options: Options = {}): Feed<Fol
   return createFeed((handle) =>
     sequence<FollowEvent<S, C>>((output) =>
       new LogFollower(source, options, handle, output).run(),
-    ).pipe(whileRunning(source), takeUntil(aborted(options.signal))),
+    ).pipe(
+      whileRunning(source),
+      takeUntil(merge(aborted(options.signal), source.handlers.viewEnd$)),
+    ),
   )
 }
 

@@ -30,7 +30,7 @@ export function* readView<C>(
 export function createStateViews<S, C>(
   source: Source<C>,
 ): Pick<MachineStreams<S, C, never, never>, 'state$' | 'select'> {
-  const state$ = new SharedReads(source.core).read(undefined, states(source)).pipe(
+  const state$ = new SharedReads(source).read(undefined, states(source)).pipe(
     map(({ state }) => state as S),
     distinctUntilChanged(),
   )
@@ -66,8 +66,8 @@ const states = <C>(source: Source<C>): Observable<View> =>
 export function createLiveQuery<C, Q, A>(
   source: Source<C>,
 ): MachineStreams<unknown, C, Q, A>['liveQuery'] {
-  const plain = new SharedReads(source.core)
-  const encoded = new SharedReads<EncodedView>(source.core)
+  const plain = new SharedReads(source)
+  const encoded = new SharedReads<EncodedView>(source)
   return (query, isEqual) =>
     defer(() => {
       const key = queryKey(query)

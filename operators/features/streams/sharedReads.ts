@@ -11,13 +11,13 @@ interface Run<V> {
 export class SharedReads<V extends View> {
   readonly #runs = new Map<unknown, Run<V>>()
 
-  constructor(private readonly core: Source['core']) {}
+  constructor(private readonly source: Pick<Source, 'core' | 'handlers'>) {}
 
   /** Emits the views of `reader$` in the order of their indexes, and none from before the subscription. */
   read(key: unknown, reader$: Observable<V>): Observable<V> {
     // By hand, because each operator here would run for each subscriber and change.
     return new Observable((subscriber) => {
-      let first = this.core.state.appliedIndex
+      let first = this.source.core.state.appliedIndex
       const next = (view: V): void => {
         if (view.index < first) return
         first = view.index + 1
@@ -25,6 +25,7 @@ export class SharedReads<V extends View> {
       }
       const error = (cause: unknown): void => subscriber.error(cause)
       const complete = (): void => subscriber.complete()
+      subscriber.add(this.source.handlers.viewEnd$.subscribe(complete))
       const joined = this.#runs.get(key)
       if (joined !== undefined) joined.isShared = true
       const { views$ } = joined ?? this.#start(key, reader$)

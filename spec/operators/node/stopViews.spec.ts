@@ -1,0 +1,82 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { map, noop, timer, type Observable } from 'rxjs'
+import { raft } from 'rxraft'
+import { expect, it } from 'vitest'
+import { account, bank, collect } from '../features/streams/support.ts'
+
+function watch(view$: Observable<unknown>) {
+  const view = view$.subscribe()
+  return () => view.closed
+}
+
+it('live views complete after a second of a stop that waits for a promise, unless they began during the stop', () => {
+  const { a, pass } = bank()
+  const views = [a.state$, a.select(String), a.liveQuery('digits'), a.follow()].map(watch)
+  a.onStop(() => new Promise(noop))
+  void a.stop({ timeout: 20_000 })
+  views.push(watch(a.state$))
+  pass(990)
+  expect(views.filter((isOver) => isOver())).toEqual([])
+  pass(5_000)
+  expect(views.map((isOver) => isOver())).toEqual([true, true, true, true, false])
+})
+
+it('a view from during a stop gets its second, when only a server remains', () => {
+  const { a, pass } = bank()
+  a.onStop(() => ({ getConnections: noop, once: noop }))
+  void a.stop({ timeout: 20_000 })
+  pass(2_000)
+  const isOver = watch(a.state$)
+  pass(990)
+  expect(isOver()).toBe(false)
+  pass(20)
+  expect(isOver()).toBe(true)
+})
+
+it.each(['task', 'consumer'])('live views go on while the Observable of a %s works', (worker) => {
+  const { a, clock, write, pass } = bank()
+  const work = () => timer(3_000, clock)
+  if (worker === 'task') a.onStop(work)
+  else collect(a.consume('mailer', work))
+  write([1])
+  const isOver = watch(a.state$)
+  a.onStop(() => new Promise(noop))
+  void a.stop({ timeout: 20_000 })
+  pass(2_900)
+  expect(isOver()).toBe(false)
+  pass(200)
+  expect(isOver()).toBe(true)
+})
+
+it('server-sent events hold up no stop, if their responses end as the guide shows', async () => {
+  const codes: string[] = []
+  const node = raft({ id: 'a', machine: account, log: ({ code }) => codes.push(code) })
+  node.connect()
+  const server = createServer(({ url }, response) => {
+    response.writeHead(200, { 'content-type': 'text/event-stream', connection: 'close' })
+    response.flushHeaders()
+    const view = (
+      url === '/view' ? node.select(String) : node.commits$.pipe(map(String))
+    ).subscribe({
+      next: (text) => response.write(`data: ${text}\n\n`),
+      complete: () => response.end(),
+    })
+    response.on('close', () => view.unsubscribe())
+    if (url === '/commits') view.add(node.onStop(() => void response.destroy()))
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  node.onStop(() => server.close())
+  await node.ready()
+  const { port } = server.address() as AddressInfo
+  const open = (path: string) => fetch(`http://127.0.0.1:${port}${path}`)
+  const [view, commits] = await Promise.all([open('/view'), open('/commits')])
+  const [events] = await Promise.all([
+    view.text(),
+    commits.text().catch(noop),
+    node.stop({ timeout: 60_000 }),
+  ])
+  expect(events).toBe('data: 0\n\n')
+  expect(codes).not.toContain('stop-cut-short')
+})
