@@ -184,10 +184,10 @@ export interface ProtocolConfig {
   readonly snapshotEntries: number
   /** Take a snapshot after this many bytes of applied entries. */
   readonly snapshotBytes: number
-  /** Also wait until the log is larger than the last snapshot (thesis §5.1.2), or slow to apply. Default: false. */
+  /** Also wait until the log is larger than the last snapshot (thesis §5.1.2). Default: false. */
   readonly isSnapshotProportional?: boolean
-  /** Take the first snapshot once the log is slow to apply. A new member then gets a copy of the database. Default: false. */
-  readonly isFirstSnapshotTimed?: boolean
+  /** Also take a snapshot when the log since the last one is slow to apply. Default: false. */
+  readonly isSnapshotTimed?: boolean
   /** Bytes of entries before a snapshot that stay in the log, for followers that are a little behind. */
   readonly snapshotTailBytes: number
   /** The tail counts the memory of its batches, and a new member gets the snapshot if that is smaller. Default: false. */

@@ -1,6 +1,6 @@
 import { batchesAfter, bytesAfter } from '../log.ts'
 import type { State } from '../state.ts'
-import type { Index } from '../types.ts'
+import type { Index, Millis } from '../types.ts'
 
 /** Memory of a batch besides its bytes. Clients that write one at a time make batches that are smaller than this. */
 export const BATCH_BYTES = 256
@@ -17,19 +17,25 @@ const REPLAY_MS = 1_000
 /** A snapshot is written about ten times as fast. So snapshots add a tenth to the time of applying. */
 const SNAPSHOT_BYTES_PER_MS = 4_096
 
+/**
+ * A new member copies a database, and only skips the entries since its snapshot. More snapshots would shorten the log,
+ * so that a follower needs the whole database after a short absence.
+ */
+const DATABASE_MS = 10_000
+
 /** Would a start take long to apply the entries since the last snapshot? A doubtful replay keeps the way back to the old code. */
 export const isReplaySlow = (state: State): boolean =>
   state.applyTime >= REPLAY_MS &&
-  isTimed(state) &&
+  state.config.isSnapshotTimed === true &&
   state.catchUp === 'done' &&
   state.comparison.replay.warning === undefined &&
-  state.applyTime >=
-    Math.max(REPLAY_MS, state.snapshots.latestBytes / SNAPSHOT_BYTES_PER_MS) * spread(state)
+  state.applyTime >= longestReplay(state) * spread(state)
 
-/** A database replays nothing at a start, and each new member copies it as it is then. So one early snapshot serves all. */
-const isTimed = ({ config, snapshots }: State): boolean =>
-  config.isSnapshotProportional === true ||
-  (config.isFirstSnapshotTimed === true && snapshots.latest === undefined)
+function longestReplay({ config, snapshots: { latest, latestBytes } }: State): Millis {
+  if (latest === undefined) return REPLAY_MS
+  if (config.isSnapshotProportional !== true) return DATABASE_MS
+  return Math.max(REPLAY_MS, latestBytes / SNAPSHOT_BYTES_PER_MS)
+}
 
 function isLong(state: State, after: Index, through: Index): boolean {
   const { log, config, snapshots } = state

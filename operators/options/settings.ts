@@ -47,7 +47,7 @@ export function resolveSettings<S, C, R, Q, A>(
     protocol: {
       ...protocolConfig(filled),
       isSnapshotProportional: choosesSnapshots && !isDurable(given.machine),
-      isFirstSnapshotTimed: choosesSnapshots && isInRealTime,
+      isSnapshotTimed: choosesSnapshots && (isInRealTime || !isDurable(given.machine)),
       isTailAutomatic: isInRealTime && given.snapshotTailBytes === undefined,
       machineVersion: filled.machine.version,
       machine:

@@ -36,11 +36,12 @@ function bytesAsMap(table: ReadonlyMap<string, string>): number {
 runWorker(async (config) => {
   const { rows, isImpatient } = settingsOf(config)
   const { electionTimeout, ...options } = serverOptionsOf(config)
-  let endWatch = isImpatient === true ? watchSteps() : undefined
   const timeouts = isImpatient === true ? {} : { electionTimeout }
   const node = raft({ ...options, ...timeouts, machine, strict: false })
   node.status$.subscribe({ error: fail })
   node.connect()
+  // A fresh process compiles the node until here, which is no step.
+  let endWatch = isImpatient === true ? watchSteps() : undefined
   await node.ready()
   const store: Store = {
     write: (key, value) => node.apply({ type: 'put', key, value }),

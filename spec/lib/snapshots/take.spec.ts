@@ -369,7 +369,12 @@ it('regardless of snapshot messages from other servers', () => {
 })
 
 describe('snapshots in proportion to the state', () => {
-  const proportional = { isSnapshotProportional: true, snapshotBytes: 1, snapshotEntries: 100 }
+  const proportional = {
+    isSnapshotProportional: true,
+    isSnapshotTimed: true,
+    snapshotBytes: 1,
+    snapshotEntries: 100,
+  }
   /** Memory of one entry in a batch of its own. */
   const ENTRY = logOf([1])[0]!.bytes.length + 256
 

@@ -77,7 +77,7 @@ describe('options', () => {
       snapshotEntries: 1_000_000,
       snapshotBytes: 2 ** 26,
       isSnapshotProportional: true,
-      isFirstSnapshotTimed: true,
+      isSnapshotTimed: true,
       isTailAutomatic: true,
       compares: true,
       snapshotTailBytes: 2 ** 24,
