@@ -13,5 +13,8 @@ export const wallClock = (scheduler: SchedulerLike): number =>
 export const randomName = (): string =>
   crypto.getRandomValues(new Uint32Array(4)).reduce((name, n) => name + n.toString(36), '')
 
+/** Runs a function after all pending promises. Fake timers that a test installs later do not stop it. `undefined` in a browser. */
+export const afterPromises = globalThis.setImmediate as ((work: () => void) => unknown) | undefined
+
 /** `undefined` in a browser. */
 export const runtime = globalThis.process as NodeJS.Process | undefined

@@ -299,8 +299,8 @@ interface Commands {
   /** The result has the fences that the session still had. */
   release: [{ session: SessionInfo; fences: readonly number[] }, number[] | undefined]
   acquire: [Named & { kind: LockKind; session: SessionInfo }, { fence: number; isHeld: boolean }]
-  /** With `marksKnown`, the id of a job that `once` has swallowed is negative. */
-  add: [Named & Dated & { jobs: readonly NewJob[]; marksKnown?: boolean }, number[]]
+  /** With `marksKnown`, the id of a job that `once` has swallowed is negative. No rule reads `taker`: see `takers.ts`. */
+  add: [Named & Dated & { jobs: readonly NewJob[]; marksKnown?: boolean; taker?: string }, number[]]
   work: [
     Named &
       Dated & {
@@ -406,8 +406,8 @@ export interface JobChange {
 
 /** What the changes of each topic contain. */
 export interface Topics {
-  /** Jobs can be taken again. */
-  queue: true
+  /** Jobs can be taken again. A text is the `taker` of the command that added them. */
+  queue: true | string
   job: JobChange
   /** The fence of the new holder, or 0. */
   lock: number

@@ -12,6 +12,8 @@ export type Demand = Required<Pick<Command<'work'>, 'take' | 'wants'>>
 export class Admission {
   /** The worker leaves all suspects to others. */
   skipsSuspects = false
+  /** The latest command has left no job for this worker. */
+  hasFoundAll = false
   readonly #probation: Probation
   readonly #quarantine: Quarantine
   #mayHaveJobs = false
@@ -52,6 +54,7 @@ export class Admission {
   }
 
   onResult({ jobs, hasMore, suspects }: ResultOf<'work'>, { take, wants }: Demand): void {
+    this.hasFoundAll = !hasMore
     this.#noteSuspects(this.skipsSuspects ? undefined : suspects, wants, jobs[0]?.[1])
     if (!hasMore || suspects !== undefined) return
     if (take === 0) this.#mayHaveJobs ||= this.#admit(1, false).take > 0

@@ -30,7 +30,7 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import { ConfigError, isRaftError, Timeout, type StopTask } from 'rxraft'
-import { isVirtual, wallClock } from '../ambient.ts'
+import { afterPromises, isVirtual, wallClock } from '../ambient.ts'
 import { checkCommand, checkQuery } from '../checks.ts'
 import { Observers } from '../observers.ts'
 import {
@@ -55,6 +55,7 @@ import { inSubscriberContext } from './context.ts'
 import { warnOnce } from './options.ts'
 import { presenceOf, type CoordinationClient, type Presence } from './presence.ts'
 import { firstProbes, laterProbes, PROBE } from './rules.ts'
+import type { Taker } from './takers.ts'
 import { createWindow } from './window.ts'
 
 /** Milliseconds before a refused call is made again. */
@@ -240,6 +241,13 @@ export class Link {
           this.stopped$ === NEVER ? identity : takeUntil(this.stopped$),
         ),
       )
+  }
+
+  /** A worker whose request is sure to follow the next command. A client may reorder commands, and marble tests must keep their columns. */
+  takerOf(queue: string): Taker | undefined {
+    const isInOrder = 'submit' in this.target && this.#probed$ === undefined
+    if (!isInOrder || isVirtual(this.scheduler) || afterPromises === undefined) return undefined
+    return this.presence.takers.find(queue)
   }
 
   /** Registers a task with the stop of the node. A client has no such stop. */

@@ -4,6 +4,7 @@ import { PART, type Topics } from '../protocol.ts'
 import type { Risk } from '../server/majority.ts'
 import type { CoordinationNode } from '../server/node.ts'
 import { serverOf } from '../server/serve.ts'
+import { Takers } from './takers.ts'
 
 /** What `coordinate` needs of a client of `rxraft/client`. */
 export interface CoordinationClient {
@@ -24,6 +25,7 @@ export class Presence {
   readonly server: string | undefined
   /** No majority depends on a client. */
   readonly risk$: Observable<Risk>
+  readonly takers = new Takers()
   readonly #requests$ = new Subject<Request>()
   readonly requests$ = this.#requests$.asObservable()
   /** Servers of version 0.2 refuse the watch. */

@@ -124,7 +124,10 @@ export class Producer {
     }
     this.#inFlight += weight
     const marks = jobs.some(({ once }) => once !== undefined) && { marksKnown: true }
-    this.link.send({ type: 'add', name, jobs, at: this.link.wallClock(), ...marks }).subscribe({
+    // Of several jobs, a worker with such a lead would take more than its share.
+    const taker = jobs.length === 1 && !jobs[0]!.delay ? this.link.takerOf(name) : undefined
+    const fields = { at: this.link.wallClock(), ...marks, ...(taker && { taker: taker.token }) }
+    this.link.send({ type: 'add', name, jobs, ...fields }).subscribe({
       next: (ids) => {
         let at = 0
         for (const { count, resolve } of calls) resolve(ids.slice(at, (at += count)))
@@ -140,6 +143,7 @@ export class Producer {
         onEnd()
       },
     })
+    taker?.askAhead()
   }
 
   #failWaiting(error: unknown, isAffected: (batch: Batch) => boolean = () => true): void {

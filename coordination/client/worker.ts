@@ -8,6 +8,7 @@ import {
   type ObservableInput,
   type Subscriber,
 } from 'rxjs'
+import { afterPromises, randomName } from '../ambient.ts'
 import { ClaimLost } from '../errors.ts'
 import type { Command, Report, ResultOf, Retention, TakenJob } from '../protocol.ts'
 import type { Risk } from '../server/majority.ts'
@@ -17,6 +18,7 @@ import type { Work } from './calls.ts'
 import { captureContext } from './context.ts'
 import type { Link } from './link.ts'
 import type { Session } from './session.ts'
+import type { Taker } from './takers.ts'
 import { BATCH_BYTES } from './values.ts'
 import type { AttemptResult, QueueContext, WorkOptions } from './workTypes.ts'
 
@@ -36,13 +38,14 @@ function retentionOf(options: WorkOptions): Retention {
 type Ended<T, R> = readonly [Attempt<T, R>, Report]
 
 /** Has one command in flight, which reports all attempts that have ended and fills their places. */
-export class Worker<T, R> implements AttemptOwner<T, R> {
+export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
   readonly link: Link
   readonly name: string
   readonly timeout: number | undefined
   readonly session: Session
   readonly tracer: QueueContext['tracer']
   readonly inContext = captureContext()
+  readonly token = randomName()
   readonly #retention: Retention
   readonly #admission: Admission
   readonly #running = new Set<Attempt<T, R>>()
@@ -53,6 +56,8 @@ export class Worker<T, R> implements AttemptOwner<T, R> {
   #phase: 'working' | 'draining' | 'leaving' = 'working'
   /** A command is in flight, or is about to be. */
   #isBusy = false
+  /** The command in flight follows an `add` that has named this worker. */
+  #isAhead = false
   /** Without `until$`, the subscriber completes with the node, even if the worker has ended before. */
   #isUntilOver = false
   /** Keeps a stopping node waiting until the cluster has heard of each attempt. */
@@ -78,17 +83,29 @@ export class Worker<T, R> implements AttemptOwner<T, R> {
     const error = (error: unknown): void => subscriber.error(error)
     this.#stopTask = link.onStop((signal) => this.#onStop(signal))
     subscriber.add(() => this.#leave())
+    subscriber.add(link.presence.takers.add(name, this))
     subscriber.add(link.presence.risk$.subscribe((risk) => this.#onRisk(risk)))
     subscriber.add(
       from(until)
         .pipe(take(1))
         .subscribe({ next: () => this.#onUntil(), error }),
     )
-    subscriber.add(
-      link
-        .changes({ type: 'queue', name })
-        .subscribe({ next: this.#admission.wake, error, complete: () => subscriber.complete() }),
-    )
+    const next = (taker: unknown): void => {
+      if (taker !== this.token || !this.#isAhead) this.#admission.wake()
+    }
+    const complete = (): void => subscriber.complete()
+    subscriber.add(link.changes({ type: 'queue', name }).subscribe({ next, error, complete }))
+  }
+
+  get isWaiting(): boolean {
+    return !this.#isBusy && this.#free() > 0 && this.#admission.hasFoundAll
+  }
+
+  askAhead(): void {
+    if (this.#isBusy) return
+    this.#isBusy = true
+    this.#admission.wake()
+    this.#next(true)
   }
 
   onEnd(attempt: Attempt<T, R>, report?: Report): void {
@@ -158,13 +175,17 @@ export class Worker<T, R> implements AttemptOwner<T, R> {
     this.link.atEndOfTurn(() => this.#next())
   }
 
-  #next(): void {
-    if (this.#unwanted.length > 0) return this.#giveBack(this.#unwanted.splice(0))
+  #free(): number {
     const { concurrency = 1 } = this.options
+    return this.#phase === 'working' ? concurrency - this.#running.size - this.#ended.length : 0
+  }
+
+  #next(isAhead = false): void {
+    this.#isAhead = isAhead
+    if (this.#unwanted.length > 0) return this.#giveBack(this.#unwanted.splice(0))
     const ended = this.#nextReports()
     const used = this.#running.size + this.#ended.length
-    const free = this.#phase === 'working' ? concurrency - used : 0
-    const demand = this.#admission.demand(free, used === 0, ended.length > 0)
+    const demand = this.#admission.demand(this.#free(), used === 0, ended.length > 0)
     if (demand !== undefined) return this.#send(ended, demand)
     this.#isBusy = false
     if (this.#phase === 'leaving' && used === 0) this.#complete()
@@ -202,11 +223,14 @@ export class Worker<T, R> implements AttemptOwner<T, R> {
       ...(limit && { limit }),
       ...(this.#admission.skipsSuspects && { skipsSuspects: true }),
     }
+    const onResult = (result: ResultOf<'work'>): void => {
+      this.#isAhead = false
+      this.#admission.onResult(result, demand)
+      this.#onResult(result, ended, sentAt)
+    }
     link.deliver(command).subscribe({
-      next: (result) => {
-        this.#admission.onResult(result, demand)
-        this.#onResult(result, ended, sentAt)
-      },
+      // The caller of `add` gets the id before the handler starts.
+      next: this.#isAhead ? (result) => afterPromises!(() => onResult(result)) : onResult,
       error: (error: unknown) => {
         this.subscriber.error(error)
         this.#giveBack(ended.map(([{ fence }]) => fence))

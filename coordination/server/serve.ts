@@ -100,7 +100,9 @@ class Server {
     if (clock !== undefined) this.#timekeeper.onClock(clock)
     const origin = 'session' in command && command.session?.origin
     if (origin) this.deaths.onCommandOf(origin)
-    for (const change of changes) this.#observers.notify(topicKey(change), change.detail)
+    const taker = command.type === 'add' && typeof command.taker === 'string' && command.taker
+    for (const change of changes)
+      this.#observers.notify(topicKey(change), (change.type === 'queue' && taker) || change.detail)
   }
 
   get rules(): number {
