@@ -59,7 +59,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Commits wait for the consumer {{ $labels.consumer }} of {{ $labels.job }}, which has handled none for 10 minutes.'
-          description: Look for `consumer-failed` in the log of the leader, or for a handler that hangs. If no server runs this consumer any more, call `node.forgetConsumer`.
+          description: Look for `consumer-failed` in the log of the leader, or for a handler that hangs. If no server runs this consumer any more, call `node.promises.forgetConsumer(name)`.
 
       - alert: RxraftNoSpareServer
         expr: min by (job) (rxraft_spare_servers) == 0

@@ -183,7 +183,7 @@ export class Diverged extends RaftError {
             'remove this server from the members, and let it join under a new id with an empty disk'
         : `${describe(difference)}${difference.isOutvoted ? '' : ', and no side has a majority'}. ` +
             'This server refuses reads and commands. Give all servers the same deterministic code, choose one ' +
-            'whose state is right, and call node.repair({ from: its id }) on those that differ from it',
+            'whose state is right, and call node.promises.repair({ from: its id }) on those that differ from it',
     )
   }
 }

@@ -35,7 +35,9 @@ function unknownPart(name: unknown, routes: readonly Route[]): TypeError {
   const names = routes.map((route) => route.name).sort()
   const expected = `expected [name, value] with one of ${names.join(', ')}`
   if (typeof name !== 'string') return new TypeError(`no part is named: ${expected}`)
-  return new TypeError(`there is no part "${name}": ${expected}. A new part needs node.upgrade()`)
+  return new TypeError(
+    `there is no part "${name}": ${expected}. A new part needs node.promises.upgrade()`,
+  )
 }
 
 /** Finds the service that a command calls. */

@@ -47,7 +47,7 @@ export interface CombineOptions<P, M extends keyof P = never> {
   readonly main?: M
   /**
    * For a part that a later release adds: the next version of the whole machine. All servers refuse its commands until
-   * `node.upgrade()` reaches that version. Default: 0, from the beginning.
+   * `node.promises.upgrade()` reaches that version. Default: 0, from the beginning.
    */
   readonly since?: { readonly [K in keyof P]?: number }
   /**

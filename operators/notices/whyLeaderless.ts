@@ -23,7 +23,7 @@ export function leaderless(
   if (all.length === 0) {
     return {
       reason: 'this server is in no cluster yet',
-      remedy: `Add it at the leader, with node.change({ voters: ['${id}'] })`,
+      remedy: `Add it at the leader, with node.promises.change({ voters: ['${id}'] })`,
     }
   }
   const missing = all.filter((voter) => voter !== id && !isReachable(voter))

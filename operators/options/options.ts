@@ -37,7 +37,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   readonly machine: Machine<S, C, R, Q, A>
   /**
    * **Same.** The servers that bootstrap the cluster, this one included; `[]` for a server that joins a running
-   * cluster. Counts at the first start only: later, use `node.change()`.
+   * cluster. Counts at the first start only: later, use `node.promises.change()`.
    * Default: `[id]`.
    */
   readonly members?: readonly NodeId[]

@@ -66,7 +66,7 @@ export interface DurableSnapshot {
 export interface DurableMachine<C, R, Q = never, A = never> {
   /**
    * The highest version that this code knows, such as its number of migrations. The node reads it after `open`. A new
-   * cluster upgrades to it with its first entry, a running one with `node.upgrade()`. Default: 0.
+   * cluster upgrades to it with its first entry, a running one with `node.promises.upgrade()`. Default: 0.
    */
   readonly version?: number
   /**
@@ -75,7 +75,7 @@ export interface DurableMachine<C, R, Q = never, A = never> {
    */
   readonly commitDelay?: number
   /**
-   * Gives entries a `stamp`. A new cluster has stamps from its first entry on, an older one after `node.seal()`. Read
+   * Gives entries a `stamp`. A new cluster has stamps from its first entry on, an older one after `node.promises.seal()`. Read
    * after `open`. Default: `false`.
    */
   readonly clock?: boolean

@@ -96,7 +96,7 @@ describe('a server that differs', () => {
     const servers = split('c')
     expect(servers.readAll()).toMatchObject([0, 0, { ...diverged, index: 3 }])
     expect(String(servers.read('c'))).toMatch(
-      /index 3 succeeded here, but failed on a, b.*node.repair/,
+      /index 3 succeeded here, but failed on a, b.*node.promises.repair/,
     )
     expect(servers.apply(1, 'c')).toMatchObject({ ...diverged, outcome: 'none' })
     expect(servers.status('c')).toMatchObject({

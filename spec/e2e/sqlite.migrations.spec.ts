@@ -55,7 +55,7 @@ it('a command that 101af34 has refused fails in a replay, and runs after the sec
   await server.start({ library: await oldLibrary('101af34') })
   await expect(server.node.apply(command)).rejects.toThrow('dbstat differs')
   await server.start()
-  await expect(server.node.apply(command)).rejects.toThrow('node.seal(2)')
+  await expect(server.node.apply(command)).rejects.toThrow('node.promises.seal(2)')
   await lastValueFrom(server.node.seal(2))
   await server.node.apply(command)
   await server.stop()

@@ -5,7 +5,14 @@ import { resultCodeOf, type Connection, type Statement } from './drivers.ts'
 import { ConstraintViolated, messageOf, SqlError } from './errors.ts'
 import { isCorruption, isRepeatable } from './faults.ts'
 import { parse, refuse, split, type Parsed } from './parse.ts'
-import { DATE_FUNCTIONS, DRIVER_REMEDY, PRESENT, SEAL_REMEDY, type Rules } from './rules.ts'
+import {
+  DATE_FUNCTIONS,
+  DRIVER_REMEDY,
+  PRESENT,
+  SEAL_ADVICE,
+  SEAL_REMEDY,
+  type Rules,
+} from './rules.ts'
 import { prepareSafely } from './safeText.ts'
 import { storedPresent, watchStoredDates } from './storedDates.ts'
 import type { Database, SqlParameters, SqlValue } from './types.ts'
@@ -29,12 +36,13 @@ interface Writing {
 const CACHED_STATEMENTS = 512
 
 const EXACT_REMEDIES = {
-  command: '. This statement is safe, and runs once you have called node.seal(2)',
+  command: '. This statement is safe, and runs once you have called node.promises.seal(2)',
   migration: '. This statement is safe, and runs in a migration that is SQL',
   query: '',
 }
 
-const TUNING_REMEDY = '. A migration skips this statement once you have called node.seal(3)'
+const TUNING_REMEDY =
+  '. A migration skips this statement once you have called node.promises.seal(3)'
 
 function isAccepted(sql: string, rules: Rules): boolean {
   try {
@@ -98,6 +106,7 @@ export class Guard {
       // Within the command, the error keeps the text that servers of 101af34 give it.
       if (this.#inexact !== undefined && error === this.#inexact.error)
         this.#inexact.error.message += this.#inexact.remedy
+      if (error instanceof SqlError) error.message = error.message.replace(SEAL_REMEDY, SEAL_ADVICE)
       throw error
     } finally {
       this.#inexact = undefined

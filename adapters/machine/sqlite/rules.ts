@@ -55,7 +55,9 @@ export const CLOCK_REMEDY =
 export const ZONE_REMEDY = 'reads the time zone of one server: give an offset, such as "+02:00"'
 export const DRIVER_REMEDY =
   ', or use the driver node:sqlite or better-sqlite3: libsql cannot take it from the log'
+/** A command can catch and store this text, so logs replay with it. Callers get `SEAL_ADVICE` in its place. */
 export const SEAL_REMEDY = ', or call node.seal() once, so that it comes from the log'
+export const SEAL_ADVICE = ', or call node.promises.seal() once, so that it comes from the log'
 
 /** Returns why a query cannot run this statement. */
 export function refusalInQuery(tokens: readonly Token[]): string | undefined {

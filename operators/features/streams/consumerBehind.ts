@@ -22,7 +22,7 @@ export class ConsumerBehind extends RaftError {
         `transfer the leadership to a server that has them, or give them up with the option { after: ${after} }` +
         (position === 0
           ? ". A new consumer can begin with { after: 'now' }"
-          : ` or with node.resumeConsumer('${consumer}', { skip: ${after} })`),
+          : ` or with node.promises.resumeConsumer('${consumer}', { skip: ${after} })`),
     )
   }
 }

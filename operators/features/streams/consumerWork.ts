@@ -259,7 +259,7 @@ function nextPage<C>(
 function reportPause<C>({ source, name }: Consumer<C>, index: Index): void {
   const message =
     `the consumer "${name}" pauses at entry ${index}: three leaders ended while they handled it. ` +
-    `Correct the handler and call node.resumeConsumer('${name}'), or give up the commit with { skip: ${index} }`
+    `Correct the handler and call node.promises.resumeConsumer('${name}'), or give up the commit with { skip: ${index} }`
   source.settings.notices.report('consumer-paused', message)
 }
 

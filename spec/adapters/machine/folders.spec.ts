@@ -90,7 +90,7 @@ it.each(['pragma journal_mode = wal', 'PRAGMA main.optimize(2)', 'vacuum'])(
   'a migration skips "%s" from level 3 on',
   (sql) => {
     expect(String(migrated([sql]).run(sql))).toContain('cannot run')
-    expect(() => migrated([sql], { ...STAMPED, seal: 2 })).toThrow('node.seal(3)')
+    expect(() => migrated([sql], { ...STAMPED, seal: 2 })).toThrow('node.promises.seal(3)')
   },
 )
 

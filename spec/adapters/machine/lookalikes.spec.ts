@@ -27,7 +27,7 @@ describe.each(drivers)('the rules with %s', (driver) => {
     "select date(0, case zone when 'utc' then '+0 hours' end) from time",
   ])('accept what only looks dangerous, from the second seal on: %s', (sql) => {
     expect(resultOf(2, (db) => db.exec(sql))).toBeUndefined()
-    expect(String(resultOf(1, (db) => db.exec(sql)))).toContain('node.seal(2)')
+    expect(String(resultOf(1, (db) => db.exec(sql)))).toContain('node.promises.seal(2)')
   })
 
   it('accept a column with the name of the present, and a parameter that is compared', () => {
