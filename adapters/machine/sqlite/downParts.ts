@@ -16,8 +16,13 @@ const FILLERS = new Set(
 const UP = /^(up|ups|upgrade|forward)$/
 const DOWN = /^(down|downs|downgrade|create above drop)$/
 /** A forward part can undo an earlier migration, so these words prove nothing. */
-const MAYBE_DOWN =
-  /^(to |for )?(down|downgrade|undo|rollback|roll back|revert|reverse|backwards?|teardown)\b|^(\w+ ){1,2}(down|downgrade|undo|rollback)$/
+const MAYBE_DOWN = [
+  /^(to |for )?(down|downgrade|undo|rollback|roll back|revert|reverse|reversal|backwards?|teardown)\b/,
+  /\b(down|downgrade|undo|rollback|roll back|revert)$/,
+  /\b(undo|revert|revers|rollback|roll\w* back)\w* (this|above|everything|all( of)? (this|above)|up)$/,
+]
+/** A direction in capitals or brackets stands out from any sentence. */
+const STRESSED_DOWN = /\b(DOWN|DOWNGRADE|UNDO|ROLLBACK)\b|[([]([Dd]own|[Uu]ndo|[Rr]ollback)[)\]]/
 
 interface Comment {
   readonly text: string
@@ -53,7 +58,14 @@ export const markersIn = (sql: string): Headings =>
   )
 
 const wordsOf = ({ text }: Comment): string =>
-  (text.toLowerCase().match(/\p{L}+/gu) ?? []).filter((word) => !FILLERS.has(word)).join(' ')
+  (
+    text
+      .replace(/([a-z])([A-Z])/g, '$1 $2')
+      .toLowerCase()
+      .match(/\p{L}+/gu) ?? []
+  )
+    .filter((word) => !FILLERS.has(word))
+    .join(' ')
 
 /** Reads the headings of tools and people. `unclear` is the first line, from 1, that may or may not begin a down part. */
 export function headingsIn(sql: string): { headings: Headings; unclear: number | undefined } {
@@ -72,7 +84,7 @@ export function headingsIn(sql: string): { headings: Headings; unclear: number |
     if (isDown !== undefined) {
       headings.set(comment.line, isDown)
       parts.push({ comment, isDown })
-    } else if (parts.at(-1)?.isDown !== true && MAYBE_DOWN.test(words)) doubts.push(comment)
+    } else if (parts.at(-1)?.isDown !== true && mayBeDown(comment, words)) doubts.push(comment)
   }
   const splitsForwardPart = ({ start }: Comment): boolean => {
     const from = parts.findLast(({ comment }) => comment.start < start)?.comment.start ?? 0
@@ -85,6 +97,9 @@ export function headingsIn(sql: string): { headings: Headings; unclear: number |
   const unclear = skipsAll ? top : doubts.find(splitsForwardPart)
   return { headings, unclear: unclear && unclear.line + 1 }
 }
+
+const mayBeDown = ({ text }: Comment, words: string): boolean =>
+  words !== '' && (MAYBE_DOWN.some((pattern) => pattern.test(words)) || STRESSED_DOWN.test(text))
 
 const directionOf = (words: string): boolean | undefined =>
   DOWN.test(words) ? true : UP.test(words) ? false : undefined

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { ConfigError } from '../../../lib/errors.ts'
 import { messageOf } from './errors.ts'
 import { headingsIn, markersIn } from './downParts.ts'
-import { byName, byVersion, needOfTool, NEEDS_CODE } from './migrationTools.ts'
+import { byLetters, byName, byVersion, needOfTool, NEEDS_CODE } from './migrationTools.ts'
 import { migrationOf, withEarlier } from './migrationText.ts'
 import { commentsOf } from './tokens.ts'
 
@@ -24,7 +24,8 @@ export function migrationsIn(folder: string | URL): string[] {
     const { names, programs } = journal ? { names: journal, programs: [] } : listFolder(path)
     if (names.length === 0) throw new Error('it has none')
     const texts = new Map(names.map((name) => [name, readSql(join(path, name))]))
-    const ordered = journal ?? [...names, ...programs].sort(byVersion)
+    const ordered =
+      journal ?? [...names, ...programs].sort(isOfPrisma(path, names) ? byLetters : byVersion)
     const earlier = [...texts].map(([name, text]) => migrationOf(name, text, markersIn(text)))
     return migrationsOf(ordered, texts).map((migration, i) => {
       const other = earlier[i] ?? migration
@@ -61,6 +62,10 @@ const doubtAt = (line: number | undefined): string | undefined =>
     ? undefined
     : `line ${line} may begin a down part: head the parts with "-- Up" and "-- Down", or else reword that comment`
 
+const isOfPrisma = (folder: string, names: readonly string[]): boolean =>
+  existsSync(join(folder, 'migration_lock.toml')) &&
+  names.every((name) => name.endsWith('/migration.sql'))
+
 function namesInJournal(folder: string): string[] | undefined {
   const path = join(folder, 'meta', '_journal.json')
   if (!existsSync(path)) return undefined
@@ -72,7 +77,11 @@ function namesInJournal(folder: string): string[] | undefined {
   }
 }
 
-const PROGRAM = /^v?\d.*\.([cm]?[jt]s|go|py|rb|rs|java|kt|cs|php|sh)$/i
+const PROGRAM =
+  /^v?\d.*\.([cm]?[jt]s|go|py|rb|rs|java|kt|cs|php|sh|ps1|pl|lua|exs|groovy|scala|swift|dart|clj|edn|fizz|xml|ya?ml)$/i
+
+/** A file of Flyway, which also searches subfolders, or one with an unknown name in a numbered subfolder. */
+const NESTED_SQL = /\/V\d[\d._]*__.*\.sql$|^[Vv]?\d.*\/.*\.sql$/
 
 /** `names` are the files of SQL, as release 0.3 ordered them. `programs` are the migrations that only their tool runs. */
 function listFolder(folder: string): { names: string[]; programs: string[] } {
@@ -88,13 +97,13 @@ function listFolder(folder: string): { names: string[]; programs: string[] } {
   return { names, programs }
 }
 
-/** A program in a subfolder, or a file of Flyway, which also searches subfolders. */
+/** The migrations in a subfolder that has neither `migration.sql` nor `up.sql`. */
 function hiddenIn(folder: string, name: string): string[] {
   const path = join(folder, name)
   if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) return []
   return readdirSync(path)
     .map((file) => `${name}/${file}`)
-    .filter((file) => PROGRAM.test(file) || /\/V\d[\d._]*__.*\.sql$/.test(file))
+    .filter((file) => PROGRAM.test(file) || NESTED_SQL.test(file))
     .sort(byName)
 }
 

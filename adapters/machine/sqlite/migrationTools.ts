@@ -16,6 +16,9 @@ const by =
 /** The order of release 0.3. Its logs replay with it: never change this. */
 export const byName = by(padded)
 
+/** Prisma compares the names of its subfolders as texts, so it runs 10 before 2. */
+export const byLetters = by((name) => name.split('/')[0]!)
+
 /** Puts 2 before 2.1: a space ends the version, and sorts before the dot. */
 export const byVersion = by((name) =>
   padded(

@@ -184,7 +184,11 @@ const TUNING =
   `analysis_limit application_id auto_vacuum busy_timeout cache_size cache_spill checkpoint_fullfsync fullfsync
   incremental_vacuum integrity_check journal_mode journal_size_limit locking_mode max_page_count mmap_size optimize
   page_size quick_check secure_delete shrink_memory synchronous temp_store threads user_version wal_autocheckpoint
-  wal_checkpoint foreign_key_list index_info index_list table_info table_xinfo`.split(/\s+/)
+  wal_checkpoint foreign_key_list index_info index_list table_info table_xinfo automatic_index cell_size_check
+  compile_options data_version database_list default_cache_size encoding freelist_count hard_heap_limit index_xinfo
+  legacy_file_format page_count read_uncommitted soft_heap_limit table_list temp_store_directory`.split(
+    /\s+/,
+  )
 
 function isTuning(tokens: readonly Token[]): boolean {
   if (hasAt(tokens, 0, 'vacuum')) return tokens.length === 1

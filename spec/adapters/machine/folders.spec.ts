@@ -43,7 +43,14 @@ describe('a folder of migrations', () => {
     expect(read(files)).toEqual(Object.values(files))
   })
 
+  it('runs in the order of the letters, if Prisma wrote it', () => {
+    const names = ['0_init', '10_b', '20240101_c', '2_d'].map((name) => `${name}/migration.sql`)
+    const files = Object.fromEntries(names.map((name, i) => [name, `s${i}`]))
+    expect(read({ ...files, 'migration_lock.toml': '' })).toEqual(Object.values(files))
+  })
+
   it.each([
+    '-- migrateDown',
     '-- ===== DOWN =====',
     '/* Down */',
     '/*\n * Down migration\n */',
@@ -71,6 +78,11 @@ describe('a folder of migrations', () => {
     [{ '1.sql': `${A}\n\n-- Rollback\n${B}` }, '1.sql failed: line 3 may begin a down part'],
     [{ '1.sql': `${A}\n-- Down (drops the table)\n${B}` }, 'line 2 may begin'],
     [{ '1.sql': `${A}\n-- //@UNDO\n${B}` }, 'line 2 may begin'],
+    [{ '1.sql': `${A}\n-- 003_add_users_table: down\n${B}` }, 'line 2 may begin'],
+    [{ '1.sql': `${A}\n-- Users (down), run by hand\n${B}` }, 'line 2 may begin'],
+    [{ '1.sql': `${A}\n-- The following undoes this migration\n${B}` }, 'line 2 may begin'],
+    [{ '1_a.sql': A, '2_b.exs': '' }, '2_b.exs failed: it runs only in'],
+    [{ '1_a.sql': A, '2_b/deploy.sql': B }, '2_b/deploy.sql failed: it runs only in'],
     [{ '1.sql': `${A} -- down\n${B}` }, 'line 1 may begin'],
     [{ '1.sql': `-- Down: drop table a\n${A}` }, 'line 1 may begin'],
     [{ '1_a.sql': A, '2_b.go': '', '3_c.sql': B }, '2_b.go, which comes before it, runs only in'],
@@ -86,7 +98,7 @@ describe('a folder of migrations', () => {
   })
 })
 
-it.each(['pragma journal_mode = wal', 'PRAGMA main.optimize(2)', 'vacuum'])(
+it.each(['pragma journal_mode = wal', 'PRAGMA main.optimize(2)', 'pragma encoding', 'vacuum'])(
   'a migration skips "%s" from level 3 on',
   (sql) => {
     expect(String(migrated([sql]).run(sql))).toContain('cannot run')
