@@ -10,3 +10,5 @@ const node = app.get<Node>(NODE)
 node.onStop(() => app.close())
 app.use('/raft', admin(node, { token: RXRAFT_TOKEN }))
 await app.listen(PORT, HOST)
+// The node ends the connections that a client would keep open.
+node.onStop(() => app.getHttpServer() as unknown)

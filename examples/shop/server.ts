@@ -92,3 +92,5 @@ app.delete<Route>('/orders/:id', async ({ params: { id } }, reply) => {
 
 await app.listen({ port: Number(PORT), host: '127.0.0.1' })
 node.onStop(() => app.close())
+// Fastify would keep the connection of a request under way open for 72 s.
+node.onStop(() => app.server)

@@ -1,9 +1,12 @@
 import { once } from 'node:events'
-import { createServer } from 'node:http'
+import { Agent, createServer, get, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { text } from 'node:stream/consumers'
+import fastify from 'fastify'
 import { map, noop, timer, type Observable } from 'rxjs'
 import { raft } from 'rxraft'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
+import { eventually } from '../../support/eventually.ts'
 import { account, bank, collect } from '../features/streams/support.ts'
 
 function watch(view$: Observable<unknown>) {
@@ -60,7 +63,7 @@ it('server-sent events hold up no stop, if their responses end as the guide show
     const view = (
       url === '/view' ? node.select(String) : node.commits$.pipe(map(String))
     ).subscribe({
-      next: (text) => response.write(`data: ${text}\n\n`),
+      next: (value) => response.write(`data: ${value}\n\n`),
       complete: () => response.end(),
     })
     response.on('close', () => view.unsubscribe())
@@ -78,5 +81,27 @@ it('server-sent events hold up no stop, if their responses end as the guide show
     node.stop({ timeout: 60_000 }),
   ])
   expect(events).toBe('data: 0\n\n')
+  expect(codes).not.toContain('stop-cut-short')
+})
+
+it('a kept connection of Fastify holds up no stop, with the tasks that the guide shows', async () => {
+  const codes: string[] = []
+  const node = raft({ id: 'a', machine: account, log: ({ code }) => codes.push(code) })
+  node.connect()
+  const app = fastify()
+  let stopped: Promise<void> | undefined
+  app.get('/', async () => {
+    stopped = node.stop({ timeout: 60_000 })
+    await eventually(() => !app.server.listening)
+    return 'done'
+  })
+  const url = await app.listen({ port: 0, host: '127.0.0.1' })
+  node.onStop(() => app.close())
+  node.onStop(() => app.server)
+  const agent = new Agent({ keepAlive: true })
+  onTestFinished(() => agent.destroy())
+  const [response] = (await once(get(url, { agent }), 'response')) as [IncomingMessage]
+  expect(await text(response)).toBe('done')
+  await stopped
   expect(codes).not.toContain('stop-cut-short')
 })
