@@ -61,7 +61,7 @@ it('server-sent events hold up no stop, if their responses end as the guide show
     response.writeHead(200, { 'content-type': 'text/event-stream', connection: 'close' })
     response.flushHeaders()
     const view = (
-      url === '/view' ? node.select(String) : node.commits$.pipe(map(String))
+      url === '/view' ? node.select(String) : node.commits$.pipe(map(({ index }) => String(index)))
     ).subscribe({
       next: (value) => response.write(`data: ${value}\n\n`),
       complete: () => response.end(),

@@ -32,8 +32,10 @@ it("no handler or subscriber of a reducer runs in another caller's context", asy
   const { tenant, seen, strangers, note, watch } = witness()
   const seats = {
     initial: Table.empty<string, number>(),
-    apply: (table: Table<string, number>, key: string) =>
-      (note('apply')(), [table.with(key, 1), null]) as [Table<string, number>, null],
+    apply: (table: Table<string, number>, key: string) => (
+      note('apply')(),
+      [table.with(key, 1), null] as const
+    ),
     query: (table: Table<string, number>) => table.size,
   }
   const machine = combine({ seats, ...coordination }, { main: 'seats' })
@@ -46,7 +48,7 @@ it("no handler or subscriber of a reducer runs in another caller's context", asy
   const { queue, schedule } = coordinate(node)
   for (const n of [1, 2]) {
     watch(`select ${n}`, () => node.state$)
-    watch(`liveQuery ${n}`, () => node.liveQuery(undefined as never))
+    watch(`liveQuery ${n}`, () => node.liveQuery(undefined))
     watch(`row ${n}`, () => rows.row('bob'))
     watch(`changes ${n}`, () => rows.changes$)
     watch(`commits ${n}`, () => node.commits$)
