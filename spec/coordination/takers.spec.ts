@@ -22,9 +22,13 @@ async function start(handle: (job: Job<string>) => unknown, options?: WorkOption
   const commits: string[][] = []
   node.tools.steps$.subscribe(({ applied }) => {
     const results = applied.flatMap(
-      ({ results }) => results as { command: [string, { type: string }] }[],
+      ({ results }) => results as { command?: [string, { type: string }] }[],
     )
-    if (results.length > 0) commits.push(results.map(({ command }) => command[1].type))
+    // Ticks and renewals come at any time.
+    const types = results
+      .map(({ command }) => command?.[1].type)
+      .filter((type) => type === 'add' || type === 'work')
+    if (types.length > 0) commits.push(types)
   })
   return { node, queue, ended$, commits }
 }
