@@ -60,7 +60,8 @@ export async function leave(context: LeaveContext, options: Required<LeaveOption
     takeWhile((state) => state !== undefined),
   )
   const last = await lastValueFrom(states$, { defaultValue: undefined })
-  if (last !== undefined && hasVote(last.view, last.saved.id) && !isAlone) report(leftAsVoter())
+  if (last !== undefined && hasVote(last.view, last.saved.id) && !isAlone)
+    report(leftAsVoter(last.view.members))
   await node.stop({ snapshot })
 }
 

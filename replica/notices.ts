@@ -11,7 +11,7 @@ import {
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
-import type { MembershipChange, Notice } from 'rxraft'
+import type { Members, MembershipChange, Notice } from 'rxraft'
 import { listedIds } from './rules/bootstrap.ts'
 import type { ReplicaState } from './rules/state.ts'
 import type { Waiting } from './rules/waiting.ts'
@@ -93,8 +93,11 @@ export function changeNotices({
   return parts.length === 0 ? [] : [notice('members-healed', parts.join(', '))]
 }
 
-export const leftAsVoter = (): Notice =>
+/** Another replica can take the vote only if the remaining voters are a majority. */
+export const leftAsVoter = ({ voters }: Members): Notice =>
   notice(
     'left-as-voter',
-    'this replica stops and remains a voter, because no standby took its vote. Start it again, or start another replica',
+    voters.length > 2
+      ? 'this replica stops and remains a voter, because no standby took its vote. Start it again, or start another replica while the other voters run'
+      : 'this replica stops, and the cluster cannot write without its vote. Start it again, with its disk',
   )

@@ -203,11 +203,13 @@ function forMembers(state: ReplicaState): Waiting | undefined {
   const { view, saved } = state
   const { voters, wantedVoters = 0 } = view.members
   if (state.leaving !== undefined && hasVote(view, saved.id))
-    return waiting(
-      'leaving',
-      'this replica waits for a standby to take its vote',
-      'Start another replica',
-    )
+    return state.leaving.needsSuccessor && !state.settings.isAlone
+      ? waiting(
+          'leaving',
+          'this replica waits for a standby to take its vote',
+          'Start another replica',
+        )
+      : waiting('leaving', 'this replica finishes its work, and then stops', NOTHING)
   if (!view.isCaughtUp || !isMember(view, saved.id))
     return waiting(
       'catching-up',
