@@ -96,7 +96,8 @@ export class WrongServer extends StorageError {
     readonly server: NodeId,
     /** The server that opened it. */
     readonly expected: NodeId,
-    remedy = `bring back ${expected}'s own, or start ${expected} on an empty one with --join`,
+    remedy = `bring back ${expected}'s own, or an empty one if ${expected} is new. ` +
+      `If its own is lost, replace ${expected} by a server with another id`,
   ) {
     const place = directory ?? 'this storage'
     super(

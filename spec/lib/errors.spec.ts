@@ -89,7 +89,7 @@ const cases: readonly (readonly [string, () => RaftError, string])[] = [
     'WrongServer wrong-server final none',
     () => new WrongServer('d', 'x', 'y'),
     'd is the directory of server x, and was opened for y: ' +
-      "bring back y's own, or start y on an empty one with --join",
+      "bring back y's own, or an empty one if y is new. If its own is lost, replace y by a server with another id",
   ],
 ]
 

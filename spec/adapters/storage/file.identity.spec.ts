@@ -145,7 +145,7 @@ describe('a directory of one server', () => {
       directory: path,
       server: 'a',
       expected: 'd',
-      message: `${path} is the directory of server a, and was opened for d: bring back d's own, or start d on an empty one with --join`,
+      message: `${path} is the directory of server a, and was opened for d: bring back d's own, or an empty one if d is new. If its own is lost, replace d by a server with another id`,
     })
     expectUnchanged(path, files)
     expect((await reopen(of(path, { server: 'a' }))).identity).toEqual(drawn)

@@ -14,6 +14,7 @@ import { openSnapshot, type SnapshotSummary } from '../snapshots/snapshotReader.
 import {
   decodeHeader,
   REMEDY,
+  REMEDY_FOR_START,
   SEGMENT_HEADER,
   segmentName,
   segmentNumbers,
@@ -74,7 +75,8 @@ export async function readLog(files: FileSystem, directory: string): Promise<Loa
   const first = snapshot === undefined ? 1 : (numbers[0] ?? 1)
   const reader = new LogReader(snapshot, snapshots, first)
   const isUsed = snapshot !== undefined || names.includes(IDENTITY_FILE)
-  if (isUsed && numbers.length === 0) throw missingSegment(directory, first)
+  if ((isUsed || numbers.length > 0) && numbers[0] !== first)
+    throw missingStart(join(directory, segmentName(first)))
   for (const [i, number] of numbers.entries()) {
     if (number !== first + i) throw missingSegment(directory, first + i)
     const path = join(directory, segmentName(number))
@@ -91,6 +93,14 @@ async function readSummary(files: FileSystem, path: string): Promise<SnapshotSum
   if (path.endsWith(snapshotName(summary.meta.index))) return summary
   throw corrupt(path, 0, `the file holds the snapshot through entry ${summary.meta.index}`)
 }
+
+const missingStart = (path: string, lost?: string): CorruptLog =>
+  new CorruptLog(
+    path,
+    0,
+    `the file is missing${lost ? `, and with it ${lost}` : ''}`,
+    REMEDY_FOR_START,
+  )
 
 const missingSegment = (directory: string, number: number): CorruptLog =>
   corrupt(join(directory, segmentName(number)), 0, 'the file is missing')
@@ -162,10 +172,10 @@ class LogReader implements LoadedLog {
     const firstIndex = this.batches[0]?.index ?? state.lastIndex + 1
     if (firstIndex > snapshot!.meta.index + 1) {
       const lost = `entries ${snapshot!.meta.index + 1} to ${firstIndex - 1}`
-      throw corrupt(before, 0, `the file is missing, and with it ${lost}`)
+      throw missingStart(before, lost)
     }
     if (this.segments.every(({ records }) => records === 0)) {
-      throw corrupt(before, 0, 'the file is missing, and with it term and vote')
+      throw missingStart(before, 'term and vote')
     }
   }
 

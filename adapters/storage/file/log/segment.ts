@@ -21,10 +21,17 @@ export const SEGMENT_HEADER = BLOCK
 
 const MAGIC = Buffer.from('rxraft\0\n', 'latin1')
 
-/** Only a copy of the same disk helps: with an empty one the server could vote twice in a term. */
-export const REMEDY =
-  'Nothing was changed. Restore this file from a copy of the same disk, or remove the server ' +
-  'from the cluster and add another one with a new id and an empty directory'
+/** Only a current copy of the same disk helps: with an old or empty one the server could vote twice in a term. */
+const RESTORE =
+  'from a copy of the same disk that has its latest writes, or remove the server from the cluster ' +
+  'and add another one with a new id and an empty directory. Without other servers, restore a backup'
+
+export const REMEDY = `Nothing was changed. Restore this file ${RESTORE}`
+
+/** The reader cannot tell a lost first segment from one that a lost snapshot had replaced. */
+export const REMEDY_FOR_START =
+  'Nothing was changed. A server deletes the log files that its snapshot covers, so what is lost may be ' +
+  `the newest snapshot (*.snap) or a later log file. Restore the lost files ${RESTORE}`
 
 /** First block of a segment. */
 export interface SegmentHeader {
