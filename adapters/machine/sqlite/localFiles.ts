@@ -35,10 +35,13 @@ function identityOf(path: string): string {
   return `${stats?.ino ?? 0}:${stats?.birthtimeNs ?? 0}`
 }
 
-const damaged = (path: string, reason: string): DatabaseDamaged =>
-  new DatabaseDamaged(
-    `${path} is damaged: ${reason}. A start replaces it if the log or another server has the data. To use it as it is, delete ${path}-damaged`,
+function damaged(path: string, reason: string): DatabaseDamaged {
+  const cause = new Error(`${path} is damaged: ${reason}`)
+  return new DatabaseDamaged(
+    `${cause.message}. A start replaces it if the log or another server has the data. To use it as it is, delete ${path}-damaged`,
+    { cause },
   )
+}
 
 /** Makes later starts refuse the file. */
 export function recordDamage(path: string, reason: string): DatabaseDamaged {

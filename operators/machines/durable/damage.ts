@@ -9,6 +9,10 @@ import type { ProtocolConfig } from '../../../lib/types.ts'
 export const isDamage = (error: unknown): error is Error =>
   (error as { cause?: { code?: unknown } }).cause?.code === 'database-damaged'
 
+/** The innermost cause. The errors around it have advice for a database that stays in its place. */
+export const findingIn = (error: Error): Error =>
+  error.cause instanceof Error ? findingIn(error.cause) : error
+
 /** Whether this log or another member can fill an empty database. Otherwise a damaged one is the best there is. */
 export function canReplace(protocol: ProtocolConfig, loaded: Loaded): boolean {
   const { state } = restart(startTurn(initialState(protocol)), { ...loaded, at: 0 })

@@ -16,7 +16,7 @@ import { checkVersion, reportFailedUpgrade } from '../common/versions.ts'
 import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../options/settings.ts'
 import { Backlog } from './backlog.ts'
-import { isDamage } from './damage.ts'
+import { findingIn, isDamage } from './damage.ts'
 import { areWhole, Journal } from './journal.ts'
 import { rowsOfNewCluster } from './backups.ts'
 import { SnapshotSource } from './snapshotSource.ts'
@@ -90,7 +90,7 @@ export class Database<C> {
   *discard(): Task {
     const damage = this.damage!
     const path = yield* this.#call('move its database aside', () => this.machine.discard!())
-    const message = `this server replaces its database, and keeps the damaged one at ${path}: ${messageOf(damage.cause ?? damage)}`
+    const message = `this server replaces its database, and keeps the damaged one at ${path}: ${messageOf(findingIn(damage))}`
     this.settings.notices.report('database-discarded', message, damage)
     yield* this.open()
     if (this.damage !== damage) throw this.damage!

@@ -100,8 +100,10 @@ export class Journal {
     const read = (key: string): Uint8Array => {
       const value = values.get(key)
       if (value !== undefined) return value
+      const cause = new Error(`the database has lost rxraft's row "${key}"`)
       throw new WrongDatabase(
-        `the database has lost rxraft's row "${key}": move it away, so that this server fetches another`,
+        `${cause.message}: move it away, so that this server fetches another`,
+        { cause },
       )
     }
     this.#loadCheckpoint(read(CHECKPOINT))
