@@ -58,10 +58,7 @@ export function healthOf(situation: Situation, outage: Outage | undefined): Heal
     return state('warning', `Working. ${who} blocked.`, attention(situation), '')
   }
   if (voters.length === 1 && members.length > 1) {
-    const detail = [
-      { strong: 'Writes stop if it fails.' },
-      ' Run rxraft members resize 3, or promote two servers.',
-    ]
+    const detail = [{ strong: 'Writes stop if it fails.' }, ` ${moreVoters(situation)}`]
     return state(
       'fine',
       'Healthy. One server votes.',
@@ -80,6 +77,12 @@ export function healthOf(situation: Situation, outage: Outage | undefined): Heal
         attention(situation),
         `any ${formatWord(spareServers)} may fail`,
       )
+}
+
+/** Fixed members refuse a resize, and replicas undo a promotion. */
+function moreVoters({ members, hasReplicas }: Situation): string {
+  const command = `rxraft members ${hasReplicas ? 'resize 3' : 'promote for each learner'}`
+  return members.length > 2 ? `Run ${command}.` : `Add a third server, and run ${command}.`
 }
 
 /** Replicas wait for other things during every deploy. */

@@ -155,7 +155,10 @@ function noLeader({ voters, source, now, leaderlessSince = now }: Situation): Ou
   if (now - since < ELECTION_LIMIT) return undefined
   return {
     cause: 'No leader',
-    detail: [{ strong: 'No server can win:' }, ' see what happened.'],
+    detail: [
+      { strong: 'No server can win.' },
+      ' Check the network between them, and look for peer-refused in their logs.',
+    ],
     caption: '',
     remedies: {
       detail: `${capitalize(source.facts.whyNoLeader ?? 'no leader')}.`,

@@ -70,7 +70,7 @@ describe('the first sentence about a cluster', () => {
     const story = new Story([a!, { ...b!, role: 'learner' }]).led('a', 2, 3 * DAY)
     expect(bandOf(story.view()).slice(1, 3)).toEqual([
       'Healthy. One server votes.',
-      expect.stringContaining('rxraft members resize 3'),
+      expect.stringContaining('Add a third server, and run rxraft members promote'),
     ])
   })
 
@@ -134,7 +134,7 @@ describe('the first sentence about a cluster', () => {
     expect(bandOf(story.wait(5_000).view())).toEqual([
       'outage',
       'No leader. Writes are refused.',
-      '**No server can win:** see what happened.',
+      '**No server can win.** Check the network between them, and look for peer-refused in their logs.',
       '',
     ])
   })
