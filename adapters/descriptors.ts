@@ -64,7 +64,7 @@ export function clientDescriptors(options: DescriptorOptions): () => boolean {
     if (now - lastRefusal > REPORT_INTERVAL_MS) {
       report(
         `clients are refused until others disconnect: this process may have ${limit} file descriptors ` +
-          `(ulimit -n), and the last ${reserved} are reserved for the log and the other servers`,
+          `(${maxDescriptors === undefined ? 'ulimit -n' : '`maxDescriptors`'}), and the last ${reserved} are reserved for the log and the other servers`,
       )
     }
     lastRefusal = now

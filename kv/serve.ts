@@ -39,6 +39,7 @@ import { logLine, type LogLine } from '../admin/monitoring/logLine.ts'
 import { Monitor } from '../admin/monitoring/monitor.ts'
 import { logLines } from '../admin/monitoring/logLines.ts'
 import { explainError, forClients, formatNotice } from './explainError.ts'
+import { inFlags } from './flags.ts'
 import { pageIn } from '../admin/http/pageFiles.ts'
 import {
   monitoringRoutes,
@@ -219,7 +220,7 @@ function createApi(
   const isMemberPage = memberPages(node)
   const guard = createGuard(identify, { ...pageRules(node, options), isMemberPage })
   const mayConnect = clientDescriptors({
-    report: (message) => report(logLine('accept-failed', message)),
+    report: (message) => report(logLine('accept-failed', inFlags(message))),
     ...(maxDescriptors !== undefined && { maxDescriptors }),
   })
   const forwarder = new Forwarder(node, () => security.credentials().ca)

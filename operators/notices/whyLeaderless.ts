@@ -23,7 +23,7 @@ export function leaderless(
   if (all.length === 0) {
     return {
       reason: 'this server is in no cluster yet',
-      remedy: `Add it at the leader, with node.promises.change({ voters: ['${id}'] })`,
+      remedy: `Add it at the leader, with node.promises.change({ voters: ['${id}'], addresses: { '${id}': 'HOST:PORT' } })`,
     }
   }
   const missing = all.filter((voter) => voter !== id && !isReachable(voter))

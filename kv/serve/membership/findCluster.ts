@@ -70,7 +70,7 @@ const forEmpty = (options: JoinOptions, directory: string): Observable<LogLine |
       if (self === undefined || self.role === 'learner')
         return { members, hasReplicas: wantedVoters !== undefined }
       throw new Error(
-        `${id} is a voter of this cluster, but ${directory} is empty, so its votes and entries are lost: ${remedy(id)}`,
+        `${id} is a voter of this cluster, but ${directory} is empty, so it lacks its votes and entries: ${remedy(id)}`,
       )
     }),
   )

@@ -75,7 +75,7 @@ export function requireExistingData(id: string, directory: string): Observable<n
 }
 
 export const remedy = (id: string): string =>
-  `remove ${id} from the members, and join under another id`
+  `check '--data' and its volume. If the data is lost, remove ${id} from the members, and join under another id`
 
 async function isEmpty(directory: string): Promise<boolean> {
   return !existsSync(directory) || (await inspect(directory)).logId === undefined

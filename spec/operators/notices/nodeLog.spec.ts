@@ -52,7 +52,7 @@ describe('the option log', () => {
     clock.schedule(() => running.unsubscribe(), 6_000)
     clock.flush()
     expect(heard).toEqual([
-      "no-leader: no leader for 5 s: this server is in no cluster yet. Add it at the leader, with node.promises.change({ voters: ['d'] })",
+      "no-leader: no leader for 5 s: this server is in no cluster yet. Add it at the leader, with node.promises.change({ voters: ['d'], addresses: { 'd': 'HOST:PORT' } })",
     ])
   })
 
