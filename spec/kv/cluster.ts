@@ -1,5 +1,5 @@
 import { memory } from 'rxraft/storage/memory'
-import { network } from 'rxraft/transport/memory'
+import { network, type NetworkOptions } from 'rxraft/transport/memory'
 import { freePorts } from '../../bench/harness/ports.ts'
 import { start, type Running } from './support.ts'
 import { eventually } from '../support/eventually.ts'
@@ -18,7 +18,12 @@ export interface Cluster {
  * Starts servers in this process, with their HTTP API. `founders` are the initial members, `others`
  * belong to no cluster yet.
  */
-export async function cluster(founders: string, others = '', more = {}): Promise<Cluster> {
+export async function cluster(
+  founders: string,
+  others = '',
+  more = {},
+  links: NetworkOptions = {},
+): Promise<Cluster> {
   const ids = [...founders, ...others]
   const ports = await freePorts(ids.length)
   const places = Object.fromEntries(
@@ -26,7 +31,7 @@ export async function cluster(founders: string, others = '', more = {}): Promise
   )
   const members = [...founders]
   const addresses = Object.fromEntries(members.map((id) => [id, places[id]!]))
-  const net = network()
+  const net = network(links)
   const servers = new Map<string, Running>()
   for (const [i, id] of ids.entries()) {
     const founding = founders.includes(id) ? { members, addresses } : { members: [], addresses: {} }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { setImmediate } from 'node:timers/promises'
-import { map, take, timer, type Observable } from 'rxjs'
+import { map, Subject, take, timer, type Observable } from 'rxjs'
 import type { Members, Notice } from 'rxraft'
 import { memory, memoryDisk, type MemoryDisk } from 'rxraft/storage/memory'
 import { createReplica } from '../../replica/createReplica.ts'
@@ -10,6 +10,7 @@ import { firstSaved, newId, type Saved } from '../../replica/rules/profile.ts'
 import type { ReplicaEvent } from '../../replica/rules/state.ts'
 import { seeded } from '../../testing/seeded.ts'
 import { VirtualClock } from '../../testing/simulation/time/virtualClock.ts'
+import { filling } from '../support/filling.ts'
 import { Network } from './network.ts'
 
 type Writes = readonly number[]
@@ -37,6 +38,7 @@ export interface Host {
   readonly name: string
   address: string
   disk: MemoryDisk
+  readonly isFull$: Subject<boolean>
   saved: Saved | undefined
   node: ReplicaNode<number, null, null, Writes, Writes> | undefined
   isLeaving: boolean
@@ -49,6 +51,7 @@ export interface StartOptions {
   readonly voters?: number
   readonly bootstrap?: number | false
   readonly isAlone?: boolean
+  readonly shortcuts?: boolean
 }
 
 function present<T>(stream: Observable<T>): T {
@@ -127,6 +130,7 @@ export class Fleet {
       name,
       address: '',
       disk: memoryDisk(),
+      isFull$: new Subject(),
       saved: undefined,
       node: undefined,
       isLeaving: false,
@@ -148,8 +152,9 @@ export class Fleet {
     const node = createReplica(
       {
         ...ENGINE,
+        shortcuts: options.shortcuts ?? false,
         machine,
-        storage: memory(host.disk),
+        storage: filling(memory(host.disk), host.isFull$),
         scheduler: clock,
         turnScheduler: clock,
         random,

@@ -21,6 +21,8 @@ export class Network {
   apart: readonly string[] = []
   /** These addresses have another secret than the rest. */
   otherSecret: readonly string[] = []
+  /** These addresses can probe others, and accept nothing. */
+  closed: readonly string[] = []
   /** Milliseconds for a probe or a reply. A probe also arrives after its sender has given up. */
   delayOf: (profile: Profile, to: string) => number = () => 2
   probes = 0
@@ -67,6 +69,7 @@ export class Network {
   }
 
   #reach(from: string, to: string): Port | undefined {
+    if (this.closed.includes(to)) return undefined
     const isLinked = this.apart.includes(from) === this.apart.includes(to)
     return isLinked && this.#sharesSecret(from, to) ? this.#ports.get(to) : undefined
   }

@@ -1,7 +1,7 @@
 import { connect as dial, createServer, type Socket } from 'node:net'
 import { onTestFinished } from 'vitest'
 import { createWebSocketStream, WebSocket, WebSocketServer } from 'ws'
-import { connect, type Client, type ConnectOptions } from '../../../adapters/client.ts'
+import { connect, type ClientFor, type ConnectOptions } from '../../../adapters/client.ts'
 import { clientClusterName, SERVER_ALIAS } from '../../../adapters/client/protocol/codes.ts'
 import { serveClients, type ServeClientsOptions } from '../../../adapters/client/server.ts'
 import { SUBPROTOCOL } from '../../../adapters/client/protocol/webSocketStream.ts'
@@ -39,6 +39,7 @@ export interface TestServer {
 type Options = Partial<ServeClientsOptions<number, string, string>> &
   Partial<Omit<ServeWebSocketsOptions<number, string, string>, 'server'>>
 type Connect = Partial<ConnectOptions<number, number, string, string, number>>
+type TestClient = ClientFor<unknown, number, string, string, number>
 
 /** A single server waits for one election timeout too, and cannot lose its leadership. */
 const ALONE = { heartbeat: 5, electionTimeout: [10, 20] } as const
@@ -96,15 +97,13 @@ export class TestCluster {
     return this.all.find((site) => site.id !== id)!
   }
 
-  client(options: Connect = {}): Client<number, string, string, number> {
+  client(options: Connect = {}): TestClient {
     return clientOf({ servers: this.addresses, ...options })
   }
 }
 
 /** A client that is closed when the test ends. */
-export function clientOf(
-  options: Connect & { servers: readonly string[] },
-): Client<number, string, string, number> {
+export function clientOf(options: Connect & { servers: readonly string[] }): TestClient {
   const client = connect({
     cluster: 'shop',
     machine: counter,

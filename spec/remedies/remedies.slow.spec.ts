@@ -1,0 +1,4 @@
+import { describeRemedies } from './remedy.ts'
+import { inRealTime } from './table.ts'
+
+describeRemedies(inRealTime)

@@ -1,0 +1,4 @@
+import { describeRemedies } from './remedy.ts'
+import { inVirtualTime } from './table.ts'
+
+describeRemedies(inVirtualTime)

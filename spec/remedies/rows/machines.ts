@@ -1,0 +1,303 @@
+import { map, pipe } from 'rxjs'
+import {
+  combine,
+  type ApplyContext,
+  type DiskRequest,
+  type ReplayDiffers,
+  type ReplayFailed,
+  type UpgradeBlocked,
+} from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
+import { Table } from 'rxraft/table'
+import { expect } from 'vitest'
+import { copy, type Remedy } from '../remedy.ts'
+import { buggy, running, Servers, sum, type Options } from '../servers.ts'
+
+const next = { ...sum, version: 1, upgrade: (total: number) => total * 100 }
+const broken = {
+  ...next,
+  upgrade(): number {
+    throw new Error('a bug')
+  },
+}
+
+/** Warnings about a machine come only in development, where `strict` is not set. */
+const inDevelopment = (machine: object): Options => ({ machine, strict: undefined as never })
+
+const lossOf = ({ message }: ReplayFailed | ReplayDiffers): Options => ({
+  acceptLossUpTo: Number(copy(/acceptLossUpTo: (\d+)/, message)),
+})
+
+class Till {
+  constructor(readonly total: number) {}
+  plus(by: number): Till {
+    return new Till(this.total + by)
+  }
+}
+
+export const machines: Remedy[] = [
+  {
+    title: 'a server that differs gets the same code, and is repaired',
+    advice: {
+      'error diverged': ['Ask another server', 'repair({ from: its id })'],
+      'notice diverged': ['Give all servers the same deterministic code', 'Repair it'],
+      'notice peer-differs': 'repair()',
+    },
+    async follow() {
+      const s = await running('abc', (id) => ({ machine: id === 'c' ? buggy : sum }))
+      await s.apply('a', 13)
+      await s.logs('c', 'diverged')
+      await s.logs('a', 'peer-differs')
+      await s.fails('diverged', s.node('c').read(null))
+      expect(await s.read('b')).toBe(14)
+      s.start('c', { machine: sum })
+      await s.done(s.node('c').repair({ from: 'a' }))
+      await s.logs('a', 'peer-equal')
+      await s.have(14)
+    },
+  },
+  {
+    title: 'an upgrade succeeds when the named voters have the new code',
+    advice: { 'error upgrade-blocked': 'Start every voter with the new code, and try again' },
+    async follow() {
+      const s = await running()
+      s.start('a', { machine: next })
+      const { lacking } = await s.fails<UpgradeBlocked>('upgrade-blocked', s.node('a').upgrade())
+      s.start(lacking.join(''), { machine: next })
+      await s.leader()
+      await s.done(s.node('a').upgrade())
+      await s.have(100)
+    },
+  },
+  {
+    title: 'a server with old code goes on with the new one',
+    advice: { 'error unknown-version': 'start it with code that has version or migration 1' },
+    async follow() {
+      const s = await running('abc', { machine: next })
+      s.start('c', { machine: sum })
+      await s.stopsWith('c', 'unknown-version')
+      s.start('c', { machine: next })
+      await s.have(1)
+    },
+  },
+  {
+    title: 'an upgrade that fails succeeds after a deploy of the corrected one',
+    advice: { 'error upgrade-refused': 'Correct the migration' },
+    async follow() {
+      const s = await running()
+      s.start('abc', { machine: broken })
+      await s.fails('upgrade-refused', s.node(await s.leader()).upgrade())
+      await s.have(1)
+      s.start('abc', { machine: next })
+      await s.done(s.node(await s.leader()).upgrade())
+      await s.have(100)
+    },
+  },
+  {
+    title: 'code that fails in the replay gives way to the old code, or to a new version',
+    advice: {
+      'error replay-failed':
+        'Start the old code again, or keep the old handler and give the change the next version',
+      'notice node-failed': 'Start the old code again',
+      'trouble A server refuses to start': 'start the old code',
+    },
+    async follow() {
+      const s = await running()
+      await s.apply('a', 13)
+      await s.pass(200)
+      s.start('c', { machine: buggy })
+      await s.stopsWith('c', 'replay-failed')
+      await s.logs('c', 'node-failed')
+      s.start('c', { machine: sum })
+      await s.have(14)
+      const apply = (total: number, by: number, { version }: ApplyContext) =>
+        (version === 1 ? buggy : sum).apply(total, by)
+      s.start('abc', { machine: { ...sum, version: 1, apply } })
+      await s.done(s.node(await s.leader()).upgrade())
+      await s.have(14)
+    },
+  },
+  {
+    title: 'code that fails in the replay starts with the `acceptLossUpTo` that the error names',
+    advice: {
+      'error replay-failed': 'start all servers with the option acceptLossUpTo',
+      'notice loss-accepted': 'the state lacks this command',
+    },
+    async follow() {
+      const s = await running()
+      await s.apply('a', 13)
+      await s.pass(200)
+      await s.stop('c')
+      s.start('c', { machine: buggy })
+      const error = await s.stopsWith<ReplayFailed>('c', 'replay-failed')
+      s.start('abc', { machine: buggy, ...lossOf(error) })
+      await s.logs('c', 'loss-accepted')
+      await s.have(1)
+    },
+  },
+  {
+    title: 'a machine that was wrapped in `combine` replays with the option `main`',
+    advice: { 'error replay-failed': 'name it in the option `main`' },
+    async follow() {
+      const s = await running('a')
+      await s.stop('a')
+      s.start('a', { machine: combine({ sum }) })
+      await s.stopsWith('a', 'replay-failed')
+      s.start('a', { machine: combine({ sum }, { main: 'sum' }) })
+      await s.have(1)
+    },
+  },
+  {
+    title: 'a replay that gives another state is right with the old code, or is accepted',
+    advice: {
+      'error replay-differs': ['Start the old code again', 'acceptLossUpTo'],
+      'notice replay-differs': 'Start the old code again',
+    },
+    async follow() {
+      const doubling = { ...sum, apply: (total: number, by: number) => sum.apply(total, 2 * by) }
+      const s = await running('a')
+      await s.stop('a')
+      s.start('a', { machine: doubling })
+      await s.logs('a', 'replay-differs')
+      await s.stop('a')
+      s.start('a', { machine: sum })
+      await s.have(1)
+      expect(s.notices('a', 'replay-differs')).toEqual([])
+      await s.stop('a')
+      s.start('a', { machine: doubling, strict: true })
+      s.start('a', lossOf(await s.stopsWith('a', 'replay-differs')))
+      await s.have(2)
+    },
+  },
+  {
+    title: 'a reducer that changes its state passes once it returns a new one',
+    advice: {
+      'error impure-reducer': 'return a new state',
+      'notice impure-reducer': 'return a new state',
+    },
+    async follow() {
+      const initial = () => ({ initial: { total: 0 } })
+      const inPlace = (state: { total: number }, by: number) => [state, (state.total += by)]
+      const anew = ({ total }: { total: number }, by: number) => [{ total: total + by }, total + by]
+      const s = await running('a', inDevelopment({ ...initial(), apply: inPlace }))
+      await s.logs('a', 'impure-reducer')
+      s.start('a', { machine: { ...initial(), apply: inPlace }, strict: true })
+      await s.stopsWith('a', 'impure-reducer')
+      s.start('a', { machine: { ...initial(), apply: anew } })
+      expect(await s.apply('a')).toBe(2)
+    },
+  },
+  {
+    title: 'a reducer that draws numbers passes once the command has them',
+    advice: { 'error impure-reducer': 'Put time and chance into the command' },
+    async follow() {
+      const apply = (_: number, drawn?: number) => sum.apply(0, drawn ?? Math.random())
+      const s = new Servers('a', () => ({ machine: { ...sum, apply }, strict: true }))
+      s.start('a')
+      await s.fails('impure-reducer', s.node('a').apply(null))
+      s.start('a', { storage: memory() })
+      expect(await s.apply('a', 0.5)).toBe(0.5)
+    },
+  },
+  {
+    title: 'a caller that copies a result leaves the state alone',
+    advice: { 'notice state-changed': 'copy a result' },
+    async follow() {
+      const apply = (list: number[], item: number) => {
+        const longer = [...list, item]
+        return [longer, longer]
+      }
+      const s = await running('a', inDevelopment({ initial: [], apply }))
+      ;((await s.apply('a', 2)) as number[]).reverse()
+      await s.apply('a', 3)
+      await s.logs('a', 'state-changed')
+      s.start('a')
+      ;[...((await s.apply('a', 4)) as number[])].reverse()
+      expect(await s.apply('a', 5)).toEqual([1, 2, 3, 4, 5])
+      expect(s.notices('a', 'state-changed')).toEqual([])
+    },
+  },
+  {
+    title: 'a reducer that returned its list alone has all items once it returns a pair',
+    advice: { 'notice state-alone': 'write `[[...state, command], result]`' },
+    async follow() {
+      const list = { initial: [0], query: (items: unknown) => items }
+      const alone = (items: number[], item: number) => [...items, item]
+      const paired = (items: number[], item: number) => [alone(items, item), null]
+      const s = await running('a', { machine: { ...list, apply: alone } })
+      await s.logs('a', 'state-alone')
+      s.start('a', { machine: { ...list, apply: paired } })
+      expect(await s.read('a')).toEqual([0, 1])
+      expect(s.notices('a', 'state-alone')).toEqual([])
+    },
+  },
+  {
+    title: 'commands that copied a large Map copy nothing with a table',
+    advice: { 'notice slow-commands': 'keep them in a Table' },
+    async follow() {
+      const rows = Array.from({ length: 1_000 }, (_, i) => [i, i] as [number, number])
+      let copied = 0
+      const s: Servers = new Servers('a', () => ({
+        // Copying an item takes a microsecond on this clock.
+        scheduler: {
+          now: () => s.cluster.clock.now() + copied / 1_000,
+          schedule: (...work) => s.cluster.clock.schedule(...work),
+        },
+      }))
+      const withMap = (map: Map<number, number>, key: number) => {
+        copied += map.size
+        return [new Map(map).set(key, 0), null]
+      }
+      const withTable = (table: Table<number, number>, key: number) => [table.with(key, 0), null]
+      s.start('a', { machine: { initial: new Map(rows), apply: withMap } })
+      for (let key = 0; key < 20; key++) await s.apply('a', key)
+      await s.logs('a', 'slow-commands')
+      s.start('a', { machine: { initial: Table.from(rows), apply: withTable } })
+      for (let key = 0; key < 20; key++) await s.apply('a', key)
+      expect(s.notices('a', 'slow-commands')).toEqual([])
+    },
+  },
+  {
+    title: 'a state with an object of a class gets its snapshot with `snapshot` and `restore`',
+    advice: {
+      'error unrestorable-state': 'give the machine `snapshot` and `restore`',
+      'notice unrestorable-state': 'give the machine `snapshot` and `restore`',
+    },
+    async follow() {
+      const machine = {
+        initial: new Till(0),
+        apply: (till: Till, by: number) => [till.plus(by), till.total + by],
+        query: ({ total }: Till) => total,
+      }
+      const s = await running('a', { machine })
+      await s.fails('unrestorable-state', s.node('a').snapshot())
+      await s.logs('a', 'unrestorable-state')
+      const snapshot = ({ total }: Till) => [total]
+      s.start('a', {
+        machine: { ...machine, snapshot, restore: (_: Till, n: number) => new Till(n) },
+      })
+      await s.have(1)
+      expect(await s.done(s.node('a').snapshot())).toBeGreaterThan(0)
+      s.start('a')
+      await s.have(1)
+    },
+  },
+  {
+    title: 'a storage that breaks its contract stops one server, and the others continue',
+    advice: { 'error invariant': 'The other servers continue' },
+    async follow() {
+      let isBroken = false
+      const shifted = map((request: DiskRequest): DiskRequest => {
+        if (!isBroken || request.type !== 'save') return request
+        return { ...request, batches: request.batches.map((it) => ({ ...it, index: 99 })) }
+      })
+      const s = await running('abc', (id) =>
+        id === 'c' ? { storage: pipe(shifted, memory()) } : {},
+      )
+      isBroken = true
+      await s.apply('a')
+      await s.stopsWith('c', 'invariant')
+      await s.have(2, 'ab')
+    },
+  },
+]
