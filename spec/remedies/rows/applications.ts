@@ -190,8 +190,8 @@ export const applications: Remedy[] = [
     async follow() {
       const notices: Notice[] = []
       const all = (await places(2)).map((it) => ({ ...it, machine: sum }))
-      for (const { discover: _, ...options } of all) {
-        const alone = await kept(replica({ ...options, log: (notice) => notices.push(notice) }))
+      for (const options of all) {
+        const alone = await kept(replica({ ...options, discover: undefined, log: (notice) => notices.push(notice) }))
         await alone.apply(1)
         await alone.stop()
       }

@@ -371,8 +371,8 @@ export const databases: Remedy[] = [
       const { scheduler } = s.node('a')
       const dawdle = async () => {
         let chunks = 0
-        for await (const _ of s.node('a').backup())
-          if (++chunks === 2) await new Promise((resolve) => scheduler.schedule(resolve, 61_000))
+        for await (const chunk of s.node('a').backup())
+          if (chunk.length > 0 && ++chunks === 2) await new Promise((resolve) => scheduler.schedule(resolve, 61_000))
       }
       await s.fails('backup-interrupted', dawdle())
       expect(await verifyBackup(await backupOf(s))).toMatchObject({ machine: 'durable' })

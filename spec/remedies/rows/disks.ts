@@ -18,7 +18,7 @@ const on = (directory: string, options?: FileOptions): Options => ({
 })
 
 /** A directory whose system calls fail with this code while `isFaulty` is set. */
-export function faultyDisk(code: string, only?: string) {
+function faultyDisk(code: string, only?: string) {
   const files = faulty((call) => (disk.isFaulty && call === (only ?? call) ? 'fails' : 'works'), {
     code,
   })

@@ -10,7 +10,7 @@ async function coordinating(members = 'a', options: Options = {}) {
   const s = new Servers(members, () => ({ machine: combine(coordination), ...options }))
   s.start(members)
   await s.leader()
-  const on = (id: string, settings?: CoordinateOptions) => coordinate(s.node(id) as never, settings)
+  const on = (id: string, settings?: CoordinateOptions) => coordinate(s.node(id), settings)
   return { s, on, shop: on('a') }
 }
 

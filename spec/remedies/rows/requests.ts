@@ -16,7 +16,7 @@ const put = (path: string, headers = {}, body = 'kept'): Request => [
   { method: 'PUT', headers, body },
 ]
 
-export const post = (path: string, sent: unknown, type = 'application/json'): Request => [
+const post = (path: string, sent: unknown, type = 'application/json'): Request => [
   path,
   { method: 'POST', headers: { 'content-type': type }, body: JSON.stringify(sent) },
 ]
