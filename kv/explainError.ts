@@ -21,7 +21,7 @@ export const formatNotice = ({ code, message }: Notice): string =>
     ? message
         .replace('the option `members`', '--member')
         .replace(/change the members$/, 'use rxraft members add')
-    : inFlags(message).replace(/node\.change\(.*\)$/, 'rxraft members add')
+    : inFlags(message).replace(/node\.promises\.change\(.*\)$/, 'rxraft members add')
 
 /** An error of the library, explained for the command line. It keeps its code. */
 class ExplainedError extends RaftError {
