@@ -103,7 +103,7 @@ export class Servers {
 
   /** Lets time pass until `find` returns something truthy. */
   async until<T>(find: () => T): Promise<NonNullable<T>> {
-    if (this.isReal) return (await eventually(() => find() || undefined, String(find)))
+    if (this.isReal) return await eventually(() => find() || undefined, String(find))
     for (let ms = 0; ms < LONGEST_WAIT_MS; ms += STEP_MS) {
       await setImmediate()
       const found = find()

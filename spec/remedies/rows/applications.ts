@@ -191,7 +191,9 @@ export const applications: Remedy[] = [
       const notices: Notice[] = []
       const all = (await places(2)).map((it) => ({ ...it, machine: sum }))
       for (const options of all) {
-        const alone = await kept(replica({ ...options, discover: undefined, log: (notice) => notices.push(notice) }))
+        const alone = await kept(
+          replica({ ...options, discover: undefined, log: (notice) => notices.push(notice) }),
+        )
         await alone.apply(1)
         await alone.stop()
       }

@@ -52,7 +52,7 @@ const removeDatabase = (path: string): void =>
   ['', '-wal', '-shm'].forEach((ending) => rmSync(path + ending, { force: true }))
 
 function writeFromOutside(path: string): void {
-  const connection = loadDriver(drivers[0]!).connect(path)
+  const connection = loadDriver(drivers[0]).connect(path)
   connection.exec('update t set v = 7 where rowid = 1; pragma wal_checkpoint(truncate)')
   connection.close()
 }
@@ -372,7 +372,8 @@ export const databases: Remedy[] = [
       const dawdle = async () => {
         let chunks = 0
         for await (const chunk of s.node('a').backup())
-          if (chunk.length > 0 && ++chunks === 2) await new Promise((resolve) => scheduler.schedule(resolve, 61_000))
+          if (chunk.length > 0 && ++chunks === 2)
+            await new Promise((resolve) => scheduler.schedule(resolve, 61_000))
       }
       await s.fails('backup-interrupted', dawdle())
       expect(await verifyBackup(await backupOf(s))).toMatchObject({ machine: 'durable' })
