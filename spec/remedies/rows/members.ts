@@ -2,6 +2,7 @@ import { filter, pipe } from 'rxjs'
 import type { ChangeRefused, TransferFailed } from 'rxraft'
 import { memory, memoryDisk } from 'rxraft/storage/memory'
 import { expect } from 'vitest'
+import { formatNotice } from '../../../kv/explainError.ts'
 import { outcomeOf, type Remedy } from '../remedy.ts'
 import { running, Servers } from '../servers.ts'
 import { hangingDisk } from './stalls.ts'
@@ -201,6 +202,7 @@ export const members: Remedy[] = [
       const s = await running()
       s.start('d')
       await s.logs('d', 'no-leader')
+      expect(formatNotice(s.notices('d', 'no-leader')[0]!)).toMatch(/with rxraft members add$/)
       await s.change({ voters: ['d'] })
       await s.have(1, 'd')
     },
