@@ -1,6 +1,6 @@
 import { batchesAfter, bytesAfter } from '../log.ts'
 import type { State } from '../state.ts'
-import type { Index, Millis } from '../types.ts'
+import type { Index } from '../types.ts'
 
 /** Memory of a batch besides its bytes. Clients that write one at a time make batches that are smaller than this. */
 export const BATCH_BYTES = 256
@@ -18,23 +18,32 @@ const REPLAY_MS = 1_000
 const SNAPSHOT_BYTES_PER_MS = 4_096
 
 /**
- * A new member copies a database, and only skips the entries since its snapshot. More snapshots would shorten the log,
- * so that a follower needs the whole database after a short absence.
+ * A new member copies a database, and only skips the entries since its snapshot, at a cost for each batch. More snapshots
+ * would shorten the log, so that a follower needs the whole database after a short absence.
  */
-const DATABASE_MS = 10_000
+const DATABASE_BATCHES = 4_096
 
-/** Would a start take long to apply the entries since the last snapshot? A doubtful replay keeps the way back to the old code. */
+/** Would a start take long for the entries since the last snapshot? A doubtful replay keeps the way back to the old code. */
 export const isReplaySlow = (state: State): boolean =>
-  state.applyTime >= REPLAY_MS &&
   state.config.isSnapshotTimed === true &&
+  (state.config.isSnapshotProportional === true ? isSlowToApply(state) : isSlowToJoin(state)) &&
   state.catchUp === 'done' &&
-  state.comparison.replay.warning === undefined &&
-  state.applyTime >= longestReplay(state) * spread(state)
+  state.comparison.replay.warning === undefined
 
-function longestReplay({ config, snapshots: { latest, latestBytes } }: State): Millis {
-  if (latest === undefined) return REPLAY_MS
-  if (config.isSnapshotProportional !== true) return DATABASE_MS
-  return Math.max(REPLAY_MS, latestBytes / SNAPSHOT_BYTES_PER_MS)
+const isSlowToApply = (state: State): boolean =>
+  state.applyTime >= REPLAY_MS &&
+  state.applyTime >=
+    Math.max(REPLAY_MS, state.snapshots.latestBytes / SNAPSHOT_BYTES_PER_MS) * spread(state)
+
+/** Counts in the log, because the time of applying begins anew with each pod. */
+function isSlowToJoin(state: State): boolean {
+  const { log, appliedIndex, snapshots } = state
+  if (snapshots.latest === undefined) return isSlowToApply(state)
+  const { index } = snapshots.latest
+  return (
+    appliedIndex - index >= DATABASE_BATCHES &&
+    batchesAfter(log, index) - batchesAfter(log, appliedIndex) >= DATABASE_BATCHES
+  )
 }
 
 function isLong(state: State, after: Index, through: Index): boolean {

@@ -70,8 +70,7 @@ it('a new member copies a database whose history has taken a second to apply', a
   expect(await snapshotAfter(9)).toBe(0)
   const first = await snapshotAfter(1)
   expect(first).toBeGreaterThan(10)
-  expect(await snapshotAfter(99)).toBe(first)
-  expect(await snapshotAfter(1)).toBeGreaterThan(first)
+  expect(await snapshotAfter(20)).toBe(first)
 
   const b = servers.add('b', { members: [], shortcuts: true }).start(({ apply }) => ({
     apply: (entries, context) => ((replayed += entries.length), apply(entries, context)),

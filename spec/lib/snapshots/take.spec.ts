@@ -411,6 +411,16 @@ describe('snapshots in proportion to the state', () => {
     expect(server.state.applyTime).toBe(0)
   })
 
+  it('a database takes another one after 4,096 batches, however fast they were', () => {
+    const large = { snapshotBytes: 2 ** 26, snapshotEntries: 1e6, isSnapshotProportional: false }
+    const server = afterSnapshotOf(ENTRY, proportional)
+    server.state = { ...server.state, config: { ...server.state.config, ...large } }
+    for (let i = 0; i < 4_095; i++) grow(server)
+    expect(isReplaySlow(server.state)).toBe(false)
+    grow(server)
+    expect(isReplaySlow(server.state)).toBe(true)
+  })
+
   it('a slow replay takes none before its end, nor after a warning', () => {
     const { state } = ready(1, proportional)
     const slow = { ...state, applyTime: 5_000 }
