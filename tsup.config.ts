@@ -36,13 +36,14 @@ export default defineConfig([
     entry: { ...LIBRARY, ...BROWSER },
     format: 'esm',
     outDir: 'dist/esm',
+    // This keeps names and lines for stack traces.
+    minifySyntax: true,
     esbuildPlugins: [inlineAdmin, inlineWorker, errorNames],
   },
   {
     ...common,
     entry: PROGRAM,
     format: 'esm',
-    // This keeps names and lines for stack traces.
     minifySyntax: true,
     // The program looks for the dashboard beside its own files.
     esbuildOptions: (options) => void (options.chunkNames = 'kv/[name]-[hash]'),
