@@ -67,6 +67,14 @@ const wordsOf = ({ text }: Comment): string =>
     .filter((word) => !FILLERS.has(word))
     .join(' ')
 
+/** Where a tool's marker begins the down part, other comments are only comments. */
+function possibleHeadings(sql: string): Comment[] {
+  const comments = commentsIn(sql)
+  const ofTool = comments.filter(({ text }) => MARKER.exec(text)?.[1] !== undefined)
+  const has = (isDown: boolean) => ofTool.some((comment) => markerIn(comment) === isDown)
+  return has(false) && has(true) ? ofTool : comments
+}
+
 /** Reads the headings of tools and people. `unclear` is the first line, from 1, that may or may not begin a down part. */
 export function headingsIn(sql: string): { headings: Headings; unclear: number | undefined } {
   const statements = statementsOf(sql).map((tokens) => [tokens[0]!.start, tokens.at(-1)!.end])
@@ -76,7 +84,7 @@ export function headingsIn(sql: string): { headings: Headings; unclear: number |
   const headings = new Map<number, boolean>()
   const parts: { comment: Comment; isDown: boolean }[] = []
   const doubts: Comment[] = []
-  for (const comment of commentsIn(sql)) {
+  for (const comment of possibleHeadings(sql)) {
     const isBetween = !hasStatement(comment.start, comment.start)
     const holdsOtherComments = /^\/\*[^]*\n\s*--/.test(comment.text)
     const words = isBetween && !isLiquibase && !holdsOtherComments ? wordsOf(comment) : ''

@@ -4,7 +4,14 @@ import { fileURLToPath } from 'node:url'
 import { ConfigError } from '../../../lib/errors.ts'
 import { messageOf } from './errors.ts'
 import { headingsIn, markersIn } from './downParts.ts'
-import { byLetters, byName, byVersion, needOfTool, NEEDS_CODE } from './migrationTools.ts'
+import {
+  byLetters,
+  byName,
+  byVersion,
+  doubtOfName,
+  needOfTool,
+  NEEDS_CODE,
+} from './migrationTools.ts'
 import { migrationOf, withEarlier } from './migrationText.ts'
 import { commentsOf } from './tokens.ts'
 
@@ -49,7 +56,9 @@ function migrationsOf(names: readonly string[], texts: ReadonlyMap<string, strin
     const { headings, unclear } = headingsIn(text)
     const refusal = program
       ? `${program}, which comes before it, ${NEEDS_CODE}`
-      : (needOfTool(name, text, names.slice(i + 1), names) ?? doubtAt(unclear))
+      : (needOfTool(name, text, names.slice(i + 1), names) ??
+        doubtOfName(name, texts) ??
+        doubtAt(unclear))
     migrations.push(migrationOf(name, text, headings, refusal))
     program = undefined
   }
@@ -60,7 +69,7 @@ function migrationsOf(names: readonly string[], texts: ReadonlyMap<string, strin
 const doubtAt = (line: number | undefined): string | undefined =>
   line === undefined
     ? undefined
-    : `line ${line} may begin a down part: head the parts with "-- Up" and "-- Down", or else reword that comment`
+    : `line ${line} may begin a down part: if it does, write "-- Down" there. If not, reword that comment`
 
 const isOfPrisma = (folder: string, names: readonly string[]): boolean =>
   existsSync(join(folder, 'migration_lock.toml')) &&

@@ -38,6 +38,22 @@ const versionOf = (name: string): string | undefined =>
     .replaceAll('_', '.')
     .replace(/(\.0)+$/, '')
 
+const UNDOING = /[-_](down|undo|rollback|revert)(?=\.sql$)/i
+const TOOL_MARKER = /^--\s*(\+goose\s+|migrate:)up\b/im
+
+/** Returns why this file may be no migration at all. `texts` has all files of SQL. */
+export function doubtOfName(name: string, texts: ReadonlyMap<string, string>): string | undefined {
+  const undone = name.replace(UNDOING, '')
+  if (undone !== name && texts.has(undone))
+    return `it may undo ${undone}: end its name with .down.sql, or else give it a number of its own`
+  if (/^v?\d/i.test(name)) return undefined
+  // These tools never run a file without a number.
+  const isOfTool = [...texts].some(
+    ([other, text]) => FLYWAY.test(other) || (/^\d/.test(other) && TOOL_MARKER.test(text)),
+  )
+  return isOfTool ? 'it has no number: give it one, or move it out of this folder' : undefined
+}
+
 /** Returns why only its own tool can run this file at this place. `later` and `all` are names of files. */
 export function needOfTool(
   name: string,

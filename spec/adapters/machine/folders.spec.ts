@@ -69,6 +69,7 @@ describe('a folder of migrations', () => {
     '-- Up\na;\n-- Down\nx;\n-- undo the rest\ny;\n-- Up\nb',
     '--liquibase formatted sql\na;\n--rollback x;\nb',
     'a;\n-- Round the prices down to cents\nb',
+    '-- +goose Up\na;\n-- down\n-- Down payments\nb;\n-- +goose Down\nx',
   ])('takes no other comment for a heading: %j', (text) => {
     expect(read({ '1.sql': text })).toEqual(['a,b'])
   })
@@ -88,6 +89,10 @@ describe('a folder of migrations', () => {
     [{ '1_a.sql': A, '2_b.go': '', '3_c.sql': B }, '2_b.go, which comes before it, runs only in'],
     [{ '1_a.sql': A, '2_b/migration.ts': '' }, '2_b/migration.ts failed: it runs only in'],
     [{ 'V1__a.sql': A, 'data/V2__b.sql': B }, 'data/V2__b.sql failed: it runs only in'],
+    [{ '1_a.sql': A, '1_a_down.sql': B }, '1_a_down.sql failed: it may undo 1_a.sql'],
+    [{ '1_a.sql': A, '1_a-rollback.sql': B }, '1_a-rollback.sql failed: it may undo 1_a.sql'],
+    [{ 'V1__a.sql': A, 'reset_db.sql': B }, 'reset_db.sql failed: it has no number'],
+    [{ '1.sql': `-- +goose Up\n${A}`, 'cleanup.sql': B }, 'cleanup.sql failed: it has no number'],
     [{ 'V1__a.sql': A, 'R__b.sql': B }, 'R__b.sql failed: Flyway decides'],
     [{ 'V1__a.sql': A, 'afterMigrate.sql': B }, 'afterMigrate.sql failed: Flyway decides'],
     [{ 'V1__a.sql': A, 'V1.0__b.sql': B }, 'V1.0__b.sql has the same version'],
