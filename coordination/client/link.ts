@@ -17,6 +17,7 @@ import {
   merge,
   NEVER,
   of,
+  pipe,
   retry,
   share,
   Subscription,
@@ -241,6 +242,12 @@ export class Link {
           this.stopped$ === NEVER ? identity : takeUntil(this.stopped$),
         ),
       )
+  }
+
+  /** For a stream that only shows the state: it also completes when a stop may be waiting for its response. */
+  asView<T>(): MonoTypeOperatorFunction<T> {
+    const end$ = 'submit' in this.target ? this.target.tools?.viewEnd$ : undefined
+    return pipe(end$ === undefined ? identity : takeUntil<T>(end$), this.untilStopped<T>())
   }
 
   /** A worker whose request is sure to follow the next command. A client may reorder commands, and marble tests must keep their columns. */

@@ -108,7 +108,7 @@ const holders = ({ link, kind, name }: LockContext): Observable<Holder | undefin
     link.readLatest({ type: 'holder', kind, name }),
     map(({ lock }) => lock && { holder: lock.holder, fence: lock.fence }),
     distinctUntilChanged((a, b) => a?.fence === b?.fence),
-    link.untilStopped(),
+    link.asView(),
   )
 
 /** One subscription to a lock. */

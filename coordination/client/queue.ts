@@ -189,14 +189,14 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
     async result(id, options) {
       const job = await call(
         'result',
-        watchJob<T, R>(context, id).pipe(filter(isFinished)),
+        watchJob<T, R>(context, id).pipe(link.untilStopped(), filter(isFinished)),
         options,
       )
       if (job.state === 'done') return job.result as R
       const message = `job ${id} of the queue ${JSON.stringify(name)} failed: ${job.error}`
       throw new JobFailed(message, job.failure && { cause: job.failure })
     },
-    watch: (id) => watchJob(context, id),
+    watch: (id) => watchJob<T, R>(context, id).pipe(link.asView()),
     async get(id, options) {
       const found$ = isByOnce(id)
         ? link.query({ type: 'jobByOnce', name, once: id.once })
@@ -249,7 +249,7 @@ function eventsOf({ link, name }: QueueContext): Observable<QueueEvent> {
   )
   return link
     .afterUpgrade(merge(events$, listening$))
-    .pipe(link.retryTransient(), link.untilStopped(), takeUntil(link.closed$))
+    .pipe(link.retryTransient(), link.asView(), takeUntil(link.closed$))
 }
 
 const isFinished = ({ state }: JobInfo): boolean => state === 'done' || state === 'failed'
@@ -273,5 +273,4 @@ const watchJob = <T, R>({ link, name }: QueueContext, id: number): Observable<Jo
       return decodeJob<T, R>(job)
     }),
     takeWhile((job) => !isFinished(job), true),
-    link.untilStopped(),
   )

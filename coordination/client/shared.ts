@@ -64,7 +64,7 @@ export function createShared<T>(
         next.isRead ? next.version === version : next.version <= version,
       ),
       map(decode),
-      link.untilStopped(),
+      link.asView(),
     ),
     get: (options) => call('get', present$.pipe(map(decode)), options),
     async set(value, options) {

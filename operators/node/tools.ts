@@ -22,7 +22,7 @@ export const createTools = (
     restoredAt,
     maxCommandBytes,
   }: Pick<NodeTools, 'connected' | 'peer' | 'report' | 'restoredAt' | 'maxCommandBytes'>,
-  work: Pick<Work, 'finish'>,
+  work: Pick<Work, 'finish' | 'viewEnd$'>,
 ): NodeTools => ({
   describe: () => ({ ...storage.describe?.(), ...transport.describe?.() }),
   connected,
@@ -36,6 +36,7 @@ export const createTools = (
   received$: core.steps$.pipe(datagrams, takeUntil(core.ending$)),
   ending$: core.ending$.pipe(take(1)),
   finishWork: (timeout) => work.finish(timeout),
+  viewEnd$: work.viewEnd$,
 })
 
 const datagrams = emitEach<Step, Datagram>(({ events, state }, output) => {

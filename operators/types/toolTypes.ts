@@ -52,4 +52,6 @@ export interface NodeTools {
    * `transfer` and `change` wait for the commits that consumers have in hand, for half of `timeout` at most. Cold.
    */
   finishWork(timeout: Millis): Observable<never>
+  /** Emits when a live view that subscribes now should complete, because it may be all that a stop waits for. Cold. */
+  readonly viewEnd$: Observable<unknown>
 }

@@ -4,7 +4,8 @@ import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import fastify from 'fastify'
 import { map, noop, timer, type Observable } from 'rxjs'
-import { raft } from 'rxraft'
+import { combine, raft } from 'rxraft'
+import { coordinate, coordination } from 'rxraft/coordination'
 import { expect, it, onTestFinished } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { account, bank, collect } from '../features/streams/support.ts'
@@ -51,6 +52,26 @@ it.each(['task', 'consumer'])('live views go on while the Observable of a %s wor
   expect(isOver()).toBe(false)
   pass(200)
   expect(isOver()).toBe(true)
+})
+
+it('the views of coordination complete too, and a call waits on for its job', async () => {
+  const node = raft({ id: 'a', machine: combine(coordination), log: false })
+  node.connect()
+  const shared = coordinate(node)
+  const queue = shared.queue('mails')
+  const id = await queue.add(null)
+  const streams = [shared.shared('flag').value$, shared.leader('cron').holder$, queue.events$]
+  const views = [...streams, queue.watch(id)].map(watch)
+  let isSettled = false
+  const settled = queue.result(id).catch(() => (isSettled = true))
+  let wasSettled: boolean | undefined
+  node.onStop(async () => {
+    await eventually(() => views.every((isOver) => isOver()), 'the views complete')
+    wasSettled = isSettled
+  })
+  await node.stop({ timeout: 20_000 })
+  expect(wasSettled).toBe(false)
+  await settled
 })
 
 it('server-sent events hold up no stop, if their responses end as the guide shows', async () => {
