@@ -60,7 +60,11 @@ it('the views of coordination complete too, and a call waits on for its job', as
   const shared = coordinate(node)
   const queue = shared.queue('mails')
   const id = await queue.add(null)
-  const streams = [shared.shared('flag').value$, shared.leader('cron').holder$, queue.events$]
+  const streams = [
+    shared.shared('flag', false).value$,
+    shared.leader('cron').holder$,
+    queue.events$,
+  ]
   const views = [...streams, queue.watch(id)].map(watch)
   let isSettled = false
   const settled = queue.result(id).catch(() => (isSettled = true))
