@@ -6,7 +6,7 @@ import { shortIdentity } from '../../../admin/membership/identities.ts'
 import { send } from '../../../admin/httpClient/httpRequest.ts'
 import type { AnyNode } from '../../../admin/anyNode.ts'
 import { listedMembers, type MemberInfo } from '../../../admin/memberList.ts'
-import { currentStatus } from '../../../admin/currentStatus.ts'
+import { currentStatus, latestOf } from '../../../admin/currentStatus.ts'
 
 /** The cluster has removed this server. */
 export class Removed extends Error {
@@ -88,7 +88,8 @@ function checkMembership(
     if (now === undefined) return undefined
     const isIn = listedMembers(now.members).some(({ id }) => id === now.id)
     const isCommitted = now.commitIndex > 0 && now.members.index <= now.commitIndex
-    wasMember ||= isIn && isCommitted
+    // A membership can end before the first check.
+    wasMember ||= (isIn && isCommitted) || latestOf(node.removed$) !== undefined
     if (wasMember && !isIn && isCommitted) return new Removed(now.id, now.members.index)
     const isAlone = !isIn || now.leader === undefined
     const isMissed = isAlone && wasAlone

@@ -64,6 +64,17 @@ describe('a server that was removed', () => {
     await expect(removed).rejects.toThrow(`the cluster has removed ${node.id}`)
   })
 
+  it('a server notices it though no check has seen it as a member', async () => {
+    const servers = await cluster('abc')
+    const { node } = await servers.follower()
+    const leader = await servers.leader()
+    const told = firstValueFrom(node.removed$)
+    expect((await leader.ask(`/members/${node.id}`, { method: 'DELETE' })).status).toBe(200)
+    await told
+    const removed = firstValueFrom(watchRemoval(node, 'rxraft', { pause: PAUSE }))
+    await expect(removed).rejects.toThrow(`the cluster has removed ${node.id}`)
+  })
+
   it('a server does not count as removed if it has a leader, or if no one knows', async () => {
     const servers = await cluster('ab', 'c')
     await servers.leader()
