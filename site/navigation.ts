@@ -9,7 +9,8 @@ const ORDER: Readonly<Record<string, string>> = {
   'guide/coordination': 'queues schedules locks leaders limits shared semantics',
   operate:
     'admin deployment containers configuration security dashboard monitoring tracing troubleshooting backups upgrades members leadership jobs limits',
-  reference: 'node options exports errors command-line http-api metrics log-events',
+  reference:
+    'node options exports errors command-line http-api metrics log-events runtimes older-releases',
   internals: 'architecture vocabulary laws',
 }
 
