@@ -20,6 +20,8 @@ export function deadLinks(folder: string, base: string, pages: readonly string[]
     const path = pathname.replace(/\/$/, '/index.html').slice(base.length)
     const file = join(folder, decodeURIComponent(path))
     if (!existsSync(file)) return true
+    // The playground reads a scenario from its fragment.
+    if (path === 'play/index.html') return false
     return hash !== '' && !read(file).includes(` id="${decodeURIComponent(hash.slice(1))}"`)
   }
 

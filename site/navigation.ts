@@ -5,7 +5,7 @@ import type { Files } from './pages.ts'
 /** Folders of `docs` and their pages, in reading order. Others follow in the order of the alphabet. */
 const ORDER: Readonly<Record<string, string>> = {
   guide:
-    'getting-started commands state-machines tables streams reads retries testing playground replicas lifecycle deploying sqlite clients raft adapters threads core tools migration',
+    'getting-started concepts commands state-machines tables streams reads retries testing playground replicas lifecycle deploying sqlite clients raft adapters threads core tools migration',
   'guide/coordination': 'queues schedules locks leaders limits shared semantics',
   operate:
     'admin deployment containers configuration security dashboard monitoring tracing troubleshooting backups upgrades members leadership jobs limits',

@@ -2,6 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, posix } from 'node:path'
+import { linkScenarios } from './scenarios.ts'
 
 /** Contents by path. */
 export type Files = ReadonlyMap<string, string | Buffer>
@@ -33,7 +34,7 @@ export function collectPages(root: string): Files {
       const relative = posix.relative(posix.dirname(page), pageOf(root, target))
       return `](./${relative}${anchor === undefined ? '' : `#${anchor}`})`
     })
-    files.set(page, text)
+    files.set(page, linkScenarios(page, text))
   }
   return files
 }

@@ -32,8 +32,8 @@ export default defineConfig({
       // Without a target, the router of VitePress would look for a page of its own.
       const renderLink = markdown.renderer.rules.link_open!
       markdown.renderer.rules.link_open = (tokens, i, ...rest) => {
-        const isApi = tokens[i]!.attrGet('href')?.startsWith('../../api/')
-        if (isApi) tokens[i]!.attrSet('target', '_self')
+        const isOutside = /^(\.\.\/)+(api|play)\//.test(tokens[i]!.attrGet('href') ?? '')
+        if (isOutside) tokens[i]!.attrSet('target', '_self')
         return renderLink(tokens, i, ...rest)
       }
     },

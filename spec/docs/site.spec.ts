@@ -2,6 +2,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { placeOf } from '../../playground/model/link.ts'
+import { readyOf } from '../../playground/model/ready.ts'
 import { deadLinks } from '../../site/deadLinks.ts'
 import { sidebarOf } from '../../site/navigation.ts'
 import { collectPages } from '../../site/pages.ts'
@@ -34,6 +36,21 @@ it('the site makes pages of linked sources and folders, and leaves code as it is
 
 it('the site finds the target of each link in the manual, and begins with the tutorial', () => {
   expect(sidebarOf(collectPages('.'))[0]!.items[0]!.link).toBe('/docs/guide/getting-started.md')
+})
+
+it('on the site, the links of the concepts open the scenarios that they name', () => {
+  const page = String(collectPages('.').get('docs/guide/concepts.md'))
+  const links = [...page.matchAll(/\[([^\]]+)\]\(\.\.\/\.\.\/play\/(#\S+?)\)/g)]
+  expect(links.length).toBeGreaterThan(5)
+  for (const [, name, hash] of links) expect(readyOf(placeOf(hash!).scenario)?.name).toBe(name)
+})
+
+it('the site refuses a link to a missing scenario', () => {
+  const root = folderWith({
+    'README.md': '[A flood](docs/playground.md#scenarios)',
+    'docs/playground.md': '',
+  })
+  expect(() => collectPages(root)).toThrow('index.md links to the scenario "A flood"')
 })
 
 it('the site refuses a link to a missing file', () => {

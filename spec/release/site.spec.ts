@@ -48,6 +48,12 @@ describe.skipIf(lacksBrowser)('the site, below a path as on GitHub Pages', () =>
     expect(await page.title()).toContain('rxraft')
   })
 
+  it('a link of the concepts opens its scenario', async () => {
+    const page = await open(`${url}docs/guide/concepts.html`)
+    await page.getByRole('link', { name: 'A snapshot', exact: true }).click()
+    await shows(page, 'A log cannot grow for ever')
+  })
+
   it('the navigation leads to the playground', async () => {
     const page = await open(url)
     await page
