@@ -47,7 +47,7 @@ const OPTIONS_OF = {
 const OUR_NAMES = {
   tz: 'timeZone',
   jobId: 'once',
-  deduplication: 'once',
+  deduplication: 'once onceUntil',
   singletonKey: 'once',
   startAfter: 'runAt',
   retryLimit: 'attempts',

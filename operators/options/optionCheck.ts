@@ -27,7 +27,7 @@ const MAX_WARNINGS = 100
  * checkNames('bucket', { Region: 'eu' }) // rxraft: bucket ignores the option "Region": write region
  * ```
  *
- * @param synonyms The right name for each name that users know from elsewhere.
+ * @param synonyms The right names for each name that users know from elsewhere.
  * @param hints For each call, the advice if no option comes close.
  */
 export function optionCheck<Names extends OptionNames>(
@@ -45,7 +45,10 @@ export function optionCheck<Names extends OptionNames>(
       if (!Object.hasOwn(options, option) || Reflect.get(options, option) === undefined) continue
       const problem = `${call} ignores the option ${JSON.stringify(option)}`
       if (!isStrict && (warned.has(problem) || warned.size >= MAX_WARNINGS)) continue
-      const meant = Object.hasOwn(synonyms, option) ? [option, synonyms[option]!] : [option]
+      const meant = [
+        option,
+        ...(Object.hasOwn(synonyms, option) ? synonyms[option]!.split(' ') : []),
+      ]
       const advice =
         adviceFor(meant, own, known) ??
         [hints[call], `it has ${own.join(', ')}`].filter(Boolean).join('; ')
@@ -63,7 +66,8 @@ function adviceFor(
 ): string | undefined {
   const wanted = meant.map(letters)
   const isMeant = (name: string): boolean => wanted.includes(letters(name))
-  const spelling = own.find(isMeant) ?? own.find((name) => isTypo(wanted[0]!, letters(name)))
+  const spelling =
+    own.filter(isMeant).join(' and ') || own.find((name) => isTypo(wanted[0]!, letters(name)))
   if (spelling !== undefined) return `write ${spelling}`
   const [call, names] = [...known].find(([, names]) => names.some(isMeant)) ?? []
   return names && `give ${names.find(isMeant)!} to ${call!}`

@@ -193,6 +193,11 @@ it('an unknown option gives one warning with the right name, and an error under 
       .queue('q')
       .add(1, { jobId: 'x' } as object),
   ).rejects.toThrow('write once')
+  await expect(
+    on('a', { strict: true })
+      .queue('q')
+      .add(1, { deduplication: { id: 'x' } } as object),
+  ).rejects.toThrow('write once and onceUntil')
   const limit = { per: 1, max: 1, duration: 1 }
   expect(() =>
     on('a', { strict: true })
