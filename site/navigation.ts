@@ -5,12 +5,12 @@ import type { Files } from './pages.ts'
 /** Folders of `docs` and their pages, in reading order. Others follow in the order of the alphabet. */
 const ORDER: Readonly<Record<string, string>> = {
   guide:
-    'getting-started concepts commands state-machines tables streams reads retries testing playground replicas lifecycle deploying sqlite clients raft adapters threads core tools migration',
+    'getting-started concepts commands state-machines tables streams reads retries testing playground replicas lifecycle deploying sqlite clients raft adapters threads tools',
   'guide/coordination': 'queues schedules locks leaders limits shared semantics',
   operate:
     'admin deployment containers configuration security dashboard monitoring tracing troubleshooting backups upgrades members leadership jobs limits',
   reference:
-    'node options exports errors command-line http-api metrics log-events runtimes older-releases',
+    'node options machines tables sqlite exports errors command-line http-api metrics log-events runtimes older-releases',
   internals: 'architecture vocabulary laws',
 }
 

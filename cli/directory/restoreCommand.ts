@@ -56,7 +56,7 @@ export function addRestoreCommand(program: Command, io: Io): void {
       )
       const what = restored.backup ? formatBackup(restored.backup) : path
       print(io, flags, { data, ...restored }, () =>
-        [`Restored ${what}`, ...nextSteps(restored, flags)].join('\n'),
+        [`Restored ${what}`, explainTerm(restored), ...nextSteps(restored, flags)].join('\n'),
       )
     })
 }
@@ -97,6 +97,9 @@ const serversOf = ({ id, members, at }: Flags): Partial<RestoredServers> => ({
 const storageIn = (directory: string, cluster: string | undefined): Storage =>
   file(directory, { segmentSize: 16 << 10, ...(cluster !== undefined && { cluster }) })
 
+const explainTerm = ({ term }: Restored): string =>
+  `The cluster begins at term ${term}. Terms and indexes continue from the clock, so that none is used twice.`
+
 function nextSteps(
   { id, identity, cluster = '', backup }: Restored,
   { data, members = [] }: Flags,
@@ -109,7 +112,8 @@ function nextSteps(
   }
   if (backup?.machine !== 'store') {
     return [
-      `Start the application as ${id}, the only member of the new cluster. Then add the others, with empty directories.`,
+      `Start one replica on ${data}, and the others on empty directories, all with \`bootstrap: false\`.`,
+      `With raft() in place of replica(), start ${id} as the only member, and then add the others.`,
     ]
   }
   return [

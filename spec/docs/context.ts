@@ -16,7 +16,7 @@ declare global {
   const other: typeof node
   const running: ReturnType<typeof node.connect>
   const client: Client<unknown, unknown, unknown, unknown>
-  const shop: Coordinator
+  const coordinator: Coordinator
   const command: unknown
   const question: unknown
   const connect: typeof connectTo
@@ -34,9 +34,9 @@ declare global {
 }
 `
 
-const README_MACHINE = /^const machine = [^]*?^}\)$/m.exec(
-  blocksOf('README.md').find(({ language }) => language === 'ts')!.code,
-)![0]
+const README_HELLO = blocksOf('README.md').find(({ language }) => language === 'ts')!.code
+
+const README_MACHINE = /^const machine = [^]*?^}\)$/m.exec(README_HELLO)![0]
 
 const TUTORIAL_MACHINE = blocksOf('docs/guide/getting-started.md').find(
   (block) => savedAs(block) === 'machine.ts',
@@ -56,12 +56,17 @@ const IMPORT = /^import .*$/gm
 /** An example with one of these marks continues an earlier one. Each function adds what the page leaves out. */
 const SURROUNDINGS: Readonly<Record<string, (code: string) => string>> = {
   machine: withMachine,
-  counter: (code) => withMachine(withReplica(code)),
+  counter: (code) => README_HELLO.replace(/.*$/, (lastLine) => `${code}\n${lastLine}`),
   seats: (code) => `${TUTORIAL_MACHINE}\n${withReplica(code)}`,
-  shop: (code) => `import { combine } from 'rxraft'
+  booked: (code) => `${TUTORIAL_MACHINE}
+const earlier = await replica({ machine, directory: 'data' })
+await earlier.apply({ type: 'book', seat: '1A', name: 'ada' })
+await earlier.leave()
+${code}`,
+  coordinator: (code) => `import { combine } from 'rxraft'
 import { coordinate, coordination } from 'rxraft/coordination'
 const machine = combine(coordination)
-${withReplica(`const shop = coordinate(node)\n${code}`)}`,
+${withReplica(`const coordinator = coordinate(node)\n${code}`)}`,
   marbles: (code) => `import { deepStrictEqual } from 'node:assert'
 import { map } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'

@@ -36,3 +36,13 @@ it('every link in the docs leads to a file that exists, and to a heading in it',
   )
   expect(broken).toEqual([])
 })
+
+it('a page of the guide that speaks of the kinds of servers links to the concepts', () => {
+  const unexplained = documents()
+    .filter((file) => file.startsWith('docs/guide/') && !file.endsWith('/concepts.md'))
+    .filter((file) =>
+      /\b(voter|standby|learner|witness|quorum)/i.test(proseOf(file).replace(/`.*?`/g, '')),
+    )
+    .filter((file) => !proseOf(file).includes('concepts.md'))
+  expect(unexplained).toEqual([])
+})
