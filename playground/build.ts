@@ -1,14 +1,14 @@
-// Writes the playground as static files: `build.ts [--open] [DIRECTORY]`.
+// Writes the playground as static files: `build.ts [--open] [--manual URL] [DIRECTORY]`.
 import { spawn } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { join, relative, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import { build } from 'esbuild'
 import { licences, notePackages } from '../build/licences.ts'
 
 const { values, positionals } = parseArgs({
-  options: { open: { type: 'boolean' } },
+  options: { open: { type: 'boolean' }, manual: { type: 'string' } },
   allowPositionals: true,
 })
 // npm runs scripts in the root, and names the folder of the caller in INIT_CWD.
@@ -17,9 +17,13 @@ const outdir =
     ? join(import.meta.dirname, 'dist')
     : resolve(process.env['INIT_CWD'] ?? '.', positionals[0])
 
+// Without a site, the manual is the Markdown in this folder.
+const manual = values.manual ?? relative(outdir, 'docs/guide/playground.md').replaceAll('\\', '/')
+
 await build({
   entryPoints: ['index.html', 'main.tsx', 'style.css'].map((file) => `playground/ui/${file}`),
   outdir,
+  define: { MANUAL: JSON.stringify(manual) },
   bundle: true,
   minify: true,
   // Browsers load no modules from files.

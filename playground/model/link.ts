@@ -9,13 +9,15 @@ export interface Place {
 /** More than the longest scenario takes, even with each character escaped. */
 const MAX_CHARACTERS = 10_000
 
-/** The fragment of a URL, which browsers send to no server. */
-export function hashOf(scenario: Scenario, at = 0): string {
+/** The fragment of a URL, which browsers send to no server. Without a time, the link plays the scenario. */
+export function hashOf(scenario: Scenario, at?: number): string {
   const fields = new URLSearchParams({ servers: String(scenario.size) })
   for (const name of usedRowsOf(scenario)) fields.set(name, scenario.rows[name]!)
-  fields.set('at', String(at))
+  if (at !== undefined) fields.set('at', String(at))
   return `#${fields.toString()}`
 }
+
+export const hasTime = (hash: string): boolean => new URLSearchParams(hash.slice(1)).has('at')
 
 /** Throws `BadScenario`. */
 export function placeOf(hash: string): Place {

@@ -35,7 +35,7 @@ export const READY: readonly [Ready, ...Ready[]] = [
     claim: 'goes on without a leader that is cut off',
     scenario: scenarioOf(3, { network: '20ms (a|bc) 16ms h', 'to-a': '14ms x', 'to-b': '34ms y' }),
     notes: notes({
-      0: 'Three servers elect a leader. Soon the network will cut it off.',
+      0: 'a wins the first election. Soon the network will cut it off.',
       14: 'a gets the command x. It commits x as soon as two disks have it.',
       20: 'The network cuts a off. It still leads as far as it knows, but its heartbeats are lost.',
       27: 'b has heard no leader for 8 ms, and campaigns.',
@@ -60,7 +60,7 @@ export const READY: readonly [Ready, ...Ready[]] = [
       22: 'a puts y into its log at index 3. No other server gets it, so a cannot commit it.',
       31: 'b has never seen y. It puts its own entry at index 3, so the logs differ there.',
       42: 'The network heals. b looks for the last entry on which the two logs agree.',
-      48: 'The entries of b overwrite y. No server has applied y, and its caller gets an error.',
+      48: 'The entries of b overwrite y. No server has applied y, but its caller cannot know that.',
     }),
   },
   {
@@ -106,6 +106,15 @@ export const READY: readonly [Ready, ...Ready[]] = [
     }),
   },
 ]
+
+/** The time at which the first leader has committed its first entry. */
+export const ELECTED_AT = 12
+
+/** Where playing begins: only one ready scenario is about the first election. */
+export function startOf(scenario: Scenario): number {
+  const ready = readyOf(scenario)
+  return ready === undefined || ready === READY[0] ? 0 : ELECTED_AT
+}
 
 export const readyOf = (scenario: Scenario): Ready | undefined =>
   READY.find((ready) => hashOf(ready.scenario) === hashOf(scenario))

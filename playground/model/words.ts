@@ -1,3 +1,4 @@
+import { isRaftError } from 'rxraft'
 import type { Batch, Event, Members, Message, State, Step } from 'rxraft'
 import { entriesIn, type Moment, type Server } from './moment.ts'
 import type { Result, ServerRun } from './run.ts'
@@ -26,7 +27,10 @@ export const isVoter = ({ voters, outgoing }: Members, id: string): boolean =>
   voters.includes(id) || outgoing.includes(id)
 
 export function resultOf({ row, letter, error }: Result): string {
+  // Other servers may still commit what the caller's server has lost sight of.
+  const isUnknown = isRaftError(error) && error.outcome === 'unknown'
   if (row.startsWith('to-')) {
+    if (isUnknown) return `${letter} has an unknown outcome: ${error.message}`
     return error ? `${letter} fails: ${error.message}` : `${letter} is acknowledged`
   }
   if (row === 'crash') return `${letter} stops: ${error!.message}`
@@ -34,6 +38,7 @@ export function resultOf({ row, letter, error }: Result): string {
     return error ? `${letter} takes no snapshot: ${error.message}` : `${letter} has a snapshot`
   }
   const done = row === 'add' ? 'added' : 'removed'
+  if (isUnknown) return `Whether ${letter} is ${done} is unknown: ${error.message}`
   return error ? `${letter} is not ${done}: ${error.message}` : `${letter} is ${done}`
 }
 

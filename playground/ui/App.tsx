@@ -2,7 +2,7 @@ import { useMemo } from 'preact/hooks'
 import { hashOf } from '../model/link.ts'
 import { latest } from '../model/marbles.ts'
 import { momentOf } from '../model/moment.ts'
-import { READY, readyOf } from '../model/ready.ts'
+import { ELECTED_AT, READY, readyOf } from '../model/ready.ts'
 import { run } from '../model/run.ts'
 import { testOf } from '../model/testOf.ts'
 import { headlineOf } from '../model/words.ts'
@@ -47,12 +47,12 @@ export function App() {
             {it.name}
           </a>
         ))}
-        <a class="tab" href={hashOf({ size: scenario.size, rows: {} })}>
+        <a class="tab" href={hashOf({ size: scenario.size, rows: {} }, ELECTED_AT)}>
           Start empty
         </a>
       </nav>
       <main class="content">
-        <div class="story" aria-live="polite">
+        <div class="story" aria-live={playground.isPlaying ? 'off' : 'polite'}>
           <h1>{headlineOf(moment)}</h1>
           <p>{ready ? latest(ready.notes, at)?.text : OWN_NOTE}</p>
         </div>

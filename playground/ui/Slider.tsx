@@ -1,7 +1,9 @@
 import type { Playground } from './usePlayground.ts'
 
+const SPEEDS = [0.5, 1, 2, 4]
+
 export function Slider({ playground, length }: { playground: Playground; length: number }) {
-  const { at, isPlaying, seek, togglePlay } = playground
+  const { at, isPlaying, speed, seek, setSpeed, togglePlay } = playground
   return (
     <div class="slider">
       <button class="play" aria-label={isPlaying ? 'Pause' : 'Play'} onClick={togglePlay}>
@@ -25,6 +27,15 @@ export function Slider({ playground, length }: { playground: Playground; length:
           togglePlay()
         }}
       />
+      <select
+        aria-label="Speed"
+        value={speed}
+        onChange={({ currentTarget }) => setSpeed(Number(currentTarget.value))}
+      >
+        {SPEEDS.map((it) => (
+          <option value={it}>{it}×</option>
+        ))}
+      </select>
     </div>
   )
 }

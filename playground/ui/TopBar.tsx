@@ -3,6 +3,9 @@ import { resize } from '../model/edits.ts'
 import { hashOf } from '../model/link.ts'
 import type { Playground } from './usePlayground.ts'
 
+/** The address of the manual, which the build fills in. */
+declare const MANUAL: string
+
 export function TopBar({ playground, test }: { playground: Playground; test: string }) {
   const { scenario, at, edit } = playground
   return (
@@ -14,6 +17,9 @@ export function TopBar({ playground, test }: { playground: Playground; test: str
         <circle fill="none" cx="35" cy="7" r="5.6" />
       </svg>
       <span class="name">rxraft playground</span>
+      <a class="tab manual" href={MANUAL}>
+        Manual
+      </a>
       <div class="sizes">
         {([3, 5] as const).map((size) => (
           <button

@@ -1,4 +1,7 @@
 import { render } from 'preact'
 import { App } from './App.tsx'
+import { fitFrame } from './frame.ts'
 
-render(<App />, document.getElementById('page')!)
+const page = document.getElementById('page')!
+fitFrame(page)
+render(<App />, page)

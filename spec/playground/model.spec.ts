@@ -4,8 +4,10 @@ import { propose, resize, setLinks, setRunning, setSlow } from '../../playground
 import type { Edit } from '../../playground/model/edits.ts'
 import { hashOf, placeOf } from '../../playground/model/link.ts'
 import { momentOf } from '../../playground/model/moment.ts'
+import { READY, startOf } from '../../playground/model/ready.ts'
 import { run } from '../../playground/model/run.ts'
 import { BadScenario, scenarioOf, type Rows } from '../../playground/model/scenario.ts'
+import { resultOf } from '../../playground/model/words.ts'
 import { clicked } from './clicks.ts'
 
 const after = (rows: Rows, at: number, ...edits: Edit[]) =>
@@ -83,7 +85,36 @@ describe('links to the playground', () => {
   })
 })
 
+describe('what callers get in the playground', () => {
+  const told = (rows: Rows) => run(scenarioOf(3, rows)).results.map(resultOf)
+
+  it('a command that the others commit after its server crashed has an unknown outcome', () => {
+    expect(told({ 'to-a': '18ms y', crash: '19ms a' })).toEqual([
+      expect.stringMatching(/^y has an unknown outcome/),
+    ])
+  })
+
+  it('a change of members whose leader crashed has an unknown outcome', () => {
+    expect(told({ remove: '18ms c', crash: '19ms a' })).toEqual([
+      expect.stringMatching(/^Whether c is removed is unknown/),
+    ])
+  })
+
+  it('a command that reaches no log fails', () => {
+    expect(told({ 'to-a': '20ms y', crash: '19ms a' })).toEqual([expect.stringMatching(/^y fails/)])
+  })
+})
+
 describe('a moment in the playground', () => {
+  it('only the first ready scenario begins without a leader, and none misses a marble', () => {
+    for (const { scenario } of READY) {
+      const start = startOf(scenario)
+      const { leaders } = momentOf(run(scenario), start)
+      expect(leaders).toHaveLength(scenario === READY[0].scenario ? 0 : 1)
+      for (const row of Object.values(scenario.rows)) expect(row!.slice(0, start)).toMatch(/^-*$/)
+    }
+  })
+
   it('a log shows what its disk lacks, and a crash loses that', () => {
     const recorded = run(scenarioOf(3, { slow: '14ms c', 'to-a': '15ms x', crash: '18ms c' }))
     const logAt = (at: number) => momentOf(recorded, at).servers[2]!.log.map((it) => it.progress)

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import fc from 'fast-check'
 import type { BrowserContextOptions, Page } from 'playwright-core'
 import ts from 'typescript'
@@ -83,6 +83,22 @@ describe.skipIf(lacksBrowser)('the playground', () => {
       expect.stringContaining('but was'),
     ])
     expect(typeErrorsIn(passing)).toEqual([])
+  })
+
+  it('a link without a time plays at the chosen speed, and one with a time stands still', async () => {
+    const page = await open(hashOf(READY[1]!.scenario, 20), { reducedMotion: 'no-preference' })
+    await button(page, 'Play').waitFor()
+    await page.clock.install({ time: 0 })
+    await page.clock.pauseAt(3_600_000)
+    await page.getByRole('combobox', { name: 'Speed' }).selectOption('4')
+    await page.getByRole('link', { name: 'Slow disks' }).click()
+    await button(page, 'Pause').waitFor()
+    await shows(page, 'Logs at 12 ms')
+    await page.clock.runFor(8_000)
+    await shows(page, 'Logs at 59 ms')
+
+    const manual = await page.getByRole('link', { name: 'Manual' }).getAttribute('href')
+    expect(fileURLToPath(new URL(manual!, url))).toBe(resolve('docs/guide/playground.md'))
   })
 
   it('the slider moves in both directions, and shows messages, logs and steps', async () => {
