@@ -10,7 +10,7 @@ import {
   formatWord,
   possessive,
 } from './format.ts'
-import type { MemberState, Situation } from './members.ts'
+import { processesOf, type MemberState, type Situation } from './members.ts'
 import { isJoining, type Outage } from './outages.ts'
 
 /** Headline, sentence and marbles: the first state that holds. */
@@ -175,7 +175,9 @@ function attention(situation: Situation): Sentence {
     ),
     ...others.map(lagging),
     ...(others.length === 0 ? [leading(situation)] : []),
-    ...(down.length === 0 ? [] : [[`Start ${formatList(ids(down))} again, or replace ${them}.`]]),
+    ...(down.length === 0
+      ? []
+      : [[`Start ${formatList(processesOf(down, situation))} again, or replace ${them}.`]]),
     ...(voters.length === 2 && down.length + others.length === 0 ? [[ADD_THIRD]] : []),
     ...(situation.waiting ? [waitingFor(situation)] : []),
   ]

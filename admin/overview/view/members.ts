@@ -61,6 +61,10 @@ export interface MemberState extends MemberInfo, Past {
   readonly isGood: boolean
 }
 
+/** Names servers for an operator who must find their processes. Nobody chose a replica's id, so its address follows. */
+export const processesOf = (servers: readonly MemberInfo[], { hasReplicas }: Situation): string[] =>
+  servers.map(({ id, peer }) => (hasReplicas && peer !== undefined ? `${id} (${peer})` : id))
+
 /** Milliseconds in which peers may not have noticed that a server has failed. */
 const PEERS_NOTICE = 4_000
 

@@ -1,6 +1,6 @@
 import type { RemediesView, Sentence } from '../view.ts'
 import { capitalize, formatList, formatSentence, formatWord, possessive } from './format.ts'
-import type { MemberState, Situation } from './members.ts'
+import { processesOf, type MemberState, type Situation } from './members.ts'
 
 /** Why writes are refused, and what to do. */
 export interface Outage {
@@ -60,16 +60,14 @@ function allDiffer({ members }: Situation): Outage | undefined {
   }
 }
 
-function noMajority({
-  source,
-  voters,
-  members,
-  majority,
-  hasMajority,
-}: Situation): Outage | undefined {
+function noMajority(situation: Situation): Outage | undefined {
+  const { source, voters, members, majority, hasMajority } = situation
   if (hasMajority || voters.length === 0) return undefined
   const answering = ids(voters.filter(({ isAnswering }) => isAnswering))
-  const silent = ids(voters.filter(({ isAnswering }) => !isAnswering))
+  const silent = processesOf(
+    voters.filter(({ isAnswering }) => !isAnswering),
+    situation,
+  )
   const missing = majority - answering.length
   const start = `Start ${someOf(silent, missing)} again`
   const who =
@@ -175,10 +173,14 @@ function noLeader({ voters, source, now, leaderlessSince = now }: Situation): Ou
 }
 
 /** The leader refuses puts while any server is at a limit. */
-function limitReached({ members }: Situation): Outage | undefined {
+function limitReached(situation: Situation): Outage | undefined {
+  const { members } = situation
   const option = members.find(({ full }) => full !== undefined && full !== 'disk')?.full
   if (option === undefined) return undefined
-  const full = ids(members.filter((member) => member.full === option))
+  const full = processesOf(
+    members.filter((member) => member.full === option),
+    situation,
+  )
   const names = formatList(full)
   return {
     cause: 'Limit reached',

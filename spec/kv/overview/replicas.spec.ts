@@ -26,6 +26,18 @@ it.each([
   ['a-long-name-that-somebody-chose', 'a-long-name-that-somebody-chose'],
 ])('the short name of %s is %s', (id, name) => expect(shortId(id)).toBe(name))
 
+it('the advice to start replicas names their addresses, which tell processes of one host apart', () => {
+  const ids = ['1111', '2222', '3333'].map((disk) => `vm-${disk}0123456789ab`)
+  const local = ids.map((id, i) => ({ id, role: 'voter' as const, peer: `127.0.0.1:770${i + 1}` }))
+  const story = new Story(local, ids[0]).led(ids[0]!, 2, 9_000, { isReplica: true })
+  const adviceWithout = (id: string) =>
+    shortId(textOf(story.lost(id).wait(9_000).view().health.detail))
+  expect(adviceWithout(ids[1]!)).toContain('Start vm-2222 (127.0.0.1:7702) again')
+  expect(adviceWithout(ids[2]!)).toContain(
+    'Start vm-2222 (127.0.0.1:7702) or vm-3333 (127.0.0.1:7703) again',
+  )
+})
+
 it('a vote that moves is one event, whichever steps each server has seen', () => {
   const at = NOON - 5_000
   const demoted: ServerEvent = { type: 'changed', at: at + 900, peer: old, role: 'learner' }
