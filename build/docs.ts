@@ -1,18 +1,20 @@
 // Writes the API reference. Fails if it lacks an export, or if a comment links to nothing.
-// The site passes its own folder, `--manual URL` for the way back, and `--index FILE` for a page that
-// brings the exports into its search.
+// The site passes its own folder, `--manual URL` for the way back, and `--index FILE` for the page to
+// which it appends all exports, so that its search finds them.
 
-import { writeFileSync } from 'node:fs'
+import { appendFileSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import {
   Application,
+  Comment,
   Converter,
   KindRouter,
   ReferenceReflection,
   ReflectionKind,
   type DeclarationReflection,
   type ProjectReflection,
+  type Reflection,
 } from 'typedoc'
 import { LIBRARY } from './entries.ts'
 
@@ -28,6 +30,13 @@ const IMPORT_NAMES = new Map(
     resolve(source),
     name === 'index' ? 'rxraft' : `rxraft/${name}`,
   ]),
+)
+
+/** What each entry point is for, from the manual's table. */
+const PURPOSES = new Map(
+  [
+    ...readFileSync('docs/reference/exports.md', 'utf8').matchAll(/^\| `(\S+)` +\| (.*?) +\|/gm),
+  ].map(([, name, purpose]) => [name!, `Import it to ${purpose!.replaceAll('`', '')}.`]),
 )
 
 const typedoc = await Application.bootstrap({
@@ -58,14 +67,18 @@ typedoc.converter.on(Converter.EVENT_CREATE_DECLARATION, (context, entry) => {
   if (!entry.kindOf(ReflectionKind.Module)) return
   const symbol = context.getSymbolFromReflection(entry)!
   entry.name = IMPORT_NAMES.get(resolve(symbol.valueDeclaration!.getSourceFile().fileName))!
+  entry.comment = new Comment([{ kind: 'text', text: PURPOSES.get(entry.name) ?? '' }])
   const names = context.checker.getExportsOfModule(symbol).map(({ name }) => name)
   exported.set(entry, names)
 })
 
+const isType = (item: Reflection): boolean =>
+  item.kindOf([ReflectionKind.Interface, ReflectionKind.TypeAlias])
+
 /** A type can speak for itself. A function, class or constant needs a comment. */
 function isDescribed(item: DeclarationReflection): boolean {
   if (item instanceof ReferenceReflection) return true
-  if (item.kindOf([ReflectionKind.Interface, ReflectionKind.TypeAlias])) return true
+  if (isType(item)) return true
   return [item, ...(item.signatures ?? [])].some((part) => part.hasComment())
 }
 
@@ -78,29 +91,49 @@ function checkExports(names: readonly string[], entry: DeclarationReflection): v
   }
 }
 
-/** Returns a page in Markdown that links to the page of each export. */
+/** The first sentence of a doc comment, for a cell of a table. */
+function summaryOf(item: Reflection): string {
+  const comment = item.comment ?? (item as DeclarationReflection).signatures?.[0]?.comment
+  const text = (comment?.summary ?? [])
+    .map((part) => (part.kind === 'code' ? part.text : part.text.replaceAll('<', '&lt;')))
+    .join('')
+  const [sentence = ''] = text.split(/(?<=\.)\s|\n\n|```/)
+  return sentence.replaceAll('\n', ' ').replaceAll('|', '\\|')
+}
+
+/** Returns a section in Markdown for each entry point: its values with their summaries, then its types. */
 function indexOf(project: ProjectReflection): string {
   const router = new KindRouter(typedoc)
   router.buildPages(project)
-  const sections = [...exported.keys()].map((entry) => {
-    const links = (entry.children ?? []).map((item) => {
-      const target = item instanceof ReferenceReflection ? item.getTargetReflectionDeep() : item
-      return `[\`${item.name}\`](../../api/${router.getFullUrl(target)})`
-    })
-    return `## ${entry.name}\n\n${links.join(' · ')}\n`
-  })
-  return [
-    '# All exports\n',
-    'Each name leads to its signature in the API reference.\n',
-    ...sections,
-  ].join('\n')
+  const sectionOf = (entry: DeclarationReflection): string => {
+    const items = (entry.children ?? [])
+      .map((item) => {
+        const target = item instanceof ReferenceReflection ? item.getTargetReflectionDeep() : item
+        return { target, link: `[\`${item.name}\`](../../api/${router.getFullUrl(target)})` }
+      })
+      .sort((a, b) => rankOf(a.target) - rankOf(b.target))
+    const types = items.filter(({ target }) => isType(target)).map(({ link }) => link)
+    const rows = items
+      .filter(({ target }) => !isType(target))
+      .map(({ target, link }) => `| ${link} | ${summaryOf(target)} |\n`)
+    const table = `| export | what it does |\n| - | - |\n${rows.join('')}`
+    return `\n## ${entry.name}\n\n${table}${types.length > 0 ? `\nTypes: ${types.join(' · ')}\n` : ''}`
+  }
+  const order = [...PURPOSES.keys()]
+  return [...exported.keys()]
+    .sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name))
+    .map(sectionOf)
+    .join('')
 }
+
+/** Most classes are errors, which readers look for last. */
+const rankOf = (item: Reflection): number => Number(item.kindOf(ReflectionKind.Class))
 
 const project = await typedoc.convert()
 if (project !== undefined) {
   exported.forEach(checkExports)
   typedoc.validate(project)
   await typedoc.generateDocs(project, out)
-  if (values.index !== undefined) writeFileSync(values.index, indexOf(project))
+  if (values.index !== undefined) appendFileSync(values.index, indexOf(project))
 }
 if (typedoc.logger.hasErrors() || typedoc.logger.hasWarnings()) process.exitCode = 1

@@ -6,6 +6,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { deadLinks } from './deadLinks.ts'
+import { homePage } from './home.ts'
 import { sidebarOf } from './navigation.ts'
 import { collectPages } from './pages.ts'
 
@@ -33,24 +34,25 @@ function write(path: string, contents: string | Buffer): void {
   writeFileSync(join(PAGES, path), contents)
 }
 
-const files = collectPages('.')
+const files = new Map([...collectPages('.'), ['index.md', homePage()]])
 rmSync(PAGES, { recursive: true, force: true })
 for (const [path, contents] of files) write(path, contents)
 
 // VitePress copies the folder `public` as it is.
 run(`npm run --silent docs -- ${PAGES}/public/api --manual "${base}" --index ${PAGES}/${EXPORTS}`)
-const pages = new Map([...files, [EXPORTS, readFileSync(join(PAGES, EXPORTS))]])
 // A link to the folder `playground` would become a page of that name.
-run(`npm run --silent playground:build -- ${PAGES}/public/play`)
+run(
+  `npm run --silent playground:build -- ${PAGES}/public/play --manual "${base}docs/guide/playground.html"`,
+)
 write('public/icon.svg', readFileSync('site/icon.svg'))
 write('public/font-licence.txt', readFileSync('admin/ui/fonts/LICENSE.txt'))
-write('site.json', JSON.stringify({ base, version, description, sidebar: sidebarOf(pages) }))
+write('site.json', JSON.stringify({ base, version, description, sidebar: sidebarOf(files) }))
 
 // VitePress has a package of its own, so that `npm install` of rxraft never fetches it.
 run('npm install --include=dev --ignore-scripts --no-audit --no-fund --no-save', 'site')
 run('npm run --silent build', 'site')
 
-const built = [...pages.keys()].filter((path) => path.endsWith('.md'))
+const built = [...files.keys()].filter((path) => path.endsWith('.md'))
 const dead = deadLinks(
   OUT,
   base,

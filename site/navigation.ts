@@ -8,11 +8,14 @@ const ORDER: Readonly<Record<string, string>> = {
     'getting-started concepts commands state-machines tables streams reads retries testing playground replicas lifecycle deploying sqlite clients raft adapters threads tools',
   'guide/coordination': 'queues schedules locks leaders limits shared semantics',
   operate:
-    'admin deployment containers configuration security dashboard monitoring tracing troubleshooting backups upgrades members leadership jobs limits',
+    'admin dashboard monitoring troubleshooting backups containers security members upgrades jobs tracing leadership performance deployment configuration limits',
   reference:
-    'node options machines tables sqlite exports errors command-line http-api metrics log-events runtimes older-releases',
+    'exports node options machines tables sqlite errors command-line http-api metrics log-events runtimes older-releases',
   internals: 'architecture vocabulary laws',
 }
+
+/** A folder's name in the sidebar, unless that is its own. */
+const NAMES: Readonly<Record<string, string>> = { 'guide/coordination': 'Jobs and locks' }
 
 export interface Link {
   readonly text: string
@@ -32,7 +35,9 @@ export function sidebarOf(files: Files): Group[] {
     .filter(({ path, text }) => /^docs\/.*\.md$/.test(path) && !text.includes('\nsearch: false\n'))
   const folders = [...new Set(pages.map(({ path }) => folderOf(path)))]
   return sorted(folders, Object.keys(ORDER), (folder) => folder).map((folder, i) => ({
-    text: (folder || 'more').replace(/.*\//, '').replace(/^./, (first) => first.toUpperCase()),
+    text:
+      NAMES[folder] ??
+      (folder || 'more').replace(/.*\//, '').replace(/^./, (first) => first.toUpperCase()),
     collapsed: i > 0,
     items: sorted(
       pages.filter(({ path }) => folderOf(path) === folder),

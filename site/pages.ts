@@ -57,6 +57,7 @@ function resolveLink(root: string, source: string, path: string): string {
 
 function pageOf(root: string, source: string): string {
   if (PICTURE.test(source)) return source
+  if (source === 'README.md') return 'overview.md'
   if (isFolder(root, source)) return `${source}/index.md`
   return source.endsWith('.md') ? source.replace(/README\.md$/, 'index.md') : `${source}.md`
 }

@@ -52,9 +52,10 @@ export default defineConfig({
     outline: [2, 3],
     sidebar,
     nav: [
+      { text: 'Overview', link: '/overview' },
       { text: 'Guide', link: '/docs/guide/getting-started', activeMatch: '/docs/guide/' },
       { text: 'Operate', link: '/docs/operate/admin', activeMatch: '/docs/operate/' },
-      { text: 'API', link: '/api/', target: '_self' },
+      { text: 'API', link: '/docs/reference/exports', activeMatch: '/docs/reference/' },
       { text: 'Playground', link: '/play/', target: '_self' },
       { text: version, link: '/CHANGELOG' },
     ],

@@ -2,9 +2,11 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { LIBRARY } from '../../build/entries.ts'
 import { placeOf } from '../../playground/model/link.ts'
 import { readyOf } from '../../playground/model/ready.ts'
 import { deadLinks } from '../../site/deadLinks.ts'
+import { homePage } from '../../site/home.ts'
 import { sidebarOf } from '../../site/navigation.ts'
 import { collectPages } from '../../site/pages.ts'
 
@@ -28,8 +30,10 @@ it('the site makes pages of linked sources and folders, and leaves code as it is
       'app/main.ts': 'handlers[0](event)',
     }),
   )
-  expect(files.get('index.md')).toBe(`[\`a\`](./docs/a/index.md#top) [app](./app/index.md) ${code}`)
-  expect(files.get('docs/a/index.md')).toBe('[home](./../../index.md) ![](./a.png)')
+  expect(files.get('overview.md')).toBe(
+    `[\`a\`](./docs/a/index.md#top) [app](./app/index.md) ${code}`,
+  )
+  expect(files.get('docs/a/index.md')).toBe('[home](./../../overview.md) ![](./a.png)')
   expect(String(files.get('docs/a/a.png'))).toBe('picture')
   expect(files.get('app/main.ts.md')).toContain('ts\nhandlers[0](event)\n')
 })
@@ -50,7 +54,20 @@ it('the site refuses a link to a missing scenario', () => {
     'README.md': '[A flood](docs/playground.md#scenarios)',
     'docs/playground.md': '',
   })
-  expect(() => collectPages(root)).toThrow('index.md links to the scenario "A flood"')
+  expect(() => collectPages(root)).toThrow('overview.md links to the scenario "A flood"')
+})
+
+it('the home page has a sample, and plays a ready scenario', () => {
+  const home = homePage()
+  expect(home).toContain('await replica(')
+  const [, hash] = /<iframe .* src="play\/(.*?)"/.exec(home)!
+  expect(readyOf(placeOf(hash!).scenario)?.name).toBe('A leader is cut off')
+})
+
+it('the page of the API says what each entry point is for', () => {
+  const page = readFileSync('docs/reference/exports.md', 'utf8')
+  const names = Object.keys(LIBRARY).map((name) => `rxraft/${name}`.replace('/index', ''))
+  expect(names.filter((name) => !page.includes(`| \`${name}\` `))).toEqual([])
 })
 
 it('the site refuses a link to a missing file', () => {

@@ -36,7 +36,7 @@ describe.skipIf(lacksBrowser)('the site, below a path as on GitHub Pages', () =>
   })
 
   it('a search for an export leads to the API reference, and a link leads back', async () => {
-    const page = await search('restoreCluster', /All exports/)
+    const page = await search('restoreCluster', /^API/)
     await page
       .getByRole('main')
       .getByRole('link', { name: 'restoreCluster', exact: true })
@@ -54,12 +54,28 @@ describe.skipIf(lacksBrowser)('the site, below a path as on GitHub Pages', () =>
     await shows(page, 'A log cannot grow for ever')
   })
 
-  it('the navigation leads to the playground', async () => {
+  it('the home page plays the playground by itself', async () => {
+    const page = await open(url, { reducedMotion: 'no-preference' })
+    await page.frameLocator('iframe').getByText('b leads in term 2.').waitFor()
+  })
+
+  it('no sample of the first pages is clipped on a desktop', async () => {
+    for (const path of ['', 'overview.html', 'docs/guide/getting-started.html']) {
+      const page = await open(url + path)
+      const clipped =
+        '[...document.querySelectorAll("pre")].filter((it) => it.scrollWidth > it.clientWidth)'
+      expect(await page.evaluate(`${clipped}.map((it) => it.textContent)`)).toEqual([])
+    }
+  })
+
+  it('the navigation leads to the playground, and a link leads back', async () => {
     const page = await open(url)
     await page
       .getByRole('navigation', { name: 'Main Navigation' })
       .getByRole('link', { name: 'Playground' })
       .click()
     await shows(page, 'Copy as a test')
+    await page.getByRole('link', { name: 'Manual' }).click()
+    await page.waitForURL(`${url}docs/guide/playground.html`)
   })
 })
