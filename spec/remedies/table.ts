@@ -10,6 +10,7 @@ import { jobs } from './rows/jobs.ts'
 import { machines } from './rows/machines.ts'
 import { members } from './rows/members.ts'
 import { recovery } from './rows/recovery.ts'
+import { replicaRecovery } from './rows/replicaRecovery.ts'
 import { replicas } from './rows/replicas.ts'
 import { requests } from './rows/requests.ts'
 import { retries } from './rows/retries.ts'
@@ -28,6 +29,7 @@ export const inRealTime: Topics = {
   retries,
   starts,
   recovery,
+  replicaRecovery,
   status,
   applications,
 }

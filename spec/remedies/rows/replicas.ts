@@ -336,7 +336,7 @@ const rows: Row[] = [
     title: 'the alarm about two clusters ends when `discover` lists one',
     advice: {
       'waiting two-clusters': 'this ends by itself once it does not',
-      'trouble `Two clusters answer`': 'Check `--discover`',
+      'trouble `Two clusters answer`': 'Check `discover`',
     },
     async follow(fleet) {
       const other = new Fleet(2, fleet)

@@ -139,7 +139,7 @@ export const starts: Remedy[] = [
     advice: {
       'error wrong-server': 'If its own is lost, replace c by a server with another id',
       'trouble fewer than half of the voters lost their disks': 'replace',
-      'trouble A disk that lost data': 'They then refuse an empty directory, as with `--join`',
+      'trouble A disk that lost data': 'It then refuses an empty directory, as with `--join`',
     },
     async follow() {
       const stores = await Stores.of('abc')
@@ -160,7 +160,7 @@ export const starts: Remedy[] = [
   },
   {
     title: 'a server whose volume is not mounted asks for that before it asks for a removal',
-    advice: { 'trouble A disk that lost data': 'Start servers with `--existing`' },
+    advice: { 'trouble A disk that lost data': 'Start `rxraft serve --member` with `--existing`' },
     async follow() {
       const stores = await Stores.of('a')
       const flags = `${stores.members('a')} --existing`
@@ -174,7 +174,7 @@ export const starts: Remedy[] = [
     title: 'a server that was started on another directory has its data with the right `--data`',
     advice: {
       'notice cluster-bootstrapped': 'stop them and look at `--data`',
-      'trouble all data is gone': 'check `--data` and the volumes',
+      'trouble all data is gone': 'check `directory` and the volumes',
     },
     async follow() {
       const stores = await Stores.of('a')
