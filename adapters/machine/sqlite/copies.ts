@@ -78,7 +78,7 @@ export async function sealStaged(path: string, driver: Driver): Promise<void> {
     await checkpointer.run('truncate').finally(() => checkpointer.close())
   }
   await syncFile(nodeFileSystem, staged)
-  await fs.rename(staged, `${path}-restored`)
+  await nodeFileSystem.rename(staged, `${path}-restored`)
 }
 
 async function sizesIn(staged: string): Promise<[main: number, wal: number]> {
@@ -113,6 +113,6 @@ export async function completeRestore(path: string, driver: Driver): Promise<voi
   // SQLite would apply the old WAL to the new file.
   await remove('-wal', '-shm')
   await syncNames()
-  await fs.rename(`${path}-restored`, path)
+  await nodeFileSystem.rename(`${path}-restored`, path)
   await syncNames()
 }

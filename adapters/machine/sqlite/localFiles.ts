@@ -96,7 +96,7 @@ export async function discard(path: string): Promise<string> {
   while (existsSync(`${path}.damaged-${number}`)) number++
   const aside = `${path}.damaged-${number}`
   for (const ending of ['', '-wal', '-shm']) {
-    if (existsSync(path + ending)) await fs.rename(path + ending, aside + ending)
+    if (existsSync(path + ending)) await nodeFileSystem.rename(path + ending, aside + ending)
   }
   await syncDirectory(nodeFileSystem, dirname(path))
   return aside

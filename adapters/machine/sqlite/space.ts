@@ -48,7 +48,7 @@ export async function copyIfSparse(connection: Connection, path: string): Promis
     await fs.rm(staged, { force: true })
     return false
   }
-  await fs.rename(staged, `${path}-restored`)
+  await nodeFileSystem.rename(staged, `${path}-restored`)
   return true
 }
 

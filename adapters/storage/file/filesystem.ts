@@ -3,6 +3,7 @@ import { dirname } from 'node:path'
 import { StorageError } from '../../../lib/errors.ts'
 import { alignDown, BLOCK, allocAligned, alignUp } from './alignedBuffer.ts'
 import { diskSpace } from './freeSpace.ts'
+import { rename } from './rename.ts'
 
 type Done = (error: Error | null) => void
 
@@ -76,7 +77,7 @@ export const nodeFileSystem: FileSystem = {
   sync: (fd) => promisify((done) => fs.fsync(fd, done)),
   truncate: (fd, length) => promisify((done) => fs.ftruncate(fd, length, done)),
   close: (fd) => promisify((done) => fs.close(fd, done)),
-  rename: (from, to) => fs.promises.rename(from, to),
+  rename,
   copy: (from, to) => fs.promises.copyFile(from, to),
   remove: (path) => fs.promises.unlink(path),
 }

@@ -11,6 +11,10 @@ export type Change =
 export type CallOutcome = 'works' | 'fails' | 'fails after' | { readonly writes: readonly Range[] }
 export type Range = readonly [start: number, end: number]
 
+/** The calls that make the names in a directory durable. Windows needs none. */
+export const DIRECTORY_SYNC: readonly Change[] =
+  process.platform === 'win32' ? [] : ['open', 'sync']
+
 export const systemError = (code: string): NodeJS.ErrnoException =>
   Object.assign(new Error(`${code}: injected`), { code })
 

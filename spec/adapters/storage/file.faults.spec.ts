@@ -8,7 +8,7 @@ import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { StorageError } from '../../../lib/errors.ts'
 import type { Save } from '../../../lib/storage.ts'
 import { fingerprintOf, temporaryDirectories, tearAt } from './directories.ts'
-import { faulty, systemError, type Change, type CallOutcome } from './faulty.ts'
+import { DIRECTORY_SYNC, faulty, systemError, type Change, type CallOutcome } from './faulty.ts'
 import {
   batch,
   entriesOf,
@@ -133,7 +133,7 @@ describe('a disk that fails stops the storage at once', () => {
     const node = run(fileStorage(files, path, 1 << 20))
     expect(entriesOf((await node.restored()).batches)).toEqual(logAfter(appends(4)))
     expect(statSync(join(path, '00000001.log')).ino).not.toBe(inode)
-    const needed = ['write', 'sync', 'rename', 'sync']
+    const needed = ['write', 'sync', 'rename', ...DIRECTORY_SYNC.slice(1)]
     expect(order.filter((change) => needed.includes(change))).toEqual(needed)
     node.stop()
   })
@@ -198,7 +198,8 @@ describe('a directory that cannot be used is refused [F22]', () => {
     writeFileSync(path, 'a file')
     const error = await run(file(join(path, 'log'))).ended()
     expect(error).toBeInstanceOf(StorageError)
-    expect(error).toMatchObject({ cause: { code: 'ENOTDIR' } })
+    const code = process.platform === 'win32' ? 'ENOENT' : 'ENOTDIR'
+    expect(error).toMatchObject({ cause: { code } })
   })
 
   it.skipIf(process.platform === 'win32' || process.getuid?.() === 0)(

@@ -131,3 +131,24 @@ it.runIf(process.platform === 'linux')(
     await expect(lockDirectory(path, () => false)).rejects.toThrow('in use by another process')
   },
 )
+
+it.each([
+  ['win32', 'EPERM', 3, 4, undefined],
+  ['win32', 'EBUSY', Infinity, 101, 'EBUSY'],
+  ['win32', 'ENOENT', 3, 1, 'ENOENT'],
+  ['linux', 'EPERM', 3, 1, 'EPERM'],
+] as const)(
+  'on %s, a rename that gets %s %d times makes %d attempts',
+  async (platform, code, refusals, attempts, result) => {
+    vi.useFakeTimers()
+    onTestFinished(() => void vi.useRealTimers().restoreAllMocks())
+    vi.spyOn(process, 'platform', 'get').mockReturnValue(platform)
+    let calls = 0
+    vi.spyOn(fs.promises, 'rename').mockImplementation(() =>
+      ++calls > refusals ? Promise.resolve() : Promise.reject(systemError(code)),
+    )
+    const renamed = nodeFileSystem.rename('a', 'b').catch(({ code }: NodeJS.ErrnoException) => code)
+    await vi.runAllTimersAsync()
+    expect([await renamed, calls]).toEqual([result, attempts])
+  },
+)

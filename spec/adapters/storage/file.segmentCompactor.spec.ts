@@ -4,7 +4,7 @@ import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import type { Save } from '../../../lib/storage.ts'
 import { chunksOf, mark, snapshotIn, write } from '../../../testing/laws/storage/chunks.ts'
 import { contentOf } from './directories.ts'
-import { faulty } from './faulty.ts'
+import { DIRECTORY_SYNC, faulty } from './faulty.ts'
 import { batch, entriesOf, logAfter, reopen, run, save } from '../../../testing/laws/storage/run.ts'
 import {
   BYTES,
@@ -55,9 +55,10 @@ describe('compaction', () => {
     const count = segmentsIn(path).length - 1
     order.length = 0
     node.save$.next({ type: 'forget', before: 31 })
-    await eventually(() => order.length >= 3 * count)
+    const expected = Array.from({ length: count }, () => ['remove', ...DIRECTORY_SYNC]).flat()
+    await eventually(() => order.length >= expected.length)
     expect(count).toBeGreaterThan(1)
-    expect(order).toEqual(Array.from({ length: count }, () => ['remove', 'open', 'sync']).flat())
+    expect(order).toEqual(expected)
     node.stop()
   })
 

@@ -18,7 +18,7 @@ import {
   someBytes,
   write,
 } from '../../../testing/laws/storage/chunks.ts'
-import { faulty, systemError } from './faulty.ts'
+import { DIRECTORY_SYNC, faulty, systemError } from './faulty.ts'
 import { batch, reopen, run, save } from '../../../testing/laws/storage/run.ts'
 import {
   BYTES,
@@ -150,8 +150,7 @@ describe('a complete snapshot', () => {
       'write',
       'sync',
       'rename',
-      'open',
-      'sync',
+      ...DIRECTORY_SYNC,
       'remove',
     ])
     node.stop()

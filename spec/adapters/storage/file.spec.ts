@@ -34,15 +34,19 @@ describe('file fulfils the contract of a storage', () => {
 describe('file without fsync fulfils the contract of a storage', () => {
   storageLaws(it, () => file(directory(), { unsafeNoFsync: true, segmentSize }))
 })
-describe('file with a datasync after each write fulfils the contract of a storage', () => {
+// Without these flags, as on Windows and macOS, the next three would repeat the first.
+const withFlags = describe.runIf(
+  nodeFileSystem.durableFlag !== 0 || nodeFileSystem.directFlag !== 0,
+)
+withFlags('file with a datasync after each write fulfils the contract of a storage', () => {
   storageLaws(it, () =>
     fileStorage({ ...nodeFileSystem, durableFlag: 0 }, directory(), segmentSize),
   )
 })
-describe('file through the page cache fulfils the contract of a storage', () => {
+withFlags('file through the page cache fulfils the contract of a storage', () => {
   storageLaws(it, () => fileStorage({ ...nodeFileSystem, directFlag: 0 }, directory(), segmentSize))
 })
-describe('file on a system that refuses direct writes fulfils the contract of a storage', () => {
+withFlags('file on a system that refuses direct writes fulfils the contract of a storage', () => {
   storageLaws(it, () =>
     fileStorage({ ...nodeFileSystem, preallocate: refusingDirect }, directory(), segmentSize),
   )
@@ -308,20 +312,23 @@ describe('opening', () => {
     expect(entriesOf((await reopen(file(path))).batches)).toEqual(logAfter(saves))
   })
 
-  it('a new directory and its parents are durable [F22]', async () => {
-    const path = join(directory(), 'deep', 'down')
-    const opened: string[] = []
-    const files = {
-      ...nodeFileSystem,
-      open: (text: string, flags: number) => {
-        opened.push(text)
-        return nodeFileSystem.open(text, flags)
-      },
-    }
-    await saveAll(fileStorage(files, path, 1 << 20), long(1, 10))
-    const parents = [join(path, '..', '..', '..'), join(path, '..', '..'), join(path, '..')]
-    expect(opened.slice(1, 4)).toEqual(parents)
-  })
+  it.skipIf(process.platform === 'win32')(
+    'a new directory and its parents are durable [F22]',
+    async () => {
+      const path = join(directory(), 'deep', 'down')
+      const opened: string[] = []
+      const files = {
+        ...nodeFileSystem,
+        open: (text: string, flags: number) => {
+          opened.push(text)
+          return nodeFileSystem.open(text, flags)
+        },
+      }
+      await saveAll(fileStorage(files, path, 1 << 20), long(1, 10))
+      const parents = [join(path, '..', '..', '..'), join(path, '..', '..'), join(path, '..')]
+      expect(opened.slice(1, 4)).toEqual(parents)
+    },
+  )
 
   it('a log of a million entries is read whole', async () => {
     const path = directory()

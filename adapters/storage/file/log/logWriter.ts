@@ -68,7 +68,8 @@ export class LogWriter {
   #sequence: number
   /** Header of the current segment. */
   #header: SegmentHeader
-  #fd: number
+  /** `undefined` while a copy replaces the segment. */
+  #fd: number | undefined
   #end: number
   #buffer: PageWriter
   /** Resolves when the next segment is preallocated, with the flag for writing to it. */
@@ -139,7 +140,7 @@ export class LogWriter {
     if (this.#isWriting) await new Promise<void>((resolve) => (this.#resolveIdle = resolve))
     await this.#nextSegment.catch(() => undefined)
     await this.#compactor.close()
-    await this.files.close(this.#fd)
+    await this.#closeSegment()
     await discardPrepared(this.files, this.#directory, this.#header.number + 1)
   }
 
@@ -176,7 +177,7 @@ export class LogWriter {
     if (isSegmentFull) await this.#startNextSegment(SEGMENT_HEADER + length)
     if (saves.some(hasSkips) && !this.#header.hasSkips) {
       const header = { ...this.#header, hasSkips: true }
-      await this.#space.wait(() => rewriteHeader(files, this.#fd, header))
+      await this.#space.wait(() => rewriteHeader(files, this.#fd!, header))
       this.#header = header
     }
   }
@@ -204,7 +205,7 @@ export class LogWriter {
       isNewBallot || saves.every((save) => save.batches.length === 0) ? { term, vote } : undefined
     const length = this.#encode(ballot, saves)
     const blocks = this.#buffer.blocks(length)
-    append(this.files, this.#fd, blocks, alignDown(this.#end), (error) => {
+    append(this.files, this.#fd!, blocks, alignDown(this.#end), (error) => {
       if (error !== null) return this.#retryIfFull(saves, error)
       this.#sequence++
       this.#end += length
@@ -228,14 +229,20 @@ export class LogWriter {
     const { number } = this.#header
     const file = await this.files.readFile(join(this.#directory, segmentName(number)))
     const content = file.subarray(0, this.#end)
-    const previousFd = this.#fd
+    // Windows refuses a rename onto an open file.
+    await this.#closeSegment()
     this.#fd = await this.#createWhenSpaceIsFree(
       number,
       content,
       Math.max(this.segmentSize, file.length),
     )
     this.#buffer.start(content)
-    await this.files.close(previousFd)
+  }
+
+  async #closeSegment(): Promise<void> {
+    const fd = this.#fd
+    this.#fd = undefined
+    if (fd !== undefined) await this.files.close(fd)
   }
 
   /** Creates a segment as soon as there is space for it. */
@@ -296,7 +303,7 @@ export class LogWriter {
         return this.#createWhenSpaceIsFree(number, content, size)
       },
     )
-    const previousFd = this.#fd
+    const previousFd = this.#fd!
     this.#fd = fd
     this.#header = header
     this.#end = content.length

@@ -148,8 +148,18 @@ export class SnapshotStore {
     await writer.add(chunk.bytes)
     if (!chunk.isLast) return true
     if (!isComplete(draft, chunk)) return false
-    this.#commitSnapshot(await writer.finish(draft.checksum))
+    const snapshot = await writer.finish(draft.checksum)
+    if (snapshot.file === this.#newest?.file) await this.#replace(this.#newest, writer)
+    else await writer.publish()
+    this.#commitSnapshot(snapshot)
     return true
+  }
+
+  /** Windows refuses a rename onto an open file. Once that is closed there is no way back, so a full disk means waiting. */
+  async #replace({ fd }: OpenSnapshot, writer: SnapshotWriter): Promise<void> {
+    this.#newest = undefined
+    await this.files.close(fd)
+    await writer.publish((step) => this.#space.wait(step))
   }
 
   #commitSnapshot(snapshot: OpenSnapshot): void {
@@ -160,19 +170,18 @@ export class SnapshotStore {
     this.#writer = undefined
     this.observer.onSnapshotSaved(snapshot.meta)
     if (older === undefined) return
-    const isReplaced = older.file === snapshot.file
     this.#removed = this.#removed
-      .then(() => this.#remove(older, isReplaced))
+      .then(() => this.#remove(older))
       .catch((error: unknown) => this.#fail(error))
   }
 
   /** Deletes the previous snapshot slowly, in the background. */
-  async #remove(older: OpenSnapshot, isReplaced: boolean): Promise<void> {
+  async #remove(older: OpenSnapshot): Promise<void> {
     await truncateGradually(this.files, older, this.#throttle).catch((error: unknown) => {
       // Btrfs may need space to truncate. Then delete the file at once.
       if (!isFull(error)) throw error
     })
-    if (!isReplaced) await this.#space.wait(() => removeIfThere(this.files, older.file))
+    await this.#space.wait(() => removeIfThere(this.files, older.file))
   }
 
   #fail(error: unknown): void {

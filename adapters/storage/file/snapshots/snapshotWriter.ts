@@ -92,7 +92,7 @@ export class SnapshotWriter {
     }
   }
 
-  /** Makes the snapshot durable and gives the file its final name, in place of one with the same index. */
+  /** Makes the bytes durable. The result has the name that {@link publish} gives the file. */
   async finish(checksum: number): Promise<OpenSnapshot> {
     const { files, fd, meta, header } = this
     const { directory, logId } = this.location
@@ -107,9 +107,16 @@ export class SnapshotWriter {
     await files.truncate(fd, position + length + TRAILER)
     await files.sync(fd)
     const file = join(directory, snapshotName(meta.index))
-    await files.rename(draftPath(directory, meta), file)
-    await syncDirectory(files, directory)
     return { file, logId, meta, size, checksum, header, fd }
+  }
+
+  /** Gives the finished file its name, durably. `attempt` runs each step, and may repeat it. */
+  async publish(attempt = (step: () => Promise<void>) => step()): Promise<void> {
+    const { files, meta } = this
+    const { directory } = this.location
+    const file = join(directory, snapshotName(meta.index))
+    await attempt(() => files.rename(draftPath(directory, meta), file))
+    await attempt(() => syncDirectory(files, directory))
   }
 
   /** Deletes the file. Opening the log would delete it, too. */
