@@ -33,7 +33,7 @@ const apart = specs(
   'admin/tunnels',
   'bench/ports',
   'contracts/restartMemory',
-  'cli/{configuration,terminal}',
+  'cli/{configuration,signals,terminal}',
   'fuzz/{frames,segments}{,.slow}',
   'kv/{access/secured,churn,http/admission,overview/elections,overview/streams}',
   'operators/copies',

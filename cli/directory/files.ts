@@ -2,7 +2,8 @@ import { randomBytes } from 'node:crypto'
 import { existsSync, rmSync, statSync } from 'node:fs'
 import { lchown, mkdir, open, realpath, rename, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
-import { fromEvent, merge, take } from 'rxjs'
+import { take } from 'rxjs'
+import { stopSignal$ } from '../signals.ts'
 
 export type Write = (bytes: string | Uint8Array) => Promise<void>
 
@@ -15,12 +16,10 @@ export async function replaceFile<T>(path: string, fill: (write: Write) => Promi
   if (!existsSync(dirname(path))) throw new Error(`there is no directory ${dirname(path)}`)
   const target = found === undefined ? path : await realpath(path)
   const draft = `${target}.${randomBytes(4).toString('hex')}.part`
-  const interrupted = merge(fromEvent(process, 'SIGINT'), fromEvent(process, 'SIGTERM'))
-    .pipe(take(1))
-    .subscribe(() => {
-      rmSync(draft, { force: true })
-      process.exit(1)
-    })
+  const interrupted = stopSignal$.pipe(take(1)).subscribe(() => {
+    rmSync(draft, { force: true })
+    process.exit(1)
+  })
   try {
     const result = await writeFile(draft, fill)
     if (found !== undefined && process.geteuid?.() === 0) await lchown(draft, found.uid, found.gid)

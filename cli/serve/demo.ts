@@ -112,7 +112,12 @@ const formatLeader = (leader: LeaderFound | undefined): string =>
     ? 'no leader: an election is in progress, or fewer than two servers are running'
     : `${leader.id} leads in term ${leader.term}: ${leader.http}`
 
-function whatToTry(servers: readonly DemoServer[]): string {
+export function whatToTry(servers: readonly DemoServer[]): string {
+  const isWindows = process.platform === 'win32'
+  // In Windows PowerShell, `curl` is another command. Its `cmd` has no comments.
+  const curl = isWindows ? 'curl.exe' : 'curl'
+  const kill = ({ member, child: { pid } }: DemoServer): string =>
+    isWindows ? `  taskkill -f -pid ${pid}` : `  kill -9 ${pid}    # ${member.id}`
   const [a, b, c] = servers.map(({ member }) => member.http)
   return [
     '',
@@ -121,11 +126,11 @@ function whatToTry(servers: readonly DemoServer[]): string {
     '  npx rxraft get greeting',
     '  npx rxraft watch',
     'or without the client:',
-    `  curl -L -X PUT --data-binary hello ${a}/kv/greeting`,
-    `  curl ${b}/kv/greeting`,
-    `  curl -N ${c}/watch`,
+    `  ${curl} -L -X PUT --data-binary hello ${a}/kv/greeting`,
+    `  ${curl} ${b}/kv/greeting`,
+    `  ${curl} -N ${c}/watch`,
     'Then kill a server. Acknowledged writes survive:',
-    ...servers.map(({ member, child }) => `  kill -9 ${child.pid}    # ${member.id}`),
+    ...servers.map(kill),
     'Ctrl-C stops all servers.',
     '',
   ].join('\n')
@@ -149,7 +154,9 @@ export async function stopAll(servers: readonly DemoServer[]): Promise<void> {
     servers.map(async ({ child }) => {
       if (child.exitCode !== null || child.signalCode !== null) return
       const exited = once(child, 'exit')
-      child.kill('SIGTERM')
+      // On Windows, every signal to a child kills it at once.
+      if (process.platform !== 'win32') child.kill('SIGTERM')
+      else if (child.connected) child.disconnect()
       await exited
     }),
   )

@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import { filter, fromEvent, lastValueFrom, merge, takeUntil, tap } from 'rxjs'
 import { demoLog, startAll, stopAll } from './demo.ts'
 import type { Io } from '../io.ts'
+import { stopSignal$ } from '../signals.ts'
 
 export function addDemoCommand(program: Command, io: Io, file: string): void {
   program
@@ -12,7 +13,7 @@ export function addDemoCommand(program: Command, io: Io, file: string): void {
       const print = (text: string): void => io.out(`${text}\n`)
       // Stop with the terminal. Without a terminal, as under `nohup`, keep running.
       const closed$ = fromEvent(process, 'SIGHUP').pipe(filter(() => io.isTerminal))
-      const stop$ = merge(fromEvent(process, 'SIGINT'), fromEvent(process, 'SIGTERM'), closed$)
+      const stop$ = merge(stopSignal$, closed$)
       const servers = await startAll(file, data)
       print(`dashboard: ${servers[0]!.member.http}/ui`)
       print(`three servers are starting, with their data in ${data}`)

@@ -6,6 +6,7 @@ import { addConfiguration } from './configuration.ts'
 import type { Io } from '../io.ts'
 import { createLogger } from './logger.ts'
 import { reportError } from '../reportError.ts'
+import { stopSignal$ } from '../signals.ts'
 
 const SOURCES = `
 Each option can also be a variable (RXRAFT_MAX_VALUE) or a key of the --config file (max-value).
@@ -34,16 +35,15 @@ export function addServeCommand(program: Command, io: Io, exit: (code: number) =
   })
 }
 
-/** Emits on SIGTERM and SIGINT, and when the parent process closes its channel. */
+/** Emits on a signal to stop, and when the parent process closes its channel. */
 function stopSignals() {
-  const signals$ = merge(fromEvent(process, 'SIGTERM'), fromEvent(process, 'SIGINT'))
-  // Servers outlive their terminal. Without this listener Node.js exits on SIGHUP, even under
-  // `nohup`.
+  // Servers outlive their terminal, except on Windows. Without this listener Node.js exits on SIGHUP,
+  // even under `nohup`.
   process.on('SIGHUP', () => undefined)
   // The listeners stay: a signal may come before the node exists, and a second one must not kill
   // the process during its shutdown.
   const stop$ = new ReplaySubject<unknown>(1)
-  merge(signals$, fromEvent(process, 'disconnect')).subscribe(stop$)
+  merge(stopSignal$, fromEvent(process, 'disconnect')).subscribe(stop$)
   // A listener for `disconnect` makes the channel keep a stopped server's process alive.
   process.channel?.unref()
   return stop$

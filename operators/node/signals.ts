@@ -1,7 +1,11 @@
 import type { RaftOptions } from '../options/options.ts'
 import type { RaftNode } from '../types/node.ts'
 
-const SIGNALS = ['SIGTERM', 'SIGINT'] as const
+/** Windows never sends `SIGTERM`. It has `SIGBREAK` for Ctrl-Break, and `SIGHUP` before it ends the programs of a closed console. */
+const stopSignals = (): readonly NodeJS.Signals[] =>
+  globalThis.process?.platform === 'win32'
+    ? ['SIGTERM', 'SIGINT', 'SIGBREAK', 'SIGHUP']
+    : ['SIGTERM', 'SIGINT']
 
 /** Kubernetes kills a process 30 s after its signal. */
 const STOP_TIMEOUT_MS = 25_000
@@ -18,7 +22,8 @@ export function listenForSignals<C, R, Q, A, S>(
   if (handleSignals === false) return
   const end = (): unknown =>
     handleSignals === true ? node.stop({ timeout: STOP_TIMEOUT_MS }) : handleSignals(node)
-  if (endings.size === 0) for (const signal of SIGNALS) globalThis.process?.on(signal, onSignal)
+  if (endings.size === 0)
+    for (const signal of stopSignals()) globalThis.process?.on(signal, onSignal)
   endings.add(end)
   node.tools.ending$.subscribe(() => forget(end))
 }
@@ -27,7 +32,7 @@ export function listenForSignals<C, R, Q, A, S>(
 function forget(end: () => unknown): void {
   endings.delete(end)
   if (endings.size > 0 || isExiting) return
-  for (const signal of SIGNALS) globalThis.process?.off(signal, onSignal)
+  for (const signal of stopSignals()) globalThis.process?.off(signal, onSignal)
 }
 
 function onSignal(): void {

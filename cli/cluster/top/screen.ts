@@ -13,6 +13,7 @@ import {
   tap,
   type Observable,
 } from 'rxjs'
+import { stopSignal$ } from '../../signals.ts'
 import { styled, textOf, type Line } from '../../terminal.ts'
 import type { Size } from './frame.ts'
 
@@ -43,7 +44,7 @@ export async function showFullScreen<T>(
       const lines = draw(value, { columns: stdout.columns || 80, rows: stdout.rows || 24 })
       stdout.write(HOME + lines.map((line) => CLEAR_LINE + format(line)).join('\n') + CLEAR_BELOW)
     }),
-    takeUntil(merge(quitKey$, fromEvent(process, 'SIGINT'), fromEvent(process, 'SIGTERM'))),
+    takeUntil(merge(quitKey$, stopSignal$)),
     finalize(() => stdout.write(LEAVE)),
   )
   stdout.write(ENTER)
