@@ -26,13 +26,13 @@ export const HANDLER = `
     }
   }`
 
-const machine = (title: string, command: string): string => `
+export const machine = (title: string, command: string): string => `
   import { defineMachine } from 'rxraft'
 
   export const command = '${command}'
   export const machine = defineMachine({
-    initial: [],
-    commands: { ${command}: (seats, { seat }) => [[...seats, seat], 'booked'] },
+    initial: [] as string[],
+    commands: { ${command}: (seats, { seat }: { seat: string }) => [[...seats, seat], 'booked'] },
     queries: { seats: (seats) => '${title}: ' + seats.join() },
   })`
 

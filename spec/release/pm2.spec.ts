@@ -1,33 +1,58 @@
 import { execFile } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
+import { freePorts } from '../../bench/harness/ports.ts'
+import { blocksOf, commandsOf } from '../docs/blocks.ts'
 import { counter } from '../e2e/guideClient.ts'
 import { install } from '../e2e/guideServer.ts'
 import { eventually } from '../support/eventually.ts'
 
-it(
-  "pm2 reloads the guide's program under load, and no call fails",
-  { timeout: 300_000 },
-  async () => {
-    const { folder, ports } = await install()
-    const port = ports[0]!
-    const offline = { PM2_DISABLE_VERSION_CHECK: 'true', PM2_DISCRETE_MODE: 'true' }
-    const env = { ...process.env, ...offline, PM2_HOME: join(folder, 'pm2'), PORT: String(port) }
-    const pm2 = (line: string) =>
-      promisify(execFile)('npx', ['--yes', 'pm2@6.0.14', ...line.split(' ')], { cwd: folder, env })
-    const pids = async () => (await pm2('pid server')).stdout.trim().split('\n')
-    onTestFinished(async () => void (await pm2('kill')))
-    await pm2('start server.mjs --instances 3 --kill-timeout 30000')
-    const { count, underLoad, responses, lost } = counter()
-    await eventually(() => count(port))
-    const before = await pids()
-    await underLoad([port, port, port], async () => {
-      await pm2('reload server --parallel 1')
-      const counted = responses.length
-      await eventually(() => responses.length > counted + 100)
-    })
-    expect(lost).toEqual([])
-    expect(new Set([...before, ...(await pids())]).size).toBe(6)
-  },
-)
+/** The program that the page on replicas describes in words. */
+const replicaProgram = (ports: readonly number[]): string => `
+  import { createServer } from 'node:http'
+  import { replica } from 'rxraft/replica'
+
+  const discover = ${JSON.stringify(ports.map((port) => `127.0.0.1:${port}`))}
+  const instance = process.env.NODE_APP_INSTANCE
+  const node = await replica({
+    machine: { initial: 0, apply: (count, by) => [count + by, count + by] },
+    directory: './data/' + instance,
+    listen: discover[instance],
+    discover,
+    handleSignals: true,
+  })
+  await node.ready()
+  const server = createServer(async (_, response) => response.end(String(await node.apply(1))))
+  server.listen(process.env.PORT, '127.0.0.1')
+  node.onStop(() => server.close())`
+
+it.each([
+  ['docs/guide/raft.md', undefined],
+  ['docs/guide/replicas.md', replicaProgram],
+])('with the commands of %s, pm2 reloads under load, and no call fails', async (page, program) => {
+  const { folder, ports } = await install()
+  if (program) writeFileSync(join(folder, 'server.mjs'), program(await freePorts(3)))
+  const [start, reload] = blocksOf(page)
+    .flatMap(commandsOf)
+    .flatMap((command) => /^(?:PORT=\d+ )?pm2 (.*)/.exec(command)?.[1] ?? [])
+  const port = ports[0]!
+  const offline = { PM2_DISABLE_VERSION_CHECK: 'true', PM2_DISCRETE_MODE: 'true' }
+  const env = { ...process.env, ...offline, PM2_HOME: join(folder, 'pm2'), PORT: String(port) }
+  const pm2 = (line: string) =>
+    promisify(execFile)('npx', ['--yes', 'pm2@6.0.14', ...line.split(' ')], { cwd: folder, env })
+  const pids = async () => (await pm2('pid server')).stdout.trim().split('\n')
+  onTestFinished(async () => void (await pm2('kill')))
+  await pm2(start!)
+  const { count, underLoad, responses, lost } = counter()
+  await eventually(() => count(port))
+  const before = await pids()
+  await underLoad([port, port, port], async () => {
+    await pm2(reload!)
+    const counted = responses.length
+    await eventually(() => responses.length > counted + 100)
+  })
+  expect(lost).toEqual([])
+  expect(new Set([...before, ...(await pids())]).size).toBe(6)
+})
