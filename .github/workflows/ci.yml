@@ -67,7 +67,7 @@ jobs:
   release:
     name: tests with other tools
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
         with:
@@ -76,5 +76,8 @@ jobs:
         with:
           node-version: 20
           cache: npm
+      # Node.js for Windows comes from conda-forge, and runs under wine.
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends wine wine64
+      - uses: mamba-org/setup-micromamba@v2
       - run: npm install
       - run: npm run test:release

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { expectNoLoss, expectThreadsToCount, PAGE, useApplication } from './runtimes/cases.ts'
+import { NODE } from '../release/wine.ts'
 import { PACKAGES } from './runtimes/install.ts'
 
 const cwd = useApplication()
@@ -16,4 +17,5 @@ describe.runIf(process.platform === 'linux')('Node.js', () => {
 it('the page on runtimes names the versions that are tested', () => {
   for (const [name, { version }] of Object.entries(PACKAGES))
     expect(readFileSync(PAGE, 'utf8')).toContain(`${name} ${version}`)
+  expect(readFileSync(PAGE, 'utf8')).toContain(`Node.js ${NODE} for Windows`)
 })

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, writeFileSync } from 'node:fs'
+import { closeSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest'
@@ -25,6 +25,19 @@ const argumentsOf = (runtime: Runtime): string[] =>
 
 /** These variables keep Deno and Bun from contacting their makers. */
 const env = { ...process.env, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' }
+
+/** How to start a program, and the signal that asks it to stop. */
+export interface Launcher {
+  readonly program: string
+  readonly args: readonly string[]
+  readonly env: NodeJS.ProcessEnv
+  readonly stopSignal: NodeJS.Signals
+}
+
+const launcherOf = async (runtime: Runtime | Launcher): Promise<Launcher> =>
+  typeof runtime === 'string'
+    ? { program: await programOf(runtime), args: argumentsOf(runtime), env, stopSignal: 'SIGTERM' }
+    : runtime
 
 /** Creates an application with the page's certificate for the tests of one file. Returns its folder. */
 export function useApplication(): string {
@@ -60,14 +73,17 @@ interface List {
 }
 
 /** A process of programs/replica.js, which can start again with the same disk. */
-async function replicaOn(cwd: string, runtime: Runtime, port: number, options: object) {
+function replicaOn(cwd: string, launcher: Launcher, port: number, options: object) {
   const settings = { ...options, port, token: TOKEN, directory: `data-${port}` }
-  const args = [...argumentsOf(runtime), 'replica.js', JSON.stringify(settings)]
-  const program = await programOf(runtime)
-  let log = ''
+  const args = [...launcher.args, 'replica.js', JSON.stringify(settings)]
+  // Under wine, a standard stream cannot be a pipe.
+  const logFile = join(cwd, `${port}.log`)
+  const log = () => readFileSync(logFile, 'utf8')
   const launch = () => {
-    const child = spawn(program, args, { cwd, env, stdio: ['ignore', 'ignore', 'pipe'] })
-    child.stderr.on('data', (chunk: Buffer) => (log += chunk.toString()))
+    const output = openSync(logFile, 'a')
+    const { program, env } = launcher
+    const child = spawn(program, args, { cwd, env, stdio: ['ignore', output, output] })
+    closeSync(output)
     return { child, closed: once(child, 'close') }
   }
   let running = launch()
@@ -85,12 +101,13 @@ async function replicaOn(cwd: string, runtime: Runtime, port: number, options: o
     kill,
     ask,
     restart: () => void (running = launch()),
-    log: () => log,
-    list: () => eventually(() => ask<List>('/list'), 'a list', { instead: () => log }),
+    stop: () => kill(launcher.stopSignal),
+    log,
+    list: () => eventually(() => ask<List>('/list'), 'a list', { instead: log }),
   }
 }
 
-type Replica = Awaited<ReturnType<typeof replicaOn>>
+type Replica = ReturnType<typeof replicaOn>
 
 /** Writes through these replicas, and calls `interrupt` while commands are under way. Resolves with the acknowledged ones. */
 async function writeThrough(replicas: readonly Replica[], interrupt: () => unknown) {
@@ -110,14 +127,17 @@ async function writeThrough(replicas: readonly Replica[], interrupt: () => unkno
 }
 
 /** Kills the leader of three replicas under load, and then all of them. */
-export async function expectNoLoss(cwd: string, runtimes: readonly Runtime[], options = {}) {
-  await Promise.all([...new Set(runtimes)].map(programOf))
+export async function expectNoLoss(
+  cwd: string,
+  runtimes: readonly (Runtime | Launcher)[],
+  options = {},
+) {
+  const launchers: Launcher[] = []
+  for (const runtime of runtimes) launchers.push(await launcherOf(runtime))
   const ports = await freePorts(6)
   const discover = ports.slice(3).map((port) => `127.0.0.1:${port}`)
-  const replicas = await Promise.all(
-    runtimes.map((runtime, i) =>
-      replicaOn(cwd, runtime, ports[i]!, { ...options, discover, listen: discover[i] }),
-    ),
+  const replicas = launchers.map((launcher, i) =>
+    replicaOn(cwd, launcher, ports[i]!, { ...options, discover, listen: discover[i] }),
   )
   const lists = () => Promise.all(replicas.map(({ list }) => list()))
   const leader = await eventually(async () => {
@@ -142,7 +162,7 @@ export async function expectNoLoss(cwd: string, runtimes: readonly Runtime[], op
     expect(status.id).toBe(id)
     expect(status.snapshotIndex).toBeGreaterThan(0)
   }
-  const exits = await Promise.all(replicas.map(({ kill }) => kill('SIGTERM')))
+  const exits = await Promise.all(replicas.map(({ stop }) => stop()))
   expect(exits.map(([code]: unknown[]) => code)).toEqual([0, 0, 0])
 }
 

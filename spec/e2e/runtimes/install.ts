@@ -15,25 +15,32 @@ export const PACKAGES = {
 export async function programOf(runtime: Runtime): Promise<string> {
   if (runtime === 'Node.js') return process.execPath
   const { name, version, scope, program } = PACKAGES[runtime]
-  const home = join(tmpdir(), `rxraft-${name}-${version}`)
-  if (!fs.existsSync(home)) await install(`${name}@${version}`, home)
+  const home = await installOnce(`${name}-${version}`, (folder) => {
+    fs.writeFileSync(join(folder, 'package.json'), '{}')
+    return npm(folder, 'install', '--ignore-scripts', `${name}@${version}`)
+  })
   const [platform] = fs.readdirSync(join(home, 'node_modules', scope)).sort()
   const path = join(home, 'node_modules', scope, platform!, program)
   fs.chmodSync(path, 0o755)
   return path
 }
 
-/** Renames the folder last, so that nobody finds half an installation. */
-async function install(name: string, home: string): Promise<void> {
+/** Resolves with a folder that later runs find again. Renames it last, so that nobody finds half an installation. */
+export async function installOnce(
+  name: string,
+  install: (folder: string) => Promise<unknown>,
+): Promise<string> {
+  const home = join(tmpdir(), `rxraft-${name}`)
+  if (fs.existsSync(home)) return home
   const folder = fs.mkdtempSync(`${home}-`)
   try {
-    fs.writeFileSync(join(folder, 'package.json'), '{}')
-    await npm(folder, 'install', '--ignore-scripts', name)
+    await install(folder)
     fs.renameSync(folder, home)
   } catch (error) {
     fs.rmSync(folder, { recursive: true, force: true })
     if (!fs.existsSync(home)) throw error
   }
+  return home
 }
 
 /**
