@@ -124,11 +124,8 @@ export function reducerDriver<S, C, R, Q, A>(
     const { outcomes, fingerprints } = application.facts
     return { ...event, outcomes, fingerprints, isKept: event.index === ownSnapshot }
   }
-  const applyChecked = warnOfSlowCopies(
-    checkMutations(application, settings),
-    application,
-    settings,
-  )
+  const checked = checkMutations(application, settings)
+  const applyChecked = warnOfSlowCopies(checked.apply, application, settings)
   const applyBatch: typeof applyChecked = (batch) => {
     const applied = applyChecked(batch)
     if (batch.index > failures.last)
@@ -152,12 +149,12 @@ export function reducerDriver<S, C, R, Q, A>(
       return result !== undefined && failures.isUnsaved(result.index) ? undefined : result
     },
     query: (query, observer) => {
-      observer.next(application.query(query))
+      observer.next(checked.query(query))
       observer.complete()
     },
     view: (of, observer) => {
       const { index, state } = application.view
-      observer.next({ index, state: 'query' in of ? application.query(of.query) : state })
+      observer.next({ index, state: 'query' in of ? checked.query(of.query) : state })
     },
     freeze: () => defer(() => of(freeze(application, application.current))),
     rehearse: rehearsalOf(application, machine.clock === true, settings),

@@ -5,56 +5,68 @@ import { findObject } from './findObject.ts'
 import { isSmall } from './isSmall.ts'
 import { encodeForComparison, FIRST_RUNS, isSame, type PurityCheckOptions } from './purityCheck.ts'
 
-/** Of a large state, the check watches this many commands and results of a batch. */
+/** The check watches this many commands and results of a batch, and as many results of queries. */
 const WATCHED_RESULTS = 8
 
+/** Of each, it watches this many objects. */
+const WATCHED_OBJECTS = 32
+
+type Checked<Q, A> = Pick<Application<Q, A>, 'apply' | 'query'>
+
 /**
- * Wraps `apply` in development. Warns once if the state changes between two batches: results share objects with it, so
- * a subscriber that changes one changes this server alone.
+ * Wraps `apply` and `query` in development. Warns once if the state changes between two batches: results share objects
+ * with it, so a caller that changes one changes this server alone.
  */
-export function checkMutations(
-  application: Pick<Application<never, unknown>, 'apply' | 'view'>,
+export function checkMutations<Q, A>(
+  application: Checked<Q, A> & Pick<Application<Q, A>, 'view'>,
   { strict, notices }: PurityCheckOptions,
-): Application<never, unknown>['apply'] {
-  if (!(strict ?? !isInProduction())) return application.apply
-  let hasChanged: (() => boolean) | undefined
-  let batches = 0
+): Checked<Q, A> {
+  if (!(strict ?? !isInProduction())) return application
+  let watches: (Watch | undefined)[] = []
+  let [batches, queries] = [0, 0]
   let hasWarned = false
-  return (batch, ...rest) => {
-    if (hasChanged?.() === true) {
-      hasWarned = true
-      const message =
-        `the state changed outside \`apply\` before entry ${batch.index}, so this server may differ from the others: ` +
-        'copy a result, a command or a state before you change it'
-      notices.report('state-changed', message)
-    }
-    const applied = application.apply(batch, ...rest)
-    const isDue =
-      !hasWarned && notices.isObserved && (++batches <= FIRST_RUNS || batches % 100 === 0)
-    hasChanged = isDue ? watch(application.view.state, applied) : undefined
-    return applied
+  const isDue = (count: number): boolean =>
+    !hasWarned && notices.isObserved && (count <= FIRST_RUNS || count % 100 === 0)
+  return {
+    apply(batch) {
+      if (watches.some((hasChanged) => hasChanged?.())) {
+        hasWarned = true
+        const message =
+          `the state changed outside \`apply\` before entry ${batch.index}, so this server may differ from the others: ` +
+          'copy a result, a command or a state before you change it'
+        notices.report('state-changed', message)
+      }
+      const applied = application.apply(batch)
+      watches = isDue(++batches) ? [watch(application.view.state, applied)] : []
+      return applied
+    },
+    query(query) {
+      const result = application.query(query)
+      const isWatched = typeof result === 'object' && watches.length <= WATCHED_RESULTS
+      if (isWatched && isDue(++queries)) watches.push(watchResult(application.view.state, result))
+      return result
+    },
   }
 }
 
-function watch(state: unknown, { results }: AppliedBatch): (() => boolean) | undefined {
-  const ofState = watchValue(state)
-  if (ofState !== undefined) return ofState
-  const latest = results.slice(-WATCHED_RESULTS)
-  const ofResults = watchValue(latest)
-  return ofResults && (() => ofResults() && sharesObjects(state, latest))
-}
+/** Tells whether a value has changed. */
+type Watch = () => boolean
+
+const watch = (state: unknown, { results }: AppliedBatch): Watch | undefined =>
+  watchValue(state) ?? watchResult(state, results.slice(-WATCHED_RESULTS))
 
 /** Returns `undefined` for a value that is too large, or that cannot be encoded. */
-function watchValue(value: unknown): (() => boolean) | undefined {
+function watchValue(value: unknown): Watch | undefined {
   const before = encodeForComparison(value, isSmall)
   return before && (() => !isSame(before, encodeForComparison(value)))
 }
 
-function sharesObjects(state: unknown, results: unknown): boolean {
-  const objects = new Set<object>()
-  findObject(results, (object) => {
-    objects.add(object)
-    return false
-  })
-  return findObject(state, (object) => objects.has(object)) !== undefined
+/** Only a changed object of the state counts: a caller may sort a new list of its rows. */
+function watchResult(state: unknown, result: unknown): Watch | undefined {
+  const hasChanged = watchValue(result)
+  if (hasChanged === undefined) return undefined
+  const parts = new Map<object, Watch | undefined>()
+  findObject(result, (part) => parts.set(part, watchValue(part)).size >= WATCHED_OBJECTS)
+  return () =>
+    hasChanged() && findObject(state, (part) => parts.get(part)?.() === true) !== undefined
 }

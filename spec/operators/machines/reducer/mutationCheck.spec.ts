@@ -35,3 +35,32 @@ it.each([0, 100_000])(
     expect(await warningsOf({ bytes, strict: false })).toBe(0)
   },
 )
+
+/** A caller changes a new list of the rows in the state. Returns the number of warnings. */
+async function warningsAfterRead(bytes: number, change: (rows: { id: number }[]) => unknown) {
+  const codes: string[] = []
+  const node = raft({
+    id: 'a',
+    machine: {
+      initial: { ballast: 'x'.repeat(bytes), rows: [{ id: 1 }, { id: 2 }] },
+      apply: (state, _: null) => [state, null],
+      query: ({ rows }, _: null) => [...rows],
+    },
+    log: ({ code }) => codes.push(code),
+  })
+  node.connect()
+  // After so many batches, the check only samples the state.
+  for (let i = 0; i < 110; i++) await node.apply(null)
+  change(await node.read(null))
+  await node.apply(null)
+  await node.stop()
+  return codes.filter((code) => code === 'state-changed').length
+}
+
+it.each([0, 100_000])(
+  'a caller that changes the state of %i bytes through the result of a query gets a warning',
+  async (bytes) => {
+    expect(await warningsAfterRead(bytes, ([row]) => (row!.id = 3))).toBe(1)
+    expect(await warningsAfterRead(bytes, (rows) => rows.reverse())).toBe(0)
+  },
+)
