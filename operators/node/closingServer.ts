@@ -1,4 +1,4 @@
-import { Observable } from 'rxjs'
+import { Observable, timer, type SchedulerLike } from 'rxjs'
 import { has } from '../options/values.ts'
 
 type Listener = (request: unknown, response: { shouldKeepAlive: boolean }) => void
@@ -16,10 +16,28 @@ const KEEP_ALIVE_MS = 500
 export const isServer = (value: unknown): value is Server => has(value, 'getConnections')
 
 /** `close()` ends only the connections that are idle at that moment. The others would take requests for ever. */
-export function whenClosed(server: Server): Observable<unknown> {
+export function whenClosed(server: Server, scheduler: SchedulerLike): Observable<unknown> {
   if (server.keepAliveTimeout !== undefined) {
     server.keepAliveTimeout = KEEP_ALIVE_MS
     server.prependListener('request', (_, response) => (response.shouldKeepAlive = false))
   }
-  return new Observable((subscriber) => void server.once('close', () => subscriber.complete()))
+  return new Observable((subscriber) => {
+    server.once('close', () => subscriber.complete())
+    return timer(KEEP_ALIVE_MS, scheduler).subscribe(() => {
+      // Browsers open connections in advance. Node.js counts them as busy until their first request ends.
+      for (const { socket } of connectionsOf(server)) if (socket?.bytesRead === 0) socket.destroy()
+    })
+  })
+}
+
+interface Connection {
+  readonly socket?: { readonly bytesRead: number; destroy(): unknown } | null
+}
+
+/** Node.js has no public list. In a runtime without this one, the stop waits for the client. */
+function connectionsOf(server: object): readonly Connection[] {
+  const symbols = Object.getOwnPropertySymbols(server)
+  const key = symbols.find(({ description }) => description === 'http.server.connections')
+  const list = key && (Reflect.get(server, key) as { all?(): readonly Connection[] } | undefined)
+  return list?.all?.() ?? []
 }

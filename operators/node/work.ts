@@ -183,7 +183,7 @@ export class Work implements Handlers {
     const begun: BegunTask = { controller, kind: 'observable' }
     this.#begun.set(registration, begun)
     registration.add(
-      defer(() => endOf(task(controller.signal), begun))
+      defer(() => endOf(task(controller.signal), begun, this.scheduler))
         .pipe(finalize(() => registration.unsubscribe()))
         .subscribe({
           error: (error: unknown) => this.#report('a task of onStop', messageOf(error)),
@@ -220,9 +220,9 @@ export class Work implements Handlers {
   }
 }
 
-function endOf(result: unknown, begun: BegunTask): Observable<unknown> {
+function endOf(result: unknown, begun: BegunTask, scheduler: SchedulerLike): Observable<unknown> {
   if (isObservable(result)) return result
   begun.kind = has(result, 'then') ? 'promise' : 'server'
   if (begun.kind === 'promise') return from(result as PromiseLike<unknown>)
-  return isServer(result) ? whenClosed(result) : EMPTY
+  return isServer(result) ? whenClosed(result, scheduler) : EMPTY
 }

@@ -1,12 +1,13 @@
 import { once } from 'node:events'
 import { Agent, createServer, get, type IncomingMessage } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { connect, type AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import fastify from 'fastify'
 import { map, noop, timer, type Observable } from 'rxjs'
 import { combine, raft } from 'rxraft'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { expect, it, onTestFinished } from 'vitest'
+import { WebSocket, WebSocketServer } from 'ws'
 import { eventually } from '../../support/eventually.ts'
 import { account, bank, collect } from '../features/streams/support.ts'
 
@@ -128,5 +129,27 @@ it('a kept connection of Fastify holds up no stop, with the tasks that the guide
   const [response] = (await once(get(url, { agent }), 'response')) as [IncomingMessage]
   expect(await text(response)).toBe('done')
   await stopped
+  expect(codes).not.toContain('stop-cut-short')
+})
+
+it('neither an unused connection nor a WebSocket holds up a stop, with the tasks that the guide shows', async () => {
+  const codes: string[] = []
+  const node = raft({ id: 'a', machine: account, log: ({ code }) => codes.push(code) })
+  node.connect()
+  const server = createServer()
+  node.onStop(() => server.close())
+  server.on('upgrade', (_, socket) => {
+    const task = node.onStop(() => void socket.destroy())
+    socket.on('close', () => task.unsubscribe())
+  })
+  new WebSocketServer({ server })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  const unused = connect(port, '127.0.0.1').on('error', noop)
+  onTestFinished(() => void unused.destroy())
+  await once(server, 'connection')
+  await once(new WebSocket(`ws://127.0.0.1:${port}`).on('error', noop), 'open')
+  await node.ready()
+  await node.stop({ timeout: 20_000 })
   expect(codes).not.toContain('stop-cut-short')
 })
