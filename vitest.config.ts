@@ -17,6 +17,7 @@ const slow = specs(
   'admin/cluster',
   // The guide's three processes stay, so that `npm test` has a `kill -9`.
   'e2e/!(guideCounter)',
+  'e2e/recipes/*',
   'identity/walks',
   'kv/{backup,coordination,http/largeResponses,members,mistakes,twoClusters,witness}',
   'lib/schedules',

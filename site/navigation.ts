@@ -7,6 +7,7 @@ const ORDER: Readonly<Record<string, string>> = {
   guide:
     'getting-started concepts commands state-machines tables streams reads retries testing playground replicas lifecycle deploying sqlite clients raft adapters threads tools',
   'guide/coordination': 'queues schedules locks leaders limits shared semantics',
+  'guide/recipes': 'live-page socket-io expiring sessions cache rate-limit node-cron nest',
   operate:
     'admin dashboard monitoring troubleshooting backups containers security members upgrades jobs tracing leadership performance deployment configuration limits',
   reference:

@@ -1,0 +1,105 @@
+import { promisify } from 'node:util'
+import type { Options } from 'express-rate-limit'
+import type { SessionData } from 'express-session'
+import { Keyv } from 'keyv'
+import { firstValueFrom } from 'rxjs'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { combine, partsOf, raft } from 'rxraft'
+import { cronCoordinator } from '../../../examples/recipes/cronCoordinator.ts'
+import { expiring } from '../../../examples/recipes/expiring.ts'
+import { keyvStore } from '../../../examples/recipes/keyvStore.ts'
+import { limitStore } from '../../../examples/recipes/limitStore.ts'
+import { SessionStore } from '../../../examples/recipes/sessionStore.ts'
+import { threeServers } from './support.ts'
+
+/** One server, whose wall clock only `pass` moves. */
+async function oneServer() {
+  let now = Date.now()
+  const clock = vi.spyOn(Date, 'now').mockImplementation(() => now)
+  const machine = combine({ expiring })
+  const node = raft({ id: 'a', machine, strict: true, now: () => now })
+  node.connect()
+  onTestFinished(() => node.stop().finally(() => clock.mockRestore()))
+  await node.ready()
+  const rows = partsOf(node, machine).expiring
+  const size = async () => (await firstValueFrom(rows.state$)).size
+  return { rows, size, pass: (ms: number) => (now += ms) }
+}
+
+it('a row is gone for reads once it expires, and from memory at the next write', async () => {
+  const { rows, size, pass } = await oneServer()
+  const get = async (name: string) =>
+    (await rows.read({ type: 'get', key: [name], now: Date.now() }))?.value
+  await rows.apply({ type: 'set', key: ['short'], value: { n: 1 }, ttl: 1000 })
+  await rows.apply({ type: 'set', key: ['lasting'], value: 2 })
+  pass(999)
+  const value = (await get('short')) as { n: number }
+  expect(() => value.n++).toThrow('read only')
+  pass(1)
+  expect([await get('short'), await get('lasting'), await size()]).toEqual([undefined, 2, 2])
+  await rows.apply({ type: 'set', key: ['lasting'], value: 3 })
+  expect(await size()).toBe(1)
+})
+
+it('a session is a copy, lasts while it is used, and stays destroyed', async () => {
+  const { rows, pass } = await oneServer()
+  const store = new SessionStore(rows)
+  const data = { cookie: { originalMaxAge: 1000 }, user: 'ada' } as SessionData
+  const get = () => promisify(store.get.bind(store))('id')
+  const touch = () => promisify(store.touch.bind(store))('id', data)
+  const save = () => promisify(store.set.bind(store))('id', data)
+  let commits = 0
+  await save()
+  rows.commits$.subscribe(({ command }) => command.type === 'touch' && commits++)
+  ;(await get())!.user = 'eve'
+  for (let i = 0; i < 30; i++) {
+    pass(50)
+    await touch()
+  }
+  expect([await get(), commits]).toEqual([data, 10])
+  pass(1000)
+  expect(await get()).toBe(null)
+  await save()
+  await promisify(store.destroy.bind(store))('id')
+  await touch()
+  expect(await get()).toBe(null)
+})
+
+it('a limit counts within a fixed window, and a late refund gives no credit', async () => {
+  const { rows, pass } = await oneServer()
+  const store = limitStore(rows, 'login')
+  await store.init!({ windowMs: 1000 } as Options)
+  const resetTime = new Date(Date.now() + 1000)
+  expect(await store.increment('ada')).toEqual({ totalHits: 1, resetTime })
+  pass(400)
+  expect(await store.increment('ada')).toEqual({ totalHits: 2, resetTime })
+  await store.decrement('ada')
+  expect(await store.get!('ada')).toEqual({ totalHits: 1, resetTime })
+  expect(await limitStore(rows, 'other').get!('ada')).toBeUndefined()
+  pass(600)
+  await store.decrement('ada')
+  expect(await store.increment('ada')).toMatchObject({ totalHits: 1 })
+  await store.resetKey('ada')
+  expect(await store.get!('ada')).toBeUndefined()
+})
+
+it('Keyv clears a large namespace, and leaves the others', async () => {
+  const { rows, size } = await oneServer()
+  const keyv = (namespace: string) => new Keyv({ store: keyvStore(rows), namespace })
+  const [large, other] = [keyv('a'), keyv('ab')]
+  await large.setMany(Array.from({ length: 1001 }, (_, i) => ({ key: `${i}`, value: i })))
+  await other.set('0', 'stays')
+  expect(await size()).toBe(1002)
+  await large.clear()
+  expect([await size(), await other.get('0')]).toEqual([1, 'stays'])
+})
+
+it('exactly one of three replicas gets each firing of node-cron', async () => {
+  const { one, two, late } = await threeServers()
+  const coordinators = [one, two, late].map((replica) => cronCoordinator(replica.expiring))
+  for (const key of ['report:1', 'report:2']) {
+    const answers = await Promise.all(coordinators.map(async (each) => each.shouldRun(key, 0)))
+    expect(answers.sort()).toEqual([false, false, true])
+    expect(await coordinators[0]!.shouldRun(key, 0)).toBe(false)
+  }
+})
