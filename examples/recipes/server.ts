@@ -20,6 +20,7 @@ import { liveRows, sendEvents } from './liveRows.ts'
 import { SessionStore } from './sessionStore.ts'
 import { broadcasts, socketAdapter } from './socketAdapter.ts'
 
+// eslint-disable-next-line no-restricted-syntax -- express-session has no other way to type its data.
 declare module 'express-session' {
   interface SessionData {
     user: string

@@ -48,7 +48,7 @@ async function replicas() {
   const ask = async (
     i: number,
     call: string,
-    { body = undefined as unknown, cookie = '' } = {},
+    { body, cookie = '' }: { body?: object; cookie?: string } = {},
   ) => {
     const [method, path] = call.split(' ') as [string, string]
     const response = await fetch(`http://127.0.0.1:${ports[i]}${path}`, {
