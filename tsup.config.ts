@@ -9,6 +9,8 @@ const common = {
   target: 'node20',
   splitting: true,
   removeNodeProtocol: false,
+  // This keeps names and lines for stack traces.
+  minifySyntax: true,
   // What builds on the public API imports the published package, as an application does.
   external: [/^rxraft/],
 } satisfies Options
@@ -36,15 +38,12 @@ export default defineConfig([
     entry: { ...LIBRARY, ...BROWSER },
     format: 'esm',
     outDir: 'dist/esm',
-    // This keeps names and lines for stack traces.
-    minifySyntax: true,
     esbuildPlugins: [inlineAdmin, inlineWorker, errorNames],
   },
   {
     ...common,
     entry: PROGRAM,
     format: 'esm',
-    minifySyntax: true,
     // The program looks for the dashboard beside its own files.
     esbuildOptions: (options) => void (options.chunkNames = 'kv/[name]-[hash]'),
   },
