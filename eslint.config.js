@@ -51,6 +51,7 @@ export default tseslint.config(
       'coordination/**/*.ts',
       'replica/**/*.ts',
       'opentelemetry/**/*.ts',
+      'nest/**/*.ts',
       'adapters/**/*.ts',
       'admin/**/*.ts',
       'kv/**/*.ts',

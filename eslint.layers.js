@@ -177,6 +177,9 @@ export const layers = [
   ),
   ...['coordination/', 'replica/', 'examples/'].map((path) => imports([path], ['*', `./${path}*`])),
   imports(['opentelemetry/'], ['rxjs', 'rxraft*', '@opentelemetry/api', './opentelemetry/*']),
+  imports(['nest/'], ['rxjs', 'rxraft*', '@nestjs/common', '@nestjs/core', './nest/*'], {
+    allowTypes: ['node:http'],
+  }),
   imports(['admin/'], ['*', './admin/*'], { refuse: ['rxraft/kv'] }),
   imports(['kv/'], ['*', './kv/*', './admin/*']),
   {

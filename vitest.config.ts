@@ -102,7 +102,7 @@ export default defineConfig({
     // Many specs wait for disks, sockets and elections. Each process has its own sixteenth of the ports.
     maxWorkers: Math.min(availableParallelism() + 2, 16),
     coverage: {
-      include: ['{lib,operators,adapters,coordination,replica,admin,kv,cli,testing}/**/*.ts'],
+      include: ['{lib,operators,adapters,coordination,replica,nest,admin,kv,cli,testing}/**/*.ts'],
       exclude: ['{admin,kv}/ui/**', 'kv/deploy/**'],
       reporter: ['text-summary', 'html', 'lcovonly'],
       // Vitest empties this folder, and the one above has the results of the tests.

@@ -9,6 +9,7 @@ export const LIBRARY: Readonly<Record<string, string>> = {
   replica: 'replica/index.ts',
   metrics: 'operators/metrics/index.ts',
   opentelemetry: 'opentelemetry/index.ts',
+  nest: 'nest/index.ts',
   'storage/memory': 'adapters/storage/memory.ts',
   'storage/file': 'adapters/storage/file.ts',
   'storage/level': 'adapters/storage/level.ts',
@@ -27,7 +28,7 @@ export const LIBRARY: Readonly<Record<string, string>> = {
 }
 
 /** These entry points must get the same copy of a peer as the application, whether that uses `import` or `require`. */
-export const BOTH_FORMATS: readonly string[] = ['machine/drizzle']
+export const BOTH_FORMATS: readonly string[] = ['machine/drizzle', 'nest']
 
 /** Programs that the library runs in worker threads. */
 export const WORKERS: Readonly<Record<string, string>> = {

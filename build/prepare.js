@@ -12,6 +12,7 @@ const SOURCES = [
   'coordination',
   'replica',
   'opentelemetry',
+  'nest',
   'admin',
   'kv',
   'cli',

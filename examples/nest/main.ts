@@ -1,14 +1,11 @@
 import { NestFactory } from '@nestjs/core'
-import { admin } from 'rxraft/admin'
+import { ExpressAdapter } from '@nestjs/platform-express'
+import { FastifyAdapter } from '@nestjs/platform-fastify'
 import { App } from './app.ts'
-import { NODE, type Node } from './cluster.ts'
 
-const { PORT = 3000, HOST = '127.0.0.1', RXRAFT_TOKEN } = process.env
+const { PORT = 3000, HOST = '127.0.0.1', PLATFORM } = process.env
 
-const app = await NestFactory.create(App)
-const node = app.get<Node>(NODE)
-node.onStop(() => app.close())
-app.use('/raft', admin(node, { token: RXRAFT_TOKEN }))
+const adapter = PLATFORM === 'fastify' ? new FastifyAdapter() : new ExpressAdapter()
+const app = await NestFactory.create(App, adapter)
+app.enableShutdownHooks()
 await app.listen(PORT, HOST)
-// The node ends the connections that a client would keep open.
-node.onStop(() => app.getHttpServer() as unknown)

@@ -1,16 +1,14 @@
-import { Inject, Injectable, Logger, type OnApplicationBootstrap } from '@nestjs/common'
-import { coordinate } from 'rxraft/coordination'
-import { NODE, type Node } from './cluster.ts'
+import { Injectable, Logger } from '@nestjs/common'
+import type { Firing } from 'rxraft/coordination'
+import { Schedule } from 'rxraft/nest'
 
-/** A cron job. `@Cron()` would fire in every replica; this fires in one of them. */
 @Injectable()
-export class Reports implements OnApplicationBootstrap {
+export class Reports {
   private readonly logger = new Logger('Reports')
 
-  constructor(@Inject(NODE) private readonly node: Node) {}
-
-  onApplicationBootstrap(): void {
-    const schedule = coordinate(this.node).schedule('report', process.env.CRON ?? '* * * * *')
-    schedule.subscribe(({ due }) => this.logger.log(`report for ${due.toISOString()}`))
+  /** `@Cron()` would fire in every replica; this fires in one of them. */
+  @Schedule('report', process.env.CRON ?? '* * * * *')
+  send({ due }: Firing): void {
+    this.logger.log(`report for ${due.toISOString()}`)
   }
 }

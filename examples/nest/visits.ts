@@ -1,10 +1,12 @@
-import { Controller, Get, Inject, Post, Sse, type MessageEvent } from '@nestjs/common'
+import { Controller, Get, Post, Sse, type MessageEvent } from '@nestjs/common'
 import { map, type Observable } from 'rxjs'
-import { NODE, type Node } from './cluster.ts'
+import { InjectNode } from 'rxraft/nest'
+import type { ReplicaOf } from 'rxraft/replica'
+import type { machine } from './machine.ts'
 
 @Controller('visits')
 export class Visits {
-  constructor(@Inject(NODE) private readonly node: Node) {}
+  constructor(@InjectNode() private readonly node: ReplicaOf<typeof machine>) {}
 
   @Post()
   add(): Promise<number> {

@@ -9,6 +9,7 @@ export const FOLDERS = [
   'coordination',
   'replica',
   'opentelemetry',
+  'nest',
   'testing',
   'admin',
   'kv',

@@ -85,6 +85,8 @@ describe('the package', () => {
 
   it('leaves RxJS and the SQLite drivers to the application', () => {
     expect(Object.keys(manifest.peerDependencies)).toEqual([
+      '@nestjs/common',
+      '@nestjs/core',
       '@opentelemetry/api',
       'better-sqlite3',
       'drizzle-orm',
@@ -95,6 +97,8 @@ describe('the package', () => {
     ])
     expect(manifest.peerDependenciesMeta).toEqual({
       tinypool: { optional: true },
+      '@nestjs/common': { optional: true },
+      '@nestjs/core': { optional: true },
       '@opentelemetry/api': { optional: true },
       'better-sqlite3': { optional: true },
       'drizzle-orm': { optional: true },

@@ -1,0 +1,65 @@
+import { Logger } from '@nestjs/common'
+import { tap, type Observable } from 'rxjs'
+import { ConfigError, messageOf, partsOf } from 'rxraft'
+import type { AttemptResult } from 'rxraft/coordination'
+import type { Handler } from './discover.ts'
+import { combinedOf, type Server } from './server.ts'
+
+/** The cold stream that runs a handler. Throws `ConfigError` with the handler's place. */
+export function streamOf(handler: Handler, server: Server): Observable<unknown> {
+  try {
+    return createStream(handler, server)
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    const option = `@${handler.kind} ${handler.place}: ${error.option}`
+    throw new ConfigError(option, error.value, error.expected)
+  }
+}
+
+function createStream(handler: Handler, server: Server): Observable<unknown> {
+  const { name, call } = handler
+  switch (handler.kind) {
+    case 'Schedule': {
+      const { timeZone, missed, missedAfter, signal, ...run } = handler.options
+      const times = Object.entries({ timeZone, missed, missedAfter, signal })
+      const given = Object.fromEntries(times.filter(([, value]) => value !== undefined))
+      return server.coordinator
+        .schedule(name, handler.expression, given)
+        .run(call, run)
+        .pipe(logFailures(handler))
+    }
+    case 'Worker':
+      return server.coordinator.queue(name).work(call, handler.options).pipe(logFailures(handler))
+    case 'Consumer': {
+      const { part, ...options } = handler.options
+      // The node logs the failures. Behind a `pipe`, a consumer that is behind would end the process.
+      return sourceOf(server, part).consume(name, call, options)
+    }
+  }
+}
+
+function logFailures({ name, place }: Handler) {
+  const logger = new Logger(place)
+  return tap(({ id, state, error }: AttemptResult<unknown, unknown>) => {
+    if (state === 'done' || state === 'lost') return
+    const outcome = state === 'failed' ? 'has failed' : 'runs again'
+    const stack = (error as Partial<Error> | undefined)?.stack
+    logger.error(`job ${id} of ${name} ${outcome}: ${messageOf(error)}`, stack)
+  })
+}
+
+/** The whole of a combined machine would also show the commands of coordination. */
+function sourceOf(
+  { node, machine }: Server,
+  given: string | undefined,
+): Pick<Server['node'], 'consume'> {
+  const combined = combinedOf(machine)
+  if (combined === undefined) {
+    if (given === undefined) return node
+    throw new ConfigError('part', given, 'left out, because the machine shows no parts')
+  }
+  const part = given ?? combined.main
+  const names = Object.keys(combined.parts)
+  if (part !== undefined && names.includes(part)) return partsOf(node, combined)[part]!
+  throw new ConfigError('part', part, `a part of the machine: ${names.join(', ')}`)
+}
