@@ -51,7 +51,7 @@ describe.skipIf(lacksBrowser)('the site, below a path as on GitHub Pages', () =>
   it('a link of the concepts opens its scenario', async () => {
     const page = await open(`${url}docs/guide/concepts.html`)
     await page.getByRole('link', { name: 'A snapshot', exact: true }).click()
-    await shows(page, 'A log cannot grow for ever')
+    await page.locator('[aria-current]', { hasText: 'A snapshot' }).waitFor()
   })
 
   it('the home page plays the playground by itself', async () => {
