@@ -35,11 +35,12 @@ export function sidebarOf(files: Files): Group[] {
     .map(([path, text]) => ({ path, text: String(text) }))
     .filter(({ path, text }) => /^docs\/.*\.md$/.test(path) && !text.includes('\nsearch: false\n'))
   const folders = [...new Set(pages.map(({ path }) => folderOf(path)))]
-  return sorted(folders, Object.keys(ORDER), (folder) => folder).map((folder, i) => ({
+  return sorted(folders, Object.keys(ORDER), (folder) => folder).map((folder) => ({
     text:
       NAMES[folder] ??
       (folder || 'more').replace(/.*\//, '').replace(/^./, (first) => first.toUpperCase()),
-    collapsed: i > 0,
+    // VitePress opens the group of the present page.
+    collapsed: true,
     items: sorted(
       pages.filter(({ path }) => folderOf(path) === folder),
       ['index', ...(ORDER[folder]?.split(' ') ?? [])],

@@ -60,7 +60,7 @@ export const READY: readonly [Ready, ...Ready[]] = [
       22: 'a puts y into its log at index 3. No other server gets it, so a cannot commit it.',
       31: 'b has never seen y. It puts its own entry at index 3, so the logs differ there.',
       42: 'The network heals. b looks for the last entry on which the two logs agree.',
-      48: 'The entries of b overwrite y. No server has applied y, but its caller cannot know that.',
+      48: 'The entries of b overwrite y. No server has applied y, and its caller gets an error.',
     }),
   },
   {

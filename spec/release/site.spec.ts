@@ -56,7 +56,9 @@ describe.skipIf(lacksBrowser)('the site, below a path as on GitHub Pages', () =>
 
   it('the home page plays the playground by itself', async () => {
     const page = await open(url, { reducedMotion: 'no-preference' })
-    await page.frameLocator('iframe').getByText('b leads in term 2.').waitFor()
+    const time = page.frameLocator('iframe').getByRole('slider')
+    const first = await time.inputValue()
+    await expect.poll(() => time.inputValue()).not.toBe(first)
   })
 
   it('no sample of the first pages is clipped on a desktop', async () => {
