@@ -1,0 +1,132 @@
+// Compiles and runs docs/guide/recipes/nest.md as an application of its reader.
+import { once } from 'node:events'
+import { cpSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { WebSocket } from 'ws'
+import { freePorts } from '../../bench/harness/ports.ts'
+import { blocksOf, savedAs } from '../docs/blocks.ts'
+import { Folder } from '../e2e/folder.ts'
+import { emptyApplication } from '../e2e/installed.ts'
+import { npm } from '../e2e/npm.ts'
+import { chatClient, whenConnected } from '../e2e/recipes/support.ts'
+import { packed } from '../support/packed.ts'
+
+const NEST = ['common', 'core', 'platform-express', 'platform-socket.io', 'websockets']
+const PACKAGES = [
+  ...NEST.map((name) => `@nestjs/${name}@12`),
+  ...['reflect-metadata', 'express-session@1', 'express-rate-limit@8', 'socket.io-adapter@2'],
+  ...['@types/node@20', '@types/express@5', '@types/express-session@1'],
+]
+
+const SCORES = `
+  import { defineMachine } from 'rxraft'
+  import { Table } from 'rxraft/table'
+  export const scores = defineMachine({
+    initial: Table.from([['red', 1]] as [string, number][]),
+    commands: { reset: (teams) => [teams.with('red', 0), true] },
+  })`
+
+const MODULE = `
+  import { Controller, Module, Param, Post, Session, Sse } from '@nestjs/common'
+  import { SubscribeMessage, WebSocketGateway, WebSocketServer } from '@nestjs/websockets'
+  import { map } from 'rxjs'
+  import { partsOf } from 'rxraft'
+  import { InjectNode, RaftModule, Schedule } from 'rxraft/nest'
+  import type { ReplicaOf } from 'rxraft/replica'
+  import type { Server } from 'socket.io'
+  import { liveRows } from './liveRows.js'
+  import { machine } from './machine.js'
+
+  @Controller()
+  class Pages {
+    readonly watch
+    constructor(@InjectNode() node: ReplicaOf<typeof machine>) {
+      this.watch = liveRows(node, partsOf(node, machine).scores.state$)
+    }
+    @Post('login') login(@Session() session: { user?: string }) {
+      session.user = 'ada'
+      return 'welcome'
+    }
+    @Sse('scores/:key') scores(@Param('key') key: string) {
+      return this.watch(key).pipe(map((row) => ({ data: JSON.stringify(row) })))
+    }
+  }
+
+  @WebSocketGateway()
+  class Chat {
+    @WebSocketServer() server!: Server
+    @SubscribeMessage('say') say(socket: any, text: string) {
+      this.server.emit('said', socket.request.session.user, text)
+    }
+    @Schedule('report', '* * * * * *') report() {
+      console.log('fired')
+    }
+  }
+
+  const place = JSON.parse(process.env.PLACE!)
+  const raft = RaftModule.forRoot({ machine, admin: { path: '/raft' }, ...(place as { directory: string }) })
+  @Module({ imports: [raft], controllers: [Pages], providers: [Chat] })
+  export class AppModule {}`
+
+/** The options of a new project of NestJS. */
+const compilerOptions = {
+  module: 'nodenext',
+  target: 'es2023',
+  declaration: true,
+  isolatedModules: true,
+  emitDecoratorMetadata: true,
+  experimentalDecorators: true,
+  skipLibCheck: true,
+  strict: true,
+  types: ['node'],
+}
+
+it('the recipes run in three replicas of NestJS, as their page shows', async () => {
+  const folder = new Folder()
+  onTestFinished(() => folder.close())
+  const app = emptyApplication(join(folder.path, 'app'))
+  await npm(app, 'install', '--ignore-scripts', (await packed()).path, ...PACKAGES)
+  for (const name of ['expiring', 'limitStore', 'liveRows', 'sessionStore', 'socketAdapter'])
+    cpSync(join(app, `node_modules/rxraft/examples/recipes/${name}.ts`), join(app, `${name}.ts`))
+  for (const block of blocksOf('docs/guide/recipes/nest.md'))
+    writeFileSync(join(app, savedAs(block)!), block.code)
+  writeFileSync(join(app, 'scores.ts'), SCORES)
+  writeFileSync(join(app, 'app.module.ts'), MODULE)
+  writeFileSync(join(app, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
+  await folder.run(`node ${resolve('node_modules/typescript/bin/tsc')} -p app`)
+
+  const ports = await freePorts(6)
+  const discover = ports.slice(3).map((port) => `127.0.0.1:${port}`)
+  const secret = 'a secret that the replicas share'
+  const replicas = discover.map((listen, i) =>
+    folder.start('exec node app/main.js', {
+      PLACE: JSON.stringify({ directory: `data/${i}`, discover, listen, secret }),
+      PORT: String(ports[i]),
+      COOKIE_SECRET: 'another secret',
+    }),
+  )
+  const ask = (i: number, path: string, method = 'GET') =>
+    fetch(`http://127.0.0.1:${ports[i]}${path}`, { method })
+  for (const i of [0, 1, 2]) await folder.until(async () => (await ask(i, '/raft/readyz')).ok)
+
+  const login = await ask(0, '/login', 'POST')
+  expect([await login.text(), login.headers.get('x-ratelimit-remaining')]).toEqual(['welcome', '4'])
+  const cookie = login.headers.get('set-cookie')!.split(';')[0]!
+  const clients = [1, 2].map((i) => chatClient(ports[i]!, { cookie }))
+  await whenConnected(...clients)
+  clients[0]!.socket.emit('say', 'hello')
+  for (const { heard } of clients) await expect.poll(() => heard).toEqual([['ada', 'hello']])
+  await expect.poll(() => replicas.map(({ output }) => output.stdout).join()).toContain('fired')
+
+  const live = await ask(1, '/scores/red')
+  const silent = new WebSocket(`ws://127.0.0.1:${ports[1]}/socket.io/?EIO=4&transport=websocket`)
+  onTestFinished(() => silent.terminate())
+  await once(silent, 'open')
+  silent.on('error', () => undefined).pause()
+  const { process, exited, output } = replicas[1]!
+  process.kill('SIGTERM')
+  const [events] = await Promise.all([live.text(), exited])
+  expect(events).toContain('data: 1')
+  expect(output.stdout + output.stderr).not.toMatch(/could not finish|ERROR/)
+})
