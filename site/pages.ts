@@ -59,7 +59,9 @@ function pageOf(root: string, source: string): string {
   if (PICTURE.test(source)) return source
   if (source === 'README.md') return 'overview.md'
   if (isFolder(root, source)) return `${source}/index.md`
-  return source.endsWith('.md') ? source.replace(/README\.md$/, 'index.md') : `${source}.md`
+  if (source.endsWith('.md')) return source.replace(/README\.md$/, 'index.md')
+  // VitePress would take `a.html.md` for the page `a.md`.
+  return `${source.replace(/\.html$/, '-html')}.md`
 }
 
 function markdownOf(root: string, source: string): string {

@@ -70,6 +70,11 @@ it('the page of the API says what each entry point is for', () => {
   expect(names.filter((name) => !page.includes(`| \`${name}\` `))).toEqual([])
 })
 
+it('the page of a linked HTML file has a name that VitePress can route', () => {
+  const files = collectPages(folderWith({ 'README.md': '[a](docs/a.html)', 'docs/a.html': '<p>' }))
+  expect([...files.keys()]).toEqual(['overview.md', 'docs/a-html.md'])
+})
+
 it('the site refuses a link to a missing file', () => {
   const root = folderWith({ 'README.md': '', 'docs/a.md': '[b](b.md)' })
   expect(() => collectPages(root)).toThrow('docs/a.md links to docs/b.md, which does not exist')
