@@ -22,14 +22,14 @@ export function moduleOf(metadata: ModuleMetadata) {
   return App
 }
 
-/** Creates the providers, and closes them after the test. `lines` gets the warnings and errors of Nest's logger. */
+/** Creates the providers, and stops the node after the test. `lines` gets the warnings and errors of Nest's logger. */
 export async function compile(metadata: ModuleMetadata) {
   const lines: string[] = []
   const write = (line: unknown): void => void lines.push(String(line))
   const logger: LoggerService = { log: () => {}, warn: write, error: write }
   const module: TestingModule = await Test.createTestingModule(metadata).setLogger(logger).compile()
-  onTestFinished(() => module.close())
   const node = module.get<Node>(RAFT_NODE)
+  onTestFinished(() => node.stop())
   return { module, lines, node, coordinator: module.get<Coordinator>(RAFT_COORDINATOR) }
 }
 
