@@ -83,6 +83,10 @@ describe('the package', () => {
     expect(pinned.map(([name]) => name)).toEqual(['msgpackr'])
   })
 
+  it('installs beside any NestJS, because npm refuses an optional peer of another version', () => {
+    expect(manifest.peerDependencies).toMatchObject({ '@nestjs/common': '*', '@nestjs/core': '*' })
+  })
+
   it('leaves RxJS and the SQLite drivers to the application', () => {
     expect(Object.keys(manifest.peerDependencies)).toEqual([
       '@nestjs/common',
