@@ -23,6 +23,8 @@ async function workerProgram(): Promise<string> {
     target: 'node20',
     format: 'iife',
     plugins: [errorNames],
+    // Node.js would take the CommonJS copy of RxJS, of which nothing unused can be left out.
+    alias: { rxjs: './node_modules/rxjs/dist/esm/index.js' },
     // A text has no location, so it looks for the driver beside the application's module.
     define: { 'import.meta.url': 'rxraftWorkerData.url' },
     banner: {
