@@ -7,6 +7,12 @@ type Key = readonly string[]
 type Row = { value: unknown; until: number }
 type Rows = Table<Key, Row>
 
+/** A text from the environment would join the time as digits, and the row would never expire. */
+function numberOf(name: string, value: unknown): number {
+  if (typeof value === 'number' && !Number.isNaN(value)) return value
+  throw new TypeError(`${name} must be a number, not ${JSON.stringify(value)}`)
+}
+
 function liveRow(rows: Rows, key: Key, now: number): Row | undefined {
   const row = rows.get(key)
   return row !== undefined && row.until > now ? row : undefined
@@ -26,17 +32,20 @@ export const expiring = defineMachine({
     /** `ttl` is in ms. Without it, the row stays. */
     set(rows, command: { key: Key; value: unknown; ttl?: number | undefined }, { now }) {
       const { key, value, ttl = Infinity } = command
-      return [write(rows, key, { value, until: now + ttl }, now), true]
+      return [write(rows, key, { value, until: now + numberOf('ttl', ttl) }, now), true]
     },
-    /** Gives a row a new `ttl`, but brings no deleted row back. */
-    touch(rows, { key, ttl }: { key: Key; ttl: number }, { now }) {
-      const row = liveRow(rows, key, now)
-      return row ? [write(rows, key, { ...row, until: now + ttl }, now), true] : [rows, false]
+    /** Gives a row a new `ttl`, and perhaps a new `value`, but brings no deleted row back. */
+    touch(rows, command: { key: Key; ttl: number; value?: unknown }, { now }) {
+      const row = liveRow(rows, command.key, now)
+      const { key, ttl, value = row?.value } = command
+      const until = now + numberOf('ttl', ttl)
+      return row ? [write(rows, key, { value, until }, now), true] : [rows, false]
     },
     /** Adds to a counter, which expires `ttl` ms after its first count and at 0. */
     count(rows, { key, by, ttl }: { key: Key; by: number; ttl: number }, { now }) {
-      const { value, until } = liveRow(rows, key, now) ?? { value: 0, until: now + ttl }
-      const count = Math.max(0, Number(value) + by)
+      const fresh = { value: 0, until: now + numberOf('ttl', ttl) }
+      const { value, until } = liveRow(rows, key, now) ?? fresh
+      const count = Math.max(0, numberOf('a counted row', value) + numberOf('by', by))
       const next = count > 0 ? write(rows, key, { value: count, until }, now) : rows.without(key)
       return [next, { count, ttl: until - now }]
     },
@@ -52,7 +61,8 @@ export const expiring = defineMachine({
   },
   queries: {
     /** A query gets no time from the log, so its caller passes `Date.now()`. */
-    get: (rows, { key, now }: { key: Key; now: number }) => liveRow(rows, key, now),
+    get: (rows, { key, now }: { key: Key; now: number }) =>
+      liveRow(rows, key, numberOf('now', now)),
   },
 })
 

@@ -5,7 +5,7 @@ import type { Expiring } from './expiring.ts'
 /** Give each limiter a store with a `prefix` of its own. */
 export function limitStore(rows: Expiring, prefix: string): Store {
   let ttl = 0
-  const keyOf = (key: string) => ['limit', prefix, key]
+  const keyOf = (key: string) => ['limit', prefix, String(key)]
   const add = (key: string, by: number) => rows.apply({ type: 'count', key: keyOf(key), by, ttl })
   return {
     prefix,

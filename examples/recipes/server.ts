@@ -72,7 +72,10 @@ const sessions = session({
 app.use(sessions)
 app.get('/me', (request, response) => response.json(request.session.user ?? null))
 app.post('/logout', (request, response, next) => {
-  request.session.destroy((error) => (error ? next(error) : response.end()))
+  request.session.destroy((error) => {
+    io.in(`session:${request.sessionID}`).disconnectSockets()
+    return error ? next(error) : response.end()
+  })
 })
 
 // A limit on failed logins
@@ -120,7 +123,8 @@ const io = new Server(server, { transports: ['websocket'] })
 io.adapter(socketAdapter(parts.broadcasts))
 io.engine.use(sessions)
 io.on('connection', (socket) => {
-  const user = (socket.request as Request).session.user ?? 'guest'
+  const { id, user = 'guest' } = (socket.request as Request).session
+  void socket.join(`session:${id}`)
   const room = `room:${String(socket.handshake.query.room)}`
   void socket.join(room)
   socket.on('say', (text) => io.to(room).emit('said', user, text))

@@ -5,7 +5,8 @@ import type { Expiring } from './expiring.ts'
 type Done<T = void> = (error: unknown, result?: T) => void
 
 /** A cookie without `maxAge` has no end, but its row needs one. */
-const ttlOf = ({ cookie }: SessionData): number => cookie.originalMaxAge ?? 86_400_000
+const ttlOf = ({ cookie }: SessionData): number =>
+  typeof cookie.originalMaxAge === 'number' ? cookie.originalMaxAge : 86_400_000
 
 const settle = <T>(work: Promise<T>, done?: Done<T>): void =>
   void work.then(
@@ -15,6 +16,7 @@ const settle = <T>(work: Promise<T>, done?: Done<T>): void =>
 
 export class SessionStore extends session.Store {
   readonly #rows: Expiring
+  readonly #stored = new WeakSet<SessionData>()
 
   constructor(rows: Expiring) {
     super()
@@ -27,6 +29,12 @@ export class SessionStore extends session.Store {
       .read({ type: 'get', key: ['session', id], now: Date.now() })
       .then((row) => (row ? (JSON.parse(row.value as string) as SessionData) : null))
     settle(parsed, done)
+  }
+
+  override createSession(...call: Parameters<session.Store['createSession']>) {
+    const loaded = super.createSession(...call)
+    this.#stored.add(loaded)
+    return loaded
   }
 
   set(id: string, data: SessionData, done?: Done<unknown>): void {
@@ -43,7 +51,10 @@ export class SessionStore extends session.Store {
 
   async #save(id: string, data: SessionData): Promise<void> {
     const value = JSON.stringify(data)
-    await this.#rows.apply({ type: 'set', key: ['session', id], value, ttl: ttlOf(data) })
+    // A request that began before a logout must not bring its session back.
+    const type = this.#stored.has(data) ? 'touch' : 'set'
+    await this.#rows.apply({ type, key: ['session', id], value, ttl: ttlOf(data) })
+    this.#stored.add(data)
   }
 
   /** Every request touches its session. Only one in a tenth of the `ttl` costs a commit. */

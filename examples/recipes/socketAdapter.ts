@@ -1,11 +1,12 @@
 // An adapter for socket.io. See docs/guide/recipes/socket-io.md.
+import { randomUUID } from 'node:crypto'
 import { BehaviorSubject, first, switchMap } from 'rxjs'
 import { defineMachine, type PartOf } from 'rxraft'
 import type { Namespace } from 'socket.io'
 import { Adapter, type BroadcastOptions as Options } from 'socket.io-adapter'
 
 type Message = { opts: Options } & (
-  | { kind: 'emit'; packet: object }
+  | { kind: 'emit'; frames: (string | Buffer)[] }
   | { kind: 'join' | 'leave'; rooms: string[] }
   | { kind: 'disconnect'; close: boolean }
 )
@@ -13,7 +14,9 @@ type Message = { opts: Options } & (
 /** Messages pass through the log. The state is only the index of the last one. */
 export const broadcasts = defineMachine({
   initial: 0,
-  commands: { publish: (_, __: { nsp: string; message: Message }, { index }) => [index, true] },
+  commands: {
+    publish: (_, __: { from: string; nsp: string; message: Message }, { index }) => [index, true],
+  },
   queries: { last: (index) => index },
 })
 
@@ -25,6 +28,7 @@ export function socketAdapter(
   part: PartOf<typeof broadcasts>,
   onError = (error: unknown) => console.error('a message of socket.io failed:', error),
 ): typeof Adapter {
+  const from = randomUUID()
   const adapters = new Map<string, ReplicaAdapter>()
   const delivered$ = new BehaviorSubject(0)
 
@@ -47,16 +51,22 @@ export function socketAdapter(
     }
 
     override broadcast(packet: object, opts: Options): void {
-      this.#send({ kind: 'emit', opts, packet })
+      super.broadcast(packet, opts)
+      // socket.io's own encoding gives the clients of all replicas the same values.
+      if (!opts.flags?.local)
+        this.#send({ kind: 'emit', opts, frames: this.#nsp.server.encoder.encode(packet as never) })
     }
     override addSockets(opts: Options, rooms: string[]): void {
+      super.addSockets(opts, rooms)
       this.#send({ kind: 'join', opts, rooms })
     }
     override delSockets(opts: Options, rooms: string[]): void {
+      super.delSockets(opts, rooms)
       this.#send({ kind: 'leave', opts, rooms })
     }
     override disconnectSockets(opts: Options, close: boolean): void {
       this.#send({ kind: 'disconnect', opts, close })
+      super.disconnectSockets(opts, close)
     }
     override fetchSockets(opts: Options) {
       if (!opts.flags?.local) return Promise.reject(needsLocal('fetchSockets()'))
@@ -73,16 +83,19 @@ export function socketAdapter(
       adapters.delete(this.#nsp.name)
     }
 
+    /** This replica's own clients are served at the call, so that a later `leave` or `join` changes nothing. */
     #send(message: Message): void {
-      if (message.opts.flags?.local) this.deliver(message)
-      else part.apply({ type: 'publish', nsp: this.#nsp.name, message }).catch(onError)
+      if (message.opts.flags?.local) return
+      part.apply({ type: 'publish', from, nsp: this.#nsp.name, message }).catch(onError)
     }
 
     deliver(message: Message): void {
       switch (message.kind) {
-        case 'emit':
-          // socket.io changes the packet, which belongs to a command.
-          return super.broadcast({ ...message.packet }, message.opts)
+        case 'emit': {
+          const decoder = new this.#nsp.server._parser.Decoder()
+          decoder.on('decoded', (packet) => super.broadcast(packet, message.opts))
+          return message.frames.forEach((frame) => decoder.add(frame))
+        }
         case 'join':
           return super.addSockets(message.opts, message.rooms)
         case 'leave':
@@ -101,9 +114,13 @@ export function socketAdapter(
   part.follow().subscribe({
     next(event) {
       try {
-        if (event.type === 'commit') adapters.get(event.command.nsp)?.deliver(event.command.message)
-        // A snapshot has skipped messages. Clients expect a gap only when they reconnect.
-        else if (event.state > delivered$.value) adapters.forEach((one) => one.reconnectClients())
+        if (event.type === 'commit') {
+          if (event.command.from !== from)
+            adapters.get(event.command.nsp)?.deliver(event.command.message)
+        } else if (event.state > delivered$.value) {
+          // A snapshot has skipped messages. Clients expect a gap only when they reconnect.
+          adapters.forEach((one) => one.reconnectClients())
+        }
       } catch (error) {
         onError(error)
       }

@@ -129,4 +129,9 @@ it('the recipes run in three replicas of NestJS, as their page shows', async () 
   const [events] = await Promise.all([live.text(), exited])
   expect(events).toContain('data: 1')
   expect(output.stdout + output.stderr).not.toMatch(/could not finish|ERROR/)
+
+  replicas[2]!.process.kill('SIGKILL')
+  await replicas[2]!.exited
+  const probe = await fetch(`http://127.0.0.1:${ports[0]}/raft/healthz`, { headers: { cookie } })
+  expect(probe.status).toBe(200)
 })

@@ -176,6 +176,7 @@ it.skipIf(lacksBrowser)(
     expect(Number(headers.get('retry-after'))).toSatisfy((seconds) => seconds > 0 && seconds < 900)
     await ask(1, 'POST /logout', { cookie })
     for (const i of ALL) expect((await ask(i, 'GET /me', { cookie })).text).toBe('null')
+    await expect.poll(() => chat.filter(({ socket }) => socket.connected)).toEqual([])
     expect(elsewhere.heard).toEqual([])
     expect(firings()).toEqual([...new Set(firings())])
     expect(output()).not.toMatch(/could not finish|state changed|ValidationError/)

@@ -16,7 +16,7 @@ async function serve({ broadcasts }: Replica, prepare = (_: Server): unknown => 
   return { io, errors, port: await portOf(server) }
 }
 
-it('rooms, namespaces and the order of broadcasts are the same on all replicas', async () => {
+it("rooms, namespaces and the order of one replica's broadcasts are the same on all replicas", async () => {
   const { one, two, late } = await threeServers()
   const servers = await Promise.all([one, two, late].map((replica) => serve(replica)))
   const [first, second, third] = servers.map(({ io }) => io) as [Server, Server, Server]
@@ -41,11 +41,41 @@ it('rooms, namespaces and the order of broadcasts are the same on all replicas',
   for (const client of clients) client.heard.length = 0
   for (let i = 0; i < 30; i++) servers[i % 3]!.io.emit('said', i)
   await expect.poll(() => heard().map(({ length }) => length)).toEqual([30, 30, 30, 1])
-  expect(heard().slice(1, 3)).toEqual([heard()[0], heard()[0]])
+  for (const numbers of heard().slice(0, 3) as number[][])
+    expect(numbers.toSorted((x, y) => (x % 3) - (y % 3))).toEqual(
+      [0, 1, 2].flatMap((sender) => Array.from({ length: 10 }, (_, i) => 3 * i + sender)),
+    )
 
   third.in(a).disconnectSockets()
   await expect.poll(() => clients[0]!.socket.connected).toBe(false)
   expect(servers.flatMap(({ errors }) => errors)).toEqual([])
+})
+
+it('a broadcast goes to those who are in the room at the call', async () => {
+  const { io, port } = await serve((await threeServers()).one)
+  const [leaving, coming] = [chatClient(port), chatClient(port)]
+  await whenConnected(leaving, coming)
+  const socketOf = ({ socket }: typeof leaving) => io.sockets.sockets.get(socket.id!)!
+  await socketOf(leaving).join('room')
+  io.to('room').emit('said', 'farewell')
+  void socketOf(leaving).leave('room')
+  void socketOf(coming).join('room')
+  io.emit('said', 'first')
+  socketOf(coming).emit('said', 'second')
+  await expect.poll(() => leaving.heard.flat()).toEqual(['farewell', 'first'])
+  await expect.poll(() => coming.heard.flat()).toEqual(['first', 'second'])
+})
+
+it('the clients of another replica get the values that socket.io sends', async () => {
+  const { one, two } = await threeServers()
+  const [here, there] = [await serve(one), await serve(two)]
+  const client = chatClient(there.port)
+  await whenConnected(client)
+  const error = Object.assign(new Error('no'), { code: 7 })
+  const bytes = new Uint8Array([1, 2])
+  here.io.emit('said', { toJSON: () => 'own' }, error, '😀'.slice(0, 1), bytes, bytes.buffer)
+  const buffer = Buffer.from(bytes)
+  await expect.poll(() => client.heard).toEqual([['own', { code: 7 }, '\ud83d', buffer, buffer]])
 })
 
 it('a client that comes to a lagging replica gets no earlier broadcast', async () => {
@@ -87,10 +117,10 @@ it('a replica that skips broadcasts with a snapshot lets its clients reconnect',
 })
 
 it('what does not work across replicas says so, and a bad message ends nothing', async () => {
-  const { one } = await threeServers()
+  const { one, two } = await threeServers()
   const { io, port, errors } = await serve(one)
-  const client = chatClient(port)
-  await whenConnected(client)
+  const [client, distant] = [chatClient(port), chatClient((await serve(two)).port)]
+  await whenConnected(client, distant)
   client.socket.on('ask', (answer: (text: string) => void) => answer('here'))
 
   await expect(io.fetchSockets()).rejects.toThrow('put .local before it')
@@ -101,12 +131,9 @@ it('what does not work across replicas says so, and a bad message ends nothing',
   const recovering = new Server({ connectionStateRecovery: {} })
   expect(() => recovering.adapter(socketAdapter(one.broadcasts))).toThrow('leave it out')
 
-  io.emit('said', 1n)
+  expect(() => io.emit('said', 1n)).toThrow('BigInt')
   io.emit('said', 'x'.repeat(2 << 20))
   io.emit('said', 'fine')
-  await expect.poll(() => client.heard).toEqual([['fine']])
-  expect(errors.map((error) => (error as Error).name).sort()).toEqual([
-    'CommandTooLarge',
-    'TypeError',
-  ])
+  await expect.poll(() => distant.heard).toEqual([['fine']])
+  expect(errors.map((error) => (error as Error).name)).toEqual(['CommandTooLarge'])
 })

@@ -41,13 +41,44 @@ it('a row is gone for reads once it expires, and from memory at the next write',
   expect(await size()).toBe(1)
 })
 
+it.each([
+  [{ type: 'set', value: 1, ttl: '100' }, 'ttl must be a number, not "100"'],
+  [{ type: 'set', value: 1, ttl: null }, 'ttl must be a number, not null'],
+  [{ type: 'touch' }, 'ttl must be a number, not undefined'],
+  [{ type: 'count', by: 1, ttl: 100 }, 'a counted row must be a number, not {"n":1}'],
+])('%o is refused, and the row stays', async (command, message) => {
+  const { rows } = await oneServer()
+  const key = ['row']
+  await rows.apply({ type: 'set', key, value: { n: 1 } })
+  await expect(rows.apply({ ...command, key } as never)).rejects.toThrow(message)
+  await expect(rows.read({ type: 'get', key } as never)).rejects.toThrow('now must be a number')
+  const row = await rows.read({ type: 'get', key, now: Date.now() })
+  expect(row).toEqual({ value: { n: 1 }, until: Infinity })
+})
+
+it('a request that changes its session after a logout does not bring it back', async () => {
+  const store = new SessionStore((await oneServer()).rows)
+  const get = () => promisify(store.get.bind(store))('id')
+  const save = (data: SessionData) => promisify(store.set.bind(store))('id', data)
+  // express-session writes `false` for a cookie that ends with the browser.
+  const login = { cookie: { originalMaxAge: false }, user: 'ada' } as never
+  await save(login)
+  const slow = store.createSession({ sessionID: 'id' } as never, (await get())!)
+  await save(Object.assign(slow, { user: 'grace' }))
+  expect(await get()).toMatchObject({ user: 'grace' })
+  const other = store.createSession({ sessionID: 'id' } as never, (await get())!)
+  await promisify(store.destroy.bind(store))('id')
+  for (const data of [login, slow, other]) await save(data)
+  expect(await get()).toBe(null)
+})
+
 it('a session is a copy, lasts while it is used, and stays destroyed', async () => {
   const { rows, pass } = await oneServer()
   const store = new SessionStore(rows)
   const data = { cookie: { originalMaxAge: 1000 }, user: 'ada' } as SessionData
   const get = () => promisify(store.get.bind(store))('id')
   const touch = () => promisify(store.touch.bind(store))('id', data)
-  const save = () => promisify(store.set.bind(store))('id', data)
+  const save = () => promisify(store.set.bind(store))('id', { ...data })
   let commits = 0
   await save()
   rows.commits$.subscribe(({ command }) => command.type === 'touch' && commits++)
@@ -79,6 +110,7 @@ it('a limit counts within a fixed window, and a late refund gives no credit', as
   pass(600)
   await store.decrement('ada')
   expect(await store.increment('ada')).toMatchObject({ totalHits: 1 })
+  expect(await store.increment(undefined as never)).toMatchObject({ totalHits: 1 })
   await store.resetKey('ada')
   expect(await store.get!('ada')).toBeUndefined()
 })
