@@ -19,6 +19,12 @@ export function leftInWindow(tx: Transaction, key: WindowKey, { max }: Rate): nu
   return Math.max(0, max - (tx.tables.windows.get(key) ?? 0))
 }
 
+/** A queue has one window, which a worker with a longer `per` may have opened before a deploy. */
+export function shortenWindow(tx: Transaction, key: WindowKey, { per }: Rate): void {
+  if (tx.hasThirdRules && timeLeft(tx, tx.tables.timers.get(key)) > Math.ceil(per))
+    setTimerAfter(tx, key, per)
+}
+
 /** The first use opens the window, and a timer removes it. */
 export function useWindow(tx: Transaction, key: WindowKey, { per }: Rate, cost: number): void {
   if (cost === 0) return

@@ -3,7 +3,7 @@
 import type { Command, ResultOf, TakenJob } from '../protocol.ts'
 import { addTotals, finish, isLastAttempt, NO_TOTALS, timeBetween, type Tally } from './attempts.ts'
 import { firstSuspects, idsIn, replaceJob } from './jobs.ts'
-import { leftInWindow, useWindow } from './limits.ts'
+import { leftInWindow, shortenWindow, useWindow } from './limits.ts'
 import { releaseOnce } from './once.ts'
 import { endDueDelays } from './queues.ts'
 import { retain } from './retention.ts'
@@ -24,6 +24,7 @@ export function work(tx: Transaction, command: Command<'work'>): ResultOf<'work'
   const tally = { ...NO_TOTALS }
   const states = reports.map((report) => finish(tx, queue, command, report, tally))
   retain(tx, queue, command)
+  if (limit !== undefined) shortenWindow(tx, ['rate', name], limit)
   const allowed = limit === undefined ? Infinity : leftInWindow(tx, ['rate', name], limit)
   const most = Math.min(command.take, allowed, MAX_JOBS)
   endDueDelays(tx, queue, most)

@@ -211,6 +211,18 @@ describe('a queue', () => {
     expect(await settle(a.counts())).toMatchObject({ done: 9, waiting: 11 })
   })
 
+  it('does not wait for the window of a former limit with a longer period', async () => {
+    const { a, b, c, pass, settle } = setUp()
+    await settle(a.addAll(numbered(20)))
+    const stop = new AbortController()
+    record(b.work(() => 0, { limit: { per: 600_000, max: 1 }, signal: stop.signal }))
+    pass(500)
+    stop.abort()
+    record(c.work(() => 0, { limit: { per: 1000, max: 3 } }))
+    pass(2500)
+    expect(await settle(a.counts())).toMatchObject({ done: 9, waiting: 11 })
+  })
+
   it('starts nothing while it is paused, and keeps only the latest done jobs', async () => {
     const { a, b, pass, settle } = setUp()
     await settle(a.pause())
