@@ -1,18 +1,24 @@
-import { last, map, throwError, type Observable } from 'rxjs'
+import { last, map, throwError, type Observable, type SchedulerLike } from 'rxjs'
 import { Stopped } from '../../lib/errors.ts'
+import type { Millis } from '../../lib/types.ts'
 import type { Reporting } from '../notices/notices.ts'
 import { checkNames } from '../options/names.ts'
 import { answerOf, readOf } from '../support/answerOf.ts'
 import { AwaitWatch } from '../support/awaitWatch.ts'
 import type { Deadlines } from '../support/deadlines.ts'
 import { METHODS, type MethodName, type MethodRow } from '../support/methods.ts'
+import { paceRetries } from '../support/paceRetries.ts'
 import { isInProduction } from '../support/production.ts'
 import type { RaftNode, SubmitObserver } from '../types/node.ts'
 import type { Work } from './work.ts'
 
 interface Context extends Reporting {
   readonly core: { readonly deadlines: Deadlines; readonly ending$: Observable<void> }
-  readonly settings: { readonly strict?: boolean | undefined }
+  readonly settings: {
+    readonly strict?: boolean | undefined
+    readonly heartbeat: Millis
+    readonly scheduler: SchedulerLike
+  }
   readonly work: Work
   readonly isRefusing: () => boolean
 }
@@ -26,7 +32,7 @@ export function withMethodRules<C, R, Q, A, S>(
   bare: RaftNode<C, R, Q, A, S>,
   context: Context,
 ): RaftNode<C, R, Q, A, S> {
-  const { strict } = context.settings
+  const { strict, heartbeat, scheduler } = context.settings
   const watch = (strict ?? !isInProduction()) ? watchAwaits(context) : undefined
   const own = bare as Record<MethodName, Method>
   const members: Record<string, unknown> = {}
@@ -37,7 +43,11 @@ export function withMethodRules<C, R, Q, A, S>(
     if (promise)
       promises[name] = (a, b, c) => answerOf(() => method(a, b, c).pipe(last(), map(promise)))
     if (name === 'query') members.read = readOf(method)
-    members[name] = watch && instead ? watch.watch(`node.${name}`, instead, method) : method
+    const paced: Cold =
+      promise || name === 'query'
+        ? (a, b, c) => paceRetries(method(a, b, c), heartbeat, scheduler)
+        : method
+    members[name] = watch && instead ? watch.watch(`node.${name}`, instead, paced) : paced
   }
   return { ...bare, ...members, ...{ promises } }
 }
