@@ -61,6 +61,8 @@ describe('the machine of coordination', () => {
     let { state } = history.at(-1)!
     const apply = (command: Command) =>
       ([state] = machine.apply(state, command, { index: 2000, term: 1 }))
+    // The history may end with a queue deleted.
+    for (const name of NAMES) apply({ type: 'add', name, jobs: [{ value }] })
     for (const name of NAMES)
       for (const { id } of state.tables.jobs.scan([name])) apply({ type: 'remove', name, id })
     for (const name of NAMES)
