@@ -28,10 +28,14 @@ export function encodeError(error: unknown, codec: Codec<unknown>): Uint8Array {
   return codec.encode(describeError(error))
 }
 
+/** Whether a client sends the request again. A stop is final for a node, but a client has other servers. */
+export const isRetryableForClient = (error: RaftError): boolean =>
+  error.retryable || error.code === 'stopped'
+
 function describeError(error: unknown): WireError {
   if (!isRaftError(error)) return ['error', messageOf(error), false, false]
-  const { code, message, outcome, retryable } = error
-  return [code, message, outcome === 'unknown', retryable, ...detailsOf(error)]
+  const { code, message, outcome } = error
+  return [code, message, outcome === 'unknown', isRetryableForClient(error), ...detailsOf(error)]
 }
 
 /** Goes by the code and not by the class, because the node may come from another copy of this package. */

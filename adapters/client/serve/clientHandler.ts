@@ -26,7 +26,7 @@ import {
 import { commitsOf } from './commitsOf.ts'
 import { ByteReader } from '../protocol/byteReader.ts'
 import { InvalidRequest, ResultLost } from '../protocol/errors.ts'
-import { encodeError } from '../protocol/errorCodec.ts'
+import { encodeError, isRetryableForClient } from '../protocol/errorCodec.ts'
 import type { BatchPerTurn } from './turnBatcher.ts'
 import { ProposalCallback, type ResponseSink } from './reply.ts'
 import { FrameWriter } from '../protocol/frameWriter.ts'
@@ -256,7 +256,8 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
 
   failed(id: number, error: unknown): void {
     this.#fail(id, error)
-    const isForGood = error instanceof RaftError && !error.retryable && error.outcome === 'none'
+    const isForGood =
+      error instanceof RaftError && !isRetryableForClient(error) && error.outcome === 'none'
     if (!isForGood) this.#breakOrder()
   }
 

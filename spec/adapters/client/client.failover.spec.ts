@@ -81,6 +81,32 @@ it('clients follow the leadership when it is transferred', async () => {
   expect(await firstValueFrom(client.propose(1))).toMatchObject({ result: 'counted to 2' })
 })
 
+describe('a request that reaches a stopping leader goes to the next one', () => {
+  async function clientThatStopsTheLeader(check: 'checkCommand' | 'checkQuestion') {
+    let isStopping = false
+    const sites: TestCluster = await TestCluster.open('abc', (id) => ({
+      [check]: () => {
+        if (!isStopping) void sites.all.find((site) => site.id === id)!.node.stop()
+        isStopping = true
+      },
+    }))
+    return sites.client()
+  }
+
+  it('commands are applied once, in their order', async () => {
+    const client = await clientThatStopsTheLeader('checkCommand')
+    const results = await Promise.all([client.apply(1), client.apply(1), client.apply(1)])
+    expect(results).toEqual(counts(3))
+    expect(await client.read('count')).toBe(3)
+  })
+
+  it('a query is answered', async () => {
+    const client = await clientThatStopsTheLeader('checkQuestion')
+    await client.apply(2)
+    expect(await client.read('count')).toBe(2)
+  })
+})
+
 it('a server that answers too late has not refused the client, which tries it again', async () => {
   const sites = await TestCluster.open('a')
   const wire = await Wire.to(sites.addresses[0]!)
