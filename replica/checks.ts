@@ -26,7 +26,7 @@ export const checkNames = optionCheck(
   },
 )
 
-export function checkCount(option: string, value: number, max: number): void {
+export function checkCount(option: string, value: number, max: number, or = ''): void {
   if (Number.isInteger(value) && value >= 1 && value <= max) return
-  throw new ConfigError(option, value, `a whole number from 1 to ${max}`)
+  throw new ConfigError(option, value, `a whole number from 1 to ${max}${or}`)
 }

@@ -70,7 +70,7 @@ function checkOwnOptions<S, C, R, Q, A>(options: ReplicaOptions<S, C, R, Q, A>):
   checkNames('replica', options, options.strict)
   const { voters, bootstrap = false, name = '' } = options
   if (voters !== undefined) checkCount('voters', voters, MAX_VOTERS)
-  if (bootstrap !== false) checkCount('bootstrap', bootstrap, MAX_ADDRESSES)
+  if (bootstrap !== false) checkCount('bootstrap', bootstrap, MAX_ADDRESSES, ', or false')
   if (typeof name !== 'string') throw new ConfigError('name', name, "a text, such as 'web'")
 }
 

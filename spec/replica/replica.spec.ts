@@ -112,6 +112,7 @@ it.each<[object, string]>([
   [{ discover: '' }, 'a DNS name with a port'],
   [{ discover: ['127.0.0.1:1', '127.0.0.1:2'] }, 'several ports'],
   [{ voters: '3' }, 'a whole number from 1 to 15'],
+  [{ bootstrap: 'false' }, ', or false'],
   [{ bootstrap: 1 }, 'a lookup may show each replica only itself'],
   [{ voters: 1 }, 'a lookup may show each replica only itself'],
   [{ secret: undefined }, 'openssl rand'],
