@@ -62,8 +62,9 @@ app.post('/scores/:team', async ({ params: { team } }, response) => {
 })
 
 // Sessions
+const store = new SessionStore(parts.expiring)
 const sessions = session({
-  store: new SessionStore(parts.expiring),
+  store,
   secret: COOKIE_SECRET,
   cookie: { maxAge: 86_400_000, sameSite: 'lax', secure: 'auto' },
   resave: false,
@@ -72,10 +73,7 @@ const sessions = session({
 app.use(sessions)
 app.get('/me', (request, response) => response.json(request.session.user ?? null))
 app.post('/logout', (request, response, next) => {
-  request.session.destroy((error) => {
-    io.in(`session:${request.sessionID}`).disconnectSockets()
-    return error ? next(error) : response.end()
-  })
+  request.session.destroy((error) => (error ? next(error) : response.end()))
 })
 
 // A limit on failed logins
@@ -84,6 +82,7 @@ const limiter = rateLimit({
   windowMs: 900_000,
   limit: 5,
   skipSuccessfulRequests: true,
+  requestWasSuccessful: (_, response) => response.statusCode !== 401,
   standardHeaders: true,
 })
 app.post('/login', limiter, (request, response, next) => {
@@ -122,9 +121,15 @@ app.put('/notes/:name', async (request, response) => {
 const io = new Server(server, { transports: ['websocket'] })
 io.adapter(socketAdapter(parts.broadcasts))
 io.engine.use(sessions)
+store.on('destroy', (id) => io.in(`session:${id}`).disconnectSockets())
 io.on('connection', (socket) => {
-  const { id, user = 'guest' } = (socket.request as Request).session
-  void socket.join(`session:${id}`)
+  const { session } = socket.request as Request
+  void socket.join(`session:${session.id}`)
+  // A logout can come between the handshake and this join.
+  if (session.user) session.reload((error) => void (error && socket.conn.close()))
+})
+io.on('connection', (socket) => {
+  const user = (socket.request as Request).session.user ?? 'guest'
   const room = `room:${String(socket.handshake.query.room)}`
   void socket.join(room)
   socket.on('say', (text) => io.to(room).emit('said', user, text))

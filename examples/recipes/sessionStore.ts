@@ -41,8 +41,13 @@ export class SessionStore extends session.Store {
     settle(this.#save(id, data), done)
   }
 
+  /** Emits `destroy`, at a logout and at `regenerate`, so that the application can end the sockets. */
   destroy(id: string, done?: Done<unknown>): void {
-    settle(this.#rows.apply({ type: 'delete', key: ['session', id] }), done)
+    const deleted = this.#rows.apply({ type: 'delete', key: ['session', id] })
+    settle(
+      deleted.then(() => this.emit('destroy', id)),
+      done,
+    )
   }
 
   override touch(id: string, data: SessionData, done?: Done<unknown>): void {

@@ -48,6 +48,9 @@ const MODULE = `
       session.user = 'ada'
       return 'welcome'
     }
+    @Post('logout') logout(@Session() session: { destroy(done: unknown): void }) {
+      return new Promise((resolve) => session.destroy(resolve))
+    }
     @Sse('scores/:key') scores(@Param('key') key: string) {
       return this.watch(key).pipe(map((row) => ({ data: JSON.stringify(row) })))
     }
@@ -118,6 +121,9 @@ it('the recipes run in three replicas of NestJS, as their page shows', async () 
   clients[0]!.socket.emit('say', 'hello')
   for (const { heard } of clients) await expect.poll(() => heard).toEqual([['ada', 'hello']])
   await expect.poll(() => replicas.map(({ output }) => output.stdout).join()).toContain('fired')
+
+  await fetch(`http://127.0.0.1:${ports[0]}/logout`, { method: 'POST', headers: { cookie } })
+  await expect.poll(() => clients.filter(({ socket }) => socket.connected)).toEqual([])
 
   const live = await ask(1, '/scores/red')
   const silent = new WebSocket(`ws://127.0.0.1:${ports[1]}/socket.io/?EIO=4&transport=websocket`)

@@ -108,6 +108,10 @@ it.skipIf(lacksBrowser)(
       expect([status, headers.get('ratelimit-remaining')]).toEqual([200, '4'])
       cookie = headers.get('set-cookie')!.split(';')[0]!
     }
+    await Promise.all(Array.from({ length: 12 }, () => login(0, 'right')))
+    await expect
+      .poll(async () => (await login(0, 'right')).headers.get('ratelimit-remaining'))
+      .toBe('4')
     let remaining = 5
     const failLogin = async (i: number) => {
       const { status, headers } = await login(i, 'wrong')
@@ -174,9 +178,16 @@ it.skipIf(lacksBrowser)(
     const { status, headers } = await login(2, 'right')
     expect(status).toBe(429)
     expect(Number(headers.get('retry-after'))).toSatisfy((seconds) => seconds > 0 && seconds < 900)
+    // This client has shown its cookie, and connects only after the logout.
+    let connect: ((data: object) => void) | undefined
+    const slow = chatClient(ports[2]!, { cookie, auth: (go: typeof connect) => (connect ??= go) })
+    await expect.poll(() => connect).toBeDefined()
     await ask(1, 'POST /logout', { cookie })
     for (const i of ALL) expect((await ask(i, 'GET /me', { cookie })).text).toBe('null')
     await expect.poll(() => chat.filter(({ socket }) => socket.connected)).toEqual([])
+    const ended = new Promise((resolve) => slow.socket.once('disconnect', resolve))
+    connect!({})
+    expect(await ended).toBe('transport close')
     expect(elsewhere.heard).toEqual([])
     expect(firings()).toEqual([...new Set(firings())])
     expect(output()).not.toMatch(/could not finish|state changed|ValidationError/)

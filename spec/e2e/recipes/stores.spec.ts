@@ -67,7 +67,12 @@ it('a request that changes its session after a logout does not bring it back', a
   await save(Object.assign(slow, { user: 'grace' }))
   expect(await get()).toMatchObject({ user: 'grace' })
   const other = store.createSession({ sessionID: 'id' } as never, (await get())!)
-  await promisify(store.destroy.bind(store))('id')
+  const destroyed: unknown[] = []
+  store.on('destroy', (id) => destroyed.push(id))
+  await promisify(store.regenerate.bind(Object.assign(store, { generate() {} })))({
+    sessionID: 'id',
+  } as never)
+  expect(destroyed).toEqual(['id'])
   for (const data of [login, slow, other]) await save(data)
   expect(await get()).toBe(null)
 })

@@ -18,10 +18,11 @@ export async function portOf(server: Server): Promise<number> {
 }
 
 /** A client of socket.io that records the events `said`. */
-export function chatClient(port: number, { room = '', cookie = '', path = '' } = {}) {
+export function chatClient(port: number, { room = '', cookie = '', path = '', auth = {} } = {}) {
   const socket = io(`http://127.0.0.1:${port}${path}`, {
     transports: ['websocket'],
     query: { room },
+    auth,
     extraHeaders: { cookie },
     forceNew: true,
     reconnectionDelay: 50,
