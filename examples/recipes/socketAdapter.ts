@@ -52,9 +52,10 @@ export function socketAdapter(
 
     override broadcast(packet: object, opts: Options): void {
       super.broadcast(packet, opts)
+      if (opts.flags?.local) return
       // socket.io's own encoding gives the clients of all replicas the same values.
-      if (!opts.flags?.local)
-        this.#send({ kind: 'emit', opts, frames: this.#nsp.server.encoder.encode(packet as never) })
+      const frames = this.#nsp.server.encoder.encode(packet as never) as (string | Buffer)[]
+      this.#send({ kind: 'emit', opts, frames })
     }
     override addSockets(opts: Options, rooms: string[]): void {
       super.addSockets(opts, rooms)
