@@ -84,6 +84,7 @@ export const EXCEPTIONS = {
   'adapters/machine/sqlite/clock.ts': ['Date'],
   'adapters/machine/sqlite/commonDates.ts': ['Date'],
   'coordination/protocol.ts': ['Date'],
+  'coordination/client/clock.ts': ['Date'],
   'coordination/client/schedule.ts': ['Date'],
   'coordination/client/timetable.ts': ['Date'],
   // Waits for a real file, also in worker threads, which do not load RxJS.

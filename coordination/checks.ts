@@ -248,7 +248,7 @@ const query = byType<QueryType>({
 })
 
 export const topic = fields({
-  type: oneOf('queue', 'job', 'lock', 'leader', 'shared', 'events', 'process'),
+  type: oneOf('queue', 'job', 'lock', 'leader', 'shared', 'events', 'process', 'time'),
   name,
 })
 

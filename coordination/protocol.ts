@@ -94,6 +94,9 @@ export const CHECKS_PER_TIMEOUT = 5
 export const WAITING_FACTOR = 20
 /** Milliseconds for the subscribers of a schedule to show that their expression is still in use. */
 export const CHALLENGE_TIMEOUT = 5000
+
+/** Clocks of hosts differ by fewer ms. A larger difference or step shows that a clock is wrong. */
+export const MAX_SKEW = 60_000
 /** Milliseconds for which a queue publishes its events after `listen`. */
 export const LISTEN_PERIOD = 120_000
 
@@ -416,6 +419,8 @@ export interface Topics {
   events: readonly QueueEvent[]
   /** `true`: renew your sessions. A name: defend this schedule. */
   process: true | string
+  /** One answer for each watch: the time that most servers show, or `false`. */
+  time: number | false
 }
 
 export interface Topic<T extends keyof Topics = keyof Topics> extends Named {

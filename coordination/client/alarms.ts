@@ -11,12 +11,10 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import { wallClock } from '../ambient.ts'
+import { MAX_SKEW } from '../protocol.ts'
 
 /** Milliseconds between two looks at the wall clock, which may jump. */
 const MAX_SLEEP = 1000
-
-/** Clocks of hosts differ by less. A larger step back shows that a clock was wrong. */
-export const MAX_SKEW = 60_000
 
 /** Returns streams that complete at a time of the wall clock, or when that steps back. Thousands of schedules with one time share one timer. */
 export function createAlarms(scheduler: SchedulerLike): (time: number) => Observable<never> {

@@ -21,6 +21,7 @@ import {
   retry,
   share,
   Subscription,
+  take,
   takeUntil,
   throwError,
   timeout,
@@ -52,6 +53,7 @@ import {
 import { submitTo, type CoordinationNode } from '../server/node.ts'
 import { serverOf, topicKey } from '../server/serve.ts'
 import { createAlarms } from './alarms.ts'
+import { CheckedClock } from './clock.ts'
 import { inSubscriberContext } from './context.ts'
 import { warnOnce } from './options.ts'
 import { presenceOf, type CoordinationClient, type Presence } from './presence.ts'
@@ -90,6 +92,7 @@ export class Link {
   readonly stopped$: Observable<unknown>
   /** Completes at a time of the wall clock, or when that steps back. */
   readonly alarm: (time: number) => Observable<never>
+  readonly clock: CheckedClock
   readonly #topics = new Map<string, OpenTopic>()
   readonly #window = createWindow(WINDOW)
   readonly presence: Presence
@@ -112,6 +115,13 @@ export class Link {
   ) {
     this.scheduler = scheduler ?? ('submit' in target ? target.scheduler : monotonicScheduler)
     this.alarm = createAlarms(this.scheduler)
+    this.clock = new CheckedClock({
+      wall: () => this.wallClock(),
+      monotonic: () => ('submit' in target ? target : this).scheduler.now(),
+      // Only a commit shows that a majority can answer.
+      majority$: defer(() => this.deliver(PROBE)).pipe(concatMap(() => this.#askForTime())),
+      warn: (message) => this.warn('clock-outvoted', message),
+    })
     this.stopped$ = 'submit' in target ? serverOf(target).stopped$ : NEVER
     this.presence = presenceOf(target)
     this.closed$ = this.presence.state$.pipe(filter((state) => state === 'closed'))
@@ -277,6 +287,17 @@ export class Link {
     const tools = 'submit' in this.target ? this.target.tools : undefined
     if (tools === undefined) warnOnce(message)
     else tools.report(code, message)
+  }
+
+  #askForTime(): Observable<number> {
+    if ('submit' in this.target) return serverOf(this.target).time$
+    return this.changes({ type: 'time', name: '-' }).pipe(
+      filter((time) => time !== null),
+      take(1),
+      filter((time) => time !== false),
+      // Servers of version 0.3 refuse the topic.
+      catchError(() => EMPTY),
+    )
   }
 
   #probe(): Observable<Result> {

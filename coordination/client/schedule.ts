@@ -20,8 +20,13 @@ import {
 } from 'rxjs'
 import * as check from '../checks.ts'
 import { newJob } from '../newJob.ts'
-import { CHALLENGE_TIMEOUT, type JobOptions, type NewJob, type ResultOf } from '../protocol.ts'
-import { MAX_SKEW } from './alarms.ts'
+import {
+  CHALLENGE_TIMEOUT,
+  MAX_SKEW,
+  type JobOptions,
+  type NewJob,
+  type ResultOf,
+} from '../protocol.ts'
 import type { Job } from './attempt.ts'
 import { untilAborted, type AbortOptions, type Work } from './calls.ts'
 import type { Link } from './link.ts'
@@ -126,6 +131,7 @@ export function firings(
   timetable: Timetable,
   jobs?: FiringJobs,
 ): Observable<Firing> {
+  const { clock } = link
   const { register, fire } = commandsOf(link, name, timetable, jobs)
   const defended$ = link.presence.requests$.pipe(
     filter((request) => request === name),
@@ -157,18 +163,18 @@ export function firings(
         ignoreElements(),
       )
     }
-    const step$ = defer(() => {
+    const step = (): Observable<Firing | undefined> => {
       // A stopping node leaves the next firings to others, because each is emitted only once.
       if (isStopping) return NEVER
-      const now = link.wallClock()
+      const now = clock.now()
       if (after > now + MAX_SKEW) return awaitReset(now)
       if (next !== undefined && next <= now) next = timetable.nextWanted(after, now)
       if (next === undefined) return of(undefined)
-      return next <= now ? take(next) : link.alarm(next)
-    })
+      return next <= now ? take(next) : link.alarm(next + clock.error)
+    }
     const steps$ = concat(
       register(false).pipe(tap(advance), ignoreElements()),
-      step$.pipe(repeat()),
+      clock.checked().pipe(mergeMap(step), repeat()),
     )
     return merge(defended$, steps$).pipe(
       takeWhile((firing) => firing !== undefined),
@@ -191,10 +197,13 @@ function commandsOf(link: Link, name: string, timetable: Timetable, jobs: Firing
     process,
     next: timetable.next(time),
   })
-  const register = (isDefence: boolean) => {
-    const after = link.wallClock()
-    return link.deliver({ type: 'schedule', ...fieldsAt(after), after, isDefence })
-  }
+  const register = (isDefence: boolean) =>
+    link.clock.checked().pipe(
+      mergeMap((waited) => {
+        const after = Math.max(0, link.clock.now() - waited)
+        return link.deliver({ type: 'schedule', ...fieldsAt(after), after, isDefence })
+      }),
+    )
   const fire = (due: number, hasWaited = false): Observable<ResultOf<'fire'>> => {
     const add = jobs && { queue: jobs.queue, job: jobs.jobOf(new Date(due)) }
     const firing = {
@@ -202,7 +211,7 @@ function commandsOf(link: Link, name: string, timetable: Timetable, jobs: Firing
       add,
       hasWaited,
       unlessBusy: jobs?.unlessBusy === true,
-      at: link.wallClock(),
+      at: link.clock.now(),
     }
     const again$ = timer(CHALLENGE_TIMEOUT, link.scheduler).pipe(mergeMap(() => fire(due, true)))
     return link

@@ -1,9 +1,13 @@
 import {
   BehaviorSubject,
+  defaultIfEmpty,
   endWith,
   filter,
   ignoreElements,
   merge,
+  mergeWith,
+  NEVER,
+  observeOn,
   share,
   Subject,
   switchMap,
@@ -24,6 +28,7 @@ import {
   type Topic,
   type Trouble,
 } from '../protocol.ts'
+import { compareClocks } from './clocks.ts'
 import { DeathWatch } from './deaths.ts'
 import { risks, type Risk } from './majority.ts'
 import { ignoreError, readLocal, type CoordinationNode } from './node.ts'
@@ -43,6 +48,8 @@ class Server {
   readonly stopped$: Observable<unknown>
   readonly #observers = new Observers<string, unknown>()
   readonly deaths: DeathWatch
+  /** Emits the time that most servers show, or nothing. */
+  readonly time$: Observable<number>
   readonly #risk$ = new BehaviorSubject<Risk>(undefined)
   readonly risk$ = this.#risk$.asObservable()
   /** Those of the latest command. 0 stands for the rules of version 0.2. */
@@ -54,6 +61,7 @@ class Server {
   constructor(private readonly node: CoordinationNode) {
     const timekeeper = (this.#timekeeper = new Timekeeper(node))
     const deaths = (this.deaths = new DeathWatch(node))
+    this.time$ = compareClocks(node)
     const leader$ = ignoreError(node.leader$)
     const restored$ = ignoreError(node.restored$)
     this.stopped$ = node.leader$.pipe(ignoreElements(), endWith(true), share())
@@ -111,7 +119,11 @@ class Server {
 
   /** Emits the detail of each change, and `null` if a snapshot may have hidden some. */
   changes(topic: Topic): Observable<unknown> {
-    return this.#observers.of(topicKey(topic)).pipe(takeUntil(this.stopped$))
+    const changes$ =
+      topic.type === 'time'
+        ? this.time$.pipe(defaultIfEmpty(false), observeOn(this.node.scheduler), mergeWith(NEVER))
+        : this.#observers.of(topicKey(topic))
+    return changes$.pipe(takeUntil(this.stopped$))
   }
 }
 

@@ -65,8 +65,8 @@ export function withCoordination(
       // This call checks the form of the topic, and subscribes to nothing yet.
       const source = serveCoordination(node).watch(topic)
       const { type, name } = topic[1] as { readonly type: string; readonly name: string }
-      // The name of a process is a random one that only it knows.
-      const lack = lackFor(from, 'read', type === 'process' ? [] : [name])
+      // The name of a process is a random one that only it knows, and the time has none.
+      const lack = lackFor(from, 'read', type === 'process' || type === 'time' ? [] : [name])
       if (lack !== undefined) throw new Error(lack)
       return source
     },

@@ -109,6 +109,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'job-failed': quoting(INCIDENT, 'jobs have failed for good'),
   'job-lost': quoting(INCIDENT, 'jobs have lost their workers'),
   'done-jobs-removed': WARNING,
+  'clock-outvoted': INCIDENT,
   'schedule-ahead': quoting(
     INCIDENT,
     'a wall clock was ahead, and has used up the times of a schedule',

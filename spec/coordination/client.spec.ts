@@ -1,9 +1,18 @@
 import { inspect } from 'node:util'
-import { firstValueFrom, NEVER, skip, Subscription, VirtualTimeScheduler } from 'rxjs'
+import {
+  asyncScheduler,
+  firstValueFrom,
+  NEVER,
+  skip,
+  Subscription,
+  VirtualTimeScheduler,
+} from 'rxjs'
 import { combine, raft } from 'rxraft'
 import { connect } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
 import { coordinate, coordination, serveCoordination } from 'rxraft/coordination'
+import { memory } from 'rxraft/storage/memory'
+import { network } from 'rxraft/transport/memory'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { freePorts } from '../../bench/harness/ports.ts'
 import { eventually } from '../support/eventually.ts'
@@ -53,6 +62,33 @@ describe('clients of rxraft/client', () => {
     await eventually(() => flags.values.join() === 'old,new')
     one.close()
     await eventually(() => [flags, worker, schedule].every(({ isComplete }) => isComplete))
+  })
+
+  it('fire schedules by the clocks of the servers, if their own is a day ahead', async () => {
+    const now = () => Date.now() - 86_400_000
+    // Coordination takes the wall clock from a scheduler only in virtual time.
+    const scheduler = {
+      isVirtual: true,
+      now,
+      schedule: asyncScheduler.schedule.bind(asyncScheduler),
+    }
+    const [members, net] = [['a', 'b'], network()]
+    const servers = (await freePorts(2)).map((port) => `127.0.0.1:${port}`)
+    const running = new Subscription()
+    onTestFinished(() => running.unsubscribe())
+    for (const [i, id] of members.entries()) {
+      const adapters = { storage: memory(), transport: net.join(id) }
+      const node = raft({ id, members, machine, scheduler, ...adapters })
+      running.add(node.connect())
+      const options = { cluster: 'shop', listen: servers[i]!, ...serveCoordination(node) }
+      running.add(serveClients(node, options).subscribe())
+    }
+    const warn = vi.spyOn(console, 'warn').mockReturnValue()
+    const client = connect({ cluster: 'shop', servers, machine })
+    running.add(() => (client.close(), warn.mockRestore()))
+    const { due } = await firstValueFrom(coordinate(client).schedule('x', '* * * * * *'))
+    expect(due.getTime()).toBeLessThanOrEqual(now())
+    expect(warn.mock.calls.join()).toContain('Correct the clock of this host')
   })
 
   it('open the watches of many workers in bursts, so that no server stalls', async () => {

@@ -1,10 +1,11 @@
 import { merge } from 'rxjs'
 import type { Firing, Job } from 'rxraft/coordination'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { Timetable } from '../../coordination/client/timetable.ts'
 import { createWorld, record } from './world.ts'
 
 const EACH_SECOND = '* * * * * *'
+const DAY = 86_400_000
 const secondsOf = (firings: Firing[]) => firings.map(({ due }) => due.getTime() / 1000)
 
 describe('a schedule', () => {
@@ -21,10 +22,39 @@ describe('a schedule', () => {
     ])
   })
 
+  describe.each([DAY, -DAY])('beside a wall clock that is %i ms off', (wrong) => {
+    it.each([
+      ['jumps for three seconds', 'b', 0, wrong, 0],
+      ['jumps for three seconds on the leader', 'a', 0, wrong, 0],
+      ['is wrong from the start, until it is corrected', 'b', wrong, wrong, 0],
+      ['stays wrong', 'b', 0, wrong, wrong],
+    ])('fires each time once if that clock %s', (_, id, ...errors) => {
+      const { c, on, scheduler, servers, now, pass } = createWorld({ epoch: 2 * DAY })
+      let error = errors[0]
+      const jumping = {
+        isVirtual: true,
+        now: () => now() + error,
+        schedule: scheduler.schedule.bind(scheduler),
+      }
+      const { values: notices } = record(servers.node(id).trace$)
+      const first = record(on(id, { scheduler: jumping }).schedule('x', EACH_SECOND))
+      pass(100)
+      const second = record(c.schedule('x', EACH_SECOND))
+      for (error of errors) pass(3000)
+      second.stop()
+      pass(3000)
+      const seconds = secondsOf([...first.values, ...second.values]).map((it) => it - DAY / 500)
+      expect(seconds.sort((x, y) => x - y)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
+      const codes = notices.flatMap((it) => ('code' in it ? [it.code] : []))
+      expect(codes.filter((code) => /clock|schedule/.test(code))).toEqual(['clock-outvoted'])
+    })
+  })
+
   it.each([1, 2])(
-    'with %i subscribers, says that a clock has used up its times, and begins again after `unschedule`',
+    'with %i subscribers, says that a clock which nobody could outvote has used up its times, and begins again after `unschedule`',
     async (subscribers) => {
       const { a, on, scheduler, servers, now, pass, settle } = createWorld()
+      vi.spyOn(servers.node('b').tools, 'send').mockReturnValue()
       let error = 0
       const jumping = {
         isVirtual: true,
@@ -35,8 +65,8 @@ describe('a schedule', () => {
       const shops = [on('b', { scheduler: jumping }), a].slice(0, subscribers)
       const { values } = record(merge(...shops.map((shop) => shop.schedule('x', EACH_SECOND))))
       pass(1100)
-      error = 86_400_000
-      pass(1000)
+      error = DAY
+      pass(2000)
       error = 0
       values.length = 0
       pass(25_000)
@@ -47,7 +77,7 @@ describe('a schedule', () => {
       ])
       await settle(a.unschedule('x'))
       pass(12_000)
-      expect(secondsOf(values).slice(-3)).toEqual([37, 38, 39])
+      expect(secondsOf(values).slice(-3)).toEqual([38, 39, 40])
     },
   )
 

@@ -9,7 +9,7 @@ import { VirtualCluster } from '../support/virtualCluster.ts'
 type Options = Pick<
   SizedOptions<unknown, unknown, unknown>,
   'seed' | 'strict' | 'snapshotEntries' | 'snapshotTailBytes' | 'fingerprintEntries' | 'link'
-> & { readonly isSlow?: boolean; readonly absent?: string }
+> & { readonly isSlow?: boolean; readonly absent?: string; readonly epoch?: number }
 
 /** Takes the types of the cluster from its machine. */
 const clusterFor = <S, C, R, Q, A>(_: Machine<S, C, R, Q, A>, links: NetworkOptions) =>
@@ -19,12 +19,13 @@ export const SHORT_SESSION = { sessionTimeout: 400 }
 
 /** Three servers with the default timeouts, in virtual time that promises can follow. Without a seed, `a` leads. */
 export function createWorld(options: Options = {}, settings: CoordinateOptions = {}) {
-  const { isSlow, absent, seed, link, ...rest } = options
+  const { isSlow, absent, epoch = 0, seed, link, ...rest } = options
   const jitter = seeded(1)
   const members = [...'abc']
   const machine = combine(coordination)
   const servers = clusterFor(machine, { reportsCrashes: true, ...(link && { link }) })
   const { clock: scheduler, pass, settle } = servers
+  if (epoch > 0) pass(epoch)
   for (const [i, id] of members.entries()) {
     servers.add(id, {
       ...{ members, machine, scheduler },

@@ -184,4 +184,28 @@ export const jobs: Remedy[] = [
       schedule.unsubscribe()
     },
   },
+  {
+    title: 'a schedule goes on while a wall clock is outvoted, and after its correction',
+    advice: { 'notice clock-outvoted': 'Correct the clock of this host' },
+    async follow() {
+      const { s, on } = await coordinating('abc')
+      const { clock } = s.cluster
+      let error = 86_400_000
+      const scheduler = {
+        isVirtual: true,
+        now: () => clock.now() + error,
+        schedule: clock.schedule.bind(clock),
+      }
+      const lags: number[] = []
+      for (const id of 'bc') on(id)
+      const schedule = on('a', { scheduler })
+        .schedule('x', '* * * * * *')
+        .subscribe(({ due }) => lags.push(clock.now() - due.getTime()))
+      await s.logs('a', 'clock-outvoted')
+      error = 0
+      await s.until(() => lags.length > 2)
+      expect(lags.filter((lag) => lag < 0 || lag > 1100)).toEqual([])
+      schedule.unsubscribe()
+    },
+  },
 ]
