@@ -18,6 +18,7 @@ const LEVELS = {
   textsLikeTimes: 3,
   stepwiseFirstMigrations: 3,
   foldersAsTheirTools: 3,
+  parcelsAsPieces: 3,
 } as const
 
 /** The highest level of this release. */

@@ -22,7 +22,7 @@ const WAITS: readonly Wait[] = [
   },
   {
     code: 'storage-stalled',
-    what: "a snapshot does not advance: check the disk, and the machine's `snapshot`",
+    what: "a snapshot does not advance: check the disk, the machine's `snapshot`, and whether it waits for a consumer",
     progress: ({ snapshots: { writing, latest } }) => writing && writing.end + (latest?.index ?? 0),
   },
   {

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
-import { firstValueFrom, lastValueFrom, NEVER } from 'rxjs'
+import { bufferCount, firstValueFrom, lastValueFrom, NEVER } from 'rxjs'
 import {
   raft,
   restoreCluster,
@@ -168,6 +168,24 @@ it('a consumer that was stuck gets its commits after a restore', async () => {
   expect(await firstValueFrom(node.consume('mailer', () => undefined))).toMatchObject({
     command: 2,
   })
+})
+
+it('a backup carries a large backlog in pieces', async () => {
+  const codec = {
+    encode: (by: number) => new Uint8Array(600_000).fill(by),
+    decode: (bytes: Uint8Array) => bytes[0]!,
+  }
+  const old = start(reducer(), memory(), { codec })
+  duringTest(old.consume('mailer', () => NEVER))
+  await eventually(() => 'mailer' in old.consumers())
+  for (const by of [1, 2, 3, 4, 5]) await old.apply(by)
+  const chunks: Uint8Array[] = []
+  for await (const chunk of old.backup())
+    if (chunks.push(chunk) === 1) await old.stop({ timeout: 1 })
+  expect(Buffer.from(chunks[0]!).toString()).toBe('rxraft backup 4\n')
+  const node = start(reducer(), await restored(Buffer.concat(chunks)), { codec })
+  const sent = await firstValueFrom(node.consume('mailer', () => undefined).pipe(bufferCount(5)))
+  expect(sent.map(({ command }) => command)).toEqual([1, 2, 3, 4, 5])
 })
 
 it('a backup names the commits that it lacks', async () => {

@@ -95,7 +95,7 @@ describe('rxraft backup and restore', () => {
     ['is cut off', (bytes) => bytes.subarray(0, -1)],
     ['is compressed', (bytes) => gzipSync(bytes)],
     ['is an export', () => '{"key":"a","value":"b"}\n'],
-    ['has a later format', () => 'rxraft backup 4\n'],
+    ['has a later format', () => 'rxraft backup 5\n'],
   ])(
     'restore and verify refuse a file that %s, and leave nothing behind',
     async (reason, change) => {

@@ -21,7 +21,7 @@ import type { Core } from '../../node/core.ts'
 import type { MachineDriver } from '../../machines/driver.ts'
 import type { BackupOptions, QueryOptions } from '../../types/node.ts'
 import type { EngineSettings } from '../../options/settings.ts'
-import type { SavedFacts } from '../../machines/common/ways.ts'
+import { withParcelsApart } from '../../machines/common/travel.ts'
 import type { Reporting } from '../../notices/notices.ts'
 import { encoded } from './firstSnapshot.ts'
 import { BackupWriter, bodiesOfFacts } from './format.ts'
@@ -70,8 +70,8 @@ async function* backup(context: BackupContext, options: BackupOptions): AsyncGen
     held.add(driver.freeze().subscribe(frozen$))
     // The first bytes leave before long waits, so that a client sees that the backup has begun.
     const early = await wait(merge(frozen$, timer(0, scheduler)))
-    const facts = store === undefined && early !== 0 ? factsToCarry(early) : undefined
-    yield writer.firstLine(store ? 1 : facts ? 3 : 2)
+    const facts = store === undefined && early !== 0 ? factsToCarry(early) : []
+    yield writer.firstLine(store ? 1 : facts.length === 0 ? 2 : facts.length === 1 ? 3 : 4)
     const frozen = await wait(frozen$)
     const createdAt = new Date().toISOString()
     const { index, machineVersion } = frozen
@@ -121,8 +121,10 @@ const abortableBy =
   }
 
 /** A database has its facts within it. Without waiting commits, the header says all that a restore needs. */
-const factsToCarry = (frozen: FrozenState): SavedFacts | undefined =>
-  frozen.machine === 'reducer' && frozen.facts.outbox?.parcels?.length ? frozen.facts : undefined
+const factsToCarry = (frozen: FrozenState): readonly unknown[] =>
+  frozen.machine === 'reducer' && frozen.facts.outbox?.parcels?.length
+    ? withParcelsApart(frozen.facts)
+    : []
 
 function reportLeftOut(
   { settings }: BackupContext,
@@ -160,10 +162,10 @@ function consumersAfter(
 
 async function* bodiesOf(
   frozen: FrozenState,
-  facts: SavedFacts | undefined,
+  facts: readonly unknown[],
   { store }: BackupOptions,
 ): AsyncGenerator<Uint8Array> {
-  if (facts !== undefined) yield* bodiesOfFacts(facts)
+  for (const piece of facts) yield* bodiesOfFacts(piece)
   if (frozen.machine === 'durable') return void (yield* frozen.chunks)
   if (!store) return void (yield* encoded(frozen.pieces))
   const codec = msgpack()

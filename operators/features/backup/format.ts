@@ -2,7 +2,8 @@ import { ConfigError, messageOf } from '../../../lib/errors.ts'
 import { LATEST_LEVEL } from '../../../lib/levels.ts'
 import { readU32, writeU32 } from '../../../lib/support/integers.ts'
 import { msgpack, structuredCodec } from '../../codec.ts'
-import { loadFacts, restoreFacts } from '../../machines/common/travel.ts'
+import type { Parcel } from '../../machines/common/outbox.ts'
+import { loadFacts, restoreFacts, withParcels } from '../../machines/common/travel.ts'
 import type { SavedFacts } from '../../machines/common/ways.ts'
 import { crc32 } from '../../support/crc32.ts'
 import { checkNames } from '../../options/names.ts'
@@ -18,7 +19,11 @@ const STORE_LINE = 'rxraft backup 1\n'
 const MACHINE_LINE = 'rxraft backup 2\n'
 /** Format 3 has the node's facts before the state, which a reader of format 2 would take for a part of it. */
 const FACTS_LINE = 'rxraft backup 3\n'
+/** In format 4, the parcels of the outbox follow the other facts one by one. */
+const PARCELS_LINE = 'rxraft backup 4\n'
+const LINES = [STORE_LINE, MACHINE_LINE, FACTS_LINE, PARCELS_LINE]
 const FACT_FRAME_BYTES = 256 * 1024
+const WAITING_PART = 'the part with its waiting commits'
 const FRAME_HEAD = 12
 const DIGEST_BYTES = 32
 
@@ -28,9 +33,9 @@ function sha256(): { update(bytes: Uint8Array): unknown; digest(): Uint8Array } 
   return hash
 }
 
-/** The bodies of the frames after the header of format 3. An empty one ends them. */
-export function* bodiesOfFacts(facts: SavedFacts): Generator<Uint8Array> {
-  const bytes = structuredCodec().encode(facts)
+/** The bodies of the frames for one piece of the facts. An empty one ends them. */
+export function* bodiesOfFacts(piece: unknown): Generator<Uint8Array> {
+  const bytes = structuredCodec().encode(piece)
   for (let at = 0; at < bytes.length; at += FACT_FRAME_BYTES)
     yield bytes.subarray(at, at + FACT_FRAME_BYTES)
   yield new Uint8Array()
@@ -40,10 +45,8 @@ export function* bodiesOfFacts(facts: SavedFacts): Generator<Uint8Array> {
 export class BackupWriter {
   readonly #hash = sha256()
 
-  firstLine(format: 1 | 2 | 3): Uint8Array {
-    return this.#hashed(
-      new TextEncoder().encode([STORE_LINE, MACHINE_LINE, FACTS_LINE][format - 1]),
-    )
+  firstLine(format: 1 | 2 | 3 | 4): Uint8Array {
+    return this.#hashed(new TextEncoder().encode(LINES[format - 1]))
   }
 
   header(header: BackupHeader): Uint8Array {
@@ -116,29 +119,37 @@ export class BackupReader {
     const start = await this.#bytes.read(STORE_LINE.length)
     const line = String.fromCharCode(...start)
     if (line === STORE_LINE) this.#keys = 0
-    else if (line !== MACHINE_LINE && line !== FACTS_LINE) throw this.#invalid(whatElse(line))
+    else if (!LINES.includes(line)) throw this.#invalid(whatElse(line))
     this.#hash.update(start)
     const text = new TextDecoder().decode(await this.#frame())
     this.#header = this.#decoded('its header', () => parseHeader(text))
     if ((this.#header.seal ?? 0) > LATEST_LEVEL)
       throw this.#invalid('has the rules of a later rxraft: upgrade rxraft')
-    if (line === FACTS_LINE) this.facts = await this.#readFacts()
+    if (line === FACTS_LINE || line === PARCELS_LINE) this.facts = await this.#readFacts()
     this.options.onProgress?.(this.summary)
     return this.#header
   }
 
   async #readFacts(): Promise<SavedFacts> {
+    const first = (await this.#readPiece()) as SavedFacts | undefined
+    const parcels: Parcel[] = []
+    while (parcels.length < (first?.outbox?.following ?? 0))
+      parcels.push((await this.#readPiece()) as Parcel)
+    return this.#decoded(WAITING_PART, () => {
+      const saved = withParcels(first!, parcels)
+      // A check of the backup must fail where its restore would.
+      restoreFacts(loadFacts(saved, this.#header.index), this.#header, this.#header.index)
+      return saved
+    })
+  }
+
+  async #readPiece(): Promise<unknown> {
     const parts: Uint8Array[] = []
     for (let body = await this.#frame(); body.length > 0; body = await this.#frame())
       parts.push(body)
     const size = parts.reduce((sum, { length }) => sum + length, 0)
     const bytes = await new ByteReader(parts).read(size)
-    return this.#decoded('the part with its waiting commits', () => {
-      const saved = structuredCodec().decode(bytes) as SavedFacts
-      // A check of the backup must fail where its restore would.
-      restoreFacts(loadFacts(saved, this.#header.index), this.#header, this.#header.index)
-      return saved
-    })
+    return this.#decoded(WAITING_PART, () => structuredCodec().decode(bytes))
   }
 
   /** Yields encoded pieces, or chunks of a database. Ends only if the whole backup is right. */
@@ -209,7 +220,7 @@ function whatElse(start: string): string {
   if (/^(\xff\xfer|\xef\xbb\xbfrxraft|rxraft backup \d\r)/.test(start)) {
     return "was saved as text, which damages it: give 'rxraft backup' a file name"
   }
-  return /^rxraft backup [4-9]/.test(start)
+  return /^rxraft backup [5-9]/.test(start)
     ? 'has a later format: use the version of rxraft that wrote it'
     : "is no backup: expected a file of 'rxraft backup'"
 }

@@ -7,7 +7,7 @@ import { decodeWaiting, encodeWaiting, type Waiting } from './waiting.ts'
 type Positions = ReadonlyMap<string, Index>
 
 /** Encoded batches. Snapshots contain these fields: do not rename them. */
-interface Parcel {
+export interface Parcel {
   readonly last: Index
   readonly commits: number
   /** Counts against `maxConsumerLagBytes`. */
@@ -20,6 +20,8 @@ export interface OutboxPiece {
   readonly base: Index
   readonly givenUp?: Index
   readonly parcels?: readonly Parcel[]
+  /** So many parcels follow in pieces of their own. */
+  readonly following?: number
 }
 
 /** So many waiting bytes are encoded together. A consumer that keeps up causes no encoding, and a snapshot only copies. */

@@ -1,5 +1,7 @@
+import { allows } from '../../../lib/levels.ts'
 import type { Index, SnapshotOrigin } from '../../../lib/types.ts'
 import type { Facts } from './facts.ts'
+import type { Parcel } from './outbox.ts'
 import { SessionReader } from './sessions.ts'
 import { WAYS, type FactsRow, type SavedFacts, type Transaction } from './ways.ts'
 
@@ -38,17 +40,29 @@ export const needsCheckpoint = (facts: Facts, saved: Facts): boolean =>
 
 /** Returns the present facts as the first pieces of a snapshot. */
 export function piecesOf(facts: Facts, extra: object = {}): Iterable<unknown> {
-  const first = { ...saveFacts(facts), ...extra }
+  const first = withParcelsApart({ ...saveFacts(facts), ...extra })
   const sessions = facts.sessions.pieces()
   return (function* () {
-    yield first
+    yield* first
     yield* sessions
   })()
 }
 
+/** A piece is encoded and decoded at once, which takes several times its size. */
+export function withParcelsApart(saved: SavedFacts): readonly unknown[] {
+  if (!saved.outbox || !allows(WAYS.seal.load(saved, 0), 'parcelsAsPieces')) return [saved]
+  const { parcels = [], ...outbox } = saved.outbox
+  if (parcels.length <= 1) return [saved]
+  return [{ ...saved, outbox: { ...outbox, following: parcels.length } }, ...parcels]
+}
+
+export const withParcels = (saved: SavedFacts, parcels: readonly Parcel[]): SavedFacts =>
+  saved.outbox?.following ? { ...saved, outbox: { ...saved.outbox, parcels } } : saved
+
 /** Reads what `piecesOf` has written. */
 export class FactsReader<Extra = unknown> {
   readonly #sessions = new SessionReader()
+  readonly #parcels: Parcel[] = []
   first: (SavedFacts & Partial<Extra>) | undefined
 
   /** Whether all pieces were added. */
@@ -62,11 +76,14 @@ export class FactsReader<Extra = unknown> {
 
   add(piece: unknown): void {
     if (this.first === undefined) this.first = piece as SavedFacts & Partial<Extra>
+    else if (this.#parcels.length < (this.first.outbox?.following ?? 0))
+      this.#parcels.push(piece as Parcel)
     else this.#sessions.add(piece)
   }
 
   /** `index` is the last entry that the pieces cover. */
   facts(index: Index, extra: SavedFacts = {}): Facts {
-    return { ...loadFacts({ ...this.first, ...extra }, index), sessions: this.#sessions.sessions }
+    const saved = withParcels({ ...this.first, ...extra }, this.#parcels)
+    return { ...loadFacts(saved, index), sessions: this.#sessions.sessions }
   }
 }

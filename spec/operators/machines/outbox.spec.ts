@@ -1,8 +1,16 @@
 import { expect, it } from 'vitest'
+import { structuredCodec } from '../../../operators/codec.ts'
+import { ConsumerPositions } from '../../../operators/machines/common/consumerPositions.ts'
+import { noFacts } from '../../../operators/machines/common/facts.ts'
 import { Outbox } from '../../../operators/machines/common/outbox.ts'
+import { FactsReader, piecesOf } from '../../../operators/machines/common/travel.ts'
 
-/** A new cluster without consumers has applied one command for each result. */
-function outboxAfter(results: readonly unknown[]): Outbox {
+/** A new cluster has applied one command for each result. By default it has no consumers. */
+function outboxAfter(
+  results: readonly unknown[],
+  positions: ReadonlyMap<string, number> = new Map(),
+  commandBytes = 1,
+): Outbox {
   const outbox = new Outbox()
   results.forEach((result, i) => {
     const batch = {
@@ -10,7 +18,7 @@ function outboxAfter(results: readonly unknown[]): Outbox {
       term: 1,
       kind: 'command',
       count: 1,
-      bytes: Uint8Array.of(i),
+      bytes: new Uint8Array(commandBytes).fill(i),
     } as const
     outbox.add({
       ...batch,
@@ -20,7 +28,7 @@ function outboxAfter(results: readonly unknown[]): Outbox {
       failed: [],
       results: [result],
     })
-    outbox.trim(new Map(), batch.index, Infinity)
+    outbox.trim(positions, batch.index, Infinity)
   })
   return outbox
 }
@@ -43,4 +51,22 @@ it.each([
 ])('without a consumer, the outbox gives up the first commits after %s', (_, results) => {
   const outbox = outboxAfter(results)
   expect([outbox.base, outbox.size]).toEqual([results.length, 0])
+})
+
+it.each([
+  ['at level 3 has a piece for each parcel', 3, 1],
+  ['below level 3 has all parcels in its first piece, for release 0.3', 2, 4],
+])('a snapshot %s', (_, seal, mebibytes) => {
+  const results = [...'abcd']
+  const consumers = new ConsumerPositions({ lastCommand: 4, positions: [['mailer', 0]] })
+  const outbox = outboxAfter(results, consumers.positions, 2 ** 20)
+  const pieces = [...piecesOf({ ...noFacts(), seal, outbox, consumers })]
+  const codec = structuredCodec()
+  const encoded = pieces.map((piece) => codec.encode(piece))
+  expect(Math.max(...encoded.map(({ length }) => length)) >> 20).toBe(mebibytes)
+
+  const reader = new FactsReader()
+  for (const bytes of encoded) if (!reader.isDone) reader.add(codec.decode(bytes))
+  expect(reader.isDone).toBe(true)
+  expect([...reader.facts(4).outbox.after(0)].flatMap((batch) => batch.results)).toEqual(results)
 })
