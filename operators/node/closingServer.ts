@@ -25,13 +25,20 @@ export function whenClosed(server: Server, scheduler: SchedulerLike): Observable
     server.once('close', () => subscriber.complete())
     return timer(KEEP_ALIVE_MS, scheduler).subscribe(() => {
       // Browsers open connections in advance. Node.js counts them as busy until their first request ends.
-      for (const { socket } of connectionsOf(server)) if (socket?.bytesRead === 0) socket.destroy()
+      const sockets = [...connectionsOf(server).map(({ socket }) => socket), ...beforeTls(server)]
+      for (const socket of sockets) if (socket?.bytesRead === 0) socket.destroy()
     })
   })
 }
 
+interface Socket {
+  readonly server?: unknown
+  readonly bytesRead: number
+  destroy(): unknown
+}
+
 interface Connection {
-  readonly socket?: { readonly bytesRead: number; destroy(): unknown } | null
+  readonly socket?: Socket | null
 }
 
 /** Node.js has no public list. In a runtime without this one, the stop waits for the client. */
@@ -40,4 +47,11 @@ function connectionsOf(server: object): readonly Connection[] {
   const key = symbols.find(({ description }) => description === 'http.server.connections')
   const list = key && (Reflect.get(server, key) as { all?(): readonly Connection[] } | undefined)
   return list?.all?.() ?? []
+}
+
+/** An HTTPS server lists a connection only after its handshake, while the process has all of them. */
+function beforeTls(server: Server): readonly Socket[] {
+  if (server.keepAliveTimeout === undefined || !has(server, 'addContext')) return []
+  const host = globalThis.process as { _getActiveHandles?(): readonly Socket[] } | undefined
+  return (host?._getActiveHandles?.() ?? []).filter((socket) => socket.server === server)
 }

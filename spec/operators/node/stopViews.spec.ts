@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { Agent, createServer, get, type IncomingMessage } from 'node:http'
+import { createServer as createSecureServer, get as getSecurely } from 'node:https'
 import { connect, type AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import fastify from 'fastify'
@@ -8,6 +9,7 @@ import { combine, raft } from 'rxraft'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { expect, it, onTestFinished } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
+import { authority } from '../../adapters/transport/certificates.ts'
 import { eventually } from '../../support/eventually.ts'
 import { account, bank, collect } from '../features/streams/support.ts'
 
@@ -151,5 +153,29 @@ it('neither an unused connection nor a WebSocket holds up a stop, with the tasks
   await once(new WebSocket(`ws://127.0.0.1:${port}`).on('error', noop), 'open')
   await node.ready()
   await node.stop({ timeout: 20_000 })
+  expect(codes).not.toContain('stop-cut-short')
+})
+
+it('a stop ends a connection that has begun no TLS handshake, and lets a request finish', async () => {
+  const codes: string[] = []
+  const node = raft({ id: 'a', machine: account, log: ({ code }) => codes.push(code) })
+  node.connect()
+  const { cert, key } = authority().issue(['raft://rxraft/a']) as { cert: string; key: string }
+  const server = createSecureServer({ cert, key })
+  node.onStop(() => server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  const unused = connect(port, '127.0.0.1').on('error', noop)
+  onTestFinished(() => void unused.destroy())
+  await once(server, 'connection')
+  const request = getSecurely({ port, host: '127.0.0.1', rejectUnauthorized: false })
+  const [, response] = (await once(server, 'request')) as [unknown, { end(text: string): void }]
+  await node.ready()
+  const stopped = node.stop({ timeout: 20_000 })
+  await once(unused, 'close')
+  response.end('done')
+  const [answer] = (await once(request, 'response')) as [IncomingMessage]
+  expect(await text(answer)).toBe('done')
+  await stopped
   expect(codes).not.toContain('stop-cut-short')
 })
