@@ -16,7 +16,7 @@ export const whyLeaderless = (
 
 export function leaderless(
   id: NodeId,
-  { voters, outgoing }: Members,
+  { voters, outgoing, witnesses }: Members,
   isReachable: (id: NodeId) => boolean,
 ): { readonly reason: string; readonly remedy: string } {
   const all = [...new Set([...voters, ...outgoing])].sort()
@@ -34,8 +34,12 @@ export function leaderless(
       remedy: 'Do all of them have the same option `members`?',
     }
   }
-  const isEnough = [voters, outgoing].every((some) => hasQuorum(some, missing))
-  const rest = isEnough ? ': enough to elect one, but none is elected yet' : ''
+  const isEnoughWithout = (absent: readonly NodeId[]): boolean =>
+    [voters, outgoing].every((some) => hasQuorum(some, absent))
+  const doubt = isEnoughWithout([...missing, ...witnesses])
+    ? 'enough to elect one, but none is elected yet'
+    : 'a witness elects no server that lacks its entries'
+  const rest = isEnoughWithout(missing) ? `: ${doubt}` : ''
   return {
     reason: `${reaches}, missing ${missing.join(', ')}${rest}`,
     remedy: 'Start them, or check the network between them',

@@ -37,6 +37,16 @@ describe('the reason for having no leader', () => {
       'no leader: reaches 3 of 3 voters, and none is elected yet',
     ],
     [members(['n1', 'n2'], ['n1', 'n3']), ['n2'], 'no leader: reaches 2 of 3 voters, missing n3'],
+    [
+      { ...members(['n1', 'n2', 'n3']), witnesses: ['n3'] },
+      ['n3'],
+      'no leader: reaches 2 of 3 voters, missing n2: a witness elects no server that lacks its entries',
+    ],
+    [
+      { ...members(['n1', 'n2', 'n3']), witnesses: ['n3'] },
+      ['n2'],
+      'no leader: reaches 2 of 3 voters, missing n3: enough to elect one, but none is elected yet',
+    ],
     [members([]), [], 'no leader: this server is in no cluster yet'],
     [members(['n1', 'n\n2']), [], String.raw`no leader: reaches 1 of 2 voters, missing n\n2`],
   ] as const)('the reason names the missing voters: %j', (members, ids, sentence) => {
