@@ -186,7 +186,12 @@ function forLeader(state: ReplicaState): Waiting {
       `the cluster has no quorum without the voters ${list(lost.missing)}, which do not answer`,
       `Start them with their disks. ${CHECK_DISKS}. Only if those disks are lost for good, restore a backup, or run \`rxraft recover\` on ${lost.best} alone, which has the most complete log`,
     )
-  if (!isLong) return waiting('no-leader', `the cluster has no leader${seen(state)}`, NOTHING)
+  if (!isLong)
+    return waiting(
+      'no-leader',
+      `the cluster has no leader${seen(state)}`,
+      'If that lasts, check that all replicas run',
+    )
   // The initial members have no log until their first election.
   const isBeginning = [state.saved, ...others].some(({ initialMembers }) => initialMembers)
   if (!isBeginning && [state.view, ...others].every(({ last }) => last.index === 0))

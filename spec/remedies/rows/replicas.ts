@@ -181,7 +181,7 @@ const rows: Row[] = [
   {
     title: 'a cluster without a quorum writes when the named voters start',
     advice: {
-      'waiting no-leader': 'This ends by itself',
+      'waiting no-leader': 'If that lasts, check that all replicas run',
       'waiting no-quorum': 'Start all replicas',
     },
     async follow(fleet) {
