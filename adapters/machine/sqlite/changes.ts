@@ -50,7 +50,8 @@ export class Changes {
   readonly #statements = new Map<string, Statement>()
 
   constructor(private readonly connection: Connection) {
-    connection.exec(`pragma temp.auto_vacuum = full;
+    // A journal in a file could need a descriptor at the end of a commit, when no rollback is possible.
+    connection.exec(`pragma temp.auto_vacuum = full; pragma temp.journal_mode = memory;
       create temp table ${ADDED} (row); create temp table ${REMOVED} (row)`)
   }
 

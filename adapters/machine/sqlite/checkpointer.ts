@@ -1,6 +1,8 @@
 import { Worker } from 'node:worker_threads'
 import { Calls } from './calls.ts'
+import { mayLackDescriptors, withDescriptors } from './descriptors.ts'
 import type { Driver } from './drivers.ts'
+import { messageOf } from './errors.ts'
 
 /** The frames of the WAL, and how many of them the main file has. Both are -1 while another checkpoint runs. */
 export interface Frames {
@@ -9,6 +11,7 @@ export interface Frames {
 }
 
 type Mode = 'passive' | 'truncate'
+type Thread = Calls<Mode | 'start' | 'close', Frames>
 
 /** A text instead of a file, so that the bundle of an application contains it. */
 const PROGRAM = `
@@ -17,6 +20,7 @@ const library = require(workerData.module)
 const database = new (library.DatabaseSync ?? library)(workerData.path)
 database.exec('pragma busy_timeout = 20; pragma synchronous = normal; pragma checkpoint_fullfsync = on')
 parentPort.on('message', ([ticket, mode]) => {
+  if (mode === 'start') return parentPort.postMessage([ticket])
   try {
     const reply = mode === 'close' ? void database.close() : database.prepare('pragma wal_checkpoint(' + mode + ')').all()[0]
     parentPort.postMessage([ticket, reply])
@@ -27,23 +31,46 @@ parentPort.on('message', ([ticket, mode]) => {
 
 /** Copies the WAL into the main file in a thread, because a checkpoint waits for the disk twice. */
 export class Checkpointer {
-  #thread: Calls<Mode | 'close', Frames> | undefined
+  #thread: Thread | undefined
 
   constructor(
     private readonly driver: Driver,
     private readonly path: string,
   ) {}
 
-  run(mode: Mode): Promise<Frames> {
+  /** Waits while descriptors are short, unless `signal` ends that. */
+  run(mode: Mode, signal?: AbortSignal): Promise<Frames> {
+    return withDescriptors(async () => {
+      const thread = (this.#thread ??= await this.#start())
+      return thread.call(mode).catch(async (error: unknown) => {
+        if (mayLackDescriptors(error)) await this.close()
+        throw error
+      })
+    }, signal)
+  }
+
+  /** Without descriptors, Node.js and the drivers fail with many errors, such as that of a missing module. */
+  async #start(): Promise<Thread> {
     const workerData = { module: this.driver.module, path: this.path }
-    this.#thread ??= new Calls(
-      new Worker(PROGRAM, { eval: true, workerData, execArgv: ['--no-warnings'] }),
-    )
-    return this.#thread.call(mode)
+    let thread: Thread | undefined
+    try {
+      thread = new Calls(
+        new Worker(PROGRAM, { eval: true, workerData, execArgv: ['--no-warnings'] }),
+      )
+      await thread.call('start')
+      return thread
+    } catch (cause) {
+      await thread?.close()
+      throw new Error(`cannot start a thread to checkpoint ${this.path}: ${messageOf(cause)}`, {
+        cause,
+      })
+    }
   }
 
   async close(): Promise<void> {
-    if (this.#thread?.hasFailed === false) await this.#thread.call('close')
-    await this.#thread?.close()
+    const thread = this.#thread
+    this.#thread = undefined
+    if (thread?.hasFailed === false) await thread.call('close')
+    await thread?.close()
   }
 }

@@ -1,11 +1,13 @@
 // A snapshot is the main file, then the WAL if the main file lacks a part of it, then the sizes of both.
-import { createReadStream, existsSync, promises as fs } from 'node:fs'
+import { createReadStream, createWriteStream, existsSync, promises as fs } from 'node:fs'
 import { dirname } from 'node:path'
+import { pipeline } from 'node:stream/promises'
 import { StorageError } from '../../../lib/errors.ts'
 import type { DurableSnapshot } from '../../../operators/types/durableMachine.ts'
 import { nodeFileSystem, syncDirectory, syncFile } from '../../storage/file/filesystem.ts'
 import { unobserved } from '../../unobserved.ts'
 import { Checkpointer } from './checkpointer.ts'
+import { withDescriptors } from './descriptors.ts'
 import type { Driver } from './drivers.ts'
 import { releaseFiles } from './releaseFiles.ts'
 
@@ -65,19 +67,19 @@ function readingAhead(size: number, read: Read): Read {
 /** Turns the staged snapshot into a durable database. From its last rename on, every start completes the restore. */
 export async function sealStaged(path: string, driver: Driver): Promise<void> {
   const staged = `${path}-staged`
-  const [mainSize, walSize] = await sizesIn(staged)
+  const [mainSize, walSize] = await withDescriptors(() => sizesIn(staged))
   if (walSize > 0) {
-    await fs.writeFile(
-      `${staged}-wal`,
-      createReadStream(staged, { start: mainSize, end: mainSize + walSize - 1 }),
+    const range = { start: mainSize, end: mainSize + walSize - 1 }
+    await withDescriptors(() =>
+      pipeline(createReadStream(staged, range), createWriteStream(`${staged}-wal`)),
     )
   }
-  await fs.truncate(staged, mainSize)
+  await withDescriptors(() => fs.truncate(staged, mainSize))
   if (walSize > 0) {
     const checkpointer = new Checkpointer(driver, staged)
     await checkpointer.run('truncate').finally(() => checkpointer.close())
   }
-  await syncFile(nodeFileSystem, staged)
+  await withDescriptors(() => syncFile(nodeFileSystem, staged))
   await nodeFileSystem.rename(staged, `${path}-restored`)
 }
 

@@ -1,5 +1,6 @@
 import { fstatSync, promises as fs } from 'node:fs'
 import { dirname } from 'node:path'
+import { isPromise } from '../../../operators/machines/durable/tasks.ts'
 import type {
   Awaitable,
   DurableRow,
@@ -10,6 +11,7 @@ import { Unsupported } from '../../runtime.ts'
 import { nodeFileSystem, syncDirectory } from '../../storage/file/filesystem.ts'
 import { Checkpointer } from './checkpointer.ts'
 import { completeRestore, snapshotOf } from './copies.ts'
+import { withDescriptors } from './descriptors.ts'
 import { readNumber, type Connection, type Driver } from './drivers.ts'
 import { messageOf } from './errors.ts'
 import { isCorruption } from './faults.ts'
@@ -23,6 +25,7 @@ import {
   recordDamage,
 } from './localFiles.ts'
 import { OpenFiles } from './openFiles.ts'
+import { Redo } from './redo.ts'
 import { clockUseOf, DRIVER_REMEDY } from './rules.ts'
 import { copyIfSparse, Shrinker, tempStore } from './space.ts'
 import { statementsOf } from './tokens.ts'
@@ -55,6 +58,8 @@ export class DatabaseFile<C, R> {
   readonly #wal: Wal
   readonly #files: OpenFiles
   readonly #shrinker: Shrinker
+  readonly #redo: Redo
+  readonly #closing = new AbortController()
   /** Stays open as long as the connections: closing any descriptor of a file drops the process's locks on it. */
   #mainFile: fs.FileHandle | undefined
   #schemaWrites = 0
@@ -85,6 +90,8 @@ export class DatabaseFile<C, R> {
       }
       // A copy by hand may have another journal mode. The first read creates the WAL.
       writing.exec('pragma journal_mode = wal; select 1 from _rxraft limit 0')
+      // Fails if a lack of descriptors has made SQLite open a file for reading only.
+      writing.exec('begin immediate; rollback')
       const reading = connect()
       reading.exec('pragma query_only = on')
       const walFile = await fs.open(`${path}-wal`, 'r+')
@@ -109,20 +116,26 @@ export class DatabaseFile<C, R> {
     this.#reader = new Guard(reading)
     this.#files = new OpenFiles(path)
     this.#shrinker = new Shrinker(writing)
+    this.#redo = new Redo(this.writer)
     const checkpointer = new Checkpointer(driver, path)
     this.#wal = new Wal(
       {
-        run: (mode) => this.#files.shorten(() => checkpointer.run(mode)),
+        run: (mode) => this.#files.shorten(() => checkpointer.run(mode, this.#closing.signal)),
         close: () => checkpointer.close(),
       },
       this.writer,
     )
   }
 
-  /** Writes at once, or after the end of a checkpoint. */
-  write<T>(work: (writer: Writer<C, R>) => T): Awaitable<T> {
+  /** Writes at once, or after the end of a checkpoint. A repeated transaction calls `again`. */
+  write<T>(work: (writer: Writer<C, R>) => T, again = work): Awaitable<T> {
     const { pause } = this.#wal
-    return pause === undefined ? this.#write(work) : pause.then(() => this.#write(work))
+    const run = () =>
+      this.#redo.run(
+        () => this.#write(work),
+        () => this.#write(again),
+      )
+    return pause === undefined ? run() : pause.then(run)
   }
 
   #write<T>(work: (writer: Writer<C, R>) => T): T {
@@ -151,9 +164,16 @@ export class DatabaseFile<C, R> {
   }
 
   commit(rows: readonly DurableWrite[]): Awaitable<void> {
-    return this.write((writer) => {
+    const put = this.write((writer) => writer.put(rows))
+    return isPromise(put) ? put.then(() => this.#commit()) : this.#commit()
+  }
+
+  /** Is never repeated, because SQLite can fail after it has committed. */
+  #commit(): void {
+    this.#redo.forget()
+    this.#write((writer) => {
       this.#files.check()
-      writer.commit(rows)
+      writer.commit()
       const hasShrunk = this.#shrinker.step()
       if (writer.schemaWrites !== this.#schemaWrites) this.#reloadSchema()
       const { size } = fstatSync(this.walFile.fd)
@@ -187,21 +207,37 @@ export class DatabaseFile<C, R> {
 
   /** Needs no second copy on disk: while a read transaction is open, later commits only lengthen the WAL. */
   async snapshot(): Promise<DurableSnapshot> {
-    const { log, checkpointed } = await this.#wal.freeze()
-    const file = (this.#mainFile ??= await fs.open(this.path))
-    const { size } = await file.stat()
-    const frameBytes = FRAME_HEADER_BYTES + readNumber(this.writing.prepare('pragma page_size'))
-    // A reader of another program keeps newer frames out of the main file.
-    const walSize = log === checkpointed ? 0 : WAL_HEADER_BYTES + log * frameBytes
-    const frozen = this.driver.connect(this.path)
-    frozen.exec('begin; select 1 from _rxraft limit 0')
-    return snapshotOf({ file, size }, { file: this.walFile, size: walSize }, () => {
-      frozen.close()
+    try {
+      const { log, checkpointed } = await this.#wal.freeze()
+      const file = (this.#mainFile ??= await withDescriptors(() => fs.open(this.path)))
+      const { size } = await file.stat()
+      const frameBytes = FRAME_HEADER_BYTES + readNumber(this.writing.prepare('pragma page_size'))
+      // A reader of another program keeps newer frames out of the main file.
+      const walSize = log === checkpointed ? 0 : WAL_HEADER_BYTES + log * frameBytes
+      const frozen = await withDescriptors(() => this.#beginRead())
+      return snapshotOf({ file, size }, { file: this.walFile, size: walSize }, () => {
+        frozen.close()
+        this.#wal.thaw()
+      })
+    } catch (error) {
       this.#wal.thaw()
-    })
+      throw error
+    }
+  }
+
+  #beginRead(): Connection {
+    const connection = this.driver.connect(this.path)
+    try {
+      connection.exec('begin; select 1 from _rxraft limit 0')
+      return connection
+    } catch (error) {
+      connection.close()
+      throw error
+    }
   }
 
   async close(): Promise<void> {
+    this.#closing.abort()
     await this.#wal.close()
     await this.walFile.close()
     let rows: DurableRow[] | undefined

@@ -3,6 +3,8 @@ import { dirname } from 'node:path'
 import { ConfigError, RaftError, StorageError } from '../../../lib/errors.ts'
 import type { Ruled } from '../../../operators/support/commandRules.ts'
 import type {
+  DurableContext,
+  DurableEntry,
   DurableResult,
   DurableRow,
   DurableUpgrade,
@@ -10,6 +12,7 @@ import type {
 import { nodeFileSystem, syncDirectory } from '../../storage/file/filesystem.ts'
 import { sealStaged } from './copies.ts'
 import { DatabaseFile } from './databaseFile.ts'
+import { nowOrWithDescriptors, withDescriptors } from './descriptors.ts'
 import { buildOf } from './drivers.ts'
 import { DatabaseDamaged, messageOf, SqlError } from './errors.ts'
 import { isCorruption } from './faults.ts'
@@ -44,6 +47,15 @@ export function localMachine<C, R, Q, A>(
     await recordDriver(given, driver)
     return file.writer.rows()
   }
+  const reopenFile = async (): Promise<DurableRow[]> => {
+    file = await withDescriptors(() =>
+      DatabaseFile.open(path, driver, options).catch(async (error: unknown) => {
+        await releaseFiles(driver.name)
+        throw error
+      }),
+    )
+    return file.writer.rows()
+  }
   const closeFile = async (): Promise<void> => {
     const closing = file
     file = undefined
@@ -64,6 +76,8 @@ export function localMachine<C, R, Q, A>(
   }
   const read = <T>(use: (db: ReadonlyDatabase) => T) =>
     exchange === undefined ? current().read(use) : exchange.then(() => current().read(use))
+  // An error of a query fails that query, but one of a fingerprint would stop the node.
+  const fingerprint = () => nowOrWithDescriptors(() => read((db) => options.fingerprint!(db)))
 
   return {
     version: migrations.length,
@@ -76,20 +90,24 @@ export function localMachine<C, R, Q, A>(
     commitDelay: options.commitDelay ?? 20,
     open: () => open().catch((cause: unknown) => Promise.reject(openingError(given, cause))),
     discard: () => releaseFiles(driver.name).then(() => discard(path)),
-    apply: (entries, context) => current().write((writer) => writer.apply(entries, context)),
+    apply: (entries, context) =>
+      current().write(
+        (writer) => writer.apply(entries, context),
+        (writer) => writer.apply(decodedAgain(entries, context), context),
+      ),
     upgrade: (version, entry) => current().write((writer) => tryUpgrade(writer, version, entry)),
     changes: () => current().write((writer) => writer.changes()),
     rehearse: (from, to) => current().write((writer) => writer.rehearse(from, to)),
     commit: (rows) => current().commit(rows),
     sync: () => current().sync(),
     ...(options.query && { query: (query: Q) => read((db) => options.query!(db, query)) }),
-    ...(options.fingerprint && { fingerprint: () => read((db) => options.fingerprint!(db)) }),
+    ...(options.fingerprint && { fingerprint }),
     hash: () => current().hash(),
     snapshot: () => current().snapshot(),
     stage: (chunk, offset) => stage.add(`${path}-staged`, chunk, offset),
     restore: async () => {
       await stage.finish().then(() => sealStaged(path, driver))
-      const rows = closeFile().then(openFile)
+      const rows = closeFile().then(reopenFile)
       exchange = rows
       return rows.finally(() => (exchange = undefined))
     },
@@ -100,6 +118,10 @@ export function localMachine<C, R, Q, A>(
 function refuseClosed(path: string): never {
   throw new StorageError(`${path} is not open`)
 }
+
+/** A run may have changed its commands. */
+const decodedAgain = <C>(entries: readonly DurableEntry<C>[], context?: DurableContext<C>) =>
+  context ? entries.map((entry, i) => ({ ...entry, command: context.decode(i) })) : entries
 
 function tryUpgrade(
   writer: Pick<Writer<never, unknown>, 'upgrade'>,

@@ -1,6 +1,6 @@
 import { StorageError } from '../../../lib/errors.ts'
 import type { Awaitable, DurableMachine } from '../../../operators/types/durableMachine.ts'
-import { loadDriver, readNumber } from './drivers.ts'
+import { loadDriver, readNumber, type Connection } from './drivers.ts'
 import { Guard } from './guard.ts'
 import { releaseFiles } from './releaseFiles.ts'
 import { tempStore } from './space.ts'
@@ -16,6 +16,15 @@ export type Located<C, R, Q, A> = DurableMachine<C, R, Q, A> & { readonly locati
 
 function connect({ path, driver }: Location) {
   const connection = loadDriver(driver).connect(path)
+  try {
+    return readerOn(connection)
+  } catch (error) {
+    connection.close()
+    throw error
+  }
+}
+
+function readerOn(connection: Connection) {
   connection.exec(
     `pragma busy_timeout = 1000; pragma query_only = on; pragma temp_store = ${tempStore()}`,
   )

@@ -1,5 +1,6 @@
 import { promises as fs } from 'node:fs'
 import { unobserved } from '../../unobserved.ts'
+import { withDescriptors } from './descriptors.ts'
 
 /** Syncing a whole database at once would delay the log's writes. */
 const SYNC_BYTES = 2 << 20
@@ -20,7 +21,7 @@ export class Stage {
   /** The chunk at offset 0 begins the file anew. */
   async add(path: string, chunk: Uint8Array, offset: number): Promise<void> {
     if (offset === 0) await this.drop()
-    this.#file ??= await fs.open(path, offset === 0 ? 'w' : 'r+')
+    this.#file ??= await withDescriptors(() => fs.open(path, offset === 0 ? 'w' : 'r+'))
     this.#buffers ??= [new Uint8Array(SYNC_BYTES), new Uint8Array(SYNC_BYTES)]
     if (offset !== this.#end) await this.#startWrite(offset)
     for (let at = 0; at < chunk.length;) {

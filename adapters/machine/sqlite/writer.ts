@@ -120,6 +120,10 @@ export class Writer<C, R> {
     return this.#guard.schemaWrites
   }
 
+  get isInTransaction(): boolean {
+    return this.#isInTransaction
+  }
+
   rows(): DurableRow[] {
     return rowsOf(this.connection)
   }
@@ -286,13 +290,17 @@ export class Writer<C, R> {
     return (this.#sum = (this.#sum + this.#changes.take()) >>> 0)
   }
 
-  commit(rows: readonly DurableWrite[]): void {
+  put(rows: readonly DurableWrite[]): void {
     this.#begin()
     this.changes()
     for (const [key, value] of rows) {
       if (value === undefined) this.#sql.remove.run([key])
       else this.#sql.put.run([key, value])
     }
+  }
+
+  commit(rows: readonly DurableWrite[] = []): void {
+    this.put(rows)
     if (this.#sumOfSteps !== undefined) markFinished(this.connection)
     this.#sql.commit.run([])
     this.#sumOfSteps = undefined
@@ -306,6 +314,12 @@ export class Writer<C, R> {
     this.#changes.suspend()
     this.#deferredKeys.forgetSchema()
     this.#end()
+  }
+
+  /** Undoes all since the node's last commit, also the first migrations of a new cluster. */
+  abandon(): void {
+    this.rollback()
+    if (this.#sumOfSteps !== undefined) this.#dropSteps()
   }
 
   close(): void {
