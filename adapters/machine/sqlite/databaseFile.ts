@@ -7,7 +7,6 @@ import type {
   DurableSnapshot,
   DurableWrite,
 } from '../../../operators/types/durableMachine.ts'
-import { Unsupported } from '../../runtime.ts'
 import { nodeFileSystem, syncDirectory } from '../../storage/file/filesystem.ts'
 import { Checkpointer } from './checkpointer.ts'
 import { completeRestore, snapshotOf } from './copies.ts'
@@ -25,10 +24,9 @@ import {
   recordDamage,
 } from './localFiles.ts'
 import { OpenFiles } from './openFiles.ts'
+import { checkNeedsNoClock } from './parse.ts'
 import { Redo } from './redo.ts'
-import { clockUseOf, DRIVER_REMEDY } from './rules.ts'
 import { copyIfSparse, Shrinker, tempStore } from './space.ts'
-import { statementsOf } from './tokens.ts'
 import type { ReadonlyDatabase, SqliteOptions } from './types.ts'
 import { Wal, WAL_BYTES } from './wal.ts'
 import { claim, rowsOf, Writer } from './writer.ts'
@@ -41,15 +39,6 @@ const SETTINGS = `
 
 const WAL_HEADER_BYTES = 32
 const FRAME_HEADER_BYTES = 24
-
-/** A schema can come from an import, or from a server with another driver. */
-function checkNeedsNoClock(connection: Connection, path: string): void {
-  const schema = "select name, sql from sqlite_schema where type in ('table', 'trigger')"
-  for (const [name, sql] of connection.prepare(schema).rows([]) as [string, string][]) {
-    const use = clockUseOf(statementsOf(sql).flat(), true)
-    if (use !== undefined) throw new Unsupported(`in ${name} of ${path}, ${use}${DRIVER_REMEDY}`)
-  }
-}
 
 /** The connections to one file, from the start or a restore until the next restore or the stop. */
 export class DatabaseFile<C, R> {

@@ -9,7 +9,7 @@ import { trailerOf } from './copies.ts'
 import { loadDriver, readNumber, type Connection, type Driver } from './drivers.ts'
 import { runDump } from './dump.ts'
 import { messageOf, SqlError } from './errors.ts'
-import { checkSchema } from './parse.ts'
+import { checkNeedsNoClock, checkSchema } from './parse.ts'
 import { releaseFiles } from './releaseFiles.ts'
 import type { DriverName } from './types.ts'
 
@@ -51,7 +51,7 @@ async function* chunksOf(
   const copy = join(directory, 'copy.db')
   try {
     await copyData(path, copy, driver)
-    await withConnection(driver, copy, (connection) => adopt(connection, version))
+    await withConnection(driver, copy, (connection) => adopt(connection, version, driver))
     yield* createReadStream(copy)
     yield trailerOf((await fs.stat(copy)).size, 0)
   } catch (cause) {
@@ -88,7 +88,7 @@ async function copyData(path: string, copy: string, driver: Driver): Promise<voi
 }
 
 /** Checks the copy, and gives it what the machine gives a new database. */
-function adopt(connection: Connection, version: number): void {
+function adopt(connection: Connection, version: number, driver: Driver): void {
   const first = (sql: string) => connection.prepare(sql).rows([])[0]?.map(String)
   if (first('select 1 from sqlite_schema limit 1') === undefined)
     throw new Error('it has no tables')
@@ -100,6 +100,7 @@ function adopt(connection: Connection, version: number): void {
       `row ${row} of ${table} refers to a row that ${parent} lacks: mend all that "pragma foreign_key_check" lists`,
     )
   checkSchema(connection)
+  if (!driver.hasClock) checkNeedsNoClock(connection, 'its schema')
   connection.exec(`
     pragma synchronous = off; pragma journal_mode = delete; pragma user_version = ${version};
     drop table if exists _rxraft; create table _rxraft (key text primary key, value blob not null)`)

@@ -1,3 +1,4 @@
+import { Unsupported } from '../../runtime.ts'
 import type { Connection } from './drivers.ts'
 import { SqlError } from './errors.ts'
 import { callsIn, unknownFunctions } from './functions.ts'
@@ -5,6 +6,7 @@ import {
   clockUseOf,
   framingOf,
   dateInputsOf,
+  DRIVER_REMEDY,
   refusalInCommand,
   refusalInQuery,
   SCHEMA_VERBS,
@@ -101,6 +103,15 @@ export function checkSchema(connection: Connection): void {
     const { calls } = parse(sql, { purpose: 'migration', isExact: true, seesDisguises: true })
     const name = calls.find((call) => unknown.has(call))
     if (name !== undefined) refuse(`${name}() is not known to be the same on all servers`, sql)
+  }
+}
+
+/** A schema can come from an import, or from a server with another driver. */
+export function checkNeedsNoClock(connection: Connection, place: string): void {
+  const schema = "select name, sql from sqlite_schema where type in ('table', 'trigger')"
+  for (const [name, sql] of connection.prepare(schema).rows([]) as [string, string][]) {
+    const use = clockUseOf(statementsOf(sql).flat(), true)
+    if (use !== undefined) throw new Unsupported(`in ${name} of ${place}, ${use}${DRIVER_REMEDY}`)
   }
 }
 

@@ -91,6 +91,14 @@ describe.each(drivers)('a dump with %s', (driver) => {
     )
   })
 
+  it.runIf(driver === 'libsql')('is refused if its schema needs the time', async () => {
+    const path = temporaryPath()
+    writeFileSync(path, 'create table t (at default current_timestamp);')
+    await expect(buffer(existingDatabase(path, { migrations: 0, driver }).chunks)).rejects.toThrow(
+      /in t of its schema, current_timestamp.*use the driver node:sqlite/,
+    )
+  })
+
   it('is refused if its gzip is cut off', async () => {
     await expect(begunWith(gzipSync(DUMP).subarray(0, -9))).rejects.toThrow('end of file')
   })
