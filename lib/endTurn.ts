@@ -1,3 +1,4 @@
+import { exchangeLists } from './comparison/commandLists.ts'
 import { compareIfDue } from './comparison/compare.ts'
 import { keepEvidence } from './comparison/evidence.ts'
 import { findSource } from './comparison/lostState.ts'
@@ -32,6 +33,7 @@ export function endTurn(turn: Turn): Turn {
   ended = reads.answerReads(ended)
   ended = reads.noteCaughtUp(ended)
   ended = compareIfDue(ended)
+  ended = exchangeLists(ended)
   ended = keepEvidence(ended)
   ended = abandonForwarded(ended)
   if (ended.state.disk.hasWithheldEntries) checkFormerWitness(ended.state)

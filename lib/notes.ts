@@ -3,7 +3,7 @@ import type { Fingerprint } from './events.ts'
 import { isMark, type Mark } from './entries/marks.ts'
 import type { Forward, Message } from './messages.ts'
 import { send, type Turn } from './turn.ts'
-import type { Index, MachineTraits, Millis, NodeId, Term } from './types.ts'
+import type { CommandList, Index, MachineTraits, Millis, NodeId, Term } from './types.ts'
 import type { Changes } from './state/changes.ts'
 import type { Outcomes } from './state/outcomes.ts'
 import type { StateHash } from './state/comparison.ts'
@@ -32,6 +32,17 @@ export type Note =
   | WindowOffer
   | Stuck
   | Missed
+  | CommandsNote
+
+/** The commands of the sender's code. A receiver answers a question with its own. */
+export interface CommandsNote {
+  readonly type: 'commands'
+  readonly isQuestion: boolean
+  /** The highest version that the code knows. */
+  readonly version: number
+  /** A server has none before it has caught up, or if its machine has a plain `apply`. */
+  readonly list: CommandList | undefined
+}
 
 /** At the heartbeat of `round`, the sender's disk is full or hangs, and has no entry after `saved`. */
 export interface Stuck {
@@ -211,6 +222,10 @@ const isReplay = ({ lastRun, past }: NonNullable<Report['replay']>): boolean =>
     (areCounts([past.after, past.index, past.term ?? 0]) &&
       past.others.every(([first, last]) => areCounts([first, last]))))
 
+const isList = ({ types = [], parts = [], since = 0 }: CommandList): boolean =>
+  areCounts([since, ...types.map(([, version]) => version)]) &&
+  parts.every(([, part]) => isList(part))
+
 const MAX_SUMS = 1024
 
 /** Throws if an object or a list is missing. */
@@ -241,6 +256,8 @@ function isValid(note: Note): boolean {
     case 'lost':
     case 'whole':
       return true
+    case 'commands':
+      return areCounts([note.version]) && (note.list === undefined || isList(note.list))
     case 'seal':
       return note.level === undefined || isLevel(note.level)
     case 'upgrade':

@@ -1,3 +1,4 @@
+import { handleList } from './comparison/commandLists.ts'
 import { askForVersions, handleReport, report } from './comparison/compare.ts'
 import { answerLost } from './comparison/lostState.ts'
 import { readForRepair, writeForRepair } from './comparison/repair.ts'
@@ -34,6 +35,8 @@ export function receiveNote(turn: Turn, from: NodeId, note: Note | undefined): T
       return report(turn, from, note)
     case 'report':
       return handleReport(turn, from, note)
+    case 'commands':
+      return handleList(turn, from, note)
     case 'lost':
       return answerLost(turn, from)
     case 'whole':

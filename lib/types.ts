@@ -116,6 +116,15 @@ export interface MachineTraits {
   readonly hasClock: boolean
   readonly versionHashes?: readonly string[] | undefined
   readonly build?: string | undefined
+  readonly commands?: CommandList | undefined
+}
+
+/** The names of a machine's commands and parts, with the versions that bring them. Notes contain these fields: do not rename them. */
+export interface CommandList {
+  /** Missing for a plain `apply`, which may take any command. */
+  readonly types?: readonly (readonly [type: string, since: number])[] | undefined
+  readonly parts?: readonly (readonly [name: string, list: CommandList])[] | undefined
+  readonly since?: number | undefined
 }
 
 /** The settings of the reducer. All values were checked before. */

@@ -1,4 +1,12 @@
-import type { Index, MachineTraits, Millis, NodeId, SnapshotMeta, Term } from '../types.ts'
+import type {
+  CommandList,
+  Index,
+  MachineTraits,
+  Millis,
+  NodeId,
+  SnapshotMeta,
+  Term,
+} from '../types.ts'
 import type { Changes } from './changes.ts'
 import { NO_OUTCOMES, type Outcomes } from './outcomes.ts'
 import { NO_REPLAY, type Replay } from './replay.ts'
@@ -23,6 +31,7 @@ export interface Comparison {
   /** `repairedAt` of the earlier starts. */
   readonly repairedBefore: Index
   readonly replay: Replay
+  readonly lists: CommandLists
   /** For a storage that has no place of its own for it. */
   readonly bookmark?: string | undefined
   /** The findings on disk, and what they were made of. */
@@ -37,6 +46,27 @@ export interface Comparison {
   readonly readers: ReadonlyMap<NodeId, Millis>
   /** The latest seal that this server has appended. */
   readonly sealed?: { readonly term: Term; readonly level: number }
+}
+
+/** What a server knows about the commands of its peers (`comparison/commandLists.ts`). */
+export interface CommandLists {
+  readonly askedAt: Millis
+  /** When this server first sent its own list. */
+  readonly toldAt?: Millis
+  /** All members have answered since the start, or have had their time. */
+  readonly areKnown: boolean
+  readonly answered: readonly NodeId[]
+  /** The running members whose list differs from this server's. */
+  readonly others: readonly PeerCommands[]
+}
+
+export interface PeerCommands {
+  readonly id: NodeId
+  /** The highest version that its code knows. */
+  readonly version: number
+  readonly list: CommandList
+  /** Questions since its last list. */
+  readonly unanswered: number
 }
 
 export interface Peer {
@@ -155,6 +185,7 @@ export const NO_COMPARISON: Comparison = {
   repairedAt: 0,
   repairedBefore: 0,
   replay: NO_REPLAY,
+  lists: { askedAt: -Infinity, areKnown: false, answered: [], others: [] },
   saved: { peers: NO_PEERS, difference: undefined, repairedAt: 0 },
   readers: new Map(),
 }

@@ -1,6 +1,7 @@
 import { initialConfiguration, withPriorities } from '../../lib/members.ts'
 import type { SessionLimits } from '../../lib/requests/sessions.ts'
-import type { ProtocolConfig } from '../../lib/types.ts'
+import type { MachineTraits, ProtocolConfig } from '../../lib/types.ts'
+import { commandListOf } from '../support/commandList.ts'
 import { withinMemory } from '../support/memory.ts'
 import { checkAdapters, checkCommandFits, isDurable } from './checks.ts'
 import { GRACE } from './derived.ts'
@@ -50,8 +51,7 @@ export function resolveSettings<S, C, R, Q, A>(
       isSnapshotTimed: choosesSnapshots && (isInRealTime || !isDurable(given.machine)),
       isTailAutomatic: isInRealTime && given.snapshotTailBytes === undefined,
       machineVersion: filled.machine.version,
-      machine:
-        filled.machine.clock === true && !isDurable(given.machine) ? { hasClock: true } : undefined,
+      machine: isDurable(given.machine) ? undefined : traitsOfReducer(filled.machine),
       compares: true,
       lastAcceptedLoss: filled.acceptLossUpTo,
       isStrict: filled.strict === true,
@@ -125,3 +125,9 @@ export const sessionLimits = (
   results: options.maxOpenProposals,
   entries: options.sessionEntries,
 })
+
+/** A durable machine has its traits once it is open. */
+function traitsOfReducer(machine: { readonly clock?: boolean }): MachineTraits | undefined {
+  const [hasClock, commands] = [machine.clock === true, commandListOf(machine)]
+  return hasClock || commands ? { hasClock, commands } : undefined
+}

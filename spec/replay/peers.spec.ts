@@ -2,32 +2,13 @@ import { filter, pipe } from 'rxjs'
 import type { Envelope, Transport } from 'rxraft'
 import { describe, expect, it } from 'vitest'
 import { isNote } from '../../lib/notes.ts'
-import { SimulatedDatabase } from '../../testing/simulation/durable/simulatedDatabase.ts'
-import { changed, first, renamed, type Booking, type Shop } from './releases.ts'
-import { dropping, Theatre } from './theatre.ts'
+import { changed, first, renamed, type Shop } from './releases.ts'
+import { databases, dropping, Theatre } from './theatre.ts'
 
 const SOLD = { '1A': 'ada' }
 const oldDirectory = () => dropping('findings')
 const stopped = (peer?: unknown) => ({ code: 'replay-failed', peer })
 const somePeer = expect.stringMatching(/^[abc]$/) as unknown
-
-/** The shop on a database, which keeps the names of the seats. */
-function databases(): (id: string, type?: string) => Shop {
-  const all = new Map([...'abcd'].map((id) => [id, new SimulatedDatabase(true)]))
-  return (id, type = 'book') => {
-    const database = all.get(id)!
-    const store = database.machine()
-    const apply = (entries: readonly { index: number; term: number; command: Booking }[]) =>
-      entries.map(({ command, ...entry }) => {
-        if (command.type !== type) return { ok: false, error: new Error('unknown') }
-        const write = { type: 'append', key: command.seat, value: command.name! } as const
-        void store.apply([{ ...entry, command: write }])
-        return { ok: true, result: 'booked' }
-      })
-    const query = () => Object.fromEntries(database.data.contents)
-    return { ...store, apply, query } as unknown as Shop
-  }
-}
 
 describe.each([
   ['a reducer', () => (_id: string, type?: string) => (type ? renamed : first)],

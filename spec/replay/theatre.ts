@@ -2,6 +2,7 @@ import { map, pipe, type Observable } from 'rxjs'
 import type { DiskRequest, RaftOptions, Storage } from 'rxraft'
 import { memory, memoryDisk } from 'rxraft/storage/memory'
 import { seeded } from 'rxraft/testing'
+import { SimulatedDatabase } from '../../testing/simulation/durable/simulatedDatabase.ts'
 import { VirtualCluster } from '../support/virtualCluster.ts'
 import { ALL, booking, first, type Booking, type Seats, type Shop } from './releases.ts'
 
@@ -24,6 +25,24 @@ export const dropping = (...fields: ('failed' | 'findings')[]): Storage =>
     }),
     memory(),
   )
+
+/** The shop on a database, which keeps the names of the seats. */
+export function databases(): (id: string, type?: string) => Shop {
+  const all = new Map([...'abcd'].map((id) => [id, new SimulatedDatabase(true)]))
+  return (id, type = 'book') => {
+    const database = all.get(id)!
+    const store = database.machine()
+    const apply = (entries: readonly { index: number; term: number; command: Booking }[]) =>
+      entries.map(({ command, ...entry }) => {
+        if (command.type !== type) return { ok: false, error: new Error('unknown') }
+        const write = { type: 'append', key: command.seat, value: command.name! } as const
+        void store.apply([{ ...entry, command: write }])
+        return { ok: true, result: 'booked' }
+      })
+    const query = () => Object.fromEntries(database.data.contents)
+    return { ...store, apply, query } as unknown as Shop
+  }
+}
 
 /** Servers in virtual time that sell seats, each with a release of its own. `a` leads at first. */
 export class Theatre {

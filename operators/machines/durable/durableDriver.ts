@@ -27,6 +27,7 @@ import { hashesIn } from '../../../lib/entries/upgrades.ts'
 import type { Storage } from '../../types/adapterTypes.ts'
 import type { Codec } from '../../codec.ts'
 import type { DurableMachine } from '../../types/durableMachine.ts'
+import { commandListOf } from '../../support/commandList.ts'
 import { Fifo } from '../../../lib/support/fifo.ts'
 import type { FrozenState } from '../frozenState.ts'
 import { snapshots, type Capture } from '../../engine/effects/snapshots.ts'
@@ -225,7 +226,8 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     if (event.type === 'restored') {
       this.#replay.saved = new Set(event.failed)
       const { version: machineVersion, clock, versionHashes, build } = this.machine
-      const machine = { hasClock: clock === true, versionHashes, build }
+      const commands = commandListOf(this.machine)
+      const machine = { hasClock: clock === true, versionHashes, build, commands }
       // A crash can leave a backup's database with the rows of the old cluster.
       const isOld = event.snapshot?.origin && this.#database.index < event.snapshot.index
       if (isOld) return { ...event, machineVersion, machine }

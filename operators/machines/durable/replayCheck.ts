@@ -27,7 +27,6 @@ export class ReplayCheck {
 
   /** Returns when the results may be committed. Throws if the node stops before. */
   *check(batches: readonly AppliedBatch[], outcomes: Outcomes): Task {
-    if (this.#state.catchUp === 'done') return
     const doubted = findDoubts(this.#state, { at: this.now(), batches, outcomes })
     if (doubted === undefined) return
     if (this.#stopped !== undefined) throw this.#stopped

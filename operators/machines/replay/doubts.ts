@@ -5,6 +5,7 @@ import type { State } from '../../../lib/state.ts'
 import type { Outcomes } from '../../../lib/state/outcomes.ts'
 import type { Doubt } from '../../../lib/state/replay.ts'
 import type { Index, Millis } from '../../../lib/types.ts'
+import { findLack } from '../../support/commandList.ts'
 import { typeOf } from '../../support/commandRules.ts'
 import type { Applied } from '../../types/node.ts'
 
@@ -14,19 +15,23 @@ interface Results {
   readonly outcomes: Outcomes
 }
 
-/** Returns the event for the commands that have failed in a replay, if there are any. */
+/** Returns the event for the commands that have failed in a replay, or that the machine lacks. */
 export function findDoubts(
   state: State,
   { at, batches, outcomes }: Results,
   isSaved: (index: Index) => boolean = () => false,
 ): DoubtedEvent | undefined {
-  if (state.catchUp === 'done') return undefined
+  // Marble tests keep their columns only without further notes.
+  const list = state.config.isInRealTime === true ? state.config.machine?.commands : undefined
+  if (state.catchUp === 'done' && list === undefined) return undefined
   const doubts: Doubt[] = []
   for (const { results } of batches) {
     for (const result of results as readonly Applied<unknown, unknown>[]) {
-      if (result.ok || isSaved(result.index) || !isReplayed(state, result)) continue
+      if (result.ok || isSaved(result.index)) continue
       const { index, term, command, error } = result
-      doubts.push({ index, term, type: typeIn(command), cause: error })
+      const isLacking = list !== undefined && findLack(list, command, Infinity) !== undefined
+      if (isLacking || isReplayed(state, result))
+        doubts.push({ index, term, type: typeIn(command), cause: error })
     }
   }
   if (doubts.length === 0) return undefined

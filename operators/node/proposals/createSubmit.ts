@@ -50,7 +50,14 @@ export function createSubmit<C, R>(
       return notifyResult(observer, known, known.index)
     }
     const order = ordered !== true ? undefined : forward === true ? core.forwarded : core.ordered
-    const admitted = admission.admit(command, observer, schemaTimeout, encoded?.length)
+    const awaitsLeader = order !== undefined
+    const admitted = admission.admit(
+      command,
+      awaitsLeader,
+      observer,
+      schemaTimeout,
+      encoded?.length,
+    )
     if (admitted instanceof Delayed) return sendLater(admitted.command$, observer, order, id)
     // The bytes are those from before the schema.
     send(admitted, observer, order, id, admitted === command ? encoded : undefined)
