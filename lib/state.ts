@@ -92,6 +92,8 @@ export interface SnapshotState {
   readonly latest: SnapshotMeta | undefined
   /** Its size. After a start it is 0 until the state machine has restored it. */
   readonly latestBytes: number
+  /** The storage has found it damaged or gone (`snapshots/lost.ts`). */
+  readonly isLost: boolean
   /** This server's own next snapshot, while it is written. */
   readonly writing: SnapshotWrite | undefined
   /** The leader's snapshot, while it arrives. */
@@ -385,6 +387,7 @@ export const initialState = (config: ProtocolConfig): State => ({
   snapshots: {
     latest: undefined,
     latestBytes: 0,
+    isLost: false,
     writing: undefined,
     receiving: undefined,
     restoring: undefined,

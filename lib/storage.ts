@@ -53,6 +53,11 @@ export interface ReadChunk {
   readonly offset: number
   /** Copy this into the answer. It names the server that needs the chunk. */
   readonly reader: NodeId
+  /**
+   * The node can replace a damaged snapshot. In place of an error, the storage may emit the notice `snapshot-lost`, and
+   * answer without bytes.
+   */
+  readonly canReplace?: boolean
 }
 
 /** Entries before this one may be deleted, at any time. Needs no answer. */

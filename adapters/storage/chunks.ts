@@ -1,5 +1,5 @@
 import { InvariantError } from '../../lib/errors.ts'
-import type { ChunkRead, ReadChunk, WriteChunk } from '../../lib/storage.ts'
+import type { ChunkRead, Notice, ReadChunk, WriteChunk } from '../../lib/storage.ts'
 import type { SnapshotMeta, Position } from '../../lib/types.ts'
 
 /** A snapshot that is being written. */
@@ -67,5 +67,23 @@ export const missingChunk = ({ reader, index, offset }: ReadChunk): ChunkRead =>
   isLast: false,
   checksum: undefined,
 })
+
+/** The reply when a read has failed: it makes the node replace the snapshot. Throws `cause` if the node cannot. */
+export function lostChunk(
+  request: ReadChunk,
+  problem: string,
+  cause: unknown,
+): [Notice, ChunkRead] {
+  if (!request.canReplace) throw cause
+  const message = `${problem}: this server writes a new one from its state. Check the disk, and what else writes to it`
+  const notice = {
+    type: 'notice',
+    source: 'storage',
+    code: 'snapshot-lost',
+    message,
+    cause,
+  } as const
+  return [notice, missingChunk(request)]
+}
 
 const formatPosition = ({ index, term }: Position): string => `${index}@${term}`

@@ -28,7 +28,7 @@ export function sendSnapshots(turn: Turn): Turn {
 function sendSnapshot(turn: Turn, progress: Progress): Turn {
   const { snapshots, role, configurations } = turn.state
   const { latest } = snapshots
-  if (!needsSnapshot(turn.state, progress)) {
+  if (snapshots.isLost || !needsSnapshot(turn.state, progress)) {
     return progress.snapshotSend === undefined ? turn : setSnapshotSend(turn, progress, undefined)
   }
   if (latest === undefined || role.type !== 'leader') {
@@ -44,7 +44,8 @@ function sendSnapshot(turn: Turn, progress: Progress): Turn {
   const noted = setSnapshotSend(turn, progress, { ...sending, isReading: true })
   if (isWitness(configurations, progress.id)) return sendMetadata(noted, progress.id, latest)
   const offset = nextOffset(sending)
-  return requestDisk(noted, { type: 'readChunk', index, offset, reader: progress.id })
+  const reader = progress.id
+  return requestDisk(noted, { type: 'readChunk', index, offset, reader, canReplace: true })
 }
 
 /** A witness has no state, so it gets the snapshot's metadata alone. */

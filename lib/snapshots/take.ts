@@ -25,7 +25,7 @@ const CAPTURE_RETRY_MS = 60_000
 export function requestSnapshot(turn: Turn, ticket: number): Turn {
   const { snapshots, appliedIndex } = turn.state
   const covered = snapshots.latest?.index ?? 0
-  if (covered >= appliedIndex)
+  if (covered >= appliedIndex && !snapshots.isLost)
     return answer(turn, { type: 'snapshotTaken', ticket, index: covered })
   const waiting = [...snapshots.waiting, { ticket, index: appliedIndex }]
   return update(turn, { snapshots: { waiting } })
@@ -55,16 +55,20 @@ function writeEmptySnapshot(turn: Turn): Turn {
   })
 }
 
+/** Does a caller wait for the next snapshot, or does the server need it for a start? */
+export const isWanted = ({ snapshots }: State): boolean =>
+  snapshots.waiting.length > 0 || snapshots.isLost
+
 function isDue({ state, at }: Turn): boolean {
   const { appliedIndex, snapshots } = state
-  const isRequested = snapshots.waiting.length > 0
-  if (!isRequested && !isLogLong(state) && !isReplaySlow(state)) return false
+  if (!isWanted(state) && !isLogLong(state) && !isReplaySlow(state)) return false
   if (snapshots.writing !== undefined || snapshots.restoring !== undefined) return false
   if (isDiskBusy(state) || isReceiving(state) || isUnchecked(state.comparison.replay)) return false
   const covered = snapshots.latest?.index ?? 0
+  const hasNews = snapshots.isLost ? appliedIndex >= covered : appliedIndex > covered
   // A request is tried at once: an operator may have freed some space.
-  const isPaused = at < snapshots.retryAt && !isRequested
-  if (appliedIndex <= covered || isPaused || isSending(state, at)) return false
+  const isPaused = at < snapshots.retryAt && snapshots.waiting.length === 0
+  if (!hasNews || isPaused || isSending(state, at)) return false
   if (state.comparison.repair !== undefined || hasReaders(state.comparison, at)) return false
   // A new server knows no members until it has applied a configuration.
   return configurationAt(state.configurations, appliedIndex).voters.length > 0
@@ -165,9 +169,12 @@ export function completeSnapshot(turn: Turn, meta: SnapshotMeta): Turn {
 
 /** A snapshot is on disk: it ends all others, and answers the callers who waited for it. */
 export function setLatestSnapshot(turn: Turn, latest: SnapshotMeta): Turn {
-  const { writing, receiving } = turn.state.snapshots
+  const { writing, receiving, isLost } = turn.state.snapshots
   const latestBytes = (writing ?? receiving)?.end ?? 0
-  const snapshots = { latest, latestBytes, writing: undefined, receiving: undefined }
+  // A disk that damages every snapshot would get one after the other.
+  const pause = SNAPSHOT_RETRY_TIMEOUTS * turn.state.config.electionTimeoutMax
+  const replaced = isLost && { isLost: false, retryAt: turn.at + pause }
+  const snapshots = { latest, latestBytes, writing: undefined, receiving: undefined, ...replaced }
   return answerWaiting(update(turn, { snapshots }), latest.index)
 }
 

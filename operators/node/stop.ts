@@ -141,7 +141,7 @@ function close(
       mayTransfer(core) ? transfer(node, core.state.config) : EMPTY,
     ),
     phase('take a snapshot', 0.8, () =>
-      options.snapshot && isRunning() ? node.snapshot() : EMPTY,
+      isRunning() && (options.snapshot || core.state.snapshots.isLost) ? node.snapshot() : EMPTY,
     ),
     phase('note its state', 0.85, () => (isRunning() ? bookmarks.beforeStop(core.steps$) : EMPTY)),
     close$,

@@ -50,6 +50,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'torn-tail': MASKED,
   'storage-stalled': INCIDENT,
   'snapshot-no-space': WARNING,
+  'snapshot-lost': INCIDENT,
   'no-space': ERROR,
   'space-again': ending('no-space'),
   'no-descriptor': ERROR,

@@ -110,9 +110,8 @@ class Writer {
     this.#log.compactSome(changes)
     if (changes.size > 0) await writer.write([...changes])
     for (const item of due) {
-      this.subscriber.next(
-        item.type === 'readChunk' ? await this.#snapshots.read(store, item) : item,
-      )
+      const events = item.type === 'readChunk' ? await this.#snapshots.read(store, item) : [item]
+      for (const event of events) this.subscriber.next(event)
     }
   }
 

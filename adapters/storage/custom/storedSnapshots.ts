@@ -2,12 +2,19 @@ import type {
   ChunkRead,
   ChunkRefused,
   ChunkWritten,
+  Notice,
   ReadChunk,
   WriteChunk,
 } from '../../../lib/storage.ts'
 import type { SnapshotMeta } from '../../../lib/types.ts'
 import { crc32 } from '../../../operators/support/crc32.ts'
-import { appendChunk, isComplete, missingChunk, type PartialSnapshot } from '../chunks.ts'
+import {
+  appendChunk,
+  isComplete,
+  lostChunk,
+  missingChunk,
+  type PartialSnapshot,
+} from '../chunks.ts'
 import type { KeyValueStore } from './keyValueStore.ts'
 import {
   damaged,
@@ -84,7 +91,16 @@ export class StoredSnapshots {
     changes.set(SNAPSHOT, sealJson(this.#latest))
   }
 
-  async read(store: KeyValueStore, request: ReadChunk): Promise<ChunkRead> {
+  async read(store: KeyValueStore, request: ReadChunk): Promise<(ChunkRead | Notice)[]> {
+    try {
+      return [await this.#read(store, request)]
+    } catch (error) {
+      const problem = `the snapshot in the database is unusable at offset ${request.offset}`
+      return lostChunk(request, problem, error)
+    }
+  }
+
+  async #read(store: KeyValueStore, request: ReadChunk): Promise<ChunkRead> {
     const { reader, index, offset } = request
     const latest = this.#latest
     if (latest?.meta.index !== index || offset > latest.end) return missingChunk(request)

@@ -1,6 +1,7 @@
 import { Observable, tap, type OperatorFunction } from 'rxjs'
 import type { Event } from '../../../lib/events.ts'
 import { batchesAfter, bytesAfter } from '../../../lib/log.ts'
+import { isWanted } from '../../../lib/snapshots/take.ts'
 import { BATCH_BYTES } from '../../../lib/snapshots/threshold.ts'
 import type { State } from '../../../lib/state.ts'
 import type { Step } from '../../../lib/turn.ts'
@@ -78,9 +79,8 @@ function release(
   return [...notices, { ...chunk, keepAfter: slowest - 1 }]
 }
 
-/** A caller must not hang on a consumer, and a full disk takes no positions. */
-const isUrgent = ({ snapshots, disk }: State): boolean =>
-  snapshots.waiting.length > 0 || disk.isFull
+/** A caller or a transfer must not hang on a consumer, and a full disk takes no positions. */
+const isUrgent = (state: State): boolean => isWanted(state) || state.disk.isFull
 
 /** The memory that the entries after `index` take. */
 const lagOf = ({ log }: State, index: Index): number =>

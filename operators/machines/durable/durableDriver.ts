@@ -20,6 +20,7 @@ import { DatabaseBehind, NotConnected, Stopped, UpgradeRefused } from '../../../
 import type { Event, LoadedEvent } from '../../../lib/events.ts'
 import { messageOf } from '../../../lib/support/messageOf.ts'
 import type { RequestHeader } from '../../../lib/requests/sessions.ts'
+import { isWanted } from '../../../lib/snapshots/take.ts'
 import type { DiskEvent, DiskRequest, Loaded, ReadChunk } from '../../../lib/storage.ts'
 import type { SnapshotChunk, Step } from '../../../lib/turn.ts'
 import type { Index, Millis, Position } from '../../../lib/types.ts'
@@ -428,7 +429,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     let isClosed = false
     const next: Capture['next'] = (give) => {
       const tryCompact = (): void => {
-        const isRequested = this.#step.state.snapshots.waiting.length > 0
+        const isRequested = isWanted(this.#step.state)
         if (isRequested || !this.#receivers.needLog(this.#step, position.index)) give(MARKER, true)
       }
       const onSynced = (): void => {

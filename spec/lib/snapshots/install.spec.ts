@@ -36,7 +36,9 @@ describe('a leader whose log begins behind what a follower needs', () => {
   it('sends the first chunk of its snapshot, with the metadata', () => {
     const server = sender()
     const asked = server.receive('b', rejected(3, 7))
-    expect(asked.disk).toEqual([{ type: 'readChunk', index: 5, offset: 0, reader: 'b' }])
+    expect(asked.disk).toEqual([
+      { type: 'readChunk', index: 5, offset: 0, reader: 'b', canReplace: true },
+    ])
     expect(messagesOf(asked, 'b')).toEqual([])
     const bytes = bytesOf(400).subarray(0, 150)
     expect(sentBy(server, 'b')).toEqual([

@@ -140,6 +140,21 @@ export const disks: Remedy[] = [
     },
   },
   {
+    title: 'a leader replaces a damaged snapshot that a new member needs',
+    advice: { 'notice snapshot-lost': 'this server writes a new one' },
+    async follow() {
+      const directory = newDirectory()
+      const s = await running('a', { snapshotTailBytes: 0, ...on(directory) }, true)
+      damage(join(directory, `snapshot-${await s.done(s.node('a').snapshot())}.snap`))
+      s.start('b', on(newDirectory()))
+      await s.change({ voters: ['b'] })
+      await s.logs('a', 'snapshot-lost')
+      await s.stop('a')
+      s.start('a')
+      await s.have(1, 'ab')
+    },
+  },
+  {
     title: 'a server with a new id replaces one with a damaged file',
     advice: { 'error corrupt-log': 'add another one with a new id and an empty directory' },
     async follow() {

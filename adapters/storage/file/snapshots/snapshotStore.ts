@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { ReplaySubject } from 'rxjs'
+import { CorruptLog, messageOf } from '../../../../lib/errors.ts'
 import type {
   ChunkRead,
   ChunkRefused,
@@ -9,9 +10,16 @@ import type {
   WriteChunk,
 } from '../../../../lib/storage.ts'
 import type { NodeId, SnapshotMeta } from '../../../../lib/types.ts'
-import { appendChunk, missingChunk, isComplete, type PartialSnapshot } from '../../chunks.ts'
+import {
+  appendChunk,
+  lostChunk,
+  missingChunk,
+  isComplete,
+  type PartialSnapshot,
+} from '../../chunks.ts'
 import { DiskSpace } from '../diskSpace.ts'
 import { isFull, removeIfThere, type FileSystem } from '../filesystem.ts'
+import { checkSnapshot } from './checkSnapshot.ts'
 import { truncateGradually } from './truncateGradually.ts'
 import type { OpenLog } from '../log/open.ts'
 import { IoThrottle } from './ioThrottle.ts'
@@ -95,7 +103,7 @@ export class SnapshotStore {
         request = this.#waiting.shift()
       ) {
         const events =
-          request.type === 'readChunk' ? [await this.#read(request)] : await this.#write(request)
+          request.type === 'readChunk' ? await this.#read(request) : await this.#write(request)
         if (this.#isStopped) return
         for (const event of events) this.observer.onEvent(event)
       }
@@ -106,10 +114,21 @@ export class SnapshotStore {
     }
   }
 
-  async #read(request: ReadChunk): Promise<ChunkRead> {
-    const { reader, index, offset } = request
+  async #read(request: ReadChunk): Promise<(ChunkRead | Notice)[]> {
+    const { index, offset, canReplace } = request
     const newest = this.#newest
-    if (newest?.meta.index !== index || offset > newest.size) return missingChunk(request)
+    if (newest?.meta.index !== index || offset > newest.size) return [missingChunk(request)]
+    try {
+      if (canReplace && offset === 0) await checkSnapshot(this.files, newest.file)
+      return [await this.#readFrom(newest, request)]
+    } catch (error) {
+      // The message of a `CorruptLog` has the remedy for a server without a state.
+      const reason = error instanceof CorruptLog ? error.reason : messageOf(error)
+      return lostChunk(request, `${newest.file} is unusable (${reason})`, error)
+    }
+  }
+
+  async #readFrom(newest: OpenSnapshot, { reader, index, offset }: ReadChunk): Promise<ChunkRead> {
     if (!this.#readers.has(reader)) this.#readers.set(reader, new ChunkReader(this.files, newest))
     const bytes = await this.#readers.get(reader)!.read(offset)
     const isLast = offset + bytes.length === newest.size
