@@ -4,6 +4,19 @@ import { messageOf } from '../support/messageOf.ts'
 import { RaftError, type Outcome } from './raftError.ts'
 import type { Index, NodeId } from '../types.ts'
 
+/** Codes differ between drivers, and get lost between threads. */
+const FULL_DISK = /disk is full|\b(ENOSPC|EDQUOT)\b/
+
+/** Equal disks fill at the same entry, which is seldom to blame. */
+function remedyFor(reason: string, entry: Index | undefined): string {
+  const [first, condition] = FULL_DISK.test(reason)
+    ? ['Free space on its disk', `Only if entry ${entry} alone fills every disk again`]
+    : ['Remove the cause', `If entry ${entry} stops every server`]
+  const restart = `${first}, and start this server again`
+  if (entry === undefined) return restart
+  return `${restart}. ${condition}, start all with the option failEntries: [${entry}]`
+}
+
 /** The database of a durable machine has failed, or an upgrade has. The node stops, and skips no entry. */
 export class MachineFailed extends RaftError {
   readonly code = 'machine-failed'
@@ -18,14 +31,10 @@ export class MachineFailed extends RaftError {
     /** The entry that was running, if the machine has named it. */
     readonly entry?: Index,
   ) {
-    const remedy =
-      entry === undefined
-        ? ''
-        : `. If entry ${entry} stops every server, start all with the option failEntries: [${entry}]`
-    super(
-      `the state machine could not ${action}: ${messageOf(cause)}. Remove the cause, and start this server again${remedy}`,
-      { cause },
-    )
+    const reason = messageOf(cause)
+    super(`the state machine could not ${action}: ${reason}. ${remedyFor(reason, entry)}`, {
+      cause,
+    })
   }
 }
 

@@ -131,6 +131,21 @@ describe('a durable machine that fails or is slow', () => {
     },
   )
 
+  it.each([
+    'cannot checkpoint app.db: database or disk is full',
+    'ENOSPC: no space left on device, write',
+    'EDQUOT: disk quota exceeded, write',
+  ])('asks for space before it suggests dropping an entry: %s', async (message) => {
+    const apply = (): never => {
+      throw new Error(message)
+    }
+    const a = servers.add().start(() => ({ apply }))
+    await expect(a.append('x')).rejects.toMatchObject({ code: 'stopped' })
+    expect(String(await a.failure)).toContain(
+      'Free space on its disk, and start this server again. Only if entry 3 alone fills every disk again,',
+    )
+  })
+
   it('is not closed if it cannot open', async () => {
     const close = vi.fn()
     const a = servers.add().start(() => ({ open: fail, close }))
