@@ -4,7 +4,7 @@ import { JobFailed, RetryLater } from '../errors.ts'
 import type { Report, TakenJob } from '../protocol.ts'
 import type { Work } from './calls.ts'
 import type { InContext } from './context.ts'
-import { describeError, failureOf } from './failure.ts'
+import { describeError, failureOf, unlessThrows } from './failure.ts'
 import type { Link } from './link.ts'
 import type { Held } from './lock.ts'
 import { warnOnce } from './options.ts'
@@ -241,6 +241,6 @@ const reportError = ({ id, fence }: Pick<Report, 'id' | 'fence'>, error: unknown
   fence,
   error: describeError(error),
   failure: encodeValue(failureOf(error)),
-  isFinal: error instanceof JobFailed,
-  ...(error instanceof RetryLater && { retryAfter: error.delay }),
+  isFinal: unlessThrows(() => error instanceof JobFailed) ?? false,
+  ...unlessThrows(() => error instanceof RetryLater && { retryAfter: error.delay }),
 })

@@ -8,7 +8,7 @@ const cut = (text: string): string =>
   text.slice(0, MAX_ERROR_LENGTH).replace(LONE_SURROGATE, '\ufffd')
 
 /** Getters, proxies and cycles can throw. */
-function unlessThrows<T>(read: () => T): T | undefined {
+export function unlessThrows<T>(read: () => T): T | undefined {
   try {
     return read()
   } catch {
@@ -46,7 +46,7 @@ export function failureOf(error: unknown, budget = { left: MAX_ERRORS }): Failur
     code: typeof code === 'number' ? code : textOf(error, 'code'),
     stack: textOf(error, 'stack'),
     cause: nested(fieldOf(error, 'cause'))[0],
-    errors: Array.isArray(errors) ? errors.flatMap(nested) : undefined,
+    errors: unlessThrows(() => (Array.isArray(errors) ? errors.flatMap(nested) : undefined)),
   }
   return {
     message: textOf(error, 'message') ?? describeError(error),

@@ -47,6 +47,24 @@ describe('a job', () => {
     expect(await settle(a.queue('q').get(1))).toMatchObject({ failure })
   })
 
+  it('fails, and frees its worker, even if nothing of its error can be read', async () => {
+    const { a, settle } = createWorld()
+    const { proxy, revoke } = Proxy.revocable(new Error('draft'), {})
+    revoke()
+    const throwsOnRead = new Proxy([], { get: () => expect.unreachable() })
+    const errors: Error[] = [proxy, Object.assign(new Error('many'), { errors: throwsOnRead })]
+    const queue = a.queue<number>('q')
+    record(
+      queue.work(({ value }) => {
+        throw errors[value]!
+      }),
+    )
+    for (const value of errors.keys()) {
+      const id = await settle(queue.add(value, { attempts: 1 }))
+      await expect(settle(queue.result(id))).rejects.toMatchObject({ code: 'job-failed' })
+    }
+  })
+
   it('has a returned Buffer as its result, and addOnce tells whether it is new', async () => {
     const { a, settle } = createWorld()
     const queue = a.queue<number, Uint8Array>('q')
