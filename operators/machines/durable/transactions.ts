@@ -22,7 +22,7 @@ import { callMachine, isPromise, type Task } from './tasks.ts'
 import { applyUpgrade } from './upgrades.ts'
 import type { ReplayCheck } from './replayCheck.ts'
 
-/** Applying pauses after this time. */
+/** Applying pauses after this time, unless the event loop is busy. */
 const MAX_MS = 6
 /** A transaction ends after this many bytes. */
 const MAX_BYTES = 1024 * 1024
@@ -48,6 +48,8 @@ export class Transactions<C> {
   readonly #veto: Veto | undefined
   #entriesPerCall = 4
   #open: OpenTransaction | undefined
+  /** When applying last paused with entries left. */
+  #pausedAt: Millis | undefined
 
   constructor(
     private readonly machine: DurableMachine<C, unknown, never, unknown>,
@@ -83,6 +85,7 @@ export class Transactions<C> {
     const canWait = areCommands && open.bytes < MAX_BYTES && index !== fingerprintAt
     if (!canWait || !machine.commitDelay) yield* this.commit(journal)
     journal.position = open.last
+    this.#pausedAt = backlog.first && settings.scheduler.now()
     if (index !== fingerprintAt) return applied
     const value = yield* callMachine(`take a fingerprint after entry ${index}`, index + 1, () =>
       machine.fingerprint!(),
@@ -121,7 +124,7 @@ export class Transactions<C> {
     const { backlog } = this
     const { scheduler } = this.settings
     const interval = this.machine.changes ? this.settings.fingerprintEntries : Infinity
-    const deadline = scheduler.now() + MAX_MS
+    const deadline = this.#deadline()
     const applied: AppliedBatch[] = []
     const hasMore = (to: Index): boolean =>
       open.bytes < MAX_BYTES && hasCommands(backlog.first) && backlog.first!.index <= to
@@ -147,6 +150,13 @@ export class Transactions<C> {
         yield* this.#hashChanges(journal, open, hashAt)
     } while (hasMore(lastIndex) && scheduler.now() < deadline)
     return applied
+  }
+
+  /** A backlog gets as much time as other work has just taken, or a busy server would never catch up. */
+  #deadline(): Millis {
+    const { scheduler, heartbeat } = this.settings
+    const now = scheduler.now()
+    return now + Math.max(MAX_MS, Math.min(now - (this.#pausedAt ?? now), heartbeat))
   }
 
   *#callApply(

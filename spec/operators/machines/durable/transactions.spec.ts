@@ -11,7 +11,7 @@ import { VirtualClock } from '../../../../testing/simulation/time/virtualClock.t
 import { store } from '../../../../testing/simulation/workload/store.ts'
 
 /** Applies one batch of commands that take `ms` each, and returns the number of commands in each transaction. */
-function transactionsOf(count: number, length: number, ms: number): number[] {
+function transactionsOf(count: number, length: number, ms: number, otherWorkMs = 0): number[] {
   const scheduler = new VirtualClock()
   const machine: DurableMachine<Uint8Array, unknown, never, unknown> = {
     ...new SimulatedDatabase().machine(),
@@ -36,6 +36,7 @@ function transactionsOf(count: number, length: number, ms: number): number[] {
     const before = journal.position.index
     transactions.run(journal).next()
     sizes.push(journal.position.index - before)
+    scheduler.runUntil(scheduler.now() + otherWorkMs)
   }
   return sizes
 }
@@ -47,6 +48,13 @@ describe('a transaction', () => {
 
   it('takes as many costly commands as fit into 10 ms', () => {
     expect(0.3 * Math.max(...transactionsOf(1000, 10, 0.3))).toBeLessThan(10)
+  })
+
+  it.each([
+    [30, 30],
+    [2_000, 51],
+  ])('takes its turn on a busy event loop: after %i ms, %i commands of 1 ms', (busyMs, count) => {
+    expect(transactionsOf(200, 10, 1, busyMs).slice(1, 3)).toEqual([count, count])
   })
 
   it('takes a very slow command alone, once it has measured some', () => {
