@@ -216,8 +216,9 @@ export class Compacted extends RaftError {
   constructor(
     readonly index: Index,
     readonly firstIndex: Index,
+    message = `index ${index} is compacted: the log begins at ${firstIndex}`,
   ) {
-    super(`index ${index} is compacted: the log begins at ${firstIndex}`)
+    super(message)
   }
 }
 

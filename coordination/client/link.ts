@@ -352,6 +352,11 @@ export class Link {
       'submit' in target
         ? serverOf(target).changes(topic)
         : target.watch([PART, topic], FIRST_EVENT).pipe(
+            // Another cluster has taken the servers' place. A topic needs no history, so it begins again.
+            retry({
+              delay: (error: unknown) =>
+                isRaftError(error) && error.code === 'compacted' ? of(0) : throwError(() => error),
+            }),
             map(({ item }) => item),
             explainOldServer,
           )

@@ -11,6 +11,7 @@ import {
   from,
   map,
   of,
+  scan,
   takeUntil,
   takeWhile,
   type Observable,
@@ -23,6 +24,7 @@ import {
   RULES,
   type EncodedJob,
   type Failure,
+  type JobChange,
   type JobInfo,
   type JobOptions,
   type JobState,
@@ -242,8 +244,11 @@ const removeJob = ({ link, name }: QueueContext, id: JobName): Observable<boolea
     : link.send({ type: 'remove', name, id })
 
 function eventsOf({ link, name }: QueueContext): Observable<QueueEvent> {
-  const events$ = link.changes({ type: 'events', name }).pipe(mergeMap((events) => events ?? []))
-  const listening$ = merge(of(0), timer(LISTEN_PERIOD / 4, LISTEN_PERIOD / 4, link.scheduler)).pipe(
+  const changes$ = link.changes({ type: 'events', name })
+  const events$ = changes$.pipe(mergeMap((events) => events ?? []))
+  // After a gap, the cluster may be a restored one that knows nothing of this listener.
+  const gaps$ = changes$.pipe(filter((events) => events === null))
+  const listening$ = merge(gaps$, timer(LISTEN_PERIOD / 4, LISTEN_PERIOD / 4, link.scheduler)).pipe(
     exhaustMap(() => link.deliver({ type: 'listen', name })),
     ignoreElements(),
   )
@@ -262,15 +267,23 @@ const decodeJob = <T, R>({ encodedFailure, ...job }: EncodedJob): JobInfo<T, R> 
   progress: decodeValue(job.progress),
 })
 
+interface SeenJob {
+  readonly version: number
+  readonly job: EncodedJob
+}
+
 const watchJob = <T, R>({ link, name }: QueueContext, id: number): Observable<JobInfo<T, R>> =>
   link.changes({ type: 'job', name }, id).pipe(
     concatMap((change) =>
       change === null ? link.deliver({ type: 'observe', name, id }) : of(change),
     ),
+    scan<JobChange, SeenJob, undefined>((last, { version, job }) => {
+      // A cluster that began anew gives the same ids to other jobs.
+      if (job === undefined || job.addedAt !== (last?.job ?? job).addedAt)
+        throw new JobNotFound(name, id)
+      return { version, job }
+    }, undefined),
     distinctUntilChanged((emitted, next) => next.version <= emitted.version),
-    map(({ job }) => {
-      if (job === undefined) throw new JobNotFound(name, id)
-      return decodeJob<T, R>(job)
-    }),
+    map(({ job }) => decodeJob<T, R>(job)),
     takeWhile((job) => !isFinished(job), true),
   )

@@ -10,7 +10,7 @@ import {
 import { combine, raft } from 'rxraft'
 import { connect } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
-import { coordinate, coordination, serveCoordination } from 'rxraft/coordination'
+import { coordinate, coordination, JobNotFound, serveCoordination } from 'rxraft/coordination'
 import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -21,9 +21,8 @@ import { record } from './world.ts'
 const counter = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }
 const machine = combine({ counter, ...coordination })
 
-async function setUp(hasWatch = true) {
-  const [port] = await freePorts(1)
-  const listen = `127.0.0.1:${port}`
+async function setUp(hasWatch = true, address?: string) {
+  const listen = address ?? `127.0.0.1:${(await freePorts(1))[0]}`
   const node = raft({ id: 'a', machine })
   const running = new Subscription()
   onTestFinished(() => running.unsubscribe())
@@ -42,7 +41,7 @@ async function setUp(hasWatch = true) {
       close: () => client.close(),
     }
   }
-  return { node, join, serve, serving: serve() }
+  return { node, listen, join, serve, serving: serve() }
 }
 
 describe('clients of rxraft/client', () => {
@@ -170,6 +169,29 @@ describe('clients of rxraft/client', () => {
     await local.queue('q').add('x')
     serve()
     await eventually(() => streams.every(({ values }) => values.length === 1))
+  })
+
+  it('go on in a new cluster at the same address, and take no job of it for a lost one', async () => {
+    const { listen, join, serving } = await setUp()
+    const shop = join()
+    const queue = shop.queue('q')
+    const [events, flags] = [record(queue.events$), record(shop.shared('flags', 'none').value$)]
+    await shop.shared('flags', 'none').set('old')
+    const lost = [record(queue.watch(await queue.add(1))), record(queue.watch(await queue.add(2)))]
+    await eventually(() => lost.every(({ values }) => values.length > 0))
+    serving.unsubscribe()
+    const fresh = await setUp(true, listen)
+    fresh.serving.unsubscribe()
+    const local = coordinate(fresh.node)
+    await local.queue('q').add('has the id of a lost job')
+    await local.shared('flags', 'none').set('new')
+    fresh.serve()
+    await eventually(() => lost.every(({ error }) => error instanceof JobNotFound))
+    await eventually(() => flags.values.at(-1) === 'new')
+    await eventually(async () => {
+      const id = await queue.add(3)
+      return id > 2 && events.values.some((event) => event.id === id)
+    })
   })
 
   it('keep their locks and limits when the wall clock jumps', async () => {

@@ -8,7 +8,7 @@ import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { malformed, type Frame, type Malformed } from '../../net/frame.ts'
 import { KeepAlive } from '../../net/keepAlive.ts'
-import { REQUEST, REQUEST_HEADER_BYTES, KEEP_ORDER, RESPONSE } from '../protocol/codes.ts'
+import { IDENTITY, REQUEST, REQUEST_HEADER_BYTES, KEEP_ORDER, RESPONSE } from '../protocol/codes.ts'
 import { ByteReader } from '../protocol/byteReader.ts'
 import { decodeError } from '../protocol/errorCodec.ts'
 import type { ClientConfig } from './clientConfig.ts'
@@ -35,6 +35,8 @@ export interface RequestHandler {
   readonly received?: (bytes: Uint8Array, index: Index, isLastOfEntry: boolean) => void
   /** Called when all events before this index have arrived. */
   readonly progressed?: (index: Index) => void
+  /** Called when the server tells the identity of its cluster. */
+  readonly identified?: () => void
   readonly failed: (error: RaftError) => void
   /** Called when no answer will come: the connection is lost, or another server leads. */
   readonly dropped?: () => void
@@ -80,6 +82,8 @@ export class ServerConnection {
   /** The server's id, once it is known. */
   id = ''
   leaderInfo: LeaderInfo | undefined
+  /** The identity of the server's cluster, once it is known. Earlier versions do not tell it. */
+  identity: unknown
   /** Why the latest attempt failed. */
   failure: ConnectionFailure | undefined
   readonly #dialling = new Subscription()
@@ -228,7 +232,7 @@ export class ServerConnection {
   }
 
   #lost(reason: ConnectionFailure): void {
-    this.#connection = this.leaderInfo = undefined
+    this.#connection = this.leaderInfo = this.identity = undefined
     this.failure = reason
     this.owner.lost(reason, this.recallAll())
   }
@@ -258,7 +262,7 @@ export class ServerConnection {
       case RESPONSE.answer: {
         const answer = this.#read(items, this.#readAnswer)
         if (answer === UNREADABLE) return 'an answer that cannot be decoded'
-        if (!items.isBroken) this.#handlers.remove(id)?.answered?.(answer)
+        if (!items.isBroken) this.#onAnswer(id, answer)
         return undefined
       }
       case RESPONSE.session: {
@@ -285,6 +289,12 @@ export class ServerConnection {
       default:
         return `unknown response type ${code}`
     }
+  }
+
+  #onAnswer(id: number, answer: unknown): void {
+    if (id !== IDENTITY) return this.#handlers.remove(id)?.answered?.(answer)
+    this.identity = answer
+    for (const [, handler] of [...this.#handlers]) handler.identified?.()
   }
 
   #onError(id: number, items: ByteReader): string | undefined {

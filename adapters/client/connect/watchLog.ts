@@ -1,5 +1,5 @@
 import { Observable, type Subscriber } from 'rxjs'
-import type { RaftError } from '../../../lib/errors.ts'
+import { Compacted, type RaftError } from '../../../lib/errors.ts'
 import type { Index } from '../../../lib/types.ts'
 import { REQUEST } from '../protocol/codes.ts'
 import type { ConnectionWaiter } from './connectionWaiters.ts'
@@ -57,6 +57,8 @@ class WatchSubscription<T> implements ConnectionWaiter {
   /** Events of entry `#next` that were emitted already. */
   #received = 0
   #next: Index
+  /** The identity of the cluster in whose log `#next` is a position. */
+  #cluster: unknown
   stop = (): void => undefined
 
   constructor(
@@ -79,6 +81,7 @@ class WatchSubscription<T> implements ConnectionWaiter {
   }
 
   onConnection(server: ServerConnection): void {
+    if (!this.#staysInCluster(server)) return
     let known = this.#received
     let marked: Index | undefined
     const id = server.send({
@@ -96,6 +99,7 @@ class WatchSubscription<T> implements ConnectionWaiter {
         this.#next = index
         this.#received = 0
       },
+      identified: () => void this.#staysInCluster(server),
       failed: (error: RaftError) => {
         if (error.retryable) this.stop = this.router.schedule(() => this.connect())
         else this.subscriber.error(error)
@@ -103,6 +107,15 @@ class WatchSubscription<T> implements ConnectionWaiter {
       dropped: () => this.connect(),
     })
     this.stop = () => server.cancel(id)
+  }
+
+  /** Fails at a server of another cluster, where the same index would skip events in silence. */
+  #staysInCluster({ identity }: ServerConnection): boolean {
+    this.#cluster ??= identity
+    if (identity === undefined || identity === this.#cluster) return true
+    const message = `index ${this.#next} belongs to an earlier cluster, and the servers have begun a new one: read the state, then continue from there`
+    this.fail(new Compacted(this.#next, 1, message))
+    return false
   }
 
   fail(error: RaftError): void {

@@ -16,6 +16,9 @@ export const REQUEST = {
  */
 export const KEEP_ORDER = 0
 
+/** The answer with this number is the cluster's identity. Earlier clients ignore it, as that to a cancelled query. */
+export const IDENTITY = 0
+
 /** Responses of a server: the first byte of each item that it sends. */
 export const RESPONSE = {
   session: 1,

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http'
-import type { Subscription } from 'rxjs'
+import { filter, take, type Subscription } from 'rxjs'
 import {
   CommandTooLarge,
   isRaftError,
@@ -20,6 +20,7 @@ import {
   REQUEST,
   REQUEST_HEADER_BYTES,
   consistencyOf,
+  IDENTITY,
   KEEP_ORDER,
   RESPONSE,
 } from '../protocol/codes.ts'
@@ -77,6 +78,13 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
       next: (members) => (this.#members = members),
       error: () => undefined,
     })
+    const confirmed$ = node.status$.pipe(filter(({ identity }) => identity.isConfirmed))
+    this.#nodeStreams.add(
+      confirmed$.pipe(take(1)).subscribe({
+        next: ({ identity }) => this.#sendIdentity(identity.id),
+        error: () => undefined,
+      }),
+    )
     this.#nodeStreams.add(
       node.leader$.subscribe({
         next: (leader) => this.#sendLeader(leader),
@@ -413,6 +421,11 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     this.#finishRequest(id)
     this.#beginResponse(RESPONSE.failed, id, 0)
     this.#writer.writeBytes(encodeError(error, this.#codec))
+  }
+
+  #sendIdentity(identity: string | undefined): void {
+    this.#beginResponse(RESPONSE.answer, IDENTITY, 0)
+    this.#writer.writeBytes(this.#codec.encode(identity))
   }
 
   #sendLeader(leader: Leader | undefined): void {

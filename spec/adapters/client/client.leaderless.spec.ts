@@ -10,7 +10,8 @@ import { eventually } from '../../support/eventually.ts'
 
 /** A server with a fake node, whose leader comes from `leader$` and whose log holds these words. */
 async function serve(listen: string, ...words: readonly string[]) {
-  const node = raft({ id: 'a', machine: journal })
+  // Equal random numbers give all these servers the identity of one cluster.
+  const node = raft({ id: 'a', machine: journal, random: () => 0.5 })
   const leader$ = new BehaviorSubject<Leader | undefined>(undefined)
   const clock = new VirtualTimeScheduler()
   let address: string | undefined

@@ -92,6 +92,26 @@ describe('a watch', () => {
     expect(compacted).toBeInstanceOf(Compacted)
   })
 
+  it.each([
+    ['shorter', []],
+    ['longer', [4, 5, 6, 7, 8]],
+  ])('a watch errors when a new cluster with a %s log takes the address', async (_, commands) => {
+    const [old, fresh] = [await TestCluster.open('a'), await TestCluster.open('a')]
+    await proposeAll(old.client(), [1, 2, 3])
+    await proposeAll(fresh.client(), commands)
+    const wire = await Wire.to(old.addresses[0]!)
+    const client = clientOf({ servers: [wire.address], backoff: [1, 5] })
+    const { seen, state } = watching(client)
+    await eventually(() => seen.length === 3 || undefined)
+    wire.moveTo(fresh.addresses[0]!)
+    expect(await eventually(() => state.error)).toBeInstanceOf(Compacted)
+    expect(seen).toEqual([1, 2, 3])
+    const again = watching(client)
+    await proposeAll(client, [9])
+    await eventually(() => again.seen.includes(9) || undefined)
+    expect(again.seen).toEqual([...commands, 9])
+  })
+
   it('a watch ends at the server, too, when nobody is subscribed any more', async () => {
     const sites = await TestCluster.open('a')
     const client = sites.client()

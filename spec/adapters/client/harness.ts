@@ -169,7 +169,10 @@ export class Wire {
   connections = 0
   readonly #pairs: (readonly [Socket, Socket])[] = []
 
-  private constructor(readonly address: string) {}
+  private constructor(
+    readonly address: string,
+    private port: number,
+  ) {}
 
   static async to(address: string): Promise<Wire> {
     const [place, host, port] = /([\d.]+):(\d+)/.exec(address)! as unknown as [
@@ -180,13 +183,19 @@ export class Wire {
     const server = createServer()
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
     const own = `127.0.0.1:${(server.address() as { port: number }).port}`
-    const wire = new Wire(address.replace(place, own))
-    server.on('connection', (near) => wire.#join(near, dial(Number(port), host)))
+    const wire = new Wire(address.replace(place, own), Number(port))
+    server.on('connection', (near) => wire.#join(near, dial(wire.port, host)))
     onTestFinished(() => {
       server.close()
       wire.cut()
     })
     return wire
+  }
+
+  /** Lets another server take the place of the present one. */
+  moveTo(address: string): void {
+    this.port = Number(/:(\d+)/.exec(address)![1])
+    this.cut()
   }
 
   /** Ends all connections. Clients can connect again. */
