@@ -43,7 +43,7 @@ const apart = specs(
   'fuzz/snapshots',
 )
 
-/** What installs other tools, such as Jest, pm2, Deno and Bun. `.ci/run` leaves these to `npm run test:release`. */
+/** What installs other tools, such as Jest, pm2, Deno and Bun, and the long upgrade under load. `.ci/run` leaves these to `npm run test:release`. */
 const release = specs('release/**/*')
 
 /** Node.js parses these certificates at each start, which triples its cost. Only npm needs them. */

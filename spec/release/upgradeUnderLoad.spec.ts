@@ -1,0 +1,92 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { createInterface } from 'node:readline'
+import { fileURLToPath } from 'node:url'
+import { transform } from 'esbuild'
+import { expect, it, onTestFinished } from 'vitest'
+import { freePorts } from '../../bench/harness/ports.ts'
+import { newDirectory } from '../replica/support.ts'
+import { eventually } from '../support/eventually.ts'
+import type { Settings } from './busyReplica.ts'
+import { released } from '../e2e/released.ts'
+
+/** Writes the same program twice: bundled with 620b42d, and on the built package. */
+async function install(root: string): Promise<void> {
+  const source = fileURLToPath(new URL('busyReplica.ts', import.meta.url))
+  copyFileSync(await released(source, '620b42d'), join(root, 'old.mjs'))
+  const { code } = await transform(readFileSync(source), { loader: 'ts' })
+  writeFileSync(join(root, 'new.mjs'), code)
+  mkdirSync(join(root, 'node_modules'))
+  symlinkSync(resolve('.'), join(root, 'node_modules/rxraft'), 'junction')
+  symlinkSync(resolve('node_modules/libsql'), join(root, 'node_modules/libsql'), 'junction')
+}
+
+async function shop(kind: Settings['kind']) {
+  const root = newDirectory()
+  await install(root)
+  const discover = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
+  const told = new Map<string, unknown[]>()
+  const all = (what: string): unknown[] => told.get(what) ?? told.set(what, []).get(what)!
+
+  function start(i: number, release: 'old' | 'new') {
+    const [name, directory] = [`${release}${i}`, join(root, String(i))]
+    const settings: Settings = { kind, name, directory, discover, listen: discover[i]! }
+    const program = [join(root, `${release}.mjs`), JSON.stringify(settings)]
+    const child = spawn(process.execPath, program, { stdio: ['pipe', 'pipe', 'inherit'] })
+    const exited = once(child, 'close')
+    onTestFinished(async () => void (child.kill('SIGKILL'), await exited))
+    createInterface(child.stdout).on('line', (line) => {
+      const [what, value] = JSON.parse(line) as [string, unknown]
+      for (const key of [what, `${name} ${what}`]) all(key).push(value)
+    })
+    return {
+      /** Resolves once this replica has taken so many more orders. */
+      takes(count: number) {
+        const goal = all(`${name} taken`).length + count
+        return eventually(() => all(`${name} taken`).length >= goal, `orders on ${name}`)
+      },
+      ask(what: 'close' | 'list' | 'verify') {
+        child.stdin.write(`${what}\n`)
+        return eventually(() => all(`${name} ${what}`)[0], `${name} to ${what}`)
+      },
+      async leave(): Promise<unknown> {
+        child.stdin.write('leave\n')
+        return (await exited)[0]
+      },
+    }
+  }
+  return { start, all }
+}
+
+it.each(['reducer', 'SQLite'] as const)(
+  'replicas of 620b42d with jobs and a consumer upgrade one at a time, under load: %s',
+  async (kind) => {
+    const { start, all } = await shop(kind)
+    const replicas = [0, 1, 2].map((i) => start(i, 'old'))
+    const eachTakesOrders = () => Promise.all(replicas.map((replica) => replica.takes(40)))
+    await eachTakesOrders()
+    for (const i of replicas.keys()) {
+      expect(await replicas[i]!.leave()).toBe(0)
+      replicas[i] = start(i, 'new')
+      await eachTakesOrders()
+    }
+    await Promise.all(replicas.map((replica) => replica.ask('close')))
+
+    expect(all('failed')).toEqual([])
+    const lists = await Promise.all(replicas.map((replica) => replica.ask('list')))
+    const orders = lists[0] as string[]
+    expect(lists).toEqual([orders, orders, orders])
+    expect(orders.toSorted()).toEqual(all('taken').toSorted())
+    expect(await replicas[0]!.ask('verify')).toMatchObject({ isEqual: true })
+
+    const hasAll = (what: string) => {
+      const handled = new Set(all(what))
+      return orders.every((order) => handled.has(order))
+    }
+    await eventually(() => hasAll('mailed'), 'a job for each order')
+    await eventually(() => hasAll('booked'), 'the consumer to get each order')
+    expect(all('mailed')).toHaveLength(orders.length)
+  },
+)
