@@ -339,10 +339,11 @@ interface Commands {
   refund: [Named & { per: number; cost: number; window: number }, boolean]
   /** The result is the present value if it does not have the expected version. Version 0 expects no value. */
   set: [Named & { value: Uint8Array; version?: number }, Versioned | undefined]
-  /** `after` is the time up to which no firing is left. */
+  /** `after` is the time up to which no firing is left. With `isBehind`, times that a wrong clock has leapt over are left too. */
   schedule: [
-    Named & Timetable & { after: number; process?: string; isDefence?: boolean },
-    { after: number },
+    Named &
+      Timetable & { after: number; process?: string; isDefence?: boolean; isBehind?: boolean },
+    { after: number; isBehind?: boolean },
   ]
   fire: [
     Named &
@@ -354,9 +355,10 @@ interface Commands {
         unlessBusy?: boolean
         /** The sender has waited for `CHALLENGE_TIMEOUT`. */
         hasWaited?: boolean
+        isBehind?: boolean
         process?: string
       },
-    { after: number; fence?: number; isChallenging?: boolean },
+    { after: number; fence?: number; isChallenging?: boolean; isBehind?: boolean },
   ]
   unschedule: [Named, boolean]
   upgrade: [{ rules: number }, undefined]

@@ -23,6 +23,7 @@ import { newJob } from '../newJob.ts'
 import {
   CHALLENGE_TIMEOUT,
   MAX_SKEW,
+  type Command,
   type JobOptions,
   type NewJob,
   type ResultOf,
@@ -135,7 +136,7 @@ export function firings(
   const { register, fire } = commandsOf(link, name, timetable, jobs)
   const defended$ = link.presence.requests$.pipe(
     filter((request) => request === name),
-    switchMap(() => register(true)),
+    switchMap(() => register({ isDefence: true })),
     ignoreElements(),
   )
   return defer(() => {
@@ -143,37 +144,41 @@ export function firings(
     const stopTask = link.onStop(() => (isStopping = true))
     let after = 0
     let next: number | undefined
+    let isBehind = false
     const advance = (result: ResultOf<'fire'>): void => {
       after = result.after
+      isBehind = result.isBehind === true
       next = timetable.next(after)
     }
     const take = (due: number): Observable<Firing> =>
-      fire(due).pipe(
+      fire(due, isBehind ? { isBehind } : {}).pipe(
         tap(advance),
         mergeMap(({ fence }) => (fence === undefined ? EMPTY : of({ due: new Date(due), fence }))),
       )
     let reportedAfter: number | undefined
-    // Nobody knows which clock was right, and no time may fire twice. So an operator decides.
-    const awaitReset = (now: number): Observable<never> => {
+    const wait = (now: number): Observable<unknown> => {
       if (reportedAfter !== after) link.warn('schedule-ahead', usedUp(name, after, now))
       reportedAfter = after
-      return timer(USED_UP_PAUSE, link.scheduler).pipe(
-        mergeMap(() => register(true)),
+      return timer(USED_UP_PAUSE, link.scheduler)
+    }
+    // Nobody knows which clock was right. So this one gets the times that have not fired.
+    const lookBack = (): Observable<never> =>
+      register({ isDefence: true, isBehind: true }).pipe(
         tap(advance),
+        mergeMap(() => (after > clock.now() + MAX_SKEW ? wait(clock.now()) : EMPTY)),
         ignoreElements(),
       )
-    }
     const step = (): Observable<Firing | undefined> => {
       // A stopping node leaves the next firings to others, because each is emitted only once.
       if (isStopping) return NEVER
       const now = clock.now()
-      if (after > now + MAX_SKEW) return awaitReset(now)
+      if (after > now + MAX_SKEW) return lookBack()
       if (next !== undefined && next <= now) next = timetable.nextWanted(after, now)
       if (next === undefined) return of(undefined)
       return next <= now ? take(next) : link.alarm(next + clock.error)
     }
     const steps$ = concat(
-      register(false).pipe(tap(advance), ignoreElements()),
+      register({ isDefence: false }).pipe(tap(advance), ignoreElements()),
       clock.checked().pipe(mergeMap(step), repeat()),
     )
     return merge(defended$, steps$).pipe(
@@ -184,7 +189,7 @@ export function firings(
 }
 
 const usedUp = (name: string, after: number, now: number): string =>
-  `the schedule ${name} cannot fire before ${new Date(after).toISOString()}, because a wall clock has shown that time. ` +
+  `the schedule ${name} cannot fire before ${new Date(after).toISOString()}, because a wall clock has used up the times until then. ` +
   `This host shows ${new Date(now).toISOString()}. Correct the wrong clock, then call unschedule(${JSON.stringify(name)}): the schedule begins again`
 
 function commandsOf(link: Link, name: string, timetable: Timetable, jobs: FiringJobs | undefined) {
@@ -197,23 +202,29 @@ function commandsOf(link: Link, name: string, timetable: Timetable, jobs: Firing
     process,
     next: timetable.next(time),
   })
-  const register = (isDefence: boolean) =>
+  const register = (flags: Pick<Command<'schedule'>, 'isDefence' | 'isBehind'>) =>
     link.clock.checked().pipe(
       mergeMap((waited) => {
         const after = Math.max(0, link.clock.now() - waited)
-        return link.deliver({ type: 'schedule', ...fieldsAt(after), after, isDefence })
+        return link.deliver({ type: 'schedule', ...fieldsAt(after), after, ...flags })
       }),
     )
-  const fire = (due: number, hasWaited = false): Observable<ResultOf<'fire'>> => {
+  const fire = (
+    due: number,
+    flags: Pick<Command<'fire'>, 'hasWaited' | 'isBehind'>,
+  ): Observable<ResultOf<'fire'>> => {
     const add = jobs && { queue: jobs.queue, job: jobs.jobOf(new Date(due)) }
     const firing = {
       due,
       add,
-      hasWaited,
+      hasWaited: false,
+      ...flags,
       unlessBusy: jobs?.unlessBusy === true,
       at: link.clock.now(),
     }
-    const again$ = timer(CHALLENGE_TIMEOUT, link.scheduler).pipe(mergeMap(() => fire(due, true)))
+    const again$ = timer(CHALLENGE_TIMEOUT, link.scheduler).pipe(
+      mergeMap(() => fire(due, { hasWaited: true })),
+    )
     return link
       .deliver({ type: 'fire', ...fieldsAt(due), ...firing })
       .pipe(mergeMap((result) => (result.isChallenging === true ? again$ : of(result))))

@@ -1,6 +1,7 @@
 // Subscribers work out the times, because servers may differ in their data of time zones.
 
 import { CHALLENGE_TIMEOUT, type Command, type ResultOf } from '../protocol.ts'
+import { gapFrom, split, withGap, type Gap } from './gaps.ts'
 import { addJob } from './queues.ts'
 import type { QueueRow, ScheduleRow } from './tables.ts'
 import type { Transaction } from './transaction.ts'
@@ -25,29 +26,45 @@ function inUse(known: ScheduleRow | undefined, command: Subscriber, time: number
   }
 }
 
+/** The gap in which a subscriber goes on whose clock is behind the row. */
+const gapFor = (known: ScheduleRow, command: Subscriber, time: number): Gap | undefined =>
+  command.isBehind === true && isSame(known, command) ? gapFrom(known.gaps ?? [], time) : undefined
+
+function placeOf(known: ScheduleRow, command: Subscriber, time: number): ResultOf<'schedule'> {
+  const gap = gapFor(known, command, time)
+  return gap ? { after: Math.max(gap[0], time), isBehind: true } : { after: known.after }
+}
+
+/** The gaps of a row that moves on to `after`. Only the third rules keep them. */
+function gapsUpTo(tx: Transaction, known: ScheduleRow | undefined, after: number) {
+  if (!tx.hasThirdRules) return undefined
+  const gaps = known?.gaps?.filter(([, end]) => end <= after) ?? []
+  const hasLeapt = known?.next === undefined || after > known.next
+  return { gaps: hasLeapt ? withGap(gaps, [known?.after ?? 0, after]) : gaps }
+}
+
 /** The latest subscriber sets the expression. A new or changed schedule has missed nothing. */
-export function schedule(
-  { tables: { schedules } }: Transaction,
-  command: Command<'schedule'>,
-): ResultOf<'schedule'> {
+export function schedule(tx: Transaction, command: Command<'schedule'>): ResultOf<'schedule'> {
+  const { schedules } = tx.tables
   const { name, expression, timeZone, next, isDefence = false } = command
   const known = schedules.get([name])
   const use = inUse(known, command, command.after)
   if (known !== undefined && isSame(known, command)) {
     if (use !== undefined) schedules.set([name], { ...known, ...use })
-    return { after: known.after }
+    return placeOf(known, command, command.after)
   }
   const after = Math.max(command.after, known?.last ?? 0)
   if (isDefence) return { after }
-  schedules.set([name], { name, expression, timeZone, last: known?.last, next, after, ...use })
+  const row = { name, expression, timeZone, last: known?.last, next, after }
+  schedules.set([name], { ...row, ...use, ...gapsUpTo(tx, known, after) })
   return { after }
 }
 
 /** The first command for a time gets the firing. */
 export function fire(tx: Transaction, command: Command<'fire'>): ResultOf<'fire'> {
-  const { name, expression, timeZone, due, next, add, unlessBusy = false, at } = command
+  const { name, expression, timeZone, due, next } = command
   const known = tx.tables.schedules.get([name])
-  if (known !== undefined && due <= known.after) return { after: known.after }
+  if (known !== undefined && due <= known.after) return fireInGap(tx, known, command)
   const refusal = known?.processes && !isSame(known, command) && challenge(tx, known, command)
   if (refusal) return refusal
   const use = inUse(known, command, due)
@@ -59,7 +76,25 @@ export function fire(tx: Transaction, command: Command<'fire'>): ResultOf<'fire'
     next,
     after: due,
     ...use,
+    ...gapsUpTo(tx, known, due),
   })
+  return grant(tx, command)
+}
+
+function fireInGap(
+  tx: Transaction,
+  known: ScheduleRow,
+  command: Command<'fire'>,
+): ResultOf<'fire'> {
+  const { name, due, next } = command
+  const gap = gapFor(known, command, due)
+  if (gap === undefined || due <= gap[0]) return placeOf(known, command, due)
+  const gaps = split(known.gaps!, gap, due, due === known.next)
+  tx.tables.schedules.set([name], { ...known, last: due, next, gaps })
+  return { ...grant(tx, command), isBehind: true }
+}
+
+function grant(tx: Transaction, { due, add, unlessBusy = false, at }: Command<'fire'>) {
   const queue = add && tx.queue(add.queue)
   if (queue && !(unlessBusy && isBusy(queue))) addJob(tx, queue, add.job, at)
   return { after: due, fence: tx.nextFence() }

@@ -10,6 +10,7 @@ import type {
   Suspicion,
   Versioned,
 } from '../protocol.ts'
+import type { Gap } from './gaps.ts'
 
 /** Numbers are whole, from 0 on, and sort by size. No rule depends on the order of strings. */
 export type Key = readonly (string | number)[]
@@ -69,6 +70,8 @@ export interface ScheduleRow extends ScheduleInfo {
   readonly challengedAt?: number | undefined
   /** Other expressions get no firing up to this time. */
   readonly defendedAt?: number
+  /** Times before `after` that have not fired. */
+  readonly gaps?: readonly Gap[]
 }
 
 export type TableName = keyof Rows

@@ -50,12 +50,12 @@ describe('a schedule', () => {
     })
   })
 
-  it.each([1, 2])(
-    'with %i subscribers, says that a clock which nobody could outvote has used up its times, and begins again after `unschedule`',
-    async (subscribers) => {
-      const { a, on, scheduler, servers, now, pass, settle } = createWorld()
+  describe.each([1, 2])('with %i subscribers, and a clock that nobody outvotes', (subscribers) => {
+    function setUp(firstError = 0) {
+      const world = createWorld()
+      const { a, on, scheduler, servers, now, pass } = world
       vi.spyOn(servers.node('b').tools, 'send').mockReturnValue()
-      let error = 0
+      let error = firstError
       const jumping = {
         isVirtual: true,
         now: () => now() + error,
@@ -64,22 +64,58 @@ describe('a schedule', () => {
       const { values: notices } = record(servers.node('b').trace$)
       const shops = [on('b', { scheduler: jumping }), a].slice(0, subscribers)
       const { values } = record(merge(...shops.map((shop) => shop.schedule('x', EACH_SECOND))))
-      pass(1100)
-      error = DAY
-      pass(2000)
-      error = 0
-      values.length = 0
-      pass(25_000)
-      expect(values).toEqual([])
-      const warnings = notices.filter((it) => 'code' in it && it.code === 'schedule-ahead')
-      expect(warnings).toMatchObject([
+      return {
+        ...world,
+        passWith: (wrongBy: number, ms: number) => ((error = wrongBy), pass(ms)),
+        seconds: () => secondsOf(values),
+        warnings: () => notices.filter((it) => 'code' in it && it.code === 'schedule-ahead'),
+      }
+    }
+
+    it.each([
+      ['jumps', 0, [DAY]],
+      ['jumps twice', 0, [DAY, 2 * DAY]],
+      ['jumps, and comes back in steps', 0, [2 * DAY, DAY]],
+      ['is ahead from the start', DAY, [DAY]],
+    ])('goes on by itself after that clock %s', (_, firstError, errors) => {
+      const { passWith, seconds, warnings } = setUp(firstError)
+      passWith(firstError, 1100)
+      for (const error of errors) passWith(error, 4000)
+      passWith(0, 14_000 - 4000 * errors.length)
+      expect(seconds().slice(-3)).toEqual([13, 14, 15])
+      expect([new Set(seconds()).size, warnings()]).toEqual([seconds().length, []])
+    })
+
+    it('leaves out the times that have fired early', () => {
+      const { passWith, seconds } = setUp()
+      passWith(0, 1100)
+      passWith(80_000, 2000)
+      const early = seconds().filter((second) => second > 10)
+      passWith(0, 85_000)
+      expect(early).toContain(82)
+      expect(
+        seconds()
+          .filter((second) => second > 10)
+          .sort((x, y) => x - y),
+      ).toEqual(Array.from({ length: 78 }, (_, i) => i + 11))
+    })
+
+    it('says when no time is left, and begins again after `unschedule`', async () => {
+      const { a, passWith, settle, seconds, warnings } = setUp()
+      passWith(0, 1100)
+      for (const error of [25_000, 50_000, 75_000, 100_000]) passWith(error, 1000)
+      passWith(0, 2000)
+      const count = seconds().length
+      passWith(0, 21_000)
+      expect(seconds()).toHaveLength(count)
+      expect(warnings()).toMatchObject([
         { message: expect.stringContaining('unschedule("x")') as string },
       ])
       await settle(a.unschedule('x'))
-      pass(12_000)
-      expect(secondsOf(values).slice(-3)).toEqual([38, 39, 40])
-    },
-  )
+      passWith(0, 12_000)
+      expect(seconds().slice(-3)).toEqual([38, 39, 40])
+    })
+  })
 
   it('does not repeat a firing whose subscriber died while it took it', () => {
     const { b, c, crash, pass } = createWorld()

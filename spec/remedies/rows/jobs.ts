@@ -172,10 +172,12 @@ export const jobs: Remedy[] = [
         schedule: clock.schedule.bind(clock),
       }
       const shop = on('a', { scheduler })
-      const schedule = shop.schedule('x', '* * * * * *').subscribe(() => firings++)
+      const schedule = shop
+        .schedule('x', '* * * * * *', { missed: 'all' })
+        .subscribe(() => firings++)
       await s.until(() => firings)
-      error = 86_400_000
-      await s.pass(1_000)
+      error = 90_000
+      await s.until(() => firings > 90)
       error = 0
       await s.logs('a', 'schedule-ahead')
       firings = 0
