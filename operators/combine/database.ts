@@ -44,7 +44,29 @@ export function combineInDatabase(
     const results = applyAll(...entries)
     return isPromise(results) ? results.then(liftNested) : liftNested(results)
   }
+  shareReader(parts[host] as DatabasePart, machine)
   return Object.assign(machine, { apply, withHandlers: undefined })
+}
+
+interface Readable extends DatabasePart {
+  readonly read?: (use: never) => Promise<unknown>
+}
+
+/** Only the combined machine opens the database, so the part reads through it meanwhile. */
+function shareReader(part: Readable, machine: Readable): void {
+  const [alone, combined] = [{ ...part }, { ...machine }]
+  if (alone.read === undefined) return
+  let reader = alone
+  const open: DatabasePart['open'] = (...host) => {
+    reader = combined
+    return combined.open(...host)
+  }
+  const close = () => {
+    reader = alone
+    return combined.close()
+  }
+  Object.assign(machine, { open, close })
+  Object.assign(part, { read: (use: never) => reader.read!(use) })
 }
 
 function joinHandlers(

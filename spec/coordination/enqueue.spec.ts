@@ -97,6 +97,25 @@ describe.each(['a reducer', ...drivers] as const)('enqueue in %s', (driver) => {
   })
 })
 
+it('reads through the SQLite part, whether a node runs it combined or alone', async () => {
+  const shop = sqlite(temporaryPath(), tables)
+  const machine = combine({ shop, ...coordination }, { main: 'shop' })
+  const items = () => shop.read((db) => tables.query(db, 'items'))
+  const options = { id: 'a', storage: memory(), log: false } as const
+  await expect(items()).rejects.toThrow('not open')
+
+  const node = connected(raft({ ...options, machine }))
+  await node.apply({ item: 'tea' })
+  await node.read('items')
+  expect(await items()).toEqual(['tea'])
+  await node.stop()
+  await expect(items()).rejects.toThrow('not open')
+
+  await shop.open()
+  onTestFinished(() => shop.close())
+  expect(await items()).toEqual(['tea'])
+})
+
 describe('enqueue', () => {
   const position = { index: 1, term: 1 }
 
