@@ -78,20 +78,25 @@ export function gather({ node, own$, ...access }: GatherOptions): Observable<Mes
   return defer(() => merge(replay(overview, id), message$))
 }
 
-/** The messages that tell a new subscriber what is known. */
+/**
+ * The messages that tell a new subscriber what is known. This server's report names the members, so it comes last:
+ * a viewer would judge a lost member by its last report.
+ */
 const replay = ({ servers, commits }: Overview, by: NodeId): Message[] => [
   { type: 'hello', by, at: Date.now() },
-  ...Object.entries(servers).flatMap(([server, history]): Message[] => {
-    const { at, lostAt } = history
-    const report =
-      server === by ? { ...wholeReport(history, Date.now()), commits } : wholeReport(history)
-    return [
-      ...(at === 0 ? [] : [toMessage(server)(report)]),
-      ...(lostAt === undefined
-        ? []
-        : [{ type: 'lost', server, at: at === 0 ? Date.now() : lostAt } as const]),
-    ]
-  }),
+  ...Object.entries(servers)
+    .sort(([a], [b]) => Number(a === by) - Number(b === by))
+    .flatMap(([server, history]): Message[] => {
+      const { at, lostAt } = history
+      const report =
+        server === by ? { ...wholeReport(history, Date.now()), commits } : wholeReport(history)
+      return [
+        ...(at === 0 ? [] : [toMessage(server)(report)]),
+        ...(lostAt === undefined
+          ? []
+          : [{ type: 'lost', server, at: at === 0 ? Date.now() : lostAt } as const]),
+      ]
+    }),
 ]
 
 /** All servers report the same commits, in reports of their own. The first one is enough. */

@@ -67,7 +67,7 @@ export const currentView = async (
 ): Promise<ClusterView> => viewOf(await firstValueFrom(watchCluster(options)), Date.now(), claims)
 
 /** A member that was not asked yet would look as if it were down. */
-const isComplete = ({ by, servers }: Overview): boolean =>
+export const isComplete = ({ by, servers }: Overview): boolean =>
   servers[by]?.facts.members?.every(({ id }) => Object.hasOwn(servers, id)) ?? false
 
 const messagesAt = (server: string, credentials: Credentials): Observable<Message | undefined> =>

@@ -1,14 +1,18 @@
-import { asyncScheduler, BehaviorSubject, NEVER, of, startWith, Subject } from 'rxjs'
+import { asyncScheduler, BehaviorSubject, filter, NEVER, of, startWith, Subject } from 'rxjs'
 import type { Members, Step } from 'rxraft'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { memberPages } from '../../../admin/access/memberPages.ts'
 import { gather } from '../../../admin/overview/gather.ts'
-import type { Message } from '../../../admin/overview/overview.ts'
+import { reportsFrom } from '../../../admin/overview/gather/reportsFrom.ts'
+import type { Message, Overview } from '../../../admin/overview/overview.ts'
 import { keysIn } from '../../../kv/overview.ts'
 import { commitsBySecond } from '../../../admin/overview/recording/commits.ts'
 import type { Commits, Report } from '../../../admin/overview/report.ts'
 import { watchOverview } from '../../../admin/overview/watchOverview.ts'
-import { NOON } from './story.ts'
+import { isComplete } from '../../../cli/cluster/clusterView.ts'
+import { members, NOON } from './story.ts'
+
+vi.mock('../../../admin/overview/gather/reportsFrom.ts', { spy: true })
 
 beforeEach(() => void vi.useFakeTimers({ now: NOON }))
 afterEach(() => void vi.useRealTimers())
@@ -77,6 +81,27 @@ it('a viewer gets nothing that was gathered for one who has left', () => {
   const messages: Message[] = []
   message$.subscribe((message) => messages.push(message)).unsubscribe()
   expect(messages).toMatchObject([{ type: 'hello' }, { report: { facts: { keys: 2 } } }])
+})
+
+it('a second viewer hears of each lost member before the overview is complete', () => {
+  const own$ = new BehaviorSubject<Report>({ at: NOON, facts: { members: members('a', 'b') } })
+  const node = {
+    id: 'a',
+    members$: of(configuration({ a: 'a:7001 http://a:8001', b: 'b:7001 http://b:8001' })),
+  }
+  const ofB$ = new Subject<Report>()
+  vi.mocked(reportsFrom).mockReturnValueOnce(ofB$)
+  const message$ = gather({ node, own$, credentials: {} })
+  const dashboard = message$.subscribe()
+  ofB$.next({ at: NOON })
+  ofB$.complete()
+  const views: Overview[] = []
+  watchOverview(['a'], () => message$)
+    .pipe(filter(isComplete))
+    .subscribe((overview) => views.push(overview))
+    .unsubscribe()
+  dashboard.unsubscribe()
+  expect(views[0]?.servers.b?.lostAt).toBe(NOON)
 })
 
 it('only pages of members are trusted, and those of a removed one for 15 more minutes', () => {
