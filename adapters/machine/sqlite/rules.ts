@@ -88,6 +88,7 @@ export function refusalInCommand(tokens: readonly Token[], rules: Rules): string
 /** SQLite takes a text for a name where only a name can stand. And a table-valued function needs no parentheses. */
 function isDisguised(tokens: readonly Token[], at: number): boolean {
   const { kind, text } = tokens[at]!
+  if (hasAt(tokens, at - 2, 'distinct', 'from')) return false
   if (LOCAL_MODULES.includes(text)) return canBeTable(tokens, at)
   return kind === 'string' && LOCAL_NAMES.test(text) && !isLookalike(tokens, at)
 }

@@ -79,6 +79,8 @@ describe.each(drivers)('the rules with %s', (driver) => {
     "insert into time (zone, dbstat) values ('dbstat', '_rxraft')",
     "select 'fsdir', 1 as fsdir from sqlite_schema where name not in ('_rxraft')",
     "select 1 from sqlite_schema where name not like '_rxraft%'",
+    "select 1 from sqlite_schema where name is distinct from '_rxraft'",
+    "select 1 from sqlite_schema where name is not distinct from 'fsdir'",
   ])('accept such names as values: %s', (sql) => {
     expect(resultOf(3, (db) => db.exec(sql))).toBeUndefined()
   })
