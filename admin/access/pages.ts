@@ -45,9 +45,15 @@ export function pageFault({ headers, isNear }: PageRequest, rules: PageRules): s
     : `it asks for ${JSON.stringify(host.slice(0, 80))}, which is not a name of this server`
 }
 
-const isSameOrigin = (origin: string, ...hosts: readonly unknown[]): boolean =>
-  URL.canParse(origin) &&
-  hosts.some((host) => typeof host === 'string' && new URL(origin).host === host.toLowerCase())
+/** An origin leaves out its default port, which a proxy may name. */
+function isSameOrigin(origin: string, ...hosts: readonly unknown[]): boolean {
+  if (!URL.canParse(origin)) return false
+  const page = new URL(origin)
+  const port = page.protocol === 'https:' ? /:443$/ : /:80$/
+  return hosts.some(
+    (host) => typeof host === 'string' && page.host === host.toLowerCase().replace(port, ''),
+  )
+}
 
 /** Host of `HOST:PORT`, in lower case and without brackets. */
 const nameOf = (host: string): string =>

@@ -176,7 +176,10 @@ export function isOriginAllowed(
   origins: readonly string[],
 ): boolean {
   if (origin === undefined || origins.includes(origin)) return true
-  return URL.canParse(origin) && host !== undefined && new URL(origin).host === host.toLowerCase()
+  if (!URL.canParse(origin) || host === undefined) return false
+  const page = new URL(origin)
+  // An origin leaves out its default port, which a proxy may name.
+  return page.host === host.toLowerCase().replace(page.protocol === 'https:' ? /:443$/ : /:80$/, '')
 }
 
 /** Has the client prove that it knows the secret, if there is one. */

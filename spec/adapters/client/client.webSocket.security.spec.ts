@@ -96,6 +96,15 @@ describe('a page', () => {
     expect(isOriginAllowed(origin, 'Shop.example:8001', ['https://page.example'])).toBe(expected)
   })
 
+  it.each([
+    ['https://shop.example', 'shop.example:443', true],
+    ['http://shop.example', 'shop.example:80', true],
+    ['http://shop.example', 'shop.example:443', false],
+    ['https://shop.example:8443', 'shop.example:443', false],
+  ])('whether a page of %s may connect if a proxy names the host %s', (origin, host, expected) => {
+    expect(isOriginAllowed(origin, host, [])).toBe(expected)
+  })
+
   it('a page of another origin is refused, and told why', async () => {
     const sites = await TestCluster.open('a')
     const client = sites.client({ WebSocket: onPageOf('http://evil.example') })

@@ -31,6 +31,11 @@ describe('requests that a web page may have sent', () => {
       { ...browser, origin: 'http://app.example', 'x-forwarded-host': 'app.example' },
       ...([true, true] as const),
     ],
+    [
+      'the same if the proxy names the default port',
+      { ...browser, origin: 'http://app.example', 'x-forwarded-host': 'app.example:80' },
+      ...([true, true] as const),
+    ],
     ['a foreign name that leads here', { ...browser, host: 'evil.example:8001' }, true, false],
     ['the same from another machine', { ...browser, host: 'evil.example:8001' }, false, false],
     [
