@@ -36,8 +36,9 @@ export function timeoutNow(turn: Turn, from: NodeId): Turn {
   const { state } = turn
   const { role } = state
   if (role.type !== 'follower' || role.leader !== from) return turn
-  // With a full disk it could accept no proposals.
-  return mayCampaign(state, turn.at) && !state.disk.isFull ? campaign(turn, true) : turn
+  // During a shortage it could serve no proposals.
+  const isShort = state.disk.isFull || state.disk.machineLacks !== undefined
+  return mayCampaign(state, turn.at) && !isShort ? campaign(turn, true) : turn
 }
 
 /** A leader without contact to a quorum for an election timeout steps down (thesis §6.2). */

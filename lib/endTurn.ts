@@ -11,6 +11,7 @@ import * as leader from './leader.ts'
 import {
   continueTransfer,
   stepDownIfDiskStalled,
+  transferIfMachineWaits,
   transferToPriority,
 } from './leadership/transfer.ts'
 import { advanceMembership } from './membership/changes.ts'
@@ -52,6 +53,7 @@ function endLeaderTurn(turn: Turn): Turn {
   ended = leader.ackOwnDisk(ended)
   ended = leader.replicate(ended)
   ended = sendSnapshots(ended)
+  ended = transferIfMachineWaits(ended)
   ended = transferToPriority(ended)
   ended = continueTransfer(ended)
   ended = reads.renewLease(ended)

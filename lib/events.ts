@@ -72,6 +72,12 @@ export type Event =
   | Stamped<ChunkRead>
   /** The disk is full, or has space again. */
   | Stamped<DiskSpace>
+  /** The database of a durable machine waits for something, or goes on. */
+  | {
+      readonly type: 'machineShort'
+      readonly at: Millis
+      readonly lacks: 'space' | 'descriptors' | undefined
+    }
   /** The application names the initial members after the start. */
   | { readonly type: 'bootstrap'; readonly at: Millis; readonly members: InitialMembers }
   /** The application says whether this server is short of memory or of disk space. */

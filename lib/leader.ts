@@ -12,7 +12,14 @@ import { ackedCommitOf, patchProgress, type Progress } from './progress.ts'
 import { reachedByQuorum } from './quorum.ts'
 import { roundTripBound, sampleRoundTrip, timing } from './roundTrips.ts'
 import { awaitsLastTime, stampBefore } from './stamping.ts'
-import { leaderOf, patchLeader, progressOf, type LeaderState, type State } from './state.ts'
+import {
+  lacksSpace,
+  leaderOf,
+  patchLeader,
+  progressOf,
+  type LeaderState,
+  type State,
+} from './state.ts'
 import { isUnchecked } from './state/replay.ts'
 import { answer, send, sendAfterSave, update, write, type Step, type Turn } from './turn.ts'
 import type { Index, NodeId, Term } from './types.ts'
@@ -70,8 +77,8 @@ export function appendProposal(
   leader: LeaderState,
   proposal: Pick<Batch, 'kind' | 'count' | 'bytes'>,
 ): readonly [Turn, ProposalAnswer] {
-  const { log, term, disk } = turn.state
-  if (disk.isFull) return [turn, { type: 'noSpace' }]
+  const { log, term } = turn.state
+  if (lacksSpace(turn.state)) return [turn, { type: 'noSpace' }]
   // A transfer ends when the target has the whole log, so the log must not grow.
   if (leader.transfer !== undefined)
     return [turn, { type: 'notLeader', leader: leader.transfer.to }]

@@ -179,6 +179,7 @@ export const isCaughtUp = ({ catchUp, snapshots, comparison }: State): boolean =
 export const isReady = (state: State): boolean =>
   leaderOf(state) !== undefined &&
   !isLeftBehind(state) &&
+  state.disk.machineLacks === undefined &&
   (isCaughtUp(state) || (state.snapshots.restoring === undefined && isStateless(state)))
 
 /** Runs at the end of every turn: answers confirmed reads whose index is applied. */

@@ -69,6 +69,9 @@ export interface State extends Ballot {
   readonly lastLed: LastLeadership
 }
 
+/** What a server can run out of for a while. */
+export type Resource = 'space' | 'descriptors'
+
 /** What this server knows about its own disk. */
 export interface DiskState {
   /** False until the disk was read. Before that, this server sends nothing and ignores all messages. */
@@ -76,6 +79,8 @@ export interface DiskState {
   /** When the disk was read. This server may have extended a leader's lease shortly before. */
   readonly loadedAt: Millis
   readonly isFull: boolean
+  /** What the database of a durable machine waits for. */
+  readonly machineLacks: Resource | undefined
   /** The leader had committed this entry while the disk was stuck (`stuckDisk.ts`). */
   readonly missedCommit: Index
   /** The last record of the log was torn at the start, and is missing. */
@@ -379,6 +384,7 @@ export const initialState = (config: ProtocolConfig): State => ({
     isLoaded: false,
     loadedAt: 0,
     isFull: false,
+    machineLacks: undefined,
     missedCommit: 0,
     isTorn: false,
     hasWithheldEntries: false,
@@ -510,6 +516,9 @@ export const quorumContact = (state: State, leader: LeaderState): Millis =>
 
 export const progressOf = (leader: LeaderState, id: NodeId): Progress | undefined =>
   leader.progress.find((progress) => progress.id === id)
+
+/** Does the log or the database wait for space? */
+export const lacksSpace = ({ disk }: State): boolean => disk.isFull || disk.machineLacks === 'space'
 
 /** Has the disk taken longer than `diskStall` for a save? */
 export const isStalled = ({ pendingSaves, config }: State, at: Millis): boolean =>

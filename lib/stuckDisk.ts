@@ -15,11 +15,11 @@ const savedIndex = ({ pendingSaves, log }: State): Index => pendingSaves[0]?.aft
 /** Has the cluster committed entries that this server's stuck disk could not take, and still lacks? */
 export const isLeftBehind = (state: State): boolean => savedIndex(state) < state.disk.missedCommit
 
-/** Runs for each heartbeat. Marble tests keep their messages. */
+/** Runs for each heartbeat. Marble tests keep their messages. A machine that waits counts too: this server should not lead. */
 export function reportIfStuck(turn: Turn, leader: NodeId, round: number): Turn {
   const { state, at } = turn
   const isStuck = state.config.isInRealTime === true && (state.disk.isFull || isStalled(state, at))
-  if (!isStuck) return turn
+  if (!isStuck && state.disk.machineLacks === undefined) return turn
   return sendNote(turn, leader, {
     type: 'stuck',
     term: state.term,

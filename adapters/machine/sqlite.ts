@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { ConfigError } from '../../lib/errors.ts'
 import type { DatabasePart } from '../../operators/combine/types.ts'
-import type { DurableMachine } from '../../operators/types/durableMachine.ts'
+import type { DurableHost, DurableMachine } from '../../operators/types/durableMachine.ts'
 import type {
   AnyResult,
   Calls,
@@ -123,9 +123,9 @@ function inTurn<C, R, Q, A>(
 ): SqliteMachine<C, R, Q, A> {
   const inner = { ...machine }
   Object.assign(machine, {
-    open: async () => {
+    open: async (host?: DurableHost) => {
       await closing.get(name)
-      return inner.open()
+      return inner.open(host)
     },
     close: () => {
       const closed = inner.close()

@@ -20,7 +20,7 @@ import type { Index, Millis, NodeId } from '../types.ts'
  * whole log, and tells it to campaign. If the target does not lead within the longest election timeout and the grace, the
  * transfer ends, and the leader goes on.
  *
- * There are four reasons: a caller asks for it, a server with a higher priority keeps up, this server's disk is full, or its
+ * There are four reasons: a caller asks for it, a server with a higher priority keeps up, this server is short of something, or its
  * state differs. A leader whose disk has stalled steps down without waiting.
  */
 
@@ -56,6 +56,21 @@ export function handleDiskSpace(turn: Turn, isFull: boolean): Turn {
   const noted = update(turn, { disk: { isFull } })
   const isUseless = isFull && turn.state.role.type === 'leader'
   return isUseless ? requestTransfer(noted, NO_TICKET, undefined) : noted
+}
+
+/**
+ * Runs at the end of a leader's turn, because a server can also win an election while its machine waits. A peer that has
+ * said at its last heartbeat that it is stuck could do no better.
+ */
+export function transferIfMachineWaits(turn: Turn): Turn {
+  const { role, disk } = turn.state
+  if (disk.machineLacks === undefined || role.type !== 'leader') return turn
+  if (role.transfer !== undefined || role.pendingChange !== undefined) return turn
+  const able = role.progress.filter(({ stuck, round }) => (stuck?.round ?? 0) < round)
+  return transferToAny(
+    turn,
+    able.sort((a, b) => b.match - a.match).map(({ id }) => id),
+  )
 }
 
 /** A leader that a majority contradicts serves no callers, and its snapshots would spread its state. */

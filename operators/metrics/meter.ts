@@ -1,7 +1,7 @@
 import type { Batch } from '../../lib/batch.ts'
 import type { Event } from '../../lib/events.ts'
 import { serversOf } from '../../lib/members.ts'
-import type { State } from '../../lib/state.ts'
+import { lacksSpace, type State } from '../../lib/state.ts'
 import type { Answer, Step } from '../../lib/turn.ts'
 import type { Index, Millis, NodeId } from '../../lib/types.ts'
 import { Fifo } from '../../lib/support/fifo.ts'
@@ -150,7 +150,7 @@ export class Meter {
   read(status: Status, { reads, overloaded }: CallCounts, at: number, now: Millis): Metrics {
     const { id, role, term, leader, commitIndex, appliedIndex, lastIndex } = status
     const { snapshotIndex, members, sessions } = status
-    const isDiskFull = this.#state?.disk.isFull ?? false
+    const isDiskFull = this.#state !== undefined && lacksSpace(this.#state)
     this.#commandTimes.keepOnly(serversOf(members))
     const peers = serversOf(members).flatMap((peer) => (peer === id ? [] : this.#peer(peer, now)))
     return {
@@ -183,7 +183,7 @@ export class Meter {
   }
 
   #spareServers({ id: own, members, full }: Status, peers: readonly PeerMetrics[]): number {
-    const isOwnDiskFull = this.#state?.disk.isFull ?? false
+    const isOwnDiskFull = this.#state !== undefined && lacksSpace(this.#state)
     const timeout = Math.max(CONTACT_TIMEOUT, this.#state?.config.electionTimeoutMax ?? 0)
     return spareServers(members, (id) => {
       const isFull = full.includes(id)

@@ -53,6 +53,23 @@ export interface DurableSnapshot {
   close(): Awaitable<void>
 }
 
+/** Why a machine waits. */
+export interface DurableShortage {
+  readonly lacks: 'space' | 'descriptors'
+  /** The error of the last try. */
+  readonly reason: string
+  /** The command that ran, if one did. */
+  readonly entry?: Index | undefined
+}
+
+/** For a machine that waits during a shortage, instead of throwing. A node always passes it. */
+export interface DurableHost {
+  /** The node is not ready, and hands over its leadership, until a call with `undefined`. */
+  readonly onShortage: (shortage: DurableShortage | undefined) => void
+  /** Aborts when the node stops. A call that waits must then throw. */
+  readonly signal: AbortSignal
+}
+
 /**
  * A state machine that keeps its state in a database of its own. After a restart it continues where the database is.
  *
@@ -100,7 +117,7 @@ export interface DurableMachine<C, R, Q = never, A = never> {
    * Opens or creates the database, and returns all rows in any order. Must refuse a database that is open already. If
    * it fails, the node does not call `close`.
    */
-  open(): Awaitable<readonly DurableRow[]>
+  open(host?: DurableHost): Awaitable<readonly DurableRow[]>
   /**
    * Moves the database aside after `open` has failed with the code `database-damaged`, and returns where it is. The node
    * then opens an empty one, and fills it from the log or from another server.

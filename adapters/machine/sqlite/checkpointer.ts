@@ -1,8 +1,9 @@
 import { Worker } from 'node:worker_threads'
 import { Calls } from './calls.ts'
-import { mayLackDescriptors, withDescriptors } from './descriptors.ts'
 import type { Driver } from './drivers.ts'
 import { messageOf } from './errors.ts'
+import { mayLackDescriptors } from './shortages.ts'
+import type { Waits } from './waits.ts'
 
 /** The frames of the WAL, and how many of them the main file has. Both are -1 while another checkpoint runs. */
 export interface Frames {
@@ -11,7 +12,7 @@ export interface Frames {
 }
 
 type Mode = 'passive' | 'truncate'
-type Thread = Calls<Mode | 'start' | 'close', Frames>
+type Thread = Calls<Mode | 'start' | 'close', Frames | string>
 
 /** A text instead of a file, so that the bundle of an application contains it. */
 const PROGRAM = `
@@ -25,7 +26,7 @@ parentPort.on('message', ([ticket, mode]) => {
     const reply = mode === 'close' ? void database.close() : database.prepare('pragma wal_checkpoint(' + mode + ')').all()[0]
     parentPort.postMessage([ticket, reply])
   } catch (error) {
-    throw new Error('cannot checkpoint ' + workerData.path + ': ' + error.message)
+    parentPort.postMessage([ticket, 'cannot checkpoint ' + workerData.path + ': ' + error.message])
   }
 })`
 
@@ -36,17 +37,19 @@ export class Checkpointer {
   constructor(
     private readonly driver: Driver,
     private readonly path: string,
+    private readonly waits: Waits,
   ) {}
 
-  /** Waits while descriptors are short, unless `signal` ends that. */
+  /** Waits during a shortage, unless `signal` ends that. */
   run(mode: Mode, signal?: AbortSignal): Promise<Frames> {
-    return withDescriptors(async () => {
-      const thread = (this.#thread ??= await this.#start())
-      return thread.call(mode).catch(async (error: unknown) => {
-        if (mayLackDescriptors(error)) await this.close()
-        throw error
-      })
-    }, signal)
+    return this.waits.run(() => this.#checkpoint(mode), { signal })
+  }
+
+  async #checkpoint(mode: Mode): Promise<Frames> {
+    const reply = await (this.#thread ??= await this.#start()).call(mode)
+    if (typeof reply !== 'string') return reply
+    if (mayLackDescriptors(reply)) await this.close()
+    throw new Error(reply)
   }
 
   /** Without descriptors, Node.js and the drivers fail with many errors, such as that of a missing module. */

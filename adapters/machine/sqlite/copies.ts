@@ -7,9 +7,9 @@ import type { DurableSnapshot } from '../../../operators/types/durableMachine.ts
 import { nodeFileSystem, syncDirectory, syncFile } from '../../storage/file/filesystem.ts'
 import { unobserved } from '../../unobserved.ts'
 import { Checkpointer } from './checkpointer.ts'
-import { withDescriptors } from './descriptors.ts'
 import type { Driver } from './drivers.ts'
 import { releaseFiles } from './releaseFiles.ts'
+import type { Waits } from './waits.ts'
 
 /** The first bytes of a file. */
 interface Prefix {
@@ -65,22 +65,22 @@ function readingAhead(size: number, read: Read): Read {
 }
 
 /** Turns the staged snapshot into a durable database. From its last rename on, every start completes the restore. */
-export async function sealStaged(path: string, driver: Driver): Promise<void> {
+export async function sealStaged(path: string, driver: Driver, waits: Waits): Promise<void> {
   const staged = `${path}-staged`
-  const [mainSize, walSize] = await withDescriptors(() => sizesIn(staged))
+  const [mainSize, walSize] = await waits.run(() => sizesIn(staged))
   if (walSize > 0) {
     const range = { start: mainSize, end: mainSize + walSize - 1 }
-    await withDescriptors(() =>
+    await waits.run(() =>
       pipeline(createReadStream(staged, range), createWriteStream(`${staged}-wal`)),
     )
   }
-  await withDescriptors(() => fs.truncate(staged, mainSize))
+  await waits.run(() => fs.truncate(staged, mainSize))
   if (walSize > 0) {
-    const checkpointer = new Checkpointer(driver, staged)
+    const checkpointer = new Checkpointer(driver, staged, waits)
     await checkpointer.run('truncate').finally(() => checkpointer.close())
   }
-  await withDescriptors(() => syncFile(nodeFileSystem, staged))
-  await nodeFileSystem.rename(staged, `${path}-restored`)
+  await waits.run(() => syncFile(nodeFileSystem, staged))
+  await waits.run(() => nodeFileSystem.rename(staged, `${path}-restored`))
 }
 
 async function sizesIn(staged: string): Promise<[main: number, wal: number]> {

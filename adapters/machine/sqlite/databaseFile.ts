@@ -1,6 +1,5 @@
 import { fstatSync, promises as fs } from 'node:fs'
 import { dirname } from 'node:path'
-import { isPromise } from '../../../operators/machines/durable/tasks.ts'
 import type {
   Awaitable,
   DurableRow,
@@ -10,8 +9,7 @@ import type {
 import { nodeFileSystem, syncDirectory } from '../../storage/file/filesystem.ts'
 import { Checkpointer } from './checkpointer.ts'
 import { completeRestore, snapshotOf } from './copies.ts'
-import { withDescriptors } from './descriptors.ts'
-import { readNumber, type Connection, type Driver } from './drivers.ts'
+import type { Connection, Driver } from './drivers.ts'
 import { messageOf } from './errors.ts'
 import { isCorruption } from './faults.ts'
 import { Guard } from './guard.ts'
@@ -28,7 +26,9 @@ import { checkNeedsNoClock } from './parse.ts'
 import { Redo } from './redo.ts'
 import { copyIfSparse, Shrinker, tempStore } from './space.ts'
 import type { ReadonlyDatabase, SqliteOptions } from './types.ts'
+import type { Waits } from './waits.ts'
 import { Wal, WAL_BYTES } from './wal.ts'
+import { frameBytesOf, trimWal, WAL_HEADER_BYTES } from './walFile.ts'
 import { claim, rowsOf, Writer } from './writer.ts'
 
 /** The drivers have different defaults. A commit does not wait for the disk, because the log has its commands. */
@@ -36,9 +36,6 @@ const SETTINGS = `
   pragma busy_timeout = 1000; pragma synchronous = normal; pragma checkpoint_fullfsync = on;
   pragma foreign_keys = on; pragma secure_delete = off; pragma cache_size = -8000;
   pragma wal_autocheckpoint = 0; pragma journal_size_limit = ${WAL_BYTES}`
-
-const WAL_HEADER_BYTES = 32
-const FRAME_HEADER_BYTES = 24
 
 /** The connections to one file, from the start or a restore until the next restore or the stop. */
 export class DatabaseFile<C, R> {
@@ -57,6 +54,7 @@ export class DatabaseFile<C, R> {
     path: string,
     driver: Driver,
     options: SqliteOptions<C, R, never, unknown>,
+    waits: Waits,
   ): Promise<DatabaseFile<C, R>> {
     await completeRestore(path, driver)
     await checkNoDamage(path)
@@ -75,7 +73,7 @@ export class DatabaseFile<C, R> {
       await checkUntouched(path, rowsOf(writing), lastWrite)
       if (await copyIfSparse(writing, path)) {
         opened.pop()!.close()
-        return await DatabaseFile.open(path, driver, options)
+        return await DatabaseFile.open(path, driver, options, waits)
       }
       // A copy by hand may have another journal mode. The first read creates the WAL.
       writing.exec('pragma journal_mode = wal; select 1 from _rxraft limit 0')
@@ -85,8 +83,10 @@ export class DatabaseFile<C, R> {
       reading.exec('pragma query_only = on')
       const walFile = await fs.open(`${path}-wal`, 'r+')
       opened.push(walFile)
+      // The last process may have ended in a transaction that filled the disk.
+      trimWal(walFile.fd, writing)
       await syncDirectory(nodeFileSystem, dirname(path))
-      return new DatabaseFile(path, driver, writing, reading, walFile, options)
+      return new DatabaseFile(path, driver, writing, reading, walFile, options, waits)
     } catch (error) {
       for (const resource of opened.reverse()) await resource.close()
       throw error
@@ -100,13 +100,14 @@ export class DatabaseFile<C, R> {
     private readonly reading: Connection,
     private readonly walFile: fs.FileHandle,
     options: SqliteOptions<C, R, never, unknown>,
+    private readonly waits: Waits,
   ) {
     this.writer = new Writer(writing, path, options, driver)
     this.#reader = new Guard(reading)
     this.#files = new OpenFiles(path)
     this.#shrinker = new Shrinker(writing)
-    this.#redo = new Redo(this.writer)
-    const checkpointer = new Checkpointer(driver, path)
+    this.#redo = new Redo(this.writer, waits, () => this.#rollBack())
+    const checkpointer = new Checkpointer(driver, path, waits)
     this.#wal = new Wal(
       {
         run: (mode) => this.#files.shorten(() => checkpointer.run(mode, this.#closing.signal)),
@@ -118,13 +119,24 @@ export class DatabaseFile<C, R> {
 
   /** Writes at once, or after the end of a checkpoint. A repeated transaction calls `again`. */
   write<T>(work: (writer: Writer<C, R>) => T, again = work): Awaitable<T> {
-    const { pause } = this.#wal
-    const run = () =>
+    return this.#afterPause(() =>
       this.#redo.run(
         () => this.#write(work),
         () => this.#write(again),
-      )
+      ),
+    )
+  }
+
+  #afterPause<T>(run: () => T | Promise<T>): Awaitable<T> {
+    const { pause } = this.#wal
     return pause === undefined ? run() : pause.then(run)
+  }
+
+  /** Gives back the space of a failed transaction: the log needs it, and so does a start that skips the entry. */
+  #rollBack(): void {
+    this.writer.rollbackAfterFault()
+    this.#files.check()
+    this.#files.setWalSize(trimWal(this.walFile.fd, this.writing))
   }
 
   #write<T>(work: (writer: Writer<C, R>) => T): T {
@@ -153,22 +165,30 @@ export class DatabaseFile<C, R> {
   }
 
   commit(rows: readonly DurableWrite[]): Awaitable<void> {
-    const put = this.write((writer) => writer.put(rows))
-    return isPromise(put) ? put.then(() => this.#commit()) : this.#commit()
+    return this.#afterPause(() => this.#redo.commit(() => this.#commit(rows), rows))
   }
 
-  /** Is never repeated, because SQLite can fail after it has committed. */
-  #commit(): void {
-    this.#redo.forget()
+  #commit(rows: readonly DurableWrite[]): void {
     this.#write((writer) => {
       this.#files.check()
-      writer.commit()
-      const hasShrunk = this.#shrinker.step()
+      writer.commit(rows)
+      const hasShrunk = this.#shrink()
       if (writer.schemaWrites !== this.#schemaWrites) this.#reloadSchema()
       const { size } = fstatSync(this.walFile.fd)
       this.#files.setWalSize(size)
       this.#wal.afterCommit(size, hasShrunk)
     })
+  }
+
+  /** Moving pages takes space in the WAL. During a shortage a later commit does it. */
+  #shrink(): boolean {
+    try {
+      return this.#shrinker.step()
+    } catch (error) {
+      if (!this.waits.mayPass(error)) throw error
+      this.#rollBack()
+      return false
+    }
   }
 
   /** A connection prepares statements for the old schema until it has read from the file. */
@@ -198,12 +218,12 @@ export class DatabaseFile<C, R> {
   async snapshot(): Promise<DurableSnapshot> {
     try {
       const { log, checkpointed } = await this.#wal.freeze()
-      const file = (this.#mainFile ??= await withDescriptors(() => fs.open(this.path)))
+      const file = (this.#mainFile ??= await this.waits.run(() => fs.open(this.path)))
       const { size } = await file.stat()
-      const frameBytes = FRAME_HEADER_BYTES + readNumber(this.writing.prepare('pragma page_size'))
+      const frameBytes = frameBytesOf(this.writing)
       // A reader of another program keeps newer frames out of the main file.
       const walSize = log === checkpointed ? 0 : WAL_HEADER_BYTES + log * frameBytes
-      const frozen = await withDescriptors(() => this.#beginRead())
+      const frozen = await this.waits.run(() => this.#beginRead())
       return snapshotOf({ file, size }, { file: this.walFile, size: walSize }, () => {
         frozen.close()
         this.#wal.thaw()

@@ -5,6 +5,7 @@ import type { Ruled } from '../../../operators/support/commandRules.ts'
 import type {
   DurableContext,
   DurableEntry,
+  DurableHost,
   DurableResult,
   DurableRow,
   DurableUpgrade,
@@ -12,7 +13,6 @@ import type {
 import { nodeFileSystem, syncDirectory } from '../../storage/file/filesystem.ts'
 import { sealStaged } from './copies.ts'
 import { DatabaseFile } from './databaseFile.ts'
-import { nowOrWithDescriptors, withDescriptors } from './descriptors.ts'
 import { buildOf } from './drivers.ts'
 import { DatabaseDamaged, messageOf, SqlError } from './errors.ts'
 import { isCorruption } from './faults.ts'
@@ -23,6 +23,7 @@ import type { Located } from './reader.ts'
 import { releaseFiles } from './releaseFiles.ts'
 import { Stage } from './stage.ts'
 import type { ReadonlyDatabase, SqliteOptions } from './types.ts'
+import { Waits } from './waits.ts'
 import type { Writer } from './writer.ts'
 
 /** The machine in the thread of its caller. */
@@ -34,7 +35,8 @@ export function localMachine<C, R, Q, A>(
   const driver = driverFor(given, options.driver)
   const { migrations = [] } = options
   checkMigrations(migrations)
-  const stage = new Stage()
+  let waits = new Waits(given)
+  let stage = new Stage(waits)
   let path = given
   let file: DatabaseFile<C, R> | undefined
   let unlock: (() => void) | undefined
@@ -43,14 +45,9 @@ export function localMachine<C, R, Q, A>(
 
   const current = (): DatabaseFile<C, R> => file ?? refuseClosed(path)
   const openFile = async (): Promise<DurableRow[]> => {
-    file = await DatabaseFile.open(path, driver, options)
-    await recordDriver(given, driver)
-    return file.writer.rows()
-  }
-  const reopenFile = async (): Promise<DurableRow[]> => {
-    file = await withDescriptors(() =>
-      DatabaseFile.open(path, driver, options).catch(async (error: unknown) => {
-        await releaseFiles(driver.name)
+    file = await waits.run(() =>
+      DatabaseFile.open(path, driver, options, waits).catch(async (error: unknown) => {
+        if (waits.mayPass(error)) await releaseFiles(driver.name)
         throw error
       }),
     )
@@ -66,18 +63,25 @@ export function localMachine<C, R, Q, A>(
     unlock = undefined
     await stage.drop().then(closeFile).finally(release)
   }
-  const open = async (): Promise<DurableRow[]> => {
-    path = await preparePath(given)
-    unlock = await lock(path, driver)
-    return openFile().catch(async (error: unknown) => {
+  const open = async (host: DurableHost | undefined): Promise<DurableRow[]> => {
+    const opening = new Waits(given, host)
+    path = await opening.run(() => preparePath(given))
+    unlock = await opening.run(() => lock(path, driver))
+    waits = opening
+    stage = new Stage(waits)
+    try {
+      const rows = await openFile()
+      await waits.run(() => recordDriver(given, driver))
+      return rows
+    } catch (error) {
       await close()
       throw error
-    })
+    }
   }
   const read = <T>(use: (db: ReadonlyDatabase) => T) =>
     exchange === undefined ? current().read(use) : exchange.then(() => current().read(use))
   // An error of a query fails that query, but one of a fingerprint would stop the node.
-  const fingerprint = () => nowOrWithDescriptors(() => read((db) => options.fingerprint!(db)))
+  const fingerprint = () => waits.now(() => read((db) => options.fingerprint!(db)))
 
   return {
     version: migrations.length,
@@ -88,7 +92,8 @@ export function localMachine<C, R, Q, A>(
     changesBeginAtSeal: true,
     location: { path: given, driver: driver.name },
     commitDelay: options.commitDelay ?? 20,
-    open: () => open().catch((cause: unknown) => Promise.reject(openingError(given, cause))),
+    open: (host) =>
+      open(host).catch((cause: unknown) => Promise.reject(openingError(given, cause))),
     discard: () => releaseFiles(driver.name).then(() => discard(path)),
     apply: (entries, context) =>
       current().write(
@@ -106,8 +111,8 @@ export function localMachine<C, R, Q, A>(
     snapshot: () => current().snapshot(),
     stage: (chunk, offset) => stage.add(`${path}-staged`, chunk, offset),
     restore: async () => {
-      await stage.finish().then(() => sealStaged(path, driver))
-      const rows = closeFile().then(reopenFile)
+      await stage.finish().then(() => sealStaged(path, driver, waits))
+      const rows = closeFile().then(openFile)
       exchange = rows
       return rows.finally(() => (exchange = undefined))
     },

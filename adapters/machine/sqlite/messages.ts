@@ -13,6 +13,9 @@ export interface WorkerData {
   readonly path: string | undefined
 }
 
+/** No call has this ticket. The worker thread sends it with each report of a shortage. */
+export const SHORTAGE_TICKET = -1
+
 const codec = structuredCodec()
 
 /** `postMessage` is slower, and would copy all the log's memory behind a binary value. */

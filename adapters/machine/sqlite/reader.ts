@@ -1,5 +1,9 @@
 import { StorageError } from '../../../lib/errors.ts'
-import type { Awaitable, DurableMachine } from '../../../operators/types/durableMachine.ts'
+import type {
+  Awaitable,
+  DurableHost,
+  DurableMachine,
+} from '../../../operators/types/durableMachine.ts'
 import { loadDriver, readNumber, type Connection } from './drivers.ts'
 import { Guard } from './guard.ts'
 import { releaseFiles } from './releaseFiles.ts'
@@ -76,7 +80,7 @@ export function withReader<C, R, Q, A>(machine: Located<C, R, Q, A>): SqliteMach
   }
   return Object.assign(machine, {
     read,
-    open: () => exchange(() => inner.open(), true),
+    open: (host?: DurableHost) => exchange(() => inner.open(host), true),
     restore: () => {
       const restore = () => inner.restore()
       return exchange(reader === undefined ? restore : () => release().then(restore), true)

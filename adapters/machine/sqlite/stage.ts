@@ -1,6 +1,6 @@
 import { promises as fs } from 'node:fs'
 import { unobserved } from '../../unobserved.ts'
-import { withDescriptors } from './descriptors.ts'
+import type { Waits } from './waits.ts'
 
 /** Syncing a whole database at once would delay the log's writes. */
 const SYNC_BYTES = 2 << 20
@@ -17,11 +17,14 @@ export class Stage {
   #start = 0
   #end = 0
   #writing: Promise<void> | undefined
+  #dropping = new AbortController()
+
+  constructor(private readonly waits: Waits) {}
 
   /** The chunk at offset 0 begins the file anew. */
   async add(path: string, chunk: Uint8Array, offset: number): Promise<void> {
     if (offset === 0) await this.drop()
-    this.#file ??= await withDescriptors(() => fs.open(path, offset === 0 ? 'w' : 'r+'))
+    this.#file ??= await this.waits.run(() => fs.open(path, offset === 0 ? 'w' : 'r+'))
     this.#buffers ??= [new Uint8Array(SYNC_BYTES), new Uint8Array(SYNC_BYTES)]
     if (offset !== this.#end) await this.#startWrite(offset)
     for (let at = 0; at < chunk.length;) {
@@ -38,7 +41,8 @@ export class Stage {
     await this.#writing
     const [filled, other] = this.#buffers!
     const bytes = filled.subarray(0, this.#end - this.#start)
-    this.#writing = unobserved(write(this.#file!, bytes, this.#start))
+    const [file, start] = [this.#file!, this.#start]
+    this.#writing = unobserved(this.waits.run(() => write(file, bytes, start), this.#dropping))
     this.#buffers = [other, filled]
     this.#start = this.#end = next
   }
@@ -57,8 +61,10 @@ export class Stage {
   }
 
   /** Closes a file that nobody needs. */
-  drop(): Promise<void> {
-    return this.finish().catch(() => {})
+  async drop(): Promise<void> {
+    this.#dropping.abort()
+    await this.finish().catch(() => {})
+    this.#dropping = new AbortController()
   }
 }
 

@@ -316,6 +316,12 @@ export class Writer<C, R> {
     this.#end()
   }
 
+  /** After a failed write SQLite drops its cache, and counts that as a write of another connection. */
+  rollbackAfterFault(): void {
+    this.rollback()
+    this.#dataVersion = readNumber(this.#sql.dataVersion)
+  }
+
   /** Undoes all since the node's last commit, also the first migrations of a new cluster. */
   abandon(): void {
     this.rollback()

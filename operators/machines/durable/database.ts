@@ -10,7 +10,12 @@ import type { SnapshotChunk } from '../../../lib/turn.ts'
 import type { Index } from '../../../lib/types.ts'
 import { firstChanged } from '../../../lib/entries/upgrades.ts'
 import type { Codec } from '../../codec.ts'
-import type { Awaitable, DurableMachine, DurableRow } from '../../types/durableMachine.ts'
+import type {
+  Awaitable,
+  DurableHost,
+  DurableMachine,
+  DurableRow,
+} from '../../types/durableMachine.ts'
 import { MARKER, matchesMarker } from '../common/marker.ts'
 import { checkVersion, reportFailedUpgrade } from '../common/versions.ts'
 import type { Reporting } from '../../notices/notices.ts'
@@ -52,6 +57,7 @@ export class Database<C> {
     private readonly machine: DurableMachine<C, unknown, never, unknown>,
     private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
     replay: Pick<ReplayCheck, 'check'>,
+    private readonly host: DurableHost,
   ) {
     this.#transactions = new Transactions(machine, settings, this.backlog, replay)
     const { maxAppendBytes, snapshotChunkBytes = Math.min(CHUNK_BYTES, maxAppendBytes) } = settings
@@ -74,7 +80,7 @@ export class Database<C> {
   *open(): Task {
     let rows: readonly DurableRow[] = []
     try {
-      rows = yield* this.#call('open its database', () => this.machine.open())
+      rows = yield* this.#call('open its database', () => this.machine.open(this.host))
       this.#isOpen = true
       this.#load(rows)
     } catch (error) {

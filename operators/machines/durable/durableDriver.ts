@@ -46,6 +46,7 @@ import { freezeDatabase } from './backups.ts'
 import { Database } from './database.ts'
 import { Queries } from './queries.ts'
 import { Receivers } from './receivers.ts'
+import { watchShortages } from './shortages.ts'
 import { runTask, TaskRunner, wait, type Task } from './tasks.ts'
 import type { Obstacle } from './upgrades.ts'
 import { ReplayCheck } from './replayCheck.ts'
@@ -70,6 +71,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     (event) => this.#events.next(event),
     () => this.settings.scheduler.now(),
   )
+  readonly #stopping = new AbortController()
   readonly #opened$ = new AsyncSubject<never>()
   readonly #runner = new TaskRunner(
     () => this.#nextTask(),
@@ -103,7 +105,14 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     private readonly machine: DurableMachine<C, unknown, Q, A>,
     private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
   ) {
-    this.#database = new Database(machine, settings, this.#replay)
+    const { signal } = this.#stopping
+    const onShortage = watchShortages(settings, (lacks) =>
+      this.#events.next({ type: 'machineShort', at: settings.scheduler.now(), lacks }),
+    )
+    this.#database = new Database(machine, settings, this.#replay, {
+      signal,
+      onShortage: (shortage) => void (signal.aborted || onShortage(shortage)),
+    })
     this.#queries = new Queries(machine, new NotConnected(settings.id))
     this.snapshots = snapshots(
       {
@@ -463,6 +472,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   /** The task that runs is finished first, so the machine never closes during a call. */
   #stop(): void {
     this.#stopped = new Stopped('none', this.#failure)
+    this.#stopping.abort()
     this.#pause?.unsubscribe()
     this.#commitTimer?.unsubscribe()
     closing.set(this.machine, this.released)

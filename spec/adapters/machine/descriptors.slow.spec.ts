@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
-import { withDescriptors } from '../../../adapters/machine/sqlite/descriptors.ts'
 import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
+import { Waits } from '../../../adapters/machine/sqlite/waits.ts'
 import { drivers, temporaryPath } from './support.ts'
 
 const PROGRAM = fileURLToPath(new URL('./shortage.js', import.meta.url))
@@ -21,12 +21,14 @@ describe.each(drivers)('a machine with %s', (driver) => {
         updated: [{ n: 1, bytes: 400_000 }],
         fingerprint: 120,
         read: [{ n: 2, bytes: 400_000 }],
+        lacks: 'descriptors',
+        hasStopped: true,
       })
     },
   )
 
   it('does not wait for a file that it cannot open for another reason', async () => {
     const connect = () => loadDriver(driver).connect(`${temporaryPath()}/missing/test.db`)
-    await expect(withDescriptors(connect)).rejects.toThrow(/unable to open/i)
+    await expect(new Waits(temporaryPath()).run(connect)).rejects.toThrow(/unable to open/i)
   })
 })

@@ -17,6 +17,7 @@ import { ConstraintViolated, DatabaseInUse, sqlite, SqlError } from 'rxraft/mach
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type Libsql from 'libsql'
 import { sealStaged } from '../../../adapters/machine/sqlite/copies.ts'
+import { Waits } from '../../../adapters/machine/sqlite/waits.ts'
 import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
 import { WAL_BYTES } from '../../../adapters/machine/sqlite/wal.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -180,7 +181,7 @@ describe.each(drivers)('a database with %s', (driver) => {
     for (const step of ['staged', 'sealed', 'without WAL']) {
       const path = crashImage(target.path)
       writeFileSync(`${path}-staged`, staged)
-      if (step !== 'staged') await sealStaged(path, loadDriver(driver))
+      if (step !== 'staged') await sealStaged(path, loadDriver(driver), new Waits(path))
       if (step === 'without WAL') rmSync(`${path}-wal`)
       expect(await (await opened(driver, path)).ids()).toEqual(step === 'staged' ? [9] : [1])
       expect(readdirSync(dirname(path)).join()).not.toMatch(/staged|restored/)

@@ -49,7 +49,9 @@ const state = 'select n, (select sum(length(cast(v as blob))) from t) as bytes f
 const first = { index: 1, term: 1, seal: 3, stamp: { now: 0, seed: 'ab'.repeat(16) } }
 const outcome = {}
 
-await machine.open()
+const stop = new AbortController()
+let shortage
+await machine.open({ signal: stop.signal, onShortage: (reported) => (shortage = reported) })
 await machine.upgrade(1, first)
 await whileShort(() => machine.upgrade(2, first))
 await machine.commit([])
@@ -82,5 +84,17 @@ await machine.commit([])
 
 await whileShort(() => machine.read(() => {})).catch(() => {})
 outcome.read = await machine.read((db) => db.all(state))
+
+// The node hears of a longer wait, and its stop ends it.
+const stopWhenReported = () => {
+  outcome.lacks ??= shortage?.lacks
+  if (outcome.lacks !== undefined) stop.abort()
+  return false
+}
+shortage = undefined
+outcome.hasStopped = await whileShort(() => apply(LARGE_SORT), stopWhenReported).then(
+  () => false,
+  () => true,
+)
 await machine.close()
 console.log(JSON.stringify(outcome))

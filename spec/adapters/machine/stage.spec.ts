@@ -2,10 +2,12 @@ import { randomBytes } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { Stage } from '../../../adapters/machine/sqlite/stage.ts'
+import { Waits } from '../../../adapters/machine/sqlite/waits.ts'
 import { temporaryPath } from './support.ts'
 
 it('a stage has each chunk as it was at the call, and none of an earlier snapshot', async () => {
-  const [path, stage] = [temporaryPath(), new Stage()]
+  const path = temporaryPath()
+  const stage = new Stage(new Waits(path))
   const chunk = new Uint8Array(1 << 20)
   for (const values of [
     [9, 9, 9, 9, 9, 9],
@@ -21,7 +23,8 @@ it('a stage has each chunk as it was at the call, and none of an earlier snapsho
 })
 
 it('a stage takes chunks of any size, and a chunk that comes again', async () => {
-  const [path, stage] = [temporaryPath(), new Stage()]
+  const path = temporaryPath()
+  const stage = new Stage(new Waits(path))
   const content = randomBytes(9 << 20)
   const parts = [
     [0, 7],
@@ -34,8 +37,15 @@ it('a stage takes chunks of any size, and a chunk that comes again', async () =>
   expect(readFileSync(path).equals(content)).toBe(true)
 })
 
-it.runIf(existsSync('/dev/full'))('a stage reports a failed write at its end', async () => {
-  const stage = new Stage()
-  await stage.add('/dev/full', Uint8Array.of(1), 0)
-  await expect(stage.finish()).rejects.toHaveProperty('code', 'ENOSPC')
-})
+it.runIf(existsSync('/dev/full'))(
+  'a stage waits for space, and reports the failed write when the node stops',
+  async () => {
+    const stop = new AbortController()
+    const stage = new Stage(
+      new Waits(temporaryPath(), { signal: stop.signal, onShortage: () => stop.abort() }),
+    )
+    await stage.add('/dev/full', Uint8Array.of(1), 0)
+    await expect(stage.finish()).rejects.toHaveProperty('code', 'ENOSPC')
+    expect(stop.signal.aborted).toBe(true)
+  },
+)

@@ -5,6 +5,7 @@ import { sqlite, type Migration } from 'rxraft/machine/sqlite'
 import { memory } from 'rxraft/storage/memory'
 import { expect } from 'vitest'
 import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
+import { Waits } from '../../../adapters/machine/sqlite/waits.ts'
 import { drivers, temporaryPath } from '../../adapters/machine/support.ts'
 import { steadyScheduler } from '../../support/steadyScheduler.ts'
 import { copy, gotError, outcomeOf, type Remedy } from '../remedy.ts'
@@ -324,6 +325,34 @@ export const databases: Remedy[] = [
       s.node('a').commits$.subscribe(({ error }) => error && errors.push(error))
       await s.logs('a', 'entry-failed')
       gotError('entry-failed', await s.until(() => errors[0]))
+      expect(await s.apply('a', 12)).toBe(13)
+    },
+  },
+  {
+    title: 'an entry that alone fills the disk is named, and fails with `failEntries`',
+    advice: { 'notice no-space': 'start all servers with the option failEntries: [' },
+    async follow() {
+      const { s, deploy } = await withDatabases()
+      await deploy('a', (path) => {
+        const machine = database(path)
+        let waits: Waits
+        return {
+          ...machine,
+          open(host) {
+            waits = new Waits(path, host)
+            return machine.open(host)
+          },
+          apply: (entries, context) =>
+            waits.run(() => {
+              const entry = entries.find(({ command }) => command === 13)?.index
+              if (entry) throw Object.assign(new Error('database or disk is full'), { entry })
+              return machine.apply(entries, context)
+            }),
+        }
+      })
+      void outcomeOf(() => s.node('a').apply(13))
+      const entry = copy(/failEntries: \[(\d+)\]/, await s.logs('a', 'no-space'))
+      await deploy('a', database, { failEntries: [Number(entry)] })
       expect(await s.apply('a', 12)).toBe(13)
     },
   },

@@ -1,0 +1,97 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { DurableHost, DurableShortage } from '../../../operators/types/durableMachine.ts'
+import { messageOf } from './errors.ts'
+import { lackBehind, mayLackDescriptors } from './shortages.ts'
+
+const FIRST_DELAY_MS = 20
+const MAX_DELAY_MS = 1000
+/** A try can block the thread, so the pause after it is this much longer. */
+const PAUSE_PER_TRY = 3
+/** A shorter wait is not worth a change of the leader. */
+const SILENT_MS = 250
+/** Descriptors can become free between a failure and their count, so one such failure proves nothing. */
+const MAX_UNEXPLAINED = 4
+
+interface Repetition {
+  /** Ends this wait, as the stop of the node ends all. */
+  readonly signal?: AbortSignal | undefined
+  /** Runs right after each failure that may pass. If it throws, the wait ends. */
+  readonly undo?: (error: unknown) => void
+}
+
+/** Repeats the steps of one machine while its server lacks space or descriptors, and tells the node. */
+export class Waits {
+  readonly #shortages = new Map<object, DurableShortage>()
+
+  constructor(
+    private readonly path: string,
+    private readonly host?: DurableHost,
+  ) {}
+
+  /** Runs `work` until it succeeds, or fails for another reason. A wait that is ended throws the last error. */
+  async run<T>(work: () => T | PromiseLike<T>, repetition: Repetition = {}): Promise<T> {
+    try {
+      return await work()
+    } catch (error) {
+      return this.#repeat(error, work, repetition)
+    }
+  }
+
+  /** Like `run`, but without a promise if `work` succeeds. Later tries call `again`. */
+  now<T>(work: () => T | Promise<T>, again = work, repetition: Repetition = {}): T | Promise<T> {
+    try {
+      return work()
+    } catch (error) {
+      if (!this.mayPass(error)) throw error
+      return this.#repeat(error, again, repetition)
+    }
+  }
+
+  mayPass(error: unknown): boolean {
+    return mayLackDescriptors(error) || lackBehind(error, this.path) !== undefined
+  }
+
+  async #repeat<T>(
+    error: unknown,
+    work: () => T | PromiseLike<T>,
+    repetition: Repetition,
+  ): Promise<T> {
+    const signals = [repetition.signal, this.host?.signal]
+    const signal = AbortSignal.any(signals.filter((it) => it !== undefined))
+    const [key, begun] = [{}, performance.now()]
+    let [tried, unexplained] = [begun, 0]
+    try {
+      for (let delay = FIRST_DELAY_MS; ; delay = Math.min(2 * delay, MAX_DELAY_MS)) {
+        const lacks = lackBehind(error, this.path)
+        unexplained = lacks === undefined ? unexplained + 1 : 0
+        if ((lacks === undefined && !mayLackDescriptors(error)) || unexplained > MAX_UNEXPLAINED)
+          throw error
+        repetition.undo?.(error)
+        const now = performance.now()
+        if (lacks !== undefined && now - begun >= SILENT_MS) {
+          const { entry } = error as Pick<DurableShortage, 'entry'>
+          this.#report(key, { lacks, reason: messageOf(error), entry })
+        }
+        await sleep(delay + PAUSE_PER_TRY * (now - tried), undefined, { signal }).catch(() => {
+          throw error
+        })
+        tried = performance.now()
+        try {
+          return await work()
+        } catch (next) {
+          error = next
+        }
+      }
+    } finally {
+      if (this.#shortages.has(key)) this.#report(key, undefined)
+    }
+  }
+
+  /** A checkpoint can wait beside a transaction. The node hears of the one that names an entry. */
+  #report(key: object, shortage: DurableShortage | undefined): void {
+    if (shortage === undefined) this.#shortages.delete(key)
+    else this.#shortages.set(key, shortage)
+    const all = [...this.#shortages.values()]
+    this.host?.onShortage(all.find(({ entry }) => entry !== undefined) ?? all[0])
+  }
+}
