@@ -89,6 +89,7 @@ export const EXCEPTIONS = {
   'coordination/client/timetable.ts': ['Date'],
   // Waits for a real file, also in worker threads, which do not load RxJS.
   'adapters/machine/sqlite/lock.ts': ['setTimeout'],
+  'adapters/machine/sqlite/waits.ts': ['performance', 'setTimeout'],
   // These files copy, compare and encode dates, and read no clock.
   'testing/laws/assertions.ts': ['Date'],
   'operators/machines/reducer/copyState.ts': ['Date'],

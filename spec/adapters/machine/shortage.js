@@ -1,6 +1,8 @@
 // A program that uses a SQLite machine while it has no free descriptor. It prints what each step has led to.
 import { closeSync, openSync } from 'node:fs'
 import { devNull } from 'node:os'
+import { clearInterval, setInterval } from 'node:timers'
+import { URL } from 'node:url'
 import { sqlite } from 'rxraft/machine/sqlite'
 
 const [path, driver, thread] = process.argv.slice(2)
@@ -49,7 +51,7 @@ const state = 'select n, (select sum(length(cast(v as blob))) from t) as bytes f
 const first = { index: 1, term: 1, seal: 3, stamp: { now: 0, seed: 'ab'.repeat(16) } }
 const outcome = {}
 
-const stop = new AbortController()
+const stop = new globalThis.AbortController()
 let shortage
 await machine.open({ signal: stop.signal, onShortage: (reported) => (shortage = reported) })
 await machine.upgrade(1, first)
