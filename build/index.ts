@@ -10,6 +10,7 @@ import {
 } from 'node:fs'
 import { posix } from 'node:path'
 import { build } from 'tsup'
+import { withoutDocComments } from './docComments.ts'
 import { BOTH_FORMATS, LIBRARY, PAGES } from './entries.ts'
 import { licences } from './licences.ts'
 import { withNameableTypes } from './nameableTypes.ts'
@@ -25,8 +26,9 @@ for (const folder of PAGES) {
 }
 await build({ silent: true, ...(!hasTypes && { dts: false }) })
 for (const path of readdirSync('dist', { recursive: true, encoding: 'utf8' })) {
-  if (!path.endsWith('.d.cts')) continue
-  writeFileSync(`dist/${path}`, withNameableTypes(readFileSync(`dist/${path}`, 'utf8')))
+  if (!/\.(d\.cts|c?js)$/.test(path)) continue
+  const rewrite = path.endsWith('.d.cts') ? withNameableTypes : withoutDocComments
+  writeFileSync(`dist/${path}`, rewrite(readFileSync(`dist/${path}`, 'utf8')))
 }
 
 writeFileSync('dist/LICENSES.txt', licences())
