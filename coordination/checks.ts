@@ -56,7 +56,7 @@ const listOf =
   }
 
 /** About 30 years. */
-const MAX_DURATION = 1e12
+export const MAX_DURATION = 1e12
 
 export const duration = (min: number, max = MAX_DURATION): Check =>
   expecting(

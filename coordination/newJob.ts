@@ -13,7 +13,9 @@ function delayUntil(clock: WallClock, { runAt, delay }: JobOptions): number {
   const time = runAt?.getTime?.() ?? NaN
   if (Number.isNaN(time)) throw new ConfigError('runAt', runAt, 'a valid Date')
   if (delay !== undefined) throw new ConfigError('delay', delay, 'left out beside runAt')
-  return Math.max(0, time - clock.wallClock())
+  const ms = Math.max(0, time - clock.wallClock())
+  if (ms > check.MAX_DURATION) throw new ConfigError('runAt', runAt, 'a Date within 31 years')
+  return ms
 }
 
 export function newJob(clock: WallClock, value: unknown, options?: JobOptions): NewJob {

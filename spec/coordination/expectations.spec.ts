@@ -10,6 +10,13 @@ import { createWorld, record } from './world.ts'
 const HOUR = 3_600_000
 
 describe('a job', () => {
+  it('is refused in the name of runAt if that is too far away', async () => {
+    const { a, settle } = createWorld()
+    await expect(settle(a.queue('q').add(1, { runAt: new Date('9999-12-31') }))).rejects.toThrow(
+      /^runAt is .*31 years/,
+    )
+  })
+
   it('counts downtime towards runAt, up to a day for each restart', async () => {
     const { a, on, crash, restart, now, pass, settle } = createWorld()
     await settle(
