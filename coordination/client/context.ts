@@ -8,7 +8,9 @@ export function captureContext(): InContext {
   const hooks = runtime?.getBuiltinModule?.('node:async_hooks')
   if (hooks === undefined) return (call) => call()
   const resource = new hooks.AsyncResource('rxraft')
-  return (call) => resource.runInAsyncScope(call)
+  // Before Node.js 24, `enterWith` writes to the running resource, so each call needs its own.
+  return (call) =>
+    resource.runInAsyncScope(() => new hooks.AsyncResource('rxraft').runInAsyncScope(call))
 }
 
 /** Results arrive in batches, in the context of the first caller or of a socket. This restores the subscriber's own. */

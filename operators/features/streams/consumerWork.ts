@@ -4,6 +4,7 @@ import { ConfigError } from '../../../lib/errors.ts'
 import { messageOf } from '../../../lib/support/messageOf.ts'
 import type { State } from '../../../lib/state.ts'
 import type { Index } from '../../../lib/types.ts'
+import { copyState } from '../../machines/reducer/copyState.ts'
 import type { InContext } from '../../support/asyncContext.ts'
 import type { ConsumeOptions, FollowedCommit } from '../../types/streams.ts'
 import { AttemptLog } from './attempts.ts'
@@ -158,7 +159,7 @@ class TermWork<C> {
     const { running } = this.#source.handlers
     running.add(name)
     try {
-      yield* settled((attempts.inHand = handle(commit)), this.#skipped$)
+      yield* settled(() => (attempts.inHand = handle(forAttempt(commit))), this.#skipped$)
       return true
     } catch (cause) {
       logFailure(consumer, commit.index, cause)
@@ -200,6 +201,15 @@ class TermWork<C> {
     if (!isConfirmed(core.state)) this.#trusted = appliedIndex
     this.#page = nextPage(consumer, this.#pages, position.index, confirmed(core.state))
     this.#offset = 0
+  }
+}
+
+/** A handler may change its commit, and then fail. One that is too deep to copy must not block the consumer. */
+function forAttempt<C>(commit: FollowedCommit<C>): FollowedCommit<C> {
+  try {
+    return copyState(commit)
+  } catch {
+    return commit
   }
 }
 

@@ -90,7 +90,7 @@ class LogFollower<S, C> {
 
   *#emit(event: FollowEvent<S, C>): Sequence {
     const { handle } = this
-    yield* settled(handle(event))
+    yield* settled(() => handle(event))
     this.#position = event.index
     this.output.next(event)
   }

@@ -1,6 +1,6 @@
-import { from, isObservable, NEVER, Observable, takeUntil } from 'rxjs'
+import { EMPTY, from, isObservable, NEVER, Observable, takeUntil } from 'rxjs'
 import { isPromise } from '../../machines/durable/tasks.ts'
-import { captureContext, type InContext } from '../../support/asyncContext.ts'
+import { captureContext, inOwnContext, type InContext } from '../../support/asyncContext.ts'
 
 /** Like an async function. It yields an Observable to wait for its end, so it also runs in virtual time. */
 export type Sequence<T = void> = Generator<Observable<unknown>, T, unknown>
@@ -10,8 +10,11 @@ export function* lastOf<T>(source$: Observable<T>): Sequence<T> {
   return (yield source$) as T
 }
 
-/** Waits for the result of a handler, if that is a promise or an Observable, or until `until$` emits. */
-export function* settled(returned: unknown, until$: Observable<unknown> = NEVER): Sequence {
+/** Calls a handler, and waits for its result, if that is a promise or an Observable, or until `until$` emits. */
+export function* settled(handle: () => unknown, until$: Observable<unknown> = NEVER): Sequence {
+  // A new step has a new context, without what the last handler has entered.
+  yield EMPTY
+  const returned = handle()
   if (isObservable(returned) || isPromise(returned)) yield from(returned).pipe(takeUntil(until$))
 }
 
@@ -41,15 +44,17 @@ export const sequence = <T>(
       advance = how
       if (!isLooping) inContext(loop, undefined)
     }
+    const takeStep = (): void => {
+      const step = advance!()
+      advance = undefined
+      if (step.done === true) subscriber.complete()
+      else if (step.value === EMPTY) advance = () => steps.next()
+      else if (!subscriber.closed) waitFor(step.value)
+    }
     const loop = (): void => {
       isLooping = true
       try {
-        while (advance !== undefined && !subscriber.closed) {
-          const step = advance()
-          advance = undefined
-          if (step.done === true) subscriber.complete()
-          else if (!subscriber.closed) waitFor(step.value)
-        }
+        while (advance !== undefined && !subscriber.closed) inOwnContext(takeStep)
       } catch (error) {
         subscriber.error(error)
       }

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { defer, firstValueFrom, lastValueFrom, Subject, take, tap, type Observable } from 'rxjs'
+import { defer, firstValueFrom, lastValueFrom, of, Subject, take, tap, type Observable } from 'rxjs'
 import { combine, raft } from 'rxraft'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { sqlite } from 'rxraft/machine/sqlite'
@@ -106,4 +106,36 @@ it("a call that times out does so in no other caller's context", async () => {
   await lastValueFrom(late$).catch(String)
   await node.stop()
   expect([...strangers]).toEqual([])
+})
+
+it('a context that a handler enters lasts for its own work, and does not reach the next call', async () => {
+  const { tenant } = witness()
+  const machine = combine({ account, ...coordination }, { main: 'account' })
+  const node = raft({ id: 'a', machine, log: false })
+  node.connect()
+  await node.ready()
+  const queue = coordinate(node).queue('q')
+  const stores = new Set<string>()
+  const enter = (name: string): void => {
+    stores.add(`${name} begins as ${tenant.getStore()}`)
+    tenant.enterWith('ada')
+  }
+  const later = (name: string) =>
+    of(0).pipe(tap(() => stores.add(`${name} ends as ${tenant.getStore()}`)))
+  const users = {
+    follow: (handle: () => unknown) => node.follow({ after: 0 }).run(handle),
+    consume: (handle: () => unknown) => node.consume('mailer', handle),
+    work: (handle: () => unknown) => queue.work(handle),
+  }
+  for (const [name, use] of Object.entries(users)) {
+    for (const handle of [() => enter(name), () => (enter(name), later(name))]) {
+      for (const value of [1, 2]) await Promise.all([node.apply(value), queue.add(value)])
+      const handled$: Observable<unknown> = use(handle)
+      await tenant.run('start', () => lastValueFrom(handled$.pipe(take(2))))
+    }
+  }
+  await node.stop()
+  expect([...stores]).toEqual(
+    Object.keys(users).flatMap((name) => [`${name} begins as start`, `${name} ends as ada`]),
+  )
 })

@@ -6,7 +6,8 @@ import {
   NotLeader,
   type ConsumeOptions,
 } from '../../../../operators/main.ts'
-import { bank, brief, collect, upTo } from './support.ts'
+import { VirtualCluster } from '../../../support/virtualCluster.ts'
+import { account, bank, brief, collect, upTo } from './support.ts'
 
 const SHORT_LOG = { snapshotEntries: 3, snapshotTailBytes: 0 }
 
@@ -162,4 +163,45 @@ it('consume refuses wrong arguments, and a second subscription of a name', () =>
   expect(collect(a.consume('mailer', noop, { after: 1000 }))).toEqual([expect.any(ConfigError)])
   const mailer$ = a.consume('mailer', noop)
   expect([collect(mailer$), collect(mailer$)]).toEqual([[], [expect.any(ConfigError)]])
+})
+
+it('each attempt of a consumer gets the commit as it was, whatever a handler has changed', () => {
+  const servers = new VirtualCluster<number, number[], number[]>()
+  servers.add('a', { members: ['a'], machine: { initial: 0, apply: (n, to) => [n, [...to]] } })
+  servers.start('a')
+  const node = servers.node('a')
+  const seen: unknown[] = []
+  const mail = ({ command, result }: { command: number[]; result: number[] }): void => {
+    if (seen.push([command.pop(), result.pop()]) < 3) throw new Error('the mail server is down')
+  }
+  collect(node.consume('mailer', mail, { results: true }))
+  servers.pass(500)
+  collect(node.propose([1, 2]))
+  servers.pass(2000)
+  expect(seen).toEqual(Array(3).fill([2, 2]))
+})
+
+it('a consumer gets a result that is too deep to copy', () => {
+  const deep = upTo(10_000).reduce<unknown>((inner) => [inner], 0) as number
+  const world = bank({ ids: ['a'], machine: { ...account, apply: (sum) => [sum, deep] } })
+  const sent = mailer(world, noop, { results: true })
+  world.pass()
+  world.write([1])
+  world.pass()
+  expect(sent).toEqual([1])
+})
+
+it('a consumer repeats a commit after an error that cannot be read', () => {
+  const world = bank({ ids: ['a'] })
+  const revoked = Proxy.revocable({}, {})
+  revoked.revoke()
+  const cyclic = new AggregateError([])
+  cyclic.errors.push(cyclic, cyclic)
+  const errors = [revoked.proxy, cyclic]
+  const sent = mailer(world, () => {
+    if (errors.length > 0) throw errors.pop() as Error
+  })
+  world.write([1])
+  world.pass(2000)
+  expect(sent).toEqual([1])
 })
