@@ -102,6 +102,7 @@ export class Link {
   rules = 0
   /** The first commands wait for this. */
   #probed$: Observable<unknown> | undefined
+  #isProbeAnswered = false
   /** The latest refusal, while the machine has not reached the version that brings coordination. */
   #pending: Error | undefined
 
@@ -159,7 +160,8 @@ export class Link {
       return this.#probed$.pipe(
         ms === Infinity ? identity : takeUntil(this.#failIfPending(ms)),
         concatMap(() => {
-          this.#probed$ = undefined
+          // A cluster that had not formed yet still needs its chance before the next command.
+          if (this.#isProbeAnswered) this.#probed$ = undefined
           return this.#propose(
             command,
             Math.max(ms / 2, Math.ceil(deadline - this.scheduler.now())),
@@ -310,6 +312,7 @@ export class Link {
       }),
       map((result) => {
         this.#pending = undefined
+        this.#isProbeAnswered = true
         return this.#noteRules(result)
       }),
     )

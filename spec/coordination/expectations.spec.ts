@@ -258,6 +258,15 @@ it('a new cluster switches its rules without a member that has never run, after 
   expect(await addedAt()).toBeDefined()
 })
 
+it('the first job gets the latest rules, though a worker has waited long for the new cluster', async () => {
+  const { b, heal, pass, settle } = createWorld({ absent: 'abc', isSlow: true })
+  const queue = b.queue('q')
+  record(queue.work(() => 1))
+  pass(6000)
+  heal()
+  expect((await settle(queue.get(await settle(queue.add(1)))))!.addedAt).toBeDefined()
+})
+
 it('add tells that once has swallowed a job, and keeps its order', async () => {
   const { b, settle } = createWorld()
   const [queue, known] = [b.queue('q'), [] as number[]]

@@ -41,7 +41,7 @@ export function createWorld(options: Options = {}, settings: CoordinateOptions =
     })
   }
   members.forEach(servers.start)
-  if (absent !== undefined) servers.partition([[absent]])
+  if (absent !== undefined) servers.partition([...absent].map((id) => [id]))
   onTestFinished(servers.stop)
 
   const on = (id: string, own = settings) => coordinate(servers.node(id), own)
