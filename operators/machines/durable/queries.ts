@@ -1,12 +1,13 @@
 import type { Observer } from 'rxjs'
 import type { Awaitable, DurableMachine } from '../../types/durableMachine.ts'
+import { asAsked } from '../asAsked.ts'
 import type { View } from '../driver.ts'
 import { isPromise, wait, type Task } from './tasks.ts'
 
 /** Gives queries to a durable machine while its database is open. */
 export class Queries<Q, A> {
   /** Queries that wait while the database is opened or replaced, or for a commit. `undefined` at other times. */
-  #waiting: (readonly [Q, Observer<A>])[] | undefined
+  #waiting: (readonly [() => Q, Observer<A>])[] | undefined
   readonly #running = new Set<Observer<A>>()
 
   constructor(
@@ -25,7 +26,7 @@ export class Queries<Q, A> {
 
   submit(query: Q, observer: Observer<A>): void {
     if (this.refusal !== undefined) return observer.error(this.refusal)
-    if (this.#waiting !== undefined) return void this.#waiting.push([query, observer])
+    if (this.#waiting !== undefined) return void this.#waiting.push([asAsked(query), observer])
     const emit = (result: A): void => {
       this.#running.delete(observer)
       observer.next(result)
@@ -78,7 +79,7 @@ export class Queries<Q, A> {
   resume(): void {
     const waiting = this.#waiting ?? []
     this.#waiting = undefined
-    for (const [query, observer] of waiting) this.submit(query, observer)
+    for (const [asked, observer] of waiting) this.submit(asked(), observer)
   }
 
   stop(error: Error): void {

@@ -15,7 +15,7 @@ import type { Deadlines } from '../../support/deadlines.ts'
 import type { StartState } from '../failUnlessStarted.ts'
 import type { MachineDriver } from '../../machines/driver.ts'
 import type { Consistency, RaftNode, ReadCounts } from '../../types/node.ts'
-import { asAsked } from './asAsked.ts'
+import { asAsked } from '../../machines/asAsked.ts'
 import type { IndexReads } from './indexReads.ts'
 import type { QuorumReads, ReadObserver } from './quorumReads.ts'
 
