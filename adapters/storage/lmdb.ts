@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises'
 import type * as Lmdb from 'lmdb'
-import { Observable } from 'rxjs'
+import { Observable, type Subscriber } from 'rxjs'
 import { ConfigError, messageOf } from '../../lib/errors.ts'
 import type { DiskEvent } from '../../lib/storage.ts'
 import type { Storage } from '../../operators/types/adapterTypes.ts'
@@ -8,8 +8,9 @@ import { checkNode } from '../runtime.ts'
 import type { KeyValueStore, StoreWrite } from './custom/keyValueStore.ts'
 import { storageOn } from './custom/storageOn.ts'
 import { nodeFileSystem, syncDirectory } from './file/filesystem.ts'
-import { lockDirectory, type LockOwner } from './file/lockDirectory.ts'
+import { lockDirectory } from './file/lockDirectory.ts'
 import { checkFile } from './lmdb/checkFile.ts'
+import { waitForSpace } from './lmdb/waitForSpace.ts'
 import { isSegment, refuseOtherLog } from './otherLogs.ts'
 import { bookmarkFile } from './bookmarkFile.ts'
 
@@ -23,7 +24,7 @@ type Database = Lmdb.RootDatabase<Uint8Array, string>
  * ```
  *
  * Errors with `DirectoryLocked` if another node or process uses the directory, and with `StorageError` if the database
- * fails or is damaged, if the disk is full, or if the directory has the log of another storage. Throws `ConfigError`.
+ * fails or is damaged, or if the directory has the log of another storage. Waits while the disk is full. Throws `ConfigError`.
  */
 export function lmdb(directory: string): Storage {
   checkNode()
@@ -53,7 +54,7 @@ function loadLibrary(): typeof Lmdb {
 async function open(
   library: typeof Lmdb,
   directory: string,
-  owner: LockOwner,
+  owner: Subscriber<DiskEvent>,
 ): Promise<KeyValueStore> {
   const unlock = await lockDirectory(directory, owner)
   let database: Database | undefined
@@ -79,7 +80,7 @@ async function open(
     return {
       read: (start, end) =>
         opened.getRange({ start, end, inclusiveEnd: true }).map(({ key, value }) => [key, value]),
-      write: (changes) => write(opened, changes),
+      write: waitForSpace(directory, owner, (changes) => write(opened, changes)),
       close,
     }
   } catch (error) {

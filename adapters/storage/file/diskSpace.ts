@@ -1,4 +1,5 @@
 import { firstValueFrom, merge, timer, type Observable } from 'rxjs'
+import type { Notice } from '../../../lib/storage.ts'
 import { isFull } from './filesystem.ts'
 
 /** Delay before a full disk is tried again. */
@@ -36,3 +37,12 @@ export class DiskSpace {
     }
   }
 }
+
+export const spaceNotice = (directory: string, isShort: boolean): Notice => ({
+  type: 'notice',
+  source: 'storage',
+  code: isShort ? 'no-space' : 'space-again',
+  message: isShort
+    ? `the disk of ${directory} is full: new entries wait until there is space`
+    : `the disk of ${directory} has space again`,
+})

@@ -4,7 +4,7 @@ import type { DiskEvent, DiskRequest, Notice, Save } from '../../../lib/storage.
 import type { SnapshotMeta } from '../../../lib/types.ts'
 import type { Storage } from '../../../operators/types/adapterTypes.ts'
 import { waitForDescriptors } from './descriptors.ts'
-import { DiskSpace } from './diskSpace.ts'
+import { DiskSpace, spaceNotice } from './diskSpace.ts'
 import type { FileSystem } from './filesystem.ts'
 import { lockDirectory } from './lock.ts'
 import { makeDirectory, openLog, type OpenLog, type Owner } from './log/open.ts'
@@ -154,15 +154,6 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
     if (this.#isFinished && isIdle) this.#close()
   }
 }
-
-const spaceNotice = (directory: string, isShort: boolean): Notice => ({
-  type: 'notice',
-  source: 'storage',
-  code: isShort ? 'no-space' : 'space-again',
-  message: isShort
-    ? `the disk of ${directory} is full: new entries wait until there is space`
-    : `the disk of ${directory} has space again`,
-})
 
 const descriptorNotice = (directory: string, isWaiting: boolean): Notice => ({
   type: 'notice',
