@@ -17,8 +17,10 @@ export function findUnrestorable(
   path = 'state',
 ): UnrestorableState | undefined {
   if (restore === undefined) {
-    const found = findObject(state, (value) => isCode(value) || losesMethods(value), isSearched)
+    const found = findObject(state, isLost, isSearched)
     if (found === undefined) return undefined
+    const key = symbolKeyOf(found.value)
+    if (key !== undefined) return new UnrestorableState(`${path}${found.path}[${String(key)}]`)
     const className = isCode(found.value) ? undefined : classOf(prototypeOf(found.value)!)
     return new UnrestorableState(path + found.path, className)
   }
@@ -29,6 +31,17 @@ export function findUnrestorable(
     .map(([name, part]) => findUnrestorable(part, stateOf(name, part), `${path}.${name}`))
     .find((error) => error !== undefined)
 }
+
+const isLost = (value: object): boolean =>
+  isCode(value) || losesMethods(value) || symbolKeyOf(value) !== undefined
+
+/** Libraries mark objects with hidden fields, and the runtime its own. Those are no data. */
+const symbolKeyOf = (value: object): symbol | undefined =>
+  isPlainObject(value)
+    ? Object.getOwnPropertySymbols(value).find((key) =>
+        Object.prototype.propertyIsEnumerable.call(value, key),
+      )
+    : undefined
 
 const isCode = (value: unknown): boolean => typeof value === 'function' || typeof value === 'symbol'
 

@@ -49,6 +49,7 @@ it.each([
   ['state.due', { due: (function* () {})() }],
   ['state.format', { count: 0, format: String }],
   ['state.doors[0]', { doors: [Symbol('open')] }],
+  ['state.doors[Symbol(open)]', { doors: { [Symbol('open')]: 1 } }],
   ['state', new (class Map extends Cart {})()],
 ])('the check names the path %s', (path, state) => {
   expect(findUnrestorable({}, state)?.path).toBe(path)
@@ -64,6 +65,7 @@ it('the check accepts built-in values of any realm, cycles, and classes of data 
   const state: unknown[] = [
     runInNewContext(values),
     Object.create(null),
+    Object.defineProperty({}, Symbol('mark'), { value: true }),
     new (class {
       x = 1
     })(),
