@@ -13,8 +13,9 @@ export class LockBusy extends RaftError {
   readonly code = 'lock-busy'
   override readonly retryable = true
 
-  constructor(lock: string, wait: number) {
-    super(`the lock ${JSON.stringify(lock)} was not free within ${wait} ms`)
+  constructor(lock: string, wait: number, isAnswered = true) {
+    const problem = isAnswered ? 'was not free' : 'may be free, but the cluster did not answer'
+    super(`the lock ${JSON.stringify(lock)} ${problem} within ${wait} ms`)
   }
 }
 

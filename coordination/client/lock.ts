@@ -139,7 +139,7 @@ class LockClaim<T> implements ClaimObserver {
     if (this.wait !== Infinity) {
       // One try needs an answer of the cluster, too.
       const limit = this.wait === 0 ? link.timeout : this.wait
-      this.#phase.add(link.scheduler.schedule(this.#onBusy, limit))
+      this.#phase.add(link.scheduler.schedule(() => this.#onBusy(limit), limit))
     }
     this.#acquire()
   }
@@ -240,7 +240,7 @@ class LockClaim<T> implements ClaimObserver {
   }
 
   #awaitGrant(fence: number): void {
-    if (this.wait === 0) return this.#onBusy()
+    if (this.wait === 0) return this.#onBusy(0)
     const { link, session, kind, name } = this.context
     const granted$ = link
       .changes({ type: kind, name })
@@ -260,6 +260,7 @@ class LockClaim<T> implements ClaimObserver {
   }
 
   readonly #fail = (error: unknown): void => this.subscriber.error(error)
-  readonly #onBusy = (): void => this.#fail(new LockBusy(this.context.name, this.wait))
+  readonly #onBusy = (waited: number): void =>
+    this.#fail(new LockBusy(this.context.name, waited, this.#fence !== undefined))
   readonly #onStop = (): void => this.#fail(new Stopped('unknown'))
 }

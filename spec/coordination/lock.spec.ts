@@ -135,6 +135,17 @@ describe('a lock', () => {
     expect(late.starts).toHaveLength(1)
   })
 
+  it('tells a lock that is held from a cluster that does not answer', () => {
+    const { a, work, pass, isolate } = contest('b')
+    const held = record(a.lock('x').hold(work, { wait: 100 }))
+    pass(200)
+    isolate('a')
+    const free = record(a.lock('y').hold(work, { wait: 100 }))
+    pass(200)
+    expect(String(held.error)).toContain('"x" was not free within 100 ms')
+    expect(String(free.error)).toContain('the cluster did not answer within 100 ms')
+  })
+
   it('stops waiting after `wait`, or when the signal aborts', async () => {
     const { a, work, pass, settle } = contest('b')
     const controller = new AbortController()
