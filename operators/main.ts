@@ -27,6 +27,7 @@ export { SessionExpired, type Session } from '../lib/requests/sessions.ts'
 export type { Answer, SnapshotChunk, Step } from '../lib/turn.ts'
 export type {
   Ballot,
+  CommandList,
   Identity,
   Index,
   InitialMembers,
