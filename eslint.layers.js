@@ -93,6 +93,7 @@ export const EXCEPTIONS = {
   // These files copy, compare and encode dates, and read no clock.
   'testing/laws/assertions.ts': ['Date'],
   'operators/machines/reducer/copyState.ts': ['Date'],
+  'operators/machines/asAsked.ts': ['Date'],
   'operators/codec/dates.ts': ['Date'],
   'adapters/net/security/renewal.ts': ['Date'],
   'operators/codec/leaves.ts': ['Date'],
