@@ -34,7 +34,11 @@ export class Run<T> {
   stop(onStopped: OnStopped): void {
     this.#observer = undefined
     if (this.#isStarting) return void (this.#onStopped = onStopped)
-    this.#subscription?.unsubscribe()
+    try {
+      this.#subscription?.unsubscribe()
+    } catch {
+      // Aborted work has no outcome, so a teardown that throws counts no more than a promise that rejects.
+    }
     const work = this.#work
     onStopped(isAsyncGenerator(work) ? work.return(undefined) : this.#promise)
   }

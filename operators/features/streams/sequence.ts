@@ -15,8 +15,26 @@ export function* settled(handle: () => unknown, until$: Observable<unknown> = NE
   // A new step has a new context, without what the last handler has entered.
   yield EMPTY
   const returned = handle()
-  if (isObservable(returned) || isPromise(returned)) yield from(returned).pipe(takeUntil(until$))
+  if (isObservable(returned)) yield abortable(returned).pipe(takeUntil(until$))
+  else if (isPromise(returned)) yield from(returned).pipe(takeUntil(until$))
 }
+
+/** Aborted work has no outcome, so a teardown that throws counts no more than a promise that rejects. */
+const abortable = (work$: Observable<unknown>): Observable<never> =>
+  new Observable((subscriber) => {
+    let hasEnded = false
+    const working = work$.subscribe({
+      error: (error: unknown) => ((hasEnded = true), subscriber.error(error)),
+      complete: () => ((hasEnded = true), subscriber.complete()),
+    })
+    return () => {
+      try {
+        if (!hasEnded) working.unsubscribe()
+      } catch {
+        // The caller goes on to release what the work held.
+      }
+    }
+  })
 
 /**
  * Runs a sequence for each subscriber. It pulls its next step only after the last, and in a loop: `concatMap` would
