@@ -38,13 +38,17 @@ const versionOf = (name: string): string | undefined =>
     .replaceAll('_', '.')
     .replace(/(\.0)+$/, '')
 
-const UNDOING = /[-_](down|undo|rollback|revert)(?=\.sql$)/i
+const UNDOING = /[-_.](down(grade)?|undo|rollback|revert|reverse|backwards?)(?=\.sql$)/i
+const DOING = /[-_.](up(grade)?|do|apply|deploy|migrate|forwards?)(?=\.sql$)/i
 const TOOL_MARKER = /^--\s*(\+goose\s+|migrate:)up\b/im
 
 /** Returns why this file may be no migration at all. `texts` has all files of SQL. */
 export function doubtOfName(name: string, texts: ReadonlyMap<string, string>): string | undefined {
-  const undone = name.replace(UNDOING, '')
-  if (undone !== name && texts.has(undone))
+  const stem = name.replace(UNDOING, '')
+  const undone =
+    stem !== name &&
+    [...texts.keys()].find((other) => other === stem || other.replace(DOING, '') === stem)
+  if (undone)
     return `it may undo ${undone}: end its name with .down.sql, or else give it a number of its own`
   if (/^v?\d/i.test(name)) return undefined
   // These tools never run a file without a number.
