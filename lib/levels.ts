@@ -11,7 +11,7 @@ const LEVELS = {
   // Release 0.3.
   exactSqlRules: 2,
   upgradeRequests: 2,
-  // The next release.
+  // Release 0.4.
   levelInFirstEntry: 3,
   disguisedSqlNames: 3,
   tuningInMigrations: 3,

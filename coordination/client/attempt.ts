@@ -21,7 +21,7 @@ export interface Job<T> extends Held {
   readonly key: string | undefined
   /** 1 at the first start. */
   readonly attempt: number
-  /** An error of this attempt fails the job for good. Absent until every member runs a version after 0.3. */
+  /** An error of this attempt fails the job for good. Absent until every member runs 0.4 or later. */
   readonly isLastAttempt?: boolean
   /** The trace that was stored with the job, if any. */
   readonly trace?: string
