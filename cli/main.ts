@@ -19,6 +19,8 @@ export async function main(args: readonly string[], file: string): Promise<numbe
     process.exit(EXIT_FAILED)
   })
   process.stderr.on('error', () => undefined)
+  // A server listens for `disconnect`, which would keep its process alive after its stop.
+  process.channel?.unref()
   const exitCode = await run(args, processIo, file)
   processIo.sync?.()
   return exitCode

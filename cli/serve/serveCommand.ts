@@ -44,7 +44,5 @@ function stopSignals() {
   // the process during its shutdown.
   const stop$ = new ReplaySubject<unknown>(1)
   merge(stopSignal$, fromEvent(process, 'disconnect')).subscribe(stop$)
-  // A listener for `disconnect` makes the channel keep a stopped server's process alive.
-  process.channel?.unref()
   return stop$
 }

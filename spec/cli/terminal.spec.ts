@@ -100,6 +100,15 @@ describe('parsing what users type', () => {
   })
 })
 
+it('a server in the process of another program leaves its channel to the parent alone', async () => {
+  const unref = vi.spyOn(process.channel!, 'unref')
+  const [peer, http] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`)
+  const places = [`--listen=${peer}`, `--http=${http}`, `--member=a=${peer},http://${http}`]
+  const { err } = await rxraft('serve', '--id=a', '--data=package.json', ...places)
+  expect(err).toContain('stops with exit code')
+  expect(unref).not.toHaveBeenCalled()
+})
+
 it('--version prints the version', async () => {
   const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string }
   expect(await rxraft('--version')).toEqual({ code: 0, out: `${version}\n`, err: '' })
