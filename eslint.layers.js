@@ -35,7 +35,9 @@ const CLIENT_VALUES = [
   ...['./operators/codec/decode.ts', './operators/codec/memory.ts'],
   ...['./lib/support/sequenceMap.ts', './lib/requests/sessionWindow.ts'],
   ...['./operators/support/deadlines.ts', './operators/support/monotonic.ts'],
-  ...['answerOf', 'awaitWatch', 'production'].map((name) => `./operators/support/${name}.ts`),
+  ...['answerOf', 'awaitWatch', 'paceRetries', 'production'].map(
+    (name) => `./operators/support/${name}.ts`,
+  ),
 ]
 
 /** The folders of `lib/` that can wait, and the only files of the protocol and the loop that import them. */

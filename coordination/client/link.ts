@@ -67,6 +67,8 @@ const RETRY_DELAY = 50
 const FULL_RETRY_DELAY = 1000
 /** The same while the cluster waits for the version that brings coordination, as during a deploy. */
 const PENDING_DELAY = 250
+/** Enough for any counted retry, and far too few to fill the stack. */
+const UNPACED_FAILURES = 100
 /** Commands of schedules and workers in flight. Thousands at once would delay renewals and heartbeats. */
 const WINDOW = 128
 /** Topics have no history, and count from here. A client opens watches with an index in bursts that a server can bear. */
@@ -243,6 +245,19 @@ export class Link {
         return isTransient(error) ? timer(RETRY_DELAY, this.scheduler) : throwError(() => error)
       },
     })
+  }
+
+  /** After a stop, a stream can fail at once, each time. Without a pause, `retry()` would then freeze the process. */
+  paceRetries<T>(): MonoTypeOperatorFunction<T> {
+    return (source) => {
+      let failures = 0
+      const attempt$ = source.pipe(tap({ next: () => (failures = 0), error: () => failures++ }))
+      return defer(() =>
+        failures < UNPACED_FAILURES
+          ? attempt$
+          : timer(RETRY_DELAY, this.scheduler).pipe(concatMap(() => attempt$)),
+      )
+    }
   }
 
   /** For the streams of users: completes when the node stops or the client is closed, and emits in their context. */

@@ -83,7 +83,11 @@ export const createLock = (context: LockContext): Lock => ({
     context.checkNames('hold', options)
     check.callable(work, 'work')
     if (wait !== Infinity) check.timerDuration(0)(wait, 'wait')
-    return hold(context, work, wait).pipe(failOnAbort(signal), inSubscriberContext)
+    return hold(context, work, wait).pipe(
+      failOnAbort(signal),
+      context.link.paceRetries(),
+      inSubscriberContext,
+    )
   },
   holder$: holders(context),
 })

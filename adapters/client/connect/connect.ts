@@ -98,7 +98,7 @@ export function createClient<S, C, R, Q, A>(
   const { timeout: defaultTimeout = 10_000, codec = msgpack<C>() } = options
   const queries = request<Q>('question')
   const values = request<unknown>('what')
-  const { router, deadlines } = createRouter(options, values, createParser)
+  const { router, deadlines, scheduler } = createRouter(options, values, createParser)
   const client: Client<C, R, Q, A> = {
     propose: (command, given = {}) => {
       checkNames('client.propose', given, options.strict)
@@ -131,7 +131,7 @@ export function createClient<S, C, R, Q, A>(
       deadlines.stop()
     },
   }
-  return withPromises(client, deadlines, options.strict)
+  return withPromises(client, deadlines, scheduler, options.strict)
 }
 
 /** The default of `project`. */
@@ -216,5 +216,5 @@ function createRouter<S, C, R, Q, A>(
     codecs: { results: results, values },
   })
   router.start()
-  return { router, deadlines }
+  return { router, deadlines, scheduler }
 }

@@ -1,14 +1,20 @@
+import type { SchedulerLike } from 'rxjs'
 import { checkNames } from '../../../operators/options/names.ts'
 import { answerOf, readOf } from '../../../operators/support/answerOf.ts'
 import { AwaitWatch } from '../../../operators/support/awaitWatch.ts'
 import type { Deadlines } from '../../../operators/support/deadlines.ts'
+import { paceRetries } from '../../../operators/support/paceRetries.ts'
 import { isInProduction } from '../../../operators/support/production.ts'
 import type { AwaitableClient, Client } from './typedClient.ts'
 
-/** Adds `client.apply` and `client.read`. In development, warns of a cold call that is awaited. */
+/** Milliseconds between the attempts of a call that keeps failing, as on a closed client. */
+const RETRY_PAUSE = 50
+
+/** Adds `client.apply` and `client.read`, and paces the retries of cold calls. In development, warns of a cold call that is awaited. */
 export function withPromises<C, R, Q, A>(
   client: Client<C, R, Q, A>,
   deadlines: Deadlines,
+  scheduler: SchedulerLike,
   isStrict: boolean | undefined,
 ): Client<C, R, Q, A> & AwaitableClient<C, R, Q, A> {
   const [propose, query] = [client.propose.bind(client), client.query.bind(client)]
@@ -20,13 +26,17 @@ export function withPromises<C, R, Q, A>(
       }, options?.signal),
     read: readOf(query),
   }
-  if (!(isStrict ?? !isInProduction())) return { ...client, ...promises }
+  const paced: Pick<Client<C, R, Q, A>, 'propose' | 'query'> = {
+    propose: (command, options) => paceRetries(propose(command, options), RETRY_PAUSE, scheduler),
+    query: (question, options) => paceRetries(query(question, options), RETRY_PAUSE, scheduler),
+  }
+  if (!(isStrict ?? !isInProduction())) return { ...client, ...promises, ...paced }
   const watch = new AwaitWatch(deadlines, (message) => console.warn(`rxraft: ${message}`))
   return {
     ...client,
     ...promises,
-    propose: watch.watch('client.propose', 'await client.apply() instead', propose),
-    query: watch.watch('client.query', 'await client.read() instead', query),
+    propose: watch.watch('client.propose', 'await client.apply() instead', paced.propose),
+    query: watch.watch('client.query', 'await client.read() instead', paced.query),
     close: () => {
       watch.stop()
       client.close()
