@@ -52,8 +52,9 @@ export default async ({ href, job, port }) => {
     try { port.postMessage({ result }) } catch (error) { port.postMessage({ unfit: String(error) }) }
   } catch (error) {
     port.postMessage({ error: describe(error, 4) })
+  } finally {
+    port.close()
   }
-  port.close()
   // A thread that is dying must not get another job.
   await new Promise(setImmediate)
 }`

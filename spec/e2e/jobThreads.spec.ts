@@ -13,6 +13,7 @@ export default function resize({ value, progress }) {
   if (value === 'crash') return new Promise(() => setImmediate(() => { throw new Error('uncaught') }))
   if (value === 'throw') throw Object.assign(new RangeError('too wide'), { code: 'E_WIDE' })
   if (value === 'final') return import('rxraft/coordination').then(({ JobFailed }) => { throw new JobFailed('no') })
+  if (value === 'getter') throw { get message() { throw new Error('unreadable') } }
   while (value === 'spin');
   return value === 'unfit' ? resize : [isMainThread]
 }`
@@ -30,7 +31,7 @@ const jobs = { missing: await firstValueFrom(queue.work(new URL('./missing.mjs',
 queue.work(new URL('./handler.mjs', import.meta.url)).subscribe()
 await firstValueFrom(queue.watch(spinning).pipe(filter(({ progress }) => progress === 'begun')))
 await queue.remove(spinning)
-for (const value of ['exit', 'crash', 'throw', 'final', 'unfit', 'good']) {
+for (const value of ['exit', 'crash', 'throw', 'getter', 'final', 'unfit', 'good']) {
   const id = await queue.add(value, { attempts: value === 'final' ? 3 : 1 })
   await queue.result(id).catch(() => {})
   jobs[value] = await queue.get(id)
@@ -58,6 +59,7 @@ it('a handler in a thread that spins, exits or crashes ends only its thread', as
     exit: { state: 'failed' },
     crash: { error: 'Error: uncaught' },
     throw: { error: 'RangeError: too wide', failure: { code: 'E_WIDE' } },
+    getter: { error: 'Error: unreadable' },
     final: { state: 'failed', attempt: 1 },
     unfit: { state: 'done' },
     good: { result: [false] },
