@@ -273,7 +273,10 @@ function reportPause<C>({ source, name }: Consumer<C>, index: Index): void {
   source.settings.notices.report('consumer-paused', message)
 }
 
+/** An error can quote a whole request or response. The notice's `cause` keeps all of it. */
+const MAX_QUOTED = 2000
+
 function logFailure<C>({ source, name }: Consumer<C>, index: Index, cause: unknown): void {
-  const message = `the consumer "${name}" failed at entry ${index}, and repeats it until it succeeds: ${messageOf(cause)}`
+  const message = `the consumer "${name}" failed at entry ${index}, and repeats it until it succeeds: ${messageOf(cause).slice(0, MAX_QUOTED)}`
   source.settings.notices.report('consumer-failed', message, cause)
 }

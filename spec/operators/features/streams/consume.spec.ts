@@ -88,6 +88,17 @@ it('a handler that fails gets the same commit again, ever later, and the log say
   )
 })
 
+it('the log quotes only the beginning of a huge error of a handler', () => {
+  const world = bank()
+  mailer(world, () => {
+    throw new Error('x'.repeat(100_000))
+  })
+  world.write([1])
+  world.pass(100)
+  const notice = world.notices.find(({ code }) => code === 'consumer-failed')
+  expect(notice?.message.length).toBeLessThan(3000)
+})
+
 it('a server that joins while the consumer is stuck can take over its work', () => {
   const { a, servers, write, run } = bank({ ...SHORT_LOG, joining: ['d'] })
   collect(a.consume('mailer', ({ command }) => (command > 4 ? NEVER : of(0))))
