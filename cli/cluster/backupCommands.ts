@@ -80,13 +80,14 @@ export const formatSize = ({ keys, bytes }: BackupSize): string =>
   keys === undefined ? formatBytes(bytes) : `${formatKeys(keys)} (${formatBytes(bytes)})`
 
 export function formatBackup(backup: BackupSummary): string {
-  const { cluster, server, index, createdAt, consumers } = backup
+  const { cluster, server, index, createdAt, consumers, waitingAfter } = backup
   const source = cluster === undefined ? `server ${server}` : `cluster "${cluster}"`
+  const misses = waitingAfter === undefined ? 'may miss' : 'misses'
   const warnings = consumers
-    .filter(([, position]) => position < index)
+    .filter(([, position]) => position < (waitingAfter ?? index))
     .map(
       ([name, position]) =>
-        `The consumer "${name}" had not handled the entries after ${position}, and misses them after a restore`,
+        `The consumer "${name}" had not handled the entries ${position + 1} to ${waitingAfter ?? index}, and ${misses} them after a restore`,
     )
   return [`${formatSize(backup)} of ${source} at index ${index}, ${createdAt}`, ...warnings]
     .map((line) => printable(line))

@@ -16,6 +16,7 @@ import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { loadDriver } from '../../adapters/machine/sqlite/drivers.ts'
+import { formatBackup } from '../../cli/cluster/backupCommands.ts'
 import { newPosition } from '../../operators/features/backup/newPosition.ts'
 import { Journal } from '../../operators/machines/durable/journal.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
@@ -168,6 +169,7 @@ it('a consumer that was stuck gets its commits after a restore', async () => {
   expect(await firstValueFrom(node.consume('mailer', () => undefined))).toMatchObject({
     command: 2,
   })
+  expect(formatBackup(await verifyBackup(chunks))).not.toContain('mailer')
 })
 
 it('a backup carries a large backlog in pieces', async () => {
@@ -199,6 +201,11 @@ it('a backup names the commits that it lacks', async () => {
   for await (const chunk of node.backup())
     if (chunks.push(chunk) === 1) await node.stop({ timeout: 1 })
   expect(notices).toContainEqual(expect.stringMatching(/^backup-lacks-commits.*"mailer"/))
+  const { waitingAfter, ...ofEarlierRelease } = await verifyBackup(chunks)
+  expect(formatBackup({ ...ofEarlierRelease, waitingAfter: waitingAfter! })).toMatch(
+    /"mailer".* and misses them/,
+  )
+  expect(formatBackup(ofEarlierRelease)).toMatch(/"mailer".* and may miss them/)
 })
 
 it('a first start that fails after unpacking is repeated, and a newer database is not overwritten', async () => {

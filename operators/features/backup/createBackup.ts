@@ -89,7 +89,11 @@ async function* backup(context: BackupContext, options: BackupOptions): AsyncGen
       createdAt,
     }
     const machine = store ? 'store' : frozen.machine
-    yield writer.header({ ...origin, index, term, machine, machineVersion, ...seals, consumers })
+    const waiting = {
+      consumers,
+      waitingAfter: store ? index : Math.min(index, frozen.waitingAfter),
+    }
+    yield writer.header({ ...origin, index, term, machine, machineVersion, ...seals, ...waiting })
     let busySince = scheduler.now()
     for await (const body of bodiesOf(frozen, facts, options)) {
       yield writer.frame(body)

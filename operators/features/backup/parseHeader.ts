@@ -19,6 +19,7 @@ const FIELDS: { readonly [Name in keyof BackupHeader]?: (value: unknown) => bool
   machineVersion: isCount,
   seal: (value) => value === undefined || isCount(value),
   now: (value) => value === undefined || isCount(value),
+  waitingAfter: (value) => value === undefined || isCount(value),
   server: isName,
   createdAt: isName,
   consumers: (value) => Array.isArray(value) && value.every(isConsumer),

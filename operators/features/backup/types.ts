@@ -9,6 +9,8 @@ export interface BackupHeader extends Position {
   readonly machineVersion: number
   /** The position of each consumer. One below `index` gets its waiting commits after a restore. */
   readonly consumers: readonly (readonly [name: string, position: Index])[]
+  /** The backup has the waiting commits after this entry. Backups of 0.3 and earlier do not say. */
+  readonly waitingAfter?: Index
   /** The level of the cluster: see `node.seal`. Backups of 0.3 and earlier have only the next two fields. */
   readonly seal?: number
   /** The level is at least 1. */
