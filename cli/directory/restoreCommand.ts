@@ -47,6 +47,11 @@ export function addRestoreCommand(program: Command, io: Io): void {
     .option('--json', 'print JSON')
     .action(async (path: string, flags: Flags, command: Command) => {
       const { data } = flags
+      const needsId = (['migrations', 'members'] as const).find((name) => flags[name] !== undefined)
+      if (flags.id === undefined && needsId)
+        command.error(
+          `error: option '--id' is missing: with --${needsId}, name this server, such as --id ${flags.members?.[0] ?? 'a'}`,
+        )
       const restore = flags.migrations === undefined ? fromBackup : fromDatabase
       const restored = await fillDirectory(data, (draft) => restore(path, draft, flags, io)).catch(
         (error: unknown) => {

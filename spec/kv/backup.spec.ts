@@ -122,6 +122,15 @@ describe('rxraft backup and restore', () => {
     expect(await rxraft(...restore, '--migrations', '0')).toMatchObject({ code: 0 })
   })
 
+  it.each([
+    ['--migrations', '0'],
+    ['--members', 'a,b,c'],
+  ])('restore with %s asks for --id', async (...flag) => {
+    expect(await rxraft('restore', saved, '--data', newDirectory(), ...flag)).toMatchObject({
+      err: containing(`option '--id' is missing: with ${flag[0]}, name this server`),
+    })
+  })
+
   it('a backup that breaks off leaves the older file as it is', async () => {
     const server = createServer((_request, response) =>
       response.write(readFileSync(saved).subarray(0, 200), () => response.destroy()),
