@@ -96,7 +96,10 @@ async function readiness({ node, contacts, isStopping }: StatusServices): Promis
     return unavailable('behind', `applied ${appliedIndex} of ${commitIndex} committed entries`)
   }
   if (now.isReady === false)
-    return unavailable('behind', 'the disk is full or hangs, and the cluster goes on without it')
+    return unavailable(
+      'behind',
+      'the disk is full or hangs, or the process lacks file descriptors: its log says which',
+    )
   if (isReady === false) return unavailable('waiting', 'this replica is joining or leaving')
   if (isStopping?.()) return unavailable('waiting', 'this server is stopping')
   return json(200, { ok: true })

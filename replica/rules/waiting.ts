@@ -224,8 +224,8 @@ function forMembers(state: ReplicaState): Waiting | undefined {
   if (!view.isReady)
     return waiting(
       'catching-up',
-      "this replica's disk is full or hangs, and the cluster goes on without it",
-      'Free space, or check the disk',
+      'this replica cannot write: its disk is full or hangs, or it lacks file descriptors',
+      'Its log says which. Free space, check the disk, or raise `ulimit -n`',
     )
   if (saved.isNewcomer) {
     const { unsteady = [] } = latestLead(state) ?? {}

@@ -147,7 +147,7 @@ export const applications: Remedy[] = [
   {
     title: 'a follower is ready when its full disk has room',
     advice: {
-      'http behind': 'the disk is full or hangs',
+      'http behind': ['the disk is full or hangs', 'file descriptors'],
       'headline Working. No server to spare.': 'Make room on it',
       'trouble `/readyz` says `behind`': 'free space',
     },

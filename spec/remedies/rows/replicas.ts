@@ -223,7 +223,7 @@ const rows: Row[] = [
   },
   {
     title: 'a replica whose disk was full is ready when it has space',
-    advice: { 'waiting catching-up': 'Free space' },
+    advice: { 'waiting catching-up': ['Free space', 'ulimit -n'] },
     async follow(fleet) {
       fleet.add(3, { shortcuts: true })
       await fleet.whole()
