@@ -1,4 +1,5 @@
 import { filter, map } from 'rxjs'
+import { ConfigError } from '../../lib/errors.ts'
 import { isDurable } from '../options/checks.ts'
 import { readOf } from '../support/answerOf.ts'
 import type { AwaitableCalls } from '../types/awaitable.ts'
@@ -44,7 +45,7 @@ export type PartOf<M> = IfTyped<
 
 /**
  * Returns `apply`, `read`, `propose`, `query` and the streams of a node for each part of its machine. They add and remove the
- * name of the part, and have its exact types.
+ * name of the part, and have its exact types. Throws `ConfigError`.
  *
  * ```ts
  * const { accounts, flags } = partsOf(node, machine)
@@ -71,12 +72,18 @@ export function partsOf<P extends DatabaseParts>(
 ): { readonly [K in keyof P]: PlainPart<AsReducer<P[K]>> }
 export function partsOf<P extends Parts>(
   node: NodePart<Part>,
-  {
-    parts,
-    main,
-    upgrades,
-  }: { readonly parts: P; readonly main: keyof P | undefined } & Pick<AnyOptions, 'upgrades'>,
+  machine: { readonly parts: P; readonly main: keyof P | undefined } & Pick<AnyOptions, 'upgrades'>,
 ): object {
+  // The errors do not show the arguments, which may hold secrets.
+  if (node?.commits$ === undefined)
+    throw new ConfigError(
+      'node.commits$',
+      undefined,
+      "a node's stream. partsOf takes no client: send pairs [name, value] there",
+    )
+  if (machine?.parts === undefined)
+    throw new ConfigError('machine.parts', undefined, 'set: give partsOf the result of combine()')
+  const { parts, main, upgrades } = machine
   const names = Object.keys(parts)
   const ownerOf = (command: unknown) =>
     (Array.isArray(command) ? names.find((name) => name === command[0]) : undefined) ?? main

@@ -43,6 +43,16 @@ async function restored<S>(
 
 const both = combine({ sum, words })
 
+it('partsOf refuses a client, and a machine without parts', () => {
+  const client = { apply: () => Promise.resolve(), token: 'secret' }
+  const ofClient = () => partsOf(client as never, both)
+  expect(ofClient).toThrow(ConfigError)
+  expect(ofClient).toThrow('partsOf takes no client')
+  expect(ofClient).not.toThrow('secret')
+  for (const machine of [sum, undefined])
+    expect(() => partsOf(started(both), machine as never)).toThrow('the result of combine()')
+})
+
 describe('combine', () => {
   it('each part gets its own commands and queries', async () => {
     const node = started(both)
