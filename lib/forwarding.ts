@@ -10,6 +10,9 @@ import { isStateless } from './witnesses.ts'
  * the oldest one has no reply after two heartbeats, it sends all unanswered batches again.
  */
 
+/** More bytes may need longer than a heartbeat, and copies would clog the link. They wait for the longest election timeout. */
+const LARGE_BYTES = 16 * 1024
+
 /** A caller proposes commands to a server that does not lead. It forwards them to the leader, if it may. */
 export function forwardProposal(turn: Turn, proposal: ProposeEvent): Turn {
   const { config, role } = turn.state
@@ -49,9 +52,12 @@ export function resendForwarded(turn: Turn, leader: NodeId): Turn {
   const oldest = forwarding.waiting[0]
   if (oldest === undefined || forwarding.term !== term) return turn
   if (oldest.sequence !== forwarding.oldestAtHeartbeat) {
-    return update(turn, { forwarding: { ...forwarding, oldestAtHeartbeat: oldest.sequence } })
+    const noted = { ...forwarding, oldestAtHeartbeat: oldest.sequence, quietSince: turn.at }
+    return update(turn, { forwarding: noted })
   }
-  let sent = turn
+  const isLarge = bytesOf(forwarding.waiting) > LARGE_BYTES
+  if (isLarge && turn.at < forwarding.quietSince + config.electionTimeoutMax) return turn
+  let sent = update(turn, { forwarding: { ...forwarding, quietSince: turn.at } })
   let bytes = 0
   for (const batch of forwarding.waiting) {
     sent = sendTo(sent, leader, batch)
@@ -84,9 +90,12 @@ function startTerm(turn: Turn, ticket: number): Turn {
 function isFull({ state: { forwarding, config } }: Turn): boolean {
   const { waiting } = forwarding
   if (waiting.length === 0) return false
-  const bytes = waiting.reduce((sum, batch) => sum + batch.bytes.length, 0)
+  const bytes = bytesOf(waiting)
   return waiting.length >= config.maxInflightMessages || bytes >= config.maxInflightBytes
 }
+
+const bytesOf = (batches: readonly ForwardedBatch[]): number =>
+  batches.reduce((sum, batch) => sum + batch.bytes.length, 0)
 
 function sendTo(turn: Turn, leader: NodeId, batch: ForwardedBatch): Turn {
   const { term, forwarding } = turn.state

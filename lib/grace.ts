@@ -25,8 +25,11 @@ export function noteConnection(turn: Turn, { source, code, peer }: Notice): Turn
 export function graceOfLeader({ role, config, lastContact }: State): Millis {
   const { grace = 0, electionTimeoutMin } = config
   if (role.type !== 'follower' || role.leader === undefined) return 0
+  // The silence begins with the last bytes of a message that is still arriving.
+  const arriving = Math.max(0, (role.arrivingAt ?? lastContact) - lastContact)
   // A restarted leader connects again, and leads no more: only its next message shows that it does.
-  if (role.outage === undefined || lastContact >= role.outage.until) return grace
+  if (role.outage === undefined || lastContact >= role.outage.until) return arriving + grace
   // What has passed of the grace still counts, or all followers of a leader that froze first would campaign at once.
-  return Math.min(grace, Math.max(0, role.outage.since - lastContact - electionTimeoutMin))
+  const passed = role.outage.since - lastContact - arriving - electionTimeoutMin
+  return arriving + Math.min(grace, Math.max(0, passed))
 }

@@ -378,7 +378,7 @@ export function trackUnsentCommit(turn: Turn): Turn {
     : update(turn, { role: patchLeader(role, { commitUnsentSince }) })
 }
 
-function updateProgress(
+export function updateProgress(
   turn: Turn,
   id: NodeId,
   change: (progress: Progress) => Partial<Progress>,

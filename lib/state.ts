@@ -218,6 +218,8 @@ export interface Forwarding {
   readonly waiting: readonly ForwardedBatch[]
   /** The number of the oldest unanswered batch at the last heartbeat. */
   readonly oldestAtHeartbeat: number
+  /** Since when nothing has shown that this batch or its reply is on its way (`slowLinks.ts`). */
+  readonly quietSince: Millis
 }
 
 export interface ForwardedBatch {
@@ -234,6 +236,7 @@ export const NO_FORWARDING: Forwarding = {
   next: 0,
   waiting: [],
   oldestAtHeartbeat: -1,
+  quietSince: 0,
 }
 
 /** Each role has its own state, which ends with the role (`roles.ts`). */
@@ -251,6 +254,8 @@ export interface FollowerState {
   readonly leaderMatch?: Index
   /** The last time without a connection to the leader (`grace.ts`). `until` is `Infinity` while it lasts. */
   readonly outage?: { readonly since: Millis; readonly until: Millis }
+  /** When a message of the leader was last seen to be still arriving (`slowLinks.ts`). */
+  readonly arrivingAt?: Millis
 }
 
 /** Asks whether it would win an election, before it raises the term (thesis §9.6). */

@@ -39,6 +39,8 @@ const unexpected: Receiver = ({ type }) => malformed(`unexpected frame of type $
 export class Connection {
   /** Handles incoming frames. A new receiver gets the next frame. */
   receive: Receiver = unexpected
+  /** Called after each chunk, with whether it has completed a frame. */
+  afterChunk: ((hasFrame: boolean) => void) | undefined
   /** Bytes that have arrived. */
   received = 0
   #written = 0
@@ -134,9 +136,9 @@ export class Connection {
   #read(chunk: Uint8Array): void {
     this.received += chunk.length
     this.#reader.push(chunk)
-    while (this.isOpen) {
+    for (let hasFrame = false; this.isOpen; hasFrame = true) {
       const next = this.#reader.next()
-      if (next === undefined) return
+      if (next === undefined) return this.afterChunk?.(hasFrame)
       const fault = next.type === 'malformed' ? next : this.receive(next)
       if (fault) this.close(new ConnectionFailure('bad-frame', fault.reason))
     }

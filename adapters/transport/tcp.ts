@@ -44,7 +44,8 @@ const PROBE_MS = 500
  *
  * A fault ends only the connection on which it happens, and the peer is dialled again after a delay. Notices
  * report it: `peer-connected`, `peer-disconnected`, `peer-refused`, `peer-unreachable`, `peer-down`, `bad-frame`,
- * `peer-crashed`, `bad-message`, `queue-overflow`, `accept-failed` and `listening`.
+ * `peer-crashed`, `bad-message`, `queue-overflow`, `accept-failed` and `listening`. The notice `peer-sending`
+ * repeats while a message takes long to arrive.
  *
  * Errors with `ListenError` if the server cannot listen, and with the error of its source. When its source
  * completes, it goes on. Unsubscribing closes all connections; the transport can be subscribed to again.
@@ -79,7 +80,7 @@ function run(
     report,
     forget,
     probeTimeout: Math.min(PROBE_MS, helloTimeout / 2),
-    emit: (envelope: Envelope) => subscriber.next(envelope),
+    emit: (event: Envelope | Notice) => subscriber.next(event),
     nextNumber: () => ++opened,
   }
   const error = (cause: unknown): void => subscriber.error(cause)

@@ -46,7 +46,10 @@ export const watchSteps =
         hangs.onState(state)
         if (state.cluster.removedAt === undefined) leaders.onState(state)
         else leaders.stop()
-        for (const event of step.events) if (event.type === 'notice') subscriber.next(event)
+        for (const event of step.events) {
+          // A slow link repeats this one many times a second, and only for the timers.
+          if (event.type === 'notice' && event.code !== 'peer-sending') subscriber.next(event)
+        }
         if (state.cluster.removedAt !== undefined && !isRemoved) {
           isRemoved = true
           report('removed', 'the cluster has removed this server: stop it')

@@ -12,9 +12,11 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import type { Envelope, Message } from '../../../lib/messages.ts'
+import type { Notice } from '../../../lib/storage.ts'
 import type { Identity } from '../../../lib/types.ts'
 import { cacheChecksum } from '../../bytes/checksums.ts'
 import { decode, headLength, bodyLength, validateOutgoing } from '../codec.ts'
+import { watchArrivals } from './arrivals.ts'
 import { decodeIdentity, isSameIdentity } from './clusterIdentity.ts'
 import { CRASH_PING } from './crashes.ts'
 import type { Connection } from '../../net/connection.ts'
@@ -48,7 +50,7 @@ export interface PeerContext {
   readonly probeTimeout: number
   readonly scheduler: SchedulerLike
   readonly report: Report
-  readonly emit: (envelope: Envelope) => void
+  readonly emit: (event: Envelope | Notice) => void
   /** Numbers the connections that this end opens to any peer. Each number is greater than the last. */
   readonly nextNumber: () => number
 }
@@ -166,6 +168,7 @@ export class Peer implements HandshakePeer {
     this.#peerIdentity = undefined
     connection.setFrameLimit(this.context.maxFrameBytes)
     connection.receive = (next) => this.#onFrame(session, next)
+    connection.afterChunk = watchArrivals(() => this.#emitSending(), this.context.scheduler)
     connection.end$.subscribe({
       error: (reason: unknown) => this.#lose(session, reason as ConnectionFailure),
     })
@@ -264,6 +267,17 @@ export class Peer implements HandshakePeer {
    */
   #emitIdentity(): void {
     if (this.isUp && this.#peerIdentity !== undefined) this.#emit(NO_CONTENT)
+  }
+
+  /** Timers depend on this notice, so the limit on the rate of reports must not drop it. */
+  #emitSending(): void {
+    this.context.emit({
+      type: 'notice',
+      source: 'transport',
+      code: 'peer-sending',
+      message: `a message of ${showId(this.id)} is still arriving`,
+      peer: this.id,
+    })
   }
 
   #emit(message: Message): void {

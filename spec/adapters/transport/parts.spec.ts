@@ -1,4 +1,5 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
@@ -169,6 +170,26 @@ const nextAccepted = (): Promise<Socket> =>
     subscribe('net.server.socket', onSocket)
     onTestFinished(() => void unsubscribe('net.server.socket', onSocket))
   })
+
+it('a message that takes long to arrive is reported until it is whole', async () => {
+  const { scheduler, pass } = clock()
+  const accepted = nextAccepted()
+  const { a, b } = await slowReader('new+parts', { scheduler })
+  const receiving = await accepted
+  const bytes = whole(bigAppend(1, 9_000))
+  const reports = []
+  for (let at = 0; at < bytes.length; at += 1_000) {
+    const read = once(receiving, 'data')
+    b.write(bytes.subarray(at, at + 1_000))
+    await read
+    reports.push(
+      a.notices.filter(({ code, peer }) => code === 'peer-sending' && peer === 'b').length,
+    )
+    pass(50)
+  }
+  expect(reports).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 8])
+  expect(a.received).toHaveLength(1)
+})
 
 it('a silent peer that reads slowly stays connected, and one that does not read is disconnected', async () => {
   const { scheduler, pass } = clock()

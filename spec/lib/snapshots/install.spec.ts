@@ -137,6 +137,19 @@ describe('a leader whose log begins behind what a follower needs', () => {
     expect(rounds[0]).toBe(0)
   })
 
+  it('does not repeat a chunk that was slow to arrive, while the follower writes it', () => {
+    const server = sender()
+    server.receive('b', rejected(3, 7))
+    sentBy(server, 'b')
+    for (let i = 0; i < 10; i++) {
+      server.now += 50
+      server.take({ type: 'heartbeatTimeout' })
+      server.receive('b', pulsed(3, 0))
+    }
+    server.receive('b', pulsed(3, server.leader.round))
+    expect(sentBy(server, 'b').filter(({ type }) => type === 'install')).toEqual([])
+  })
+
   it("waits for a chunk's reply, however many heartbeats reads cause meanwhile", () => {
     const server = sender()
     server.receive('b', rejected(3, 7))

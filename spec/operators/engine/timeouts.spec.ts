@@ -1,4 +1,4 @@
-import { concatMap, delay, merge, noop, of, pipe, Subject } from 'rxjs'
+import { concatMap, delay, filter, merge, noop, of, pipe, Subject } from 'rxjs'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { memory } from '../../../adapters/storage/memory.ts'
 import { latency } from '../../../adapters/transport/memory.ts'
@@ -29,6 +29,7 @@ function running({ seed = 1, syncMs = 1, identityMs, roundTripMs = 2, ...options
   )
   const notices$ = new Subject<Notice>()
   const states = new Map<string, State>()
+  const clogged = new Set<string>()
   const slowIdentity = concatMap((request: DiskRequest) =>
     identityMs !== undefined && request.type === 'save' && request.identity?.isConfirmed === true
       ? of(request).pipe(delay(identityMs, clock))
@@ -41,7 +42,8 @@ function running({ seed = 1, syncMs = 1, identityMs, roundTripMs = 2, ...options
       shortcuts: true,
       random: seeded(seed * 7_919 + i),
       storage: pipe(delay(syncMs, clock), slowIdentity, memory()),
-      transport: (outbound$) => merge(servers.join(id)(outbound$), notices$),
+      transport: (outbound$) =>
+        merge(servers.join(id)(outbound$.pipe(filter(() => !clogged.has(id)))), notices$),
       ...options,
     })
     servers.watch(id, (node) => node.tools.steps$).subscribe(({ state }) => states.set(id, state))
@@ -72,6 +74,8 @@ function running({ seed = 1, syncMs = 1, identityMs, roundTripMs = 2, ...options
     firstElection,
     until,
     isolateLeader: () => servers.partition([[leader], others]),
+    /** Nothing of the leader arrives, but it hears the others. */
+    clogLeader: () => clogged.add(leader),
     report: (code: string, peer = leader) =>
       notices$.next({ type: 'notice', source: 'transport', code, message: code, peer }),
     /** Milliseconds until the next leader has committed. */
@@ -124,6 +128,39 @@ describe('a silent leader', () => {
     servers.pass(100)
     isolateLeader()
     expect(gap()).toBeGreaterThanOrEqual(950)
+  })
+})
+
+describe('a leader whose large message is still arriving', () => {
+  it.each<[string, Host]>([
+    ['the defaults', {}],
+    ['an explicit `electionTimeout`', { electionTimeout: [150, 300] }],
+  ])('keeps its followers with %s, and is replaced once the bytes stop', (_, host) => {
+    const codes: string[] = []
+    const { servers, states, leader, term, report, gap, clogLeader } = running({
+      ...host,
+      log: ({ code }) => codes.push(code),
+    })
+    clogLeader()
+    for (let i = 0; i < 40; i++) {
+      report('peer-sending')
+      servers.pass(100)
+      expect([...states.values()].map((it) => [it.term, leaderOf(it)])).toEqual(
+        ids.map(() => [term, leader]),
+      )
+    }
+    expect(codes).not.toContain('peer-sending')
+    expect(gap()).toBeLessThanOrEqual(1_200)
+  })
+
+  it('gets no patience from the bytes of another server', () => {
+    const { servers, states, leader, others, report, isolateLeader } = running()
+    isolateLeader()
+    for (let i = 0; i < 13; i++) {
+      report('peer-sending', 'stranger')
+      servers.pass(100)
+    }
+    expect(others.map((id) => leaderOf(states.get(id)!))).not.toContain(leader)
   })
 })
 
