@@ -150,6 +150,26 @@ describe('lmdb()', () => {
     await expect(use('lmdb', path)).rejects.toThrow(`${join(path, 'data.mdb')} ${problem}`)
   })
 
+  it.each([
+    ['header', 0, 24, 0],
+    ['transaction', 8, 16, 0x7f],
+    ['bounds', 20, 24, 0xff],
+    ['offsets', 24, 88, 0xff],
+    ['entries', 88, Infinity, 0xff],
+  ])(
+    'names a page with overwritten %s, which would kill the process',
+    async (_, from, to, byte) => {
+      const path = await written('lmdb')
+      const data = join(path, 'data.mdb')
+      const bytes = readFileSync(data)
+      const pageSize = bytes.readUInt32LE(48)
+      for (let page = 2 * pageSize; page < bytes.length; page += pageSize)
+        bytes.fill(byte, page + from, page + Math.min(to, pageSize))
+      writeFileSync(data, bytes)
+      await expect(use('lmdb', path)).rejects.toThrow(`${data} has overwritten bytes in page`)
+    },
+  )
+
   it('opens a file that lacks only pages that nothing uses, and refuses it with one page less', async () => {
     const path = directory()
     const many = Array.from({ length: 400 }, (_, i) =>
