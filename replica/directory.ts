@@ -19,6 +19,7 @@ import {
   type Notice,
 } from 'rxraft'
 import { inspect, waitForDirectory } from 'rxraft/storage/file'
+import type { Shortage } from './persist.ts'
 import { firstSaved, parseSaved, type Saved } from './rules/profile.ts'
 
 const FILE = 'replica.json'
@@ -82,7 +83,7 @@ function readSaved(directory: string): Saved | undefined {
 }
 
 /** Replaces the file atomically. It blocks, which happens a few times in the life of a directory. */
-export function writeSaved(directory: string, saved: Saved): void {
+export function writeSaved(directory: string, saved: Saved): Shortage | undefined {
   const path = join(directory, FILE)
   const text = `${JSON.stringify(saved)}\n`
   try {
@@ -93,8 +94,11 @@ export function writeSaved(directory: string, saved: Saved): void {
       renameSync(`${path}.new`, path)
     }
     if (process.platform !== 'win32') sync(directory, 'r')
+    return undefined
   } catch (cause) {
     const { code, syscall } = cause as NodeJS.ErrnoException
+    if (code === 'ENOSPC' || code === 'EDQUOT') return 'space'
+    if (code === 'EMFILE' || code === 'ENFILE') return 'descriptor'
     const remedy =
       syscall === 'fsync' && (code === 'EINVAL' || code === 'ENOTSUP') ? CANNOT_SYNC : ''
     throw new StorageError(`cannot write ${path}: ${messageOf(cause)}${remedy}`, { cause })

@@ -18,14 +18,13 @@ import {
   startWith,
   Subject,
   take,
-  tap,
   timer,
   withLatestFrom,
-  type MonoTypeOperatorFunction,
   type Observable,
 } from 'rxjs'
 import { messageOf, type Notice, type RaftNode } from 'rxraft'
 import { changeNotices } from './notices.ts'
+import { persist, type Save } from './persist.ts'
 import type { Profile, Saved } from './rules/profile.ts'
 import {
   initialState,
@@ -44,8 +43,7 @@ const TICK_MS = 250
 export interface World {
   readonly settings: Settings
   readonly saved: Saved
-  /** Returns when the value is on disk. */
-  readonly save: (saved: Saved) => void
+  readonly save: Save
   readonly lookups$: Observable<ReplicaEvent>
   readonly probe: (address: string, own: Profile) => Observable<Reply>
 }
@@ -102,10 +100,11 @@ function run(
       undefined,
     ),
     filter((state) => state !== undefined),
-    persist(world),
+    persist(world.save),
   )
   return states$.pipe(
-    connect((saved$) => {
+    connect((outputs$) => {
+      const saved$ = outputs$.pipe(filter((output) => 'saved' in output))
       const probes$ = saved$.pipe(
         filter(({ due }) => due.length > 0),
         mergeMap((state) => probeAll(world, state)),
@@ -121,17 +120,9 @@ function run(
         results$.next(result)
         return []
       }
-      return merge(saved$, merge(probes$, actions$).pipe(mergeMap(feedBack)))
+      return merge(outputs$, merge(probes$, actions$).pipe(mergeMap(feedBack)))
     }),
   )
-}
-
-function persist({ save }: World): MonoTypeOperatorFunction<ReplicaState> {
-  let onDisk: Saved | undefined
-  return tap(({ saved }) => {
-    if (saved !== onDisk) save(saved)
-    onDisk = saved
-  })
 }
 
 function probeAll({ probe }: World, state: ReplicaState): Observable<ReplicaEvent> {

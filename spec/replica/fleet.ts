@@ -40,6 +40,8 @@ export interface Host {
   disk: MemoryDisk
   readonly isFull$: Subject<boolean>
   saved: Saved | undefined
+  /** Whether the disk has no space for this value. */
+  refuses?: ((saved: Saved) => boolean) | undefined
   node: ReplicaNode<number, null, null, Writes, Writes> | undefined
   isLeaving: boolean
   /** The latest result of its lookup. */
@@ -198,8 +200,10 @@ export class Fleet {
       },
       saved: host.saved ?? firstSaved(newId(host.name, hex()), false),
       save: (saved) => {
+        if (host.refuses?.(saved)) return 'space'
         host.saved = saved
         if (saved.initialMembers) this.clusters.add(saved.initialMembers.voters.join())
+        return undefined
       },
       lookups$: timer(1 + this.random() * 50, 500, this.clock).pipe(map(lookUp)),
       probe: (to, own) => this.network.probe(host.address, to, own),
