@@ -19,7 +19,7 @@ export class OpenFiles {
       const stats = statsOf(file.path)
       if (stats === undefined || stats.ino !== file.inode || stats.size < file.size) {
         throw new DatabaseInUse(
-          `another program deleted, replaced or cut ${file.path}: start the node again, its log is whole`,
+          `another program deleted, replaced or cut ${file.path}: start the node again with its log`,
         )
       }
       if (this.#shorteners === 0) file.size = stats.size

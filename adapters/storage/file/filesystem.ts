@@ -38,6 +38,8 @@ export interface FileSystem {
   /** Fills `bytes` from `position` on. Resolves with the number of bytes read: fewer at the end of the file. */
   readFull(fd: number, bytes: Uint8Array, position: number): Promise<number>
   size(path: string): Promise<number>
+  /** Whether the system says that there is no such file. Never rejects. */
+  isMissing?(path: string): Promise<boolean>
   /** Bytes that the file system of `path` has left; 0 if that is unknown. */
   freeSpace(path: string): Promise<number>
   open(path: string, flags: number): Promise<number>
@@ -68,6 +70,11 @@ export const nodeFileSystem: FileSystem = {
   read,
   readFull,
   size: async (path) => (await fs.promises.stat(path)).size,
+  isMissing: (path) =>
+    fs.promises.stat(path).then(
+      () => false,
+      (error: unknown) => (error as NodeJS.ErrnoException).code === 'ENOENT',
+    ),
   freeSpace: async (path) => (await diskSpace(path))?.free ?? 0,
   open: (path, flags) =>
     new Promise((resolve, reject) =>

@@ -133,6 +133,25 @@ describe('the file identity', () => {
       reason: 'the file is missing',
     })
   })
+
+  it.skipIf(process.platform === 'win32')(
+    'a save to a deleted log is not acknowledged',
+    async () => {
+      const { path } = await identified()
+      const log = join(path, '00000001.log')
+      const write: typeof nodeFileSystem.write = (fd, bytes, offset, length, position, done) => {
+        if (Buffer.from(bytes).includes('lost')) rmSync(log)
+        nodeFileSystem.write(fd, bytes, offset, length, position, done)
+      }
+      const storage = fileStorage({ ...nodeFileSystem, write }, path, SEGMENT)
+      await expect(
+        saveAll(storage, [save(1, 1, 'a', batch(2, 1, ['lost']))]),
+      ).rejects.toMatchObject({
+        code: 'storage',
+        message: `another program deleted or moved the log ${log}`,
+      })
+    },
+  )
 })
 
 describe('a directory of one server', () => {

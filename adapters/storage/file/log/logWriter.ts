@@ -1,4 +1,4 @@
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { ReplaySubject } from 'rxjs'
 import { StorageError } from '../../../../lib/errors.ts'
 import type { Save } from '../../../../lib/storage.ts'
@@ -43,6 +43,9 @@ const WRITE_BYTES = 4 << 20
 /** From this average size of records on, writing zeros in advance costs more than it saves. */
 const LARGE_RECORD_BYTES = 128 * 1024
 
+/** The writer looks for its file at most this often, so that a busy log pays almost nothing for it. */
+const LOOK_INTERVAL_MS = 100
+
 const hasSkips = ({ batches }: Save): boolean => batches.some(({ kind }) => kind === 'skip')
 
 /** Whether these saves change more files than the current segment's records. */
@@ -65,6 +68,8 @@ export class LogWriter {
 
   readonly #state: LogState
   readonly #directory: string
+  /** A change of the working directory must not look like a deletion. */
+  readonly #absoluteDirectory: string
   #sequence: number
   /** Header of the current segment. */
   #header: SegmentHeader
@@ -76,6 +81,7 @@ export class LogWriter {
   #nextSegment: Promise<number>
   /** Term and vote, as the current segment has them. */
   #savedBallot: Ballot | undefined
+  #lookedAt = -Infinity
   readonly #compactor: SegmentCompactor
   readonly #failures: FailuresFile
 
@@ -89,6 +95,7 @@ export class LogWriter {
     this.#state = log.state
     this.#failures = log.failures
     this.#directory = log.directory
+    this.#absoluteDirectory = resolve(log.directory)
     this.#sequence = log.sequence
     this.#header = decodeHeader(log.content, log.directory)
     this.#fd = log.fd
@@ -137,7 +144,7 @@ export class LogWriter {
   async close(): Promise<void> {
     this.#isStopped = true
     this.#closing$.next(0)
-    if (this.#isWriting) await new Promise<void>((resolve) => (this.#resolveIdle = resolve))
+    if (this.#isWriting) await new Promise<void>((done) => (this.#resolveIdle = done))
     await this.#nextSegment.catch(() => undefined)
     await this.#compactor.close()
     await this.#closeSegment()
@@ -211,7 +218,21 @@ export class LogWriter {
       this.#end += length
       this.#savedBallot = { term, vote }
       this.#buffer.advance(length)
-      this.#onWritten(saves)
+      this.#confirmFile(saves)
+    })
+  }
+
+  /** A write to a deleted file succeeds, but the next start would not find it. */
+  #confirmFile(saves: readonly Save[]): void {
+    const now = performance.now()
+    if (this.files.isMissing === undefined || now - this.#lookedAt < LOOK_INTERVAL_MS) {
+      return this.#onWritten(saves)
+    }
+    this.#lookedAt = now
+    const path = join(this.#absoluteDirectory, segmentName(this.#header.number))
+    void this.files.isMissing(path).then((isMissing) => {
+      if (!isMissing) return this.#onWritten(saves)
+      this.#onWriteFailed(new StorageError(`another program deleted or moved the log ${path}`))
     })
   }
 
