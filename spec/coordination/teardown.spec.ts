@@ -1,4 +1,4 @@
-import { config, map, Observable, takeUntil, timer } from 'rxjs'
+import { concatMap, config, map, Observable, takeUntil, timer } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 import { combine } from 'rxraft'
 import { coordinate, coordination } from 'rxraft/coordination'
@@ -56,7 +56,9 @@ describe('aborted work whose teardown throws', () => {
         servers.node(id).consume('mailer', handle).subscribe({ error: note })
       }
       void coordinate(servers.node('a')).shared('x', 0).set(1)
-      timer(500).subscribe(() => servers.node('a').transfer('b').subscribe())
+      timer(500)
+        .pipe(concatMap(() => servers.node('a').transfer('b')))
+        .subscribe()
     })
     expect(seen).toEqual(['a', 'b'])
   })
