@@ -77,6 +77,8 @@ function tcpOptions(options: NetworkOptions, id: NodeId, listen: string): TcpOpt
   return {
     maxUnknownPeers: MAX_ADDRESSES,
     backoff: [50, 500],
+    // A starved replica must not drop a handshake for which the other end still waits.
+    helloTimeout: 2_000,
     strict,
     ...options.tcp,
     id,

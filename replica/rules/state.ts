@@ -33,6 +33,8 @@ export interface Probe {
   /** The reply, if the lookup has led to that replica. */
   readonly found?: Profile | undefined
   readonly failure?: string | undefined
+  /** How long the latest result took. */
+  readonly took?: Millis
 }
 
 export interface Lookup {

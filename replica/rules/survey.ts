@@ -18,6 +18,10 @@ export const MAX_ADDRESSES = 512
 const periodFor = (addresses: number, isWaiting: boolean): Millis =>
   isWaiting ? Math.max(500, 30 * addresses) : Math.max(3_000, 250 * addresses)
 
+/** Each probe costs both ends a TLS handshake, so on a starved host frequent ones make each other time out. */
+const waitingPeriodFor = (addresses: number, { took = 0 }: Probe): Millis =>
+  Math.min(Math.max(periodFor(addresses, true), 4 * took), periodFor(addresses, false))
+
 const isRecent = ({ now, probes }: ReplicaState, heardAt: Millis): boolean =>
   now - heardAt < periodFor(probes.size, false) + 2_000
 
@@ -86,7 +90,8 @@ export function noteResult(
   if (probe === undefined) return state
   const isFound = probe.isListed || probe.found?.incarnation === profile?.incarnation
   const found = isFound ? profile : undefined
-  const ended: Probe = { ...probe, isOpen: false, id: profile?.id, found, failure }
+  const took = state.now - probe.sentAt
+  const ended: Probe = { ...probe, isOpen: false, id: profile?.id, found, failure, took }
   return { ...state, probes: new Map(state.probes).set(address, ended) }
 }
 
@@ -105,12 +110,13 @@ export function noteOwnAddress(state: ReplicaState, probed: string, reply: Reply
 export function planProbes(state: ReplicaState, isWaiting: boolean): ReplicaState {
   const { now, probes, news } = state
   const targets = state.settings.isAlone ? [] : targetsOf(state)
-  const period = periodFor(targets.length, isWaiting)
+  const periodOf = (probe: Probe): Millis =>
+    isWaiting ? waitingPeriodFor(targets.length, probe) : periodFor(targets.length, false)
   const due = targets.filter((address) => {
     const probe = probes.get(address)
     return (
       probe === undefined ||
-      (!probe.isOpen && (probe.news !== news || now - probe.sentAt >= period))
+      (!probe.isOpen && (probe.news !== news || now - probe.sentAt >= periodOf(probe)))
     )
   })
   if (due.length === 0) return state

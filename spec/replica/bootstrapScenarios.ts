@@ -66,6 +66,33 @@ export const bootstrapScenarios: Scenarios = {
     assert.equal(statusOf(first!).waiting, undefined)
   },
 
+  async 'five on a starved host probe less often, and form one cluster'(fleet) {
+    const { clock, network } = fleet
+    // One processor serves all probes and replies in turn, also those that have timed out.
+    let busyUntil = 0
+    network.delayOf = () => {
+      busyUntil = Math.max(busyUntil, clock.now()) + 25
+      return busyUntil - clock.now()
+    }
+    fleet.add(5)
+    await formsOne(fleet)
+  },
+
+  async 'one that waits probes at the full rate again after slow probes'(fleet) {
+    const { network } = fleet
+    const probesIn = async (ms: number): Promise<number> => {
+      const before = network.probes
+      await fleet.run(ms)
+      return network.probes - before
+    }
+    network.delayOf = () => Infinity
+    fleet.add(1)
+    assert.equal(await probesIn(9_000), 3)
+    mend(fleet)
+    await fleet.run(1_000)
+    assert.equal(await probesIn(3_000), 6)
+  },
+
   async 'a lookup that fails is named'(fleet) {
     fleet.lookup = () => undefined
     const [first] = fleet.add(3)
