@@ -1,4 +1,4 @@
-/** A single server with default options, and readers that begin far behind. */
+/** A single server that keeps its whole log, and readers that begin far behind. */
 import { join } from 'node:path'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
@@ -12,6 +12,8 @@ type Handle = (event: FollowEvent<unknown, number>) => unknown
 
 const BATCH_SIZE = 5_000
 const MEMORY_SAMPLES = 10
+/** A snapshot would drop the start of the log, where each reader begins. */
+const NO_SNAPSHOTS = { snapshotEntries: 100_000_000, snapshotBytes: 2 ** 30 }
 
 const readers = {
   'for await': async (node: Node, count: number, handle: Handle) => {
@@ -75,7 +77,7 @@ function retained(): number {
 
 runWorker(async ({ id, directory }) => {
   const machine = { initial: 0, apply: (sum: number, by: number) => [sum + by, null] as const }
-  const node = raft({ id, machine, storage: file(join(directory, id)) })
+  const node = raft({ id, machine, storage: file(join(directory, id)), ...NO_SNAPSHOTS })
   node.connect()
   await node.ready()
   return {
