@@ -85,7 +85,7 @@ export interface ReplicaOptions<S, C, R, Q = never, A = never> extends Omit<
     boolean | ((node: Pick<ReplicaNode<never, never>, 'leave' | 'stop'>) => PromiseLike<unknown>)
   /** More options for the storage. */
   readonly file?: Omit<FileOptions, 'cluster' | 'server'>
-  /** More options for the transport. */
+  /** More options for the transport. `helloTimeout` is 2,000 here. */
   readonly tcp?: Omit<
     TcpOptions,
     'id' | 'cluster' | 'listen' | 'peers' | 'secret' | 'tls' | 'answerProbe'
