@@ -38,6 +38,7 @@ const apart = specs(
   'fuzz/{frames,segments}{,.slow}',
   'kv/{access/secured,churn,http/admission,overview/elections,overview/streams}',
   'operators/copies',
+  'replica/workingDirectory',
   // These open so many files that their buffers cause hundreds of full garbage collections, which a small heap makes cheap.
   'adapters/storage/file{,.compaction,.crash,.damage,.full}',
   'fuzz/snapshots',

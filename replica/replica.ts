@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
+import { resolve } from 'node:path'
 import { combineLatest, filter, firstValueFrom, of, throwIfEmpty } from 'rxjs'
 import { ConfigError, Stopped, type Transport, type WithTypes } from 'rxraft'
 import { file } from 'rxraft/storage/file'
@@ -37,10 +38,11 @@ export async function replica<S, C, R, Q, A>(
 ): Promise<ReplicaNode<C, R, Q, A, S>> {
   const options = given as ReplicaOptions<S, C, R, Q, A>
   checkOwnOptions(options)
-  await awaitDirectory(options.directory, options.log)
-  const found = await readDirectory(options.directory, options.id)
+  const directory = absolute(options.directory)
+  await awaitDirectory(directory, options.log)
+  const found = await readDirectory(directory, options.id)
   if (options.discover !== undefined) checkFound(options, found)
-  const node = assemble(options, found)
+  const node = assemble(options, directory, found)
   const listening$ = node.trace$.pipe(
     filter((it) => it.type === 'notice' && it.code === 'listening'),
   )
@@ -63,7 +65,7 @@ export function checkReplicaOptions<S, C, R, Q = never, A = never>(
 ): void {
   const options = given as ReplicaOptions<S, C, R, Q, A>
   checkOwnOptions(options)
-  assemble(options, {})
+  assemble(options, options.directory, {})
 }
 
 function checkOwnOptions<S, C, R, Q, A>(options: ReplicaOptions<S, C, R, Q, A>): void {
@@ -73,6 +75,10 @@ function checkOwnOptions<S, C, R, Q, A>(options: ReplicaOptions<S, C, R, Q, A>):
   if (bootstrap !== false) checkCount('bootstrap', bootstrap, MAX_ADDRESSES, ', or false')
   if (typeof name !== 'string') throw new ConfigError('name', name, "a text, such as 'web'")
 }
+
+/** The application may change its working directory later. The storage refuses what is no path. */
+const absolute = (directory: string): string =>
+  typeof directory === 'string' && directory !== '' ? resolve(directory) : directory
 
 function checkFound<S, C, R, Q, A>(options: ReplicaOptions<S, C, R, Q, A>, found: Found): void {
   const { id, bootstrap, directory } = options
@@ -93,17 +99,10 @@ function checkFound<S, C, R, Q, A>(options: ReplicaOptions<S, C, R, Q, A>, found
 
 function assemble<S, C, R, Q, A>(
   options: ReplicaOptions<S, C, R, Q, A>,
+  directory: string,
   found: Found,
 ): ReplicaNode<C, R, Q, A, S> {
-  const {
-    directory,
-    cluster,
-    advertise,
-    machine,
-    voters = 3,
-    bootstrap = voters,
-    strict = false,
-  } = options
+  const { cluster, advertise, machine, voters = 3, bootstrap = voters, strict = false } = options
   const { name = hostname(), wrapTransport = (transport) => transport } = options
   const { saved = firstSaved(options.id ?? newId(name, randomHex()), false) } = found
   const { address, lookups$, probe, createTransport } = createNetwork(options, saved.id)

@@ -10,7 +10,7 @@ const SYNC_MS = 1_000
  * so it survives the end of the process without a sync.
  */
 export function bookmarkFile(
-  directory: string,
+  directory: () => string,
   { suffix = '', syncs = true } = {},
 ): Required<Bookmarked> {
   return {
@@ -18,7 +18,7 @@ export function bookmarkFile(
       // `level()` also runs in browsers, whose bundlers must see no import.
       const runtime = (globalThis as { process?: Partial<NodeJS.Process> }).process
       const fs = runtime?.getBuiltinModule?.('node:fs')
-      return fs && new BookmarkFile(fs, directory, `${directory}/bookmark${suffix}`, syncs)
+      return fs && new BookmarkFile(fs, directory(), `${directory()}/bookmark${suffix}`, syncs)
     },
   }
 }

@@ -1,3 +1,4 @@
+import { defer } from 'rxjs'
 import { ConfigError } from '../../lib/errors.ts'
 import type { Storage } from '../../operators/types/adapterTypes.ts'
 import { checkNode } from '../runtime.ts'
@@ -9,6 +10,7 @@ import {
 } from './file/recoverCluster.ts'
 import { isClusterName } from './file/log/segment.ts'
 import { fileStorage } from './file/storage.ts'
+import { pinDirectory } from './pinDirectory.ts'
 import { checkNames } from '../../operators/options/names.ts'
 import type { StrictOption } from '../../operators/options/optionCheck.ts'
 
@@ -89,7 +91,7 @@ const MAX_SEGMENT = 1 << 30
  *
  * The bytes are documented in docs/reference/file-format.md.
  *
- * @param directory The path, absolute or relative to the working directory.
+ * @param directory The path, absolute or relative to the working directory at the first start.
  */
 export function file(directory: string, options: FileOptions = {}): Storage {
   checkNode()
@@ -121,11 +123,15 @@ export function file(directory: string, options: FileOptions = {}): Storage {
     throw new ConfigError('server', server, "the server's id, such as 'a'")
   }
   const files = unsafeNoFsync ? withoutSync(nodeFileSystem) : nodeFileSystem
-  const storage = fileStorage(files, directory, segmentSize, { cluster, server, keepSegments })
+  const path = pinDirectory(directory)
+  const storage: Storage = (request$) =>
+    defer(() =>
+      fileStorage(files, path(), segmentSize, { cluster, server, keepSegments })(request$),
+    )
   return Object.assign(
     storage,
-    { describe: () => ({ directory }) },
-    bookmarkFile(directory, { syncs: !unsafeNoFsync }),
+    { describe: () => ({ directory: path() }) },
+    bookmarkFile(path, { syncs: !unsafeNoFsync }),
   )
 }
 

@@ -56,10 +56,14 @@ function createStorage(database: LevelDatabase): Storage {
   try {
     const guard = guardDirectory(root.location, database.prefix ?? '')
     const storage = storageOn(async () => guard(await open(database)))
-    if (root.location === undefined) return storage
+    const { location } = root
+    if (location === undefined) return storage
     // LevelDB leaves other files in its directory alone.
     const suffix = encodeURIComponent(database.prefix ?? '')
-    return Object.assign(storage, bookmarkFile(root.location, { suffix }))
+    return Object.assign(
+      storage,
+      bookmarkFile(() => location, { suffix }),
+    )
   } catch (error) {
     // A new database opens itself in a microtask, unless it is closed before.
     if (root.status === 'opening') root.close?.().catch(() => undefined)

@@ -13,6 +13,7 @@ import { checkFile } from './lmdb/checkFile.ts'
 import { waitForSpace } from './lmdb/waitForSpace.ts'
 import { isSegment, refuseOtherLog } from './otherLogs.ts'
 import { bookmarkFile } from './bookmarkFile.ts'
+import { pinDirectory } from './pinDirectory.ts'
 
 type Database = Lmdb.RootDatabase<Uint8Array, string>
 
@@ -32,11 +33,12 @@ export function lmdb(directory: string): Storage {
     throw new ConfigError('directory', directory, 'a path')
   }
   const library = loadLibrary()
+  const path = pinDirectory(directory)
   const storage: Storage = (request$) =>
     new Observable<DiskEvent>((subscriber) =>
-      storageOn(() => open(library, directory, subscriber))(request$).subscribe(subscriber),
+      storageOn(() => open(library, path(), subscriber))(request$).subscribe(subscriber),
     )
-  return Object.assign(storage, bookmarkFile(directory))
+  return Object.assign(storage, bookmarkFile(path))
 }
 
 function loadLibrary(): typeof Lmdb {

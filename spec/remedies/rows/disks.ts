@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { restoreCluster, type CorruptLog } from 'rxraft'
 import { file, type FileOptions } from 'rxraft/storage/file'
@@ -56,6 +56,24 @@ export const disks: Remedy[] = [
       await s.logs('a', 'node-failed')
       await s.stop('a')
       disk.isFaulty = false
+      s.start('a')
+      await s.have(1)
+    },
+  },
+  {
+    title: 'a log that was moved has its data when it is back',
+    advice: { 'error storage': 'move it back and start the server again' },
+    async follow() {
+      const directory = newDirectory()
+      const [log, moved] = [join(directory, '00000001.log'), join(directory, 'moved')]
+      const s = await running('a', on(directory, { segmentSize: 1 << 20 }), true)
+      renameSync(log, moved)
+      const writeUntilFailure = async (): Promise<never> => {
+        for (;;) await s.node('a').apply(0)
+      }
+      await s.fails('storage', writeUntilFailure())
+      await s.stop('a')
+      renameSync(moved, log)
       s.start('a')
       await s.have(1)
     },

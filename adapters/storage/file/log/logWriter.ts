@@ -1,4 +1,4 @@
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { ReplaySubject } from 'rxjs'
 import { StorageError } from '../../../../lib/errors.ts'
 import type { Save } from '../../../../lib/storage.ts'
@@ -68,8 +68,6 @@ export class LogWriter {
 
   readonly #state: LogState
   readonly #directory: string
-  /** A change of the working directory must not look like a deletion. */
-  readonly #absoluteDirectory: string
   #sequence: number
   /** Header of the current segment. */
   #header: SegmentHeader
@@ -95,7 +93,6 @@ export class LogWriter {
     this.#state = log.state
     this.#failures = log.failures
     this.#directory = log.directory
-    this.#absoluteDirectory = resolve(log.directory)
     this.#sequence = log.sequence
     this.#header = decodeHeader(log.content, log.directory)
     this.#fd = log.fd
@@ -229,10 +226,13 @@ export class LogWriter {
       return this.#onWritten(saves)
     }
     this.#lookedAt = now
-    const path = join(this.#absoluteDirectory, segmentName(this.#header.number))
+    const path = join(this.#directory, segmentName(this.#header.number))
     void this.files.isMissing(path).then((isMissing) => {
       if (!isMissing) return this.#onWritten(saves)
-      this.#onWriteFailed(new StorageError(`another program deleted or moved the log ${path}`))
+      const advice = 'move it back and start the server again, or replace the server'
+      this.#onWriteFailed(
+        new StorageError(`another program deleted or moved the log ${path}: ${advice}`),
+      )
     })
   }
 
