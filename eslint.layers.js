@@ -77,7 +77,7 @@ export const EXCEPTIONS = {
   // Servers on other machines watch this file in real time.
   'adapters/storage/file/livenessFile.ts': ['setTimeout', 'setInterval'],
   // Looks for a real file in real time.
-  'adapters/storage/file/log/logWriter.ts': ['performance'],
+  'adapters/storage/missingLog.ts': ['performance'],
   // Syncs a real file in real time.
   'adapters/storage/bookmarkFile.ts': ['setTimeout'],
   // Laws wait for real disks and sockets.

@@ -1,4 +1,5 @@
 import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
 import type * as Lmdb from 'lmdb'
 import { Observable, type Subscriber } from 'rxjs'
 import { ConfigError, messageOf } from '../../lib/errors.ts'
@@ -9,8 +10,9 @@ import type { KeyValueStore, StoreWrite } from './custom/keyValueStore.ts'
 import { storageOn } from './custom/storageOn.ts'
 import { nodeFileSystem, syncDirectory } from './file/filesystem.ts'
 import { lockDirectory } from './file/lockDirectory.ts'
+import { lookForLog } from './missingLog.ts'
 import { checkFile } from './lmdb/checkFile.ts'
-import { waitForSpace } from './lmdb/waitForSpace.ts'
+import { waitForFirstSpace, waitForSpace } from './lmdb/waitForSpace.ts'
 import { isSegment, refuseOtherLog } from './otherLogs.ts'
 import { bookmarkFile } from './bookmarkFile.ts'
 import { pinDirectory } from './pinDirectory.ts'
@@ -68,6 +70,7 @@ async function open(
     if (!names.includes('data.mdb') || names.some(isSegment))
       refuseOtherLog('lmdb', directory, names)
     checkFile(directory)
+    if (!names.includes('lock.mdb')) await waitForFirstSpace(directory, owner)
     const opened: Database = (database = library.open({
       path: directory,
       // By default, a path with a dot names a file.
@@ -79,10 +82,12 @@ async function open(
       eventTurnBatching: false,
     }))
     await syncDirectory(nodeFileSystem, directory)
+    const commit = waitForSpace(directory, owner, (changes) => write(opened, changes))
+    const look = lookForLog(nodeFileSystem)
     return {
       read: (start, end) =>
         opened.getRange({ start, end, inclusiveEnd: true }).map(({ key, value }) => [key, value]),
-      write: waitForSpace(directory, owner, (changes) => write(opened, changes)),
+      write: (changes) => commit(changes).then(() => look(() => join(directory, 'data.mdb'))),
       close,
     }
   } catch (error) {

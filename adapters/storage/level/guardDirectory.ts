@@ -1,6 +1,7 @@
 import type { KeyValueStore } from '../custom/keyValueStore.ts'
 import { damaged, readJson, readRecord, sealJson } from '../custom/records.ts'
 import { STATE } from '../custom/storedLog.ts'
+import { lookForLog } from '../missingLog.ts'
 import { isOfLevel, isSegment, levelMentions, refuseOtherLog } from '../otherLogs.ts'
 
 const WRITES = 'raft/writes'
@@ -45,12 +46,15 @@ export function guardDirectory(directory: string | undefined, prefix: string): G
           'Delete that count only if you have cleared the database on purpose',
       )
     }
+    const current = `${fs.realpathSync(directory)}/CURRENT`
+    const look = lookForLog({ isMissing: (file) => Promise.resolve(!fs.existsSync(file)) })
     const fd = fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_CREAT)
     return {
       ...store,
       async write(changes) {
         await store.write([...changes, [WRITES, sealJson({ writes: ++writes })]])
         fs.writeSync(fd, String(writes).padStart(DIGITS, '0'), 0)
+        await look(() => current)
       },
       close() {
         fs.closeSync(fd)

@@ -15,32 +15,47 @@ const SPARE_BYTES = 256 * 1024
 const FULL: readonly unknown[] =
   process.platform === 'win32' ? [39, 112] : [constants.errno.ENOSPC, constants.errno.EDQUOT]
 
+/** LMDB maps its new lock file into memory. If the disk has no space for that, the system kills the process. */
+export function waitForFirstSpace(directory: string, owner: Subscriber<DiskEvent>): Promise<void> {
+  const space = spaceOf(owner, (isShort) => owner.next(spaceNotice(directory, isShort)))
+  return space.wait(async () => {
+    if (await lacksRoom(directory, [])) throw noSpace(`the disk of ${directory} is full`)
+  })
+}
+
 /** Repeats a commit that a full disk refuses. That is safe, because a failed commit changes no page that is in use. */
 export function waitForSpace(directory: string, owner: Subscriber<DiskEvent>, write: Write): Write {
-  const close$ = new ReplaySubject<void>(1)
-  owner.add(() => close$.next())
-  const space = new DiskSpace(close$, (isShort) => {
+  const space = spaceOf(owner, (isShort) => {
     owner.next(spaceNotice(directory, isShort))
     owner.next({ type: 'space', isShort })
   })
-  const lacksRoom = async (changes: readonly StoreWrite[]): Promise<boolean> => {
-    const bytes = changes.reduce((sum, [, value]) => sum + (value?.length ?? 0), SPARE_BYTES)
-    return ((await diskSpace(directory))?.free ?? Infinity) < bytes
-  }
   return (changes) => {
     let refusal: Error | undefined
     return space.wait(async () => {
       // LMDB prints each failure, so a hopeless attempt is left out.
-      if (refusal !== undefined && (await lacksRoom(changes))) throw refusal
+      if (refusal !== undefined && (await lacksRoom(directory, changes))) throw refusal
       try {
         await write(changes)
       } catch (error) {
         const { code } = error as { code?: unknown }
         // LMDB reports a write that fits only in part as `EIO`.
-        const isCut = code === constants.errno.EIO && (await lacksRoom(changes))
+        const isCut = code === constants.errno.EIO && (await lacksRoom(directory, changes))
         if (!isCut && !FULL.includes(code)) throw error
-        throw (refusal = Object.assign(new Error(messageOf(error)), { code: 'ENOSPC' }))
+        throw (refusal = noSpace(messageOf(error)))
       }
     })
   }
 }
+
+function spaceOf(owner: Subscriber<DiskEvent>, notify: (isShort: boolean) => void): DiskSpace {
+  const close$ = new ReplaySubject<void>(1)
+  owner.add(() => close$.next())
+  return new DiskSpace(close$, notify)
+}
+
+async function lacksRoom(directory: string, changes: readonly StoreWrite[]): Promise<boolean> {
+  const bytes = changes.reduce((sum, [, value]) => sum + (value?.length ?? 0), SPARE_BYTES)
+  return ((await diskSpace(directory))?.free ?? Infinity) < bytes
+}
+
+const noSpace = (message: string): Error => Object.assign(new Error(message), { code: 'ENOSPC' })

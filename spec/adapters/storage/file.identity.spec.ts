@@ -148,7 +148,7 @@ describe('the file identity', () => {
         saveAll(storage, [save(1, 1, 'a', batch(2, 1, ['lost']))]),
       ).rejects.toMatchObject({
         code: 'storage',
-        message: `another program deleted or moved the log ${log}: move it back and start the server again, or replace the server`,
+        message: `another program deleted or moved the log ${log}: move all its files back and start the server again, or replace the server`,
       })
     },
   )

@@ -1,13 +1,13 @@
 import { spawnSync } from 'node:child_process'
-import { rmSync } from 'node:fs'
+import { promises as fs, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ConfigError } from 'rxraft'
 import { file } from 'rxraft/storage/file'
 import { lmdb } from 'rxraft/storage/lmdb'
 import { storageLaws } from 'rxraft/testing'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { startProcess } from '../../../testing/laws/storage/otherProcess.ts'
-import { reopen, save, saveAll } from '../../../testing/laws/storage/run.ts'
+import { reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
 import { temporaryDirectories } from './directories.ts'
 import { storageModule } from './storageModule.ts'
 
@@ -32,6 +32,21 @@ describe('lmdb', () => {
     await saveAll(file(path), [save(1, 4, 'a')])
     await expect(reopen(lmdb(path))).rejects.toThrow('has a log of file()')
     expect((await reopen(file(path))).term).toBe(4)
+  })
+
+  it('creates no database until the disk has space', async () => {
+    const path = directory()
+    const free = await fs.statfs('.')
+    const statfs = vi.spyOn(fs, 'statfs').mockResolvedValue({ ...free, bavail: 0, bfree: 0 })
+    onTestFinished(() => statfs.mockRestore())
+    const node = run(lmdb(path), [save(1, 1, 'a')])
+    await expect.poll(() => node.events).not.toEqual([])
+    expect(node.events).toMatchObject([{ code: 'no-space' }])
+    expect(readdirSync(path).filter((name) => name.endsWith('.mdb'))).toEqual([])
+    statfs.mockRestore()
+    await node.acknowledged(1)
+    node.save$.complete()
+    await node.ended()
   })
 
   it('names the package if it is not installed', async () => {

@@ -16,10 +16,10 @@ import { file } from 'rxraft/storage/file'
 import { level } from 'rxraft/storage/level'
 import { lmdb } from 'rxraft/storage/lmdb'
 import { lastValueFrom, of } from 'rxjs'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { initialConfiguration } from '../../../lib/members.ts'
 import type { Loaded, Save } from '../../../lib/storage.ts'
-import { batch, entriesOf, logAfter, save } from '../../../testing/laws/storage/run.ts'
+import { batch, entriesOf, logAfter, run, save } from '../../../testing/laws/storage/run.ts'
 import { temporaryDirectories } from './directories.ts'
 
 const directory = temporaryDirectories()
@@ -136,6 +136,26 @@ describe.each(NAMES)('the files of %s()', (name) => {
       expect(refusals).toBeGreaterThanOrEqual(6)
     },
   )
+})
+
+describe.skipIf(process.platform === 'win32')('a directory that is deleted in use', () => {
+  function onLevel(path: string): Storage {
+    const database = new ClassicLevel(path)
+    onTestFinished(() => database.close())
+    return level(database)
+  }
+
+  it.each(NAMES)('stops %s(), which would lose its next save', async (name) => {
+    const path = directory()
+    const node = run({ file, lmdb, level: onLevel }[name](path), [save(1, 1, 'a')])
+    await node.acknowledged(1)
+    // A new segment may still be on its way into the directory.
+    rmSync(path, { recursive: true, maxRetries: 5 })
+    const later = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 1_000)
+    onTestFinished(() => later.mockRestore())
+    node.save$.next(save(2, 2, 'a'))
+    await expect(node.acknowledged(2)).rejects.toThrow('another program deleted or moved the log')
+  })
 })
 
 describe('lmdb()', () => {

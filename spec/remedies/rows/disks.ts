@@ -62,7 +62,7 @@ export const disks: Remedy[] = [
   },
   {
     title: 'a log that was moved has its data when it is back',
-    advice: { 'error storage': 'move it back and start the server again' },
+    advice: { 'error storage': 'move all its files back and start the server again' },
     async follow() {
       const directory = newDirectory()
       const [log, moved] = [join(directory, '00000001.log'), join(directory, 'moved')]

@@ -11,6 +11,7 @@ import { DiskSpace } from '../diskSpace.ts'
 import type { FailuresFile } from '../failures.ts'
 import { isFull, type FileSystem } from '../filesystem.ts'
 import { writeIdentity } from '../identity.ts'
+import { lookForLog } from '../../missingLog.ts'
 import type { OpenLog } from './open.ts'
 import { PageWriter } from './pageWriter.ts'
 import { bodyLength, encodeRecord, MAX_BODY, recordLength } from './record.ts'
@@ -42,9 +43,6 @@ const WRITE_BYTES = 4 << 20
 
 /** From this average size of records on, writing zeros in advance costs more than it saves. */
 const LARGE_RECORD_BYTES = 128 * 1024
-
-/** The writer looks for its file at most this often, so that a busy log pays almost nothing for it. */
-const LOOK_INTERVAL_MS = 100
 
 const hasSkips = ({ batches }: Save): boolean => batches.some(({ kind }) => kind === 'skip')
 
@@ -79,7 +77,7 @@ export class LogWriter {
   #nextSegment: Promise<number>
   /** Term and vote, as the current segment has them. */
   #savedBallot: Ballot | undefined
-  #lookedAt = -Infinity
+  readonly #lookForLog: ReturnType<typeof lookForLog>
   readonly #compactor: SegmentCompactor
   readonly #failures: FailuresFile
 
@@ -93,6 +91,7 @@ export class LogWriter {
     this.#state = log.state
     this.#failures = log.failures
     this.#directory = log.directory
+    this.#lookForLog = lookForLog(files)
     this.#sequence = log.sequence
     this.#header = decodeHeader(log.content, log.directory)
     this.#fd = log.fd
@@ -219,21 +218,13 @@ export class LogWriter {
     })
   }
 
-  /** A write to a deleted file succeeds, but the next start would not find it. */
   #confirmFile(saves: readonly Save[]): void {
-    const now = performance.now()
-    if (this.files.isMissing === undefined || now - this.#lookedAt < LOOK_INTERVAL_MS) {
-      return this.#onWritten(saves)
-    }
-    this.#lookedAt = now
-    const path = join(this.#directory, segmentName(this.#header.number))
-    void this.files.isMissing(path).then((isMissing) => {
-      if (!isMissing) return this.#onWritten(saves)
-      const advice = 'move it back and start the server again, or replace the server'
-      this.#onWriteFailed(
-        new StorageError(`another program deleted or moved the log ${path}: ${advice}`),
-      )
-    })
+    const look = this.#lookForLog(() => join(this.#directory, segmentName(this.#header.number)))
+    if (look === undefined) return this.#onWritten(saves)
+    look.then(
+      () => this.#onWritten(saves),
+      (error: unknown) => this.#onWriteFailed(error),
+    )
   }
 
   /** Btrfs and similar file systems need space even to overwrite. Only this error can be retried. */
