@@ -1,19 +1,21 @@
+import { promises as fs, statfsSync } from 'node:fs'
 import { constants } from 'node:os'
 import { Observable, type Subscriber } from 'rxjs'
-import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { waitForSpace } from '../../../adapters/storage/lmdb/waitForSpace.ts'
 import type { DiskEvent } from '../../../lib/storage.ts'
 
-const disk = vi.hoisted(() => ({ free: 0 }))
-vi.mock('../../../adapters/storage/file/freeSpace.ts', () => ({
-  diskSpace: () => Promise.resolve(disk),
-}))
+const disk = { free: 0 }
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
 /** A commit whose first attempt fails with this number. */
 function commit(code: number, free: number) {
   disk.free = free
+  const statfs = vi
+    .spyOn(fs, 'statfs')
+    .mockImplementation(() => Promise.resolve({ ...statfsSync('.'), bavail: disk.free }))
+  onTestFinished(() => statfs.mockRestore())
   const events: unknown[] = []
   let owner!: Subscriber<DiskEvent>
   new Observable<DiskEvent>((subscriber) => void (owner = subscriber)).subscribe((event) =>
