@@ -48,7 +48,7 @@ it.each(
     upgrade: (node) => node.promises.upgrade(),
     seal: (node) => node.promises.seal(3),
     verify: (node) => node.promises.verify(),
-    repair: (node) => node.promises.repair(),
+    repair: (node) => node.promises.repair({ from: 'b' }),
     resumeConsumer: (node) => node.promises.resumeConsumer('mail'),
     forgetConsumer: (node) => node.promises.forgetConsumer('mail'),
     select: (node) => lastValueFrom(node.select((state) => state)),
