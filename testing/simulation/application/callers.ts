@@ -1,4 +1,4 @@
-import { noop } from 'rxjs'
+import { finalize, noop } from 'rxjs'
 import { CommandFailed, RaftError } from '../../../lib/errors.ts'
 import type { Session } from '../../../lib/requests/sessions.ts'
 import type { Index, Millis } from '../../../lib/types.ts'
@@ -20,6 +20,8 @@ export class Callers {
   readonly #history: { readonly at: Millis; readonly index: Index }[] = []
   /** The orders that a server has refused without an effect. */
   readonly #refused = new Set<number>()
+  /** The commands that have neither a result nor an error yet. */
+  readonly #open = new Set<{ readonly at: Running }>()
   #session: Session | undefined
 
   constructor(
@@ -42,6 +44,13 @@ export class Callers {
     stage.repeat(1.3 * pause, () => stage.atAny((at) => this.#read(at)))
     if (stage.settings.snapshotTailBytes > LONG_ORDER_BYTES)
       stage.at(stage.leader, (at) => this.#writeLongOrder(at))
+  }
+
+  /** Names a member at which a command still waits. A crash takes the callers of a server with it. */
+  missing(): string | undefined {
+    const { stage } = this
+    const call = [...this.#open].find(({ at }) => stage.isUp(at) && stage.memberIds.includes(at.id))
+    return call && `a command at ${call.at.id} does not end`
   }
 
   /** Call it at the end. */
@@ -77,24 +86,31 @@ export class Callers {
   #write(at: Running): void {
     const { chance } = this.stage
     const command = this.#nextCommand()
-    const applied = (word: string): void => this.#onResult(at, command, word)
+    const awaited = this.stage.has('promises') ? 'apply' : 'submit'
+    const way = chance.pick(['submit', awaited, 'propose', 'request'] as const)
+    if (way === 'propose') return this.#propose(at, command, undefined, chance.whole(1, 2))
+    if (way === 'request') return this.#request(at, command)
+    const end = this.#begin(at)
+    const applied = (word: string): void => {
+      end()
+      this.#onResult(at, command, word)
+    }
     const failed = (error: unknown): void => {
+      end()
       const isRefusal = error instanceof RaftError && error.outcome === 'none'
       if (error instanceof CommandFailed ? error.index === 0 : isRefusal)
         this.#refused.add(command[1].id)
       this.#onError(at, command, error)
     }
-    const awaited = this.stage.has('promises') ? 'apply' : 'submit'
-    switch (chance.pick(['submit', awaited, 'propose', 'request'] as const)) {
-      case 'submit':
-        return at.node.submit(command, { applied, failed })
-      case 'apply':
-        return void at.node.apply(command, { timeout: TIMEOUT_MS }).then(applied, failed)
-      case 'propose':
-        return this.#propose(at, command, undefined, chance.whole(1, 2))
-      case 'request':
-        return this.#request(at, command)
-    }
+    if (way === 'submit') at.node.submit(command, { applied, failed })
+    else at.node.apply(command, { timeout: TIMEOUT_MS }).then(applied, failed)
+  }
+
+  /** Counts a command as open, until the returned function runs. */
+  #begin(at: Running): () => void {
+    const call = { at }
+    this.#open.add(call)
+    return () => void this.#open.delete(call)
   }
 
   #writeLongOrder(at: Running): void {
@@ -137,7 +153,8 @@ export class Callers {
       )
       this.#onError(at, command, cause)
     }
-    for (let i = 0; i < attempts; i++) progress$.subscribe({ next, error })
+    for (let i = 0; i < attempts; i++)
+      progress$.pipe(finalize(this.#begin(at))).subscribe({ next, error })
   }
 
   #onResult({ id }: Running, [, order]: Command, word: string): void {

@@ -16,6 +16,9 @@ export function* checkQuietCluster(run: ClusterRun): Script {
   yield* regainDatabases(stage)
   yield* catchUp(stage)
   yield* removeBroken(stage)
+  // A command that still waits can meet a bug, and so split the servers after this look.
+  yield* stage.until('calls end', () => run.callers.missing())
+  yield* catchUp(stage)
   if (stage.application.firstSplit < Infinity || stage.application.struck.size > 0) {
     yield* findDifferences(run)
     yield* repairAll(run)
