@@ -1,8 +1,11 @@
 import { readdirSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { ClassicLevel } from 'classic-level'
 import { firstValueFrom } from 'rxjs'
 import { raft, type Storage } from 'rxraft'
 import { replica } from 'rxraft/replica'
 import { file } from 'rxraft/storage/file'
+import { level } from 'rxraft/storage/level'
 import { lmdb } from 'rxraft/storage/lmdb'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { counter, kept, newDirectory, places, withVoters } from './support.ts'
@@ -41,6 +44,24 @@ describe.each([
     expect(await start(storage).apply(1)).toBe(3)
     expect([readdirSync(home), readdirSync(elsewhere)]).toEqual([['data'], []])
   })
+})
+
+it('LevelDB with an absolute path stays where it is', async () => {
+  moveOn()
+  // A small buffer makes LevelDB begin new files.
+  const database = new ClassicLevel(resolve('data'), { writeBufferSize: 65_536 })
+  onTestFinished(() => database.close())
+  const machine = {
+    initial: 0,
+    apply: (size: number, text: string) => [size + text.length, size] as const,
+  }
+  const node = raft({ id: 'a', machine, storage: level(database), log: false })
+  node.connect()
+  onTestFinished(() => node.stop())
+  await node.ready()
+  const elsewhere = moveOn()
+  for (let i = 0; i < 5; i++) expect(await node.apply('x'.repeat(100_000))).toBe(i * 100_000)
+  expect(readdirSync(elsewhere)).toEqual([])
 })
 
 it('replicas with relative paths stay where they were called', async () => {
