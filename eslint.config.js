@@ -4,7 +4,9 @@ import tseslint from 'typescript-eslint'
 import { banned, layers } from './eslint.layers.js'
 
 export default tseslint.config(
-  { ignores: ['**/dist/', 'data/', 'coverage/', 'docs/api/', 'site/{.vitepress,dist,pages}/'] },
+  {
+    ignores: ['**/dist/', 'data/', 'coverage/', 'docs/api/', 'tools/site/{.vitepress,dist,pages}/'],
+  },
   eslint.configs.recommended,
   {
     files: ['**/*.{ts,tsx}'],
@@ -45,19 +47,7 @@ export default tseslint.config(
     },
   },
   {
-    files: [
-      'lib/**/*.ts',
-      'operators/**/*.ts',
-      'coordination/**/*.ts',
-      'replica/**/*.ts',
-      'opentelemetry/**/*.ts',
-      'nest/**/*.ts',
-      'adapters/**/*.ts',
-      'admin/**/*.ts',
-      'kv/**/*.ts',
-      'cli/**/*.ts',
-      'testing/**/*.ts',
-    ],
+    files: ['{lib,operators,node,adapters,extensions,kv}/**/*.ts'],
     rules: {
       'max-lines-per-function': ['warn', { max: 70, skipBlankLines: true, skipComments: true }],
     },

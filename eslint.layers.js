@@ -7,53 +7,55 @@ export const banned = [
 ]
 
 const RX = ['rxjs', 'rxjs/testing']
-const BASE = ['./lib/*', './operators/*']
+const BASE = ['./lib/*', './operators/*', './node/*']
 const ADAPTERS = [...RX, 'node:*', './adapters/*']
 
-/** The only values that adapters may import from lib and operators. Types are always allowed. */
+/** The only values that adapters may import from `lib/` and `node/`. Types are always allowed. */
 const ADAPTER_VALUES = [
-  './lib/clock/chance.ts',
-  './lib/comparison/hashValue.ts',
-  './lib/levels.ts',
+  './lib/protocol/clock/chance.ts',
+  './lib/protocol/comparison/hashValue.ts',
+  './lib/protocol/levels.ts',
   ...[
-    './lib/errors.ts',
-    './lib/batch.ts',
-    './lib/support/arena.ts',
-    './lib/members.ts',
-    './lib/support/integers.ts',
+    './lib/protocol/errors.ts',
+    './lib/protocol/batch.ts',
+    './lib/protocol/support/arena.ts',
+    './lib/protocol/members.ts',
+    './lib/protocol/support/integers.ts',
   ],
-  ...['./lib/support/fifo.ts', './lib/support/values.ts', './operators/support/crc32.ts'],
-  './operators/support/memory.ts',
-  ...['./operators/options/names.ts', './operators/options/optionCheck.ts'],
-  ...['./operators/define/handlers.ts', './operators/support/commandRules.ts'],
+  ...[
+    './lib/protocol/support/fifo.ts',
+    './lib/protocol/support/values.ts',
+    './lib/support/crc32.ts',
+  ],
+  './lib/support/memory.ts',
+  ...['./lib/options/names.ts', './lib/options/optionCheck.ts'],
+  ...['./node/define/handlers.ts', './lib/support/commandRules.ts'],
 ]
 
 /** Values that the client shares with the engine, so that both use the same names, limits and encoding. */
 const CLIENT_VALUES = [
   ...ADAPTER_VALUES,
-  ...['./lib/requests/sessions.ts', './operators/codec.ts'],
-  ...['./operators/codec/decode.ts', './operators/codec/memory.ts'],
-  ...['./lib/support/sequenceMap.ts', './lib/requests/sessionWindow.ts'],
-  ...['./operators/support/deadlines.ts', './operators/support/monotonic.ts'],
+  ...['./lib/protocol/requests/sessions.ts', './lib/codec.ts'],
+  ...['./lib/codec/decode.ts', './lib/codec/memory.ts'],
+  ...['./lib/protocol/support/sequenceMap.ts', './lib/protocol/requests/sessionWindow.ts'],
+  ...['./lib/support/deadlines.ts', './lib/support/monotonic.ts'],
   ...['answerOf', 'awaitWatch', 'paceRetries', 'production'].map(
-    (name) => `./operators/support/${name}.ts`,
+    (name) => `./lib/support/${name}.ts`,
   ),
 ]
 
-/** The folders of `lib/` that can wait, and the only files of the protocol and the loop that import them. */
+/** The folders of `lib/protocol/` that can wait, and the only files of the protocol and the loop that import them. */
 export const TOPICS = ['clock', 'comparison', 'leadership', 'membership', 'requests', 'snapshots']
 export const PLUGS = ['step.ts', 'receiveNote.ts', 'endTurn.ts']
-const IN_TOPICS = TOPICS.map((topic) => `./lib/${topic}/*`)
+const IN_TOPICS = TOPICS.map((topic) => `./lib/protocol/${topic}/*`)
 
-/** The layers of `operators/`, from the top down. None imports from one above it. */
-const OPERATORS = [
+/** The layers of `node/`, from the top down. None imports from one above it. */
+const NODE = [
   ['raft.ts', 'main.ts', 'byHand.ts'],
-  ['features/'],
-  ['node/'],
+  ['backup/', 'comparison/', 'streams/', 'versions/', 'secondCluster.ts'],
+  ['calls/'],
   ['machines/'],
   ['notices/'],
-  ['engine/'],
-  ['options/', 'types/', 'support/'],
 ]
 
 /** Pure functions must not use these. */
@@ -67,13 +69,13 @@ const CLOCK_AND_CHANCE = ['Date', 'Math.random', 'performance', 'setTimeout', 's
 
 /** Files that provide the default clock and the default random numbers, and other exceptions. */
 export const EXCEPTIONS = {
-  'operators/support/monotonic.ts': ['performance', 'setTimeout'],
-  'operators/options/options.ts': ['Math.random', 'Date'],
+  'lib/support/monotonic.ts': ['performance', 'setTimeout'],
+  'lib/options/options.ts': ['Math.random', 'Date'],
   // A backup names its time, and a restored cluster takes its indexes from the wall clock.
-  'operators/features/backup/createBackup.ts': ['Date'],
-  'operators/features/backup/firstSnapshot.ts': ['Date'],
-  'operators/features/backup/newPosition.ts': ['Date'],
-  'operators/features/backup/types.ts': ['Date'],
+  'node/backup/createBackup.ts': ['Date'],
+  'node/backup/firstSnapshot.ts': ['Date'],
+  'node/backup/newPosition.ts': ['Date'],
+  'node/backup/types.ts': ['Date'],
   // Servers on other machines watch this file in real time.
   'adapters/storage/file/livenessFile.ts': ['setTimeout', 'setInterval'],
   // Looks for a real file in real time.
@@ -81,29 +83,29 @@ export const EXCEPTIONS = {
   // Syncs a real file in real time.
   'adapters/storage/bookmarkFile.ts': ['setTimeout'],
   // Laws wait for real disks and sockets.
-  'testing/laws/eventually.ts': ['performance', 'setTimeout'],
-  'testing/laws/storage/storageLaws.ts': ['performance'],
-  'coordination/client/link.ts': ['performance'],
+  'extensions/testing/laws/eventually.ts': ['performance', 'setTimeout'],
+  'extensions/testing/laws/storage/storageLaws.ts': ['performance'],
+  'extensions/coordination/client/link.ts': ['performance'],
   // These files turn given times into dates.
   'adapters/machine/sqlite/clock.ts': ['Date'],
   'adapters/machine/sqlite/commonDates.ts': ['Date'],
-  'coordination/protocol.ts': ['Date'],
-  'coordination/client/clock.ts': ['Date'],
-  'coordination/client/schedule.ts': ['Date'],
-  'coordination/client/timetable.ts': ['Date'],
+  'extensions/coordination/protocol.ts': ['Date'],
+  'extensions/coordination/client/clock.ts': ['Date'],
+  'extensions/coordination/client/schedule.ts': ['Date'],
+  'extensions/coordination/client/timetable.ts': ['Date'],
   // Waits for a real file, also in worker threads, which do not load RxJS.
   'adapters/machine/sqlite/lock.ts': ['setTimeout'],
   'adapters/machine/sqlite/waits.ts': ['performance', 'setTimeout'],
   // These files copy, compare and encode dates, and read no clock.
-  'testing/laws/assertions.ts': ['Date'],
-  'operators/machines/reducer/copyState.ts': ['Date'],
-  'operators/machines/asAsked.ts': ['Date'],
-  'operators/codec/dates.ts': ['Date'],
+  'extensions/testing/laws/assertions.ts': ['Date'],
+  'node/machines/reducer/copyState.ts': ['Date'],
+  'node/machines/asAsked.ts': ['Date'],
+  'lib/codec/dates.ts': ['Date'],
   'adapters/net/security/renewal.ts': ['Date'],
-  'operators/codec/leaves.ts': ['Date'],
-  'operators/table/fingerprint.ts': ['Date'],
-  'operators/table/rows.ts': ['Date'],
-  'operators/table/sameRow.ts': ['Date'],
+  'lib/codec/leaves.ts': ['Date'],
+  'lib/table/fingerprint.ts': ['Date'],
+  'lib/table/rows.ts': ['Date'],
+  'lib/table/sameRow.ts': ['Date'],
 }
 
 /** Turns a folder, with its slash, into a pattern. A file stays as it is. */
@@ -138,26 +140,35 @@ function without(paths, names) {
 /** What each folder may import, and which globals it must not use. */
 export const layers = [
   { plugins: { layers: { rules: { 'restricted-imports': restrictedImports } } } },
-  imports(['tools/', 'bench/', 'spec/'], ['*', './*']),
-  imports(['lib/'], ['./lib/*.ts'], { refuse: IN_TOPICS }),
+  imports(['spec/'], ['*', './*'], { refuse: ['./tools/bench/*'] }),
+  imports(['spec/tools/bench/'], ['*', './*']),
+  imports(['tools/'], ['*', './*'], { refuse: ['./spec/*'] }),
+  imports(['tools/rig/'], ['*', './*'], { refuse: ['./spec/*', './tools/bench/*'] }),
+  imports(['lib/'], [...RX, './lib/*']),
+  imports(['lib/protocol/'], ['./lib/protocol/*.ts'], { refuse: IN_TOPICS }),
   imports(
-    [...TOPICS.map((topic) => `lib/${topic}/`), ...PLUGS.map((file) => `lib/${file}`)],
-    ['./lib/*.ts'],
+    [
+      ...TOPICS.map((topic) => `lib/protocol/${topic}/`),
+      ...PLUGS.map((file) => `lib/protocol/${file}`),
+    ],
+    ['./lib/protocol/*.ts'],
   ),
-  imports(['operators/'], [...RX, ...BASE]),
-  ...OPERATORS.map((layer, i) => {
-    const above = OPERATORS.slice(0, i).flat()
-    const refuse = above.map((path) => `./operators/${path.replace(/\/$/, '/*')}`)
+  imports(['operators/'], [...RX, './lib/*', './operators/*']),
+  imports(['operators/engine/'], [...RX, './lib/*', './operators/*'], { refuse: IN_TOPICS }),
+  imports(['node/'], [...RX, ...BASE]),
+  ...NODE.map((layer, i) => {
+    const above = NODE.slice(0, i).flat()
+    const refuse = above.map((path) => `./node/${path.replace(/\/$/, '/*')}`)
     return imports(
-      layer.map((path) => `operators/${path}`),
+      layer.map((path) => `node/${path}`),
       [...RX, ...BASE],
-      { refuse: layer.includes('engine/') ? [...refuse, ...IN_TOPICS] : refuse },
+      { refuse },
     )
   }),
-  imports(['operators/codec/msgpackr.ts'], [...RX, ...BASE, 'msgpackr/index-no-eval'], {
+  imports(['lib/codec/msgpackr.ts'], [...RX, './lib/*', 'msgpackr/index-no-eval'], {
     allowTypes: ['msgpackr*'],
   }),
-  imports(['operators/table/btree.ts'], [...BASE, 'sorted-btree*']),
+  imports(['lib/table/btree.ts'], ['./lib/*', 'sorted-btree*']),
   adapters(['adapters/'], ADAPTER_VALUES),
   adapters(['adapters/client.ts', 'adapters/client/'], CLIENT_VALUES),
   imports(['adapters/storage/lmdb.ts'], [...ADAPTERS, ...ADAPTER_VALUES], {
@@ -167,41 +178,63 @@ export const layers = [
   adapters(['adapters/core.ts'], BASE),
   // A machine in a worker thread loads the application's module, and encodes its messages.
   adapters(['adapters/machine/sqlite/worker.ts'], [...ADAPTER_VALUES, 'url']),
-  adapters(['adapters/machine/sqlite/messages.ts'], [...ADAPTER_VALUES, './operators/codec.ts']),
+  adapters(['adapters/machine/sqlite/messages.ts'], [...ADAPTER_VALUES, './lib/codec.ts']),
   imports(
     ['adapters/machine/drizzle*.ts', 'adapters/machine/drizzle*/'],
     ['./adapters/machine/drizzle*', 'drizzle-orm*', 'rxraft*'],
   ),
+  // A new extension has only the public package, until it gets a row of its own.
+  imports(['extensions/'], ['rxjs', 'rxraft*']),
   imports(
-    ['testing/'],
+    ['extensions/testing/'],
     [
       ...RX,
       ...BASE,
-      './testing/*',
+      './extensions/testing/*',
       './adapters/storage/memory.ts',
       './adapters/transport/memory.ts',
     ],
   ),
-  ...['coordination/', 'replica/', 'examples/'].map((path) => imports([path], ['*', `./${path}*`])),
-  imports(['opentelemetry/'], ['rxjs', 'rxraft*', '@opentelemetry/api', './opentelemetry/*']),
-  imports(['nest/'], ['rxjs', 'rxraft*', '@nestjs/common', '@nestjs/core', './nest/*'], {
-    allowTypes: ['node:http'],
-  }),
-  imports(['admin/'], ['*', './admin/*'], { refuse: ['rxraft/kv'] }),
-  imports(['kv/'], ['*', './kv/*', './admin/*']),
+  ...['extensions/coordination/', 'extensions/replica/', 'examples/'].map((path) =>
+    imports([path], ['*', `./${path}*`]),
+  ),
+  imports(
+    ['extensions/opentelemetry/'],
+    ['rxjs', 'rxraft*', '@opentelemetry/api', './extensions/opentelemetry/*'],
+  ),
+  imports(
+    ['extensions/nest/'],
+    ['rxjs', 'rxraft*', '@nestjs/common', '@nestjs/core', './extensions/nest/*'],
+    {
+      allowTypes: ['node:http'],
+    },
+  ),
+  imports(['extensions/admin/'], ['*', './extensions/admin/*'], { refuse: ['rxraft/kv'] }),
+  imports(['kv/'], ['*', './kv/*', './extensions/admin/*'], { refuse: ['./kv/cli/*'] }),
   {
-    ...imports([], ['rxjs*', 'rxraft', 'rxraft/testing', 'preact*', './playground/*']),
-    files: ['playground/*/*.{ts,tsx}'],
+    ...imports([], ['rxjs*', 'rxraft', 'rxraft/testing', 'preact*', './tools/playground/*']),
+    files: ['tools/playground/*/*.{ts,tsx}'],
   },
-  imports(['playground/build.ts'], ['*', './build/*']),
-  imports(['cli/'], ['*', './cli/*', './kv/*', './admin/*']),
+  imports(['tools/playground/build.ts'], ['*', './tools/build/*']),
+  imports(['kv/cli/'], ['*', './kv/*', './extensions/admin/*']),
 
-  without(['operators/', 'adapters/', 'coordination/', 'replica/', 'testing/'], CLOCK_AND_CHANCE),
+  without(
+    [
+      'lib/',
+      'operators/',
+      'node/',
+      'adapters/',
+      'extensions/coordination/',
+      'extensions/replica/',
+      'extensions/testing/',
+    ],
+    CLOCK_AND_CHANCE,
+  ),
   ...Object.entries(EXCEPTIONS).map(([path, names]) =>
     without(
       [path],
       CLOCK_AND_CHANCE.filter((name) => !names.includes(name)),
     ),
   ),
-  without(['lib/', 'replica/rules/'], IMPURE),
+  without(['lib/protocol/', 'extensions/replica/rules/'], IMPURE),
 ]

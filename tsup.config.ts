@@ -1,9 +1,9 @@
 import { dirname } from 'node:path'
 import { defineConfig, type Options } from 'tsup'
-import { BROWSER, LIBRARY, PROGRAM, WORKERS } from './build/entries.ts'
-import { errorNames } from './build/errorNames.ts'
-import { inlineAdmin } from './build/inlineAdmin.ts'
-import { inlineWorker } from './build/inlineWorker.ts'
+import { BROWSER, LIBRARY, PROGRAM, WORKERS } from './tools/build/entries.ts'
+import { errorNames } from './tools/build/errorNames.ts'
+import { inlineAdmin } from './tools/build/inlineAdmin.ts'
+import { inlineWorker } from './tools/build/inlineWorker.ts'
 
 const common = {
   target: 'node20',

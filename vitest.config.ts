@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { defineConfig, type TestUserConfig } from 'vitest/config'
-import { LIBRARY } from './build/entries.ts'
+import { LIBRARY } from './tools/build/entries.ts'
 import { constantImports } from './spec/support/constantImports.ts'
 import { LongestFirst } from './spec/support/longestFirst.ts'
 
@@ -10,18 +10,19 @@ const specs = (...names: string[]): string[] => names.map((name) => `spec/${name
 /** What `npm test` leaves to `npm run test:all`: real processes, long sweeps, and tests of the program, the docs and the tools. */
 const slow = specs(
   '**/*.slow',
-  '{architecture,bench,cli,docs,testing/simulation,tools}/**/*',
+  '{architecture,kv/cli,docs,extensions/testing/simulation,tools}/**/*',
   'adapters/client/client.order',
   'adapters/storage/file.lock',
   'adapters/transport/tcp.process',
-  'admin/cluster',
+  'extensions/admin/cluster',
   // The guide's three processes stay, so that `npm test` has a `kill -9`.
   'e2e/!(guideCounter)',
   'e2e/recipes/*',
-  'identity/walks',
+  'lib/protocol/identity/walks',
   'kv/{backup,coordination,http/largeResponses,members,mistakes,twoClusters,witness}',
-  'lib/schedules',
-  'operators/{codec/compatibility,engine/routine}',
+  'lib/protocol/schedules',
+  'lib/codec/compatibility',
+  'operators/engine/routine',
 )
 
 /** What changes globals, or measures its own process. Each of these specs gets a new one, which is slow too. All others share what a process has loaded. */
@@ -31,14 +32,14 @@ const apart = specs(
   'adapters/machine/files',
   'adapters/storage/file.{inspection,platforms}',
   'adapters/transport/{frame,parts,tcp.bounds,tcp.hostile}',
-  'admin/tunnels',
-  'bench/ports',
-  'contracts/restartMemory',
-  'cli/{configuration,signals,terminal}',
+  'extensions/admin/tunnels',
+  'tools/rig/ports',
+  'node/contracts/restartMemory',
+  'kv/cli/{configuration,signals,terminal}',
   'fuzz/{frames,segments}{,.slow}',
   'kv/{access/secured,churn,http/admission,overview/elections,overview/streams}',
   'operators/copies',
-  'replica/workingDirectory',
+  'extensions/replica/workingDirectory',
   // These open so many files that their buffers cause hundreds of full garbage collections, which a small heap makes cheap.
   'adapters/storage/file{,.compaction,.crash,.damage,.full}',
   'fuzz/snapshots',
@@ -103,8 +104,8 @@ export default defineConfig({
     // Many specs wait for disks, sockets and elections. Each process has its own sixteenth of the ports.
     maxWorkers: Math.min(availableParallelism() + 2, 16),
     coverage: {
-      include: ['{lib,operators,adapters,coordination,replica,nest,admin,kv,cli,testing}/**/*.ts'],
-      exclude: ['{admin,kv}/ui/**', 'kv/deploy/**'],
+      include: ['{lib,operators,node,adapters,extensions,kv}/**/*.ts'],
+      exclude: ['{extensions/admin,kv}/ui/**', 'kv/deploy/**'],
       reporter: ['text-summary', 'html', 'lcovonly'],
       // Vitest empties this folder, and the one above has the results of the tests.
       reportsDirectory: 'coverage/report',

@@ -1,4 +1,4 @@
-import type { WithTypes } from '../operators/types/calls.ts'
+import type { WithTypes } from '../lib/types/calls.ts'
 import type { ClientFor } from './client/connect/typedClient.ts'
 import { createClient, type Client, type ConnectOptions } from './client/connect/connect.ts'
 import { tcpConnector } from './client/connect/tcpConnector.ts'

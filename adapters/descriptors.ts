@@ -1,8 +1,8 @@
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import { devNull } from 'node:os'
 import { asyncScheduler, type SchedulerLike } from 'rxjs'
-import { ConfigError } from '../lib/errors.ts'
-import { checkNames } from '../operators/options/names.ts'
+import { ConfigError } from '../lib/protocol/errors.ts'
+import { checkNames } from '../lib/options/names.ts'
 
 /** The assumed limit where the system does not tell it. macOS usually allows more. */
 const DEFAULT_LIMIT = 4_096

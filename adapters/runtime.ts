@@ -1,4 +1,4 @@
-import { RaftError } from '../lib/errors.ts'
+import { RaftError } from '../lib/protocol/errors.ts'
 
 /** The runtime lacks something that rxraft needs. */
 export class Unsupported extends RaftError {

@@ -9,9 +9,9 @@ import {
   type Notice,
 } from 'rxraft'
 import { ListenError } from 'rxraft/transport/tcp'
-import { formatAddress } from '../admin/addresses.ts'
+import { formatAddress } from '../extensions/admin/addresses.ts'
 import { formatConfigError, inFlags } from './flags.ts'
-import { shortIdentity } from '../admin/membership/identities.ts'
+import { shortIdentity } from '../extensions/admin/membership/identities.ts'
 import { SECOND_CLUSTER_FILE } from './serve/membership/secondClusterMarker.ts'
 import type { ServeOptions } from './serveOptions.ts'
 

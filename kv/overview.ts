@@ -1,5 +1,5 @@
 import { firstValueFrom } from 'rxjs'
-import type { Facts } from '../admin/overview/report.ts'
+import type { Facts } from '../extensions/admin/overview/report.ts'
 import type { Command, StoreNode } from './store/types.ts'
 
 /** The keys that the dashboard shows beside a command. */

@@ -1,10 +1,10 @@
 import type { Observable } from 'rxjs'
 import type { LeaveOptions, ReplicaOptions } from 'rxraft/replica'
 import type { SecurityOptions } from './access/securityOptions.ts'
-import type { Address, Member, MemberAddresses } from '../admin/addresses.ts'
+import type { Address, Member, MemberAddresses } from '../extensions/admin/addresses.ts'
 import type { LimitOptions } from './limits/limits.ts'
 import type { JoinOptions } from './serve/membership/join.ts'
-import type { Setting } from '../admin/monitoring/monitor.ts'
+import type { Setting } from '../extensions/admin/monitoring/monitor.ts'
 import type { Tuning } from './tuning.ts'
 
 export type { Setting }

@@ -1,8 +1,8 @@
 import { EMPTY, filter, Observable, switchMap, take, tap } from 'rxjs'
-import { Compacted } from '../lib/errors.ts'
-import { codeOf } from '../lib/errors/raftError.ts'
-import type { Index } from '../lib/types.ts'
-import type { Commit, RaftNode } from './types/node.ts'
+import { Compacted } from '../lib/protocol/errors.ts'
+import { codeOf } from '../lib/protocol/errors/raftError.ts'
+import type { Index } from '../lib/protocol/types.ts'
+import type { Commit, RaftNode } from '../lib/types/node.ts'
 
 /**
  * Emits every applied command from `index` on, without a gap: first those in the log, then new ones. Commands

@@ -1,5 +1,5 @@
 import type { Observable } from 'rxjs'
-import type { RaftNode } from './types/node.ts'
+import type { RaftNode } from '../lib/types/node.ts'
 
 /** A node, or an object like it. Older ones have `room$` in place of `drain$`. */
 export type DrainSource =

@@ -1,8 +1,8 @@
 import { Observable, type ObservableInput, type Subscriber } from 'rxjs'
-import { ConfigError } from '../lib/errors.ts'
-import { Fifo } from '../lib/support/fifo.ts'
+import { ConfigError } from '../lib/protocol/errors.ts'
+import { Fifo } from '../lib/protocol/support/fifo.ts'
 import { pull, type PullObserver, type PullSource } from './pull.ts'
-import { PASSAGE, type Retrying } from './support/commandRules.ts'
+import { PASSAGE, type Retrying } from '../lib/support/commandRules.ts'
 
 export interface InOrderOptions {
   /** How many values are in flight at once, 1 or more. Default: 1,024. */

@@ -1,8 +1,8 @@
 import { defer, filter, map, take, tap, type Observable } from 'rxjs'
-import { hasVote } from '../lib/members.ts'
-import { isStalled, leaderOf } from '../lib/state.ts'
-import type { Step } from '../lib/turn.ts'
-import type { Leader, RaftNode } from './types/node.ts'
+import { hasVote } from '../lib/protocol/members.ts'
+import { isStalled, leaderOf } from '../lib/protocol/state.ts'
+import type { Step } from '../lib/protocol/turn.ts'
+import type { Leader, RaftNode } from '../lib/types/node.ts'
 
 /**
  * Why the former leader no longer leads, as far as this server has seen it.

@@ -1,5 +1,5 @@
 import { filter, type OperatorFunction } from 'rxjs'
-import { typeOf } from './support/commandRules.ts'
+import { typeOf } from '../lib/support/commandRules.ts'
 
 /** The types of the commands in the commits `E`. */
 export type TypeIn<E> = E extends { readonly command: infer C }

@@ -1,11 +1,11 @@
 import { filter } from 'rxjs'
-import type { NotLeader } from '../lib/errors.ts'
-import { codeOf } from '../lib/errors/raftError.ts'
+import type { NotLeader } from '../lib/protocol/errors.ts'
+import { codeOf } from '../lib/protocol/errors/raftError.ts'
 import { drainOf, type DrainSource } from './drainSource.ts'
-import type { RaftNode } from './types/node.ts'
+import type { RaftNode } from '../lib/types/node.ts'
 import { inOrder, type InOrderOptions, type InputOperator, type Slot } from './inOrder.ts'
 import { retryOn } from './retryOn.ts'
-import { checkNames } from './options/names.ts'
+import { checkNames } from '../lib/options/names.ts'
 
 export interface ProposeStreamOptions extends InOrderOptions {
   /**

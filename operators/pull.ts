@@ -1,6 +1,6 @@
 import { from, type ObservableInput, type Subscription } from 'rxjs'
-import { Overloaded } from '../lib/errors.ts'
-import { Fifo } from '../lib/support/fifo.ts'
+import { Overloaded } from '../lib/protocol/errors.ts'
+import { Fifo } from '../lib/protocol/support/fifo.ts'
 
 /** A source that is read at the speed of its reader. */
 export interface PullSource<T> {

@@ -1,9 +1,9 @@
-import { codeOf } from '../lib/errors/raftError.ts'
+import { codeOf } from '../lib/protocol/errors/raftError.ts'
 import { drainOf, type DrainSource } from './drainSource.ts'
-import type { QueryOptions, RaftNode } from './types/node.ts'
+import type { QueryOptions, RaftNode } from '../lib/types/node.ts'
 import { inOrder, type InOrderOptions, type InputOperator, type Slot } from './inOrder.ts'
 import { retryOn } from './retryOn.ts'
-import { checkNames, optionsFor } from './options/names.ts'
+import { checkNames, optionsFor } from '../lib/options/names.ts'
 
 /**
  * Asks the state machine each value, and emits the results in the same order. Queries of one turn share a round of

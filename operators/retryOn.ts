@@ -1,5 +1,5 @@
 import { Subscription, type Observable, type Subscriber } from 'rxjs'
-import { Stopped } from '../lib/errors.ts'
+import { Stopped } from '../lib/protocol/errors.ts'
 import type { Slot } from './inOrder.ts'
 
 export interface RetryQueue<T, U> {

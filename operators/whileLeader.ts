@@ -11,8 +11,8 @@ import {
   type ObservableInput,
   type OperatorFunction,
 } from 'rxjs'
-import type { RaftNode, RoleStatus } from './types/node.ts'
-import type { Term } from '../lib/types.ts'
+import type { RaftNode, RoleStatus } from '../lib/types/node.ts'
+import type { Term } from '../lib/protocol/types.ts'
 
 type Work<T> = (term: Term) => ObservableInput<T>
 

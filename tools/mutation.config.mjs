@@ -8,8 +8,8 @@ export default defineConfig({
   test: {
     // Loading a module takes longer than the tests of a mutant.
     isolate: false,
-    include: ['spec/lib/**/*.spec.ts', 'spec/paper/**/*.spec.ts'],
-    exclude: ['spec/lib/schedules.spec.ts'],
+    include: ['spec/lib/protocol/**/*.spec.ts'],
+    exclude: ['spec/lib/protocol/schedules.spec.ts'],
     testTimeout: 20_000,
   },
 })

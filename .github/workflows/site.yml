@@ -32,7 +32,7 @@ jobs:
           BASE_PATH: ${{ steps.pages.outputs.base_path }}
       - uses: actions/upload-pages-artifact@v3
         with:
-          path: site/dist
+          path: tools/site/dist
 
   publish:
     needs: build

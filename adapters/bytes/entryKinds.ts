@@ -1,4 +1,4 @@
-import type { EntryKind } from '../../lib/batch.ts'
+import type { EntryKind } from '../../lib/protocol/batch.ts'
 
 /** The number that stands for each kind of entry, in files and in messages. */
 export const CODE_OF_KIND: Readonly<Record<EntryKind, number>> = {

@@ -1,4 +1,4 @@
-import type { WithTypes } from '../../operators/types/calls.ts'
+import type { WithTypes } from '../../lib/types/calls.ts'
 import type { ClientFor } from './connect/typedClient.ts'
 import { createClient, type Client, type ConnectOptions } from './connect/connect.ts'
 import { webSocketConnector } from './connect/webSocketConnector.ts'

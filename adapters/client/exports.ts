@@ -9,10 +9,10 @@ export {
   Overloaded,
   RaftError,
   Timeout,
-} from '../../lib/errors.ts'
-export { SessionExpired } from '../../lib/requests/sessions.ts'
-export { bytes, msgpack, NotReplicable, Undecodable, type Codec } from '../../operators/codec.ts'
-export { optionCheck } from '../../operators/options/optionCheck.ts'
+} from '../../lib/protocol/errors.ts'
+export { SessionExpired } from '../../lib/protocol/requests/sessions.ts'
+export { bytes, msgpack, NotReplicable, Undecodable, type Codec } from '../../lib/codec.ts'
+export { optionCheck } from '../../lib/options/optionCheck.ts'
 export type { ProposeResult } from './connect/requests.ts'
 export { Closed, Failed, Refused, Rejected, type Happened, type Proposed } from './deprecated.ts'
 export type { Client, Committed, ConnectOptions } from './connect/connect.ts'

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { catchError, defer, EMPTY, map, mergeMap, tap, type Observable } from 'rxjs'
-import type { Notice } from '../../lib/storage.ts'
-import type { RaftNode } from '../../operators/types/node.ts'
+import type { Notice } from '../../lib/protocol/storage.ts'
+import type { RaftNode } from '../../lib/types/node.ts'
 import { parseAddress, type Address } from '../net/address.ts'
 import { certificates } from '../net/security/certificates.ts'
 import type { Connection } from '../net/connection.ts'
@@ -32,8 +32,8 @@ import {
   type ConnectionHooks,
 } from './serve/serveConnections.ts'
 import { acceptClient, type AuthenticatedClient } from './serve/clientHandshake.ts'
-import { checkNames } from '../../operators/options/names.ts'
-import type { StrictOption } from '../../operators/options/optionCheck.ts'
+import { checkNames } from '../../lib/options/names.ts'
+import type { StrictOption } from '../../lib/options/optionCheck.ts'
 
 export { clientDescriptors, type DescriptorOptions } from '../descriptors.ts'
 export { ResponseBudget, type Recipient } from './serve/responseBudget.ts'

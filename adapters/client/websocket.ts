@@ -1,8 +1,8 @@
 import type { IncomingMessage, Server } from 'node:http'
 import { defer, mergeMap, of, type Observable } from 'rxjs'
-import { ConfigError } from '../../lib/errors.ts'
-import type { Notice } from '../../lib/storage.ts'
-import type { RaftNode } from '../../operators/types/node.ts'
+import { ConfigError } from '../../lib/protocol/errors.ts'
+import type { Notice } from '../../lib/protocol/storage.ts'
+import type { RaftNode } from '../../lib/types/node.ts'
 import { isLoopback, parseAddress } from '../net/address.ts'
 import { checkSecret } from '../net/limits.ts'
 import type { Report } from '../net/notices.ts'
@@ -17,8 +17,8 @@ import {
   type WebSocketListenerOptions,
   type WebSocketServerConstructor,
 } from './serve/webSocketListener.ts'
-import { checkNames } from '../../operators/options/names.ts'
-import type { StrictOption } from '../../operators/options/optionCheck.ts'
+import { checkNames } from '../../lib/options/names.ts'
+import type { StrictOption } from '../../lib/options/optionCheck.ts'
 
 export { tokenOf } from './protocol/token.ts'
 export type { Happened, Read, Source } from './deprecated.ts'

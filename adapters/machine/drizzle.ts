@@ -1,4 +1,4 @@
-// The entry of 'rxraft/machine/drizzle'. It uses the public package only: see `BOTH_FORMATS` in `build/entries.ts`.
+// The entry of 'rxraft/machine/drizzle'. It uses the public package only: see `BOTH_FORMATS` in `tools/build/entries.ts`.
 
 import {
   createTableRelationsHelpers,

@@ -1,15 +1,15 @@
 import { resolve } from 'node:path'
-import { ConfigError } from '../../lib/errors.ts'
-import type { DatabasePart } from '../../operators/combine/types.ts'
-import type { DurableHost, DurableMachine } from '../../operators/types/durableMachine.ts'
+import { ConfigError } from '../../lib/protocol/errors.ts'
+import type { DatabasePart } from '../../node/combine/types.ts'
+import type { DurableHost, DurableMachine } from '../../lib/types/durableMachine.ts'
 import type {
   AnyResult,
   Calls,
   CommandHandlers,
   QueryHandlers,
   SchemasIn,
-} from '../../operators/define/types.ts'
-import type { Clock } from '../../operators/types/machine.ts'
+} from '../../node/define/types.ts'
+import type { Clock } from '../../lib/types/machine.ts'
 import { withTables } from './sqlite/definition.ts'
 import { localMachine } from './sqlite/machine.ts'
 import { withReader } from './sqlite/reader.ts'
@@ -24,7 +24,7 @@ import type {
   SqliteOptions,
 } from './sqlite/types.ts'
 import { workerSource } from './sqlite/workerSource.ts'
-import { checkNames } from '../../operators/options/names.ts'
+import { checkNames } from '../../lib/options/names.ts'
 
 export { ConstraintViolated, DatabaseDamaged, DatabaseInUse, SqlError } from './sqlite/errors.ts'
 export { existingDatabase, type ExistingDatabaseOptions } from './sqlite/existing.ts'

@@ -1,5 +1,5 @@
 import { BlockList, isIP } from 'node:net'
-import { ConfigError } from '../../lib/errors.ts'
+import { ConfigError } from '../../lib/protocol/errors.ts'
 
 export interface Address {
   readonly host: string

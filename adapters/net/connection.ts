@@ -1,6 +1,6 @@
 import { Observable } from 'rxjs'
-import { messageOf } from '../../lib/errors.ts'
-import type { Arena } from '../../lib/support/arena.ts'
+import { messageOf } from '../../lib/protocol/errors.ts'
+import type { Arena } from '../../lib/protocol/support/arena.ts'
 import { ConnectionFailure } from './failure.ts'
 import { FrameReader, frame, type Frame, malformed, type Malformed } from './frame.ts'
 

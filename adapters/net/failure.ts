@@ -1,4 +1,4 @@
-import { messageOf, RaftError } from '../../lib/errors.ts'
+import { messageOf, RaftError } from '../../lib/protocol/errors.ts'
 
 /** Codes of notices, for the operators of a cluster. */
 export type FailureCode =

@@ -1,7 +1,7 @@
-import { Arena } from '../../lib/support/arena.ts'
+import { Arena } from '../../lib/protocol/support/arena.ts'
 import { combineChecksums } from '../bytes/combineChecksums.ts'
-import { crc32 } from '../../operators/support/crc32.ts'
-import { readU32, writeU32 } from '../../lib/support/integers.ts'
+import { crc32 } from '../../lib/support/crc32.ts'
+import { readU32, writeU32 } from '../../lib/protocol/support/integers.ts'
 
 /**
  * What travels on a connection: a header, a head and a body. Only messages and their parts have a body.

@@ -10,7 +10,7 @@ import {
   type MonoTypeOperatorFunction,
   type Observable,
 } from 'rxjs'
-import type { Arena } from '../../lib/support/arena.ts'
+import type { Arena } from '../../lib/protocol/support/arena.ts'
 import { Connection, type SocketLike } from './connection.ts'
 import { ConnectionFailure, quote, type FailureCode } from './failure.ts'
 import { frame, type Frame, type FrameType } from './frame.ts'

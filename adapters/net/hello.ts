@@ -1,4 +1,4 @@
-import { readU53, writeU64 } from '../../lib/support/integers.ts'
+import { readU53, writeU64 } from '../../lib/protocol/support/integers.ts'
 import { malformed, type Malformed } from './frame.ts'
 
 /** How each end introduces itself. The end that dialled begins. */

@@ -1,6 +1,6 @@
 import { asyncScheduler, type SchedulerLike } from 'rxjs'
-import { ConfigError } from '../../lib/errors.ts'
-import { isInstance } from '../../lib/support/values.ts'
+import { ConfigError } from '../../lib/protocol/errors.ts'
+import { isInstance } from '../../lib/protocol/support/values.ts'
 
 /** Sizes and timeouts of connections. `TcpOptions` explains them. */
 export interface ConnectionLimits {

@@ -1,6 +1,6 @@
 import type { Server, Socket } from 'node:net'
 import { filter, fromEvent, merge, Observable, Subject, takeUntil, timer } from 'rxjs'
-import { messageOf } from '../../lib/errors.ts'
+import { messageOf } from '../../lib/protocol/errors.ts'
 import { showAddress, type Address } from './address.ts'
 import { peerPortDescriptors } from '../descriptors.ts'
 import { ListenError } from './failure.ts'

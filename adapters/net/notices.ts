@@ -1,6 +1,6 @@
 import type { SchedulerLike } from 'rxjs'
-import { messageOf } from '../../lib/errors.ts'
-import type { Notice } from '../../lib/storage.ts'
+import { messageOf } from '../../lib/protocol/errors.ts'
+import type { Notice } from '../../lib/protocol/storage.ts'
 import { ConnectionFailure } from './failure.ts'
 
 const WINDOW_MS = 1_000

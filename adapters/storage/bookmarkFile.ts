@@ -1,6 +1,6 @@
 import type * as Fs from 'node:fs'
-import { crc32 } from '../../operators/support/crc32.ts'
-import type { Bookmarked, BookmarkPlace } from '../../operators/types/adapterTypes.ts'
+import { crc32 } from '../../lib/support/crc32.ts'
+import type { Bookmarked, BookmarkPlace } from '../../lib/types/adapterTypes.ts'
 
 /** The file is synced this long after a write, beside the log. */
 const SYNC_MS = 1_000

@@ -1,6 +1,6 @@
-import { InvariantError } from '../../lib/errors.ts'
-import type { ChunkRead, Notice, ReadChunk, WriteChunk } from '../../lib/storage.ts'
-import type { SnapshotMeta, Position } from '../../lib/types.ts'
+import { InvariantError } from '../../lib/protocol/errors.ts'
+import type { ChunkRead, Notice, ReadChunk, WriteChunk } from '../../lib/protocol/storage.ts'
+import type { SnapshotMeta, Position } from '../../lib/protocol/types.ts'
 
 /** A snapshot that is being written. */
 export interface PartialSnapshot {

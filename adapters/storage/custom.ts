@@ -1,7 +1,7 @@
 // The entry `rxraft/storage/custom`: what a storage of your own needs.
 
-export { isPacked, lastIndexOf, pack, slice, unpack } from '../../lib/batch.ts'
-export { crc32 } from '../../operators/support/crc32.ts'
+export { isPacked, lastIndexOf, pack, slice, unpack } from '../../lib/protocol/batch.ts'
+export { crc32 } from '../../lib/support/crc32.ts'
 export { appendChunk, isComplete, missingChunk, type PartialSnapshot } from './chunks.ts'
 export type { KeyValueStore, StoredPair, StoreWrite } from './custom/keyValueStore.ts'
 export { storageOn } from './custom/storageOn.ts'

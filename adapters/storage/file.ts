@@ -1,6 +1,6 @@
 import { defer } from 'rxjs'
-import { ConfigError } from '../../lib/errors.ts'
-import type { Storage } from '../../operators/types/adapterTypes.ts'
+import { ConfigError } from '../../lib/protocol/errors.ts'
+import type { Storage } from '../../lib/types/adapterTypes.ts'
 import { checkNode } from '../runtime.ts'
 import { nodeFileSystem, withoutSync } from './file/filesystem.ts'
 import {
@@ -11,8 +11,8 @@ import {
 import { isClusterName } from './file/log/segment.ts'
 import { fileStorage } from './file/storage.ts'
 import { pinDirectory } from './pinDirectory.ts'
-import { checkNames } from '../../operators/options/names.ts'
-import type { StrictOption } from '../../operators/options/optionCheck.ts'
+import { checkNames } from '../../lib/options/names.ts'
+import type { StrictOption } from '../../lib/options/optionCheck.ts'
 
 export { diskSpace, type Space } from './file/freeSpace.ts'
 export { inspect, verify } from './file/inspection.ts'

@@ -1,6 +1,6 @@
 import { throwError } from 'rxjs'
-import { ConfigError, DirectoryLocked } from '../../lib/errors.ts'
-import type { Storage } from '../../operators/types/adapterTypes.ts'
+import { ConfigError, DirectoryLocked } from '../../lib/protocol/errors.ts'
+import type { Storage } from '../../lib/types/adapterTypes.ts'
 import type { KeyValueStore, StoredPair, StoreWrite } from './custom/keyValueStore.ts'
 import { storageOn } from './custom/storageOn.ts'
 import { guardDirectory } from './level/guardDirectory.ts'

@@ -1,7 +1,14 @@
-import { lastIndexOf, slice, type Batch } from '../../lib/batch.ts'
-import { InvariantError } from '../../lib/errors.ts'
-import type { Save } from '../../lib/storage.ts'
-import type { Ballot, Index, NodeId, Position, SavedIdentity, Term } from '../../lib/types.ts'
+import { lastIndexOf, slice, type Batch } from '../../lib/protocol/batch.ts'
+import { InvariantError } from '../../lib/protocol/errors.ts'
+import type { Save } from '../../lib/protocol/storage.ts'
+import type {
+  Ballot,
+  Index,
+  NodeId,
+  Position,
+  SavedIdentity,
+  Term,
+} from '../../lib/protocol/types.ts'
 import { covers } from './chunks.ts'
 
 /** What a log contains, as far as it limits the next save. {@link applySave} updates it. */

@@ -1,8 +1,8 @@
 import { Observable, type Subscriber } from 'rxjs'
-import type { Batch } from '../../lib/batch.ts'
-import type { DiskEvent, DiskRequest, Loaded, Save } from '../../lib/storage.ts'
-import type { Index } from '../../lib/types.ts'
-import type { BookmarkPlace, Storage } from '../../operators/types/adapterTypes.ts'
+import type { Batch } from '../../lib/protocol/batch.ts'
+import type { DiskEvent, DiskRequest, Loaded, Save } from '../../lib/protocol/storage.ts'
+import type { Index } from '../../lib/protocol/types.ts'
+import type { BookmarkPlace, Storage } from '../../lib/types/adapterTypes.ts'
 import { applySave, checkCompaction, dropBefore, emptyLogState, truncateAndAppend } from './log.ts'
 import {
   readChunk,

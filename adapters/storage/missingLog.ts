@@ -1,4 +1,4 @@
-import { StorageError } from '../../lib/errors.ts'
+import { StorageError } from '../../lib/protocol/errors.ts'
 
 /** A storage looks for its file at most this often, so that a busy log pays almost nothing for it. */
 const LOOK_INTERVAL_MS = 100

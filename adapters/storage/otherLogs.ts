@@ -1,4 +1,4 @@
-import { StorageError } from '../../lib/errors.ts'
+import { StorageError } from '../../lib/protocol/errors.ts'
 
 // `level()` also runs in browsers, so this file imports nothing of Node.js.
 

@@ -1,8 +1,14 @@
-import { isPacked, type Batch } from '../../lib/batch.ts'
-import { decodeMembers, encodeMembers, membersIn } from '../../lib/members.ts'
-import type { Message } from '../../lib/messages.ts'
+import { isPacked, type Batch } from '../../lib/protocol/batch.ts'
+import { decodeMembers, encodeMembers, membersIn } from '../../lib/protocol/members.ts'
+import type { Message } from '../../lib/protocol/messages.ts'
 import { CODE_OF_KIND, KIND_OF_CODE } from '../bytes/entryKinds.ts'
-import { MAX_INTEGER, readU32, readU53, writeU32, writeU64 } from '../../lib/support/integers.ts'
+import {
+  MAX_INTEGER,
+  readU32,
+  readU53,
+  writeU32,
+  writeU64,
+} from '../../lib/protocol/support/integers.ts'
 import { layoutOf, layoutOfCode, type MessageLayout } from './layout.ts'
 import { validateMessage } from './validate.ts'
 import { malformed, type Malformed } from '../net/frame.ts'

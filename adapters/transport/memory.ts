@@ -15,14 +15,14 @@ import {
   type Subscriber,
   type Subscription,
 } from 'rxjs'
-import { ConfigError } from '../../lib/errors.ts'
-import type { Envelope } from '../../lib/messages.ts'
-import type { Notice } from '../../lib/storage.ts'
-import type { NodeId } from '../../lib/types.ts'
-import type { Transport } from '../../operators/types/adapterTypes.ts'
+import { ConfigError } from '../../lib/protocol/errors.ts'
+import type { Envelope } from '../../lib/protocol/messages.ts'
+import type { Notice } from '../../lib/protocol/storage.ts'
+import type { NodeId } from '../../lib/protocol/types.ts'
+import type { Transport } from '../../lib/types/adapterTypes.ts'
 import { crashNotices, type Reachability } from './memory/crashNotices.ts'
 import type { LinkOperator } from './memory/links.ts'
-import { checkNames } from '../../operators/options/names.ts'
+import { checkNames } from '../../lib/options/names.ts'
 
 export { cutWhile, duplicate, latency, loss, reorder } from './memory/links.ts'
 export type { LinkOperator } from './memory/links.ts'

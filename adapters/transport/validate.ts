@@ -1,4 +1,4 @@
-import { lastIndexOf } from '../../lib/batch.ts'
+import { lastIndexOf } from '../../lib/protocol/batch.ts'
 import type {
   Append,
   ForwardRejected,
@@ -7,9 +7,9 @@ import type {
   Forwarded,
   InstallSnapshot,
   Message,
-} from '../../lib/messages.ts'
-import type { Index, Term } from '../../lib/types.ts'
-import { MAX_INTEGER } from '../../lib/support/integers.ts'
+} from '../../lib/protocol/messages.ts'
+import type { Index, Term } from '../../lib/protocol/types.ts'
+import { MAX_INTEGER } from '../../lib/protocol/support/integers.ts'
 
 const MAX_CHECKSUM = 2 ** 32 - 1
 

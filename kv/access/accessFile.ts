@@ -1,9 +1,13 @@
 import { statSync } from 'node:fs'
 import { BehaviorSubject, filter, map, timer, type Observable } from 'rxjs'
 import { messageOf } from 'rxraft'
-import { NOBODY, parseAccessList, type AccessList } from '../../admin/access/accessList.ts'
+import {
+  NOBODY,
+  parseAccessList,
+  type AccessList,
+} from '../../extensions/admin/access/accessList.ts'
 import { readText } from './files.ts'
-import { logLine, type LogLine } from '../../admin/monitoring/logLine.ts'
+import { logLine, type LogLine } from '../../extensions/admin/monitoring/logLine.ts'
 
 /** Milliseconds between two looks at the file. File system events would stop when it is replaced. */
 const PAUSE = 1_000

@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs'
-import type { TlsFiles } from '../../admin/http/httpServer.ts'
+import type { TlsFiles } from '../../extensions/admin/http/httpServer.ts'
 import { checkPair, readCertificates, readKey } from './pem.ts'
 
 /**

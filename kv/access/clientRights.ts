@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http'
 import { messageOf } from 'rxraft'
-import { Refusal } from '../../admin/http/replies.ts'
-import type { Identify } from '../../admin/access/guard.ts'
-import { missingRight, type Need } from '../../admin/access/rights.ts'
+import { Refusal } from '../../extensions/admin/http/replies.ts'
+import type { Identify } from '../../extensions/admin/access/guard.ts'
+import { missingRight, type Need } from '../../extensions/admin/access/rights.ts'
 
 /**
  * Says which right a client of `rxraft/kv` lacks for a command or query. `undefined` if it may send

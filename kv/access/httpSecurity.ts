@@ -1,16 +1,16 @@
 import { rootCertificates } from 'node:tls'
 import { endings, renewals } from 'rxraft/transport/tcp'
 import { EMPTY, map, merge, of, type Observable } from 'rxjs'
-import { formatAddress } from '../../admin/addresses.ts'
+import { formatAddress } from '../../extensions/admin/addresses.ts'
 import type { SecurityOptions } from './securityOptions.ts'
 import { keepLast } from './certificateFiles.ts'
-import type { TlsFiles } from '../../admin/http/httpServer.ts'
-import type { Access, Ending } from '../../admin/monitoring/diagnosis.ts'
-import type { Credentials } from '../../admin/access/credentials.ts'
-import { ADMIN, type Identify } from '../../admin/access/guard.ts'
+import type { TlsFiles } from '../../extensions/admin/http/httpServer.ts'
+import type { Access, Ending } from '../../extensions/admin/monitoring/diagnosis.ts'
+import type { Credentials } from '../../extensions/admin/access/credentials.ts'
+import { ADMIN, type Identify } from '../../extensions/admin/access/guard.ts'
 import { createIdentify } from './identify.ts'
 import { serverPasses } from './serverPass.ts'
-import { logLine, type LogLine } from '../../admin/monitoring/logLine.ts'
+import { logLine, type LogLine } from '../../extensions/admin/monitoring/logLine.ts'
 
 type HttpSecurityOptions = SecurityOptions & {
   readonly cluster: string

@@ -1,13 +1,17 @@
 import type { IncomingMessage } from 'node:http'
 import type { TLSSocket } from 'node:tls'
 import { tokenOf } from 'rxraft/client/websocket'
-import { refuse } from '../../admin/http/replies.ts'
-import { rightOfCertificate, rightOfToken, type AccessList } from '../../admin/access/accessList.ts'
-import { SECOND_PASS } from '../../admin/access/credentials.ts'
+import { refuse } from '../../extensions/admin/http/replies.ts'
+import {
+  rightOfCertificate,
+  rightOfToken,
+  type AccessList,
+} from '../../extensions/admin/access/accessList.ts'
+import { SECOND_PASS } from '../../extensions/admin/access/credentials.ts'
 import { FailedAttempts } from './failedAttempts.ts'
 import { holderOf } from './certificateNames.ts'
-import { ADMIN, type Identify } from '../../admin/access/guard.ts'
-import type { Right } from '../../admin/access/rights.ts'
+import { ADMIN, type Identify } from '../../extensions/admin/access/guard.ts'
+import type { Right } from '../../extensions/admin/access/rights.ts'
 import type { ServerPasses } from './serverPass.ts'
 
 /** How clients and servers are recognised. */

@@ -1,9 +1,9 @@
 import { hostname } from 'node:os'
-import { parseAddress, memberAddressesOf } from '../../admin/addresses.ts'
-import type { AnyNode } from '../../admin/anyNode.ts'
+import { parseAddress, memberAddressesOf } from '../../extensions/admin/addresses.ts'
+import type { AnyNode } from '../../extensions/admin/anyNode.ts'
 import type { SecurityOptions } from './securityOptions.ts'
-import { currentStatus } from '../../admin/currentStatus.ts'
-import type { PageRules } from '../../admin/access/pages.ts'
+import { currentStatus } from '../../extensions/admin/currentStatus.ts'
+import type { PageRules } from '../../extensions/admin/access/pages.ts'
 
 /**
  * Rules for requests from web pages. The server's own host names come from its options, its machine

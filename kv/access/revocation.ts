@@ -1,9 +1,9 @@
 import type { EventEmitter } from 'node:events'
 import type { IncomingMessage, Server } from 'node:http'
 import { tap, type Observable } from 'rxjs'
-import { targetOf } from '../../admin/http/requests.ts'
-import { grantedTo, type Guard } from '../../admin/access/guard.ts'
-import { isAllowed, type Right } from '../../admin/access/rights.ts'
+import { targetOf } from '../../extensions/admin/http/requests.ts'
+import { grantedTo, type Guard } from '../../extensions/admin/access/guard.ts'
+import { isAllowed, type Right } from '../../extensions/admin/access/rights.ts'
 
 /** Requests in progress that may last long, such as watches. */
 export interface OpenRequests {

@@ -1,5 +1,5 @@
 import type { AccessFile } from './accessFile.ts'
-import type { TlsFiles } from '../../admin/http/httpServer.ts'
+import type { TlsFiles } from '../../extensions/admin/http/httpServer.ts'
 
 /** Who may connect to a server, and how both sides authenticate. */
 export interface SecurityOptions {

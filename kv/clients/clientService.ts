@@ -1,13 +1,13 @@
 import { Compacted, type Members, type NodeId } from 'rxraft'
 import type { ServeClientsOptions, WatchSource } from 'rxraft/client/server'
 import type { FindMissingRight } from '../access/clientRights.ts'
-import { memberAddressesOf } from '../../admin/addresses.ts'
+import { memberAddressesOf } from '../../extensions/admin/addresses.ts'
 import { resultCodec } from '../store/codec.ts'
 import type { Change, ChangeBuffer } from '../changes/changeBuffer.ts'
 import type { Limits } from '../limits/limits.ts'
 import { MAX_KEY_BYTES } from '../store/keys.ts'
 import type { Command, Query, Result, StoreNode } from '../store/types.ts'
-import { currentIndex } from '../../admin/currentStatus.ts'
+import { currentIndex } from '../../extensions/admin/currentStatus.ts'
 
 export type ClientService = Required<
   Pick<

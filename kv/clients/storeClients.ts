@@ -8,15 +8,21 @@ import { withCoordination } from '../coordination/clientChecks.ts'
 import type { CoordinationGate } from '../coordination/gate.ts'
 import { refusalMessage, missingRightBy } from '../access/clientRights.ts'
 import type { HttpSecurity } from '../access/httpSecurity.ts'
-import { ADMIN, createGuard, isLocal, type Guard, type Identify } from '../../admin/access/guard.ts'
+import {
+  ADMIN,
+  createGuard,
+  isLocal,
+  type Guard,
+  type Identify,
+} from '../../extensions/admin/access/guard.ts'
 import { pageRules } from '../access/ownNames.ts'
 import { trackRequests } from '../access/revocation.ts'
-import { formatAddress, memberAddressesOf } from '../../admin/addresses.ts'
+import { formatAddress, memberAddressesOf } from '../../extensions/admin/addresses.ts'
 import { clientService } from './clientService.ts'
 import type { ChangeBuffer } from '../changes/changeBuffer.ts'
 import { WEBSOCKET_PATH } from '../http/apiServer.ts'
 import type { StoreNode } from '../store/types.ts'
-import { targetOf } from '../../admin/http/requests.ts'
+import { targetOf } from '../../extensions/admin/http/requests.ts'
 import type { KeyServices } from '../http/service.ts'
 import type { ServeOptions } from '../serveOptions.ts'
 

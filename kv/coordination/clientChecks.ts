@@ -7,7 +7,7 @@ import {
   type CoordinationCommand,
 } from 'rxraft/coordination'
 import { refusalMessage, type FindMissingRight } from '../access/clientRights.ts'
-import type { Role } from '../../admin/access/rights.ts'
+import type { Role } from '../../extensions/admin/access/rights.ts'
 import type { ClientService } from '../clients/clientService.ts'
 import type { Limits } from '../limits/limits.ts'
 import { isForCoordination } from '../store/coordination.ts'

@@ -10,9 +10,9 @@ import {
 } from 'rxraft'
 import { serveCoordination } from 'rxraft/coordination'
 import { filter, map, merge, switchMap, take, type Observable, type Subscription } from 'rxjs'
-import { currentStatus } from '../../admin/currentStatus.ts'
-import { listedMembers } from '../../admin/memberList.ts'
-import { formatList } from '../../admin/overview/view/format.ts'
+import { currentStatus } from '../../extensions/admin/currentStatus.ts'
+import { listedMembers } from '../../extensions/admin/memberList.ts'
+import { formatList } from '../../extensions/admin/overview/view/format.ts'
 import { isForCoordination } from '../store/coordination.ts'
 import type { StoreNode } from '../store/types.ts'
 

@@ -3,7 +3,11 @@ import type {
   CoordinationQuery,
   CoordinationQueryResult,
 } from 'rxraft/coordination'
-import { formatBytes, formatCount, formatList } from '../../admin/overview/view/format.ts'
+import {
+  formatBytes,
+  formatCount,
+  formatList,
+} from '../../extensions/admin/overview/view/format.ts'
 import type { StoreNode } from '../store/types.ts'
 
 /** Returns `undefined` while the server catches up after its start. Afterwards, it answers a stale query at once. */

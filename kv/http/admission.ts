@@ -1,7 +1,7 @@
 import type { Server } from 'node:http'
 import type { Socket } from 'node:net'
-import { connectionEvent } from '../../admin/http/httpServer.ts'
-import { unavailable, type HttpReply } from '../../admin/http/replies.ts'
+import { connectionEvent } from '../../extensions/admin/http/httpServer.ts'
+import { unavailable, type HttpReply } from '../../extensions/admin/http/replies.ts'
 
 /**
  * Maximum number of refused connections that wait for a request, and the maximum ms that they wait.

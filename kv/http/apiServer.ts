@@ -1,11 +1,11 @@
 import { STATUS_CODES, type IncomingMessage, type Server } from 'node:http'
 import type { Duplex } from 'node:stream'
-import { shareWithPage } from '../../admin/access/memberPages.ts'
+import { shareWithPage } from '../../extensions/admin/access/memberPages.ts'
 import { Admission } from './admission.ts'
-import { connectionEvent, httpServer } from '../../admin/http/httpServer.ts'
-import { problem, send } from '../../admin/http/replies.ts'
-import { respond, type Router } from '../../admin/http/respond.ts'
-import type { TlsFiles } from '../../admin/http/httpServer.ts'
+import { connectionEvent, httpServer } from '../../extensions/admin/http/httpServer.ts'
+import { problem, send } from '../../extensions/admin/http/replies.ts'
+import { respond, type Router } from '../../extensions/admin/http/respond.ts'
+import type { TlsFiles } from '../../extensions/admin/http/httpServer.ts'
 
 export interface ApiServerOptions extends Router {
   /** Reads the certificate of the port. Without it, the port speaks plain HTTP. */

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import type { Condition } from '../store/types.ts'
-import { problem, refuse, type HttpReply } from '../../admin/http/replies.ts'
+import { problem, refuse, type HttpReply } from '../../extensions/admin/http/replies.ts'
 
 /** Condition of a write, from `If-Match` or `If-None-Match`. */
 export function conditionOf({ headers }: IncomingMessage): Condition {

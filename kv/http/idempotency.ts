@@ -4,9 +4,9 @@ import { NotLeader } from 'rxraft'
 import { firstValueFrom } from 'rxjs'
 import { SCOPE } from '../store/idempotencyRecords.ts'
 import type { IdempotentWrite, StoreNode, Write } from '../store/types.ts'
-import { currentStatus } from '../../admin/currentStatus.ts'
-import { listedMembers } from '../../admin/memberList.ts'
-import { refuse } from '../../admin/http/replies.ts'
+import { currentStatus } from '../../extensions/admin/currentStatus.ts'
+import { listedMembers } from '../../extensions/admin/memberList.ts'
+import { refuse } from '../../extensions/admin/http/replies.ts'
 
 /** Maximum length of an idempotency key, in bytes. */
 export const MAX_IDEMPOTENCY_KEY_BYTES = 255

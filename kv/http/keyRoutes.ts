@@ -4,8 +4,8 @@ import { conditionFailed, conditionOf, conditionalReply } from './conditions.ts'
 import { digestOf, idempotencyKeyOf, idempotentCommands } from './idempotency.ts'
 import { expectedHashOf, replayed, writeIfValue } from './valueCondition.ts'
 import type { Command, Condition, Item, Outcome, Result, StoreNode, Write } from '../store/types.ts'
-import { sendLarge } from '../../admin/http/outflow.ts'
-import { integerParam } from '../../admin/http/parameters.ts'
+import { sendLarge } from '../../extensions/admin/http/outflow.ts'
+import { integerParam } from '../../extensions/admin/http/parameters.ts'
 import {
   json,
   problem,
@@ -13,13 +13,13 @@ import {
   replyTo,
   replyToWrite,
   type HttpReply,
-} from '../../admin/http/replies.ts'
-import { keyOf } from '../../admin/http/requests.ts'
+} from '../../extensions/admin/http/replies.ts'
+import { keyOf } from '../../extensions/admin/http/requests.ts'
 import { endOfTurn } from './turnBatch.ts'
 import { query, type KeyServices } from './service.ts'
-import { currentStatus } from '../../admin/currentStatus.ts'
-import type { RequestContext } from '../../admin/http/requestContext.ts'
-import { encodeValue } from '../../admin/http/values.ts'
+import { currentStatus } from '../../extensions/admin/currentStatus.ts'
+import type { RequestContext } from '../../extensions/admin/http/requestContext.ts'
+import { encodeValue } from '../../extensions/admin/http/values.ts'
 
 /** Maximum bytes of values in one list. */
 const LIST_BYTES = 4 * 1024 * 1024

@@ -1,5 +1,5 @@
 import { firstValueFrom } from 'rxjs'
-import { queryOptionsOf } from '../../admin/http/parameters.ts'
+import { queryOptionsOf } from '../../extensions/admin/http/parameters.ts'
 import type { ChangeBuffer } from '../changes/changeBuffer.ts'
 import type { Limits } from '../limits/limits.ts'
 import type { LogClock } from '../store/clock.ts'

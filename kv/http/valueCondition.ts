@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { firstValueFrom } from 'rxjs'
 import { conditionFailed } from './conditions.ts'
 import type { Result, StoreNode, Version, Write } from '../store/types.ts'
-import { problem, type HttpReply } from '../../admin/http/replies.ts'
+import { problem, type HttpReply } from '../../extensions/admin/http/replies.ts'
 
 // The store's rules know no condition on a value, and servers of all releases must apply a log alike. So this server
 // reads the key, and writes if its version is still the same. A version has one value, which makes that atomic.

@@ -12,10 +12,10 @@ import {
 import type { Index } from 'rxraft'
 import type { Change, ChangeBuffer } from '../changes/changeBuffer.ts'
 import { WatchCursor } from '../changes/watchCursor.ts'
-import { KEEP_ALIVE_HEADER } from '../../admin/httpClient/sse.ts'
-import { Outflow } from '../../admin/http/outflow.ts'
-import { EVENT_STREAM, refuse } from '../../admin/http/replies.ts'
-import { encodeValue } from '../../admin/http/values.ts'
+import { KEEP_ALIVE_HEADER } from '../../extensions/admin/httpClient/sse.ts'
+import { Outflow } from '../../extensions/admin/http/outflow.ts'
+import { EVENT_STREAM, refuse } from '../../extensions/admin/http/replies.ts'
+import { encodeValue } from '../../extensions/admin/http/values.ts'
 
 export interface WatchOptions {
   readonly prefix: string

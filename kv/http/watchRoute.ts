@@ -1,11 +1,11 @@
 import { NoState } from 'rxraft'
 import { filter, firstValueFrom, map, merge, take } from 'rxjs'
 import { leaderLost } from './leaderLost.ts'
-import { integerParam } from '../../admin/http/parameters.ts'
-import { currentIndex } from '../../admin/currentStatus.ts'
+import { integerParam } from '../../extensions/admin/http/parameters.ts'
+import { currentIndex } from '../../extensions/admin/currentStatus.ts'
 import type { KeyServices } from './service.ts'
-import { currentStatus } from '../../admin/currentStatus.ts'
-import type { RequestContext } from '../../admin/http/requestContext.ts'
+import { currentStatus } from '../../extensions/admin/currentStatus.ts'
+import type { RequestContext } from '../../extensions/admin/http/requestContext.ts'
 import { watch } from './watch.ts'
 
 export async function watchKeys(

@@ -19,9 +19,9 @@ import {
   type Observable,
 } from 'rxjs'
 import { describeSpace } from '../coordination/space.ts'
-import type { LimitUsage } from '../../admin/limitUsage.ts'
-import type { LogLine } from '../../admin/monitoring/logLine.ts'
-import { formatBytes, formatList } from '../../admin/overview/view/format.ts'
+import type { LimitUsage } from '../../extensions/admin/limitUsage.ts'
+import type { LogLine } from '../../extensions/admin/monitoring/logLine.ts'
+import { formatBytes, formatList } from '../../extensions/admin/overview/view/format.ts'
 import type { StoreNode } from '../store/types.ts'
 import { watchDisk } from './disk.ts'
 import { memoryLimits, watchMemory, type Memory } from './memory.ts'

@@ -1,4 +1,4 @@
-import type { Usage } from '../../admin/limitUsage.ts'
+import type { Usage } from '../../extensions/admin/limitUsage.ts'
 
 export type { Usage }
 

@@ -2,14 +2,14 @@ import { concat, defer, EMPTY, map, merge, NEVER, Observable, switchMap, take } 
 import { raft, type Envelope, type Transport } from 'rxraft'
 import { file } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
-import type { Credentials } from '../../admin/access/credentials.ts'
+import type { Credentials } from '../../extensions/admin/access/credentials.ts'
 import { credentialsOf } from '../access/httpSecurity.ts'
 import {
   formatMemberAddresses,
   parseMemberAddresses,
   type Member,
   type MemberAddresses,
-} from '../../admin/addresses.ts'
+} from '../../extensions/admin/addresses.ts'
 import { warnOfOtherCluster } from './membership/findCluster.ts'
 import { join } from './membership/join.ts'
 import { wasMember } from './membership/membershipMarker.ts'
@@ -17,7 +17,7 @@ import { publishOwnAddresses } from './membership/ownAddresses.ts'
 import { watchRemoval } from './membership/removal.ts'
 import { refuseSecondCluster } from './membership/secondClusterMarker.ts'
 import { gracefulShutdown } from './membership/shutdown.ts'
-import { logLine, type LogLine } from '../../admin/monitoring/logLine.ts'
+import { logLine, type LogLine } from '../../extensions/admin/monitoring/logLine.ts'
 import type { ServeOptions } from '../serveOptions.ts'
 import type { StoreNode } from '../store/types.ts'
 import { engineOptions, fileOptions, guarded, type Launch, type NodeParts } from './launch.ts'

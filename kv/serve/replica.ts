@@ -24,12 +24,12 @@ import {
   memberAddressesOf,
   parseAddress,
   type Address,
-} from '../../admin/addresses.ts'
+} from '../../extensions/admin/addresses.ts'
 import { peersOfContacts } from './membership/findCluster.ts'
 import type { JoinOptions } from './membership/join.ts'
 import { isLoopback, isWildcard, socketsOf } from './membership/ownAddresses.ts'
 import { gracefulShutdown } from './membership/shutdown.ts'
-import { logLine, type LogLine } from '../../admin/monitoring/logLine.ts'
+import { logLine, type LogLine } from '../../extensions/admin/monitoring/logLine.ts'
 import { inFlags } from '../flags.ts'
 import type { ReplicaSettings, ServeOptions } from '../serveOptions.ts'
 import type { Command, Query, QueryResult, Result } from '../store/types.ts'

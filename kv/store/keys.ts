@@ -1,4 +1,4 @@
-import { MAX_NAME_BYTES } from '../../admin/names.ts'
+import { MAX_NAME_BYTES } from '../../extensions/admin/names.ts'
 
 /** Maximum length of a key, in bytes of UTF-8. */
 export const MAX_KEY_BYTES = MAX_NAME_BYTES

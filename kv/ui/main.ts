@@ -1,6 +1,6 @@
-import { JobsPage } from '../../admin/ui/jobs/JobsPage.tsx'
-import { JobTrouble } from '../../admin/ui/jobs/JobTrouble.tsx'
-import { start } from '../../admin/ui/start.tsx'
+import { JobsPage } from '../../extensions/admin/ui/jobs/JobsPage.tsx'
+import { JobTrouble } from '../../extensions/admin/ui/jobs/JobTrouble.tsx'
+import { start } from '../../extensions/admin/ui/start.tsx'
 import { KeysPage } from './keys/KeysPage.tsx'
 
 start([

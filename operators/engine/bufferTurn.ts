@@ -1,5 +1,5 @@
 import { Observable, type OperatorFunction, type SchedulerLike } from 'rxjs'
-import { TurnEnd } from '../support/turnEnd.ts'
+import { TurnEnd } from '../../lib/support/turnEnd.ts'
 
 /**
  * Emits the events of each turn of the event loop together. Events that a batch causes form the next batch, in the same

@@ -1,7 +1,7 @@
 import { filter, type MonoTypeOperatorFunction } from 'rxjs'
-import { isRoutine } from '../../lib/routine.ts'
-import type { State } from '../../lib/state.ts'
-import type { Step } from '../../lib/turn.ts'
+import { isRoutine } from '../../lib/protocol/routine.ts'
+import type { State } from '../../lib/protocol/state.ts'
+import type { Step } from '../../lib/protocol/turn.ts'
 
 /** Drops routine steps, for one subscription. */
 export function skipRoutine(): MonoTypeOperatorFunction<Step> {

@@ -1,8 +1,8 @@
-import { awaitsLastTime, timeAfter } from '../../lib/stamping.ts'
-import type { Event } from '../../lib/events.ts'
-import type { State } from '../../lib/state.ts'
-import type { Millis } from '../../lib/types.ts'
-import type { EngineSettings } from '../options/settings.ts'
+import { awaitsLastTime, timeAfter } from '../../lib/protocol/stamping.ts'
+import type { Event } from '../../lib/protocol/events.ts'
+import type { State } from '../../lib/protocol/state.ts'
+import type { Millis } from '../../lib/protocol/types.ts'
+import type { EngineSettings } from '../../lib/options/settings.ts'
 
 /** Puts a reading of time and chance before the events of a turn in which a leader may write a stamp. */
 export function withClock(

@@ -12,7 +12,7 @@ import {
   type State,
 } from 'rxraft/core'
 import { describe, expect, it, vi } from 'vitest'
-import { writeU32 } from '../../lib/support/integers.ts'
+import { writeU32 } from '../../lib/protocol/support/integers.ts'
 import { anyMessage } from './transport/messages.ts'
 
 const members = ['a', 'b', 'c']

@@ -1,7 +1,7 @@
 import { build } from 'esbuild'
 import { expect, it } from 'vitest'
 
-it.each(['adapters/client/browser.ts', 'kv/connect.ts', 'operators/metrics/index.ts'])(
+it.each(['adapters/client/browser.ts', 'kv/connect.ts', 'node/metrics/index.ts'])(
   'what a browser gets of %s has nothing of Node in it',
   async (entry) => {
     const { outputFiles } = await build({

@@ -1,31 +1,24 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import ts from 'typescript'
 
 export const FOLDERS = [
   'lib',
   'operators',
+  'node',
   'adapters',
-  'coordination',
-  'replica',
-  'opentelemetry',
-  'nest',
-  'testing',
-  'admin',
+  'extensions',
   'kv',
-  'cli',
-  'playground',
   'tools',
   'examples',
-  'bench',
   'spec',
 ]
 
 /** Lists the TypeScript files of the project, with forward slashes. */
 function projectFiles(): string[] {
-  return FOLDERS.filter((folder) => existsSync(folder)).flatMap((folder) =>
+  return FOLDERS.flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' })
-      .filter((file) => file.endsWith('.ts'))
+      .filter((file) => file.endsWith('.ts') && !file.includes('node_modules'))
       .map((file) => posix.join(folder, file.replaceAll('\\', '/'))),
   )
 }

@@ -30,14 +30,16 @@ describe('the layers of the project', () => {
     const page = readFileSync('docs/internals/architecture.md', 'utf8')
     const [list, later] = page.split(/^##+ (?:What can wait|A node is a loop)$/m)
     const namedIn = (text = ''): Set<string | undefined> =>
-      new Set([...text.matchAll(/`lib\/([\w.]+)\/?`/g)].map(([, name]) => name))
-    expect(namedIn(list)).toEqual(new Set(readdirSync('lib').filter((it) => !TOPICS.includes(it))))
+      new Set([...text.matchAll(/`lib\/protocol\/([\w.]+)\/?`/g)].map(([, name]) => name))
+    expect(namedIn(list)).toEqual(
+      new Set(readdirSync('lib/protocol').filter((it) => !TOPICS.includes(it))),
+    )
     expect(namedIn(later)).toEqual(new Set([...TOPICS, ...PLUGS]))
   })
 
   it('every exception to the rules is still needed', async () => {
     for (const [path, names] of Object.entries(EXCEPTIONS)) {
-      const found = await violations('testing/a.ts', readFileSync(path, 'utf8'))
+      const found = await violations('extensions/testing/a.ts', readFileSync(path, 'utf8'))
       for (const name of names) expect(found.join(), path).toContain(`'${name}'`)
     }
   })
@@ -45,59 +47,96 @@ describe('the layers of the project', () => {
 
 /** Path, source text, and part of the message. */
 const refused = [
-  ['lib/a.ts', `import { map } from 'rxjs'`, 'values from rxjs'],
-  ['lib/a.ts', `import type { Observable } from 'rxjs'`, 'types from rxjs'],
-  ['lib/a.ts', `import { readFile } from 'node:fs'`, 'values from node:fs'],
-  ['lib/a.ts', `import { propose } from '../operators/propose.ts'`, '../operators/propose.ts'],
-  ['lib/a.ts', `export { propose } from '../operators/propose.ts'`, '../operators/propose.ts'],
-  ['lib/a.ts', `const late = import('../cli/index.ts')`, '../cli/index.ts'],
-  ['lib/a.ts', `let it: import('rxjs').Observable<1>`, 'types from rxjs'],
-  ['lib/a.ts', `import { a } from './b.js'`, './b.js'],
-  ['lib/a.ts', `import { a } from './comparison/a.ts'`, 'values from ./comparison/a.ts'],
-  ['lib/entries/a.ts', `import type { A } from '../snapshots/a.ts'`, 'types from ../snapshots'],
+  ['lib/protocol/a.ts', `import { map } from 'rxjs'`, 'values from rxjs'],
+  ['lib/protocol/a.ts', `import type { Observable } from 'rxjs'`, 'types from rxjs'],
+  ['lib/protocol/a.ts', `import { readFile } from 'node:fs'`, 'values from node:fs'],
+  [
+    'lib/protocol/a.ts',
+    `import { propose } from '../../operators/propose.ts'`,
+    '../../operators/propose.ts',
+  ],
+  [
+    'lib/protocol/a.ts',
+    `export { propose } from '../../operators/propose.ts'`,
+    '../../operators/propose.ts',
+  ],
+  ['lib/protocol/a.ts', `const late = import('../../kv/cli/index.ts')`, '../../kv/cli/index.ts'],
+  ['lib/protocol/a.ts', `let it: import('rxjs').Observable<1>`, 'types from rxjs'],
+  ['lib/protocol/a.ts', `import { a } from './b.js'`, './b.js'],
+  ['lib/protocol/a.ts', `import { a } from './comparison/a.ts'`, 'values from ./comparison/a.ts'],
+  [
+    'lib/protocol/entries/a.ts',
+    `import type { A } from '../snapshots/a.ts'`,
+    'types from ../snapshots',
+  ],
   ['operators/a.ts', `import { file } from '../adapters/storage/file.ts'`, 'adapters/storage'],
   ['operators/a.ts', `import { Packr } from 'msgpackr'`, 'values from msgpackr'],
   ['operators/a.ts', `import { hrtime } from 'node:process'`, 'node:process'],
-  ['coordination/a.ts', `import { Fifo } from '../lib/support/fifo.ts'`, 'lib/support/fifo.ts'],
-  ['coordination/a.ts', `import type { Term } from '../lib/types.ts'`, 'lib/types'],
-  ['adapters/storage/a.ts', `import { step } from '../../lib/step.ts'`, 'values from'],
-  ['adapters/storage/a.ts', `import { raft } from '../../operators/main.ts'`, 'values'],
+  [
+    'extensions/coordination/a.ts',
+    `import { Fifo } from '../../lib/protocol/support/fifo.ts'`,
+    'lib/protocol/support/fifo.ts',
+  ],
+  [
+    'extensions/coordination/a.ts',
+    `import type { Term } from '../../lib/protocol/types.ts'`,
+    'lib/protocol/types',
+  ],
+  ['adapters/storage/a.ts', `import { step } from '../../lib/protocol/step.ts'`, 'values from'],
+  ['adapters/storage/a.ts', `import { raft } from '../../node/main.ts'`, 'values'],
   ['adapters/storage/a.ts', `import { Hono } from 'hono'`, 'hono'],
-  ['testing/a.ts', `import { file } from '../adapters/storage/file.ts'`, 'storage/file.ts'],
-  ['testing/a.ts', `import { readFile } from 'node:fs'`, 'node:fs'],
-  ['kv/a.ts', `import { step } from '../lib/step.ts'`, '../lib/step.ts'],
-  ['kv/a.ts', `import { step } from 'rxraft/lib/step'`, 'rxraft/lib/step'],
-  ['examples/a.ts', `import { raft } from '../operators/main.ts'`, 'main.ts'],
+  [
+    'extensions/testing/a.ts',
+    `import { file } from '../../adapters/storage/file.ts'`,
+    'storage/file.ts',
+  ],
+  ['extensions/testing/a.ts', `import { readFile } from 'node:fs'`, 'node:fs'],
+  ['kv/a.ts', `import { step } from '../lib/protocol/step.ts'`, '../lib/protocol/step.ts'],
+  ['kv/a.ts', `import { step } from 'rxraft/lib/protocol/step'`, 'rxraft/lib/protocol/step'],
+  ['examples/a.ts', `import { raft } from '../node/main.ts'`, 'main.ts'],
   ['spec/a.ts', `import { step } from 'rxraft/dist/index.js'`, 'rxraft/dist'],
-  ['lib/a.ts', `const now = Date.now()`, "'Date'"],
-  ['lib/a.ts', `const now = new Date()`, "'Date'"],
-  ['lib/a.ts', `const x = { at: performance.now() }`, "'performance'"],
-  ['lib/a.ts', `const roll = () => Math.random()`, "'Math.random'"],
-  ['lib/a.ts', `console.log(1)`, "'console'"],
-  ['lib/a.ts', `process.exit()`, "'process'"],
-  ['lib/a.ts', `setTimeout(() => {}, 1)`, "'setTimeout'"],
-  ['lib/a.ts', `let bytes: Buffer`, "'Buffer'"],
+  ['lib/protocol/a.ts', `const now = Date.now()`, "'Date'"],
+  ['lib/protocol/a.ts', `const now = new Date()`, "'Date'"],
+  ['lib/protocol/a.ts', `const x = { at: performance.now() }`, "'performance'"],
+  ['lib/protocol/a.ts', `const roll = () => Math.random()`, "'Math.random'"],
+  ['lib/protocol/a.ts', `console.log(1)`, "'console'"],
+  ['lib/protocol/a.ts', `process.exit()`, "'process'"],
+  ['lib/protocol/a.ts', `setTimeout(() => {}, 1)`, "'setTimeout'"],
+  ['lib/protocol/a.ts', `let bytes: Buffer`, "'Buffer'"],
   ['operators/a.ts', `const roll = Math.random`, "'Math.random'"],
   ['operators/a.ts', `const now = { Date }`, "'Date'"],
   ['adapters/transport/a.ts', `setTimeout(() => {}, 1)`, "'setTimeout'"],
-  ['testing/a.ts', `const now = () => Date.now()`, "'Date'"],
-  ['lib/a.ts', `enum Role { Leader }`, 'union of string'],
-  ['lib/a.ts', `export namespace Roles { export const a = 1 }`, 'Use a file'],
+  ['extensions/testing/a.ts', `const now = () => Date.now()`, "'Date'"],
+  ['lib/protocol/a.ts', `enum Role { Leader }`, 'union of string'],
+  ['lib/protocol/a.ts', `export namespace Roles { export const a = 1 }`, 'Use a file'],
   ['kv/a.ts', `export default 1`, 'Export by name'],
-  ['bench/a.ts', `export default function run() {}`, 'Export by name'],
-  ['operators/features/a/b.ts', `import { raft } from '../../raft.ts'`, 'raft.ts'],
-  ['operators/node/a.ts', `import type { A } from '../features/a.ts'`, 'types from'],
-  ['operators/machines/a.ts', `import { a } from '../node/a.ts'`, 'node/a.ts'],
-  ['operators/notices/a.ts', `import { a } from '../machines/a.ts'`, 'machines/a.ts'],
-  ['operators/engine/a.ts', `import { a } from '../notices/a.ts'`, 'notices/a.ts'],
-  ['operators/engine/a.ts', `import { a } from '../../lib/membership/a.ts'`, 'membership/a.ts'],
-  ['operators/types/a.ts', `export type * from '../engine/a.ts'`, 'engine/a.ts'],
-  ['admin/a.ts', `import { a } from '../kv/a.ts'`, 'kv/a.ts'],
-  ['admin/a.ts', `import { a } from 'rxraft/kv'`, 'rxraft/kv'],
-  ['admin/a.ts', `import { a } from '../cli/a.ts'`, 'cli/a.ts'],
-  ['kv/a.ts', `import type { A } from '../cli/a.ts'`, 'cli/a.ts'],
-  ['replica/rules/a.ts', `let later: Promise<1>`, "'Promise'"],
-  ['operators/support/monotonic.ts', `Date.now()`, "'Date'"],
+  ['tools/bench/a.ts', `export default function run() {}`, 'Export by name'],
+  ['node/streams/a/b.ts', `import { raft } from '../../raft.ts'`, 'raft.ts'],
+  ['node/calls/a.ts', `import type { A } from '../streams/a.ts'`, 'types from'],
+  ['node/machines/a.ts', `import { a } from '../calls/a.ts'`, 'calls/a.ts'],
+  ['node/notices/a.ts', `import { a } from '../machines/a.ts'`, 'machines/a.ts'],
+  ['operators/engine/a.ts', `import { a } from '../../node/notices/a.ts'`, 'notices/a.ts'],
+  [
+    'operators/engine/a.ts',
+    `import { a } from '../../lib/protocol/membership/a.ts'`,
+    'membership/a.ts',
+  ],
+  ['lib/types/a.ts', `export type * from '../../operators/engine/a.ts'`, 'engine/a.ts'],
+  ['extensions/admin/a.ts', `import { a } from '../../kv/a.ts'`, 'kv/a.ts'],
+  ['extensions/admin/a.ts', `import { a } from 'rxraft/kv'`, 'rxraft/kv'],
+  ['extensions/admin/a.ts', `import { a } from '../../kv/cli/a.ts'`, 'cli/a.ts'],
+  ['kv/a.ts', `import type { A } from './cli/a.ts'`, 'cli/a.ts'],
+  ['extensions/replica/rules/a.ts', `let later: Promise<1>`, "'Promise'"],
+  ['lib/codec/a.ts', `import { a } from '../../node/a.ts'`, 'node/a.ts'],
+  ['operators/a.ts', `import type { A } from '../node/a.ts'`, 'node/a.ts'],
+  ['node/a.ts', `import type { A } from '../adapters/a.ts'`, 'adapters/a.ts'],
+  ['lib/protocol/a.ts', `import { a } from '../support/a.ts'`, 'support/a.ts'],
+  ['lib/table/a.ts', `Date.now()`, "'Date'"],
+  ['node/a.ts', `Date.now()`, "'Date'"],
+  ['spec/a.ts', `import { a } from '../tools/bench/a.ts'`, 'bench/a.ts'],
+  ['tools/rig/a.ts', `import { a } from '../bench/a.ts'`, 'bench/a.ts'],
+  ['tools/sim/a.ts', `import { a } from '../../spec/a.ts'`, 'spec/a.ts'],
+  ['lib/support/monotonic.ts', `Date.now()`, "'Date'"],
 ] as const
 
 describe('the rules refuse', () => {
@@ -108,20 +147,26 @@ describe('the rules refuse', () => {
 
 /** Path and source text. */
 const allowed = [
-  ['lib/a.ts', `import { last } from './log.ts'; export const Role = { Date: 1 }; last.Date`],
-  ['lib/a.ts', `const floor = Math.floor(1.5); interface At { performance: number }`],
-  ['lib/step.ts', `import { a } from './comparison/a.ts'`],
-  ['operators/a.ts', `import { scan } from 'rxjs'; import { step } from '../lib/step.ts'`],
-  ['adapters/storage/a.ts', `import type { Save } from '../../lib/storage.ts'`],
-  ['adapters/storage/a.ts', `import { type Save } from '../../lib/storage.ts'`],
-  ['adapters/storage/a.ts', `import { StorageError } from '../../lib/errors.ts'`],
+  [
+    'lib/protocol/a.ts',
+    `import { last } from './log.ts'; export const Role = { Date: 1 }; last.Date`,
+  ],
+  ['lib/protocol/a.ts', `const floor = Math.floor(1.5); interface At { performance: number }`],
+  ['lib/protocol/step.ts', `import { a } from './comparison/a.ts'`],
+  ['operators/a.ts', `import { scan } from 'rxjs'; import { step } from '../lib/protocol/step.ts'`],
+  ['adapters/storage/a.ts', `import type { Save } from '../../lib/protocol/storage.ts'`],
+  ['adapters/storage/a.ts', `import { type Save } from '../../lib/protocol/storage.ts'`],
+  ['adapters/storage/a.ts', `import { StorageError } from '../../lib/protocol/errors.ts'`],
   ['adapters/storage/a.ts', `import { open } from 'node:fs'; import { crc } from './crc.ts'`],
-  ['testing/a.ts', `import { memory } from '../adapters/storage/memory.ts'`],
+  ['extensions/testing/a.ts', `import { memory } from '../../adapters/storage/memory.ts'`],
   ['kv/a.ts', `import { raft } from 'rxraft'; import { file } from 'rxraft/storage/file'`],
   ['kv/a.ts', `import { Hono } from 'hono'; import { store } from './store.ts'`],
-  ['spec/a.ts', `import { step } from '../lib/step.ts'; const now = Date.now()`],
-  ['operators/node/a.ts', `import { a } from '../engine/a.ts'; import { b } from '../codec.ts'`],
-  ['operators/options/a.ts', `import type { A } from '../types/a.ts'`],
+  ['spec/a.ts', `import { step } from '../lib/protocol/step.ts'; const now = Date.now()`],
+  [
+    'node/calls/a.ts',
+    `import { a } from '../../operators/engine/a.ts'; import { b } from '../../lib/codec.ts'`,
+  ],
+  ['lib/options/a.ts', `import type { A } from '../types/a.ts'`],
 ] as const
 
 describe('the rules allow', () => {

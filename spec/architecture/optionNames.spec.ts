@@ -1,7 +1,7 @@
 import ts from 'typescript'
 import { expect, it } from 'vitest'
-import { LIBRARY } from '../../build/entries.ts'
-import { OPTION_NAMES } from '../../operators/options/names.ts'
+import { LIBRARY } from '../../tools/build/entries.ts'
+import { OPTION_NAMES } from '../../lib/options/names.ts'
 
 const { config } = ts.readConfigFile('tsconfig.json', ts.sys.readFile) as { config: unknown }
 const sources = Object.values(LIBRARY).filter((path) => /^(operators|adapters|testing)/.test(path))

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import ts from 'typescript'
 import { describe, expect, it } from 'vitest'
-import { BROWSER, LIBRARY, PROGRAM } from '../../build/entries.ts'
+import { BROWSER, LIBRARY, PROGRAM } from '../../tools/build/entries.ts'
 
 interface Manifest {
   readonly types: string
@@ -63,7 +63,7 @@ describe('the package', () => {
   it.each(entryPoints)('resolves $name to the same source in tsconfig.json', ({ name, entry }) => {
     const read = ts.readConfigFile('tsconfig.json', (file) => ts.sys.readFile(file))
     const { options } = ts.parseJsonConfigFileContent(read.config, ts.sys, resolve('.'))
-    const found = ts.resolveModuleName(name, 'cli/index.ts', options, ts.sys).resolvedModule
+    const found = ts.resolveModuleName(name, 'kv/cli/index.ts', options, ts.sys).resolvedModule
     expect(ts.sys.resolvePath(found!.resolvedFileName)).toBe(ts.sys.resolvePath(LIBRARY[entry]!))
   })
 
@@ -71,7 +71,7 @@ describe('the package', () => {
     const cwd = mkdtempSync(join(tmpdir(), 'rxraft-publish-'))
     const publish = (fields: object) => {
       writeFileSync(join(cwd, 'package.json'), JSON.stringify(fields))
-      return spawnSync(process.execPath, [resolve('build/publish.js')], { cwd }).status
+      return spawnSync(process.execPath, [resolve('tools/build/publish.js')], { cwd }).status
     }
     expect(publish({})).toBe(1)
     expect(publish({ repository: 'github:somebody/rxraft' })).toBe(0)

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { Cluster } from '../lib/harness/cluster.ts'
+import { Cluster } from '../lib/protocol/harness/cluster.ts'
 
 const led = (snapshotEntries: number): Cluster => {
   const cluster = new Cluster('abc', { snapshotEntries }, {}, 'd')

@@ -1,8 +1,8 @@
 import { delay, Subject, take, takeUntil, timer, VirtualTimeScheduler } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { latency } from '../../adapters/transport/memory.ts'
-import type { NodeId } from '../../lib/types.ts'
-import { cluster, type Cluster } from '../../testing/index.ts'
+import type { NodeId } from '../../lib/protocol/types.ts'
+import { cluster, type Cluster } from '../../extensions/testing/index.ts'
 
 const ids = ['a', 'b', 'c']
 

@@ -3,12 +3,12 @@ import { concatMap, map, pipe, take, timer, VirtualTimeScheduler } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { memory } from '../../adapters/storage/memory.ts'
 import { latency } from '../../adapters/transport/memory.ts'
-import type { DiskRequest } from '../../lib/storage.ts'
-import type { Status } from '../../operators/types/node.ts'
-import { cluster, seeded } from '../../testing/index.ts'
-import { logOf } from '../lib/harness/entries.ts'
-import { append, heartbeat } from '../lib/harness/messages.ts'
-import { follower, leader, messagesOf, proposal } from '../lib/harness/server.ts'
+import type { DiskRequest } from '../../lib/protocol/storage.ts'
+import type { Status } from '../../lib/types/node.ts'
+import { cluster, seeded } from '../../extensions/testing/index.ts'
+import { logOf } from '../lib/protocol/harness/entries.ts'
+import { append, heartbeat } from '../lib/protocol/harness/messages.ts'
+import { follower, leader, messagesOf, proposal } from '../lib/protocol/harness/server.ts'
 
 const appended = (match: number) => ({ type: 'appended', term: 1, match }) as const
 

@@ -2,10 +2,10 @@ import { concatMap, merge, mergeMap, NEVER, of, pipe, timer, VirtualTimeSchedule
 import { describe, expect, it } from 'vitest'
 import { memory } from '../../adapters/storage/memory.ts'
 import { latency, network } from '../../adapters/transport/memory.ts'
-import type { DiskRequest } from '../../lib/storage.ts'
-import type { NodeId } from '../../lib/types.ts'
-import { raft } from '../../operators/raft.ts'
-import type { Storage, Transport } from '../../operators/types/adapterTypes.ts'
+import type { DiskRequest } from '../../lib/protocol/storage.ts'
+import type { NodeId } from '../../lib/protocol/types.ts'
+import { raft } from '../../node/raft.ts'
+import type { Storage, Transport } from '../../lib/types/adapterTypes.ts'
 
 interface Parts {
   readonly storage?: Storage

@@ -1,9 +1,9 @@
 import { firstValueFrom, switchMap, filter } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { fileStorage } from '../../adapters/storage/file/storage.ts'
-import { NoSpace } from '../../lib/errors.ts'
-import type { RaftNode } from '../../operators/types/node.ts'
-import { raft } from '../../operators/raft.ts'
+import { NoSpace } from '../../lib/protocol/errors.ts'
+import type { RaftNode } from '../../lib/types/node.ts'
+import { raft } from '../../node/raft.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
 import { faulty } from '../adapters/storage/faulty.ts'
 

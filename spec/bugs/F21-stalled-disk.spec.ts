@@ -2,8 +2,8 @@ import { filter, firstValueFrom, map, type Observable } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { nodeFileSystem, type FileSystem } from '../../adapters/storage/file/filesystem.ts'
 import { fileStorage } from '../../adapters/storage/file/storage.ts'
-import type { NodeId } from '../../lib/types.ts'
-import { cluster } from '../../testing/index.ts'
+import type { NodeId } from '../../lib/protocol/types.ts'
+import { cluster } from '../../extensions/testing/index.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
 
 const directory = temporaryDirectories()

@@ -2,7 +2,7 @@ import { exhaustMap, filter, firstValueFrom, interval, map, race, take, timer, t
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { file } from '../../adapters/storage/file.ts'
 import { tcp } from '../../adapters/transport/tcp.ts'
-import { raft } from '../../operators/raft.ts'
+import { raft } from '../../node/raft.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
 import { freeAddresses } from '../adapters/transport/testPeer.ts'
 

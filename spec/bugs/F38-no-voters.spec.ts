@@ -1,10 +1,10 @@
-import { initialConfiguration } from '../../lib/members.ts'
+import { initialConfiguration } from '../../lib/protocol/members.ts'
 import { describe, expect, it } from 'vitest'
-import { ConfigError } from '../../lib/errors.ts'
-import { isQuorum, reachedByQuorum } from '../../lib/quorum.ts'
-import { raft } from '../../operators/raft.ts'
-import { cluster } from '../../testing/index.ts'
-import { Server, configOf } from '../lib/harness/server.ts'
+import { ConfigError } from '../../lib/protocol/errors.ts'
+import { isQuorum, reachedByQuorum } from '../../lib/protocol/quorum.ts'
+import { raft } from '../../node/raft.ts'
+import { cluster } from '../../extensions/testing/index.ts'
+import { Server, configOf } from '../lib/protocol/harness/server.ts'
 
 const machine = { initial: 0, apply: (n: number) => [n, n] as const }
 

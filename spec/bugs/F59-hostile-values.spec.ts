@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib'
 import { afterEach, describe, expect, it } from 'vitest'
 import { ask, start, stopAll } from '../kv/support.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 afterEach(stopAll)
 

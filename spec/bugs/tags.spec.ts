@@ -2,12 +2,14 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 
-const sources = ['spec', 'testing/laws']
+const sources = ['spec', 'extensions/testing/laws']
   .flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)),
   )
   // The specs of the checkers do not test the engine.
-  .filter((path) => path.endsWith('.ts') && !path.startsWith(join('spec/testing/checkers')))
+  .filter(
+    (path) => path.endsWith('.ts') && !path.startsWith(join('spec/extensions/testing/checkers')),
+  )
   .map((path) => readFileSync(path, 'utf8').replace(/^ *(\/\/|\/?\*).*/gm, ''))
   .join('\n')
 

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { released } from '../e2e/released.ts'
 import { transferSnapshot } from '../support/snapshotTransfer.ts'
 
-const library = fileURLToPath(new URL('../facts/library.ts', import.meta.url))
+const library = fileURLToPath(new URL('../node/machines/facts/library.ts', import.meta.url))
 const bundle = pathToFileURL(await released(library, '101af34')).href
 const old = (await import(bundle)) as { readonly raft: typeof raft }
 

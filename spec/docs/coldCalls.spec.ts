@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { METHODS, type MethodRow } from '../../operators/support/methods.ts'
+import { METHODS, type MethodRow } from '../../lib/support/methods.ts'
 import { documents } from './blocks.ts'
 
 /** The calls that do nothing without a subscriber, and that a reader makes for their effect. */

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { GENERATED, generate } from '../../build/reference/generated.ts'
+import { GENERATED, generate } from '../../tools/build/reference/generated.ts'
 
 const read = (path: string): string => readFileSync(path, 'utf8')
 
@@ -9,11 +9,11 @@ it.each(Object.keys(GENERATED))('%s agrees with the declarations', async (path) 
 })
 
 it.each([
-  ['operators/options/options.ts', /Default: 50\./, 'Default: 51.'],
-  ['operators/options/names.ts', /(?<=const ENGINE = `[^`]*) \w+`/, ' clock`'],
-  ['operators/options/names.ts', /(?<=const PROTOCOL = `[^`]*) \w+`/, ' heartbeat`'],
+  ['lib/options/options.ts', /Default: 50\./, 'Default: 51.'],
+  ['lib/options/names.ts', /(?<=const ENGINE = `[^`]*) \w+`/, ' clock`'],
+  ['lib/options/names.ts', /(?<=const PROTOCOL = `[^`]*) \w+`/, ' heartbeat`'],
   ['docs/reference/options.md', /^\| `heartbeat` .*\n/m, ''],
-  ['cli/serve/libraryDefaults.ts', /voters: '3'/, "voters: '5'"],
+  ['kv/cli/serve/libraryDefaults.ts', /voters: '3'/, "voters: '5'"],
   ['kv/tuning.ts', /^ {2}heartbeat: .*\n/m, ''],
   ['docs/reference/command-line.md', /^\| `--heartbeat .*\n/m, ''],
 ])('a change by hand in %s is undone', async (path, part, change) => {

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs'
 import { createTask } from 'node-cron'
 import { lastValueFrom, type Subscription } from 'rxjs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { Timetable } from '../../coordination/client/timetable.ts'
-import { createWorld, record } from '../coordination/world.ts'
+import { Timetable } from '../../extensions/coordination/client/timetable.ts'
+import { createWorld, record } from '../extensions/coordination/world.ts'
 
 const PAGE = readFileSync('docs/guide/coordination/migration.md', 'utf8')
 

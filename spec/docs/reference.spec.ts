@@ -2,11 +2,11 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import ts from 'typescript'
 import { describe, expect, it } from 'vitest'
-import { LIBRARY } from '../../build/entries.ts'
+import { LIBRARY } from '../../tools/build/entries.ts'
 
 /** All entry points except the simulator, which the guide on testing describes. */
-const ENTRIES = Object.values({ ...LIBRARY, testing: 'testing/cluster.ts' }).map((file) =>
-  resolve(file),
+const ENTRIES = Object.values({ ...LIBRARY, testing: 'extensions/testing/cluster.ts' }).map(
+  (file) => resolve(file),
 )
 
 /** Loads the sources of the library without other packages: this is fast, and enough to know all names. */
@@ -42,7 +42,7 @@ const page = (name: string): string =>
   readFileSync(new URL(`../../docs/reference/${name}`, import.meta.url), 'utf8')
 
 /** All sources of the key-value store, as one text. */
-const kv = ['admin', 'kv', 'cli']
+const kv = ['extensions/admin', 'kv']
   .flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => `${folder}/${file}`),
   )

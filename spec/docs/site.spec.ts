@@ -2,13 +2,13 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { LIBRARY } from '../../build/entries.ts'
-import { placeOf } from '../../playground/model/link.ts'
-import { readyOf } from '../../playground/model/ready.ts'
-import { deadLinks } from '../../site/deadLinks.ts'
-import { homePage } from '../../site/home.ts'
-import { sidebarOf } from '../../site/navigation.ts'
-import { collectPages } from '../../site/pages.ts'
+import { LIBRARY } from '../../tools/build/entries.ts'
+import { placeOf } from '../../tools/playground/model/link.ts'
+import { readyOf } from '../../tools/playground/model/ready.ts'
+import { deadLinks } from '../../tools/site/deadLinks.ts'
+import { homePage } from '../../tools/site/home.ts'
+import { sidebarOf } from '../../tools/site/navigation.ts'
+import { collectPages } from '../../tools/site/pages.ts'
 
 function folderWith(files: Readonly<Record<string, string>>): string {
   const folder = mkdtempSync(join(tmpdir(), 'rxraft-site-'))

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { expect, it, onTestFailed, onTestFinished } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
 import { blocksOf, expectedLines, missingLines, savedAs, type Block } from './blocks.ts'
 import { folderWith, remove } from './run.ts'
 

@@ -3,7 +3,7 @@ import { combine, raft } from 'rxraft'
 import { serveClients } from 'rxraft/client/server'
 import { coordinate, coordination, serveCoordination } from 'rxraft/coordination'
 import { expect, it, onTestFinished } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
 import { folderWith, remove, start } from '../docs/run.ts'
 
 const WORKER = `

@@ -1,4 +1,4 @@
-import { parseEvents } from '../../admin/httpClient/sse.ts'
+import { parseEvents } from '../../extensions/admin/httpClient/sse.ts'
 import type { Server } from './servers.ts'
 
 /** An acknowledged write, with the index of its entry. */

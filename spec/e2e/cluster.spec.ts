@@ -9,7 +9,7 @@ import {
   whenApplied,
   whenReady,
 } from './servers.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 /** Real processes with TCP and files. */
 describe('three servers', () => {

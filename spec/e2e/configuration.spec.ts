@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
-import type { LogRecord } from '../../admin/monitoring/logLine.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
+import type { LogRecord } from '../../extensions/admin/monitoring/logLine.ts'
 import { codeIn, Folder, type Shell } from './folder.ts'
 
 /** CI must have it: Debian's package is `prometheus`. */
@@ -75,7 +75,7 @@ describe('a cluster from one configuration file', () => {
     const served = namesIn(await metricsOfLeader()).add(
       'rxraft_certificate_expiry_timestamp_seconds',
     )
-    // The store has no consumers: spec/admin/consumers.slow.spec.ts shows these.
+    // The store has no consumers: spec/extensions/admin/consumers.slow.spec.ts shows these.
     for (const name of ['position', 'lag_commits', 'blocked']) served.add(`rxraft_consumer_${name}`)
     expect(namesIn(readFileSync('docs/reference/metrics.md', 'utf8'))).toEqual(served)
     for (const file of ['alerts.yaml', 'grafana.json']) {

@@ -5,9 +5,9 @@ import { connect, type Change, type StoreClient } from 'rxraft/kv'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
 import { authority } from '../adapters/transport/certificates.ts'
-import { freePorts } from '../../bench/harness/ports.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
 import { Servers, DEFAULT_TIMEOUT } from './servers.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 /** Real servers with a port for clients. */
 let servers: Servers

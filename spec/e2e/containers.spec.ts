@@ -8,7 +8,7 @@ import { connect } from 'rxraft/client'
 import { coordinate } from 'rxraft/coordination'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
-import { freePorts } from '../../bench/harness/ports.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
 import { codeIn, Folder, type Variables } from './folder.ts'
 
 interface Service {

@@ -8,9 +8,9 @@ import { network } from 'rxraft/transport/memory'
 import { firstValueFrom, lastValueFrom } from 'rxjs'
 import { expect, it, onTestFinished } from 'vitest'
 import { temporaryPath } from '../adapters/machine/support.ts'
-import { randomHistory, sessionOf, tickOf, value } from '../coordination/commands.ts'
-import { record } from '../coordination/world.ts'
-import { eventually } from '../support/eventually.ts'
+import { randomHistory, sessionOf, tickOf, value } from '../extensions/coordination/commands.ts'
+import { record } from '../extensions/coordination/world.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 import { released, type Release } from './released.ts'
 
 const load = async <T>(source: string, release: Release) =>

@@ -4,7 +4,7 @@ import { firstValueFrom, of } from 'rxjs'
 import { expect, it, onTestFinished } from 'vitest'
 import { WebSocket } from 'ws'
 import { rxraft } from '../kv/rxraft.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 import { released } from './released.ts'
 import { Servers, statusOf } from './servers.ts'
 

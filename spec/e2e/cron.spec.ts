@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { expect, it, onTestFinished } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
-import { eventually } from '../support/eventually.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 import { folderWith, remove, start } from '../docs/run.ts'
 
 /** Gets its id, its HTTP port, and the addresses of all servers. */

@@ -1,7 +1,7 @@
 import { Agent, get, request, type ClientRequest } from 'node:http'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Servers, type Server } from './servers.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 let servers: Servers
 

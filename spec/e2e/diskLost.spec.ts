@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { get, put } from './clients.ts'
 import { rxraft, Servers, type Server, whenApplied } from './servers.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `key${i}`)
 

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 /** The module `node.ts`, as the guide shows it for a server that reloads its modules. */
 export const RECIPE = /```ts\n(\/\/ node\.ts\n[^`]*)```/.exec(

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 import { install } from './guideServer.ts'
 
 it("the guide's three processes lose no count when each is killed in turn", async () => {

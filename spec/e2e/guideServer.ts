@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
 import { blocksOf } from '../docs/blocks.ts'
 import { folderWith, remove } from '../docs/run.ts'
 

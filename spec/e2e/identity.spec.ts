@@ -2,7 +2,7 @@ import { renameSync, rmSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { get, put } from './clients.ts'
 import { rxraft, Servers, statusOf, whenReady, type Server, DEFAULT_TIMEOUT } from './servers.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 /** The errors that docs/operate/troubleshooting.md#a-server-refuses-to-start explains. */
 describe('the identity of a cluster', () => {

@@ -5,9 +5,9 @@ import { join, resolve } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import ts from 'typescript'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
-import { BOTH_FORMATS, LIBRARY } from '../../build/entries.ts'
-import { eventually } from '../support/eventually.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
+import { BOTH_FORMATS, LIBRARY } from '../../tools/build/entries.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 import { packed, type Packed } from '../support/packed.ts'
 import { lacksBrowser, useBrowser } from './browser/dashboard.ts'
 import { BUNDLERS } from './bundlers.ts'
@@ -40,7 +40,8 @@ describe('the packed package', { timeout: 240_000 }, () => {
 
   it('the package has the licences of the code and fonts that it bundles', () => {
     const text = readFileSync(join(app, 'node_modules/rxraft/dist/LICENSES.txt'), 'utf8')
-    for (const name of ['rxjs', 'preact', 'admin/ui/fonts']) expect(text).toContain(`# ${name}\n`)
+    for (const name of ['rxjs', 'preact', 'extensions/admin/ui/fonts'])
+      expect(text).toContain(`# ${name}\n`)
   })
 
   it('the package takes at most 5.5 MB, and its manual 1.5 MB more', () => {

@@ -9,7 +9,7 @@ import { ConfigError, DirectoryLocked } from 'rxraft'
 import { level } from 'rxraft/storage/level'
 import { storageLaws } from 'rxraft/testing'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { reopen, run, save, saveAll } from '../../testing/laws/storage/run.ts'
+import { reopen, run, save, saveAll } from '../../extensions/testing/laws/storage/run.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
 import { lacksBrowser, shows, useBrowser } from './browser/dashboard.ts'
 

@@ -1,10 +1,10 @@
 import { firstValueFrom } from 'rxjs'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
 import { connect, type StoreClient } from '../../kv/connect.ts'
-import type { LimitUsage } from '../../admin/limitUsage.ts'
+import type { LimitUsage } from '../../extensions/admin/limitUsage.ts'
 import { ask, containing } from '../kv/support.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 import { Servers, type Server } from './servers.ts'
 
 let servers: Servers

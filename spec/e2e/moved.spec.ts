@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Membership } from '../../kv/serve/membership/removal.ts'
 import { get, put } from './clients.ts'
 import { Servers } from './servers.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 let servers: Servers
 

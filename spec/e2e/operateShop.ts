@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Page } from 'playwright-core'
 import { expect, onTestFinished } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
-import { eventually } from '../support/eventually.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 import { openRow, shows } from './browser/dashboard.ts'
 
 const IDS = ['a', 'b', 'c']

@@ -1,7 +1,7 @@
 import { lastValueFrom, toArray, take } from 'rxjs'
 import { connect, type StoreClient } from 'rxraft/kv'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
 import { Servers } from './servers.ts'
 
 /** Real servers, and a client that has several writes in progress. */

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
-import { eventually } from '../support/eventually.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 it.each(['SIGTERM', 'the end of the channel'])(
   'a server with a channel to its parent, as in the demo, ends after %s',

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { startCluster } from '../../bench/jobs/cluster.ts'
-import { connectTo } from '../../bench/jobs/connect.ts'
-import { eventually } from '../support/eventually.ts'
+import { startCluster } from '../../tools/rig/jobs/cluster.ts'
+import { connectTo } from '../../tools/rig/jobs/connect.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 it('a job that has crashed one voter of three waits until that voter is back', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'rxraft-poison-'))

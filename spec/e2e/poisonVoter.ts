@@ -1,7 +1,7 @@
 // A voter whose worker crashes the process at the first attempt of the job 'poison'.
 import { elementAt, filter } from 'rxjs'
 import { coordinate } from 'rxraft/coordination'
-import { node } from '../../bench/jobs/server.ts'
+import { node } from '../../tools/rig/jobs/server.ts'
 
 const shop = coordinate(node)
 node.trace$

@@ -1,10 +1,10 @@
 import { readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { requestWithRetry } from '../../admin/httpClient/requestWithRetry.ts'
-import type { MemberInfo } from '../../admin/memberList.ts'
+import { requestWithRetry } from '../../extensions/admin/httpClient/requestWithRetry.ts'
+import type { MemberInfo } from '../../extensions/admin/memberList.ts'
 import { rxraft, Servers, statusOf, type Server, whenApplied } from './servers.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 const NEW = ['--cluster', 'after'] as const
 

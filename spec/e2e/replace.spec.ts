@@ -1,10 +1,10 @@
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { requestWithRetry } from '../../admin/httpClient/requestWithRetry.ts'
-import type { MemberInfo } from '../../admin/memberList.ts'
+import { requestWithRetry } from '../../extensions/admin/httpClient/requestWithRetry.ts'
+import type { MemberInfo } from '../../extensions/admin/memberList.ts'
 import { Servers, statusOf, type Server } from './servers.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 interface Written {
   readonly key: string

@@ -15,7 +15,7 @@ import {
   places,
   secret,
   withVoters,
-} from '../replica/support.ts'
+} from '../extensions/replica/support.ts'
 import type * as library from './library.ts'
 import { released } from './released.ts'
 

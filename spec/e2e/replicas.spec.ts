@@ -1,6 +1,6 @@
 import { tmpdir } from 'node:os'
 import { expect, it, onTestFinished } from 'vitest'
-import { deployment, ready } from '../../bench/replicas/deployment.ts'
+import { deployment, ready } from '../../tools/rig/replicas/deployment.ts'
 
 /** Each round replaces all three replicas. */
 const ROUNDS = Number(process.env['REPLICA_ROUNDS'] ?? 1)

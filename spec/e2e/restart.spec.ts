@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 import { counter } from './guideClient.ts'
 import { install } from './guideServer.ts'
 

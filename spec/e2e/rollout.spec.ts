@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 import { expect, it, onTestFinished } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
-import { newDirectory } from '../replica/support.ts'
-import { eventually } from '../support/eventually.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
+import { newDirectory } from '../extensions/replica/support.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 import type { Settings } from './rolloutReplica.ts'
 
 async function replicas() {

@@ -2,7 +2,7 @@
 import { createServer } from 'node:http'
 import { admin } from 'rxraft/admin'
 import { replica } from 'rxraft/replica'
-import { ALL, booking, first, renamed } from '../replay/releases.ts'
+import { ALL, booking, first, renamed } from '../node/machines/replay/releases.ts'
 
 export interface Settings {
   readonly release: 'first' | 'renamed'

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { onTestFailed } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
-import { eventually } from '../support/eventually.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 export const cli = fileURLToPath(new URL('../../dist/kv/cli.js', import.meta.url))
 

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import type { Order } from '../../examples/shop/machine.ts'
 import { plainSqlite } from '../adapters/machine/plain.ts'
 import { temporaryPath } from '../adapters/machine/support.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 import { EXAMPLE, release, shopServers, TOKEN } from './shopReleases.ts'
 
 const execute = promisify(execFile)

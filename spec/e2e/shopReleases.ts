@@ -4,8 +4,8 @@ import { cpSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync
 import { join, resolve } from 'node:path'
 import { build } from 'esbuild'
 import { onTestFinished } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
-import { eventually } from '../support/eventually.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 export const EXAMPLE = resolve('examples/shop')
 export const TOKEN = 'the-token-of-this-shop'

@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import type * as entry from 'rxraft/machine/sqlite'
 import { machineLaws } from 'rxraft/testing'
 import { describe, expect, it } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
 import {
   entriesOf,
   NOTES,
@@ -75,7 +75,7 @@ describe('SQLite in real processes', () => {
     const env = {
       ...process.env,
       PORTS: (await freePorts(3)).join(),
-      TSX_TSCONFIG_PATH: 'bench/tsconfig.built.json',
+      TSX_TSCONFIG_PATH: 'tools/bench/tsconfig.built.json',
     }
     const { stdout } = await execute(process.execPath, ['--import', 'tsx', 'examples/bank.ts'], {
       env,

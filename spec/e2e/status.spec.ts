@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { rxraft } from '../kv/rxraft.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 import { released } from './released.ts'
 import { cli, Servers } from './servers.ts'
 

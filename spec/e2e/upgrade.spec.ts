@@ -4,7 +4,7 @@ import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
 import { put, Writer, type Acknowledged } from './clients.ts'
 import { released } from './released.ts'
 import { Servers, type Server, whenApplied } from './servers.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 let program: string
 let servers: Servers

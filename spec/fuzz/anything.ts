@@ -1,7 +1,7 @@
 import fc from 'fast-check'
-import type { Batch } from '../../lib/batch.ts'
-import type { Message } from '../../lib/messages.ts'
-import { batchOf } from '../lib/harness/entries.ts'
+import type { Batch } from '../../lib/protocol/batch.ts'
+import type { Message } from '../../lib/protocol/messages.ts'
+import { batchOf } from '../lib/protocol/harness/entries.ts'
 
 /** Integers as in a message: small ones, which often match something, and the largest. */
 const integer = fc.oneof(

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest'
 import { decode, validateOutgoing } from '../../adapters/transport/codec.ts'
 import { FrameReader, HEADER_BYTES, type Frame } from '../../adapters/net/frame.ts'
 import { MessageWriter } from '../../adapters/transport/tcp/messageWriter.ts'
-import { Arena } from '../../lib/support/arena.ts'
+import { Arena } from '../../lib/protocol/support/arena.ts'
 import { anyMessage } from '../adapters/transport/messages.ts'
 import { damage, damaged } from './anything.ts'
 

@@ -1,8 +1,14 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { DiskLost, InvariantError } from '../../lib/errors.ts'
-import type { Message } from '../../lib/messages.ts'
-import { candidate, follower, leader, precandidate, type Server } from '../lib/harness/server.ts'
+import { DiskLost, InvariantError } from '../../lib/protocol/errors.ts'
+import type { Message } from '../../lib/protocol/messages.ts'
+import {
+  candidate,
+  follower,
+  leader,
+  precandidate,
+  type Server,
+} from '../lib/protocol/harness/server.ts'
 import { past, turns } from './turns.ts'
 
 const roles: Readonly<Record<string, () => Server>> = {

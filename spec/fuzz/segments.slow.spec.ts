@@ -5,9 +5,15 @@ import { nodeFileSystem, type FileSystem } from '../../adapters/storage/file/fil
 import { readRecord } from '../../adapters/storage/file/log/record.ts'
 import { readLog } from '../../adapters/storage/file/log/readLog.ts'
 import { fileStorage } from '../../adapters/storage/file/storage.ts'
-import { CorruptLog, UnknownFormat } from '../../lib/errors.ts'
+import { CorruptLog, UnknownFormat } from '../../lib/protocol/errors.ts'
 import { contentOf, temporaryDirectories } from '../adapters/storage/directories.ts'
-import { batch, entriesOf, logAfter, save, saveAll } from '../../testing/laws/storage/run.ts'
+import {
+  batch,
+  entriesOf,
+  logAfter,
+  save,
+  saveAll,
+} from '../../extensions/testing/laws/storage/run.ts'
 import { damage, damaged } from './anything.ts'
 
 const directory = temporaryDirectories()

@@ -6,10 +6,10 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { file, verify } from '../../adapters/storage/file.ts'
 import { nodeFileSystem } from '../../adapters/storage/file/filesystem.ts'
 import { ChunkReader, openSnapshot } from '../../adapters/storage/file/snapshots/snapshotReader.ts'
-import { CorruptLog, UnknownFormat } from '../../lib/errors.ts'
-import { mark, snapshotAt, someBytes } from '../../testing/laws/storage/chunks.ts'
+import { CorruptLog, UnknownFormat } from '../../lib/protocol/errors.ts'
+import { mark, snapshotAt, someBytes } from '../../extensions/testing/laws/storage/chunks.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
-import { reopen, save, saveAll } from '../../testing/laws/storage/run.ts'
+import { reopen, save, saveAll } from '../../extensions/testing/laws/storage/run.ts'
 import { damage, damaged } from './anything.ts'
 
 const directory = temporaryDirectories()

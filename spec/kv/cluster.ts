@@ -1,8 +1,8 @@
 import { memory } from 'rxraft/storage/memory'
 import { network, type NetworkOptions } from 'rxraft/transport/memory'
-import { freePorts } from '../../bench/harness/ports.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
 import { start, type Running } from './support.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 export interface Cluster {
   /** Addresses of each server, as the configuration stores them. */

@@ -2,13 +2,13 @@ import { firstValueFrom, take, toArray } from 'rxjs'
 import { connect as connectTo } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
 import { expect, it, onTestFinished } from 'vitest'
-import { raft } from '../../operators/main.ts'
+import { raft } from '../../node/main.ts'
 import { clientService } from '../../kv/clients/clientService.ts'
 import { connect, ConditionFailed, type Change } from '../../kv/connect.ts'
 import { ChangeBuffer } from '../../kv/changes/changeBuffer.ts'
 import { store } from '../../kv/store/machine.ts'
 import type { Command } from '../../kv/store/types.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 /** Starts a store of one server with a port for clients. */
 async function open(limits = {}) {

@@ -1,10 +1,10 @@
 import { afterEach, expect, it } from 'vitest'
 import { store } from '../../kv/store/machine.ts'
-import { cli } from '../admin/support.ts'
+import { cli } from '../extensions/admin/support.ts'
 import { cluster } from './cluster.ts'
 import { containing, stopAll } from './support.ts'
-import { currentStatus } from '../../admin/currentStatus.ts'
-import { eventually } from '../support/eventually.ts'
+import { currentStatus } from '../../extensions/admin/currentStatus.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 afterEach(stopAll)
 

@@ -9,7 +9,7 @@ import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { authority } from '../adapters/transport/certificates.ts'
 import { cluster } from './cluster.ts'
 import { aNumber, led, listen, start, stopAll, type Running } from './support.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 afterEach(stopAll)
 

@@ -3,7 +3,7 @@ import type { Storage } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
 import { afterEach, describe, expect, it } from 'vitest'
 import { start, stopAll } from './support.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 afterEach(stopAll)
 

@@ -1,9 +1,9 @@
 import { NotLeader, type Message } from 'rxraft'
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { parseEvents, type ServerSentEvent } from '../../admin/httpClient/sse.ts'
-import { open } from '../../admin/httpClient/httpRequest.ts'
-import { replyToWrite } from '../../admin/http/replies.ts'
-import { lastIndexOf } from '../../lib/batch.ts'
+import { parseEvents, type ServerSentEvent } from '../../extensions/admin/httpClient/sse.ts'
+import { open } from '../../extensions/admin/httpClient/httpRequest.ts'
+import { replyToWrite } from '../../extensions/admin/http/replies.ts'
+import { lastIndexOf } from '../../lib/protocol/batch.ts'
 import { cluster, type Cluster } from './cluster.ts'
 import {
   alone,
@@ -19,7 +19,7 @@ import {
   stuck,
   type Running,
 } from './support.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 afterEach(stopAll)
 

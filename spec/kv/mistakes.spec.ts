@@ -16,12 +16,12 @@ import {
   type Subscription,
 } from 'rxjs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
 import { AccessFile } from '../../kv/access/accessFile.ts'
-import { parseAddress, parseMember } from '../../admin/addresses.ts'
-import { HttpError } from '../../admin/httpClient/httpRequest.ts'
-import { reportError } from '../../cli/reportError.ts'
-import { processIo } from '../../cli/io.ts'
+import { parseAddress, parseMember } from '../../extensions/admin/addresses.ts'
+import { HttpError } from '../../extensions/admin/httpClient/httpRequest.ts'
+import { reportError } from '../../kv/cli/reportError.ts'
+import { processIo } from '../../kv/cli/io.ts'
 import { wasMember } from '../../kv/serve/membership/membershipMarker.ts'
 import { serve } from '../../kv/serve.ts'
 import type { ServeOptions } from '../../kv/serveOptions.ts'
@@ -29,7 +29,7 @@ import { temporaryDirectories } from '../adapters/storage/directories.ts'
 import { authority } from '../adapters/transport/certificates.ts'
 import { rxraft } from './rxraft.ts'
 import { ask, listen, start, stopAll, type AskOptions } from './support.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 /** Mistakes that users make, and the part of the error that says what to do. */
 type Mistakes<T> = readonly (readonly [mistake: string, what: T, advice: string])[]

@@ -1,6 +1,6 @@
-import { run } from '../../cli/program.ts'
+import { run } from '../../kv/cli/program.ts'
 import { start, type Running } from './support.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 export interface Outcome {
   readonly code: number

@@ -2,7 +2,7 @@ import { StorageError, type Storage } from 'rxraft'
 import { concat, of, throwError } from 'rxjs'
 import { afterEach, describe, expect, it } from 'vitest'
 import { alone, aNumber, aText, containing, leading, led, start, stopAll } from './support.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 afterEach(stopAll)
 

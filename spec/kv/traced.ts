@@ -1,5 +1,5 @@
 import { Compacted, type Applied, type Trace } from 'rxraft'
-import { pack } from '../../lib/batch.ts'
+import { pack } from '../../lib/protocol/batch.ts'
 import { commandCodec } from '../../kv/store/codec.ts'
 import type { Command, Result } from '../../kv/store/types.ts'
 

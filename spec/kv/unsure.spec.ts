@@ -3,7 +3,7 @@ import { afterEach, expect, it } from 'vitest'
 import { clientService } from '../../kv/clients/clientService.ts'
 import { cluster } from './cluster.ts'
 import { alone, aText, start, stopAll } from './support.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 afterEach(stopAll)
 

@@ -1,10 +1,10 @@
 import { memory } from 'rxraft/storage/memory'
 import { firstValueFrom, tap } from 'rxjs'
 import { afterEach, expect, it } from 'vitest'
-import { openEvents } from '../../admin/ui/connection/openEvents.ts'
+import { openEvents } from '../../extensions/admin/ui/connection/openEvents.ts'
 import { watchKeys, type KeysState } from '../../kv/ui/keys/watchKeys.ts'
 import { duringTest } from '../support/duringTest.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 import { leading, stopAll } from './support.ts'
 
 afterEach(stopAll)

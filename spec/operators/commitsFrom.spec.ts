@@ -1,11 +1,11 @@
 import { filter, lastValueFrom, map, mergeMap, NEVER, take, toArray, type Observable } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import { Compacted, ConfigError } from '../../lib/errors.ts'
+import { Compacted, ConfigError } from '../../lib/protocol/errors.ts'
 import { commitsFrom } from '../../operators/commitsFrom.ts'
-import type { Applied, Commit, RaftNode } from '../../operators/types/node.ts'
-import { raft } from '../../operators/raft.ts'
+import type { Applied, Commit, RaftNode } from '../../lib/types/node.ts'
+import { raft } from '../../node/raft.ts'
 import { propose } from '../../operators/propose.ts'
-import { journal, three, write } from '../scenarios/support.ts'
+import { journal, three, write } from '../node/scenarios/support.ts'
 import { marbles } from './support.ts'
 
 type Source = Pick<RaftNode<string, unknown>, 'commits$' | 'restored$' | 'history'>

@@ -1,13 +1,13 @@
 import { NEVER, of, Subject, throwError } from 'rxjs'
 import { expect, it, vi } from 'vitest'
-import { NotLeader } from '../../lib/errors.ts'
+import { NotLeader } from '../../lib/protocol/errors.ts'
 import { propose } from '../../operators/propose.ts'
 import { query } from '../../operators/query.ts'
 import { FakeNode } from './fakes.ts'
 
 // A program may have this package twice: once in its own folder, and once in that of a library which it uses.
 vi.resetModules()
-const copy = await import('../../lib/errors.ts')
+const copy = await import('../../lib/protocol/errors.ts')
 
 it('a second copy of the package has error classes of its own', () => {
   expect(new copy.NotLeader(undefined)).not.toBeInstanceOf(NotLeader)

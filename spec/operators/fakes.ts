@@ -1,6 +1,6 @@
 import { BehaviorSubject, Subject, type Observable } from 'rxjs'
-import { NotLeader } from '../../lib/errors.ts'
-import type { Leader, SubmitObserver } from '../../operators/types/node.ts'
+import { NotLeader } from '../../lib/protocol/errors.ts'
+import type { Leader, SubmitObserver } from '../../lib/types/node.ts'
 
 /** A node of which only the leader is real: what is submitted waits until the test decides. */
 export class FakeNode {

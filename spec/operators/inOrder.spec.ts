@@ -1,6 +1,6 @@
 import { EMPTY, Subject, timer } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import { ConfigError, Overloaded } from '../../lib/errors.ts'
+import { ConfigError, Overloaded } from '../../lib/protocol/errors.ts'
 import { inOrder, type InOrderOptions, type Slot } from '../../operators/inOrder.ts'
 import { marbles, uncaughtDuring } from './support.ts'
 

@@ -1,7 +1,7 @@
 import { filter, pipe } from 'rxjs'
 import { expect, it, onTestFinished } from 'vitest'
 import { memory } from '../../adapters/storage/memory.ts'
-import type { DiskEvent } from '../../lib/storage.ts'
+import type { DiskEvent } from '../../lib/protocol/storage.ts'
 import { leaderChanges } from '../../operators/leaderChanges.ts'
 import { VirtualCluster } from '../support/virtualCluster.ts'
 

@@ -1,8 +1,14 @@
 import { EMPTY, NEVER, Observable, Subject, timer } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import { CommandFailed, NotLeader, Overloaded, Stopped, Superseded } from '../../lib/errors.ts'
-import type { Leader, RaftNode } from '../../operators/types/node.ts'
-import { raft } from '../../operators/raft.ts'
+import {
+  CommandFailed,
+  NotLeader,
+  Overloaded,
+  Stopped,
+  Superseded,
+} from '../../lib/protocol/errors.ts'
+import type { Leader, RaftNode } from '../../lib/types/node.ts'
+import { raft } from '../../node/raft.ts'
 import { propose } from '../../operators/propose.ts'
 import { FakeNode } from './fakes.ts'
 import { marbles, uncaughtDuring } from './support.ts'

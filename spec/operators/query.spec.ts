@@ -11,11 +11,11 @@ import {
   timer,
 } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import { NotLeader, Overloaded, Stopped, Timeout } from '../../lib/errors.ts'
-import type { QueryOptions, RaftNode } from '../../operators/types/node.ts'
-import { raft } from '../../operators/raft.ts'
+import { NotLeader, Overloaded, Stopped, Timeout } from '../../lib/protocol/errors.ts'
+import type { QueryOptions, RaftNode } from '../../lib/types/node.ts'
+import { raft } from '../../node/raft.ts'
 import { query } from '../../operators/query.ts'
-import { journal, three } from '../scenarios/support.ts'
+import { journal, three } from '../node/scenarios/support.ts'
 import { marbles } from './support.ts'
 
 type Asked = Pick<RaftNode<never, never, string, string>, 'query' | 'drain$'>

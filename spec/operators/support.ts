@@ -1,20 +1,25 @@
 import { config, Subscription, type SchedulerAction, type SchedulerLike } from 'rxjs'
 import { TestScheduler, type RunHelpers } from 'rxjs/testing'
 import { expect } from 'vitest'
-import { pack, type Batch } from '../../lib/batch.ts'
+import { pack, type Batch } from '../../lib/protocol/batch.ts'
 import {
   SESSION_HEADER_BYTES,
   writeSessionLimits,
   writeRequest,
   type RequestHeader,
   type SessionLimits,
-} from '../../lib/requests/sessions.ts'
-import type { Progress } from '../../lib/progress.ts'
-import { initialState, type DiskState, type LeaderState, type State } from '../../lib/state.ts'
-import type { Step } from '../../lib/turn.ts'
-import type { NodeId, ProtocolConfig } from '../../lib/types.ts'
-import { msgpack } from '../../operators/codec.ts'
-import { initialConfiguration } from '../../lib/members.ts'
+} from '../../lib/protocol/requests/sessions.ts'
+import type { Progress } from '../../lib/protocol/progress.ts'
+import {
+  initialState,
+  type DiskState,
+  type LeaderState,
+  type State,
+} from '../../lib/protocol/state.ts'
+import type { Step } from '../../lib/protocol/turn.ts'
+import type { NodeId, ProtocolConfig } from '../../lib/protocol/types.ts'
+import { msgpack } from '../../lib/codec.ts'
+import { initialConfiguration } from '../../lib/protocol/members.ts'
 
 /** Draws a picture in virtual time, where one column is one millisecond, and compares. */
 export function marbles(picture: (helpers: RunHelpers, scheduler: TestScheduler) => void): void {

@@ -1,9 +1,9 @@
 import { map, NEVER, of, take, tap } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import type { RoleStatus } from '../../operators/main.ts'
+import type { RoleStatus } from '../../node/main.ts'
 import { whileLeader } from '../../operators/whileLeader.ts'
-import { account, bank, collect } from './features/streams/support.ts'
-import { Servers } from './machines/durable/support.ts'
+import { account, bank, collect } from '../node/streams/support.ts'
+import { Servers } from '../node/machines/durable/support.ts'
 
 /** `a` acknowledges a command, and is cut off before the others learn that it is committed. */
 function cutAfterCommit(options: Parameters<typeof bank>[0] = {}) {

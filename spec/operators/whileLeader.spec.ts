@@ -1,8 +1,8 @@
 import { defer, EMPTY, firstValueFrom, mergeWith, NEVER, of, type ObservableInput } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import type { RoleStatus } from '../../operators/types/node.ts'
+import type { RoleStatus } from '../../lib/types/node.ts'
 import { whileLeader } from '../../operators/whileLeader.ts'
-import { three } from '../scenarios/support.ts'
+import { three } from '../node/scenarios/support.ts'
 import { marbles } from './support.ts'
 
 /** A follower, candidate or leader; a capital letter in a later term. */

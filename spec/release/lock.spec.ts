@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { isHeld } from '../../adapters/storage/file/lock.ts'
-import { bundle } from '../../bench/harness/bundle.ts'
+import { bundle } from '../../tools/rig/bundle.ts'
 import { programOf, type Runtime } from '../e2e/runtimes/install.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
 

@@ -4,11 +4,11 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
 import { expectSafeEdits, HANDLER, machine, RECIPE } from '../e2e/editing.ts'
 import { emptyApplication } from '../e2e/installed.ts'
 import { execute, npm } from '../e2e/npm.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 import { packed } from '../support/packed.ts'
 import { removeDirectory } from '../support/removeDirectory.ts'
 

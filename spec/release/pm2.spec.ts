@@ -3,11 +3,11 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
 import { blocksOf, commandsOf } from '../docs/blocks.ts'
 import { counter } from '../e2e/guideClient.ts'
 import { install } from '../e2e/guideServer.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
 
 /** The program that the page on replicas describes in words. */
 const replicaProgram = (ports: readonly number[]): string => `

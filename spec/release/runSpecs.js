@@ -2,7 +2,7 @@
 import { registerHooks } from 'node:module'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { LIBRARY } from '../../build/entries.ts'
+import { LIBRARY } from '../../tools/build/entries.ts'
 
 const urlOf = (path) => pathToFileURL(path).href
 

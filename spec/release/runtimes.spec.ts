@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { freePorts } from '../../bench/harness/ports.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
 import { authority } from '../adapters/transport/certificates.ts'
 import {
   commandOf,

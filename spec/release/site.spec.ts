@@ -8,9 +8,15 @@ describe.skipIf(lacksBrowser)('the site, below a path as on GitHub Pages', () =>
   let url = ''
 
   beforeAll(async () => {
-    await execute(process.execPath, ['--import', 'tsx', 'site/build.ts', '--base', '/manual/'])
+    await execute(process.execPath, [
+      '--import',
+      'tsx',
+      'tools/site/build.ts',
+      '--base',
+      '/manual/',
+    ])
     const server = await preview({
-      root: 'site',
+      root: 'tools/site',
       base: '/manual/',
       appType: 'mpa',
       preview: { host: '127.0.0.1', port: 0 },

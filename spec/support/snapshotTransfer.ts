@@ -5,7 +5,7 @@ import { seeded, VirtualClock } from 'rxraft/testing'
 import { latency, network } from 'rxraft/transport/memory'
 import { expect, onTestFinished } from 'vitest'
 import type { LinkOperator } from '../../adapters/transport/memory/links.ts'
-import { currentStatus } from '../../admin/currentStatus.ts'
+import { currentStatus } from '../../extensions/admin/currentStatus.ts'
 
 export const CHUNK_BYTES = 1_024
 

@@ -1,6 +1,6 @@
 import { clearTimeout, setInterval, setTimeout } from 'node:timers'
 import { Subscription, type SchedulerAction, type SchedulerLike } from 'rxjs'
-import { microtaskScheduler } from '../../operators/support/microtasks.ts'
+import { microtaskScheduler } from '../../lib/support/microtasks.ts'
 
 /** The most milliseconds that one turn of the event loop counts for. */
 const LONGEST_TURN = 10

@@ -2,11 +2,11 @@ import { BehaviorSubject, Subject, type Observable, type ObservableInput } from 
 import { memory } from '../../adapters/storage/memory.ts'
 import { latency, network } from '../../adapters/transport/memory.ts'
 import type { NetworkOptions, Partition } from '../../adapters/transport/memory.ts'
-import type { NodeId } from '../../lib/types.ts'
-import { raft, type RaftNode, type RaftOptions, type Storage } from '../../operators/main.ts'
-import type { Failure } from '../../testing/cluster.ts'
-import { TestServer } from '../../testing/server.ts'
-import { VirtualClock } from '../../testing/simulation/time/virtualClock.ts'
+import type { NodeId } from '../../lib/protocol/types.ts'
+import { raft, type RaftNode, type RaftOptions, type Storage } from '../../node/main.ts'
+import type { Failure } from '../../extensions/testing/cluster.ts'
+import { TestServer } from '../../extensions/testing/server.ts'
+import { VirtualClock } from '../../extensions/testing/simulation/time/virtualClock.ts'
 
 type Options<S, C, R, Q, A> = Omit<RaftOptions<S, C, R, Q, A>, 'id'>
 

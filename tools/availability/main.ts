@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import type { Millis } from '../../lib/types.ts'
+import type { Millis } from '../../lib/protocol/types.ts'
 import { svg } from './plot.ts'
 import { fiveWrites, otherInterpretations } from './interpretations.ts'
 import { markdown, type Row } from './report.ts'

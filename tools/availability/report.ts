@@ -1,4 +1,4 @@
-import type { Millis } from '../../lib/types.ts'
+import type { Millis } from '../../lib/protocol/types.ts'
 import type { Interpretation } from './interpretations.ts'
 import { statisticsOf, type Statistics } from './statistics.ts'
 import type { Range } from './trial.ts'

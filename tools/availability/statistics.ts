@@ -1,4 +1,4 @@
-import type { Millis } from '../../lib/types.ts'
+import type { Millis } from '../../lib/protocol/types.ts'
 
 /** Statistics of the times without a leader, in ms. */
 export interface Statistics {

@@ -1,13 +1,13 @@
 import { concatMap } from 'rxjs'
-import type { Message } from '../../lib/messages.ts'
-import type { Millis, NodeId, Term } from '../../lib/types.ts'
-import { Prng } from '../../testing/simulation/profile/prng.ts'
-import type { StoreOptions } from '../../testing/simulation/workload/store.ts'
-import { MembershipTracker } from '../../testing/simulation/members/membershipTracker.ts'
+import type { Message } from '../../lib/protocol/messages.ts'
+import type { Millis, NodeId, Term } from '../../lib/protocol/types.ts'
+import { Prng } from '../../extensions/testing/simulation/profile/prng.ts'
+import type { StoreOptions } from '../../extensions/testing/simulation/workload/store.ts'
+import { MembershipTracker } from '../../extensions/testing/simulation/members/membershipTracker.ts'
 import {
   SimulatedCluster,
   type ClusterObserver,
-} from '../../testing/simulation/simulatedCluster.ts'
+} from '../../extensions/testing/simulation/simulatedCluster.ts'
 
 /** Minimum and maximum, in ms. */
 export type Range = readonly [min: Millis, max: Millis]

@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { slowDisk } from '../../bench/hosts/slowDisk.ts'
+import { slowDisk } from '../rig/slowDisk.ts'
 
 const HEAP_MB = 128
 const SYNC_MS = 200

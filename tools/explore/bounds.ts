@@ -1,4 +1,4 @@
-import type { NodeId, Term } from '../../lib/types.ts'
+import type { NodeId, Term } from '../../lib/protocol/types.ts'
 
 /** Limits of an exploration. Within them it is exhaustive. */
 export interface Bounds {

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util'
 import { writeFileSync } from 'node:fs'
-import { reduce } from '../../lib/step.ts'
+import { reduce } from '../../lib/protocol/step.ts'
 import { bounded, type Bounds } from './bounds.ts'
 import { explore, type Exploration } from './explore.ts'
 import { schedule } from './schedule.ts'

@@ -1,5 +1,5 @@
-import type { Log } from '../../lib/log.ts'
-import type { NodeId } from '../../lib/types.ts'
+import type { Log } from '../../lib/protocol/log.ts'
+import type { NodeId } from '../../lib/protocol/types.ts'
 
 /** Renames the servers. The result is an equivalent cluster. */
 export type Renaming = ReadonlyMap<NodeId, NodeId>

@@ -1,4 +1,4 @@
-import type { NodeId, Term } from '../../lib/types.ts'
+import type { NodeId, Term } from '../../lib/protocol/types.ts'
 import { encode, hashesOf, type Hashes, type Renaming } from './encode.ts'
 import type { Invariant } from './invariants.ts'
 import type { AbstractEvent } from './server.ts'

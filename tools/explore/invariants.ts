@@ -1,5 +1,5 @@
-import type { Batch } from '../../lib/batch.ts'
-import type { Envelope } from '../../lib/messages.ts'
+import type { Batch } from '../../lib/protocol/batch.ts'
+import type { Envelope } from '../../lib/protocol/messages.ts'
 import { write, type Disk, type Server, type TurnResult } from './server.ts'
 
 /** The first five are the properties of Figure 3, and what they depend on. */

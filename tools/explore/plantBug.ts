@@ -3,13 +3,13 @@ import { readFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import type { Reduce } from './server.ts'
 
-/** A bug to plant in `lib/`: a text that occurs exactly once in its sources, and the replacement. */
+/** A bug to plant in `lib/protocol/`: a text that occurs exactly once in its sources, and the replacement. */
 export interface Bug {
   readonly text: string
   readonly by: string
 }
 
-const ENTRY = fileURLToPath(new URL('../../lib/step.ts', import.meta.url))
+const ENTRY = fileURLToPath(new URL('../../lib/protocol/step.ts', import.meta.url))
 
 /** Bundles the reducer with a bug, in memory. Throws if the text does not occur exactly once. */
 export async function plantBug({ text, by }: Bug): Promise<Reduce> {
@@ -32,7 +32,8 @@ export async function plantBug({ text, by }: Bug): Promise<Reduce> {
       },
     ],
   })
-  if (found !== 1) throw new Error(`"${text}" occurs ${found} times in lib/, expected once`)
+  if (found !== 1)
+    throw new Error(`"${text}" occurs ${found} times in lib/protocol/, expected once`)
   const code = Buffer.from(outputFiles[0]!.contents).toString('base64')
   const { reduce } = (await import(`data:text/javascript;base64,${code}`)) as { reduce: Reduce }
   return reduce

@@ -1,5 +1,5 @@
-import { lastIndexOf, type Batch } from '../../lib/batch.ts'
-import type { Message } from '../../lib/messages.ts'
+import { lastIndexOf, type Batch } from '../../lib/protocol/batch.ts'
+import type { Message } from '../../lib/protocol/messages.ts'
 import type { Violation } from './explore.ts'
 import type { Successor } from './moves.ts'
 import { RECENT, type AbstractEvent, type Server } from './server.ts'

@@ -1,14 +1,14 @@
-import { lastIndexOf, pack, slice, type Batch } from '../../lib/batch.ts'
-import type { Event } from '../../lib/events.ts'
-import { append, emptyLog } from '../../lib/log.ts'
-import type { Envelope } from '../../lib/messages.ts'
-import type { Progress } from '../../lib/progress.ts'
-import { initialState, type Role, type State } from '../../lib/state.ts'
-import type { Save } from '../../lib/storage.ts'
-import type { Answer, Step } from '../../lib/turn.ts'
-import type { Ballot, NodeId } from '../../lib/types.ts'
+import { lastIndexOf, pack, slice, type Batch } from '../../lib/protocol/batch.ts'
+import type { Event } from '../../lib/protocol/events.ts'
+import { append, emptyLog } from '../../lib/protocol/log.ts'
+import type { Envelope } from '../../lib/protocol/messages.ts'
+import type { Progress } from '../../lib/protocol/progress.ts'
+import { initialState, type Role, type State } from '../../lib/protocol/state.ts'
+import type { Save } from '../../lib/protocol/storage.ts'
+import type { Answer, Step } from '../../lib/protocol/turn.ts'
+import type { Ballot, NodeId } from '../../lib/protocol/types.ts'
 import { namesOf, type Bounds, type StartingDisk } from './bounds.ts'
-import { initialConfiguration } from '../../lib/members.ts'
+import { initialConfiguration } from '../../lib/protocol/members.ts'
 
 /** The reducer, or a copy of it with a planted bug. */
 export type Reduce = (state: State, events: readonly Event[]) => Step
@@ -149,7 +149,7 @@ function eventOf({ state, pending }: Server, event: AbstractEvent, savedBefore: 
   }
 }
 
-/** Returns the disk after a save (see the contract in `lib/storage.ts`). */
+/** Returns the disk after a save (see the contract in `lib/protocol/storage.ts`). */
 export function write(disk: Disk, { term, vote, batches }: Ballot & Pick<Save, 'batches'>): Disk {
   return { term, vote, batches: batches.reduce(overwrite, disk.batches) }
 }

@@ -1,7 +1,7 @@
-import type { Batch } from '../../lib/batch.ts'
-import type { Envelope } from '../../lib/messages.ts'
-import type { Answer } from '../../lib/turn.ts'
-import type { NodeId } from '../../lib/types.ts'
+import type { Batch } from '../../lib/protocol/batch.ts'
+import type { Envelope } from '../../lib/protocol/messages.ts'
+import type { Answer } from '../../lib/protocol/turn.ts'
+import type { NodeId } from '../../lib/protocol/types.ts'
 import { namesOf, type Bounds } from './bounds.ts'
 import { encode, hashesOf, renamings, type Hashes, type Renaming } from './encode.ts'
 import {

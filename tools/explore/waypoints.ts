@@ -1,5 +1,5 @@
-import type { Role } from '../../lib/state.ts'
-import type { NodeId, Term } from '../../lib/types.ts'
+import type { Role } from '../../lib/protocol/state.ts'
+import type { NodeId, Term } from '../../lib/protocol/types.ts'
 import type { Waypoint } from './explore.ts'
 
 /** The server leads in this term. */

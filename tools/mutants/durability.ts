@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.ts'
 
-const step = 'lib/step.ts'
-const turn = 'lib/turn.ts'
+const step = 'lib/protocol/step.ts'
+const turn = 'lib/protocol/turn.ts'
 
 /** Defects in what is on disk before it is promised, and in what a restart makes of it (§5.2, §5.5). */
 export const durability: readonly Mutant[] = [
@@ -9,7 +9,7 @@ export const durability: readonly Mutant[] = [
     name: 'vote-before-its-save',
     known: ['bug 5', 'bug 6'],
     defect: 'A vote leaves before it is on disk.',
-    file: 'lib/election.ts',
+    file: 'lib/protocol/election.ts',
     find: 'return sendAfterSave(update(voted, { lastContact: turn.at }), from, vote)',
     replace: 'return send(update(voted, { lastContact: turn.at }), from, vote)',
   },
@@ -17,7 +17,7 @@ export const durability: readonly Mutant[] = [
     name: 'vote-only-in-memory',
     known: ['bug 6', 'bug 69'],
     defect: 'A vote in a term that is already on disk is not saved.',
-    file: 'lib/election.ts',
+    file: 'lib/protocol/election.ts',
     find: 'const voted = state.vote === from ? turn : setTermAndVote(turn, state.term, from)',
     replace: `const voted: Turn =
     state.vote === from ? turn : { ...turn, state: { ...state, vote: from } }`,
@@ -26,7 +26,7 @@ export const durability: readonly Mutant[] = [
     name: 'candidacy-before-its-save',
     known: ['bug 6'],
     defect: 'A candidate asks for votes before its term and its own vote are on disk.',
-    file: 'lib/election.ts',
+    file: 'lib/protocol/election.ts',
     find: "const asking = requestVotes(voting, term, isTransfer ? 'transfer' : 'election', sendAfterSave)",
     replace: "const asking = requestVotes(voting, term, 'election', send)",
   },
@@ -42,7 +42,7 @@ export const durability: readonly Mutant[] = [
     name: 'term-lost-on-restart',
     known: ['bug 7'],
     defect: "A restarted server begins in its last entry's term.",
-    file: 'lib/restart.ts',
+    file: 'lib/protocol/restart.ts',
     find: 'state: { ...read, term, vote }',
     replace: 'state: { ...read, term: log.lastTerm, vote }',
   },
@@ -50,7 +50,7 @@ export const durability: readonly Mutant[] = [
     name: 'vote-lost-on-restart',
     known: ['bug 4', 'bug 69'],
     defect: 'A restarted server does not remember whom it voted for.',
-    file: 'lib/restart.ts',
+    file: 'lib/protocol/restart.ts',
     find: 'state: { ...read, term, vote }',
     replace: 'state: { ...read, term, vote: undefined }',
   },
@@ -58,7 +58,7 @@ export const durability: readonly Mutant[] = [
     name: 'commits-all-on-restart',
     known: ['bug 61'],
     defect: 'A restarted server takes everything in its log for committed.',
-    file: 'lib/restart.ts',
+    file: 'lib/protocol/restart.ts',
     find: 'state: { ...read, term, vote }',
     replace: 'state: { ...read, term, vote, commitIndex: log.lastIndex }',
   },
@@ -66,7 +66,7 @@ export const durability: readonly Mutant[] = [
     name: 'leader-ahead-of-its-disk',
     known: ['bug 44', 'F21'],
     defect: 'A leader counts itself for entries that its own disk does not hold yet.',
-    file: 'lib/leader.ts',
+    file: 'lib/protocol/leader.ts',
     find: "return sendAfterSave(turn, config.id, { type: 'appended', term, match: log.lastIndex })",
     replace: "return appended(turn, config.id, { type: 'appended', term, match: log.lastIndex })",
   },
@@ -74,7 +74,7 @@ export const durability: readonly Mutant[] = [
     name: 'acknowledges-before-its-save',
     known: ['bug 34'],
     defect: 'A follower acknowledges entries that its disk does not hold yet.',
-    file: 'lib/follower.ts',
+    file: 'lib/protocol/follower.ts',
     find: "return sendAfterSave(committing, from, { type: 'appended', term, match })",
     replace: "return reply(committing, from, { type: 'appended', term, match })",
   },

@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.ts'
 import { electionStorm, handovers, lateMessages, longTails } from './settings.ts'
 
-const file = 'lib/election.ts'
+const file = 'lib/protocol/election.ts'
 
 /** Defects in who may lead (§5.2, §5.4.1). */
 export const elections: readonly Mutant[] = [
@@ -61,7 +61,7 @@ export const elections: readonly Mutant[] = [
     name: 'pre-votes-counted',
     known: ['bug 42', 'bug 66'],
     defect: 'A candidate goes on with the tally of its pre-vote.',
-    file: 'lib/roles.ts',
+    file: 'lib/protocol/roles.ts',
     find: "role: { type: 'candidate', votes: new Map() },",
     replace: `role: {
       type: 'candidate',
@@ -73,7 +73,7 @@ export const elections: readonly Mutant[] = [
     name: 'stale-votes-counted',
     known: ['bug 66', 'F1'],
     defect: 'A vote of an earlier term counts in this one.',
-    file: 'lib/step.ts',
+    file: 'lib/protocol/step.ts',
     find: 'if (message.term < term) return replyWithTerm(turn, from, message)',
     replace: `if (message.term < term) {
     return message.type === 'vote' && !message.pre
@@ -86,7 +86,7 @@ export const elections: readonly Mutant[] = [
     name: 'leads-on-in-a-later-term',
     known: ['bug 8'],
     defect: 'A leader that hears of a later term takes the term over and goes on leading.',
-    file: 'lib/step.ts',
+    file: 'lib/protocol/step.ts',
     find: 'return dispatch(becomeFollower(turn, message.term, undefined), from, message)',
     replace: `const { state } = turn
   const renewed: Turn =
@@ -99,7 +99,7 @@ export const elections: readonly Mutant[] = [
     name: 'deaf-to-later-terms',
     known: ['bug 39'],
     defect: 'A leader ignores who is in a later term, and can never win that server back.',
-    file: 'lib/step.ts',
+    file: 'lib/protocol/step.ts',
     find: 'return dispatch(becomeFollower(turn, message.term, undefined), from, message)',
     replace: `if (turn.state.role.type === 'leader') return turn
   return dispatch(becomeFollower(turn, message.term, undefined), from, message)`,
@@ -125,7 +125,7 @@ export const elections: readonly Mutant[] = [
     name: 'no-empty-entry',
     known: ['F50'],
     defect: 'A new leader commits nothing until somebody proposes.',
-    file: 'lib/roles.ts',
+    file: 'lib/protocol/roles.ts',
     find: 'return write(beginLeading(leading), [first])',
     replace: `if (lastIndex > 0) return update(turn, { role })
   return write(beginLeading(leading), [first])`,
@@ -142,7 +142,7 @@ export const elections: readonly Mutant[] = [
     name: 'leads-on-without-a-disk',
     known: ['F21'],
     defect: 'A leader whose disk has stalled leads on.',
-    file: 'lib/leadership/transfer.ts',
+    file: 'lib/protocol/leadership/transfer.ts',
     find: 'return saved < commitIndex ? stepDown(turn, role) : turn',
     replace: 'return saved > commitIndex ? stepDown(turn, role) : turn',
   },

@@ -1,7 +1,7 @@
 import { profiles } from '../sim/profiles.ts'
 import type { Mutant } from './mutant.ts'
 
-const COMMON = 'operators/machines/common'
+const COMMON = 'node/machines/common'
 const WAYS = `${COMMON}/ways.ts`
 
 const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
@@ -106,7 +106,7 @@ const defects: readonly Omit<Mutant, 'known' | 'setting'>[] = [
   {
     name: 'fact-findings-dropped',
     defect: 'A restart forgets that the server differs.',
-    file: 'lib/comparison/evidence.ts',
+    file: 'lib/protocol/comparison/evidence.ts',
     find: 'loaded.identity?.findings',
     replace: 'undefined',
   },

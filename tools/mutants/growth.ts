@@ -13,7 +13,7 @@ export const growth: readonly Mutant[] = [
     name: 'early-chunk-out-of-order',
     known: [],
     defect: 'A follower writes the chunk that arrived first, though one before it is missing.',
-    file: 'lib/snapshots/receive.ts',
+    file: 'lib/protocol/snapshots/receive.ts',
     find: 'early?.find(({ offset }) => offset === end)',
     replace: 'early?.[0]',
     setting: unevenLinks,

@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.ts'
 import { calm, foundings, intruders, waverers } from './settings.ts'
 
-const file = 'lib/identity.ts'
+const file = 'lib/protocol/identity.ts'
 
 /** Defects in what tells a cluster from others: the rules at the head of the file. */
 export const identity: readonly Mutant[] = [
@@ -56,7 +56,7 @@ export const identity: readonly Mutant[] = [
     name: 'members-by-option',
     known: ['F23'],
     defect: 'The option `members` counts although the log names the members.',
-    file: 'lib/restart.ts',
+    file: 'lib/protocol/restart.ts',
     find: 'initialMembersIn(batches) ??',
     replace: '',
     setting: {

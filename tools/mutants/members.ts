@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.ts'
 import { handovers, leases, restlessMembers } from './settings.ts'
 
-const changes = 'lib/membership/changes.ts'
+const changes = 'lib/protocol/membership/changes.ts'
 
 /** Defects in changes of the members (§6), hand-overs (thesis §3.10), leases (§6.4.1) and sessions (§6.3). */
 export const members: readonly Mutant[] = [
@@ -9,7 +9,7 @@ export const members: readonly Mutant[] = [
     name: 'joint-counts-one-half',
     known: ['F28'],
     defect: 'While the members change, a majority of the new voters is enough.',
-    file: 'lib/quorum.ts',
+    file: 'lib/protocol/quorum.ts',
     find: 'outgoing.length === 0 ? reached : Math.min(reached, reachedByMajority(outgoing, valueOf))',
     replace: 'outgoing.length >= 0 ? reached : reachedByMajority(outgoing, valueOf)',
     setting: restlessMembers,
@@ -18,7 +18,7 @@ export const members: readonly Mutant[] = [
     name: 'learners-count',
     known: ['F31'],
     defect: 'Learners are counted in a quorum.',
-    file: 'lib/quorum.ts',
+    file: 'lib/protocol/quorum.ts',
     find: `{ voters, outgoing }: Members,
   valueOf: (id: NodeId) => number,
 ): number {
@@ -33,7 +33,7 @@ export const members: readonly Mutant[] = [
     name: 'in-force-when-committed',
     known: ['F28'],
     defect: 'A configuration is in force once it is committed, not once it is written.',
-    file: 'lib/state.ts',
+    file: 'lib/protocol/state.ts',
     find: 'next.members = change.configurations!.at(-1)',
     replace:
       'next.members = change.configurations!.findLast((it) => it.index <= (change.commitIndex ?? state.commitIndex)) ?? state.members',
@@ -43,7 +43,7 @@ export const members: readonly Mutant[] = [
     name: 'cut-off-and-still-in-force',
     known: ['F39'],
     defect: 'A configuration whose entry is cut off stays in force.',
-    file: 'lib/configurations.ts',
+    file: 'lib/protocol/configurations.ts',
     find: '[...configurations.filter(isKept), ...added]',
     replace: '[...configurations, ...added]',
     setting: restlessMembers,
@@ -79,7 +79,7 @@ export const members: readonly Mutant[] = [
     name: 'transfer-never-ends',
     known: ['bug 43'],
     defect: 'A failed transfer never ends, and no command is accepted meanwhile.',
-    file: 'lib/leadership/transfer.ts',
+    file: 'lib/protocol/leadership/transfer.ts',
     find: 'at - transfer.since >= config.electionTimeoutMax + (config.grace ?? 0)',
     replace: 'at < 0',
     setting: handovers,
@@ -88,7 +88,7 @@ export const members: readonly Mutant[] = [
     name: 'snapshot-with-members-of-options',
     known: ['F40'],
     defect: 'A snapshot has the members of the options, which are none on a server that joined.',
-    file: 'lib/snapshots/take.ts',
+    file: 'lib/protocol/snapshots/take.ts',
     find: 'members: membersAt(turn.state, index)',
     replace: 'members: turn.state.config.members',
     setting: restlessMembers,
@@ -97,7 +97,7 @@ export const members: readonly Mutant[] = [
     name: 'lease-counts-from-the-answer',
     known: ['F27'],
     defect: 'A lease begins when a quorum has answered, not when it was asked.',
-    file: 'lib/reads.ts',
+    file: 'lib/protocol/reads.ts',
     find: 'newest.at + config.lease',
     replace: 'turn.at + config.lease',
     setting: leases,
@@ -107,7 +107,7 @@ export const members: readonly Mutant[] = [
     known: ['bug 24', 'F27'],
     defect:
       'A leader whose transfer timed out has a lease again, though the target may still campaign.',
-    file: 'lib/leadership/transfer.ts',
+    file: 'lib/protocol/leadership/transfer.ts',
     find: `isTimeoutNowSent: true },
     leaseEnd: NaN,
   }`,
@@ -118,7 +118,7 @@ export const members: readonly Mutant[] = [
     name: 'lease-outlives-a-pause',
     known: ['bug 25', 'F8'],
     defect: 'A leader that once had a lease has it for as long as it leads.',
-    file: 'lib/reads.ts',
+    file: 'lib/protocol/reads.ts',
     find: 'at < role.leaseEnd &&',
     replace: 'role.leaseEnd > 0 &&',
     setting: leases,
@@ -127,7 +127,7 @@ export const members: readonly Mutant[] = [
     name: 'sessions-not-in-snapshots',
     known: ['F43'],
     defect: 'A snapshot has no sessions in it.',
-    file: 'operators/machines/common/travel.ts',
+    file: 'node/machines/common/travel.ts',
     find: 'yield* sessions',
     replace: 'yield 0',
   },
@@ -135,7 +135,7 @@ export const members: readonly Mutant[] = [
     name: 'repeats-are-applied',
     known: ['F43', 'F45'],
     defect: 'A command that is repeated with the same request id is applied again.',
-    file: 'operators/machines/common/deduplication.ts',
+    file: 'node/machines/common/deduplication.ts',
     find: "if (request === undefined || known !== 'first') {",
     replace: "if (request === undefined || known === 'expired') {",
   },

@@ -1,9 +1,9 @@
-import type { Administration } from '../../testing/simulation/members/adminWorkload.ts'
-import type { Preset } from '../../testing/simulation/application/presets.ts'
-import type { ChaosOptions } from '../../testing/simulation/faults/chaos.ts'
-import type { EarlierCluster } from '../../testing/simulation/disk/earlierCluster.ts'
-import type { StoreOptions } from '../../testing/simulation/workload/store.ts'
-import type { Workload } from '../../testing/simulation/workload/workload.ts'
+import type { Administration } from '../../extensions/testing/simulation/members/adminWorkload.ts'
+import type { Preset } from '../../extensions/testing/simulation/application/presets.ts'
+import type { ChaosOptions } from '../../extensions/testing/simulation/faults/chaos.ts'
+import type { EarlierCluster } from '../../extensions/testing/simulation/disk/earlierCluster.ts'
+import type { StoreOptions } from '../../extensions/testing/simulation/workload/store.ts'
+import type { Workload } from '../../extensions/testing/simulation/workload/workload.ts'
 
 /** A line of `docs/internals/known-bugs.md` or a row of `docs/internals/faults.md`. */
 export type Known = `bug ${number}` | `F${number}`
@@ -16,7 +16,7 @@ export interface Mutant {
   readonly known: readonly Known[]
   /** What the engine then does wrong, in one sentence. */
   readonly defect: string
-  /** A path in the repository, in `lib/`, `operators/` or `replica/`. */
+  /** A path in the repository. */
   readonly file: string
   /** Occurs exactly once in the file. */
   readonly find: string
@@ -38,7 +38,7 @@ export interface Setting {
   readonly everything?: boolean
   /** Changes the preset of the three above, so that more of its seeds meet the defect. */
   readonly preset?: Partial<Preset>
-  /** Runs the scenarios of `spec/replica` with these words in their names instead. */
+  /** Runs the scenarios of `tools/sim/replicas` with these words in their names instead. */
   readonly replicas?: string
   /** Virtual seconds of faults. */
   readonly seconds?: number

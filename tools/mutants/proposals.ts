@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.ts'
 
-const file = 'operators/node/proposals/proposals.ts'
-const logged = 'operators/node/proposals/loggedProposals.ts'
+const file = 'node/calls/proposals/proposals.ts'
+const logged = 'node/calls/proposals/loggedProposals.ts'
 
 /** Defects in what observers of proposals are notified of. */
 export const proposals: readonly Mutant[] = [
@@ -35,7 +35,7 @@ export const proposals: readonly Mutant[] = [
     name: 'unknown-as-failed',
     known: ['bug 50', 'F42'],
     defect: 'A proposal that may yet take effect is reported as one that will not.',
-    file: 'operators/node/proposals/createPropose.ts',
+    file: 'node/calls/proposals/createPropose.ts',
     find: "new Timeout(timeout, proposal?.isOutcomeUnknown ? 'unknown' : 'none')",
     replace: "new Timeout(timeout, 'none')",
   },
@@ -59,7 +59,7 @@ export const proposals: readonly Mutant[] = [
     name: 'deadlines-never-end',
     known: ['bug 71', 'F5'],
     defect: 'Calls never time out.',
-    file: 'operators/support/deadlines.ts',
+    file: 'lib/support/deadlines.ts',
     find: 'if (ms === Infinity || this.#isStopped) return NEVER',
     replace: 'if (ms > 0 || this.#isStopped) return NEVER',
   },

@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.ts'
 import { electionStorm, lateAnswers, twoLeaders } from './settings.ts'
 
-const file = 'lib/reads.ts'
+const file = 'lib/protocol/reads.ts'
 
 /** Defects in linearizable reads (§8, thesis §6.4). */
 export const reads: readonly Mutant[] = [
@@ -31,7 +31,7 @@ export const reads: readonly Mutant[] = [
     name: 'late-answers-confirm',
     known: ['bug 21', 'F1'],
     defect: 'A late answer to an old heartbeat counts for the newest one.',
-    file: 'lib/leader.ts',
+    file: 'lib/protocol/leader.ts',
     find: 'round: Math.max(progress.round, last)',
     replace: 'round: role.round',
     setting: { ...electionStorm, nodes: 3 },
@@ -76,7 +76,7 @@ export const reads: readonly Mutant[] = [
     known: ['bug 20', 'F8'],
     defect:
       'How old a state may be counts from when it was confirmed, not from when that was asked for.',
-    file: 'operators/node/reads/quorumReads.ts',
+    file: 'node/calls/reads/quorumReads.ts',
     find: 'this.#confirmedAt = Math.max(this.#confirmedAt, sentAt)',
     replace:
       'this.#confirmedAt = Math.max(this.#confirmedAt, sentAt < 0 ? sentAt : this.clock.now())',
@@ -86,7 +86,7 @@ export const reads: readonly Mutant[] = [
     name: 'at-least-what-is-in-the-log',
     known: ['bug 23'],
     defect: 'A query that waits for an entry is answered once the entry is in the log.',
-    file: 'operators/node/reads/createQuery.ts',
+    file: 'node/calls/reads/createQuery.ts',
     find: 'state.appliedIndex >= index',
     replace: 'state.log.lastIndex >= index',
     setting: { ...lateAnswers, seconds: 3, workload: { clients: 12, think: 10, keys: 1 } },

@@ -1,6 +1,6 @@
-import type { Bug } from '../../testing/simulation/application/books.ts'
-import type { Preset } from '../../testing/simulation/application/presets.ts'
-import { NO_BUG } from '../../testing/simulation/application/world.ts'
+import type { Bug } from '../../extensions/testing/simulation/application/books.ts'
+import type { Preset } from '../../extensions/testing/simulation/application/presets.ts'
+import { NO_BUG } from '../../extensions/testing/simulation/application/world.ts'
 import type { Mutant, Setting } from './mutant.ts'
 import { calm } from './settings.ts'
 
@@ -51,7 +51,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replay-failure-saved',
     defect: 'One start with a broken release undoes commands for good.',
-    file: 'operators/machines/reducer/savedFailures.ts',
+    file: 'node/machines/reducer/savedFailures.ts',
     find: 'index > lastReplayed',
     replace: 'true',
     setting: alone({ bugs: THROWING, rules: REDUCER, settings: { shortcuts: false } }),
@@ -59,21 +59,21 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replay-unchecked',
     defect: 'A server goes on although a command that has succeeded fails in its replay.',
-    file: 'lib/comparison/replay.ts',
+    file: 'lib/protocol/comparison/replay.ts',
     find: 'if (loss !== undefined) throw loss',
     replace: '',
   },
   {
     name: 'replay-asks-nobody',
     defect: 'A server that cannot know by itself does not wait for its peers.',
-    file: 'lib/comparison/replay.ts',
+    file: 'lib/protocol/comparison/replay.ts',
     find: 'at - since < ANSWER_MS',
     replace: 'false',
   },
   {
     name: 'replay-ends-at-heartbeat',
     defect: 'The commands that a server has missed do not count as its replay.',
-    file: 'lib/reads.ts',
+    file: 'lib/protocol/reads.ts',
     find: 'config.isInRealTime === true',
     replace: 'false',
     setting: together({}),
@@ -81,28 +81,28 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'doubted-results-reported',
     defect: 'A failure in a replay is saved and reported before its check.',
-    file: 'lib/results.ts',
+    file: 'lib/protocol/results.ts',
     find: 'replay.doubts.length === 0',
     replace: 'true',
   },
   {
     name: 'doubted-failure-committed',
     defect: 'A database commits a failure of its replay before the check.',
-    file: 'operators/machines/durable/transactions.ts',
+    file: 'node/machines/durable/transactions.ts',
     find: 'yield* this.replay.check(finished, journal.facts.outcomes)',
     replace: '',
   },
   {
     name: 'failure-taken-for-success',
     defect: 'An ordinary failure in a replay stops the server.',
-    file: 'lib/comparison/bookmark.ts',
+    file: 'lib/protocol/comparison/bookmark.ts',
     find: 'index > excluded',
     replace: 'index > past.after',
   },
   {
     name: 'snapshot-of-a-failed-replay',
     defect: 'A snapshot makes a failure of the replay final before its check.',
-    file: 'lib/snapshots/take.ts',
+    file: 'lib/protocol/snapshots/take.ts',
     find: "import { isUnchecked } from '../state/replay.ts'",
     replace: 'const isUnchecked = (_: unknown) => false',
     setting: together({ snapshotEntries: [1_000, 1_000] }),
@@ -110,7 +110,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'bookmark-ignored',
     defect: 'A server forgets how far it had applied its log.',
-    file: 'lib/comparison/bookmark.ts',
+    file: 'lib/protocol/comparison/bookmark.ts',
     find: 'past: pastIn(bookmark, loaded)',
     replace: 'past: undefined',
     setting: alone({ bugs: RENAMED, rules: REDUCER, settings: BOOKMARKS }),
@@ -118,7 +118,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'bookmark-kept-from-peers',
     defect: 'A server in its own replay does not tell its peers what has succeeded.',
-    file: 'lib/comparison/compare.ts',
+    file: 'lib/protocol/comparison/compare.ts',
     find: 'past: past && shortened(past)',
     replace: 'past: undefined',
     setting: together({ bugs: [NO_BUG, ...Array<Bug>(5).fill(THROWING[1])], pauses: ABSENCES }),
@@ -126,7 +126,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'bookmark-covers-the-snapshot',
     defect: 'A failure that the storage has forgotten with a snapshot counts as a success.',
-    file: 'lib/comparison/bookmark.ts',
+    file: 'lib/protocol/comparison/bookmark.ts',
     find: 'Math.min(snapshot?.index ?? 0, lastFailed)',
     replace: '0',
     setting: together({
@@ -139,7 +139,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'failures-not-copied',
     defect: 'The bookmark cannot check a database that the log builds anew.',
-    file: 'operators/machines/durable/durableDriver.ts',
+    file: 'node/machines/durable/durableDriver.ts',
     find: 'this.#replay.copyFailures(failed, batches[0]!.batch.index, index)',
     replace: '',
     setting: {
@@ -156,7 +156,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'stop-without-a-hash',
     defect: 'An orderly stop leaves nothing to compare the next replay with.',
-    file: 'operators/machines/replay/bookmarks.ts',
+    file: 'node/machines/replay/bookmarks.ts',
     find: 'defer(() => this.#addHash())',
     replace: 'EMPTY',
     setting: alone({ bugs: CHANGING, rules: REDUCER }),
@@ -164,7 +164,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'missed-hash-forgotten',
     defect: 'A server warns of another state only at its first start.',
-    file: 'operators/machines/replay/bookmarks.ts',
+    file: 'node/machines/replay/bookmarks.ts',
     find: 'missedHashOf(state) ?? this.#hash',
     replace: 'this.#hash',
     setting: alone({ bugs: CHANGING, rules: REDUCER, settings: { ...BOOKMARKS, strict: false } }),
@@ -172,7 +172,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'strict-takes-another-state',
     defect: 'A strict server only warns when its replay reaches another state.',
-    file: 'lib/comparison/replay.ts',
+    file: 'lib/protocol/comparison/replay.ts',
     find: 'config.isStrict === true && missedHash !== undefined',
     replace: 'false',
     setting: alone({ bugs: CHANGING, rules: REDUCER, settings: { strict: true } }),

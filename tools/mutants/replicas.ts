@@ -5,7 +5,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-1-id-of-host',
     defect: 'A new disk gets the id of the lost one.',
-    file: 'replica/rules/profile.ts',
+    file: 'extensions/replica/rules/profile.ts',
     find: '-${randomHex}',
     replace: '',
     setting: { replicas: 'one disk is lost' },
@@ -13,7 +13,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-2-cluster-forgotten',
     defect: 'A replica forgets that it has heard of a cluster.',
-    file: 'replica/rules/bootstrap.ts',
+    file: 'extensions/replica/rules/bootstrap.ts',
     find: 'saved.knowsCluster ? state : save(state, { knowsCluster: true })',
     replace: 'state',
     setting: { replicas: 'no writable member' },
@@ -21,7 +21,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-3-unstable-lookup',
     defect: 'An attempt begins at the first lookup.',
-    file: 'replica/rules/bootstrap.ts',
+    file: 'extensions/replica/rules/bootstrap.ts',
     find: 'STABLE_MS = 2_000',
     replace: 'STABLE_MS = 0',
     setting: { replicas: 'a second late' },
@@ -29,7 +29,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-4-agrees-twice',
     defect: 'A reserved replica agrees to another attempt.',
-    file: 'replica/rules/bootstrap.ts',
+    file: 'extensions/replica/rules/bootstrap.ts',
     find: 'if (saved.reservation !== undefined) {',
     replace: 'if (saved.reservation?.initiator === other.id) {',
     setting: { replicas: 'counts for no second' },
@@ -37,7 +37,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-5-silent-skipped',
     defect: 'A silent address does not hold up a bootstrap.',
-    file: 'replica/rules/bootstrap.ts',
+    file: 'extensions/replica/rules/bootstrap.ts',
     find: 'silentAddresses(state).length > 0',
     replace: 'false',
     setting: { replicas: 'whole lookup' },
@@ -45,7 +45,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-5-too-few',
     defect: 'One replica less than `bootstrap` is enough.',
-    file: 'replica/rules/bootstrap.ts',
+    file: 'extensions/replica/rules/bootstrap.ts',
     find: 'found < needed',
     replace: 'found < needed - 1',
     setting: { replicas: 'bootstrap 4' },
@@ -53,7 +53,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-5-no-agreement',
     defect: 'The initiator decides without answers.',
-    file: 'replica/rules/bootstrap.ts',
+    file: 'extensions/replica/rules/bootstrap.ts',
     find: 'isAgreed && ',
     replace: '',
     setting: { replicas: 'restart during' },
@@ -61,7 +61,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-6-reservation-expires',
     defect: 'A reservation ends like an attempt.',
-    file: 'replica/rules/bootstrap.ts',
+    file: 'extensions/replica/rules/bootstrap.ts',
     find: 'saved.reservation?.initiator === saved.id',
     replace:
       'saved.reservation && (saved.reservation.initiator === saved.id || state.now > 10_000)',
@@ -70,7 +70,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-6-old-cancellation',
     defect: 'A profile from before the attempt ends a reservation.',
-    file: 'replica/rules/bootstrap.ts',
+    file: 'extensions/replica/rules/bootstrap.ts',
     find: 'other.attempts >= attempt.number',
     replace: 'true',
     setting: { replicas: 'counts for no second' },
@@ -78,7 +78,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-7-voters-of-option',
     defect: 'The option `voters` undoes a resize.',
-    file: 'replica/rules/healing.ts',
+    file: 'extensions/replica/rules/healing.ts',
     find: 'members.wantedVoters ?? ',
     replace: '',
     setting: { replicas: 'after a resize' },
@@ -86,7 +86,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-8-shrinks',
     defect: 'Voters lose their vote without a standby for each.',
-    file: 'replica/rules/healing.ts',
+    file: 'extensions/replica/rules/healing.ts',
     find: 'unfit.slice(0, standbys.length)',
     replace: 'unfit',
     setting: { replicas: 'one standby' },
@@ -94,7 +94,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-8-never-swapped',
     defect: 'A silent voter keeps its vote.',
-    file: 'replica/rules/healing.ts',
+    file: 'extensions/replica/rules/healing.ts',
     find: 'VOTER_SILENCE_MS = 10_000',
     replace: 'VOTER_SILENCE_MS = Infinity',
     setting: { replicas: 'dead voters' },
@@ -102,7 +102,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-8-displaced-waits',
     defect: 'Another id at the address of a voter means nothing.',
-    file: 'replica/rules/healing.ts',
+    file: 'extensions/replica/rules/healing.ts',
     find: 'isDisplaced(state, id)',
     replace: 'false',
     setting: { replicas: 'one disk is lost' },
@@ -110,7 +110,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-9-standbys-pile-up',
     defect: 'A silent standby stays for ever.',
-    file: 'replica/rules/healing.ts',
+    file: 'extensions/replica/rules/healing.ts',
     find: 'STANDBY_SILENCE_MS = 600_000',
     replace: 'STANDBY_SILENCE_MS = Infinity',
     setting: { replicas: '10 minutes' },
@@ -118,7 +118,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-9-working-removed',
     defect: 'A second of silence removes a standby whose work still needs the log.',
-    file: 'replica/rules/healing.ts',
+    file: 'extensions/replica/rules/healing.ts',
     find: ' && !mayBeWorking(state, id)',
     replace: '',
     setting: { replicas: 'silent for a moment' },
@@ -126,7 +126,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-10-address-of-log',
     defect: 'Messages go to the address in the log.',
-    file: 'replica/rules/survey.ts',
+    file: 'extensions/replica/rules/survey.ts',
     find: 'logged === undefined || isRecent(state, peer.heardAt)',
     replace: 'logged === undefined',
     setting: { replicas: 'all addresses' },
@@ -134,7 +134,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-11-leaves-at-once',
     defect: 'A leaving replica does not wait for the leader.',
-    file: 'replica/rules/lifecycle.ts',
+    file: 'extensions/replica/rules/lifecycle.ts',
     find: 'view.members.voters.length === 0',
     replace: 'true',
     setting: { replicas: 'scale to 7' },
@@ -142,7 +142,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-11-leaver-promoted',
     defect: 'A leaving standby gets a vote.',
-    file: 'replica/rules/healing.ts',
+    file: 'extensions/replica/rules/healing.ts',
     find: 'answers(state, id) && !isLeaving(state, id)',
     replace: 'answers(state, id)',
     setting: { replicas: 'scale to 7' },
@@ -150,7 +150,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-11-leaves-after-work',
     defect: 'A replica counts as a healthy voter until its work has ended.',
-    file: 'replica/leave.ts',
+    file: 'extensions/replica/leave.ts',
     find: 'merge(concat(finished$, released$).pipe(endWith(undefined)), announced$)',
     replace: 'concat(finished$, merge(released$.pipe(endWith(undefined)), announced$))',
     setting: { replicas: 'killed after their grace' },
@@ -158,7 +158,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-11-work-not-awaited',
     defect: 'A replica stops once its vote has moved.',
-    file: 'replica/leave.ts',
+    file: 'extensions/replica/leave.ts',
     find: 'node.tools.finishWork(timeout)',
     replace: 'EMPTY',
     setting: { replicas: 'calls of their work' },
@@ -166,7 +166,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-11-two-deadlines',
     defect: 'The vote gets the whole timeout again after the work.',
-    file: 'replica/leave.ts',
+    file: 'extensions/replica/leave.ts',
     find: 'Math.max(0, deadline - scheduler.now())',
     replace: 'timeout',
     setting: { replicas: 'one deadline' },
@@ -174,7 +174,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-11-old-release',
     defect: 'A release from before the end of the work counts.',
-    file: 'replica/leave.ts',
+    file: 'extensions/replica/leave.ts',
     find: 'concat(finished$, released$)',
     replace: 'merge(finished$, released$)',
     setting: { replicas: 'comes during its work' },
@@ -182,7 +182,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-11-leads-while-draining',
     defect: 'Without a standby, a leaving leader leads until its work has ended.',
-    file: 'replica/leave.ts',
+    file: 'extensions/replica/leave.ts',
     find: 'return handOver(context)',
     replace: 'return EMPTY',
     setting: { replicas: 'outbox go on' },
@@ -190,7 +190,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-11-transfer-before-handler',
     defect: 'A leaving leader transfers while a consumer has a commit in hand.',
-    file: 'operators/support/methods.ts',
+    file: 'lib/support/methods.ts',
     find: "transfer: { promise: same, stop: 'delays' }",
     replace: "transfer: { promise: same, stop: 'serves' }",
     setting: { replicas: 'commit in hand' },
@@ -198,7 +198,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-11-change-before-handler',
     defect: 'A leaving leader gives up its vote while a consumer has a commit in hand.',
-    file: 'operators/support/methods.ts',
+    file: 'lib/support/methods.ts',
     find: "promise: indexOf, stop: 'delays'",
     replace: "promise: indexOf, stop: 'serves'",
     setting: { replicas: 'commit in hand' },
@@ -206,7 +206,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-11-handler-keeps-vote',
     defect: 'A handler that hangs keeps the vote until the deadline.',
-    file: 'operators/node/work.ts',
+    file: 'node/calls/work.ts',
     find: 'now() + timeout / 2',
     replace: 'now() + timeout',
     setting: { replicas: 'handler that hangs' },
@@ -214,7 +214,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-12-ready-at-once',
     defect: 'A newcomer is ready while a voter is dead.',
-    file: 'replica/rules/lifecycle.ts',
+    file: 'extensions/replica/rules/lifecycle.ts',
     find: 'return isWhole',
     replace: 'return true',
     setting: { replicas: 'that kills' },
@@ -222,7 +222,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-12-old-answer',
     defect: 'An answer from before the newcomer joined counts.',
-    file: 'replica/rules/lifecycle.ts',
+    file: 'extensions/replica/rules/lifecycle.ts',
     find: 'lead.ackedByAll >= joinedAt',
     replace: 'true',
     setting: { replicas: 'that kills' },
@@ -230,7 +230,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-13-joins-either',
     defect: 'A newcomer joins one of two clusters.',
-    file: 'replica/rules/lifecycle.ts',
+    file: 'extensions/replica/rules/lifecycle.ts',
     find: 'identities(state).length > 1',
     replace: 'false',
     setting: { replicas: 'two clusters' },
@@ -238,7 +238,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-14-hears-strangers',
     defect: 'The probe of any replica counts.',
-    file: 'replica/rules/step.ts',
+    file: 'extensions/replica/rules/step.ts',
     find: 'receive(state, event.profile)',
     replace: 'hear(noteProfile(state, event.profile), event.profile)',
     setting: { replicas: 'stopped voter of another' },
@@ -246,7 +246,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-14-other-cluster-counts',
     defect: 'A member counts a replica of another cluster that answers where a member was.',
-    file: 'replica/rules/boundary.ts',
+    file: 'extensions/replica/rules/boundary.ts',
     find: 'other.joins === view.identity',
     replace: 'true',
     setting: { replicas: 'stopped voter of another' },
@@ -254,7 +254,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-14-any-initiator',
     defect: 'An empty replica agrees to an attempt that its lookup does not lead to.',
-    file: 'replica/rules/boundary.ts',
+    file: 'extensions/replica/rules/boundary.ts',
     find: '[saved, ...found]',
     replace: '[other]',
     setting: { replicas: 'wrongly lists it' },
@@ -262,7 +262,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-14-listed-initiator-only',
     defect: 'An initiator counts only if the lookup lists it.',
-    file: 'replica/rules/boundary.ts',
+    file: 'extensions/replica/rules/boundary.ts',
     find: '[saved, ...found]',
     replace: '[saved]',
     setting: { replicas: 'sees too few' },
@@ -270,7 +270,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-14-listed-members-only',
     defect: 'Members count only if the lookup lists them.',
-    file: 'replica/rules/boundary.ts',
+    file: 'extensions/replica/rules/boundary.ts',
     find: 'other.joins === view.identity',
     replace: 'false',
     setting: { replicas: 'lookup of one' },
@@ -278,7 +278,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-14-lingering-address',
     defect: 'An address that the lookup has dropped leads to a cluster.',
-    file: 'replica/rules/survey.ts',
+    file: 'extensions/replica/rules/survey.ts',
     find: 'lookup?.listed.get(address) === Infinity',
     replace: 'lookup?.listed.has(address) === true',
     setting: { replicas: 'has dropped leads' },
@@ -286,7 +286,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-14-address-before-failure',
     defect: 'An address from before a failure of the lookup leads to a cluster.',
-    file: 'replica/rules/survey.ts',
+    file: 'extensions/replica/rules/survey.ts',
     find: 'lookup?.failure === undefined && ',
     replace: '',
     setting: { replicas: 'before a failure' },
@@ -294,7 +294,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-15-alarm-feeds-itself',
     defect: 'A replica that was found once counts for as long as it answers.',
-    file: 'replica/rules/boundary.ts',
+    file: 'extensions/replica/rules/boundary.ts',
     find: 'found.some(({ incarnation }) => incarnation === other.incarnation)',
     replace: 'state.peers.has(other.id) || found.some(({ id }) => id === other.id)',
     setting: { replicas: 'is corrected' },
@@ -302,7 +302,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-15-joins-dropped-cluster',
     defect: 'A newcomer joins the cluster that it forgets last.',
-    file: 'replica/rules/lifecycle.ts',
+    file: 'extensions/replica/rules/lifecycle.ts',
     find: 'isInLatestLookup(state, address)',
     replace: 'address',
     setting: { replicas: 'lookup drops' },
@@ -310,7 +310,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-16-failing-lookup-ignored',
     defect: 'Advice ignores a lookup that fails.',
-    file: 'replica/rules/doubts.ts',
+    file: 'extensions/replica/rules/doubts.ts',
     find: 'lookup.failure === undefined',
     replace: 'true',
     setting: { replicas: 'whose lookup fails' },
@@ -318,7 +318,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-16-first-election',
     defect: 'A cluster before its first election counts as lost.',
-    file: 'replica/rules/waiting.ts',
+    file: 'extensions/replica/rules/waiting.ts',
     find: '!isBeginning && ',
     replace: '',
     setting: { replicas: 'first election' },
@@ -326,7 +326,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-16-silence-ignored',
     defect: 'Advice ignores a listed address that does not answer.',
-    file: 'replica/rules/doubts.ts',
+    file: 'extensions/replica/rules/doubts.ts',
     find: 'silent.length === 0',
     replace: 'true',
     setting: { replicas: 'failing handshake' },
@@ -334,7 +334,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-16-short-lookup-ignored',
     defect: 'Advice ignores a lookup that lists too few.',
-    file: 'replica/rules/doubts.ts',
+    file: 'extensions/replica/rules/doubts.ts',
     find: 'length >= expected',
     replace: 'true',
     setting: { replicas: 'only themselves' },

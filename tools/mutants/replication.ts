@@ -1,8 +1,8 @@
 import type { Mutant } from './mutant.ts'
 import { lateMessages, returningLeaders } from './settings.ts'
 
-const follower = 'lib/follower.ts'
-const leader = 'lib/leader.ts'
+const follower = 'lib/protocol/follower.ts'
+const leader = 'lib/protocol/leader.ts'
 
 /** Defects in how logs become equal and entries committed (§5.3, §5.4.2). */
 export const replication: readonly Mutant[] = [
@@ -18,7 +18,7 @@ export const replication: readonly Mutant[] = [
     name: 'half-is-a-majority',
     known: ['bug 68'],
     defect: 'Half of an even cluster counts as a majority.',
-    file: 'lib/quorum.ts',
+    file: 'lib/protocol/quorum.ts',
     find: '2 * count > values.length',
     replace: '2 * count >= values.length',
     setting: { nodes: 4 },
@@ -27,7 +27,7 @@ export const replication: readonly Mutant[] = [
     name: 'quorum-compared-as-text',
     known: ['bug 9'],
     defect: 'What a majority has reached is found by comparing numbers as text.',
-    file: 'lib/quorum.ts',
+    file: 'lib/protocol/quorum.ts',
     find: 'if (other >= value) count++',
     replace: 'if (String(other) >= String(value)) count++',
   },
@@ -85,7 +85,7 @@ export const replication: readonly Mutant[] = [
     name: 'deposed-leader-obeyed',
     known: ['F1', 'bug 29'],
     defect: 'A follower takes entries from the leader of an earlier term.',
-    file: 'lib/step.ts',
+    file: 'lib/protocol/step.ts',
     find: 'if (message.term < term) return replyWithTerm(turn, from, message)',
     replace: `if (message.term < term) {
     return message.type === 'append' && turn.state.role.type !== 'leader'
@@ -98,7 +98,7 @@ export const replication: readonly Mutant[] = [
     name: 'stale-acknowledgement-counted',
     known: ['bug 16', 'F1'],
     defect: 'A leader counts an acknowledgement of an earlier term.',
-    file: 'lib/step.ts',
+    file: 'lib/protocol/step.ts',
     find: 'if (message.term < term) return replyWithTerm(turn, from, message)',
     replace: `if (message.term < term) {
     return message.type === 'appended'
@@ -111,7 +111,7 @@ export const replication: readonly Mutant[] = [
     name: 'counts-the-unheard',
     known: ['bug 16'],
     defect: 'A new leader counts acknowledgements that were not given to it.',
-    file: 'lib/progress.ts',
+    file: 'lib/protocol/progress.ts',
     find: 'match: 0,',
     replace: 'match: next,',
   },
@@ -160,7 +160,7 @@ export const replication: readonly Mutant[] = [
     name: 'truncated-entries-come-back',
     known: ['bug 14', 'bug 49'],
     defect: 'Entries that were cut off stay in the array behind the log and are appended behind.',
-    file: 'lib/log.ts',
+    file: 'lib/protocol/log.ts',
     find: 'const isNewest = log.batches.length === log.length',
     replace: 'const isNewest = true',
   },
@@ -168,7 +168,7 @@ export const replication: readonly Mutant[] = [
     name: 'leader-forgets-the-uncommitted',
     known: ['bug 36'],
     defect: 'A new leader cuts its log after the last entry that it knows to be committed.',
-    file: 'lib/roles.ts',
+    file: 'lib/protocol/roles.ts',
     find: `export function becomeLeader(turn: Turn): Turn {
   const { state, at } = turn`,
     replace: `import { truncate } from './log.ts'

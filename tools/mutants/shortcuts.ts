@@ -1,7 +1,7 @@
 import type { Mutant, Setting } from './mutant.ts'
 import { twoLeaders } from './settings.ts'
 
-const file = 'lib/earlyCommits.ts'
+const file = 'lib/protocol/earlyCommits.ts'
 
 /** Few callers, so that followers are often idle. */
 const quiet: Setting = {
@@ -15,7 +15,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'commit-announced-beyond-the-match',
     defect: 'A leader announces a commit that the follower has not acknowledged.',
-    file: 'lib/leader.ts',
+    file: 'lib/protocol/leader.ts',
     find: 'follower.inflight.length > 0 || !lacksCommit(state, follower)) return sent\n    const message = heartbeatFor(state, follower, NO_ROUND)',
     replace:
       'follower.id === state.config.id || follower.sentCommit >= state.commitIndex) return sent\n    const message = heartbeatFor(state, { ...follower, match: Infinity }, NO_ROUND)',
@@ -24,7 +24,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'read-confirmed-by-two-of-five',
     defect: "A follower's request confirms its read, though it and the leader are no quorum.",
-    file: 'lib/reads.ts',
+    file: 'lib/protocol/reads.ts',
     find: ' && isQuorumWith(turn.state, from)',
     replace: '',
     setting: { ...twoLeaders, nodes: 5, engine: { ...twoLeaders.engine, shortcuts: true } },
@@ -56,7 +56,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'read-misses-an-early-commit',
     defect: 'A leader reads at its commit index, though a follower has committed more.',
-    file: 'lib/reads.ts',
+    file: 'lib/protocol/reads.ts',
     find: ', leader.sharedMatch)',
     replace: ')',
     setting: { ...quiet, seconds: 10, faults: { kinds: ['delay', 'lose', 'reorder'], every: 100 } },

@@ -1,9 +1,9 @@
 import type { Mutant } from './mutant.ts'
 import { deposedLeaders, shortLogs, slowInstalls, tornInstalls } from './settings.ts'
 
-const install = 'lib/snapshots/receive.ts'
-const snapshot = 'lib/snapshots/take.ts'
-const application = 'operators/machines/reducer/application.ts'
+const install = 'lib/protocol/snapshots/receive.ts'
+const snapshot = 'lib/protocol/snapshots/take.ts'
+const application = 'node/machines/reducer/application.ts'
 
 /** Defects in snapshots: taking them, forgetting what they stand for, and installing them (§7). */
 export const snapshots: readonly Mutant[] = [
@@ -53,7 +53,7 @@ export const snapshots: readonly Mutant[] = [
     name: 'conflicting-log-restored',
     known: ['bug 12', 'F7'],
     defect: 'After a crash between a snapshot and the reset that it needs, the old log is kept.',
-    file: 'lib/restart.ts',
+    file: 'lib/protocol/restart.ts',
     find: 'termAt(log, snapshot.index) === snapshot.term ? log : emptyLog(snapshot)',
     replace: 'log.lastIndex >= snapshot.index ? log : emptyLog(snapshot)',
     setting: tornInstalls,
@@ -62,7 +62,7 @@ export const snapshots: readonly Mutant[] = [
     name: 'ballot-behind-the-snapshot',
     known: ['bug 7', 'F7'],
     defect: "A restarted server stays in a term before that of its snapshot's last entry.",
-    file: 'lib/restart.ts',
+    file: 'lib/protocol/restart.ts',
     find: 'return snapshot.term > term ? setTermAndVote(restarted, snapshot.term, undefined) : restarted',
     replace: 'return restarted',
     setting: slowInstalls,
@@ -71,7 +71,7 @@ export const snapshots: readonly Mutant[] = [
     name: 'entries-before-the-state',
     known: ['bug 30'],
     defect: 'Entries are applied while the machine still restores the snapshot before them.',
-    file: 'lib/turn.ts',
+    file: 'lib/protocol/turn.ts',
     find: 'snapshots.restoring !== undefined || ',
     replace: '',
   },
@@ -88,7 +88,7 @@ export const snapshots: readonly Mutant[] = [
     name: 'piece-counts-as-the-whole',
     known: ['bug 63'],
     defect: 'A leader takes the acknowledgement of one chunk for that of the whole snapshot.',
-    file: 'lib/snapshots/send.ts',
+    file: 'lib/protocol/snapshots/send.ts',
     find: 'return setSnapshotSend(turn, { ...progress, contact: turn.at }, sending)',
     replace:
       'return setSnapshotSend(turn, { ...progress, contact: turn.at, match: index, next: index + 1 }, sending)',
@@ -123,7 +123,7 @@ export const snapshots: readonly Mutant[] = [
     name: 'overtaken-as-superseded',
     known: ['bug 50', 'F42'],
     defect: 'A command that a snapshot may hold is reported as one that did not take effect.',
-    file: 'operators/node/proposals/loggedProposals.ts',
+    file: 'node/calls/proposals/loggedProposals.ts',
     find: 'new Overtaken(i)',
     replace: 'new Superseded(i)',
     setting: deposedLeaders,
@@ -132,7 +132,7 @@ export const snapshots: readonly Mutant[] = [
     name: 'lost-pieces-stay-lost',
     known: ['F4', 'bug 57'],
     defect: 'A chunk of a snapshot that is lost on its way is never sent again.',
-    file: 'lib/leader.ts',
+    file: 'lib/protocol/leader.ts',
     find: 'round < sending.round + LOST_AFTER_HEARTBEATS',
     replace: 'round >= 0',
   },
@@ -141,7 +141,7 @@ export const snapshots: readonly Mutant[] = [
     known: ['bug 47'],
     defect:
       'A follower that needs the last entry that is gone is sent entries instead of the snapshot.',
-    file: 'lib/leader.ts',
+    file: 'lib/protocol/leader.ts',
     find: 'next <= state.log.base.index',
     replace: 'next < state.log.base.index',
   },
@@ -160,7 +160,7 @@ export const snapshots: readonly Mutant[] = [
     name: 'bytes-of-an-empty-log',
     known: ['bug 52'],
     defect: 'What waits to be committed is counted in a log of which nothing stayed.',
-    file: 'lib/log.ts',
+    file: 'lib/protocol/log.ts',
     find: 'if (index >= log.lastIndex || log.length === 0) return 0',
     replace: 'if (index >= log.lastIndex) return 0',
     setting: slowInstalls,

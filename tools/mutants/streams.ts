@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.ts'
 import { calm } from './settings.ts'
 
-const STREAMS = 'operators/features/streams'
+const STREAMS = 'node/streams'
 
 const defects: readonly Omit<Mutant, 'known'>[] = [
   {
@@ -21,14 +21,14 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'failed-entries-not-in-snapshot',
     defect: 'A snapshot forgets which entries of the log failed.',
-    file: 'operators/machines/common/failedEntries.ts',
+    file: 'node/machines/common/failedEntries.ts',
     find: 'bounds: [...this.#bounds]',
     replace: 'bounds: []',
   },
   {
     name: 'replay-unmarked',
     defect: 'A start shows old commits as new ones.',
-    file: 'operators/node/views.ts',
+    file: 'node/calls/views.ts',
     find: 'index <= lastReplayed',
     replace: 'false',
   },
@@ -89,21 +89,21 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'position-passes-commands',
     defect: 'An entry without a command moves a consumer that is not done.',
-    file: 'operators/machines/common/consumerPositions.ts',
+    file: 'node/machines/common/consumerPositions.ts',
     find: 'index >= this.#lastCommand &&',
     replace: '',
   },
   {
     name: 'position-not-in-snapshot',
     defect: 'A snapshot forgets the consumers.',
-    file: 'operators/machines/common/ways.ts',
+    file: 'node/machines/common/ways.ts',
     find: '{ consumers: consumers.piece()! }',
     replace: '{}',
   },
   {
     name: 'position-not-in-database',
     defect: 'A durable machine forgets the positions after its checkpoint.',
-    file: 'operators/machines/common/ways.ts',
+    file: 'node/machines/common/ways.ts',
     find: 'return new ConsumerPositions(consumers)',
     replace: 'return new ConsumerPositions()',
   },

@@ -1,6 +1,6 @@
 import type { Mutant, Setting } from './mutant.ts'
 
-const file = 'lib/grace.ts'
+const file = 'lib/protocol/grace.ts'
 
 /** The timing of production, with leaders that crash, and others that are cut off for longer than the grace. */
 const silentLeaders: Setting = {
@@ -36,7 +36,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'lease-lasts-through-the-grace',
     defect: 'A lease counts on the grace, though servers vote without it.',
-    file: 'lib/reads.ts',
+    file: 'lib/protocol/reads.ts',
     find: 'newest.at + config.lease',
     replace: 'newest.at + config.lease + (config.grace ?? 0)',
     setting: {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { send, type HttpRequest } from '../../admin/httpClient/httpRequest.ts'
+import { send, type HttpRequest } from '../../extensions/admin/httpClient/httpRequest.ts'
 import type { Fleet } from './fleet.ts'
 import type { Server } from './server.ts'
 

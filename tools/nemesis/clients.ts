@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Request, Response } from '../../testing/checkers/observation.ts'
-import { seeded } from '../../testing/seeded.ts'
+import type { Request, Response } from '../../extensions/testing/checkers/observation.ts'
+import { seeded } from '../../extensions/testing/seeded.ts'
 import type { Fleet } from './fleet.ts'
 import type { History, Outcome } from './history.ts'
 import { get, withRetries, put, type Condition, type Read } from './store.ts'

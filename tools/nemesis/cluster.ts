@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { seeded } from '../../testing/seeded.ts'
+import { seeded } from '../../extensions/testing/seeded.ts'
 import type { Cleanup } from './cleanup.ts'
 import { mountDisk } from './disk.ts'
 import { Fleet, type Build } from './fleet.ts'

@@ -1,4 +1,4 @@
-import { send } from '../../admin/httpClient/httpRequest.ts'
+import { send } from '../../extensions/admin/httpClient/httpRequest.ts'
 import { PREFIX } from './clients.ts'
 import type { Write } from './operations.ts'
 import type { Server } from './server.ts'

@@ -1,4 +1,4 @@
-import { send } from '../../admin/httpClient/httpRequest.ts'
+import { send } from '../../extensions/admin/httpClient/httpRequest.ts'
 import type { Server } from './server.ts'
 
 /** The members, as one server reports them. */

@@ -1,4 +1,4 @@
-import { seeded } from '../../testing/seeded.ts'
+import { seeded } from '../../extensions/testing/seeded.ts'
 import type { Kind } from './kinds.ts'
 
 /** A scheduled fault. Its victims depend on who leads when it starts. */

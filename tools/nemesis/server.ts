@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { EXIT_REMOVED } from '../../cli/io.ts'
+import { EXIT_REMOVED } from '../../kv/cli/io.ts'
 import { inside, type Site } from './network.ts'
 import type { ProcessFaults } from './processFaults.ts'
 

@@ -4,7 +4,7 @@ import {
   send,
   type HttpResponse,
   type HttpRequest,
-} from '../../admin/httpClient/httpRequest.ts'
+} from '../../extensions/admin/httpClient/httpRequest.ts'
 import type { Bound } from './operations.ts'
 import type { Outcome } from './history.ts'
 

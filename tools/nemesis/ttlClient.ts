@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { seeded } from '../../testing/seeded.ts'
-import { send } from '../../admin/httpClient/httpRequest.ts'
+import { seeded } from '../../extensions/testing/seeded.ts'
+import { send } from '../../extensions/admin/httpClient/httpRequest.ts'
 import type { Fleet } from './fleet.ts'
 import type { Server } from './server.ts'
 import { get, put } from './store.ts'

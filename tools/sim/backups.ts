@@ -1,12 +1,15 @@
 import { memory, memoryDisk, type MemoryDisk } from '../../adapters/storage/memory.ts'
-import type { Index, Millis, NodeId } from '../../lib/types.ts'
-import { verifyBackup } from '../../operators/features/backup/format.ts'
-import { restoreCluster } from '../../operators/features/backup/restoreCluster.ts'
-import type { SimulatedDisk } from '../../testing/simulation/disk/simulatedDisk.ts'
-import { messageOf } from '../../testing/simulation/recorder.ts'
-import type { ClusterRun } from '../../testing/simulation/application/clusterRun.ts'
-import { copyHandled, type Handled } from '../../testing/simulation/application/consumers.ts'
-import type { Running } from '../../testing/simulation/application/stage.ts'
+import type { Index, Millis, NodeId } from '../../lib/protocol/types.ts'
+import { verifyBackup } from '../../node/backup/format.ts'
+import { restoreCluster } from '../../node/backup/restoreCluster.ts'
+import type { SimulatedDisk } from '../../extensions/testing/simulation/disk/simulatedDisk.ts'
+import { messageOf } from '../../extensions/testing/simulation/recorder.ts'
+import type { ClusterRun } from '../../extensions/testing/simulation/application/clusterRun.ts'
+import {
+  copyHandled,
+  type Handled,
+} from '../../extensions/testing/simulation/application/consumers.ts'
+import type { Running } from '../../extensions/testing/simulation/application/stage.ts'
 
 export interface Backup {
   readonly chunks: readonly Uint8Array[]

@@ -1,15 +1,15 @@
 import { setImmediate } from 'node:timers/promises'
-import type { Millis } from '../../lib/types.ts'
+import type { Millis } from '../../lib/protocol/types.ts'
 import {
   ApplicationRun,
   type RunOptions,
-} from '../../testing/simulation/application/applicationRun.ts'
-import type { ClusterRun } from '../../testing/simulation/application/clusterRun.ts'
-import { presets, type Preset } from '../../testing/simulation/application/presets.ts'
-import { serveEverywhere } from '../../testing/simulation/application/quietCluster.ts'
-import type { Script } from '../../testing/simulation/application/stage.ts'
-import type { Prng } from '../../testing/simulation/profile/prng.ts'
-import type { Report } from '../../testing/simulation/report.ts'
+} from '../../extensions/testing/simulation/application/applicationRun.ts'
+import type { ClusterRun } from '../../extensions/testing/simulation/application/clusterRun.ts'
+import { presets, type Preset } from '../../extensions/testing/simulation/application/presets.ts'
+import { serveEverywhere } from '../../extensions/testing/simulation/application/quietCluster.ts'
+import type { Script } from '../../extensions/testing/simulation/application/stage.ts'
+import type { Prng } from '../../extensions/testing/simulation/profile/prng.ts'
+import type { Report } from '../../extensions/testing/simulation/report.ts'
 import { Backups, copyDisk, restoreDisks, type Backup } from './backups.ts'
 import { tables } from './tables.ts'
 

@@ -1,9 +1,9 @@
 import {
   simulateApplication,
   type RunOptions as Run,
-} from '../../testing/simulation/application/applicationRun.ts'
-import { presets } from '../../testing/simulation/application/presets.ts'
-import { simulate, type Report } from '../../testing/simulation/simulate.ts'
+} from '../../extensions/testing/simulation/application/applicationRun.ts'
+import { presets } from '../../extensions/testing/simulation/application/presets.ts'
+import { simulate, type Report } from '../../extensions/testing/simulation/simulate.ts'
 import { databases, durableOptions } from './durable.ts'
 import { simulateEverything } from './everything.ts'
 

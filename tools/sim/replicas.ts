@@ -1,9 +1,9 @@
 /** `npm run sim:replicas -- [--seeds 1000] [--from 1] [--scenarios]`: random runs of replicas, or their scenarios. */
-import { randomDraining } from '../../spec/replica/draining.ts'
-import type { Fleet, Scenarios } from '../../spec/replica/fleet.ts'
-import { neighboursRun } from '../../spec/replica/neighboursRun.ts'
-import { randomRun } from '../../spec/replica/randomRun.ts'
-import { failures, scenarios } from '../../spec/replica/runs.ts'
+import { randomDraining } from './replicas/draining.ts'
+import type { Fleet, Scenarios } from './replicas/fleet.ts'
+import { neighboursRun } from './replicas/neighboursRun.ts'
+import { randomRun } from './replicas/randomRun.ts'
+import { failures, scenarios } from './replicas/runs.ts'
 import { parseOptions } from './options.ts'
 
 const args = process.argv.slice(2)

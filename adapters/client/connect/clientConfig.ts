@@ -1,4 +1,4 @@
-import { ConfigError } from '../../../lib/errors.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { resolveLimits, type ConnectionLimits } from '../../net/limits.ts'
 import { isText } from '../../net/hello.ts'
 import { isValidServerId } from '../../net/security/identity.ts'

@@ -1,10 +1,10 @@
 import { identity, map, Observable, throwError } from 'rxjs'
-import { ConfigError, RaftError } from '../../../lib/errors.ts'
-import { msgpack, request, Undecodable, type Codec } from '../../../operators/codec.ts'
-import { Deadlines } from '../../../operators/support/deadlines.ts'
-import { monotonicScheduler } from '../../../operators/support/monotonic.ts'
-import type { DurableMachine } from '../../../operators/types/durableMachine.ts'
-import type { Machine } from '../../../operators/types/machine.ts'
+import { ConfigError, RaftError } from '../../../lib/protocol/errors.ts'
+import { msgpack, request, Undecodable, type Codec } from '../../../lib/codec.ts'
+import { Deadlines } from '../../../lib/support/deadlines.ts'
+import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
+import type { DurableMachine } from '../../../lib/types/durableMachine.ts'
+import type { Machine } from '../../../lib/types/machine.ts'
 import type { TcpOptions } from '../../transport/tcp/settings.ts'
 import { Announcement } from './announcements.ts'
 import { RequestRouter } from './requestRouter.ts'
@@ -20,7 +20,7 @@ import {
 import { resolveEndpoints, type ParseEndpoint } from './endpoint.ts'
 import type { Client, Committed } from './typedClient.ts'
 import { withPromises } from './withPromises.ts'
-import { checkNames } from '../../../operators/options/names.ts'
+import { checkNames } from '../../../lib/options/names.ts'
 
 export type { Client, Committed }
 

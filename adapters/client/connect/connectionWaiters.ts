@@ -1,4 +1,4 @@
-import type { RaftError } from '../../../lib/errors.ts'
+import type { RaftError } from '../../../lib/protocol/errors.ts'
 import type { ServerConnection } from './serverConnection.ts'
 
 /** Waits for a connection to any server, as a watch does. */

@@ -1,6 +1,6 @@
 import type { Observable } from 'rxjs'
-import { ConfigError } from '../../../lib/errors.ts'
-import { Arena } from '../../../lib/support/arena.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
+import { Arena } from '../../../lib/protocol/support/arena.ts'
 import type { Connection, SocketLike } from '../../net/connection.ts'
 import { runHandshake } from '../../net/handshake.ts'
 import { encodeHello } from '../../net/hello.ts'

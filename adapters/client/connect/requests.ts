@@ -5,11 +5,11 @@ import {
   InvalidCommand,
   RaftError,
   type Outcome,
-} from '../../../lib/errors.ts'
-import { SessionExpired } from '../../../lib/requests/sessions.ts'
-import type { Index, Term } from '../../../lib/types.ts'
-import type { Deadlines, DeadlineObserver } from '../../../operators/support/deadlines.ts'
-import type { Consistency } from '../../../operators/types/node.ts'
+} from '../../../lib/protocol/errors.ts'
+import { SessionExpired } from '../../../lib/protocol/requests/sessions.ts'
+import type { Index, Term } from '../../../lib/protocol/types.ts'
+import type { Deadlines, DeadlineObserver } from '../../../lib/support/deadlines.ts'
+import type { Consistency } from '../../../lib/types/node.ts'
 import { CONSISTENCY, REQUEST } from '../protocol/codes.ts'
 import { ResultLost, ServerError } from '../protocol/errors.ts'
 import type { FrameWriter } from '../protocol/frameWriter.ts'

@@ -1,5 +1,5 @@
-import type { Index, Term } from '../../../lib/types.ts'
-import { SessionWindow } from '../../../lib/requests/sessionWindow.ts'
+import type { Index, Term } from '../../../lib/protocol/types.ts'
+import { SessionWindow } from '../../../lib/protocol/requests/sessionWindow.ts'
 import type { SessionHeader } from './serverConnection.ts'
 
 /**

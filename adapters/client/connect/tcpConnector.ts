@@ -1,5 +1,5 @@
 import { concatMap, defer, map } from 'rxjs'
-import { ConfigError } from '../../../lib/errors.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { parseAddress, showAddress } from '../../net/address.ts'
 import { certificates } from '../../net/security/certificates.ts'
 import type { Certificates } from '../../net/security/credentials.ts'

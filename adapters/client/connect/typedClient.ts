@@ -1,6 +1,6 @@
 import type { Observable } from 'rxjs'
-import type { Index } from '../../../lib/types.ts'
-import type { ReadOptions } from '../../../operators/types/awaitable.ts'
+import type { Index } from '../../../lib/protocol/types.ts'
+import type { ReadOptions } from '../../../lib/types/awaitable.ts'
 import type {
   AsTypes,
   Call,
@@ -8,8 +8,8 @@ import type {
   IfTyped,
   ResultFor,
   TypesOf,
-} from '../../../operators/types/calls.ts'
-import type { ApplyOptions, Consistency, QueryOptions } from '../../../operators/types/node.ts'
+} from '../../../lib/types/calls.ts'
+import type { ApplyOptions, Consistency, QueryOptions } from '../../../lib/types/node.ts'
 import type { LogEvent } from '../serve/logTailer.ts'
 import type { ProposeResult } from './requests.ts'
 

@@ -1,6 +1,6 @@
 import { Observable, type Subscriber } from 'rxjs'
-import { Compacted, type RaftError } from '../../../lib/errors.ts'
-import type { Index } from '../../../lib/types.ts'
+import { Compacted, type RaftError } from '../../../lib/protocol/errors.ts'
+import type { Index } from '../../../lib/protocol/types.ts'
 import { REQUEST } from '../protocol/codes.ts'
 import type { ConnectionWaiter } from './connectionWaiters.ts'
 import type { RequestRouter } from './requestRouter.ts'

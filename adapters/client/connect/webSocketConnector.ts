@@ -1,5 +1,5 @@
 import { concatMap, defer, from, map, Observable, of, throwError, timeout } from 'rxjs'
-import { ConfigError } from '../../../lib/errors.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { checkSecret } from '../../net/limits.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'

@@ -1,10 +1,10 @@
 import type { SchedulerLike } from 'rxjs'
-import { checkNames } from '../../../operators/options/names.ts'
-import { answerOf, readOf } from '../../../operators/support/answerOf.ts'
-import { AwaitWatch } from '../../../operators/support/awaitWatch.ts'
-import type { Deadlines } from '../../../operators/support/deadlines.ts'
-import { paceRetries } from '../../../operators/support/paceRetries.ts'
-import { isInProduction } from '../../../operators/support/production.ts'
+import { checkNames } from '../../../lib/options/names.ts'
+import { answerOf, readOf } from '../../../lib/support/answerOf.ts'
+import { AwaitWatch } from '../../../lib/support/awaitWatch.ts'
+import type { Deadlines } from '../../../lib/support/deadlines.ts'
+import { paceRetries } from '../../../lib/support/paceRetries.ts'
+import { isInProduction } from '../../../lib/support/production.ts'
 import type { AwaitableClient, Client } from './typedClient.ts'
 
 /** Milliseconds between the attempts of a call that keeps failing, as on a closed client. */

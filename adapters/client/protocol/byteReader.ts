@@ -1,4 +1,4 @@
-import { readU32, readU53 } from '../../../lib/support/integers.ts'
+import { readU32, readU53 } from '../../../lib/protocol/support/integers.ts'
 
 const NOTHING = new Uint8Array(0)
 

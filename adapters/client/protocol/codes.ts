@@ -1,5 +1,5 @@
-import { ConfigError } from '../../../lib/errors.ts'
-import type { Consistency } from '../../../operators/types/node.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
+import type { Consistency } from '../../../lib/types/node.ts'
 
 /** Requests of a client: the first byte of each item that it sends. */
 export const REQUEST = {

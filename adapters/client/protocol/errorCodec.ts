@@ -10,9 +10,9 @@ import {
   Overloaded,
   type CommandIssue,
   type RaftError,
-} from '../../../lib/errors.ts'
-import { SessionExpired } from '../../../lib/requests/sessions.ts'
-import { NotReplicable, type Codec } from '../../../operators/codec.ts'
+} from '../../../lib/protocol/errors.ts'
+import { SessionExpired } from '../../../lib/protocol/requests/sessions.ts'
+import { NotReplicable, type Codec } from '../../../lib/codec.ts'
 import { ServerError, InvalidRequest, ResultLost } from './errors.ts'
 
 /** An error as it is sent: code, message, outcome, and details that depend on the code. */

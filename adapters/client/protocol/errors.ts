@@ -1,5 +1,5 @@
-import { RaftError, type Outcome } from '../../../lib/errors.ts'
-import type { Index } from '../../../lib/types.ts'
+import { RaftError, type Outcome } from '../../../lib/protocol/errors.ts'
+import type { Index } from '../../../lib/protocol/types.ts'
 
 /**
  * Every server that was reached refuses this client: the secret, the certificate or the cluster's name is

@@ -1,6 +1,6 @@
-import { Arena } from '../../../lib/support/arena.ts'
-import { crc32 } from '../../../operators/support/crc32.ts'
-import { writeU32, writeU64 } from '../../../lib/support/integers.ts'
+import { Arena } from '../../../lib/protocol/support/arena.ts'
+import { crc32 } from '../../../lib/support/crc32.ts'
+import { writeU32, writeU64 } from '../../../lib/protocol/support/integers.ts'
 import { HEADER_BYTES, writeHeader } from '../../net/frame.ts'
 
 /** Bytes of memory that each connection reserves. There may be hundreds of connections. */

@@ -1,6 +1,6 @@
 import { interval, Subscription, timer, type SchedulerLike } from 'rxjs'
-import { messageOf } from '../../../lib/errors.ts'
-import { isInstance } from '../../../lib/support/values.ts'
+import { messageOf } from '../../../lib/protocol/errors.ts'
+import { isInstance } from '../../../lib/protocol/support/values.ts'
 import type { SocketLike } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 

@@ -7,12 +7,12 @@ import {
   NotLeader,
   Overloaded,
   RaftError,
-} from '../../../lib/errors.ts'
-import type { Index, Members, Term } from '../../../lib/types.ts'
-import { message, type Codec } from '../../../operators/codec.ts'
-import { decodeRequest } from '../../../operators/codec/decode.ts'
-import type { Consistency, Leader, RaftNode } from '../../../operators/types/node.ts'
-import { SequenceMap } from '../../../lib/support/sequenceMap.ts'
+} from '../../../lib/protocol/errors.ts'
+import type { Index, Members, Term } from '../../../lib/protocol/types.ts'
+import { message, type Codec } from '../../../lib/codec.ts'
+import { decodeRequest } from '../../../lib/codec/decode.ts'
+import type { Consistency, Leader, RaftNode } from '../../../lib/types/node.ts'
+import { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { frame, type Frame, malformed, type Malformed } from '../../net/frame.ts'

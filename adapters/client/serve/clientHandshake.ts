@@ -1,5 +1,5 @@
 import { map, type Observable } from 'rxjs'
-import { Arena } from '../../../lib/support/arena.ts'
+import { Arena } from '../../../lib/protocol/support/arena.ts'
 import type { Connection, SocketLike } from '../../net/connection.ts'
 import { frame } from '../../net/frame.ts'
 import { refuseOnFailure, runHandshake } from '../../net/handshake.ts'

@@ -1,6 +1,6 @@
 import { distinctUntilChanged, map, type Observable } from 'rxjs'
-import type { Index } from '../../../lib/types.ts'
-import type { Commit, RaftNode } from '../../../operators/types/node.ts'
+import type { Index } from '../../../lib/protocol/types.ts'
+import type { Commit, RaftNode } from '../../../lib/types/node.ts'
 import type { LogEvent, WatchSource } from './logTailer.ts'
 
 /** Commands read from the log at a time. */

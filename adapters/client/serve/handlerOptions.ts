@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
-import type { RaftError } from '../../../lib/errors.ts'
-import type { Index, Members, NodeId } from '../../../lib/types.ts'
-import type { Codec } from '../../../operators/codec.ts'
+import type { RaftError } from '../../../lib/protocol/errors.ts'
+import type { Index, Members, NodeId } from '../../../lib/protocol/types.ts'
+import type { Codec } from '../../../lib/codec.ts'
 import type { WatchSource } from './logTailer.ts'
 
 export interface ClientHandlerOptions<C, Q, R = unknown> {

@@ -2,7 +2,7 @@ import { createServer, STATUS_CODES, type IncomingMessage, type Server } from 'n
 import { createServer as createSecureServer } from 'node:https'
 import type { Socket } from 'node:net'
 import { Observable } from 'rxjs'
-import { messageOf } from '../../../lib/errors.ts'
+import { messageOf } from '../../../lib/protocol/errors.ts'
 import { showAddress, type Address } from '../../net/address.ts'
 import { ListenError } from '../../net/failure.ts'
 import type { Report } from '../../net/notices.ts'

@@ -1,4 +1,4 @@
-import { ConfigError } from '../../../lib/errors.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { clientDescriptors, descriptorLimit } from '../../descriptors.ts'
 import { resolveLimits, type ConnectionLimits } from '../../net/limits.ts'
 import type { Report } from '../../net/notices.ts'

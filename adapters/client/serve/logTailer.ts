@@ -1,5 +1,5 @@
 import { Subscription, type Observable } from 'rxjs'
-import type { Index } from '../../../lib/types.ts'
+import type { Index } from '../../../lib/protocol/types.ts'
 
 /** An event, with the index of the entry that caused it. */
 export interface LogEvent<T> {

@@ -1,5 +1,5 @@
-import type { Index, Term } from '../../../lib/types.ts'
-import type { SubmitObserver } from '../../../operators/types/node.ts'
+import type { Index, Term } from '../../../lib/protocol/types.ts'
+import type { SubmitObserver } from '../../../lib/types/node.ts'
 
 /** Sends the results of commands to a client. */
 export interface ResponseSink<R> {

@@ -1,5 +1,5 @@
-import { Overloaded } from '../../../lib/errors.ts'
-import { MAX_MEMORY, tooLarge } from '../../../operators/codec/memory.ts'
+import { Overloaded } from '../../../lib/protocol/errors.ts'
+import { MAX_MEMORY, tooLarge } from '../../../lib/codec/memory.ts'
 
 /** A smaller request is not counted, and never waits for large ones. */
 const SMALL_MEMORY = 4096

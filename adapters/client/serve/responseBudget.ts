@@ -1,6 +1,6 @@
 import { getHeapStatistics } from 'node:v8'
 import { asyncScheduler, Observable, Subject, type SchedulerLike, type Subscriber } from 'rxjs'
-import { Overloaded } from '../../../lib/errors.ts'
+import { Overloaded } from '../../../lib/protocol/errors.ts'
 
 /** A client, as far as its responses take memory. */
 export interface Recipient {

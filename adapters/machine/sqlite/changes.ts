@@ -1,5 +1,5 @@
 // Servers compare these hashes, so the text of a row and its hash are a format.
-import { hashValue } from '../../../lib/comparison/hashValue.ts'
+import { hashValue } from '../../../lib/protocol/comparison/hashValue.ts'
 import { readNumber, type Connection, type Statement } from './drivers.ts'
 import type { Insert, Parsed } from './parse.ts'
 import { PADDING, ROW_END, sumOfRows } from './rowSum.ts'

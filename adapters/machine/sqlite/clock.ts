@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { DurableUpgrade } from '../../../operators/types/durableMachine.ts'
+import type { DurableUpgrade } from '../../../lib/types/durableMachine.ts'
 import { commonDate } from './commonDates.ts'
 import type { Connection, Driver, Statement } from './drivers.ts'
 import { SqlError } from './errors.ts'

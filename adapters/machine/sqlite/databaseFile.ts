@@ -5,7 +5,7 @@ import type {
   DurableRow,
   DurableSnapshot,
   DurableWrite,
-} from '../../../operators/types/durableMachine.ts'
+} from '../../../lib/types/durableMachine.ts'
 import { nodeFileSystem, syncDirectory } from '../../storage/file/filesystem.ts'
 import { Checkpointer } from './checkpointer.ts'
 import { completeRestore, snapshotOf } from './copies.ts'

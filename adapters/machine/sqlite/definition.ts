@@ -1,6 +1,6 @@
-import { ConfigError } from '../../../lib/errors.ts'
-import { applyOf, commandTable, queryOf, queryTable } from '../../../operators/define/handlers.ts'
-import type { Ruled } from '../../../operators/support/commandRules.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
+import { applyOf, commandTable, queryOf, queryTable } from '../../../node/define/handlers.ts'
+import type { Ruled } from '../../../lib/support/commandRules.ts'
 import type { SqliteDefinition, SqliteOptions } from './types.ts'
 
 /** Turns `commands` and `queries` into `apply` and `query`. Throws `ConfigError`. */

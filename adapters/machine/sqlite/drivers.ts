@@ -1,5 +1,5 @@
-import { hashUnordered } from '../../../lib/comparison/hashValue.ts'
-import { ConfigError } from '../../../lib/errors.ts'
+import { hashUnordered } from '../../../lib/protocol/comparison/hashValue.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { Unsupported } from '../../runtime.ts'
 import { messageOf } from './errors.ts'
 import type { DriverName, SqlValue } from './types.ts'

@@ -1,5 +1,5 @@
-import { isRaftError, RaftError, StorageError } from '../../../lib/errors.ts'
-import { isInstance } from '../../../lib/support/values.ts'
+import { isRaftError, RaftError, StorageError } from '../../../lib/protocol/errors.ts'
+import { isInstance } from '../../../lib/protocol/support/values.ts'
 
 /** SQLite or rxraft refused a statement. Every server refuses it, and the node continues. */
 export class SqlError extends RaftError {

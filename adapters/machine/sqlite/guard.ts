@@ -1,5 +1,5 @@
-import { isInstance } from '../../../lib/support/values.ts'
-import type { Undoable } from '../../../operators/combine/types.ts'
+import { isInstance } from '../../../lib/protocol/support/values.ts'
+import type { Undoable } from '../../../node/combine/types.ts'
 import { programCalls, type SqlClock } from './clock.ts'
 import { resultCodeOf, type Connection, type Statement } from './drivers.ts'
 import { ConstraintViolated, messageOf, SqlError } from './errors.ts'

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
-import { hashUnordered, hashValue } from '../../../lib/comparison/hashValue.ts'
+import { hashUnordered, hashValue } from '../../../lib/protocol/comparison/hashValue.ts'
 import type { Connection } from './drivers.ts'
 import { prepareSafely } from './safeText.ts'
 import { quote } from './tokens.ts'

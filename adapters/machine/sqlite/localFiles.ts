@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, promises as fs, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import type { DurableRow } from '../../../operators/types/durableMachine.ts'
+import type { DurableRow } from '../../../lib/types/durableMachine.ts'
 import { Unsupported } from '../../runtime.ts'
 import { nodeFileSystem, syncDirectory } from '../../storage/file/filesystem.ts'
 import { DRIVER_NAMES, loadDriver, type Driver } from './drivers.ts'

@@ -1,7 +1,7 @@
 import { existsSync, promises as fs } from 'node:fs'
 import { dirname } from 'node:path'
-import { ConfigError, RaftError, StorageError } from '../../../lib/errors.ts'
-import type { Ruled } from '../../../operators/support/commandRules.ts'
+import { ConfigError, RaftError, StorageError } from '../../../lib/protocol/errors.ts'
+import type { Ruled } from '../../../lib/support/commandRules.ts'
 import type {
   DurableContext,
   DurableEntry,
@@ -9,7 +9,7 @@ import type {
   DurableResult,
   DurableRow,
   DurableUpgrade,
-} from '../../../operators/types/durableMachine.ts'
+} from '../../../lib/types/durableMachine.ts'
 import { nodeFileSystem, syncDirectory } from '../../storage/file/filesystem.ts'
 import { sealStaged } from './copies.ts'
 import { DatabaseFile } from './databaseFile.ts'

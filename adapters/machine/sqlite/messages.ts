@@ -1,9 +1,9 @@
 // Messages between the node's thread and the worker thread.
-import { ConfigError, InvalidCommand, StorageError } from '../../../lib/errors.ts'
-import { isInstance } from '../../../lib/support/values.ts'
-import { structuredCodec } from '../../../operators/codec.ts'
-import type { DurableEntry, DurableResult } from '../../../operators/types/durableMachine.ts'
-import type { NestedCommit } from '../../../operators/types/machine.ts'
+import { ConfigError, InvalidCommand, StorageError } from '../../../lib/protocol/errors.ts'
+import { isInstance } from '../../../lib/protocol/support/values.ts'
+import { structuredCodec } from '../../../lib/codec.ts'
+import type { DurableEntry, DurableResult } from '../../../lib/types/durableMachine.ts'
+import type { NestedCommit } from '../../../lib/types/machine.ts'
 import { Unsupported } from '../../runtime.ts'
 import { ConstraintViolated, DatabaseDamaged, DatabaseInUse, SqlError } from './errors.ts'
 

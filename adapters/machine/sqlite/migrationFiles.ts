@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { ConfigError } from '../../../lib/errors.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { messageOf } from './errors.ts'
 import { headingsIn, markersIn } from './downParts.ts'
 import {

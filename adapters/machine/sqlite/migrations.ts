@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import { ConfigError } from '../../../lib/errors.ts'
-import type { DurableUpgrade } from '../../../operators/types/durableMachine.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
+import type { DurableUpgrade } from '../../../lib/types/durableMachine.ts'
 import type { Connection } from './drivers.ts'
 import { ConstraintViolated } from './errors.ts'
 import { earlierText, fileOf, withDownPart } from './migrationText.ts'

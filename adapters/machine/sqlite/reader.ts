@@ -1,9 +1,5 @@
-import { StorageError } from '../../../lib/errors.ts'
-import type {
-  Awaitable,
-  DurableHost,
-  DurableMachine,
-} from '../../../operators/types/durableMachine.ts'
+import { StorageError } from '../../../lib/protocol/errors.ts'
+import type { Awaitable, DurableHost, DurableMachine } from '../../../lib/types/durableMachine.ts'
 import { loadDriver, readNumber, type Connection } from './drivers.ts'
 import { Guard } from './guard.ts'
 import { releaseFiles } from './releaseFiles.ts'

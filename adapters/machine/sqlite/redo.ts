@@ -1,4 +1,4 @@
-import type { DurableRow, DurableWrite } from '../../../operators/types/durableMachine.ts'
+import type { DurableRow, DurableWrite } from '../../../lib/types/durableMachine.ts'
 import type { Waits } from './waits.ts'
 import type { Writer } from './writer.ts'
 

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { closeSync, openSync, rmSync, writeFileSync } from 'node:fs'
 import { devNull } from 'node:os'
-import type { Resource } from '../../../lib/state.ts'
+import type { Resource } from '../../../lib/protocol/state.ts'
 import { isOutOfDescriptors } from '../../descriptors.ts'
 import { isFull } from '../../storage/file/filesystem.ts'
 import { messageOf } from './errors.ts'

@@ -1,8 +1,8 @@
-import type { Position } from '../../../lib/types.ts'
-import type { Call, MachineTypes, Typed } from '../../../operators/types/calls.ts'
-import type { DurableMachine } from '../../../operators/types/durableMachine.ts'
-import type { Clock } from '../../../operators/types/machine.ts'
-import type { StrictOption } from '../../../operators/options/optionCheck.ts'
+import type { Position } from '../../../lib/protocol/types.ts'
+import type { Call, MachineTypes, Typed } from '../../../lib/types/calls.ts'
+import type { DurableMachine } from '../../../lib/types/durableMachine.ts'
+import type { Clock } from '../../../lib/types/machine.ts'
+import type { StrictOption } from '../../../lib/options/optionCheck.ts'
 
 /** A value of SQLite. A whole number is read as a `bigint` only if a `number` cannot hold it exactly. */
 export type SqlValue = null | number | bigint | string | Uint8Array

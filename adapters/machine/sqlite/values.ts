@@ -1,4 +1,4 @@
-import { isInstance } from '../../../lib/support/values.ts'
+import { isInstance } from '../../../lib/protocol/support/values.ts'
 import { refuse, wellFormed, type Parsed, type Slot } from './parse.ts'
 import { CLOCK_REMEDY } from './rules.ts'
 import type { SqlRow, SqlValue } from './types.ts'

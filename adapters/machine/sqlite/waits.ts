@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { DurableHost, DurableShortage } from '../../../operators/types/durableMachine.ts'
+import type { DurableHost, DurableShortage } from '../../../lib/types/durableMachine.ts'
 import { messageOf } from './errors.ts'
 import { lackBehind, mayLackDescriptors } from './shortages.ts'
 

@@ -1,6 +1,6 @@
-import { randomAt } from '../../../lib/clock/chance.ts'
-import { StorageError } from '../../../lib/errors.ts'
-import { allows } from '../../../lib/levels.ts'
+import { randomAt } from '../../../lib/protocol/clock/chance.ts'
+import { StorageError } from '../../../lib/protocol/errors.ts'
+import { allows } from '../../../lib/protocol/levels.ts'
 import type {
   DurableContext,
   DurableEntry,
@@ -8,7 +8,7 @@ import type {
   DurableRow,
   DurableUpgrade,
   DurableWrite,
-} from '../../../operators/types/durableMachine.ts'
+} from '../../../lib/types/durableMachine.ts'
 import { Changes } from './changes.ts'
 import { SqlClock } from './clock.ts'
 import { DeferredKeys } from './deferredKeys.ts'

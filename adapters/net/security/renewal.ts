@@ -11,7 +11,7 @@ import {
   timer,
 } from 'rxjs'
 import type { Observable, SchedulerLike } from 'rxjs'
-import { messageOf } from '../../../lib/errors.ts'
+import { messageOf } from '../../../lib/protocol/errors.ts'
 import type { Certificates, CertificateSource, CurrentCertificates } from './credentials.ts'
 
 /**

@@ -1,7 +1,7 @@
 import type { Server, Socket } from 'node:net'
 import { constants } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
-import { messageOf } from '../../../lib/errors.ts'
+import { messageOf } from '../../../lib/protocol/errors.ts'
 import type { Address } from '../address.ts'
 import { ConnectionFailure } from '../failure.ts'
 import type { CurrentCertificates } from './credentials.ts'

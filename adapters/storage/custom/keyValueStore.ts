@@ -1,4 +1,4 @@
-import type { Awaitable } from '../../../operators/types/durableMachine.ts'
+import type { Awaitable } from '../../../lib/types/durableMachine.ts'
 
 export type StoredPair = readonly [key: string, value: Uint8Array]
 

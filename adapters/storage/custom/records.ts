@@ -1,7 +1,7 @@
-import type { Batch } from '../../../lib/batch.ts'
-import { StorageError } from '../../../lib/errors.ts'
-import { readU32, readU53, writeU32, writeU64 } from '../../../lib/support/integers.ts'
-import { crc32 } from '../../../operators/support/crc32.ts'
+import type { Batch } from '../../../lib/protocol/batch.ts'
+import { StorageError } from '../../../lib/protocol/errors.ts'
+import { readU32, readU53, writeU32, writeU64 } from '../../../lib/protocol/support/integers.ts'
+import { crc32 } from '../../../lib/support/crc32.ts'
 import { CODE_OF_KIND, KIND_OF_CODE } from '../../bytes/entryKinds.ts'
 import type { KeyValueStore, StoredPair } from './keyValueStore.ts'
 

@@ -1,4 +1,4 @@
-import { StorageError } from '../../../lib/errors.ts'
+import { StorageError } from '../../../lib/protocol/errors.ts'
 import type { KeyValueStore, StoredPair, StoreWrite } from './keyValueStore.ts'
 import { keyOf, numberOf, sealJson, unsealJson } from './records.ts'
 import { STATE } from './storedLog.ts'

@@ -1,5 +1,5 @@
-import { Fifo } from '../../../lib/support/fifo.ts'
-import type { Index } from '../../../lib/types.ts'
+import { Fifo } from '../../../lib/protocol/support/fifo.ts'
+import type { Index } from '../../../lib/protocol/types.ts'
 import type { KeyValueStore } from './keyValueStore.ts'
 import { keyOf, numberOf, readAll, sealJson, unsealJson, type Changes } from './records.ts'
 

@@ -1,6 +1,6 @@
-import { lastIndexOf, type Batch } from '../../../lib/batch.ts'
-import type { Loaded, Save } from '../../../lib/storage.ts'
-import type { Index, SnapshotMeta } from '../../../lib/types.ts'
+import { lastIndexOf, type Batch } from '../../../lib/protocol/batch.ts'
+import type { Loaded, Save } from '../../../lib/protocol/storage.ts'
+import type { Index, SnapshotMeta } from '../../../lib/protocol/types.ts'
 import {
   applySave,
   checkCompaction,

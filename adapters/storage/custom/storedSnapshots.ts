@@ -5,9 +5,9 @@ import type {
   Notice,
   ReadChunk,
   WriteChunk,
-} from '../../../lib/storage.ts'
-import type { SnapshotMeta } from '../../../lib/types.ts'
-import { crc32 } from '../../../operators/support/crc32.ts'
+} from '../../../lib/protocol/storage.ts'
+import type { SnapshotMeta } from '../../../lib/protocol/types.ts'
+import { crc32 } from '../../../lib/support/crc32.ts'
 import {
   appendChunk,
   isComplete,

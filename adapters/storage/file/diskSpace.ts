@@ -1,5 +1,5 @@
 import { firstValueFrom, merge, timer, type Observable } from 'rxjs'
-import type { Notice } from '../../../lib/storage.ts'
+import type { Notice } from '../../../lib/protocol/storage.ts'
 import { isFull } from './filesystem.ts'
 
 /** Delay before a full disk is tried again. */

@@ -1,6 +1,6 @@
 import * as fs from 'node:fs'
 import { dirname } from 'node:path'
-import { StorageError } from '../../../lib/errors.ts'
+import { StorageError } from '../../../lib/protocol/errors.ts'
 import { alignDown, BLOCK, allocAligned, alignUp } from './alignedBuffer.ts'
 import { diskSpace } from './freeSpace.ts'
 import { rename } from './rename.ts'

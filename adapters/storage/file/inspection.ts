@@ -1,6 +1,6 @@
-import { lastIndexOf, type Batch } from '../../../lib/batch.ts'
-import { CorruptLog, UnknownFormat } from '../../../lib/errors.ts'
-import { membersIn } from '../../../lib/members.ts'
+import { lastIndexOf, type Batch } from '../../../lib/protocol/batch.ts'
+import { CorruptLog, UnknownFormat } from '../../../lib/protocol/errors.ts'
+import { membersIn } from '../../../lib/protocol/members.ts'
 import type {
   Index,
   Members,
@@ -8,7 +8,7 @@ import type {
   NodeId,
   SavedIdentity,
   Term,
-} from '../../../lib/types.ts'
+} from '../../../lib/protocol/types.ts'
 import { nodeFileSystem, type FileSystem } from './filesystem.ts'
 import { isHeld } from './lock.ts'
 import { readLog, type LoadedLog, type Torn } from './log/readLog.ts'

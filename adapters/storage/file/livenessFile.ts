@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { promises as fs } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { DirectoryLocked } from '../../../lib/errors.ts'
+import { DirectoryLocked } from '../../../lib/protocol/errors.ts'
 
 /** Releases a lock. */
 export type Release = () => Promise<void>

@@ -3,7 +3,7 @@ import { constants, promises as fs } from 'node:fs'
 import { connect, createServer, type Server } from 'node:net'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
-import { DirectoryLocked, StorageError } from '../../../lib/errors.ts'
+import { DirectoryLocked, StorageError } from '../../../lib/protocol/errors.ts'
 import { awaitDeadHolder, renewLiveness, LIVENESS_FILE, type Release } from './livenessFile.ts'
 
 /** A subscription of this process that uses a directory. */

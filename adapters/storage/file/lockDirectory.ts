@@ -1,4 +1,4 @@
-import { ConfigError, DirectoryLocked } from '../../../lib/errors.ts'
+import { ConfigError, DirectoryLocked } from '../../../lib/protocol/errors.ts'
 import { nodeFileSystem } from './filesystem.ts'
 import { lockDirectory as acquire } from './lock.ts'
 import { makeDirectory } from './log/open.ts'

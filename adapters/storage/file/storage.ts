@@ -1,8 +1,13 @@
 import { from, Observable, type Subscriber } from 'rxjs'
-import { DirectoryLocked, messageOf, RaftError, StorageError } from '../../../lib/errors.ts'
-import type { DiskEvent, DiskRequest, Notice, Save } from '../../../lib/storage.ts'
-import type { SnapshotMeta } from '../../../lib/types.ts'
-import type { Storage } from '../../../operators/types/adapterTypes.ts'
+import {
+  DirectoryLocked,
+  messageOf,
+  RaftError,
+  StorageError,
+} from '../../../lib/protocol/errors.ts'
+import type { DiskEvent, DiskRequest, Notice, Save } from '../../../lib/protocol/storage.ts'
+import type { SnapshotMeta } from '../../../lib/protocol/types.ts'
+import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import { waitForDescriptors } from './descriptors.ts'
 import { DiskSpace, spaceNotice } from './diskSpace.ts'
 import type { FileSystem } from './filesystem.ts'

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
 import { defer, firstValueFrom, retry, throwError, timer } from 'rxjs'
-import { ConfigError, DirectoryLocked } from '../../../lib/errors.ts'
+import { ConfigError, DirectoryLocked } from '../../../lib/protocol/errors.ts'
 import { lockDirectory } from './lock.ts'
-import { checkNames } from '../../../operators/options/names.ts'
+import { checkNames } from '../../../lib/options/names.ts'
 
 const RETRY_MS = 20
 

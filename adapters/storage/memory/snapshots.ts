@@ -4,9 +4,9 @@ import type {
   ChunkWritten,
   ReadChunk,
   WriteChunk,
-} from '../../../lib/storage.ts'
-import type { SnapshotMeta } from '../../../lib/types.ts'
-import { crc32 } from '../../../operators/support/crc32.ts'
+} from '../../../lib/protocol/storage.ts'
+import type { SnapshotMeta } from '../../../lib/protocol/types.ts'
+import { crc32 } from '../../../lib/support/crc32.ts'
 import { appendChunk, missingChunk, isComplete, type PartialSnapshot } from '../chunks.ts'
 
 /** A complete snapshot. */

@@ -7,8 +7,8 @@ import {
   skipWhile,
   type Observable,
 } from 'rxjs'
-import type { Notice } from '../../../lib/storage.ts'
-import type { NodeId } from '../../../lib/types.ts'
+import type { Notice } from '../../../lib/protocol/storage.ts'
+import type { NodeId } from '../../../lib/protocol/types.ts'
 
 /** Whether messages pass from one server to another. */
 export type Reachability = (from: NodeId, to: NodeId) => boolean

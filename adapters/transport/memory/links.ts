@@ -15,8 +15,8 @@ import {
   type ObservableInput,
   type SchedulerLike,
 } from 'rxjs'
-import { ConfigError } from '../../../lib/errors.ts'
-import type { Envelope } from '../../../lib/messages.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
+import type { Envelope } from '../../../lib/protocol/messages.ts'
 
 /** What a link does to the messages on it. Combine several with `pipe`. */
 export type LinkOperator = MonoTypeOperatorFunction<Envelope>

@@ -1,8 +1,8 @@
 import type { MessagePort } from 'node:worker_threads'
-import { messageOf } from '../../../lib/errors.ts'
-import type { Envelope } from '../../../lib/messages.ts'
-import type { Notice } from '../../../lib/storage.ts'
-import type { NodeId } from '../../../lib/types.ts'
+import { messageOf } from '../../../lib/protocol/errors.ts'
+import type { Envelope } from '../../../lib/protocol/messages.ts'
+import type { Notice } from '../../../lib/protocol/storage.ts'
+import type { NodeId } from '../../../lib/protocol/types.ts'
 import { decodeEnvelope, encodeEnvelope } from '../codec/envelopes.ts'
 
 interface Ends {

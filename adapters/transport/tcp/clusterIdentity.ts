@@ -1,4 +1,4 @@
-import type { Identity } from '../../../lib/types.ts'
+import type { Identity } from '../../../lib/protocol/types.ts'
 import { malformed, type Malformed } from '../../net/frame.ts'
 import { decodeText, encodeText } from '../../net/hello.ts'
 

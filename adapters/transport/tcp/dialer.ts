@@ -20,7 +20,7 @@ import {
   withLatestFrom,
   type MonoTypeOperatorFunction,
 } from 'rxjs'
-import { messageOf } from '../../../lib/errors.ts'
+import { messageOf } from '../../../lib/protocol/errors.ts'
 import type { Address } from '../../net/address.ts'
 import { backoff } from '../../net/backoff.ts'
 import { ConnectionFailure } from '../../net/failure.ts'

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { concatMap, defer, filter, map, of, tap, type Observable, type SchedulerLike } from 'rxjs'
-import { Arena } from '../../../lib/support/arena.ts'
+import { Arena } from '../../../lib/protocol/support/arena.ts'
 import type { Connection } from '../../net/connection.ts'
 import { quote, type ConnectionFailure } from '../../net/failure.ts'
 import { frame, type Frame } from '../../net/frame.ts'

@@ -1,4 +1,4 @@
-import type { Message } from '../../../lib/messages.ts'
+import type { Message } from '../../../lib/protocol/messages.ts'
 import { checksumOf } from '../../bytes/checksums.ts'
 import { combineChecksums } from '../../bytes/combineChecksums.ts'
 import { bodyLength, headLength, writeHead } from '../codec.ts'

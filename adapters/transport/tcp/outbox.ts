@@ -1,6 +1,6 @@
-import type { Envelope, Message } from '../../../lib/messages.ts'
+import type { Envelope, Message } from '../../../lib/protocol/messages.ts'
 import { bodyLength } from '../codec.ts'
-import { Fifo } from '../../../lib/support/fifo.ts'
+import { Fifo } from '../../../lib/protocol/support/fifo.ts'
 
 /** Bytes that a message counts besides its entries: about its head, its envelope and its place here. */
 const MESSAGE_BYTES = 64

@@ -1,7 +1,7 @@
-import type { Envelope } from '../../../lib/messages.ts'
-import { crc32 } from '../../../operators/support/crc32.ts'
+import type { Envelope } from '../../../lib/protocol/messages.ts'
+import { crc32 } from '../../../lib/support/crc32.ts'
 import { bodyLength, headLength, writeHead } from '../codec.ts'
-import { writeU32 } from '../../../lib/support/integers.ts'
+import { writeU32 } from '../../../lib/protocol/support/integers.ts'
 import { HEADER_BYTES, LENGTH_BYTES, writeHeader } from '../../net/frame.ts'
 import { bodies } from './messageWriter.ts'
 

@@ -11,9 +11,9 @@ import {
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
-import type { Envelope, Message } from '../../../lib/messages.ts'
-import type { Notice } from '../../../lib/storage.ts'
-import type { Identity } from '../../../lib/types.ts'
+import type { Envelope, Message } from '../../../lib/protocol/messages.ts'
+import type { Notice } from '../../../lib/protocol/storage.ts'
+import type { Identity } from '../../../lib/protocol/types.ts'
 import { cacheChecksum } from '../../bytes/checksums.ts'
 import { decode, headLength, bodyLength, validateOutgoing } from '../codec.ts'
 import { watchArrivals } from './arrivals.ts'

@@ -1,5 +1,5 @@
 import { defer, map, switchMap, tap, type Observable } from 'rxjs'
-import { ConfigError } from '../../../lib/errors.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { ConnectionFailure, quote } from '../../net/failure.ts'
 import { frame, type Frame } from '../../net/frame.ts'
 import { refusal, runHandshake, sendAndReceive, unexpectedFrame } from '../../net/handshake.ts'

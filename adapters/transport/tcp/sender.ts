@@ -1,5 +1,5 @@
-import type { Envelope } from '../../../lib/messages.ts'
-import type { Identity } from '../../../lib/types.ts'
+import type { Envelope } from '../../../lib/protocol/messages.ts'
+import type { Identity } from '../../../lib/protocol/types.ts'
 import { bodyLength } from '../codec.ts'
 import { encodeIdentity, isSameIdentity } from './clusterIdentity.ts'
 import type { Connection } from '../../net/connection.ts'

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import type { SchedulerLike } from 'rxjs'
-import { ConfigError } from '../../../lib/errors.ts'
-import { SLAB_SHARE, withinMemory } from '../../../operators/support/memory.ts'
-import type { NodeId } from '../../../lib/types.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
+import { SLAB_SHARE, withinMemory } from '../../../lib/support/memory.ts'
+import type { NodeId } from '../../../lib/protocol/types.ts'
 import { parseAddress, type Address } from '../../net/address.ts'
 import { resolveLimits, checkBytes, checkRange, type ConnectionLimits } from '../../net/limits.ts'
 import { certificates } from '../../net/security/certificates.ts'
@@ -19,7 +19,7 @@ import {
   requireEncryptionBeyondLoopback,
   selectSecurity,
 } from '../../net/security/trust.ts'
-import type { StrictOption } from '../../../operators/options/optionCheck.ts'
+import type { StrictOption } from '../../../lib/options/optionCheck.ts'
 
 /** Options of {@link tcp}: the addresses of a cluster's servers, and how they trust each other. */
 export interface TcpOptions extends StrictOption {

@@ -4,7 +4,7 @@
 (* saves, and votes and acknowledgements that wait for their save. The     *)
 (* leader counts its own disk like any other, and may send entries before  *)
 (* they are on that disk. An action is one turn of a server with one event *)
-(* (`reduce` in lib/step.ts). README.md says what is simplified.           *)
+(* (`reduce` in lib/protocol/step.ts). README.md says what is simplified.           *)
 (***************************************************************************)
 EXTENDS Naturals, Sequences, FiniteSets, TLC
 

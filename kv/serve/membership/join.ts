@@ -18,22 +18,22 @@ import {
 import type { Observable } from 'rxjs'
 import { messageOf, type Status } from 'rxraft'
 import { inspect } from 'rxraft/storage/file'
-import type { CredentialSource } from '../../../admin/access/credentials.ts'
-import { formatMemberAddresses, type MemberAddresses } from '../../../admin/addresses.ts'
-import { requestOnSubscribe } from '../../../admin/httpClient/requestWithRetry.ts'
-import { throttleWithBackoff } from '../../../admin/monitoring/throttleWithBackoff.ts'
+import type { CredentialSource } from '../../../extensions/admin/access/credentials.ts'
+import { formatMemberAddresses, type MemberAddresses } from '../../../extensions/admin/addresses.ts'
+import { requestOnSubscribe } from '../../../extensions/admin/httpClient/requestWithRetry.ts'
+import { throttleWithBackoff } from '../../../extensions/admin/monitoring/throttleWithBackoff.ts'
 import {
   ClientError,
   jsonIn,
   HttpError,
   type HttpResponse,
   type HttpRequest,
-} from '../../../admin/httpClient/httpRequest.ts'
-import type { AnyNode } from '../../../admin/anyNode.ts'
-import { listedMembers } from '../../../admin/memberList.ts'
+} from '../../../extensions/admin/httpClient/httpRequest.ts'
+import type { AnyNode } from '../../../extensions/admin/anyNode.ts'
+import { listedMembers } from '../../../extensions/admin/memberList.ts'
 import { wasMember } from './membershipMarker.ts'
 import { isSameCluster, isRemovedFrom, Removed, type Membership } from './removal.ts'
-import { logLine, type LogLine } from '../../../admin/monitoring/logLine.ts'
+import { logLine, type LogLine } from '../../../extensions/admin/monitoring/logLine.ts'
 
 /** How a server joins an existing cluster. */
 export interface JoinOptions extends MemberAddresses {

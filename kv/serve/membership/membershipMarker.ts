@@ -3,8 +3,8 @@ import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defer, filter, ignoreElements, retry, switchMap, take, type Observable } from 'rxjs'
 import type { Status } from 'rxraft'
-import type { AnyNode } from '../../../admin/anyNode.ts'
-import { listedMembers } from '../../../admin/memberList.ts'
+import type { AnyNode } from '../../../extensions/admin/anyNode.ts'
+import { listedMembers } from '../../../extensions/admin/memberList.ts'
 
 /**
  * An empty file that says that this server has been a member. If the cluster no longer lists it, it

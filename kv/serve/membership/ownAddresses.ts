@@ -1,6 +1,6 @@
 import { concatMap, EMPTY, exhaustMap, first, lastValueFrom, timer, type Observable } from 'rxjs'
 import type { Status } from 'rxraft'
-import type { CredentialSource } from '../../../admin/access/credentials.ts'
+import type { CredentialSource } from '../../../extensions/admin/access/credentials.ts'
 import {
   formatAddress,
   formatMemberAddresses,
@@ -10,11 +10,11 @@ import {
   type Address,
   type Member,
   type MemberAddresses,
-} from '../../../admin/addresses.ts'
-import { requestWithRetry } from '../../../admin/httpClient/requestWithRetry.ts'
-import type { AnyNode } from '../../../admin/anyNode.ts'
-import { currentStatus } from '../../../admin/currentStatus.ts'
-import { logLine, type LogLine } from '../../../admin/monitoring/logLine.ts'
+} from '../../../extensions/admin/addresses.ts'
+import { requestWithRetry } from '../../../extensions/admin/httpClient/requestWithRetry.ts'
+import type { AnyNode } from '../../../extensions/admin/anyNode.ts'
+import { currentStatus } from '../../../extensions/admin/currentStatus.ts'
+import { logLine, type LogLine } from '../../../extensions/admin/monitoring/logLine.ts'
 
 /** Milliseconds between two attempts. */
 const PAUSE = 500

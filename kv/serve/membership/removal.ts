@@ -1,12 +1,12 @@
 import { concatMap, defer, distinct, EMPTY, exhaustMap, timer, type Observable } from 'rxjs'
 import type { NodeId, Status } from 'rxraft'
-import type { CredentialSource } from '../../../admin/access/credentials.ts'
-import { memberAddressesOf } from '../../../admin/addresses.ts'
-import { shortIdentity } from '../../../admin/membership/identities.ts'
-import { send } from '../../../admin/httpClient/httpRequest.ts'
-import type { AnyNode } from '../../../admin/anyNode.ts'
-import { listedMembers, type MemberInfo } from '../../../admin/memberList.ts'
-import { currentStatus, latestOf } from '../../../admin/currentStatus.ts'
+import type { CredentialSource } from '../../../extensions/admin/access/credentials.ts'
+import { memberAddressesOf } from '../../../extensions/admin/addresses.ts'
+import { shortIdentity } from '../../../extensions/admin/membership/identities.ts'
+import { send } from '../../../extensions/admin/httpClient/httpRequest.ts'
+import type { AnyNode } from '../../../extensions/admin/anyNode.ts'
+import { listedMembers, type MemberInfo } from '../../../extensions/admin/memberList.ts'
+import { currentStatus, latestOf } from '../../../extensions/admin/currentStatus.ts'
 
 /** The cluster has removed this server. */
 export class Removed extends Error {

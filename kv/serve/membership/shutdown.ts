@@ -1,7 +1,7 @@
 import { catchError, concat, EMPTY, filter, map, of, timeout, type Observable } from 'rxjs'
 import { messageOf } from 'rxraft'
-import type { AnyNode } from '../../../admin/anyNode.ts'
-import { logLine, type LogLine } from '../../../admin/monitoring/logLine.ts'
+import type { AnyNode } from '../../../extensions/admin/anyNode.ts'
+import { logLine, type LogLine } from '../../../extensions/admin/monitoring/logLine.ts'
 
 /** Milliseconds that the last snapshot may take. */
 const SNAPSHOT_TIMEOUT = 5_000

@@ -1,5 +1,5 @@
-import { printable } from '../../../admin/printable.ts'
-import { formatCount } from '../../../admin/overview/view/format.ts'
+import { printable } from '../../../extensions/admin/printable.ts'
+import { formatCount } from '../../../extensions/admin/overview/view/format.ts'
 import { kindOf, KINDS, MAX_MARBLES, MINUTE, type Activity, type Kind } from './activity.ts'
 import { formatSeconds, previewOf } from './format.ts'
 import { KeyName } from './KeyName.tsx'

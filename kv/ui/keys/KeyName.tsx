@@ -1,4 +1,4 @@
-import { printable } from '../../../admin/printable.ts'
+import { printable } from '../../../extensions/admin/printable.ts'
 
 /** A key, with the part after the searched prefix in strong type. */
 export const KeyName = ({ name, prefix }: { readonly name: string; readonly prefix: string }) => (

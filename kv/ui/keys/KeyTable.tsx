@@ -1,6 +1,6 @@
 import { Fragment, type ComponentChildren } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
-import { formatCount } from '../../../admin/overview/view/format.ts'
+import { formatCount } from '../../../extensions/admin/overview/view/format.ts'
 import { formatSeconds, formatValue, previewOf } from './format.ts'
 import { KeyName } from './KeyName.tsx'
 import { secondsLeft, type Item, type Listing } from './listing.ts'

@@ -1,5 +1,5 @@
-import { printable } from '../../../admin/printable.ts'
-import type { Encoded } from '../../../admin/http/values.ts'
+import { printable } from '../../../extensions/admin/printable.ts'
+import type { Encoded } from '../../../extensions/admin/http/values.ts'
 
 /** More characters than any cell shows. */
 const PREVIEW_LENGTH = 200

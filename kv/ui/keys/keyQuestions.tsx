@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
-import { printable } from '../../../admin/printable.ts'
-import { Field } from '../../../admin/ui/acts/Field.tsx'
-import { Question } from '../../../admin/ui/acts/Question.tsx'
-import { requestJson } from '../../../admin/ui/acts/requests.ts'
-import { Refused } from '../../../admin/ui/connection/refused.ts'
-import type { Connection } from '../../../admin/ui/types.ts'
+import { printable } from '../../../extensions/admin/printable.ts'
+import { Field } from '../../../extensions/admin/ui/acts/Field.tsx'
+import { Question } from '../../../extensions/admin/ui/acts/Question.tsx'
+import { requestJson } from '../../../extensions/admin/ui/acts/requests.ts'
+import { Refused } from '../../../extensions/admin/ui/connection/refused.ts'
+import type { Connection } from '../../../extensions/admin/ui/types.ts'
 import { secondsLeft, type Item } from './listing.ts'
 
 interface KeyQuestionProps {

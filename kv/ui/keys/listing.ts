@@ -1,4 +1,4 @@
-import type { Encoded } from '../../../admin/http/values.ts'
+import type { Encoded } from '../../../extensions/admin/http/values.ts'
 import { compareKeys } from '../../store/keys.ts'
 
 /** Keys on one page. */

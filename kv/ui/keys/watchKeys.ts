@@ -10,8 +10,8 @@ import {
   timer,
   type Observable,
 } from 'rxjs'
-import { reasonOf, requestJson } from '../../../admin/ui/acts/requests.ts'
-import type { Connection } from '../../../admin/ui/types.ts'
+import { reasonOf, requestJson } from '../../../extensions/admin/ui/acts/requests.ts'
+import type { Connection } from '../../../extensions/admin/ui/types.ts'
 import { NO_ACTIVITY, withActivity, type Activity } from './activity.ts'
 import { PAGE_SIZE, withChanges, type Item, type KeyChange, type Listing } from './listing.ts'
 

@@ -1,5 +1,5 @@
 import { concatWith, defer, of, type MonoTypeOperatorFunction, type SchedulerLike } from 'rxjs'
-import type { Event } from '../../../lib/events.ts'
+import type { Event } from '../../../lib/protocol/events.ts'
 
 const EFFECTS = { storage: 'saves nothing', transport: 'receives no message' }
 

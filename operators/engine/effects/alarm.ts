@@ -1,6 +1,6 @@
 import { Observable, type OperatorFunction, type SchedulerLike, type Subscription } from 'rxjs'
-import type { Millis } from '../../../lib/types.ts'
-import { monotonicScheduler } from '../../support/monotonic.ts'
+import type { Millis } from '../../../lib/protocol/types.ts'
+import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
 
 /** A timer that fires later than this shows that the process was stalled. */
 const MAX_TIMER_LAG_MS = 5

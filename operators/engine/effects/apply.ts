@@ -1,10 +1,10 @@
 import { Observable, type OperatorFunction, type SchedulerLike, type Subscription } from 'rxjs'
-import { lastIndexOf, type Batch } from '../../../lib/batch.ts'
-import type { Event, AppliedBatch } from '../../../lib/events.ts'
-import type { Step } from '../../../lib/turn.ts'
-import type { Millis } from '../../../lib/types.ts'
-import { Fifo } from '../../../lib/support/fifo.ts'
-import { monotonicScheduler } from '../../support/monotonic.ts'
+import { lastIndexOf, type Batch } from '../../../lib/protocol/batch.ts'
+import type { Event, AppliedBatch } from '../../../lib/protocol/events.ts'
+import type { Step } from '../../../lib/protocol/turn.ts'
+import type { Millis } from '../../../lib/protocol/types.ts'
+import { Fifo } from '../../../lib/protocol/support/fifo.ts'
+import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
 
 /** Applying pauses after this time, so that heartbeats and messages get their turn. */
 const MAX_APPLY_MS = 10

@@ -1,5 +1,5 @@
-import type { State } from '../../../lib/state.ts'
-import type { Term } from '../../../lib/types.ts'
+import type { State } from '../../../lib/protocol/state.ts'
+import type { Term } from '../../../lib/protocol/types.ts'
 
 /** A split vote or two happen by chance. More show that an election takes longer than its timeout. */
 const ORDINARY_ELECTIONS = 2

@@ -1,6 +1,6 @@
-import { leaderOf, type State } from '../../../lib/state.ts'
-import type { Step } from '../../../lib/turn.ts'
-import type { Millis } from '../../../lib/types.ts'
+import { leaderOf, type State } from '../../../lib/protocol/state.ts'
+import type { Step } from '../../../lib/protocol/turn.ts'
+import type { Millis } from '../../../lib/protocol/types.ts'
 
 /** A save that took longer has hung, and says nothing about the other disks. */
 const MAX_SAVE_MS = 3_000

@@ -1,11 +1,11 @@
 import { map, type OperatorFunction, type SchedulerLike } from 'rxjs'
-import type { Event } from '../../../lib/events.ts'
-import type { Envelope } from '../../../lib/messages.ts'
-import type { State } from '../../../lib/state.ts'
-import type { Step } from '../../../lib/turn.ts'
-import type { Transport } from '../../types/adapterTypes.ts'
-import { emitEach } from '../../support/emitEach.ts'
-import { monotonicScheduler } from '../../support/monotonic.ts'
+import type { Event } from '../../../lib/protocol/events.ts'
+import type { Envelope } from '../../../lib/protocol/messages.ts'
+import type { State } from '../../../lib/protocol/state.ts'
+import type { Step } from '../../../lib/protocol/turn.ts'
+import type { Transport } from '../../../lib/types/adapterTypes.ts'
+import { emitEach } from '../../../lib/support/emitEach.ts'
+import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
 
 /**
  * Sends the messages of each step in order, and turns received messages into events.

@@ -1,15 +1,15 @@
 import { map, type OperatorFunction, type SchedulerLike } from 'rxjs'
-import { needsElectionTimer } from '../../../lib/election.ts'
-import type { Event } from '../../../lib/events.ts'
-import { graceOfLeader } from '../../../lib/grace.ts'
-import { isOutranked } from '../../../lib/members.ts'
-import type { Step } from '../../../lib/turn.ts'
-import { minElectionTimeout } from '../../../lib/roundTrips.ts'
-import type { Millis } from '../../../lib/types.ts'
+import { needsElectionTimer } from '../../../lib/protocol/election.ts'
+import type { Event } from '../../../lib/protocol/events.ts'
+import { graceOfLeader } from '../../../lib/protocol/grace.ts'
+import { isOutranked } from '../../../lib/protocol/members.ts'
+import type { Step } from '../../../lib/protocol/turn.ts'
+import { minElectionTimeout } from '../../../lib/protocol/roundTrips.ts'
+import type { Millis } from '../../../lib/protocol/types.ts'
 import { alarm } from './alarm.ts'
 import { electionBackoff } from './backoff.ts'
 import { ballotDelay } from './ballotDelay.ts'
-import { monotonicScheduler } from '../../support/monotonic.ts'
+import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
 
 /**
  * Emits `electionTimeout` when a server that does not lead has heard no leader for an election timeout (§5.2).

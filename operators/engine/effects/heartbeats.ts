@@ -1,8 +1,8 @@
 import { map, type OperatorFunction, type SchedulerLike } from 'rxjs'
-import type { Event } from '../../../lib/events.ts'
-import type { Step } from '../../../lib/turn.ts'
+import type { Event } from '../../../lib/protocol/events.ts'
+import type { Step } from '../../../lib/protocol/turn.ts'
 import { alarm } from './alarm.ts'
-import { monotonicScheduler } from '../../support/monotonic.ts'
+import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
 
 /** Followers learn of a commit after this delay at most, even if no new entries tell them. */
 const COMMIT_DELAY_MS = 2

@@ -8,9 +8,9 @@ import {
   type OperatorFunction,
   type SchedulerLike,
 } from 'rxjs'
-import type { Event } from '../../../lib/events.ts'
-import { mayBeRemoved } from '../../../lib/removal.ts'
-import type { Step } from '../../../lib/turn.ts'
+import type { Event } from '../../../lib/protocol/events.ts'
+import { mayBeRemoved } from '../../../lib/protocol/removal.ts'
+import type { Step } from '../../../lib/protocol/turn.ts'
 
 /** Emits `membershipTimeout` each second while this server has no leader, and may have been removed. */
 export const membershipTimer = (scheduler: SchedulerLike): OperatorFunction<Step, Event> =>

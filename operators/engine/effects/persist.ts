@@ -1,11 +1,11 @@
 import { map, type OperatorFunction, type SchedulerLike } from 'rxjs'
-import type { Event } from '../../../lib/events.ts'
-import type { DiskEvent, DiskRequest } from '../../../lib/storage.ts'
-import type { Step } from '../../../lib/turn.ts'
-import type { Millis } from '../../../lib/types.ts'
-import type { Storage } from '../../types/adapterTypes.ts'
-import { emitEach } from '../../support/emitEach.ts'
-import { monotonicScheduler } from '../../support/monotonic.ts'
+import type { Event } from '../../../lib/protocol/events.ts'
+import type { DiskEvent, DiskRequest } from '../../../lib/protocol/storage.ts'
+import type { Step } from '../../../lib/protocol/turn.ts'
+import type { Millis } from '../../../lib/protocol/types.ts'
+import type { Storage } from '../../../lib/types/adapterTypes.ts'
+import { emitEach } from '../../../lib/support/emitEach.ts'
+import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
 
 /**
  * Sends the disk requests of each step to the storage, and turns its answers into events. Except for notices, the first

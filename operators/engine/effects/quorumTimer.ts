@@ -1,10 +1,10 @@
 import { map, type OperatorFunction, type SchedulerLike } from 'rxjs'
-import type { Event } from '../../../lib/events.ts'
-import { quorumContact } from '../../../lib/state.ts'
-import type { Step } from '../../../lib/turn.ts'
+import type { Event } from '../../../lib/protocol/events.ts'
+import { quorumContact } from '../../../lib/protocol/state.ts'
+import type { Step } from '../../../lib/protocol/turn.ts'
 import { alarm } from './alarm.ts'
 import { electionBackoff } from './backoff.ts'
-import { monotonicScheduler } from '../../support/monotonic.ts'
+import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
 
 /**
  * Emits `quorumTimeout` when a leader has heard no quorum for the longest election timeout (thesis §6.2). It then steps

@@ -1,9 +1,9 @@
 import { Observable, type OperatorFunction, type SchedulerLike, type Subscriber } from 'rxjs'
-import type { RaftError } from '../../../lib/errors.ts'
-import type { Event } from '../../../lib/events.ts'
-import type { SnapshotChunk, Step } from '../../../lib/turn.ts'
-import type { Index, Position } from '../../../lib/types.ts'
-import { monotonicScheduler } from '../../support/monotonic.ts'
+import type { RaftError } from '../../../lib/protocol/errors.ts'
+import type { Event } from '../../../lib/protocol/events.ts'
+import type { SnapshotChunk, Step } from '../../../lib/protocol/turn.ts'
+import type { Index, Position } from '../../../lib/protocol/types.ts'
+import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
 
 /** A state machine that can give and restore its state. */
 export interface Snapshots {

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { checksumOf, cacheChecksum } from '../../../adapters/bytes/checksums.ts'
 import { combineChecksums } from '../../../adapters/bytes/combineChecksums.ts'
-import { crc32 as chosen, crc32Js } from '../../../operators/support/crc32.ts'
+import { crc32 as chosen, crc32Js } from '../../../lib/support/crc32.ts'
 
 describe('checksums', () => {
   it('the checksums of two pieces combine to that of both together', () => {

@@ -1,10 +1,10 @@
 import { firstValueFrom } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { connect } from '../../../adapters/client.ts'
-import { ConfigError, Overloaded } from '../../../lib/errors.ts'
+import { ConfigError, Overloaded } from '../../../lib/protocol/errors.ts'
 import { ping } from '../transport/rawClient.ts'
 import { clientOf, HELLO, TestCluster, connectRaw, Wire, type TestServer } from './harness.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 import { liveBufferBytes } from '../../support/memory.ts'
 
 /** A server that accepts commands and never answers. */

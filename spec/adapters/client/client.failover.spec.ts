@@ -1,7 +1,7 @@
 import { firstValueFrom, from, lastValueFrom, mergeMap, retry, toArray } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { clientOf, TestCluster, Wire } from './harness.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 /** The results of n commands that add 1 each. */
 const counts = (n: number) => Array.from({ length: n }, (_, i) => `counted to ${i + 1}`)

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { REQUEST_HEADER_BYTES } from '../../../adapters/client/protocol/codes.ts'
 import { frame, HEADER_BYTES, writeHeader } from '../../../adapters/net/frame.ts'
 import { HELLO, TestCluster, connectRaw } from './harness.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 describe('a malformed client frame ends its connection and no other', () => {
   it.each([

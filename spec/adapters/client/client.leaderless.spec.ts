@@ -1,12 +1,12 @@
 import { BehaviorSubject, filter, firstValueFrom, lastValueFrom, VirtualTimeScheduler } from 'rxjs'
 import { expect, it, onTestFinished } from 'vitest'
-import { freePorts } from '../../../bench/harness/ports.ts'
+import { freePorts } from '../../../tools/rig/ports.ts'
 import { connect } from '../../../adapters/client.ts'
 import { serveClients } from '../../../adapters/client/server.ts'
-import type { Leader } from '../../../operators/types/node.ts'
-import { raft } from '../../../operators/raft.ts'
-import { journal } from '../../scenarios/support.ts'
-import { eventually } from '../../support/eventually.ts'
+import type { Leader } from '../../../lib/types/node.ts'
+import { raft } from '../../../node/raft.ts'
+import { journal } from '../../node/scenarios/support.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 /** A server with a fake node, whose leader comes from `leader$` and whose log holds these words. */
 async function serve(listen: string, ...words: readonly string[]) {

@@ -1,7 +1,7 @@
 import { from, lastValueFrom, mergeMap, toArray } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { TestCluster, Wire, clientOf } from './harness.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 /** The commands hold the order in which they are proposed. */
 const commands = Array.from({ length: 3_000 }, (_, i) => 2_000 + i)

@@ -2,9 +2,9 @@ import { Packr } from 'msgpackr'
 import { firstValueFrom, NEVER } from 'rxjs'
 import { expect, it, vi } from 'vitest'
 import { createPools, RequestMemory } from '../../../adapters/client/serve/requestMemory.ts'
-import { bytes, msgpack } from '../../../operators/codec.ts'
-import { MAX_MEMORY } from '../../../operators/codec/memory.ts'
-import { doubled, repeated } from '../../operators/codec/large.ts'
+import { bytes, msgpack } from '../../../lib/codec.ts'
+import { MAX_MEMORY } from '../../../lib/codec/memory.ts'
+import { doubled, repeated } from '../../lib/codec/large.ts'
 import { TestCluster } from './harness.ts'
 
 const MIB = 1024 * 1024

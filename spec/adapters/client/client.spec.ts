@@ -1,12 +1,12 @@
 import { firstValueFrom, from, lastValueFrom, mergeMap, toArray } from 'rxjs'
 import { expect, it } from 'vitest'
-import { CommandFailed, CommandTooLarge, RaftError } from '../../../lib/errors.ts'
+import { CommandFailed, CommandTooLarge, RaftError } from '../../../lib/protocol/errors.ts'
 import {
   ClientClosed,
   ServerError,
   InvalidRequest,
 } from '../../../adapters/client/protocol/errors.ts'
-import type { Codec } from '../../../operators/codec.ts'
+import type { Codec } from '../../../lib/codec.ts'
 import { TestCluster, Wire } from './harness.ts'
 
 it('a command is applied, and its result is emitted', async () => {

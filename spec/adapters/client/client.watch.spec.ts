@@ -1,9 +1,9 @@
 import { firstValueFrom, map, take, toArray } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import { Compacted } from '../../../lib/errors.ts'
+import { Compacted } from '../../../lib/protocol/errors.ts'
 import type { Client } from '../../../adapters/client.ts'
 import { clientOf, TestCluster, Wire } from './harness.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 type Counter = Client<number, string, string, number>
 

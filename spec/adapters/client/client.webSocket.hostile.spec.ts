@@ -6,9 +6,9 @@ import { WebSocket, WebSocketServer } from 'ws'
 import { MESSAGE_BYTES, SUBPROTOCOL } from '../../../adapters/client/protocol/webSocketStream.ts'
 import { serveWebSockets } from '../../../adapters/client/websocket.ts'
 import { frame } from '../../../adapters/net/frame.ts'
-import { raft } from '../../../operators/main.ts'
+import { raft } from '../../../node/main.ts'
 import { clientOf, TestCluster, connectRaw, useWire, type TestServer } from './harness.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 import { liveBufferBytes } from '../../support/memory.ts'
 
 beforeAll(() => useWire('ws'))

@@ -14,11 +14,11 @@ import { resolveEndpoints } from '../../../adapters/client/connect/endpoint.ts'
 import { SUBPROTOCOL } from '../../../adapters/client/protocol/webSocketStream.ts'
 import { serveWebSockets, type ServeWebSocketsOptions } from '../../../adapters/client/websocket.ts'
 import { frame } from '../../../adapters/net/frame.ts'
-import { ConfigError } from '../../../lib/errors.ts'
-import { raft } from '../../../operators/main.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
+import { raft } from '../../../node/main.ts'
 import { authority } from '../transport/certificates.ts'
 import { clientOf, HELLO, TestCluster, connectRaw, useWire, type TestServer } from './harness.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 beforeAll(() => useWire('ws'))
 

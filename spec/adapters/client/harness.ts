@@ -8,10 +8,10 @@ import { SUBPROTOCOL } from '../../../adapters/client/protocol/webSocketStream.t
 import { serveWebSockets, type ServeWebSocketsOptions } from '../../../adapters/client/websocket.ts'
 import { memory } from '../../../adapters/storage/memory.ts'
 import { network } from '../../../adapters/transport/memory.ts'
-import type { Notice } from '../../../lib/storage.ts'
-import { raft, type Machine, type RaftNode, type RaftOptions } from '../../../operators/main.ts'
+import type { Notice } from '../../../lib/protocol/storage.ts'
+import { raft, type Machine, type RaftNode, type RaftOptions } from '../../../node/main.ts'
 import { RawClient } from '../transport/rawClient.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 import { steadyScheduler, steadyTime } from '../../support/steadyScheduler.ts'
 
 /** A counter that returns its new value in words. It throws for 1000. */

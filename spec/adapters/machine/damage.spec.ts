@@ -14,7 +14,7 @@ import { DatabaseDamaged, DatabaseInUse, sqlite } from 'rxraft/machine/sqlite'
 import { describe, expect, it } from 'vitest'
 import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
 import { Wal, WAL_BYTES } from '../../../adapters/machine/sqlite/wal.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 import { drivers, opened, stageAll, TABLE, temporaryPath } from './support.ts'
 
 describe.each(drivers)('the files of %s', (driver) => {

@@ -20,7 +20,7 @@ import { sealStaged } from '../../../adapters/machine/sqlite/copies.ts'
 import { Waits } from '../../../adapters/machine/sqlite/waits.ts'
 import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
 import { WAL_BYTES } from '../../../adapters/machine/sqlite/wal.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 import { drivers, opened, stageAll, TABLE, temporaryPath } from './support.ts'
 
 const insert = (id: number | null, bytes = 0) => `insert into t values (${id}, zeroblob(${bytes}))`

@@ -1,7 +1,7 @@
 import { migrationsIn, type Migration } from 'rxraft/machine/sqlite'
 import { describe, expect, it } from 'vitest'
 import { split } from '../../../adapters/machine/sqlite/parse.ts'
-import { LATEST_LEVEL } from '../../../lib/levels.ts'
+import { LATEST_LEVEL } from '../../../lib/protocol/levels.ts'
 import {
   drivers,
   folderWith,

@@ -1,6 +1,6 @@
 import { sqlite, type SqlValue } from 'rxraft/machine/sqlite'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { hashUnordered, hashValue } from '../../../lib/comparison/hashValue.ts'
+import { hashUnordered, hashValue } from '../../../lib/protocol/comparison/hashValue.ts'
 import { drivers, temporaryPath } from './support.ts'
 
 const LARGE = 256 * 1024

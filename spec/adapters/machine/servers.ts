@@ -24,8 +24,8 @@ import { sqlite, type DriverName, type SqliteOptions } from 'rxraft/machine/sqli
 import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { onTestFinished } from 'vitest'
-import { sumOf } from '../../../lib/state/changes.ts'
-import { Journal } from '../../../operators/machines/durable/journal.ts'
+import { sumOf } from '../../../lib/protocol/state/changes.ts'
+import { Journal } from '../../../node/machines/durable/journal.ts'
 import { TABLE, temporaryPath } from './support.ts'
 
 type Machine = DurableMachine<string, unknown, string, unknown>

@@ -3,12 +3,17 @@ import { join } from 'node:path'
 import { beforeAll, expect } from 'vitest'
 import { file, inspect, verify } from '../../../adapters/storage/file.ts'
 import { CHUNK_BYTES } from '../../../adapters/storage/file/snapshots/snapshotFile.ts'
-import { CorruptLog } from '../../../lib/errors.ts'
-import type { Save } from '../../../lib/storage.ts'
-import { chunksOf, mark, someBytes, write } from '../../../testing/laws/storage/chunks.ts'
+import { CorruptLog } from '../../../lib/protocol/errors.ts'
+import type { Save } from '../../../lib/protocol/storage.ts'
+import {
+  chunksOf,
+  mark,
+  someBytes,
+  write,
+} from '../../../extensions/testing/laws/storage/chunks.ts'
 import { contentOf, expectUnchanged, temporaryDirectories } from './directories.ts'
-import { batch, reopen, run, save } from '../../../testing/laws/storage/run.ts'
-import { eventually } from '../../support/eventually.ts'
+import { batch, reopen, run, save } from '../../../extensions/testing/laws/storage/run.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 export const directory = temporaryDirectories()
 export const open = (path: string) => file(path, { segmentSize: 16 << 10, unsafeNoFsync: true })

@@ -8,9 +8,16 @@ import {
   snapshotIn,
   someBytes,
   write,
-} from '../../../testing/laws/storage/chunks.ts'
-import { forSeeds } from '../../../testing/laws/law.ts'
-import { batch, entriesOf, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
+} from '../../../extensions/testing/laws/storage/chunks.ts'
+import { forSeeds } from '../../../extensions/testing/laws/law.ts'
+import {
+  batch,
+  entriesOf,
+  reopen,
+  run,
+  save,
+  saveAll,
+} from '../../../extensions/testing/laws/storage/run.ts'
 
 /** A storage on a map, whose writes wait for `beforeWrite`. */
 function onMap(

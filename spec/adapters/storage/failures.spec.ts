@@ -7,8 +7,8 @@ import { file } from 'rxraft/storage/file'
 import { level } from 'rxraft/storage/level'
 import { memory } from 'rxraft/storage/memory'
 import { expect, it, onTestFinished } from 'vitest'
-import { initialConfiguration } from '../../../lib/members.ts'
-import { batch, reopen, save, saveAll } from '../../../testing/laws/storage/run.ts'
+import { initialConfiguration } from '../../../lib/protocol/members.ts'
+import { batch, reopen, save, saveAll } from '../../../extensions/testing/laws/storage/run.ts'
 import { temporaryDirectories } from './directories.ts'
 
 const directory = temporaryDirectories()

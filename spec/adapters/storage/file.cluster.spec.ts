@@ -1,9 +1,16 @@
 import { describe, expect, it } from 'vitest'
 import { file, inspect } from '../../../adapters/storage/file.ts'
-import { ConfigError, WrongCluster } from '../../../lib/errors.ts'
+import { ConfigError, WrongCluster } from '../../../lib/protocol/errors.ts'
 import { fingerprintOf } from './directories.ts'
 import { directoryOfVersion } from './oldVersions.ts'
-import { batch, entriesOf, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
+import {
+  batch,
+  entriesOf,
+  reopen,
+  run,
+  save,
+  saveAll,
+} from '../../../extensions/testing/laws/storage/run.ts'
 import { directory, directoryWith, open } from './compactedLog.ts'
 
 const of = (path: string, cluster: string) =>

@@ -4,16 +4,16 @@ import { mkdirSync, readdirSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { file, verify } from '../../../adapters/storage/file.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
-import { bundle } from '../../../bench/harness/bundle.ts'
-import type { Save } from '../../../lib/storage.ts'
-import type { Index, Position } from '../../../lib/types.ts'
+import { bundle } from '../../../tools/rig/bundle.ts'
+import type { Save } from '../../../lib/protocol/storage.ts'
+import type { Index, Position } from '../../../lib/protocol/types.ts'
 import {
   chunksOf,
   mark,
   snapshotIn,
   someBytes,
   write,
-} from '../../../testing/laws/storage/chunks.ts'
+} from '../../../extensions/testing/laws/storage/chunks.ts'
 import { released, temporaryDirectories } from './directories.ts'
 import { faulty, type CallOutcome } from './faulty.ts'
 import {
@@ -24,7 +24,7 @@ import {
   run,
   save,
   type Run,
-} from '../../../testing/laws/storage/run.ts'
+} from '../../../extensions/testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10

@@ -2,13 +2,20 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { file } from '../../../adapters/storage/file.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
-import type { Save } from '../../../lib/storage.ts'
-import { identifying, identityOf } from '../../../testing/laws/storage/identity.ts'
-import { randomSaves } from '../../../testing/laws/storage/storageLaws.ts'
-import { Prng } from '../../../testing/simulation/profile/prng.ts'
+import type { Save } from '../../../lib/protocol/storage.ts'
+import { identifying, identityOf } from '../../../extensions/testing/laws/storage/identity.ts'
+import { randomSaves } from '../../../extensions/testing/laws/storage/storageLaws.ts'
+import { Prng } from '../../../extensions/testing/simulation/profile/prng.ts'
 import { temporaryDirectories } from './directories.ts'
 import { faulty, type CallOutcome, type Range } from './faulty.ts'
-import { batch, entriesOf, logAfter, reopen, run, save } from '../../../testing/laws/storage/run.ts'
+import {
+  batch,
+  entriesOf,
+  logAfter,
+  reopen,
+  run,
+  save,
+} from '../../../extensions/testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10

@@ -9,10 +9,17 @@ import {
   encodeHeader,
   SEGMENT_HEADER,
 } from '../../../adapters/storage/file/log/segment.ts'
-import { CorruptLog, UnknownFormat } from '../../../lib/errors.ts'
-import type { Ballot } from '../../../lib/types.ts'
+import { CorruptLog, UnknownFormat } from '../../../lib/protocol/errors.ts'
+import type { Ballot } from '../../../lib/protocol/types.ts'
 import { contentOf, expectUnchanged, temporaryDirectories } from './directories.ts'
-import { batch, entriesOf, logAfter, reopen, run, save } from '../../../testing/laws/storage/run.ts'
+import {
+  batch,
+  entriesOf,
+  logAfter,
+  reopen,
+  run,
+  save,
+} from '../../../extensions/testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 const open = (path: string) => file(path, { segmentSize: 16 << 10, unsafeNoFsync: true })

@@ -2,8 +2,15 @@ import { describe, expect, it } from 'vitest'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { temporaryDirectories } from './directories.ts'
 import { faulty } from './faulty.ts'
-import { batch, entriesOf, logAfter, reopen, run, save } from '../../../testing/laws/storage/run.ts'
-import { eventually } from '../../support/eventually.ts'
+import {
+  batch,
+  entriesOf,
+  logAfter,
+  reopen,
+  run,
+  save,
+} from '../../../extensions/testing/laws/storage/run.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10

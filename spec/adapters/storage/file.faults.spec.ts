@@ -5,8 +5,8 @@ import { describe, expect, it } from 'vitest'
 import { file } from '../../../adapters/storage/file.ts'
 import { nodeFileSystem, type FileSystem } from '../../../adapters/storage/file/filesystem.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
-import { StorageError } from '../../../lib/errors.ts'
-import type { Save } from '../../../lib/storage.ts'
+import { StorageError } from '../../../lib/protocol/errors.ts'
+import type { Save } from '../../../lib/protocol/storage.ts'
 import { fingerprintOf, temporaryDirectories, tearAt } from './directories.ts'
 import { DIRECTORY_SYNC, faulty, systemError, type Change, type CallOutcome } from './faulty.ts'
 import {
@@ -18,7 +18,7 @@ import {
   save,
   saveAll,
   type Run,
-} from '../../../testing/laws/storage/run.ts'
+} from '../../../extensions/testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10

@@ -5,7 +5,7 @@ import { nodeFileSystem, type FileSystem } from '../../../adapters/storage/file/
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { tearAt, temporaryDirectories } from './directories.ts'
 import { faulty, type CallOutcome } from './faulty.ts'
-import type { Save } from '../../../lib/storage.ts'
+import type { Save } from '../../../lib/protocol/storage.ts'
 import {
   batch,
   entriesOf,
@@ -15,7 +15,7 @@ import {
   save,
   saveAll,
   type Run,
-} from '../../../testing/laws/storage/run.ts'
+} from '../../../extensions/testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10

@@ -4,11 +4,18 @@ import { describe, expect, it } from 'vitest'
 import { file, verify } from '../../../adapters/storage/file.ts'
 import { nodeFileSystem } from '../../../adapters/storage/file/filesystem.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
-import { ConfigError, CorruptLog, WrongServer } from '../../../lib/errors.ts'
-import { identifying, identityOf } from '../../../testing/laws/storage/identity.ts'
+import { ConfigError, CorruptLog, WrongServer } from '../../../lib/protocol/errors.ts'
+import { identifying, identityOf } from '../../../extensions/testing/laws/storage/identity.ts'
 import { contentOf, expectUnchanged, released } from './directories.ts'
 import { systemError } from './faulty.ts'
-import { batch, entriesOf, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
+import {
+  batch,
+  entriesOf,
+  reopen,
+  run,
+  save,
+  saveAll,
+} from '../../../extensions/testing/laws/storage/run.ts'
 import { directory, directoryWith, flipped, without } from './compactedLog.ts'
 
 const SEGMENT = 16 << 10

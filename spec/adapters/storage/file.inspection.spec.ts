@@ -2,9 +2,9 @@ import fs, { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { inspect, verify } from '../../../adapters/storage/file.ts'
-import { mark } from '../../../testing/laws/storage/chunks.ts'
+import { mark } from '../../../extensions/testing/laws/storage/chunks.ts'
 import { expectUnchanged } from './directories.ts'
-import { reopen, run } from '../../../testing/laws/storage/run.ts'
+import { reopen, run } from '../../../extensions/testing/laws/storage/run.ts'
 import {
   BYTES,
   FIRST,
@@ -16,7 +16,7 @@ import {
   open,
   segmentsIn,
 } from './compactedLog.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const made = madeOnce()
 

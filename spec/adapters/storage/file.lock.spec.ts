@@ -5,10 +5,10 @@ import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { file } from '../../../adapters/storage/file.ts'
-import { bundle } from '../../../bench/harness/bundle.ts'
-import { DirectoryLocked } from '../../../lib/errors.ts'
+import { bundle } from '../../../tools/rig/bundle.ts'
+import { DirectoryLocked } from '../../../lib/protocol/errors.ts'
 import { temporaryDirectories } from './directories.ts'
-import { batch, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
+import { batch, reopen, run, save, saveAll } from '../../../extensions/testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 const script = await bundle(new URL('lockHolderProcess.ts', import.meta.url), directory())

@@ -8,7 +8,7 @@ import { lockDirectory } from '../../../adapters/storage/file/lock.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { released, tearAt, temporaryDirectories } from './directories.ts'
 import { systemError } from './faulty.ts'
-import { batch, reopen, save, saveAll } from '../../../testing/laws/storage/run.ts'
+import { batch, reopen, save, saveAll } from '../../../extensions/testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 

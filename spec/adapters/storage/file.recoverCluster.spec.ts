@@ -11,11 +11,11 @@ import {
   DirectoryLocked,
   StorageError,
   WrongCluster,
-} from '../../../lib/errors.ts'
-import type { Batch } from '../../../lib/batch.ts'
-import { initialConfiguration, membersIn } from '../../../lib/members.ts'
-import type { Storage } from '../../../operators/types/adapterTypes.ts'
-import { raft } from '../../../operators/raft.ts'
+} from '../../../lib/protocol/errors.ts'
+import type { Batch } from '../../../lib/protocol/batch.ts'
+import { initialConfiguration, membersIn } from '../../../lib/protocol/members.ts'
+import type { Storage } from '../../../lib/types/adapterTypes.ts'
+import { raft } from '../../../node/raft.ts'
 import { network } from '../../../adapters/transport/memory.ts'
 import {
   chunksOf,
@@ -23,13 +23,20 @@ import {
   snapshotAt,
   someBytes,
   write,
-} from '../../../testing/laws/storage/chunks.ts'
+} from '../../../extensions/testing/laws/storage/chunks.ts'
 import { contentOf, expectUnchanged, released, tearAt } from './directories.ts'
 import { faulty } from './faulty.ts'
 import { directoryOfVersion } from './oldVersions.ts'
-import { batch, entriesOf, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
+import {
+  batch,
+  entriesOf,
+  reopen,
+  run,
+  save,
+  saveAll,
+} from '../../../extensions/testing/laws/storage/run.ts'
 import { directory, directoryWith, flipped, segmentsIn, without } from './compactedLog.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 import { steadyTime } from '../../support/steadyScheduler.ts'
 
 const of = (path: string, cluster: string) =>

@@ -1,11 +1,23 @@
 import { renameSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
-import type { Save } from '../../../lib/storage.ts'
-import { chunksOf, mark, snapshotIn, write } from '../../../testing/laws/storage/chunks.ts'
+import type { Save } from '../../../lib/protocol/storage.ts'
+import {
+  chunksOf,
+  mark,
+  snapshotIn,
+  write,
+} from '../../../extensions/testing/laws/storage/chunks.ts'
 import { contentOf } from './directories.ts'
 import { DIRECTORY_SYNC, faulty } from './faulty.ts'
-import { batch, entriesOf, logAfter, reopen, run, save } from '../../../testing/laws/storage/run.ts'
+import {
+  batch,
+  entriesOf,
+  logAfter,
+  reopen,
+  run,
+  save,
+} from '../../../extensions/testing/laws/storage/run.ts'
 import {
   BYTES,
   directory,
@@ -21,7 +33,7 @@ import {
   SNAPSHOT,
   without,
 } from './compactedLog.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const made = madeOnce()
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
-import { MAX_COUNT, skip } from '../../../lib/batch.ts'
+import { MAX_COUNT, skip } from '../../../lib/protocol/batch.ts'
 import { contentOf, released } from './directories.ts'
 import { faulty, type CallOutcome } from './faulty.ts'
-import { batch, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
+import { batch, reopen, run, save, saveAll } from '../../../extensions/testing/laws/storage/run.ts'
 import { directory, open } from './compactedLog.ts'
 
 const behind = 2 + MAX_COUNT

@@ -9,7 +9,7 @@ import {
   chunksLength,
 } from '../../../adapters/storage/file/snapshots/snapshotFile.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
-import type { ChunkRead } from '../../../lib/storage.ts'
+import type { ChunkRead } from '../../../lib/protocol/storage.ts'
 import {
   chunksOf,
   mark,
@@ -17,9 +17,9 @@ import {
   snapshotIn,
   someBytes,
   write,
-} from '../../../testing/laws/storage/chunks.ts'
+} from '../../../extensions/testing/laws/storage/chunks.ts'
 import { DIRECTORY_SYNC, faulty, systemError } from './faulty.ts'
-import { batch, reopen, run, save } from '../../../testing/laws/storage/run.ts'
+import { batch, reopen, run, save } from '../../../extensions/testing/laws/storage/run.ts'
 import {
   BYTES,
   directoryWith,

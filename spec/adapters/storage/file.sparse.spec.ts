@@ -4,7 +4,14 @@ import { describe, expect, it } from 'vitest'
 import { nodeFileSystem, type FileSystem } from '../../../adapters/storage/file/filesystem.ts'
 import { prepareSegment } from '../../../adapters/storage/file/log/segment.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
-import { batch, entriesOf, logAfter, reopen, run, save } from '../../../testing/laws/storage/run.ts'
+import {
+  batch,
+  entriesOf,
+  logAfter,
+  reopen,
+  run,
+  save,
+} from '../../../extensions/testing/laws/storage/run.ts'
 import { temporaryDirectories } from './directories.ts'
 import { faulty, type CallOutcome } from './faulty.ts'
 

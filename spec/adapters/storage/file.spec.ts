@@ -8,9 +8,9 @@ import { decodeBody, readRecord } from '../../../adapters/storage/file/log/recor
 import { readLog } from '../../../adapters/storage/file/log/readLog.ts'
 import { SEGMENT_HEADER } from '../../../adapters/storage/file/log/segment.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
-import { ConfigError } from '../../../lib/errors.ts'
-import type { Save } from '../../../lib/storage.ts'
-import { storageLaws } from '../../../testing/laws/storage/storageLaws.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
+import type { Save } from '../../../lib/protocol/storage.ts'
+import { storageLaws } from '../../../extensions/testing/laws/storage/storageLaws.ts'
 import { contentOf, temporaryDirectories } from './directories.ts'
 import {
   batch,
@@ -20,8 +20,8 @@ import {
   run,
   save,
   saveAll,
-} from '../../../testing/laws/storage/run.ts'
-import { eventually } from '../../support/eventually.ts'
+} from '../../../extensions/testing/laws/storage/run.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const directory = temporaryDirectories()
 

@@ -1,12 +1,19 @@
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { verify } from '../../../adapters/storage/file.ts'
-import { UnknownFormat } from '../../../lib/errors.ts'
+import { UnknownFormat } from '../../../lib/protocol/errors.ts'
 import { crc32 } from 'node:zlib'
-import { snapshotIn, someBytes } from '../../../testing/laws/storage/chunks.ts'
+import { snapshotIn, someBytes } from '../../../extensions/testing/laws/storage/chunks.ts'
 import { expectUnchanged } from './directories.ts'
 import { directoryOfVersion } from './oldVersions.ts'
-import { batch, entriesOf, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
+import {
+  batch,
+  entriesOf,
+  reopen,
+  run,
+  save,
+  saveAll,
+} from '../../../extensions/testing/laws/storage/run.ts'
 import { directoryWith, open } from './compactedLog.ts'
 
 const ENTRIES = [

@@ -9,9 +9,16 @@ import {
   snapshotIn,
   someBytes,
   write,
-} from '../../../testing/laws/storage/chunks.ts'
-import { batch, entriesOf, logAfter, reopen, run, save } from '../../../testing/laws/storage/run.ts'
-import { storageLaws } from '../../../testing/laws/storage/storageLaws.ts'
+} from '../../../extensions/testing/laws/storage/chunks.ts'
+import {
+  batch,
+  entriesOf,
+  logAfter,
+  reopen,
+  run,
+  save,
+} from '../../../extensions/testing/laws/storage/run.ts'
+import { storageLaws } from '../../../extensions/testing/laws/storage/storageLaws.ts'
 import { released, temporaryDirectories } from './directories.ts'
 import { faulty, systemError, type Change } from './faulty.ts'
 

@@ -6,7 +6,7 @@ import {
   renewLiveness,
   LIVENESS_FILE,
 } from '../../../adapters/storage/file/livenessFile.ts'
-import { DirectoryLocked } from '../../../lib/errors.ts'
+import { DirectoryLocked } from '../../../lib/protocol/errors.ts'
 import { temporaryDirectories } from './directories.ts'
 
 const directories = temporaryDirectories()

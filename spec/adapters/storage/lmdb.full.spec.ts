@@ -3,7 +3,7 @@ import { constants } from 'node:os'
 import { Observable, type Subscriber } from 'rxjs'
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { waitForSpace } from '../../../adapters/storage/lmdb/waitForSpace.ts'
-import type { DiskEvent } from '../../../lib/storage.ts'
+import type { DiskEvent } from '../../../lib/protocol/storage.ts'
 
 const disk = { free: 0 }
 beforeEach(() => void vi.useFakeTimers())

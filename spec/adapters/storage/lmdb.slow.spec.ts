@@ -6,8 +6,8 @@ import { file } from 'rxraft/storage/file'
 import { lmdb } from 'rxraft/storage/lmdb'
 import { storageLaws } from 'rxraft/testing'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { startProcess } from '../../../testing/laws/storage/otherProcess.ts'
-import { reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
+import { startProcess } from '../../../extensions/testing/laws/storage/otherProcess.ts'
+import { reopen, run, save, saveAll } from '../../../extensions/testing/laws/storage/run.ts'
 import { temporaryDirectories } from './directories.ts'
 import { storageModule } from './storageModule.ts'
 
@@ -65,7 +65,7 @@ describe('lmdb', () => {
       const program = await storageModule(
         directory(),
         `import { lmdb } from 'rxraft/storage/lmdb'
-       import { batch, reopen, run, save } from './testing/laws/storage/run.ts'
+       import { batch, reopen, run, save } from './extensions/testing/laws/storage/run.ts'
        const storage = lmdb(${JSON.stringify(directory())})
        const node = run(storage, [save(1, 1, 'a', batch(1, 1, ['x']))])
        await node.acknowledged(1)

@@ -1,8 +1,8 @@
 import { Subject } from 'rxjs'
 import { file } from '../../../adapters/storage/file.ts'
-import type { DiskRequest, Loaded, WriteChunk } from '../../../lib/storage.ts'
-import { chunksOf, mark, someBytes } from '../../../testing/laws/storage/chunks.ts'
-import { batch, save } from '../../../testing/laws/storage/run.ts'
+import type { DiskRequest, Loaded, WriteChunk } from '../../../lib/protocol/storage.ts'
+import { chunksOf, mark, someBytes } from '../../../extensions/testing/laws/storage/chunks.ts'
+import { batch, save } from '../../../extensions/testing/laws/storage/run.ts'
 
 /**
  * A separate process that opens the directory given as its first argument, and prints the result.

@@ -4,8 +4,8 @@ import { lastValueFrom, NEVER } from 'rxjs'
 import { storageOn } from 'rxraft/storage/custom'
 import { file, verify } from 'rxraft/storage/file'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { running, type Options, type Servers } from '../../remedies/servers.ts'
-import { newDirectory } from '../../replica/support.ts'
+import { running, type Options, type Servers } from '../../docs/remedies/servers.ts'
+import { newDirectory } from '../../extensions/replica/support.ts'
 import { flipped } from './compactedLog.ts'
 
 const flip = (at: number) => (path: string) => writeFileSync(path, flipped(readFileSync(path), at))

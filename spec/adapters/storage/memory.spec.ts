@@ -2,8 +2,15 @@ import { delay, map, of } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 import { describe, expect, it } from 'vitest'
 import { memory, memoryDisk } from '../../../adapters/storage/memory.ts'
-import { storageLaws } from '../../../testing/laws/storage/storageLaws.ts'
-import { batch, entriesOf, reopen, run, save, saveAll } from '../../../testing/laws/storage/run.ts'
+import { storageLaws } from '../../../extensions/testing/laws/storage/storageLaws.ts'
+import {
+  batch,
+  entriesOf,
+  reopen,
+  run,
+  save,
+  saveAll,
+} from '../../../extensions/testing/laws/storage/run.ts'
 
 describe('memory fulfils the contract of a storage', () => {
   storageLaws(it, () => memory())

@@ -17,9 +17,15 @@ import { level } from 'rxraft/storage/level'
 import { lmdb } from 'rxraft/storage/lmdb'
 import { lastValueFrom, of } from 'rxjs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { initialConfiguration } from '../../../lib/members.ts'
-import type { Loaded, Save } from '../../../lib/storage.ts'
-import { batch, entriesOf, logAfter, run, save } from '../../../testing/laws/storage/run.ts'
+import { initialConfiguration } from '../../../lib/protocol/members.ts'
+import type { Loaded, Save } from '../../../lib/protocol/storage.ts'
+import {
+  batch,
+  entriesOf,
+  logAfter,
+  run,
+  save,
+} from '../../../extensions/testing/laws/storage/run.ts'
 import { temporaryDirectories } from './directories.ts'
 
 const directory = temporaryDirectories()

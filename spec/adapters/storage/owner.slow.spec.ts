@@ -2,10 +2,16 @@ import { ConfigError, DirectoryLocked } from 'rxraft'
 import { lockDirectory } from 'rxraft/storage/file'
 import { storageLaws } from 'rxraft/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { lawsOf } from '../../../testing/laws/law.ts'
-import { startProcess } from '../../../testing/laws/storage/otherProcess.ts'
-import { ownerLaws } from '../../../testing/laws/storage/owner.ts'
-import { batch, entriesOf, reopen, run, save } from '../../../testing/laws/storage/run.ts'
+import { lawsOf } from '../../../extensions/testing/laws/law.ts'
+import { startProcess } from '../../../extensions/testing/laws/storage/otherProcess.ts'
+import { ownerLaws } from '../../../extensions/testing/laws/storage/owner.ts'
+import {
+  batch,
+  entriesOf,
+  reopen,
+  run,
+  save,
+} from '../../../extensions/testing/laws/storage/run.ts'
 import { temporaryDirectories } from './directories.ts'
 import { storageModule } from './storageModule.ts'
 

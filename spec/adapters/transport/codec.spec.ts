@@ -8,8 +8,8 @@ import {
   writeHead,
 } from '../../../adapters/transport/codec.ts'
 import type { Malformed } from '../../../adapters/net/frame.ts'
-import { pack, type Batch } from '../../../lib/batch.ts'
-import type { Append, Message } from '../../../lib/messages.ts'
+import { pack, type Batch } from '../../../lib/protocol/batch.ts'
+import type { Append, Message } from '../../../lib/protocol/messages.ts'
 import { anyMessage, bigAppend } from './messages.ts'
 
 interface Parts {

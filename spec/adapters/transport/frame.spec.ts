@@ -12,7 +12,7 @@ import {
   type Malformed,
 } from '../../../adapters/net/frame.ts'
 import { MessageWriter } from '../../../adapters/transport/tcp/messageWriter.ts'
-import type { Append, Message } from '../../../lib/messages.ts'
+import type { Append, Message } from '../../../lib/protocol/messages.ts'
 import { anyMessage, bigAppend } from './messages.ts'
 
 const LIMIT = 1 << 20

@@ -1,6 +1,6 @@
 import { afterEach } from 'vitest'
 import { tcp, type TcpOptions } from '../../../adapters/transport/tcp.ts'
-import type { NodeId } from '../../../lib/types.ts'
+import type { NodeId } from '../../../lib/protocol/types.ts'
 import { freeAddresses, start, type TestPeer } from './testPeer.ts'
 import { steadyScheduler } from '../../support/steadyScheduler.ts'
 

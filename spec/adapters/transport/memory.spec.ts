@@ -24,9 +24,9 @@ import {
   type Network,
   type Partition,
 } from '../../../adapters/transport/memory.ts'
-import { ConfigError } from '../../../lib/errors.ts'
-import type { Envelope } from '../../../lib/messages.ts'
-import { transportLaws } from '../../../testing/laws/transport/transportLaws.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
+import type { Envelope } from '../../../lib/protocol/messages.ts'
+import { transportLaws } from '../../../extensions/testing/laws/transport/transportLaws.ts'
 import { heartbeat } from './testPeer.ts'
 
 describe('memory fulfils the contract of a transport', () => {

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
-import { MAX_COUNT, pack, skip, type Batch, type EntryKind } from '../../../lib/batch.ts'
-import type { Append, Message } from '../../../lib/messages.ts'
-import { initialConfiguration } from '../../../lib/members.ts'
+import { MAX_COUNT, pack, skip, type Batch, type EntryKind } from '../../../lib/protocol/batch.ts'
+import type { Append, Message } from '../../../lib/protocol/messages.ts'
+import { initialConfiguration } from '../../../lib/protocol/members.ts'
 
 /** Objects with the prototype that the engine's have. */
 const record = <T>(fields: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>
@@ -147,4 +147,4 @@ export const anyMessage: fc.Arbitrary<Message> = fc.oneof(
   }),
 )
 
-export { bigAppend } from '../../../testing/laws/transport/messages.ts'
+export { bigAppend } from '../../../extensions/testing/laws/transport/messages.ts'

@@ -9,13 +9,13 @@ import { decode } from '../../../adapters/transport/codec.ts'
 import { frame, FrameReader, type Frame, type Malformed } from '../../../adapters/net/frame.ts'
 import { Parts } from '../../../adapters/transport/tcp/parts.ts'
 import { MessageWriter } from '../../../adapters/transport/tcp/messageWriter.ts'
-import type { Message } from '../../../lib/messages.ts'
+import type { Message } from '../../../lib/protocol/messages.ts'
 import { clock } from './clock.ts'
 import { testServers } from './harness.ts'
 import { bigAppend } from './messages.ts'
 import { heartbeat, type TestPeer } from './testPeer.ts'
 import { ping, connectRaw, type RawClient } from './rawClient.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const MIB = 1024 * 1024
 

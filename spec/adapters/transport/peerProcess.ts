@@ -1,6 +1,6 @@
 import { Subject } from 'rxjs'
 import { tcp } from '../../../adapters/transport/tcp.ts'
-import type { Envelope } from '../../../lib/messages.ts'
+import type { Envelope } from '../../../lib/protocol/messages.ts'
 import { heartbeat } from './testPeer.ts'
 
 /**

@@ -2,7 +2,7 @@ import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads'
 import { BehaviorSubject, of } from 'rxjs'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { channels, port, type PortOptions, type Ports } from '../../../adapters/transport/port.ts'
-import { transportLaws } from '../../../testing/laws/transport/transportLaws.ts'
+import { transportLaws } from '../../../extensions/testing/laws/transport/transportLaws.ts'
 import { heartbeat, meet, start, type TestPeer } from './testPeer.ts'
 
 describe('port fulfils the contract of a transport', () => {

@@ -9,8 +9,8 @@ import {
   type Hello,
 } from '../../../adapters/net/hello.ts'
 import { MessageWriter } from '../../../adapters/transport/tcp/messageWriter.ts'
-import type { Message } from '../../../lib/messages.ts'
-import { eventually } from '../../support/eventually.ts'
+import type { Message } from '../../../lib/protocol/messages.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 /** A socket on which a test sends any bytes. */
 export class RawClient {

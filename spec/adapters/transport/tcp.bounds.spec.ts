@@ -1,13 +1,13 @@
 import { Socket } from 'node:net'
 import { describe, expect, it, vi } from 'vitest'
 import type { TcpOptions } from '../../../adapters/transport/tcp.ts'
-import type { Envelope } from '../../../lib/messages.ts'
+import type { Envelope } from '../../../lib/protocol/messages.ts'
 import { testServers } from './harness.ts'
 import { bigAppend } from './messages.ts'
 import { meet, heartbeat, roundsFrom, type TestPeer } from './testPeer.ts'
 import { ping, connectRaw, type RawClient } from './rawClient.ts'
 import { decode } from '../../../adapters/transport/codec.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 import { liveBufferBytes } from '../../support/memory.ts'
 
 const { addresses, run, closing } = testServers()

@@ -4,12 +4,12 @@ import { isLoopback, parseAddress } from '../../../adapters/net/address.ts'
 import { certifiedId } from '../../../adapters/net/security/certificates.ts'
 import { parseIdentityUri, identityUri } from '../../../adapters/net/security/identity.ts'
 import { ListenError, tcp, type TcpOptions } from '../../../adapters/transport/tcp.ts'
-import { ConfigError } from '../../../lib/errors.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { testServers } from './harness.ts'
 import { authority } from './certificates.ts'
-import { freePort } from '../../../bench/harness/ports.ts'
+import { freePort } from '../../../tools/rig/ports.ts'
 import { meet } from './testPeer.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const right: TcpOptions = {
   id: 'a',

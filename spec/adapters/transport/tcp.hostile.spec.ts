@@ -8,7 +8,7 @@ import { anyMessage, bigAppend } from './messages.ts'
 import { meet, heartbeat, reach, type TestPeer } from './testPeer.ts'
 import { ping, connectRaw, type RawClient } from './rawClient.ts'
 import type { TcpOptions } from '../../../adapters/transport/tcp.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 import { steadyScheduler } from '../../support/steadyScheduler.ts'
 
 const { addresses, run, closing } = testServers()

@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest'
 import { encodeIdentity } from '../../../adapters/transport/tcp/clusterIdentity.ts'
 import { frame } from '../../../adapters/net/frame.ts'
 import { decodeHello } from '../../../adapters/net/hello.ts'
-import { skip } from '../../../lib/batch.ts'
-import type { Envelope } from '../../../lib/messages.ts'
-import type { Identity } from '../../../lib/types.ts'
+import { skip } from '../../../lib/protocol/batch.ts'
+import type { Envelope } from '../../../lib/protocol/messages.ts'
+import type { Identity } from '../../../lib/protocol/types.ts'
 import { testServers } from './harness.ts'
 import { meet, heartbeat, roundsFrom, type TestPeer } from './testPeer.ts'
 import { connectRaw, type RawClient } from './rawClient.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const { addresses, run, closing } = testServers()
 

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest'
 import type { Certificates, TcpOptions } from '../../../adapters/transport/tcp.ts'
 import { testServers } from './harness.ts'
 import { authority } from './certificates.ts'
-import { freePort } from '../../../bench/harness/ports.ts'
+import { freePort } from '../../../tools/rig/ports.ts'
 import { meet, heartbeat, reach, roundsFrom, type TestPeer } from './testPeer.ts'
 import { connectRaw, connectRawTls } from './rawClient.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const { addresses, run, closing } = testServers()
 

@@ -2,11 +2,11 @@ import { createServer } from 'node:net'
 import { describe, expect, it } from 'vitest'
 import { testServers } from './harness.ts'
 import { clock } from './clock.ts'
-import { freePort } from '../../../bench/harness/ports.ts'
+import { freePort } from '../../../tools/rig/ports.ts'
 import { meet, heartbeat, reach, roundsFrom, start, type TestPeer } from './testPeer.ts'
 import { RawClient, connectRaw, Wire } from './rawClient.ts'
 import { tcp } from '../../../adapters/transport/tcp.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const { addresses, run, closing } = testServers()
 

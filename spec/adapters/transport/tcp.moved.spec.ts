@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { freePort } from '../../../bench/harness/ports.ts'
+import { freePort } from '../../../tools/rig/ports.ts'
 import { testServers } from './harness.ts'
 import { meet, heartbeat, roundsFrom, type TestPeer } from './testPeer.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const { addresses, run } = testServers()
 

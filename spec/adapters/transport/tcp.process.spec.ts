@@ -3,11 +3,11 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import type { Readable } from 'node:stream'
 import { afterEach, describe, expect, it } from 'vitest'
-import { bundle } from '../../../bench/harness/bundle.ts'
+import { bundle } from '../../../tools/rig/bundle.ts'
 import { temporaryDirectories } from '../storage/directories.ts'
 import { testServers } from './harness.ts'
 import { heartbeat, roundsFrom, type TestPeer } from './testPeer.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const { addresses, run } = testServers()
 const directory = temporaryDirectories()

@@ -4,7 +4,7 @@ import { testServers } from './harness.ts'
 import { clock } from './clock.ts'
 import { heartbeat, roundsFrom, type TestPeer } from './testPeer.ts'
 import { connectRaw, type RawClient } from './rawClient.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const { addresses, run, closing } = testServers()
 

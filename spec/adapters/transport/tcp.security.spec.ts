@@ -5,10 +5,10 @@ import { tcp, type Certificates, type TcpOptions } from '../../../adapters/trans
 import { testServers } from './harness.ts'
 import { authority } from './certificates.ts'
 import { clock } from './clock.ts'
-import { freePort } from '../../../bench/harness/ports.ts'
+import { freePort } from '../../../tools/rig/ports.ts'
 import { meet, heartbeat, start, type TestPeer } from './testPeer.ts'
 import { RawClient, connectRaw, connectRawTls, Wire } from './rawClient.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const { addresses, run, closing } = testServers()
 

@@ -1,7 +1,10 @@
 import { describe, it } from 'vitest'
 import { randomBytes } from 'node:crypto'
 import { tcp, type TcpOptions } from '../../../adapters/transport/tcp.ts'
-import { transportLaws, type Join } from '../../../testing/laws/transport/transportLaws.ts'
+import {
+  transportLaws,
+  type Join,
+} from '../../../extensions/testing/laws/transport/transportLaws.ts'
 import { authority } from './certificates.ts'
 import { freeAddresses } from './testPeer.ts'
 

@@ -1,7 +1,7 @@
-import { freePorts } from '../../../bench/harness/ports.ts'
-import type { NodeId } from '../../../lib/types.ts'
+import { freePorts } from '../../../tools/rig/ports.ts'
+import type { NodeId } from '../../../lib/protocol/types.ts'
 
-export * from '../../../testing/laws/transport/testPeer.ts'
+export * from '../../../extensions/testing/laws/transport/testPeer.ts'
 
 export async function freeAddresses(ids: readonly NodeId[]): Promise<Record<NodeId, string>> {
   const ports = await freePorts(ids.length)

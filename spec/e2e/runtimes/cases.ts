@@ -4,10 +4,10 @@ import { closeSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest'
-import { freePorts } from '../../../bench/harness/ports.ts'
+import { freePorts } from '../../../tools/rig/ports.ts'
 import { blocksOf } from '../../docs/blocks.ts'
 import { remove } from '../../docs/run.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 import { execute } from '../npm.ts'
 import { createApplication, programOf, type Runtime } from './install.ts'
 

@@ -1,8 +1,8 @@
 import type { AddressInfo } from 'node:net'
 import { connect, type TLSSocket } from 'node:tls'
 import { afterEach, expect, it } from 'vitest'
-import type { TlsFiles } from '../../../admin/http/httpServer.ts'
-import { httpServer } from '../../../admin/http/httpServer.ts'
+import type { TlsFiles } from '../../../extensions/admin/http/httpServer.ts'
+import { httpServer } from '../../../extensions/admin/http/httpServer.ts'
 import { authority } from '../../adapters/transport/certificates.ts'
 
 const { ca, issue } = authority()

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { isJson, pageFault } from '../../../admin/access/pages.ts'
+import { isJson, pageFault } from '../../../extensions/admin/access/pages.ts'
 import { leading, stopAll, type AskOptions, type Running } from '../support.ts'
 
 const rules = {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { isAllowed, needOf, type Right } from '../../../admin/access/rights.ts'
-import { targetOf } from '../../../admin/http/requests.ts'
+import { isAllowed, needOf, type Right } from '../../../extensions/admin/access/rights.ts'
+import { targetOf } from '../../../extensions/admin/http/requests.ts'
 
 const may = (right: Right, method: string, url: string): boolean =>
   isAllowed(right, needOf(method, targetOf(url))!)

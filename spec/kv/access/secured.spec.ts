@@ -3,11 +3,11 @@ import { join } from 'node:path'
 import { firstValueFrom, ignoreElements, Subscription, type Observable } from 'rxjs'
 import { afterEach, expect, it, vi } from 'vitest'
 import { WebSocket } from 'ws'
-import { freePorts } from '../../../bench/harness/ports.ts'
+import { freePorts } from '../../../tools/rig/ports.ts'
 import { AccessFile } from '../../../kv/access/accessFile.ts'
-import type { TlsFiles } from '../../../admin/http/httpServer.ts'
+import type { TlsFiles } from '../../../extensions/admin/http/httpServer.ts'
 import { credentialsOf, createHttpSecurity } from '../../../kv/access/httpSecurity.ts'
-import { parseMemberAddresses } from '../../../admin/addresses.ts'
+import { parseMemberAddresses } from '../../../extensions/admin/addresses.ts'
 import { connect } from '../../../kv/connect.ts'
 import { serve } from '../../../kv/serve.ts'
 import type { ServeOptions } from '../../../kv/serveOptions.ts'
@@ -15,12 +15,12 @@ import {
   hasHttpTls,
   toSecurityOptions,
   type SecurityFlags,
-} from '../../../cli/serve/serveSecurity.ts'
+} from '../../../kv/cli/serve/serveSecurity.ts'
 import { temporaryDirectories } from '../../adapters/storage/directories.ts'
 import { authority } from '../../adapters/transport/certificates.ts'
 import { rxraft } from '../rxraft.ts'
 import { ask, containing } from '../support.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const temporary = temporaryDirectories()
 

@@ -13,19 +13,23 @@ import { join } from 'node:path'
 import { firstValueFrom } from 'rxjs'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { AccessFile } from '../../../kv/access/accessFile.ts'
-import { formatEntry, parseAccessList, rightOfToken } from '../../../admin/access/accessList.ts'
+import {
+  formatEntry,
+  parseAccessList,
+  rightOfToken,
+} from '../../../extensions/admin/access/accessList.ts'
 import { FailedAttempts } from '../../../kv/access/failedAttempts.ts'
-import { createGuard } from '../../../admin/access/guard.ts'
+import { createGuard } from '../../../extensions/admin/access/guard.ts'
 import { createIdentify } from '../../../kv/access/identify.ts'
 import { revokeRequests } from '../../../kv/access/revocation.ts'
-import type { Right } from '../../../admin/access/rights.ts'
-import { authorization } from '../../../admin/access/credentials.ts'
+import type { Right } from '../../../extensions/admin/access/rights.ts'
+import { authorization } from '../../../extensions/admin/access/credentials.ts'
 import { credentialsOf } from '../../../kv/access/httpSecurity.ts'
 import { serverPasses } from '../../../kv/access/serverPass.ts'
-import { createToken } from '../../../admin/access/tokens.ts'
+import { createToken } from '../../../extensions/admin/access/tokens.ts'
 import { rxraft } from '../rxraft.ts'
 import { aText, containing, leading, stopAll, type Running } from '../support.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'rxraft-access-'))
 afterAll(() => rmSync(directory, { recursive: true }))

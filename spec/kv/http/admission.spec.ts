@@ -1,7 +1,7 @@
 import { Agent, request } from 'node:http'
 import { afterEach, expect, it, vi } from 'vitest'
 import { start, stopAll } from '../support.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 afterEach(() => {
   stopAll()

@@ -14,7 +14,7 @@ import {
   assentAtFirst,
   stuck,
 } from '../support.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 afterEach(stopAll)
 

@@ -7,7 +7,7 @@ import {
   NO_RECORDS,
   addRecord,
 } from '../../../kv/store/idempotencyRecords.ts'
-import { createGuard } from '../../../admin/access/guard.ts'
+import { createGuard } from '../../../extensions/admin/access/guard.ts'
 import { store } from '../../../kv/store/machine.ts'
 import type { Store } from '../../../kv/store/state.ts'
 import type { Command, Outcome, Write } from '../../../kv/store/types.ts'
@@ -22,7 +22,7 @@ import {
   stuck,
   type Running,
 } from '../support.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 afterEach(stopAll)
 

@@ -6,7 +6,7 @@ import { afterEach, expect, it, onTestFinished } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { clientService } from '../../../kv/clients/clientService.ts'
 import { connect } from '../../../kv/connect.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 import { alone, leading, start, stopAll, type Running } from '../support.ts'
 
 afterEach(stopAll)

@@ -1,12 +1,15 @@
 import { expect, it } from 'vitest'
-import { PAGES } from '../../../build/entries.ts'
-import { pageFiles } from '../../../build/page.ts'
+import { PAGES } from '../../../tools/build/entries.ts'
+import { pageFiles } from '../../../tools/build/page.ts'
 import { cluster } from '../cluster.ts'
 
-it.each(PAGES)('the whole dashboard of %s has at most 64 kB, compressed', async (folder) => {
-  const files = [...(await pageFiles(folder)).values()]
-  expect(files.reduce((sum, { length }) => sum + length, 0)).toBeLessThanOrEqual(64_000)
-})
+it.each(Object.values(PAGES))(
+  'the whole dashboard of %s has at most 64 kB, compressed',
+  async (folder) => {
+    const files = [...(await pageFiles(folder)).values()]
+    expect(files.reduce((sum, { length }) => sum + length, 0)).toBeLessThanOrEqual(64_000)
+  },
+)
 
 it('the dashboard may run only its own script, and connect only to members', async () => {
   const { places, leader } = await cluster('ab')

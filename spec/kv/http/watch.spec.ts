@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it } from 'vitest'
 import { ChangeBuffer } from '../../../kv/changes/changeBuffer.ts'
 import { cluster } from '../cluster.ts'
 import { aText, type Running, start, stopAll } from '../support.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 import { history as log, traced } from '../traced.ts'
 
 afterEach(stopAll)

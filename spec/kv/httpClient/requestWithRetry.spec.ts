@@ -1,9 +1,9 @@
 import { createServer, type RequestListener, type Server } from 'node:http'
 import { afterEach, describe, expect, it, beforeEach, vi } from 'vitest'
-import { requestWithRetry } from '../../../admin/httpClient/requestWithRetry.ts'
+import { requestWithRetry } from '../../../extensions/admin/httpClient/requestWithRetry.ts'
 import { containing, listen } from '../support.ts'
 import { steadyScheduler } from '../../support/steadyScheduler.ts'
-import { freePort } from '../../../bench/harness/ports.ts'
+import { freePort } from '../../../tools/rig/ports.ts'
 
 const servers: Server[] = []
 

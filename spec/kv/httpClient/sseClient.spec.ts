@@ -4,10 +4,10 @@ import type { Trace } from 'rxraft'
 import { Subject } from 'rxjs'
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { ChangeBuffer } from '../../../kv/changes/changeBuffer.ts'
-import { followEvents } from '../../../cli/keys/sseClient.ts'
-import { KEEP_ALIVE_HEADER } from '../../../admin/httpClient/sse.ts'
+import { followEvents } from '../../../kv/cli/keys/sseClient.ts'
+import { KEEP_ALIVE_HEADER } from '../../../extensions/admin/httpClient/sse.ts'
 import { alone, containing, listen, start, stopAll, type Running } from '../support.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 import { history as log, traced } from '../traced.ts'
 
 afterEach(stopAll)

@@ -1,16 +1,16 @@
 import { mkdirSync } from 'node:fs'
 import { firstValueFrom, lastValueFrom, map, toArray } from 'rxjs'
 import { afterEach, describe, expect, it } from 'vitest'
-import { parseMemberAddresses } from '../../../admin/addresses.ts'
+import { parseMemberAddresses } from '../../../extensions/admin/addresses.ts'
 import { findCluster } from '../../../kv/serve/membership/findCluster.ts'
 import { join, type JoinOptions } from '../../../kv/serve/membership/join.ts'
 import { writeMembershipMarker, wasMember } from '../../../kv/serve/membership/membershipMarker.ts'
 import { Removed } from '../../../kv/serve/membership/removal.ts'
 import { temporaryDirectories } from '../../adapters/storage/directories.ts'
 import { cluster, type Cluster } from '../cluster.ts'
-import { currentStatus } from '../../../admin/currentStatus.ts'
+import { currentStatus } from '../../../extensions/admin/currentStatus.ts'
 import { stopAll } from '../support.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 afterEach(stopAll)
 

@@ -1,6 +1,6 @@
 import { lastValueFrom } from 'rxjs'
 import { afterEach, expect, it } from 'vitest'
-import { formatMemberAddresses, parseMemberAddresses } from '../../../admin/addresses.ts'
+import { formatMemberAddresses, parseMemberAddresses } from '../../../extensions/admin/addresses.ts'
 import { addressesNow, publishOwnAddresses } from '../../../kv/serve/membership/ownAddresses.ts'
 import { start, stopAll } from '../support.ts'
 

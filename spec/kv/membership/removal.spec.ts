@@ -11,7 +11,7 @@ import {
   type Observable,
 } from 'rxjs'
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
-import { parseMemberAddresses } from '../../../admin/addresses.ts'
+import { parseMemberAddresses } from '../../../extensions/admin/addresses.ts'
 import { join } from '../../../kv/serve/membership/join.ts'
 import { writeMembershipMarker, wasMember } from '../../../kv/serve/membership/membershipMarker.ts'
 import {

@@ -2,7 +2,7 @@ import { TransferFailed } from 'rxraft'
 import { TestScheduler } from 'rxjs/testing'
 import { describe, expect, it } from 'vitest'
 import { gracefulShutdown } from '../../../kv/serve/membership/shutdown.ts'
-import { logLine } from '../../../admin/monitoring/logLine.ts'
+import { logLine } from '../../../extensions/admin/monitoring/logLine.ts'
 
 /** Expects these log lines. The marbles say when the transfer and the snapshot end. */
 function expectWords(

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { cluster } from '../cluster.ts'
 import { alone, aNumber, containing, start, stopAll, type Running } from '../support.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 afterEach(stopAll)
 

@@ -1,11 +1,11 @@
 import { whyLeaderless, type Notice } from 'rxraft'
 import { NEVER, Subject } from 'rxjs'
 import { afterEach, describe, expect, it } from 'vitest'
-import { Contacts } from '../../../admin/monitoring/contacts.ts'
-import { Peers } from '../../../operators/node/peers.ts'
+import { Contacts } from '../../../extensions/admin/monitoring/contacts.ts'
+import { Peers } from '../../../node/calls/peers.ts'
 import { cluster } from '../cluster.ts'
 import { alone, start, stopAll } from '../support.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 afterEach(stopAll)
 

@@ -3,8 +3,8 @@ import { NEVER } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 import { describe, expect, it } from 'vitest'
 import { formatNotice } from '../../../kv/explainError.ts'
-import { logLines } from '../../../admin/monitoring/logLines.ts'
-import { logLine } from '../../../admin/monitoring/logLine.ts'
+import { logLines } from '../../../extensions/admin/monitoring/logLines.ts'
+import { logLine } from '../../../extensions/admin/monitoring/logLine.ts'
 
 const members: Members = {
   index: 0,

@@ -1,8 +1,8 @@
 import { setImmediate } from 'node:timers/promises'
 import { Subject } from 'rxjs'
 import { expect, it } from 'vitest'
-import { elections } from '../../../admin/overview/recording/elections.ts'
-import type { Step } from '../../../lib/turn.ts'
+import { elections } from '../../../extensions/admin/overview/recording/elections.ts'
+import type { Step } from '../../../lib/protocol/turn.ts'
 import { stepWith } from '../../operators/support.ts'
 import { collectGarbage } from '../../support/memory.ts'
 

@@ -1,18 +1,18 @@
 import { asyncScheduler, BehaviorSubject, filter, NEVER, of, startWith, Subject } from 'rxjs'
 import type { Members, Step } from 'rxraft'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { memberPages } from '../../../admin/access/memberPages.ts'
-import { gather } from '../../../admin/overview/gather.ts'
-import { reportsFrom } from '../../../admin/overview/gather/reportsFrom.ts'
-import type { Message, Overview } from '../../../admin/overview/overview.ts'
+import { memberPages } from '../../../extensions/admin/access/memberPages.ts'
+import { gather } from '../../../extensions/admin/overview/gather.ts'
+import { reportsFrom } from '../../../extensions/admin/overview/gather/reportsFrom.ts'
+import type { Message, Overview } from '../../../extensions/admin/overview/overview.ts'
 import { keysIn } from '../../../kv/overview.ts'
-import { commitsBySecond } from '../../../admin/overview/recording/commits.ts'
-import type { Commits, Report } from '../../../admin/overview/report.ts'
-import { watchOverview } from '../../../admin/overview/watchOverview.ts'
-import { isComplete } from '../../../cli/cluster/clusterView.ts'
+import { commitsBySecond } from '../../../extensions/admin/overview/recording/commits.ts'
+import type { Commits, Report } from '../../../extensions/admin/overview/report.ts'
+import { watchOverview } from '../../../extensions/admin/overview/watchOverview.ts'
+import { isComplete } from '../../../kv/cli/cluster/clusterView.ts'
 import { members, NOON } from './story.ts'
 
-vi.mock('../../../admin/overview/gather/reportsFrom.ts', { spy: true })
+vi.mock('../../../extensions/admin/overview/gather/reportsFrom.ts', { spy: true })
 
 beforeEach(() => void vi.useFakeTimers({ now: NOON }))
 afterEach(() => void vi.useRealTimers())

@@ -9,7 +9,7 @@ import { MAX_EXPIRED, store } from '../../../kv/store/machine.ts'
 import type { Store } from '../../../kv/store/state.ts'
 import type { Command, Result } from '../../../kv/store/types.ts'
 import { aNumber, containing, start, stopAll, type Running } from '../support.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 afterEach(() => {
   vi.restoreAllMocks()

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { compareKeys } from '../../../kv/store/keys.ts'
 import { Tree } from '../../../kv/store/tree.ts'
-import { seeded } from '../../../testing/seeded.ts'
+import { seeded } from '../../../extensions/testing/seeded.ts'
 
 const keys = fc.oneof(
   fc.stringMatching(/^[ab]{0,4}$/),

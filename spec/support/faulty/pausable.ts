@@ -1,5 +1,5 @@
 import { Subscription, type SchedulerAction, type SchedulerLike } from 'rxjs'
-import type { Millis } from '../../../lib/types.ts'
+import type { Millis } from '../../../lib/protocol/types.ts'
 
 /** The clock of a process that can be paused: time passes, but nothing runs. */
 export class Pausable implements SchedulerLike {

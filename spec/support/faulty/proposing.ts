@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../lib/types.ts'
-import type { ProposalProgress, RaftNode } from '../../../operators/types/node.ts'
+import type { NodeId } from '../../../lib/protocol/types.ts'
+import type { ProposalProgress, RaftNode } from '../../../lib/types/node.ts'
 import type { VirtualCluster } from '../virtualCluster.ts'
 import { QUIET_MS, FAULTY_MS, faultyCluster } from './faultyCluster.ts'
 

@@ -1,6 +1,6 @@
 import { EMPTY, noop } from 'rxjs'
-import type { Millis } from '../../../lib/types.ts'
-import type { RaftNode } from '../../../operators/types/node.ts'
+import type { Millis } from '../../../lib/protocol/types.ts'
+import type { RaftNode } from '../../../lib/types/node.ts'
 import { faultyCluster, QUIET_MS } from './faultyCluster.ts'
 
 type Words = readonly string[]

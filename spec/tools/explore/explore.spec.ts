@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { reduce } from '../../../lib/step.ts'
+import { reduce } from '../../../lib/protocol/step.ts'
 import { bounded, type Bounds } from '../../../tools/explore/bounds.ts'
 import { explore } from '../../../tools/explore/explore.ts'
 import { example, tlaTrace } from '../../../tools/explore/tla.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { reduce } from '../../../lib/step.ts'
+import { reduce } from '../../../lib/protocol/step.ts'
 import { explore } from '../../../tools/explore/explore.ts'
 import { plantBug } from '../../../tools/explore/plantBug.ts'
 import { plantedBugs } from '../../../tools/explore/plantedBugs.ts'

@@ -37,7 +37,7 @@ describe('planting', () => {
     name: 'off-by-one',
     known: [],
     defect: 'Counts one too many.',
-    file: 'lib/quorum.ts',
+    file: 'lib/protocol/quorum.ts',
     find: 'n + 1',
     replace: "n + '$&'",
   }

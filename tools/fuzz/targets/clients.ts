@@ -19,7 +19,7 @@ import { withCoordination } from '../../../kv/coordination/clientChecks.ts'
 import { CoordinationGate } from '../../../kv/coordination/gate.ts'
 import { commandCodec } from '../../../kv/store/codec.ts'
 import { store } from '../../../kv/store/machine.ts'
-import { message } from '../../../operators/codec.ts'
+import { message } from '../../../lib/codec.ts'
 import { SAMPLE_STATE } from '../sampleState.ts'
 import { ALONE, joinParts, partsOf, type Target } from '../target.ts'
 

@@ -7,8 +7,8 @@ import { decodeEnvelope, encodeEnvelope } from '../../../adapters/transport/code
 import { decodeIdentity, encodeIdentity } from '../../../adapters/transport/tcp/clusterIdentity.ts'
 import { MessageWriter } from '../../../adapters/transport/tcp/messageWriter.ts'
 import { Parts } from '../../../adapters/transport/tcp/parts.ts'
-import type { Message } from '../../../lib/messages.ts'
-import { bigAppend, sampleMessages } from '../../../testing/laws/transport/messages.ts'
+import type { Message } from '../../../lib/protocol/messages.ts'
+import { bigAppend, sampleMessages } from '../../../extensions/testing/laws/transport/messages.ts'
 import { chunksOf, joinParts, partsOf, type Target } from '../target.ts'
 
 const LIMIT = 4096

@@ -12,10 +12,10 @@ import {
   SEGMENT_HEADER,
   segmentName,
 } from '../../../adapters/storage/file/log/segment.ts'
-import { isPacked, lastIndexOf, noop, pack, skip, type Batch } from '../../../lib/batch.ts'
-import { CorruptLog, UnknownFormat } from '../../../lib/errors.ts'
-import { encodeMembers, initialConfiguration } from '../../../lib/members.ts'
-import type { Save } from '../../../lib/storage.ts'
+import { isPacked, lastIndexOf, noop, pack, skip, type Batch } from '../../../lib/protocol/batch.ts'
+import { CorruptLog, UnknownFormat } from '../../../lib/protocol/errors.ts'
+import { encodeMembers, initialConfiguration } from '../../../lib/protocol/members.ts'
+import type { Save } from '../../../lib/protocol/storage.ts'
 import { oneFile } from '../oneFile.ts'
 import { assertCounts, joinParts, partsOf, unlessRefused, type Target } from '../target.ts'
 

@@ -12,11 +12,11 @@ import {
   openSnapshot,
   verifySnapshot,
 } from '../../../adapters/storage/file/snapshots/snapshotReader.ts'
-import { pack } from '../../../lib/batch.ts'
-import { CorruptLog, UnknownFormat } from '../../../lib/errors.ts'
-import { initialConfiguration } from '../../../lib/members.ts'
-import { structuredCodec } from '../../../operators/codec.ts'
-import { ChunkDecoder } from '../../../operators/machines/reducer/chunks.ts'
+import { pack } from '../../../lib/protocol/batch.ts'
+import { CorruptLog, UnknownFormat } from '../../../lib/protocol/errors.ts'
+import { initialConfiguration } from '../../../lib/protocol/members.ts'
+import { structuredCodec } from '../../../lib/codec.ts'
+import { ChunkDecoder } from '../../../node/machines/reducer/chunks.ts'
 import { oneFile } from '../oneFile.ts'
 import { SAMPLE_STATE } from '../sampleState.ts'
 import {

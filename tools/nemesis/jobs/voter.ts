@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { coordinate } from 'rxraft/coordination'
-import type { ServerConfig } from '../../../bench/jobs/cluster.ts'
-import { node } from '../../../bench/jobs/server.ts'
+import type { ServerConfig } from '../../rig/jobs/cluster.ts'
+import { node } from '../../rig/jobs/server.ts'
 import { runProgram } from './program.ts'
 
 const { directory } = JSON.parse(process.argv[2]!) as ServerConfig

@@ -1,4 +1,4 @@
-import { connectTo } from '../../../bench/jobs/connect.ts'
+import { connectTo } from '../../rig/jobs/connect.ts'
 import { runProgram } from './program.ts'
 
 const [address, path] = process.argv.slice(2) as [string, string]

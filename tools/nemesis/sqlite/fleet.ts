@@ -1,6 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { Caller } from '../../../bench/harness/calls.ts'
+import { Caller } from '../../rig/calls.ts'
 import type { Functions } from './server.ts'
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
@@ -27,7 +27,7 @@ export class Fleet {
   start(id: string): void {
     const child = fork(here('server.ts'), [id, this.directory, JSON.stringify(this.peers)], {
       execArgv: ['--import', 'tsx', '--no-warnings'],
-      env: { ...process.env, TSX_TSCONFIG_PATH: here('../../../bench/tsconfig.built.json') },
+      env: { ...process.env, TSX_TSCONFIG_PATH: here('../../bench/tsconfig.built.json') },
     })
     this.#children.set(id, child)
     const server: Server = new Caller(child)

@@ -5,7 +5,7 @@ import { CommandFailed, raft, type RequestId } from 'rxraft'
 import { sqlite, type SqliteOptions, type SqlRow } from 'rxraft/machine/sqlite'
 import { file } from 'rxraft/storage/file'
 import { tcp } from 'rxraft/transport/tcp'
-import { answerCalls } from '../../../bench/harness/calls.ts'
+import { answerCalls } from '../../rig/calls.ts'
 
 export interface Command {
   readonly name: string

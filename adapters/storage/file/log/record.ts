@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
-import { isPacked, type Batch } from '../../../../lib/batch.ts'
-import type { Save } from '../../../../lib/storage.ts'
-import type { Ballot, Position } from '../../../../lib/types.ts'
+import { isPacked, type Batch } from '../../../../lib/protocol/batch.ts'
+import type { Save } from '../../../../lib/protocol/storage.ts'
+import type { Ballot, Position } from '../../../../lib/protocol/types.ts'
 import { checksumOf, MIN_CACHED_BYTES } from '../../../bytes/checksums.ts'
 import { combineChecksums } from '../../../bytes/combineChecksums.ts'
 import { CODE_OF_KIND, KIND_OF_CODE } from '../../../bytes/entryKinds.ts'
@@ -11,7 +11,7 @@ import {
   readU64,
   writeU32,
   writeU64,
-} from '../../../../lib/support/integers.ts'
+} from '../../../../lib/protocol/support/integers.ts'
 import { isZero, SECTOR } from '../sectors.ts'
 
 /**

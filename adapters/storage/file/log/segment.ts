@@ -1,11 +1,11 @@
 import { constants } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { CorruptLog, UnknownFormat } from '../../../../lib/errors.ts'
+import { CorruptLog, UnknownFormat } from '../../../../lib/protocol/errors.ts'
 import { appendAll } from './append.ts'
 import { BLOCK, alignUp, allocAligned } from '../alignedBuffer.ts'
 import { syncDirectory, type FileSystem } from '../filesystem.ts'
-import { readU64, writeU64 } from '../../../../lib/support/integers.ts'
+import { readU64, writeU64 } from '../../../../lib/protocol/support/integers.ts'
 
 /**
  * Versions of the format: see docs/reference/file-format.md. A segment has the lowest one that can express

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path'
-import { RaftError } from '../../../../lib/errors.ts'
+import { RaftError } from '../../../../lib/protocol/errors.ts'
 import type { FileSystem } from '../filesystem.ts'
 import { openSnapshot } from './snapshotReader.ts'
 

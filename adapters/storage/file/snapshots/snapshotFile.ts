@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib'
-import { CorruptLog, UnknownFormat } from '../../../../lib/errors.ts'
-import type { SnapshotMeta } from '../../../../lib/types.ts'
+import { CorruptLog, UnknownFormat } from '../../../../lib/protocol/errors.ts'
+import type { SnapshotMeta } from '../../../../lib/protocol/types.ts'
 import { allocAligned } from '../alignedBuffer.ts'
-import { readU64, writeU64 } from '../../../../lib/support/integers.ts'
+import { readU64, writeU64 } from '../../../../lib/protocol/support/integers.ts'
 import { REMEDY } from '../log/segment.ts'
 
 /**

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
-import type { SnapshotMeta } from '../../../../lib/types.ts'
+import type { SnapshotMeta } from '../../../../lib/protocol/types.ts'
 import { allocAligned, alignUp } from '../alignedBuffer.ts'
 import type { FileSystem } from '../filesystem.ts'
 import {

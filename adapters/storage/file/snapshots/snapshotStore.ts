@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { ReplaySubject } from 'rxjs'
-import { CorruptLog, messageOf } from '../../../../lib/errors.ts'
+import { CorruptLog, messageOf } from '../../../../lib/protocol/errors.ts'
 import type {
   ChunkRead,
   ChunkRefused,
@@ -8,8 +8,8 @@ import type {
   Notice,
   ReadChunk,
   WriteChunk,
-} from '../../../../lib/storage.ts'
-import type { NodeId, SnapshotMeta } from '../../../../lib/types.ts'
+} from '../../../../lib/protocol/storage.ts'
+import type { NodeId, SnapshotMeta } from '../../../../lib/protocol/types.ts'
 import {
   appendChunk,
   lostChunk,

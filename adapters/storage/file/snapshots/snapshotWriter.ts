@@ -1,6 +1,6 @@
 import { constants } from 'node:fs'
 import { join } from 'node:path'
-import type { SnapshotMeta } from '../../../../lib/types.ts'
+import type { SnapshotMeta } from '../../../../lib/protocol/types.ts'
 import { unobserved } from '../../../unobserved.ts'
 import { writeAll } from '../log/append.ts'
 import { allocAligned, alignUp } from '../alignedBuffer.ts'

@@ -7,7 +7,7 @@ import {
   MESSAGE_BYTES,
   WebSocketStream,
 } from '../../../../adapters/client/protocol/webSocketStream.ts'
-import { eventually } from '../../../support/eventually.ts'
+import { eventually } from '../../../../tools/rig/eventually.ts'
 
 /** Both ends of a WebSocket: the client's, and the server's with the socket below it. */
 async function pair() {

@@ -1,9 +1,9 @@
 import { ignoreElements, map, merge, mergeMap, NEVER, tap, throwError, timer } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import type { Envelope } from '../../../../lib/messages.ts'
-import type { Notice } from '../../../../lib/storage.ts'
-import type { Step } from '../../../../lib/turn.ts'
-import type { Transport } from '../../../../operators/types/adapterTypes.ts'
+import type { Envelope } from '../../../../lib/protocol/messages.ts'
+import type { Notice } from '../../../../lib/protocol/storage.ts'
+import type { Step } from '../../../../lib/protocol/turn.ts'
+import type { Transport } from '../../../../lib/types/adapterTypes.ts'
 import { deliver } from '../../../../operators/engine/effects/deliver.ts'
 import { marbles, stepWith } from '../../support.ts'
 

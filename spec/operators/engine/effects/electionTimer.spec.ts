@@ -1,10 +1,10 @@
 import { map, takeUntil, timer, type SchedulerLike } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import type { Event } from '../../../../lib/events.ts'
-import type { Step } from '../../../../lib/turn.ts'
+import type { Event } from '../../../../lib/protocol/events.ts'
+import type { Step } from '../../../../lib/protocol/turn.ts'
 import { electionTimer } from '../../../../operators/engine/effects/electionTimer.ts'
 import { loop } from '../../../../operators/engine/loop.ts'
-import { seeded } from '../../../../testing/seeded.ts'
+import { seeded } from '../../../../extensions/testing/seeded.ts'
 import { leaderRole, marbles, protocol, stateWith, stepWith } from '../../support.ts'
 
 const heard = (lastContact: number, change: Parameters<typeof stateWith>[0] = {}) =>

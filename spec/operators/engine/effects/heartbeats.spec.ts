@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { heartbeats } from '../../../../operators/engine/effects/heartbeats.ts'
-import type { LeaderState } from '../../../../lib/state.ts'
+import type { LeaderState } from '../../../../lib/protocol/state.ts'
 import { HandClock, leaderRole, marbles, stateWith, stepWith } from '../../support.ts'
 import { Subject } from 'rxjs'
 

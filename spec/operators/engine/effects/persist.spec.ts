@@ -1,7 +1,7 @@
 import { concatMap, delay, filter, map, merge, mergeMap, NEVER, of, throwError, timer } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import type { DiskRequest, Loaded, Save, Saved } from '../../../../lib/storage.ts'
-import type { Storage } from '../../../../operators/types/adapterTypes.ts'
+import type { DiskRequest, Loaded, Save, Saved } from '../../../../lib/protocol/storage.ts'
+import type { Storage } from '../../../../lib/types/adapterTypes.ts'
 import { persist } from '../../../../operators/engine/effects/persist.ts'
 import { marbles, stepWith } from '../../support.ts'
 

@@ -1,17 +1,17 @@
 import { Subject } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import type { Event } from '../../../../lib/events.ts'
-import type { Step } from '../../../../lib/turn.ts'
-import { msgpack } from '../../../../operators/codec.ts'
-import { createApplication } from '../../../../operators/machines/reducer/application.ts'
+import type { Event } from '../../../../lib/protocol/events.ts'
+import type { Step } from '../../../../lib/protocol/turn.ts'
+import { msgpack } from '../../../../lib/codec.ts'
+import { createApplication } from '../../../../node/machines/reducer/application.ts'
 import {
   snapshots,
   type Capture,
   type Snapshots,
 } from '../../../../operators/engine/effects/snapshots.ts'
-import type { Machine } from '../../../../operators/types/machine.ts'
+import type { Machine } from '../../../../lib/types/machine.ts'
 import { commands, marbles, stateWith, stepWith } from '../../support.ts'
-import { initialConfiguration } from '../../../../lib/members.ts'
+import { initialConfiguration } from '../../../../lib/protocol/members.ts'
 
 const mark = { index: 4, term: 2, members: initialConfiguration(['a']) }
 const taking = stateWith({

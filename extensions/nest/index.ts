@@ -1,0 +1,17 @@
+// The entry of 'rxraft/nest'. It uses the public package only: see `BOTH_FORMATS` in `tools/build/entries.ts`.
+
+export {
+  Consumer,
+  Schedule,
+  Worker,
+  type ConsumerOptions,
+  type ScheduledOptions,
+} from './decorators.ts'
+export { InjectCoordinator, InjectNode, RAFT_COORDINATOR, RAFT_NODE } from './inject.ts'
+export { RaftModule } from './module.ts'
+export type {
+  RaftModuleAsyncOptions,
+  RaftModuleOptions,
+  RaftOptionsFactory,
+  RaftTestOptions,
+} from './options.ts'

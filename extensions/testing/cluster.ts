@@ -1,0 +1,267 @@
+import {
+  asapScheduler,
+  combineLatest,
+  distinctUntilChanged,
+  EMPTY,
+  from,
+  map,
+  NEVER,
+  Subject,
+  Subscription,
+  take,
+  tap,
+  VirtualTimeScheduler,
+  type Observable,
+  type ObservableInput,
+  type SchedulerLike,
+} from 'rxjs'
+import { memory } from '../../adapters/storage/memory.ts'
+import { network } from '../../adapters/transport/memory.ts'
+import { ConfigError } from '../../lib/protocol/errors.ts'
+import type { NodeId } from '../../lib/protocol/types.ts'
+import { monotonicScheduler } from '../../lib/support/monotonic.ts'
+import type { RaftNode } from '../../lib/types/node.ts'
+import type { WithTypes } from '../../lib/types/calls.ts'
+import type { DurableMachine } from '../../lib/types/durableMachine.ts'
+import type { Machine } from '../../lib/types/machine.ts'
+import type { NodeFor, NodeOf } from '../../lib/types/typedNode.ts'
+import { raft } from '../../node/raft.ts'
+import { reportUnhandledError } from '../../lib/support/report.ts'
+import { testSchedulerClock } from './marbles/testSchedulerClock.ts'
+import type { ClusterOptions, MachinePerStart, SizedOptions } from './clusterOptions.ts'
+import { clusterDefaults } from './marbles/clusterDefaults.ts'
+import { seeded } from './seeded.ts'
+import { TestServer } from './server.ts'
+import { checkNames, optionsFor } from '../../lib/options/names.ts'
+
+/** A server that stopped with an error. */
+export interface Failure {
+  readonly id: NodeId
+  readonly error: unknown
+}
+
+/** Servers in one process, with nodes of the type `N`. Every stream completes when the cluster stops. */
+export interface ClusterWith<N> {
+  readonly ids: readonly NodeId[]
+  /** Returns the current node of a server, or the last one if it is down. Each restart creates a new node. */
+  node(id: NodeId): N
+  /**
+   * Subscribes to `look(node)` for the current node and for each later one. Emits nothing while the server is
+   * down.
+   */
+  watch<T>(id: NodeId, look: (node: N) => ObservableInput<T>): Observable<T>
+  /** The leader that a server knows: replayed, and `undefined` while the server is down. */
+  leader$(id: NodeId): Observable<NodeId | undefined>
+  /** The servers that lead, in the order of `ids`, replayed. Two can lead for a while, in different terms. */
+  readonly leaders$: Observable<readonly NodeId[]>
+  /**
+   * Servers that stopped with an error. They stay down until they are restarted. Without a subscriber, RxJS
+   * reports the error as unhandled. Also emits `Diverged` for a server that differs, which keeps running.
+   */
+  readonly failures$: Observable<Failure>
+  /** Starts all servers. They stop when you unsubscribe, or when `until$` emits or completes. */
+  connect(until$?: ObservableInput<unknown>): Subscription
+}
+
+/** Servers in one process, with a plain machine. */
+// eslint-disable-next-line @typescript-eslint/no-empty-object-type -- programs may merge declarations into it
+export interface Cluster<C, R, Q = never, A = never, S = unknown> extends ClusterWith<
+  RaftNode<C, R, Q, A, S>
+> {}
+
+type AnyMachine =
+  | Machine<unknown, unknown, unknown, unknown, unknown>
+  | DurableMachine<unknown, unknown, unknown, unknown>
+
+type Shared = Omit<ClusterOptions<unknown, unknown, unknown>, 'machine'>
+
+/**
+ * Runs a whole cluster with an in-memory network and disks.
+ *
+ * Faults are streams, so a marble string can draw them. The current leader is a stream, too, so a test can
+ * draw an election:
+ *
+ * ```ts
+ * const testScheduler = new TestScheduler((actual, expected) => expect(actual).toEqual(expected))
+ * testScheduler.run(({ hot, expectObservable }) => {
+ *   const crash$ = hot('  --------------a--------------------')
+ *   const restart$ = hot('---------------------------a-------')
+ *   const end$ = hot('    ----------------------------------|')
+ *   const leads = '       n-------a-----n---------b---------|'
+ *   const leaderOfC = '   n--------a-------------n-b--------|'
+ *   const servers = cluster({
+ *     ids: ['a', 'b', 'c'],
+ *     machine: { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] },
+ *     electionTimeout: [4, 12],
+ *     heartbeat: 2,
+ *     random: (id) => () => ({ a: 0, b: 0.3, c: 0.9 })[id]!, // a has the shortest timeout
+ *     link: () => latency(1, testScheduler),
+ *     scheduler: testScheduler,
+ *     crash$,
+ *     restart$,
+ *   })
+ *   expectObservable(servers.leaders$).toBe(leads, { n: [], a: ['a'], b: ['b'] })
+ *   expectObservable(servers.leader$('c')).toBe(leaderOfC, { n: undefined, a: 'a', b: 'b' })
+ *   servers.connect(end$)
+ * })
+ * ```
+ *
+ * A crash loses unsaved data and messages in flight. A running cluster always schedules timers, so
+ * `testScheduler.run()` ends only if you pass an end to `connect`.
+ *
+ * Throws `ConfigError` for an invalid option.
+ */
+export function cluster<S, C, R, Q = never, A = never, T = unknown>(
+  options: ClusterOptions<S, C, R, Q, A> & WithTypes<T>,
+): ClusterWith<NodeFor<T, C, R, Q, A, S>>
+/** Runs a cluster with a machine for each server and each restart. */
+export function cluster<M extends AnyMachine>(
+  options: Shared & MachinePerStart<M>,
+): ClusterWith<NodeOf<M>>
+/**
+ * Creates a cluster of `size` servers with the ids `a`, `b`, `c` and so on.
+ *
+ * In virtual time its defaults make elections easy to draw: messages take 1 ms, and the leader sends
+ * heartbeats every 3 ms. `a` campaigns after 6 ms without a leader, `b` after 8, `c` after 10. You can
+ * override every option. With `seed`, the election timeouts are random.
+ *
+ * ```ts
+ * testScheduler.run(({ hot }) => {
+ *   const crash$ = hot('            ----------------a--------------------------')
+ *   const end$ = hot('              -------------------------------------------|')
+ *   const servers = cluster(3, { machine: counter, crash$ })
+ *   expectLeader(servers, 'b').toBe('-----------a----------n---b----------------')
+ *   servers.connect(end$)
+ * })
+ * ```
+ *
+ * Without a machine, the result of a command is the command itself.
+ *
+ * @param size 1 to 26.
+ */
+export function cluster<S, C, R, Q = never, A = never, T = unknown>(
+  size: number,
+  options: SizedOptions<S, C, R, Q, A> & WithTypes<T>,
+): ClusterWith<NodeFor<T, C, R, Q, A, S>>
+/**
+ * Creates `size` servers with a machine for each server and each restart, so that a test can draw a rolling deploy.
+ *
+ * ```ts
+ * cluster(3, { machine: (id, restarts) => (restarts === 0 ? before : after), crash$, restart$ })
+ * ```
+ */
+export function cluster<M extends AnyMachine>(
+  size: number,
+  options: Omit<Shared, 'ids'> & MachinePerStart<M>,
+): ClusterWith<NodeOf<M>>
+export function cluster(
+  size: number,
+  options?: Omit<SizedOptions<unknown, unknown, unknown>, 'machine'>,
+): ClusterWith<NodeFor<unknown, unknown, unknown, never, never, unknown>>
+export function cluster(given: number | object, more: object = {}): ClusterWith<unknown> {
+  const options = typeof given === 'number' ? clusterDefaults(given, more) : given
+  return createCluster(options as ClusterOptions<unknown, unknown, unknown>)
+}
+
+function createCluster<S, C, R, Q, A>(
+  options: ClusterOptions<S, C, R, Q, A>,
+): Cluster<C, R, Q, A, S> {
+  checkNames('cluster', options, options.strict)
+  const ids = [...options.ids, ...(options.joining ?? [])]
+  if (options.ids.length === 0) throw new ConfigError('ids', ids, 'one name at least')
+  const make = nodeFactories(options)
+  const failed$ = new Subject<Failure>()
+  const failed = (id: NodeId) => (error: unknown) => {
+    if (failed$.observed) failed$.next({ id, error })
+    else reportUnhandledError(error)
+  }
+  const servers = new Map(ids.map((id) => [id, new TestServer(make(id), failed(id))]))
+  const find = (id: NodeId): TestServer<C, R, Q, A, S> => {
+    checkId(ids)(id)
+    return servers.get(id)!
+  }
+  let running: Subscription | undefined
+
+  return {
+    ids,
+    node: (id) => find(id).node,
+    watch: (id, look) => find(id).watch(look),
+    leader$: (id) => find(id).leader$,
+    leaders$: combineLatest(ids.map((id) => find(id).leads$)).pipe(
+      map((leading) => ids.filter((_, i) => leading[i])),
+      distinctUntilChanged((a, b) => a.join() === b.join()),
+    ),
+    failures$: failed$.asObservable(),
+    connect: (until$ = NEVER) => {
+      if (running !== undefined) return running
+      running = runServers([...servers.values()], until$)
+      running.add(() => failed$.complete())
+      running.add(from(options.crash$ ?? EMPTY).subscribe((id) => find(id).crash()))
+      running.add(from(options.restart$ ?? EMPTY).subscribe((id) => find(id).start()))
+      return running
+    },
+  }
+}
+
+/** Starts the servers. They stop when the subscription ends, or when `until$` emits or completes. */
+function runServers(
+  servers: readonly Pick<TestServer<never, never, never, never, never>, 'start' | 'stop'>[],
+  until$: ObservableInput<unknown>,
+): Subscription {
+  const running = new Subscription(() => servers.forEach((server) => server.stop()))
+  for (const server of servers) server.start()
+  const end = (): void => running.unsubscribe()
+  running.add(from(until$).pipe(take(1)).subscribe({ complete: end }))
+  return running
+}
+
+/** Returns, for each server, a function that creates its node. */
+function nodeFactories<S, C, R, Q, A>(
+  options: ClusterOptions<S, C, R, Q, A>,
+): (id: NodeId) => () => RaftNode<C, R, Q, A, S> {
+  const { storage = () => memory(), seed = 1, joining = [] } = options
+  const ids = [...options.ids, ...joining]
+  const { random = (id) => seeded(Math.imul(seed, 0x9e3779b1) + ids.indexOf(id)) } = options
+  const scheduler = options.scheduler ?? testSchedulerClock() ?? monotonicScheduler
+  const turns = options.turnScheduler ?? endOfTurn(scheduler)
+  const { partitions$ = [], cuts$ = [] } = options
+  const net = network({
+    reportsCrashes: true,
+    ...optionsFor('network', options),
+    partitions$: from(partitions$).pipe(tap((groups) => groups?.flat().forEach(checkId(ids)))),
+    cuts$: from(cuts$).pipe(tap((cuts) => cuts.flat().forEach(checkId(ids)))),
+    scheduler: turns,
+  })
+  return (id) => {
+    const members = joining.includes(id) ? [] : options.ids
+    const witnesses = joining.includes(id) ? [] : (options.witnesses ?? [])
+    const own = { id, members, storage: storage(id), random: random(id), turns, scheduler }
+    let restarts = 0
+    return () =>
+      raft({
+        log: false,
+        ...optionsFor('raft', options),
+        ...own,
+        machine: machineOf(options.machine, id, restarts++),
+        witnesses,
+        transport: net.join(id),
+      })
+  }
+}
+
+/** A class with static members can be a machine too. */
+const machineOf = <M extends object>(given: M, id: NodeId, restarts: number): M =>
+  typeof given === 'function' && !('initial' in given)
+    ? (given as MachinePerStart<M>['machine'])(id, restarts)
+    : given
+
+/** Throws on an unknown id: otherwise a typo in a fault would silently have no effect. */
+const checkId =
+  (ids: readonly NodeId[]) =>
+  (id: NodeId): void => {
+    if (!ids.includes(id)) throw new ConfigError('id', id, `one of ${ids.join(', ')}`)
+  }
+
+/** A virtual clock that a test flushes by hand has to run the ends of turns, too. */
+const endOfTurn = (scheduler: SchedulerLike): SchedulerLike =>
+  scheduler instanceof VirtualTimeScheduler ? scheduler : asapScheduler

@@ -1,0 +1,64 @@
+import type { DurableEntry, DurableResult } from '../../../../lib/types/durableMachine.ts'
+import { withStamp } from '../../../../node/machines/reducer/clock.ts'
+import { copyState } from '../../../../node/machines/reducer/copyState.ts'
+import { reducerOf } from '../../../../node/machines/reducer/reducer.ts'
+import { machineAt } from '../../../../node/machines/reducer/shapes.ts'
+import { fingerprintOf } from '../../../../lib/table/fingerprint.ts'
+import type { Machine } from '../../../../lib/types/machine.ts'
+import { stampFor, stateCodec, type Replica } from './replica.ts'
+
+/** Runs a reducer at its highest version. */
+export class ReducerReplica<C> implements Replica<C> {
+  #state: unknown
+
+  constructor(private readonly machine: Machine<unknown, C, unknown, unknown, unknown>) {
+    this.#state = copyState(machine.initial)
+    const context = withStamp({ index: 1, term: 1 }, stampFor(machine))
+    for (let version = 1; version <= (machine.version ?? 0); version++) {
+      if (machine.upgrade !== undefined)
+        this.#state = machine.upgrade(this.#state, version, context)
+    }
+  }
+
+  apply(entries: readonly DurableEntry<C>[]): DurableResult<unknown>[] {
+    const reduce = reducerOf(this.machine)
+    const shared = { run: {}, version: this.machine.version ?? 0 }
+    return entries.map(({ command, ...position }) => {
+      try {
+        const context = withStamp({ ...position, ...shared }, stampFor(this.machine))
+        const [state, result] = reduce(this.#state, command, context)
+        this.#state = state
+        return { ok: true, result }
+      } catch (error) {
+        return { ok: false, error }
+      }
+    })
+  }
+
+  query(query: unknown): unknown {
+    return this.machine.query?.(this.#state, query)
+  }
+
+  fingerprint(): number | string | undefined {
+    return fingerprintOf(this.machine, this.#state)
+  }
+
+  snapshot(): () => Promise<Uint8Array[]> {
+    const pieces = this.machine.snapshot?.(this.#state) ?? [this.#state]
+    return async () => {
+      const encoded: Uint8Array[] = []
+      for await (const piece of pieces) encoded.push(stateCodec.encode(piece))
+      return encoded
+    }
+  }
+
+  restore(snapshot: readonly Uint8Array[]): void {
+    const machine = machineAt(this.machine, this.machine.version ?? 0)
+    this.#state = snapshot
+      .map((bytes) => stateCodec.decode(bytes))
+      .reduce(
+        (state, piece) => (machine.restore ? machine.restore(state, piece) : piece),
+        copyState(machine.initial),
+      )
+  }
+}

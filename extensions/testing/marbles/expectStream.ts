@@ -1,0 +1,93 @@
+import { map, tap, type Observable } from 'rxjs'
+import { ConfigError, messageOf } from '../../../lib/protocol/errors.ts'
+import { structuredCodec } from '../../../lib/codec.ts'
+import { testSchedulerClock } from './testSchedulerClock.ts'
+import { compareStream, errorsAt, type DrawnEvent } from './compareStream.ts'
+import { parseMarbles } from './marbleParser.ts'
+
+/** The value that each character stands for. */
+type Values = Readonly<Record<string, unknown>>
+
+/** Character for a value that is not in the diagram's values. */
+const UNKNOWN = '?'
+
+/**
+ * Compares a stream with a marble diagram, inside `testScheduler.run()`. Works like RxJS's
+ * `expectObservable`, but the error prints both diagrams one above the other.
+ *
+ * ```ts
+ * const result$ = add$.pipe(propose(servers.node('a')))
+ * expectStream(result$).toBe('----------------x----', { x: { count: 5 } })
+ * ```
+ *
+ * A character stands for its value in `values`, or for itself. `(ab)` is two values at once, `#` an error.
+ * You can leave out `|`, the end. Spaces and times work as in RxJS's marbles.
+ *
+ * Throws `ConfigError` for an invalid diagram.
+ */
+export function expectStream(stream$: Observable<unknown>): {
+  toBe(picture: string, values?: Values): void
+} {
+  if (testSchedulerClock() === undefined) {
+    throw new ConfigError('expectStream', 'called elsewhere', 'called inside testScheduler.run()')
+  }
+  return {
+    toBe: function toBe(picture, values = {}) {
+      const { frames, length } = parseMarbles('stream', picture)
+      const changes = frames.flatMap(({ at, text }) =>
+        [...text.replace(/[()]/g, '')].map((character): DrawnEvent => [at, character]),
+      )
+      const fail = errorsAt(toBe)
+      const unknown: string[] = []
+      const letter$ = stream$.pipe(
+        tap({ error: (error: unknown) => unknown.push(`  # is     ${messageOf(error)}`) }),
+        map((value) => {
+          const letter = characterFor(value, values)
+          if (letter === UNKNOWN) unknown.push(`  ? is     ${format(value)}`)
+          return letter
+        }),
+      )
+      compareStream({ changes, length, draw }, letter$, (text) => {
+        throw fail(['the stream:', text, ...unknown].join('\n'))
+      })
+    },
+  }
+}
+
+function characterFor(value: unknown, values: Values): string {
+  const known = Object.keys(values).find((letter) => isSame(values[letter], value))
+  if (known !== undefined) return known
+  const isLetter = typeof value === 'string' && value.length === 1 && !Object.hasOwn(values, value)
+  return isLetter ? value : UNKNOWN
+}
+
+const codec = structuredCodec()
+
+const isSame = (a: unknown, b: unknown): boolean =>
+  String(codec.encode(a)) === String(codec.encode(b))
+
+const format = (value: unknown): string => {
+  try {
+    return JSON.stringify(value) ?? String(value)
+  } catch {
+    return String(value)
+  }
+}
+
+/** Draws one column per ms. A value that arrives within the width of a previous group is drawn with its time. */
+function draw(changes: readonly DrawnEvent[]): string {
+  const columns = new Map<number, string>()
+  for (const [at, character] of changes) {
+    const column = Math.floor(at)
+    columns.set(column, (columns.get(column) ?? '') + character)
+  }
+  let picture = ''
+  for (const [column, text] of columns) {
+    const drawn = text.length === 1 ? text : `(${text})`
+    picture =
+      picture.length <= column
+        ? picture.padEnd(column, '-') + drawn
+        : `${picture} ${drawn}@${column}ms `
+  }
+  return picture
+}

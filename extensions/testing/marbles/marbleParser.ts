@@ -1,0 +1,75 @@
+import { ConfigError } from '../../../lib/protocol/errors.ts'
+import type { Millis } from '../../../lib/protocol/types.ts'
+
+/** A character of a diagram, or a group with its parentheses. */
+export interface MarbleFrame {
+  /** Time in ms. For a group it is the column of `(`. */
+  readonly at: Millis
+  /** The text without spaces. */
+  readonly text: string
+  /** Position of each character of `text` in the original diagram, from 1. */
+  readonly positions: readonly number[]
+}
+
+/** A parsed diagram. */
+export interface MarbleDiagram {
+  readonly frames: readonly MarbleFrame[]
+  /** Length in ms. */
+  readonly length: Millis
+}
+
+/** A time at the start or after a space: `10ms`, `1.5s`, `2m`. */
+const TIME = /^(\d+(?:\.\d+)?)(ms|s|m)(?= |$)/
+const UNIT = { ms: 1, s: 1_000, m: 60_000 }
+
+/**
+ * Parses a diagram with the syntax of RxJS's marbles. A character takes a column of 1 ms, and `-` is an empty
+ * one. Spaces are ignored. A time between spaces passes at once. A group in parentheses happens at its `(`,
+ * and takes as many columns as it has characters.
+ *
+ * Throws `ConfigError` for unbalanced parentheses.
+ */
+export function parseMarbles(name: string, picture: string): MarbleDiagram {
+  const frames: MarbleFrame[] = []
+  let at = 0
+  for (let i = 0; i < picture.length;) {
+    const time = i === 0 || picture[i - 1] === ' ' ? TIME.exec(picture.slice(i)) : null
+    if (time !== null) {
+      at += Number(time[1]) * UNIT[time[2] as keyof typeof UNIT]
+      i += time[0].length
+      continue
+    }
+    const end = picture[i] === '(' ? findClosing(name, picture, i) : i
+    const positions = range(i, end).filter((position) => picture[position] !== ' ')
+    const text = positions.map((position) => picture[position]).join('')
+    if (text === ')') throw syntaxError(name, picture, i, 'after a ( that it closes')
+    if (text !== '' && text !== '-') {
+      frames.push({ at, text, positions: positions.map((position) => position + 1) })
+    }
+    at += text.length
+    i = end + 1
+  }
+  return { frames, length: at }
+}
+
+/** An error at a position of a diagram. `index` counts from 0, the message from 1. */
+export function syntaxError(
+  name: string,
+  picture: string,
+  index: number,
+  expected: string,
+): ConfigError {
+  const where = `character ${index + 1} of ${name} '${picture}'`
+  return new ConfigError(where, picture[index] ?? 'the end', expected)
+}
+
+function findClosing(name: string, picture: string, opening: number): number {
+  const end = picture.slice(opening + 1).search(/[()]/) + opening + 1
+  if (picture[end] !== ')' || end === opening) {
+    throw syntaxError(name, picture, opening, 'closed by a ) before anything else is opened')
+  }
+  return end
+}
+
+const range = (from: number, to: number): number[] =>
+  Array.from({ length: to - from + 1 }, (_, i) => from + i)

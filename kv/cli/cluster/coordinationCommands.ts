@@ -1,0 +1,162 @@
+import { Option, type Command } from 'commander'
+import type { JobState, Overview } from 'rxraft/coordination'
+import {
+  JOB_COLUMNS,
+  JOB_STATES,
+  LOCK_COLUMNS,
+  QUEUE_COLUMNS,
+  SCHEDULE_COLUMNS,
+  SHOWN_STATES,
+  type Column,
+  type JobList,
+} from '../../../extensions/admin/coordination/columns.ts'
+import {
+  HttpError,
+  jsonIn,
+  type HttpRequest,
+} from '../../../extensions/admin/httpClient/httpRequest.ts'
+import {
+  clientCommand,
+  integerOption,
+  print,
+  request,
+  type ClientCommandOptions,
+} from '../cliClient.ts'
+import type { Io } from '../io.ts'
+import { parseInteger, parseWith } from '../optionParsers.ts'
+import { printable } from '../../../extensions/admin/printable.ts'
+
+/** Adds the commands that show what programs do with `rxraft/coordination`. */
+export function addCoordinationCommands(program: Command, io: Io): void {
+  const addTable = <K extends keyof Overview>(
+    name: K,
+    description: string,
+    columns: readonly Column<Overview[K][number]>[],
+  ) =>
+    clientCommand(program, name, description)
+      .option('--prefix <prefix>', 'only names with this prefix', '')
+      .action(async (flags: ClientCommandOptions & { readonly prefix: string }) => {
+        const overview = await ask<Overview>(
+          'GET',
+          '/coordination',
+          { prefix: flags.prefix },
+          flags,
+        )
+        print(io, flags, overview[name], (rows) => formatTable(columns, rows))
+      })
+  addTable('queues', 'list queues with the counts of their jobs', QUEUE_COLUMNS)
+  const jobs = program.command('jobs').description('list, retry and remove the jobs of a queue')
+  addList(jobs, io)
+  addChanges(jobs, io)
+  addBulkChanges(jobs, io)
+  addTable('schedules', 'list schedules with their last and next firing', SCHEDULE_COLUMNS)
+  addTable('locks', 'list locks and leaders with their holders', LOCK_COLUMNS)
+}
+
+interface ListFlags extends ClientCommandOptions {
+  readonly state?: JobState
+  readonly limit: number
+  readonly offset: number
+}
+
+function addList(jobs: Command, io: Io): void {
+  clientCommand(jobs, 'list <queue>', 'list the running and the failed jobs')
+    .addOption(new Option('--state <state>', 'list these jobs instead').choices(JOB_STATES))
+    .addOption(integerOption('--limit <n>', 'most jobs of each state, up to 10000').default(100))
+    .addOption(integerOption('--offset <n>', 'leave out the first jobs of each state').default(0))
+    .action(async (queue: string, flags: ListFlags) => {
+      const states = flags.state === undefined ? SHOWN_STATES : [flags.state]
+      const page = { limit: String(flags.limit), offset: String(flags.offset) }
+      const lists = await Promise.all(
+        states.map((state) => ask<JobList>('GET', '/jobs', { queue, state, ...page }, flags)),
+      )
+      const all = lists.flatMap((list) => list.jobs)
+      print(io, flags, all, () => formatTable(JOB_COLUMNS, all))
+      if (lists.some(({ more }) => more))
+        io.err('there are more jobs: a list ends at --limit, or at 1 MiB. Go on with --offset\n')
+    })
+}
+
+const CHANGES = [
+  {
+    name: 'retry',
+    description: 'let failed jobs run again',
+    method: 'POST',
+    path: '/jobs/retry',
+    effect: 'waits again',
+  },
+  {
+    name: 'remove',
+    description: 'remove jobs, and cancel running ones',
+    method: 'DELETE',
+    path: '/jobs',
+    effect: 'is removed',
+  },
+] as const
+
+function addChanges(jobs: Command, io: Io): void {
+  const collect = (text: string, ids: readonly number[] = []) => [
+    ...ids,
+    parseWith(parseInteger)(text),
+  ]
+  for (const { name, description, method, path, effect } of CHANGES) {
+    clientCommand(jobs, `${name} <queue>`, description)
+      .argument('<ids...>', 'ids of jobs', collect)
+      .action(async (queue: string, ids: readonly number[], flags: ClientCommandOptions) => {
+        for (const id of ids) {
+          const result = await ask(method, path, { queue, id: String(id) }, flags)
+          print(io, flags, result, () => `job ${id} ${effect}`)
+        }
+      })
+  }
+}
+
+function addBulkChanges(jobs: Command, io: Io): void {
+  const change =
+    (path: string, effect: string) =>
+    async (queue: string, flags: ClientCommandOptions & { readonly state?: JobState }) => {
+      const params = { queue, ...(flags.state && { state: flags.state }) }
+      const result = await ask<{ count: number }>('POST', path, params, flags)
+      print(io, flags, result, ({ count }) => `${effect} ${count} ${count === 1 ? 'job' : 'jobs'}`)
+    }
+  clientCommand(jobs, 'retry-all <queue>', 'let all failed jobs run again').action(
+    change('/jobs/retry-all', 'retried'),
+  )
+  clientCommand(jobs, 'remove-all <queue>', 'remove all jobs in a state')
+    .addOption(
+      new Option('--state <state>', 'the jobs to remove').choices(JOB_STATES).makeOptionMandatory(),
+    )
+    .action(change('/jobs/remove-all', 'removed'))
+}
+
+async function ask<T>(
+  method: HttpRequest['method'],
+  path: string,
+  params: Record<string, string>,
+  flags: ClientCommandOptions,
+): Promise<T> {
+  try {
+    return jsonIn<T>(
+      await request({ method, path: `${path}?${new URLSearchParams(params).toString()}` }, flags),
+    )
+  } catch (cause) {
+    if (!(cause instanceof HttpError && cause.code === 'unknown-path')) throw cause
+    if (path.endsWith('-all'))
+      throw new Error('the server is too old for this command: upgrade it', { cause })
+    throw new Error(
+      'the server runs version 0.1, which has no jobs, schedules or locks: upgrade it',
+      { cause },
+    )
+  }
+}
+
+export function formatTable<T>(columns: readonly Column<T>[], rows: readonly T[]): string {
+  const now = Date.now()
+  const padded = columns.map(([heading, cell]) => {
+    const texts = [heading, ...rows.map((row) => printable(cell(row, now)))]
+    const width = texts.reduce((most, { length }) => Math.max(most, length), 0)
+    return texts.map((text) => text.padEnd(width + 2))
+  })
+  const lineAt = (i: number): string => padded.map((texts) => texts[i]).join('')
+  return padded[0]!.map((_, i) => lineAt(i).trimEnd()).join('\n')
+}

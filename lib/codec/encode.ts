@@ -1,0 +1,119 @@
+import { isInstance, isPlainObject } from '../protocol/support/values.ts'
+import { WHOLE_DEPTH, type Purpose } from './format.ts'
+import { BEFORE_MAP } from './heads.ts'
+import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'
+import { COST, isDigit, MAX_MEMORY, memoryOf, ownMemory } from './memory.ts'
+import { pack, Raw } from './msgpackr.ts'
+import type { Detach } from './tables.ts'
+import { hasLoneSurrogate } from './utf8.ts'
+import { Writer } from './writer.ts'
+
+/**
+ * Returns bytes that are valid until the next call. Errors call the value `name`. A request must fit into
+ * `MAX_MEMORY` once decoded.
+ */
+export function encode(
+  value: unknown,
+  purpose: Purpose,
+  name: string,
+  detach?: Detach,
+  isRequest = false,
+): Uint8Array {
+  const copier = new Copier(purpose, isRequest ? WHOLE_MEMORY : undefined)
+  const copy = copier.copy(value, 0)
+  if (copy !== UNFIT) return pack(copy, purpose, copier.hasRepeats)
+  const writer = new Writer(purpose, name, copier.hasRepeats, detach, isRequest)
+  const bytes = writer.write(value)
+  if (isRequest && bytes.length > UNMEASURED_BYTES) memoryOf(bytes, 0, bytes.length, name)
+  // Pointers cost msgpackr time for every object, so it writes them only where they prove necessary.
+  return writer.lacksPointers ? new Writer(purpose, name, true, detach).write(value) : bytes
+}
+
+/** A larger request is written part by part, which needs no copy, and is measured. */
+const WHOLE_MEMORY = MAX_MEMORY / 8
+
+/** So few bytes cannot take `MAX_MEMORY`. */
+const UNMEASURED_BYTES = 4096
+
+/** For a record, msgpackr creates an object per field. That is slow for an object that serves as a table. */
+const WHOLE_FIELDS = 256
+
+/** msgpackr gives these names a meaning of its own. */
+const isReserved = (key: string): boolean =>
+  key === '__proto__' || key === 'constructor' || key === '__keys__'
+
+/**
+ * Copies a value that msgpackr can pack whole, and returns `UNFIT` for any other. Checking alone is not enough: a getter
+ * could give msgpackr something else.
+ */
+class Copier {
+  hasRepeats = false
+  /** In a state, the copy of each object. */
+  readonly #copies: Map<object, unknown> | undefined
+
+  constructor(
+    private readonly purpose: Purpose,
+    /** The memory that the copy may still take. */
+    private room: number | undefined,
+  ) {
+    if (purpose === 'state') this.#copies = new Map()
+  }
+
+  copy(value: unknown, depth: number): unknown {
+    if (this.room !== undefined && (this.room -= ownMemory(value)) < 0) return UNFIT
+    if (typeof value !== 'object') return primitiveLeaf(value, this.purpose)
+    if (value === null) return null
+    const known = this.#copies?.get(value)
+    if (known !== undefined) {
+      this.hasRepeats = true
+      return known
+    }
+    // A value that contains itself finds this mark.
+    this.#copies?.set(value, UNFIT)
+    const copy = depth < WHOLE_DEPTH ? this.#object(value, depth + 1) : UNFIT
+    this.#copies?.set(value, copy)
+    return copy
+  }
+
+  #object(value: object, depth: number): unknown {
+    if (Array.isArray(value)) return this.#list(value, depth)
+    if (isPlainObject(value)) return this.#fields(value, depth)
+    return (
+      objectLeaf(value, this.purpose) ?? (isInstance(value, Map) ? this.#map(value, depth) : UNFIT)
+    )
+  }
+
+  #list(items: readonly unknown[], depth: number): unknown {
+    const copy: unknown[] = []
+    for (let i = 0, { length } = items; i < length; i++) {
+      const item = this.copy(items[i], depth)
+      if (item === UNFIT || (item === undefined && !(i in items))) return UNFIT
+      copy.push(item)
+    }
+    return copy
+  }
+
+  #fields(value: object, depth: number): unknown {
+    const keys = Object.keys(value)
+    if (keys.length > WHOLE_FIELDS) return UNFIT
+    const copy: Record<string, unknown> = {}
+    for (const key of keys) {
+      if (isReserved(key) || hasLoneSurrogate(key)) return UNFIT
+      if (this.room !== undefined)
+        this.room -= isDigit(key.charCodeAt(0)) ? COST.indexes : key.length
+      if ((copy[key] = this.copy(value[key as never], depth)) === UNFIT) return UNFIT
+    }
+    return copy
+  }
+
+  #map(map: ReadonlyMap<unknown, unknown>, depth: number): unknown {
+    const copy = new Map<unknown, unknown>()
+    for (const pair of map) {
+      const key = this.copy(pair[0], depth)
+      const item = key === UNFIT ? UNFIT : this.copy(pair[1], depth)
+      if (item === UNFIT) return UNFIT
+      copy.set(key, item)
+    }
+    return new Raw(BEFORE_MAP[this.purpose], undefined, (append) => append(copy))
+  }
+}

@@ -1,0 +1,95 @@
+// A table can be far larger than a piece should be. So its rows get pieces of their own, before the piece that has it.
+import { isTable, TABLE, type MarkedTable } from '../protocol/support/tableMark.ts'
+import { isInstance } from '../protocol/support/values.ts'
+import { TableLoader, type TableInternals } from '../table/table.ts'
+import { decode } from './decode.ts'
+import { encode } from './encode.ts'
+import { EXT } from './format.ts'
+import { tag } from './heads.ts'
+import { TABLE_FORM } from './tables.ts'
+
+/** A piece ends after about this many bytes of rows. */
+const PIECE_BYTES = 32 * 1024
+
+const ROWS_HEAD = /* @__PURE__ */ tag(EXT.table, TABLE_FORM.rows)
+
+/** What follows `ROWS_HEAD`. */
+type RowsPiece = [table: number, indexes: readonly string[], ...keysAndRows: unknown[]]
+
+/**
+ * Encodes one piece of a machine into one or more of a snapshot. Reads all but its tables at the first step. The bytes
+ * are valid until the next call of any encoder.
+ */
+export const encodePiece = (piece: unknown): IterableIterator<Uint8Array> =>
+  withTables(piece, [], { count: 0 })
+
+function* withTables(
+  value: unknown,
+  head: readonly number[],
+  numbered: { count: number },
+): Generator<Uint8Array, void, void> {
+  const numbers = new Map<MarkedTable, number>()
+  const bytes = encode(value, 'state', 'state', (table) => {
+    if (!numbers.has(table)) numbers.set(table, numbered.count++)
+    return numbers.get(table)!
+  })
+  if (head.length === 0 && numbers.size === 0) return yield bytes
+  const kept = new Uint8Array(head.length + bytes.length)
+  kept.set(head)
+  kept.set(bytes, head.length)
+  for (const [table, number] of numbers) {
+    // Rows may have tables too.
+    for (const rows of piecesOfRows(table, number)) yield* withTables(rows, ROWS_HEAD, numbered)
+  }
+  yield kept
+}
+
+/** An empty table has one piece too. */
+function* piecesOfRows(table: MarkedTable, number: number): Generator<RowsPiece> {
+  let piece: RowsPiece = [number, table.indexes]
+  let bytes = 0
+  for (const entry of (table[TABLE] as TableInternals).tree.entries()) {
+    if (bytes >= PIECE_BYTES) {
+      yield piece
+      piece = [number, table.indexes]
+      bytes = 0
+    }
+    piece.push(entry[0], entry[1])
+    bytes += roughSize(entry[0]) + roughSize(entry[1])
+  }
+  yield piece
+}
+
+function roughSize(value: unknown): number {
+  if (typeof value === 'string') return 8 + value.length
+  if (typeof value !== 'object' || value === null || isTable(value)) return 8
+  if (ArrayBuffer.isView(value) || isInstance(value, ArrayBuffer)) return 8 + value.byteLength
+  const parts = Symbol.iterator in value ? (value as Iterable<unknown>) : Object.values(value)
+  let size = 8
+  for (const part of parts) size += roughSize(part)
+  return size
+}
+
+/** Decodes what `encodePiece` has yielded, in the same order. */
+export class PieceDecoder {
+  readonly #tables = new Map<unknown, TableLoader>()
+
+  /** Returns the piece of the machine, or none for rows. */
+  decode(bytes: Uint8Array): readonly unknown[] {
+    const hasRows = ROWS_HEAD.every((byte, i) => byte === bytes[i])
+    const start = hasRows ? ROWS_HEAD.length : 0
+    const value = decode(bytes, start, bytes.length, 'state', this.#tables)
+    if (!hasRows) {
+      if (this.#tables.size > 0) this.#tables.clear()
+      return [value]
+    }
+    const [number, indexes] = value as RowsPiece
+    const loader = this.#tables.get(number) ?? new TableLoader(indexes)
+    this.#tables.set(number, loader.add(value as RowsPiece, 2))
+    return []
+  }
+}
+
+/** Encodes a value with a hash in place of each table, for a comparison whose cost does not grow with tables. */
+export const encodeOutline = (value: unknown): Uint8Array =>
+  new Uint8Array(encode(value, 'state', 'state', (table) => table[TABLE].sum))

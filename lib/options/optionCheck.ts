@@ -1,0 +1,86 @@
+import { ConfigError } from '../protocol/errors.ts'
+
+/** The names of the options of each call, with spaces between them. */
+export type OptionNames = Readonly<Record<string, string>>
+
+/** Warns once of each option that the call would ignore. If `isStrict`, throws `ConfigError` instead. */
+export type OptionCheck<Call> = (
+  call: Call,
+  options: object | undefined,
+  isStrict?: boolean,
+) => void
+
+/** An option of calls that create something. */
+export interface StrictOption {
+  /** `true` throws `ConfigError` for an unknown option. Default: one warning with the right spelling. */
+  readonly strict?: boolean
+}
+
+/** Data in the place of options can have any number of names. */
+const MAX_WARNINGS = 100
+
+/**
+ * Creates the check that rxraft's own calls make, for adapters and libraries on top of it.
+ *
+ * ```ts
+ * const checkNames = optionCheck({ bucket: 'region prefix' })
+ * checkNames('bucket', { Region: 'eu' }) // rxraft: bucket ignores the option "Region": write region
+ * ```
+ *
+ * @param synonyms The right names for each name that users know from elsewhere.
+ * @param hints For each call, the advice if no option comes close.
+ */
+export function optionCheck<Names extends OptionNames>(
+  names: Names,
+  synonyms: OptionNames = {},
+  hints: OptionNames = {},
+): OptionCheck<keyof Names & string> {
+  const known = new Map(Object.entries(names).map(([call, list]) => [call, list.split(/\s+/)]))
+  const warned = new Set<string>()
+  return (call, options, isStrict = false) => {
+    if (typeof options !== 'object' || options === null) return
+    const own = known.get(call)!
+    for (const option in options) {
+      if (own.includes(option)) continue
+      if (!Object.hasOwn(options, option) || Reflect.get(options, option) === undefined) continue
+      const problem = `${call} ignores the option ${JSON.stringify(option)}`
+      if (!isStrict && (warned.has(problem) || warned.size >= MAX_WARNINGS)) continue
+      const meant = [
+        option,
+        ...(Object.hasOwn(synonyms, option) ? synonyms[option]!.split(' ') : []),
+      ]
+      const advice =
+        adviceFor(meant, own, known) ??
+        [hints[call], `it has ${own.join(', ')}`].filter(Boolean).join('; ')
+      if (isStrict) throw new ConfigError(`an option of ${call}`, option, `a known one: ${advice}`)
+      warned.add(problem)
+      console.warn(`rxraft: ${problem}: ${advice}`)
+    }
+  }
+}
+
+function adviceFor(
+  meant: readonly string[],
+  own: readonly string[],
+  known: ReadonlyMap<string, readonly string[]>,
+): string | undefined {
+  const wanted = meant.map(letters)
+  const isMeant = (name: string): boolean => wanted.includes(letters(name))
+  const spelling =
+    own.filter(isMeant).join(' and ') || own.find((name) => isTypo(wanted[0]!, letters(name)))
+  if (spelling !== undefined) return `write ${spelling}`
+  const [call, names] = [...known].find(([, names]) => names.some(isMeant)) ?? []
+  return names && `give ${names.find(isMeant)!} to ${call!}`
+}
+
+const letters = (name: string): string => name.toLowerCase().replace(/[$_-]/g, '')
+
+/** Whether two names differ in one place, by two letters at most. */
+function isTypo(a: string, b: string): boolean {
+  const shorter = Math.min(a.length, b.length)
+  let start = 0
+  while (start < shorter && a[start] === b[start]) start++
+  let end = 0
+  while (start + end < shorter && a.at(-1 - end) === b.at(-1 - end)) end++
+  return start + end >= Math.max(3, a.length - 2, b.length - 2)
+}

@@ -1,0 +1,111 @@
+import {
+  asyncScheduler,
+  distinctUntilChanged,
+  ignoreElements,
+  map,
+  Observable,
+  share,
+  Subject,
+  tap,
+  type SchedulerLike,
+} from 'rxjs'
+import { isTable } from '../protocol/support/tableMark.ts'
+import { isInstance } from '../protocol/support/values.ts'
+import { btrees, fewChanges } from './btree.ts'
+import { changes, ROWS_PER_SLICE, type AnyRows } from './changes.ts'
+import { describe, toKey, type TreeKey } from './keys.ts'
+import { isSameRow } from './sameRow.ts'
+import type { Key, RowChange } from './types.ts'
+
+/** The streams of a table. Both compare rows by content, and end as their source does. */
+export interface Rows<K, V> {
+  /** Each row that changes after the first table, in the order of the keys. Hot: its subscribers share one comparison. */
+  readonly changes$: Observable<RowChange<K, V>>
+  /** Emits the present row, and then each change of it. `undefined` stands for no row. */
+  row(key: K): Observable<V | undefined>
+}
+
+/**
+ * Turns the versions of a table into streams of its rows. Call it once, and share the result: a change then costs
+ * the same however many other rows have subscribers.
+ *
+ * ```ts
+ * const seats = rowsOf(node.select((state) => state.seats))
+ * seats.row('1A').subscribe(console.log)
+ * seats.changes$.subscribe(({ key, before, after }) => console.log(key, before, after))
+ * ```
+ *
+ * Before the upgrade that brings the table, the source may emit a `Map`, or `undefined` for no rows. `changes$` pauses
+ * on the `scheduler` while it compares thousands of rows.
+ */
+export function rowsOf<K extends Key, V>(
+  source$: Observable<ReadonlyMap<K, V> | undefined>,
+  scheduler: SchedulerLike = asyncScheduler,
+): Rows<K, V> {
+  const tables$ = source$.pipe(map(toRows))
+  const watched = new WatchedRows(tables$)
+  const changes$ = tables$.pipe(changes(scheduler), share())
+  return {
+    changes$: changes$ as Observable<RowChange<K, V>>,
+    row: (key) => watched.row(toKey(key)) as Observable<V | undefined>,
+  }
+}
+
+const NO_ROWS: AnyRows = /* @__PURE__ */ new Map()
+
+function toRows(value: unknown): AnyRows {
+  if (value === undefined) return NO_ROWS
+  if (isTable(value) || isInstance(value, Map)) return value
+  throw new TypeError(
+    `rowsOf got ${describe(value)}: expected a table, as from node.select((state) => state.seats)`,
+  )
+}
+
+/** To find a change costs at most as much as to look up this many keys. */
+const LOOKUPS_PER_CHANGE = 8
+
+/** Gives each change to the subscribers of its row alone. */
+class WatchedRows {
+  readonly #subjects = btrees.create<Subject<unknown>>()
+  readonly #connection$: Observable<never>
+  #latest: AnyRows | undefined
+
+  constructor(tables$: Observable<AnyRows>) {
+    const forget = (): void => (this.#latest = undefined)
+    const next = (table: AnyRows): void => this.#advance(table)
+    this.#connection$ = tables$.pipe(
+      tap({ next, error: forget, complete: forget, unsubscribe: forget }),
+      ignoreElements(),
+      share(),
+    )
+  }
+
+  row(key: Key): Observable<unknown> {
+    const rows$ = new Observable((subscriber) => {
+      const row$ = this.#subjects.get(key) ?? new Subject()
+      this.#subjects.set(key, row$)
+      subscriber.add(row$.subscribe((row) => subscriber.next(row)))
+      subscriber.add(() => {
+        if (!row$.observed) this.#subjects.delete(key)
+      })
+      if (this.#latest !== undefined) subscriber.next(this.#latest.get(key))
+      return subscriber.closed ? undefined : this.#connection$.subscribe(subscriber)
+    })
+    return rows$.pipe(distinctUntilChanged(isSameRow))
+  }
+
+  #advance(table: AnyRows): void {
+    const before = this.#latest
+    this.#latest = table
+    // A subscriber may end the connection, or cause the next table.
+    for (const key of this.#keysToRead(before, table))
+      if (this.#latest !== undefined) this.#subjects.get(key)?.next(this.#latest.get(key))
+  }
+
+  /** The changed keys, or the watched ones if that is less work. */
+  #keysToRead(before: AnyRows | undefined, after: AnyRows): readonly TreeKey[] {
+    const limit = Math.min(this.#subjects.size / LOOKUPS_PER_CHANGE, ROWS_PER_SLICE)
+    const changed = limit < 1 ? undefined : fewChanges(before, after, limit)
+    return changed?.map(({ key }) => key) ?? Array.from(this.#subjects.entries(), ([key]) => key)
+  }
+}

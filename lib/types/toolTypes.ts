@@ -1,0 +1,57 @@
+import type { Observable } from 'rxjs'
+import type { Step } from '../protocol/turn.ts'
+import type { Millis, NodeId } from '../protocol/types.ts'
+import type { AdapterFacts } from './adapterTypes.ts'
+
+/** Bytes that the tools of another server have sent. */
+export interface Datagram {
+  readonly from: NodeId
+  readonly bytes: Uint8Array
+}
+
+/** What a node knows about its contact with another server. */
+export interface Peer {
+  /** `undefined` if the transport emits no notices. */
+  readonly isConnected: boolean | undefined
+  /** Time since its last message. `Infinity` if there was none. */
+  readonly sinceMessage: Millis
+  /** Time since its last message or the end of its connection: 0 while connected, `Infinity` without any contact. */
+  readonly sinceContact: Millis
+}
+
+/** What a tool such as `rxraft/admin` needs to operate a node that it has not created. */
+export interface NodeTools {
+  /** What the storage and the transport say about themselves. */
+  describe(): AdapterFacts
+  /** The peers with an open connection. `undefined` if the transport emits no notices. */
+  connected(): readonly NodeId[] | undefined
+  /** The connection and the last message of another server. */
+  peer(id: NodeId): Peer
+  /** Reports a notice to the option `log` and to `trace$`. */
+  report(code: string, message: string): void
+  /** When the cluster was restored from a backup, in ms since 1970. Each election since then adds about 1 ms. */
+  restoredAt(): number | undefined
+  /** The option of that name. */
+  readonly maxCommandBytes: number
+  /** Estimates the memory that `msgpack()` takes to decode these bytes. Throws for bytes that no client may send. */
+  memoryOf(bytes: Uint8Array): number
+  /** The steps of `trace$` alone. A subscriber starts none of the timers and checks behind notices. */
+  readonly steps$: Observable<Step>
+  /** Sends a few kilobytes through the transport, outside the log. They may be lost, late or repeated. */
+  send(to: NodeId, bytes: Uint8Array): void
+  /** What other servers of this cluster have sent. */
+  readonly received$: Observable<Datagram>
+  /**
+   * Emits just before the node stops or fails. A failure without an observer ends the process, and
+   * a tool that unsubscribes here does not prevent that. **Replayed.**
+   */
+  readonly ending$: Observable<void>
+  /**
+   * The first step of `stop()` alone, as `leave()` of a replica needs it. Begins the tasks of `onStop`, pauses the
+   * consumers for good, and completes when that work has ended, or after `timeout`. The node goes on serving calls.
+   * `transfer` and `change` wait for the commits that consumers have in hand, for half of `timeout` at most. Cold.
+   */
+  finishWork(timeout: Millis): Observable<never>
+  /** Emits when a live view that subscribes now should complete, because it may be all that a stop waits for. Cold. */
+  readonly viewEnd$: Observable<unknown>
+}

@@ -1,0 +1,177 @@
+import {
+  EMPTY,
+  endWith,
+  filter,
+  firstValueFrom,
+  fromEvent,
+  map,
+  merge,
+  ReplaySubject,
+  Subscription,
+  timer,
+  zip,
+  take,
+  type Observable,
+} from 'rxjs'
+import { NotConnected, Stopped } from '../../lib/protocol/errors.ts'
+import type { Index } from '../../lib/protocol/types.ts'
+import { msgpack } from '../../lib/codec.ts'
+import { checkSignal } from '../../lib/support/abortSignals.ts'
+import type { Core } from '../calls/core.ts'
+import type { MachineDriver } from '../machines/driver.ts'
+import type { BackupOptions, QueryOptions } from '../../lib/types/node.ts'
+import type { EngineSettings } from '../../lib/options/settings.ts'
+import { withParcelsApart } from '../machines/common/travel.ts'
+import type { Reporting } from '../notices/notices.ts'
+import { encoded } from './firstSnapshot.ts'
+import { BackupWriter, bodiesOfFacts } from './format.ts'
+import type { FrozenState } from '../machines/frozenState.ts'
+import type { BackupHeader } from './types.ts'
+
+/** Encoding pauses after this time, so that heartbeats and messages get their turn. */
+const MAX_BUSY_MS = 4
+/** A consumer that is stuck must not prevent backups. It gets longer if the backup would lack its commits. */
+const CONSUMER_WAIT_MS = { carried: 1_000, lacking: 10_000 }
+
+interface BackupContext {
+  readonly core: Pick<
+    Core<never, never>,
+    'state' | 'state$' | 'isStarted' | 'isStopped' | 'diverged'
+  >
+  readonly readIndex: (options: QueryOptions) => Observable<Index>
+  readonly driver: Pick<MachineDriver<never, unknown>, 'freeze' | 'facts'>
+  readonly settings: EngineSettings & Reporting
+}
+
+type Wait = <T>(source: Observable<T>) => Promise<T>
+
+/** Creates `node.backup`. */
+export const createBackup =
+  (context: BackupContext) =>
+  (options: BackupOptions = {}): AsyncIterable<Uint8Array> => ({
+    [Symbol.asyncIterator]: () => backup(context, options),
+  })
+
+async function* backup(context: BackupContext, options: BackupOptions): AsyncGenerator<Uint8Array> {
+  const { core, driver, settings } = context
+  const { scheduler } = settings
+  const { signal, store } = options
+  const wait = abortableBy(signal)
+  const writer = new BackupWriter()
+  // A stale read would pass, with the initial state.
+  if (!core.isStarted) throw new NotConnected(core.state.config.id)
+  if (core.isStopped) throw new Stopped('none')
+  await wait(context.readIndex(options))
+  const frozen$ = new ReplaySubject<FrozenState>(1)
+  const held = new Subscription()
+  try {
+    // Only an unsubscription releases the state, and a reader that has aborted may never read again.
+    if (signal) held.add(fromEvent(signal, 'abort').subscribe(() => held.unsubscribe()))
+    held.add(driver.freeze().subscribe(frozen$))
+    // The first bytes leave before long waits, so that a client sees that the backup has begun.
+    const early = await wait(merge(frozen$, timer(0, scheduler)))
+    const facts = store === undefined && early !== 0 ? factsToCarry(early) : []
+    yield writer.firstLine(store ? 1 : facts.length === 0 ? 2 : facts.length === 1 ? 3 : 4)
+    const frozen = await wait(frozen$)
+    const createdAt = new Date().toISOString()
+    const { index, machineVersion } = frozen
+    const { term, config, cluster } = core.state
+    const consumers = await wait(consumersAfter(context, frozen))
+    reportLeftOut(context, consumers, frozen)
+    const { seal, stamp } = driver.facts()
+    const seals = { seal, isSealed: seal >= 1, ...(seal >= 2 && { hasSecondSeal: true as const }) }
+    const time = stamp && { now: stamp[1].now }
+    const origin = {
+      ...store,
+      ...time,
+      server: config.id,
+      identity: cluster.identity.id,
+      createdAt,
+    }
+    const machine = store ? 'store' : frozen.machine
+    const waiting = {
+      consumers,
+      waitingAfter: store ? index : Math.min(index, frozen.waitingAfter),
+    }
+    yield writer.header({ ...origin, index, term, machine, machineVersion, ...seals, ...waiting })
+    let busySince = scheduler.now()
+    for await (const body of bodiesOf(frozen, facts, options)) {
+      yield writer.frame(body)
+      checkSignal(signal)
+      if (scheduler.now() - busySince < MAX_BUSY_MS) continue
+      await wait(timer(0, scheduler))
+      busySince = scheduler.now()
+    }
+    if (core.diverged !== undefined) throw core.diverged
+  } catch (error) {
+    checkSignal(signal)
+    throw error
+  } finally {
+    held.unsubscribe()
+  }
+  yield writer.end()
+}
+
+const abortableBy =
+  (signal: AbortSignal | undefined): Wait =>
+  (source) => {
+    checkSignal(signal)
+    const fail = (): never => {
+      throw signal!.reason
+    }
+    return firstValueFrom(
+      merge(source, signal ? fromEvent(signal, 'abort').pipe(map(fail)) : EMPTY),
+    )
+  }
+
+/** A database has its facts within it. Without waiting commits, the header says all that a restore needs. */
+const factsToCarry = (frozen: FrozenState): readonly unknown[] =>
+  frozen.machine === 'reducer' && frozen.facts.outbox?.parcels?.length
+    ? withParcelsApart(frozen.facts)
+    : []
+
+function reportLeftOut(
+  { settings }: BackupContext,
+  consumers: BackupHeader['consumers'],
+  { index, waitingAfter }: FrozenState,
+): void {
+  for (const [name, position] of consumers) {
+    if (position >= Math.min(index, waitingAfter)) continue
+    const message = `the backup lacks the entries ${position + 1} to ${waitingAfter}, which the consumer "${name}" has not handled: after a restore it cannot get them`
+    settings.notices.report('backup-lacks-commits', message)
+  }
+}
+
+/** Waits until the consumers have handled the commits in the state, so that a restore does not repeat them. */
+function consumersAfter(
+  { core, driver, settings }: BackupContext,
+  { index, waitingAfter }: FrozenState,
+): Observable<BackupHeader['consumers']> {
+  const positions = () => [...driver.facts().consumers.positions]
+  const waitFor = (last: Index, ms: number) =>
+    merge(
+      core.state$.pipe(
+        filter(() => positions().every(([, position]) => position >= last)),
+        endWith(undefined),
+      ),
+      timer(ms, settings.scheduler),
+    ).pipe(take(1))
+  return zip(
+    waitFor(index, CONSUMER_WAIT_MS.carried),
+    waitFor(Math.min(index, waitingAfter), CONSUMER_WAIT_MS.lacking),
+  ).pipe(
+    map(() => positions().map(([name, position]) => [name, Math.min(position, index)] as const)),
+  )
+}
+
+async function* bodiesOf(
+  frozen: FrozenState,
+  facts: readonly unknown[],
+  { store }: BackupOptions,
+): AsyncGenerator<Uint8Array> {
+  for (const piece of facts) yield* bodiesOfFacts(piece)
+  if (frozen.machine === 'durable') return void (yield* frozen.chunks)
+  if (!store) return void (yield* encoded(frozen.pieces))
+  const codec = msgpack()
+  for await (const piece of frozen.pieces) yield codec.encode(piece)
+}

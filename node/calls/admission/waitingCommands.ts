@@ -1,0 +1,97 @@
+import { first, Observable, Subject } from 'rxjs'
+import { Overloaded, Stopped } from '../../../lib/protocol/errors.ts'
+import { Fifo } from '../../../lib/protocol/support/fifo.ts'
+
+export interface WaitingLimits {
+  readonly maxOpenProposals: number
+  readonly maxUncommittedBytes: number
+}
+
+interface Place {
+  readonly bytes: number
+  readonly fail: (error: unknown) => void
+  /** Set when the check has ended, or the caller has cancelled. */
+  release: (() => void) | undefined
+}
+
+const nothing = (): void => undefined
+
+/** Commands whose checks run side by side. They go on in the order of the calls. */
+export class WaitingCommands {
+  readonly #drain$ = new Subject<void>()
+  /** Emits when none waits any more, after one was refused with `Overloaded`. */
+  readonly drain$: Observable<void> = this.#drain$
+  readonly #places = new Fifo<Place>()
+  #bytes = 0
+  #hasRefused = false
+  #isReleasing = false
+  #isStopped = false
+
+  constructor(private readonly limits: WaitingLimits) {}
+
+  get isEmpty(): boolean {
+    return this.#places.length === 0
+  }
+
+  /** Throws `Overloaded` from the moment that too much waits, until `drain$` emits. */
+  checkRoom(): void {
+    const { maxOpenProposals, maxUncommittedBytes } = this.limits
+    this.#hasRefused ||=
+      this.#places.length >= maxOpenProposals || this.#bytes > maxUncommittedBytes
+    if (this.#hasRefused)
+      throw new Overloaded('too many commands wait for their schema or version: try again later')
+  }
+
+  /** Emits or errors as `check$` does, but after all earlier commands. */
+  inTurn<C>(check$: Observable<C>, bytes: number): Observable<C> {
+    return new Observable((subscriber) => {
+      const fail = (error: unknown): void => subscriber.error(error)
+      if (this.#isStopped) return fail(new Stopped('none'))
+      const place: Place = { bytes, fail, release: undefined }
+      let isReleased = false
+      const settle = (release: () => void): void => {
+        if (isReleased) return
+        place.release = () => ((isReleased = true), release())
+        this.#releaseFirst()
+      }
+      this.#places.push(place)
+      this.#bytes += bytes
+      subscriber.add(() => settle(nothing))
+      return check$.subscribe({
+        next: (command) => settle(() => (subscriber.next(command), subscriber.complete())),
+        error: (error: unknown) => settle(() => fail(error)),
+      })
+    })
+  }
+
+  /** Call it while a command goes on. It then stays first, until `again` has run after the signal or its end. */
+  holdFirst(signal$: Observable<unknown>, again: () => void): void {
+    const place = this.#places.first!
+    place.release = undefined
+    const resume = (): void => {
+      place.release = again
+      this.#releaseFirst()
+    }
+    signal$.pipe(first()).subscribe({ next: resume, error: resume })
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    for (const { fail } of [...this.#places]) fail(new Stopped('none'))
+  }
+
+  #releaseFirst(): void {
+    if (this.#isReleasing) return
+    this.#isReleasing = true
+    // A place stays until its command has gone on, so that a call from an observer cannot pass those behind it.
+    for (let place = this.#places.first; place?.release; place = this.#places.first) {
+      const { release } = place
+      release()
+      if (place.release === release) this.#bytes -= this.#places.shift()!.bytes
+    }
+    this.#isReleasing = false
+    if (!this.#hasRefused || !this.isEmpty) return
+    this.#hasRefused = false
+    this.#drain$.next()
+  }
+}

@@ -1,0 +1,169 @@
+import {
+  catchError,
+  concat,
+  defer,
+  EMPTY,
+  filter,
+  from,
+  lastValueFrom,
+  retry,
+  switchMap,
+  take,
+  takeUntil,
+  takeWhile,
+  timeout,
+  TimeoutError,
+  timer,
+  ignoreElements,
+  type Observable,
+} from 'rxjs'
+import { messageOf, TransferFailed } from '../../lib/protocol/errors.ts'
+import { otherVoters, type State } from '../../lib/protocol/state.ts'
+import type { Millis } from '../../lib/protocol/types.ts'
+import type { ClosableStorage } from './closableStorage.ts'
+import type { Core } from './core.ts'
+import type { MachineDriver } from '../machines/driver.ts'
+import type { RaftNode, StopOptions } from '../../lib/types/node.ts'
+import type { Reporting } from '../notices/notices.ts'
+import { checkStopTimeout, POLL_MS, type Work } from './work.ts'
+import type { Bookmarks } from '../machines/replay/bookmarks.ts'
+
+/** The steps after the work get half of the timeout, and at most this. It is also the default timeout. */
+const CLOSE_MS = 5_000
+
+/** A leader whose work takes longer than this transfers the leadership meanwhile. */
+const HAND_OVER_MS = 250
+
+interface StopContext extends Reporting {
+  readonly core: Pick<
+    Core<never, never>,
+    'state' | 'isAwaited' | 'isStarted' | 'isStopped' | 'disconnect' | 'steps$'
+  >
+  readonly driver: Pick<MachineDriver<never, unknown>, 'released' | 'hasQueries'>
+  readonly storage: ClosableStorage
+  readonly bookmarks: Pick<Bookmarks, 'beforeStop'>
+  readonly work: Work
+  readonly admission: { readonly waiting: { readonly isEmpty: boolean } }
+}
+
+type Stopping = Pick<
+  RaftNode<never, never>,
+  'id' | 'scheduler' | 'transfer' | 'leader$' | 'snapshot'
+>
+
+/**
+ * Creates `node.stop`. From then on new commands and queries fail without effect, so that those under way can end. They
+ * pass while the stop waits for work, because nothing tells the calls of that work from others.
+ */
+export function createStop(node: () => Stopping, context: StopContext) {
+  let stopped: Promise<void> | undefined
+  let isStopping = false
+  return {
+    isRefusing: (): boolean => isStopping && !context.work.isAwaited,
+    stop: async ({ timeout = CLOSE_MS, snapshot = false }: StopOptions = {}): Promise<void> => {
+      checkStopTimeout(timeout)
+      // A task may call `stop()` while the first call begins it.
+      if (isStopping) return Promise.resolve().then(() => stopped)
+      isStopping = true
+      stopped = lastValueFrom(stop(node(), context, { timeout, snapshot }), {
+        defaultValue: undefined,
+      })
+      return stopped
+    },
+  }
+}
+
+function stop(
+  node: Stopping,
+  context: StopContext,
+  { timeout, snapshot }: Required<StopOptions>,
+): Observable<never> {
+  const { core, work } = context
+  const { scheduler } = node
+  const deadline = scheduler.now() + timeout
+  // The consumers of the whole cluster pause while a stopping node leads, so long work must not keep the leadership here.
+  const handOver$ = timer(HAND_OVER_MS, POLL_MS, scheduler).pipe(
+    filter(() => work.isAwaited && !work.hasCommitInHand && mayTransfer(core)),
+    take(1),
+    switchMap(() => node.transfer()),
+    ignoreElements(),
+    catchError(() => EMPTY),
+  )
+  return concat(
+    work.finish(timeout - Math.min(CLOSE_MS, timeout / 2)).pipe(takeUntil(handOver$)),
+    defer(() => {
+      work.close()
+      return close(node, context, { timeout: Math.max(1, deadline - scheduler.now()), snapshot })
+    }),
+  )
+}
+
+const mayTransfer = (core: StopContext['core']): boolean =>
+  core.isStarted &&
+  !core.isStopped &&
+  core.state.role.type === 'leader' &&
+  otherVoters(core.state).length > 0
+
+/** Each phase must end by its share of the time, so that one that hangs leaves time for the others. */
+function close(
+  node: Stopping,
+  { core, driver, storage, bookmarks, notices, admission }: StopContext,
+  options: Required<StopOptions>,
+): Observable<never> {
+  const { scheduler } = node
+  const begun = scheduler.now()
+  const left = (share: number): Millis =>
+    Math.max(1, begun + share * options.timeout - scheduler.now())
+  const phase = (task: string, share: number, work: () => Observable<unknown>): Observable<never> =>
+    defer(() => work().pipe(ignoreElements(), timeout({ first: left(share), scheduler }))).pipe(
+      catchError((error: unknown) => {
+        const reason = error instanceof TimeoutError ? 'the time was up' : messageOf(error)
+        notices.report('stop-cut-short', `the node stops, but could not ${task}: ${reason}`)
+        return EMPTY
+      }),
+    )
+  const { isStarted } = core
+  const isRunning = (): boolean => isStarted && !core.isStopped
+  const isBusy = (): boolean =>
+    isRunning() && (core.isAwaited || !admission.waiting.isEmpty || driver.hasQueries?.() === true)
+  const close$ = defer(() => {
+    const closeStorage$ = storage.detach()
+    core.disconnect()
+    // The directory comes last: the next process waits for it, and then needs the port and the database.
+    return concat(
+      phase('close its database', 0.9, () => (isStarted ? from(driver.released ?? EMPTY) : EMPTY)),
+      phase('close its storage', 1, () => closeStorage$),
+    )
+  })
+  return concat(
+    phase('finish its calls', 0.5, () => timer(0, POLL_MS, scheduler).pipe(takeWhile(isBusy))),
+    phase('transfer the leadership', 0.8, () =>
+      mayTransfer(core) ? transfer(node, core.state.config) : EMPTY,
+    ),
+    phase('take a snapshot', 0.8, () =>
+      isRunning() && (options.snapshot || core.state.snapshots.isLost) ? node.snapshot() : EMPTY,
+    ),
+    phase('note its state', 0.85, () => (isRunning() ? bookmarks.beforeStop(core.steps$) : EMPTY)),
+    close$,
+  )
+}
+
+/** Completes when another server leads: the transfer target may need this server's vote. */
+function transfer(
+  node: Pick<RaftNode<never, never>, 'id' | 'scheduler' | 'transfer' | 'leader$'>,
+  { electionTimeoutMax, grace = 0 }: State['config'],
+): Observable<unknown> {
+  // After any other refusal the others elect a leader, unless they stop too.
+  const whileBusy = (error: unknown): Observable<unknown> =>
+    error instanceof TransferFailed && error.reason === 'busy'
+      ? timer(POLL_MS, node.scheduler)
+      : EMPTY
+  const election$ = node.leader$.pipe(
+    takeWhile((leader) => leader === undefined || leader.id === node.id),
+    takeUntil(timer(electionTimeoutMax + grace, node.scheduler)),
+  )
+  return node.transfer().pipe(
+    retry({ delay: whileBusy }),
+    switchMap(() => election$),
+  )
+}

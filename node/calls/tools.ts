@@ -1,0 +1,51 @@
+import { take, takeUntil } from 'rxjs'
+import { isNote, readNote } from '../../lib/protocol/notes.ts'
+import type { Step } from '../../lib/protocol/turn.ts'
+import { memoryOf } from '../../lib/codec/memory.ts'
+import type { Described, Storage, Transport } from '../../lib/types/adapterTypes.ts'
+import type { Core } from './core.ts'
+import { emitEach } from '../../lib/support/emitEach.ts'
+import type { Datagram, NodeTools } from '../../lib/types/toolTypes.ts'
+import type { Work } from './work.ts'
+
+/** Creates `node.tools`. */
+export const createTools = (
+  core: Pick<Core<never, never>, 'request' | 'steps$' | 'ending$'>,
+  {
+    storage,
+    transport,
+  }: { readonly storage: Storage & Described; readonly transport: Transport & Described },
+  {
+    connected,
+    peer,
+    report,
+    restoredAt,
+    maxCommandBytes,
+  }: Pick<NodeTools, 'connected' | 'peer' | 'report' | 'restoredAt' | 'maxCommandBytes'>,
+  work: Pick<Work, 'finish' | 'viewEnd$'>,
+): NodeTools => ({
+  describe: () => ({ ...storage.describe?.(), ...transport.describe?.() }),
+  connected,
+  peer,
+  report,
+  restoredAt,
+  maxCommandBytes,
+  memoryOf: (bytes) => memoryOf(bytes, 0, bytes.length, 'value'),
+  steps$: core.steps$,
+  send: (to, bytes) => void core.request({ type: 'datagramWanted', to, bytes }),
+  received$: core.steps$.pipe(datagrams, takeUntil(core.ending$)),
+  ending$: core.ending$.pipe(take(1)),
+  finishWork: (timeout) => work.finish(timeout),
+  viewEnd$: work.viewEnd$,
+})
+
+const datagrams = emitEach<Step, Datagram>(({ events, state }, output) => {
+  for (const event of events) {
+    if (event.type !== 'received') continue
+    const { from, to, message, identity } = event.envelope
+    if (!isNote(message) || to !== state.config.id) continue
+    if (identity !== undefined && identity.id !== state.cluster.identity.id) continue
+    const note = readNote(message)
+    if (note?.type === 'datagram') output.next({ from, bytes: note.bytes })
+  }
+})

@@ -1,0 +1,228 @@
+import {
+  concat,
+  defer,
+  EMPTY,
+  finalize,
+  first,
+  from,
+  ignoreElements,
+  interval,
+  isObservable,
+  map,
+  merge,
+  Subject,
+  Subscription,
+  takeUntil,
+  takeWhile,
+  tap,
+  timer,
+  type Observable,
+  type SchedulerLike,
+} from 'rxjs'
+import { ConfigError, messageOf } from '../../lib/protocol/errors.ts'
+import type { Millis } from '../../lib/protocol/types.ts'
+import type { Reporting } from '../notices/notices.ts'
+import { assertOption, has } from '../../lib/options/values.ts'
+import { captureContext } from '../../lib/support/asyncContext.ts'
+import { MAX_TIMER_MS } from '../../lib/support/deadlines.ts'
+import type { StopTask } from '../../lib/types/node.ts'
+import { isServer, whenClosed } from './closingServer.ts'
+import type { Core } from './core.ts'
+
+/** How often a stopping node looks whether its handlers and calls have ended. */
+export const POLL_MS = 5
+
+/** Aborted tasks get this long to give back what they hold, and at most a tenth of the time. */
+const ABORT_MS = 1_000
+
+/** A live view gets this long during a stop, and at most half of the time: a request may wait for its next value. */
+const VIEW_MS = 1_000
+
+/** A task of a stop that has not ended. */
+interface BegunTask {
+  readonly controller: AbortController
+  /** What it has returned. Workers and locks return an Observable. */
+  kind: 'observable' | 'promise' | 'server'
+}
+
+/** Lets a stop wait for the commits that consumers have in hand. */
+export interface Handlers {
+  /** No handler begins any more. */
+  readonly isStopping: boolean
+  /** The consumers whose handler runs. */
+  readonly running: Set<string>
+  /** The consumers whose position is on its way into the log. */
+  readonly storing: Set<string>
+  /** Emits when a live view that subscribes now may be all that a stop waits for. */
+  readonly viewEnd$: Observable<unknown>
+  /** Runs a task when a stop begins. */
+  add(task: StopTask): Subscription
+}
+
+export function checkStopTimeout(timeout: Millis): void {
+  if (timeout > 0 && timeout <= MAX_TIMER_MS) return
+  throw new ConfigError('timeout', timeout, `more than 0 and at most ${MAX_TIMER_MS} ms`)
+}
+
+/** What runs on this node, and may finish before it stops: the handlers of consumers, and the tasks of `onStop`. */
+export class Work implements Handlers {
+  readonly running = new Set<string>()
+  readonly storing = new Set<string>()
+  #phase: 'working' | 'finishing' | 'over' = 'working'
+  readonly #registered = new Map<Subscription, () => void>()
+  readonly #begun = new Map<Subscription, BegunTask>()
+  readonly #taskEnded$ = new Subject<void>()
+  /** Emits again and again while a stop waits only for servers and promises. */
+  readonly #stalled$ = new Subject<{ readonly onlyServers: boolean }>()
+  #viewMs: Millis = VIEW_MS
+  #isAborted = false
+  #handOverBy: Millis = -Infinity
+
+  constructor(
+    private readonly core: Pick<Core<never, never>, 'isStarted' | 'isStopped' | 'ending$'>,
+    private readonly notices: Reporting['notices'],
+    private readonly scheduler: SchedulerLike,
+  ) {
+    core.ending$.subscribe(() => this.#abort())
+  }
+
+  get isStopping(): boolean {
+    return this.#phase !== 'working'
+  }
+
+  /** Whether a stop waits for work. */
+  get isAwaited(): boolean {
+    return this.#phase === 'finishing' && this.#begun.size + this.running.size > 0
+  }
+
+  /** Whether a new leader would repeat a commit of a consumer. */
+  get hasCommitInHand(): boolean {
+    return this.running.size + this.storing.size > 0
+  }
+
+  /**
+   * A server closes only when its responses end, and a stream of server-sent events only when its view does. A promise
+   * may be a closing server too, or wait for a view that it has subscribed to during the stop.
+   */
+  readonly viewEnd$ = defer(() => {
+    const lateAt = this.isStopping ? this.scheduler.now() : undefined
+    return this.#stalled$.pipe(
+      first(
+        ({ onlyServers }) =>
+          lateAt === undefined || (onlyServers && this.scheduler.now() >= lateAt + this.#viewMs),
+      ),
+    )
+  })
+
+  add(task: StopTask): Subscription {
+    assertOption('the task of onStop', task, typeof task === 'function', 'a function')
+    const registration = new Subscription(() => {
+      this.#registered.delete(registration)
+      if (this.#begun.delete(registration)) this.#taskEnded$.next()
+    })
+    if (this.isStopping) this.#begin(registration, task)
+    else {
+      const inContext = captureContext()
+      this.#registered.set(registration, () =>
+        inContext(() => this.#begin(registration, task), undefined),
+      )
+    }
+    return registration
+  }
+
+  /** Begins the tasks, and completes when no work is left or the time is up. Without work, that is at once. */
+  finish(timeout: Millis): Observable<never> {
+    checkStopTimeout(timeout)
+    const { core, scheduler } = this
+    return defer(() => {
+      if (!this.isStopping) this.#beginAll(timeout)
+      if (!this.isAwaited || !core.isStarted || core.isStopped) return EMPTY
+      const abort$ = timer(timeout - Math.min(ABORT_MS, timeout / 10), scheduler).pipe(
+        tap(() => this.#onLateTasks()),
+      )
+      const deadline$ = timer(timeout, scheduler).pipe(tap(() => this.#onDeadline()))
+      const views$ = timer(this.#viewMs, POLL_MS, scheduler).pipe(tap(() => this.#endViews()))
+      return merge(this.#taskEnded$, timer(0, POLL_MS, scheduler), abort$, deadline$, views$).pipe(
+        map(() => this.isAwaited),
+        takeWhile(Boolean),
+        ignoreElements(),
+        takeUntil(core.ending$),
+      )
+    })
+  }
+
+  /** From now on nothing is awaited, and a new task gets a signal that is aborted. */
+  close(): void {
+    this.#phase = 'over'
+    this.#abort()
+  }
+
+  /** Delays a call that may end the leadership of a finishing node until its consumers are done, for half of its time. */
+  afterHandlers<T>(call$: Observable<T>): Observable<T> {
+    const mustWait = (): boolean => this.hasCommitInHand && this.scheduler.now() < this.#handOverBy
+    return defer(() =>
+      mustWait()
+        ? concat(
+            interval(POLL_MS, this.scheduler).pipe(takeWhile(mustWait), ignoreElements()),
+            call$,
+          )
+        : call$,
+    )
+  }
+
+  #beginAll(timeout: Millis): void {
+    this.#phase = 'finishing'
+    this.#handOverBy = this.scheduler.now() + timeout / 2
+    this.#viewMs = Math.min(VIEW_MS, timeout / 2)
+    for (const begin of this.#registered.values()) begin()
+  }
+
+  #begin(registration: Subscription, task: StopTask): void {
+    const controller = new AbortController()
+    if (this.#isAborted) controller.abort()
+    const begun: BegunTask = { controller, kind: 'observable' }
+    this.#begun.set(registration, begun)
+    registration.add(
+      defer(() => endOf(task(controller.signal), begun, this.scheduler))
+        .pipe(finalize(() => registration.unsubscribe()))
+        .subscribe({
+          error: (error: unknown) => this.#report('a task of onStop', messageOf(error)),
+        }),
+    )
+  }
+
+  #endViews(): void {
+    const kinds = new Set([...this.#begun.values()].map(({ kind }) => kind))
+    if (kinds.size === 0 || kinds.has('observable') || this.running.size > 0) return
+    this.#stalled$.next({ onlyServers: !kinds.has('promise') })
+  }
+
+  #onLateTasks(): void {
+    const { size } = this.#begun
+    if (size > 0 && !this.#isAborted)
+      this.#report(`the work of ${size} of its workers, locks and tasks`, 'the time was up')
+    this.#abort()
+  }
+
+  #onDeadline(): void {
+    for (const name of this.running)
+      this.#report(`the commit of the consumer "${name}"`, 'the time was up')
+    this.close()
+  }
+
+  #abort(): void {
+    this.#isAborted = true
+    for (const { controller } of [...this.#begun.values()]) controller.abort()
+  }
+
+  #report(what: string, reason: string): void {
+    this.notices.report('stop-cut-short', `the node stops, but could not finish ${what}: ${reason}`)
+  }
+}
+
+function endOf(result: unknown, begun: BegunTask, scheduler: SchedulerLike): Observable<unknown> {
+  if (isObservable(result)) return result
+  begun.kind = has(result, 'then') ? 'promise' : 'server'
+  if (begun.kind === 'promise') return from(result as PromiseLike<unknown>)
+  return isServer(result) ? whenClosed(result, scheduler) : EMPTY
+}

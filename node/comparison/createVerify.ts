@@ -1,0 +1,91 @@
+import { defer, filter, map, merge, subscribeOn, take } from 'rxjs'
+import { fullMembers } from '../../lib/protocol/members.ts'
+import { UNHASHED, type StateHash } from '../../lib/protocol/state/comparison.ts'
+import { NoState, Timeout } from '../../lib/protocol/errors.ts'
+import { isStateless } from '../../lib/protocol/witnesses.ts'
+import { leaderOf, peerOf, type State } from '../../lib/protocol/state.ts'
+import type { Index, Millis, NodeId } from '../../lib/protocol/types.ts'
+import type { RaftNode } from '../../lib/types/node.ts'
+import type { EngineSettings } from '../../lib/options/settings.ts'
+import { deadline, polling, type CallContext } from './calls.ts'
+import type { Verification } from '../../lib/types/comparison.ts'
+
+const DEFAULT_TIMEOUT_MS = 30_000
+
+/** A barrier, and the hashes at it. All calls that were made before its request share it. */
+interface Run {
+  request?: { readonly ticket: number; readonly at: Millis }
+  /** Servers keep only their latest hashes, and a call may wait long for the last server. */
+  readonly hashes: Map<NodeId, StateHash>
+}
+
+/** Creates `node.verify`. */
+export function createVerify(
+  node: CallContext,
+  { scheduler, random }: EngineSettings,
+): RaftNode<never, never>['verify'] {
+  let requested: Run | undefined
+  let waiting: Run | undefined
+  const ownHash = (run: Run) => hashIn(run, node.state, node.state.config.id)
+  // A run outlasts its callers, or calls with short timeouts would pile up barriers.
+  const isBusy = (run: Run): boolean =>
+    ownHash(run) === undefined && scheduler.now() - run.request!.at < DEFAULT_TIMEOUT_MS
+  const ticketFor = (run: Run): number | undefined => {
+    if (run.request === undefined) {
+      if (requested !== undefined && isBusy(requested)) return requested.request!.ticket
+      // The index keeps tickets apart in tests, whose random numbers may be constant.
+      const ticket = 1 + (Math.floor(random() * 2 ** 48 + node.state.commitIndex) % 2 ** 48)
+      run.request = { ticket, at: scheduler.now() }
+      requested = run
+      waiting = undefined
+    }
+    return ownHash(run) === undefined ? run.request.ticket : undefined
+  }
+  return ({ timeout = DEFAULT_TIMEOUT_MS } = {}) =>
+    defer(() => {
+      if (isStateless(node.state)) throw new NoState(leaderOf(node.state))
+      const run = (waiting ??= { hashes: new Map() })
+      const hashOf = (id: NodeId) => hashIn(run, node.state, id)
+      const complete$ = polling(node, scheduler, () => ticketFor(run)).pipe(
+        // Lets the other calls of this turn join.
+        subscribeOn(scheduler),
+        filter(({ members }) => {
+          const lacking = fullMembers(members).filter((id) => hashOf(id) === undefined)
+          return ownHash(run) !== undefined && lacking.length === 0
+        }),
+      )
+      return merge(deadline(timeout, scheduler), complete$).pipe(
+        take(1),
+        map(() => {
+          const index = ownHash(run)?.index
+          if (index === undefined) throw new Timeout(timeout, 'none')
+          return summarize(index, fullMembers(node.state.members), hashOf)
+        }),
+      )
+    })
+}
+
+/** Returns the hash of a server, and keeps it in the run. */
+function hashIn(run: Run, state: State, id: NodeId): StateHash | undefined {
+  const { hashes } = id === state.config.id ? state.comparison : peerOf(state, id)
+  const found = run.hashes.get(id) ?? hashes.find(({ ticket }) => ticket === run.request?.ticket)
+  if (found !== undefined) run.hashes.set(id, found)
+  return found
+}
+
+function summarize(
+  index: Index,
+  ids: readonly NodeId[],
+  hashOf: (id: NodeId) => StateHash | undefined,
+): Verification {
+  const byValue = new Map<string, readonly NodeId[]>()
+  for (const id of ids) {
+    const hash = hashOf(id)
+    const value = hash?.index === index ? hash.value : UNHASHED
+    byValue.set(value, [...(byValue.get(value) ?? []), id])
+  }
+  const missing = byValue.get(UNHASHED) ?? []
+  byValue.delete(UNHASHED)
+  const groups = [...byValue.values()].sort((a, b) => b.length - a.length)
+  return { index, isEqual: groups.length === 1 && missing.length === 0, groups, missing }
+}

@@ -1,0 +1,136 @@
+import type { Call, MachineTypes, Typed } from '../../lib/types/calls.ts'
+import type { ApplyContext, Clock, Machine } from '../../lib/types/machine.ts'
+import type { StandardSchema } from '../../lib/types/schema.ts'
+
+/**
+ * Any value. The literal types in it make TypeScript infer `'booked'` and `true` in place of `string` and `boolean`.
+ * Handlers return a type parameter that extends it, so that a generic call such as `db.get()` keeps its default.
+ */
+export type AnyResult =
+  | ''
+  | boolean
+  | { readonly [key: string]: AnyResult }
+  | NonNullable<unknown>
+  | null
+  | undefined
+  | void
+
+/** The context of a handler. With `clock: true` it has `now` and `random`. */
+export type ContextWith<HasClock> = [HasClock] extends [true] ? ApplyContext & Clock : ApplyContext
+
+/** A command that is only a function. Its own `apply` hides that of all functions from the inference of the long form. */
+interface ShortForm<S, X, Returns, Command> {
+  (state: S, command: Command, context: X): Returns
+  readonly apply: unknown
+}
+
+/** A command with conditions. */
+interface LongForm<S, X, Returns, Schema> {
+  /** The version that brings this command. Until it is in force, all servers refuse the command. Default: 0. */
+  readonly since?: number
+  /** Checks the fields before the command enters the log. The log and `apply` get its output. Default: none. */
+  readonly schema?: Schema & StandardSchema<unknown, object>
+  readonly apply: (state: S, command: OutputOf<Schema>, context: X) => Returns
+  /** Keeps functions out, which have an `apply` too. */
+  readonly call?: never
+}
+
+type OutputOf<Schema> = Schema extends StandardSchema<unknown, infer Output> ? Output : never
+
+/** Gives each handler its parameters. TypeScript infers `Schemas` first, and so types a command by its schema. */
+export type CommandHandlers<S, X, Returns, Schemas, Earlier extends Call = never> = {
+  readonly [K in keyof Schemas]:
+    | ShortForm<S, X, Returns, Extract<Earlier['logged'], { readonly type: K }>>
+    | LongForm<S, X, Returns, Schemas[K]>
+}
+
+/** The schemas that the commands `H` have. With them, `CommandHandlers` checks what TypeScript has inferred. */
+export type SchemasIn<H> = {
+  readonly [K in keyof H]: H[K] extends { readonly schema: infer Schema } ? Schema : unknown
+}
+
+/** The commands of a reducer. */
+export type ReducerHandlers<
+  S,
+  HasClock,
+  R,
+  Schemas,
+  Earlier extends Call = never,
+> = CommandHandlers<S, ContextWith<HasClock>, readonly [S, R], Schemas, Earlier>
+
+export type QueryHandlers<S, Returns> = Readonly<
+  Record<string, (state: S, query: never) => Returns>
+>
+
+type AnyFunction = (...values: never) => unknown
+type FunctionOf<Handler> = Handler extends AnyFunction ? Handler : Handler['apply' & keyof Handler]
+type ReturnOf<Handler> = FunctionOf<Handler> extends (...values: never) => infer R ? R : never
+
+/** A handler that ignores its command has no fields. */
+type FieldsOf<F> = F extends (state: never, fields: infer Fields, context: never) => unknown
+  ? [Fields] extends [never]
+    ? unknown
+    : Fields
+  : never
+
+type Flat<T> = { [K in keyof T]: T[K] } & NonNullable<unknown>
+type Tagged<K, Fields> = Flat<{ type: K } & Fields>
+
+/** The call of the handler with the name `K`. */
+type CallOf<K, Handler, Result> = Handler extends {
+  readonly schema: StandardSchema<infer Input, infer Output>
+}
+  ? Call<Tagged<K, Input>, Result, Tagged<K, Output>>
+  : Call<Tagged<K, FieldsOf<FunctionOf<Handler>>>, Result>
+
+type Second<Pair> = Pair extends readonly [unknown, infer Result] ? Result : never
+
+/** The union of the values. It has no alias, so that editors and declarations show calls in place of handlers. */
+type UnionOf<T> = T[keyof T] extends infer Union extends Call ? Union : never
+
+/** The calls of handlers that return `[state, result]`. */
+export type ReducerCalls<H> = UnionOf<{
+  [K in keyof H & string]: CallOf<K, H[K], Second<ReturnOf<H[K]>>>
+}>
+
+/** The calls of handlers that return their result alone. */
+export type Calls<H> = UnionOf<{ [K in keyof H & string]: CallOf<K, H[K], ReturnOf<H[K]>> }>
+
+export type NameOf<C extends Call> = C extends Named<infer K extends string> ? K : never
+
+/** A call keeps its fields over an upgrade. Its result comes from the version that is in force. */
+export type Merged<Earlier extends Call, Later extends Call> = UnionOf<{
+  kept: Kept<Earlier, Later>
+  added: Exclude<Later, Named<NameOf<Earlier>>>
+}>
+
+type Kept<Earlier extends Call, Later extends Call> = Earlier extends unknown
+  ? Call<
+      Earlier['input'],
+      Earlier['result'] | Extract<Later, Named<NameOf<Earlier>>>['result'],
+      Earlier['logged']
+    >
+  : never
+
+interface Named<K> {
+  readonly logged: { readonly type: K }
+}
+
+/** What `defineMachine` returns: an ordinary machine with the types of its calls. `Latest` is the state of its last version. */
+export interface DefinedMachine<S, C extends Call, Q extends Call, Latest = S>
+  extends
+    Machine<S, C['logged'], C['result'], Q['input'], Q['result']>,
+    Typed<MachineTypes<S, C, Q>> {
+  query(state: S, query: Q['input']): Q['result']
+  /** Carries `Latest` to `defineUpgrade`. The property has no value. */
+  readonly '~latest'?: Latest
+}
+
+/** What both `defineMachine` and `defineUpgrade` take. */
+export interface StateOptions<S, HasClock> extends Pick<
+  Machine<S, never, never>,
+  'fingerprint' | 'snapshot' | 'restore'
+> {
+  /** Gives the context `now` and `random`: see `Machine.clock`. Default: `false`. */
+  readonly clock?: HasClock
+}

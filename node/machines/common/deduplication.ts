@@ -1,0 +1,63 @@
+import { mapPayloads, type Batch } from '../../../lib/protocol/batch.ts'
+import { SESSION_HEADER_BYTES, RequestReader } from '../../../lib/protocol/requests/sessions.ts'
+import type { AppliedBatch } from '../../../lib/protocol/events.ts'
+import type { Index, Term } from '../../../lib/protocol/types.ts'
+import type { Applied } from '../../../lib/types/node.ts'
+import type { CommandResult, Sessions } from './sessions.ts'
+import type { SkippedEntries } from './skippedEntries.ts'
+
+/** An applied batch of requests. `results` has only the requests that were applied here for the first time. */
+export interface AppliedRequests<C, R> extends AppliedBatch {
+  readonly results: readonly Applied<C, R>[]
+  /**
+   * The result of each entry, from this or an earlier entry with the same request id. `undefined` if it is forgotten.
+   */
+  readonly entryResults: readonly (CommandResult | undefined)[]
+}
+
+export function upgradeFailureIn(applied: AppliedBatch): { readonly error: unknown } | undefined {
+  if (applied.batch.kind !== 'noop') return undefined
+  const result = (applied as Partial<AppliedRequests<never, never>>).entryResults?.[0]
+  return result?.ok === false ? result : undefined
+}
+
+/** Applies the command in `bytes` from `start` to `end`. */
+export type Apply<C, R> = (
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  index: Index,
+  term: Term,
+) => Applied<C, R>
+
+/** Applies the requests that were not applied before (§8). */
+export function applyRequests<C, R>(
+  { sessions, skipped }: { readonly sessions: Sessions; readonly skipped: SkippedEntries },
+  batch: Batch,
+  apply: Apply<C, R>,
+): AppliedRequests<C, R> {
+  const { term } = batch
+  const reader = new RequestReader()
+  const results: Applied<C, R>[] = []
+  const entryResults = mapPayloads(batch, (bytes, start, end, index): CommandResult | undefined => {
+    const request = reader.read(bytes, start, end)
+    if (request !== undefined && !('session' in request)) {
+      const session = { index, term }
+      sessions.open(session, request)
+      return { index, term, ok: true, result: session }
+    }
+    const known = request ? sessions.lookup(request, index) : 'expired'
+    if (request === undefined || known !== 'first') {
+      skipped.add(index)
+      return typeof known === 'string' ? undefined : known
+    }
+    const outcome = apply(bytes, start + SESSION_HEADER_BYTES, end, index, term)
+    results.push(outcome)
+    const result: CommandResult = outcome.ok
+      ? { index, term, ok: true, result: outcome.result }
+      : { index, term, ok: false, error: outcome.error }
+    sessions.storeResult(request, result)
+    return result
+  })
+  return { batch, results, entryResults }
+}

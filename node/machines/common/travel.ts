@@ -1,0 +1,89 @@
+import { allows } from '../../../lib/protocol/levels.ts'
+import type { Index, SnapshotOrigin } from '../../../lib/protocol/types.ts'
+import type { Facts } from './facts.ts'
+import type { Parcel } from './outbox.ts'
+import { SessionReader } from './sessions.ts'
+import { WAYS, type FactsRow, type SavedFacts, type Transaction } from './ways.ts'
+
+// Takes all facts along one way. Nothing else saves or loads a fact, so no way can leave one out.
+
+const NAMES = /* @__PURE__ */ Object.keys(WAYS) as readonly (keyof Facts)[]
+
+const eachFact = (make: <Name extends keyof Facts>(name: Name) => Facts[Name]): Facts =>
+  Object.fromEntries(NAMES.map((name) => [name, make(name)])) as unknown as Facts
+
+export const saveFacts = (facts: Facts): SavedFacts =>
+  NAMES.reduce((saved, name) => ({ ...saved, ...WAYS[name].save(facts) }), {})
+
+export const loadFacts = (saved: SavedFacts, index: Index): Facts =>
+  eachFact((name) => WAYS[name].load(saved, index))
+
+/** The facts with which a restored cluster begins, after entry `index`. */
+export const restoreFacts = (facts: Facts, origin: SnapshotOrigin, index: Index): Facts =>
+  eachFact((name) => WAYS[name].restore(facts[name], origin, index))
+
+export const rowOf = (facts: Facts, transaction: Transaction): FactsRow =>
+  NAMES.reduce((all, name) => {
+    const { row } = WAYS[name]
+    return typeof row === 'string' ? all : Object.assign(all, row.write(facts, transaction))
+  }, {})
+
+export const replayRow = (facts: Facts, row: FactsRow, span: Omit<Transaction, 'failed'>): Facts =>
+  eachFact((name) => {
+    const way = WAYS[name].row
+    return typeof way === 'string' ? facts[name] : way.replay(facts[name], row, span)
+  })
+
+/** Whether a fact has changed that no row carries. */
+export const needsCheckpoint = (facts: Facts, saved: Facts): boolean =>
+  NAMES.some((name) => WAYS[name].row === 'checkpoint' && facts[name] !== saved[name])
+
+/** Returns the present facts as the first pieces of a snapshot. */
+export function piecesOf(facts: Facts, extra: object = {}): Iterable<unknown> {
+  const first = withParcelsApart({ ...saveFacts(facts), ...extra })
+  const sessions = facts.sessions.pieces()
+  return (function* () {
+    yield* first
+    yield* sessions
+  })()
+}
+
+/** A piece is encoded and decoded at once, which takes several times its size. */
+export function withParcelsApart(saved: SavedFacts): readonly unknown[] {
+  if (!saved.outbox || !allows(WAYS.seal.load(saved, 0), 'parcelsAsPieces')) return [saved]
+  const { parcels = [], ...outbox } = saved.outbox
+  if (parcels.length <= 1) return [saved]
+  return [{ ...saved, outbox: { ...outbox, following: parcels.length } }, ...parcels]
+}
+
+export const withParcels = (saved: SavedFacts, parcels: readonly Parcel[]): SavedFacts =>
+  saved.outbox?.following ? { ...saved, outbox: { ...saved.outbox, parcels } } : saved
+
+/** Reads what `piecesOf` has written. */
+export class FactsReader<Extra = unknown> {
+  readonly #sessions = new SessionReader()
+  readonly #parcels: Parcel[] = []
+  first: (SavedFacts & Partial<Extra>) | undefined
+
+  /** Whether all pieces were added. */
+  get isDone(): boolean {
+    return this.#sessions.isDone
+  }
+
+  get version(): number {
+    return WAYS.version.load(this.first ?? {}, 0)
+  }
+
+  add(piece: unknown): void {
+    if (this.first === undefined) this.first = piece as SavedFacts & Partial<Extra>
+    else if (this.#parcels.length < (this.first.outbox?.following ?? 0))
+      this.#parcels.push(piece as Parcel)
+    else this.#sessions.add(piece)
+  }
+
+  /** `index` is the last entry that the pieces cover. */
+  facts(index: Index, extra: SavedFacts = {}): Facts {
+    const saved = withParcels({ ...this.first, ...extra }, this.#parcels)
+    return { ...loadFacts(saved, index), sessions: this.#sessions.sessions }
+  }
+}

@@ -1,0 +1,108 @@
+import { mapPayloads, type Batch } from '../../../lib/protocol/batch.ts'
+import type { AppliedBatch } from '../../../lib/protocol/events.ts'
+import type { Stamp } from '../../../lib/protocol/entries/stamps.ts'
+import type { Codec } from '../../../lib/codec.ts'
+import type { DurableEntry, DurableResult } from '../../../lib/types/durableMachine.ts'
+import { undecodable } from '../commandsIn.ts'
+import { appliedWithoutCommand } from '../common/consumerPositions.ts'
+import { applyRequests, type AppliedRequests, type Apply } from '../common/deduplication.ts'
+import type { Veto } from '../common/failEntries.ts'
+import type { Journal } from './journal.ts'
+
+const NO_BYTES = new Uint8Array()
+
+/** A result that is filled in later. */
+interface Placeholder {
+  ok: boolean
+  result?: unknown
+  error?: unknown
+  nested?: unknown
+}
+
+/**
+ * The commands of one call of a machine's `apply`. The sessions get a placeholder for each result, so that a request
+ * that comes twice in one call is applied once.
+ */
+export class PendingCommands<C> {
+  readonly entries: DurableEntry<C>[] = []
+  readonly #placeholders: Placeholder[] = []
+  readonly #batches: AppliedBatch[] = []
+  readonly #stamps: (Stamp | undefined)[] = []
+  /** Where the log has each of `entries`. */
+  readonly #sources: (readonly [bytes: Uint8Array, start: number, end: number])[] = []
+  /** Binary values are views, so commands come from a copy of their batch: `apply` must not reach the log. */
+  #copy = NO_BYTES
+  #stamp: Stamp | undefined
+
+  constructor(
+    private readonly journal: Journal,
+    private readonly decode: Required<Codec<C>>['decodeWithin'],
+    private readonly veto: Veto | undefined,
+  ) {}
+
+  readonly decodeAgain = (i: number): C => {
+    const [bytes, start, end] = this.#sources[i]!
+    return this.decode(new Uint8Array(bytes.subarray(start, end)), 0, end - start)
+  }
+
+  /** Adds commands, or a stamp or a mark between them. */
+  add(batch: Batch, stamp: Stamp | undefined): void {
+    this.#stamps.push(stamp)
+    if (batch.kind === 'noop') return void this.#batches.push(appliedWithoutCommand(batch))
+    this.#stamp = stamp
+    this.#copy = new Uint8Array(batch.bytes)
+    if (batch.kind === 'request') {
+      this.#batches.push(applyRequests(this.journal.facts, batch, this.#addOne))
+      return
+    }
+    const results = mapPayloads(batch, (bytes, start, end, index) =>
+      this.#addOne(bytes, start, end, index, batch.term),
+    )
+    this.#batches.push({ batch, results })
+  }
+
+  readonly #addOne: Apply<C, unknown> = (bytes, start, end, index, term) => {
+    let command: C
+    try {
+      command = this.decode(this.#copy, start, end)
+    } catch (cause) {
+      return { ...undecodable<C>(bytes.subarray(start, end), index, term, cause), ok: false }
+    }
+    const error = this.veto?.(index)
+    if (error !== undefined) return { index, term, command, ok: false, error }
+    const stamp = this.#stamp
+    const placeholder = { index, term, command, ok: true as const, result: undefined }
+    this.entries.push(stamp ? { index, term, command, stamp } : { index, term, command })
+    this.#sources.push([bytes, start, end])
+    this.#placeholders.push(placeholder)
+    return placeholder
+  }
+
+  /** Fills in one result for each of `entries`, and adds the batches to the journal. */
+  finish(results: readonly DurableResult<unknown>[]): readonly AppliedBatch[] {
+    this.#placeholders.forEach((placeholder, i) => {
+      const result = results[i]!
+      fill(placeholder, result)
+      if (result.ok && result.nested) placeholder.nested = result.nested
+    })
+    for (const applied of this.#batches) {
+      if (applied.batch.kind !== 'request') continue
+      const requests = applied as AppliedRequests<C, unknown>
+      const { entryResults, batch } = requests
+      for (const result of requests.results) fill(entryResults[result.index - batch.index]!, result)
+      this.journal.add(requests)
+    }
+    this.#batches.forEach((applied, i) => this.journal.record(applied, this.#stamps[i]))
+    return this.#batches
+  }
+}
+
+function fill(placeholder: Placeholder, result: DurableResult<unknown>): void {
+  if (result.ok) {
+    placeholder.result = result.result
+    return
+  }
+  delete placeholder.result
+  placeholder.ok = false
+  placeholder.error = result.error
+}

@@ -1,0 +1,55 @@
+import { LENGTH_BYTES, pack, type Batch } from '../../../lib/protocol/batch.ts'
+import { readU32, readU64, writeU64 } from '../../../lib/protocol/support/integers.ts'
+import { SESSION_HEADER_BYTES } from '../../../lib/protocol/requests/sessions.ts'
+import type { Index, Term } from '../../../lib/protocol/types.ts'
+
+/** The headers of `count` entries that differ only in a sequence number that counts up. */
+export type RequestIdRange = [
+  session: number,
+  term: number,
+  sequence: number,
+  lowest: number,
+  count: number,
+]
+
+/** The headers of a `request` batch. The commands of a client come many at a time, so there are few ranges. */
+export function rangesOf({ bytes }: Batch): RequestIdRange[] {
+  const ranges: RequestIdRange[] = []
+  let last: RequestIdRange | undefined
+  for (let end = 0; end < bytes.length;) {
+    const start = end + LENGTH_BYTES
+    end = start + readU32(bytes, end)
+    if (end - start < SESSION_HEADER_BYTES) {
+      // No session has term 0, so this request is skipped, like the entry without a header.
+      ranges.push((last = [1, 0, 0, 0, 1]))
+      continue
+    }
+    const session = readU64(bytes, start)
+    const term = readU64(bytes, start + 8)
+    const sequence = readU64(bytes, start + 16)
+    const lowest = readU64(bytes, start + 24)
+    if (
+      last?.[0] === session &&
+      last[1] === term &&
+      last[2] + last[4] === sequence &&
+      last[3] === lowest
+    )
+      last[4]++
+    else ranges.push((last = [session, term, sequence, lowest, 1]))
+  }
+  return ranges
+}
+
+/** A `request` batch with these headers, and without commands. */
+export function batchOf(index: Index, term: Term, ranges: readonly RequestIdRange[]): Batch {
+  const headers = ranges.flatMap(([session, sessionTerm, sequence, lowest, count]) =>
+    Array.from({ length: count }, (_, i) => header([session, sessionTerm, sequence + i, lowest])),
+  )
+  return { index, term, kind: 'request', count: headers.length, bytes: pack(headers) }
+}
+
+function header(fields: readonly number[]): Uint8Array {
+  const bytes = new Uint8Array(SESSION_HEADER_BYTES)
+  fields.forEach((field, i) => writeU64(bytes, 8 * i, field))
+  return bytes
+}

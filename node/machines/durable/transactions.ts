@@ -1,0 +1,224 @@
+import { lastIndexOf, type Batch } from '../../../lib/protocol/batch.ts'
+import { MachineFailed } from '../../../lib/protocol/errors.ts'
+import type { AppliedBatch } from '../../../lib/protocol/events.ts'
+import { isStamp } from '../../../lib/protocol/entries/stamps.ts'
+import { markIn } from '../../../lib/protocol/entries/marks.ts'
+import type { Index, Millis, Position } from '../../../lib/protocol/types.ts'
+import { versionIn } from '../../../lib/protocol/entries/upgrades.ts'
+import { rangeDecoder, type Codec } from '../../../lib/codec.ts'
+import type { DurableMachine, DurableResult } from '../../../lib/types/durableMachine.ts'
+import { appliedWithoutCommand } from '../common/consumerPositions.ts'
+import { addFingerprint, type Facts } from '../common/facts.ts'
+import { advanceClock } from '../common/logClock.ts'
+import { vetoOf, type Veto } from '../common/failEntries.ts'
+import { fingerprintIndexAfter, toFingerprint } from '../common/fingerprints.ts'
+import { failedUpgrade } from '../common/versions.ts'
+import type { Reporting } from '../../notices/notices.ts'
+import type { EngineSettings } from '../../../lib/options/settings.ts'
+import type { Backlog } from './backlog.ts'
+import type { Journal } from './journal.ts'
+import { PendingCommands } from './pendingCommands.ts'
+import { callMachine, isPromise, type Task } from './tasks.ts'
+import { applyUpgrade } from './upgrades.ts'
+import type { ReplayCheck } from './replayCheck.ts'
+
+/** Applying pauses after this time, unless the event loop is busy. */
+const MAX_MS = 6
+/** A transaction ends after this many bytes. */
+const MAX_BYTES = 1024 * 1024
+
+/**
+ * Entries in one call of `apply`, and the time that it should take. Synchronous calls are short, because cheap commands
+ * can be followed by costly ones. Asynchronous calls are long, because each has a round trip.
+ */
+const SYNCHRONOUS = { min: 1, max: 128, ms: 3 }
+const ASYNCHRONOUS = { min: 16, max: 4096, ms: 50 }
+
+interface OpenTransaction {
+  readonly first: Index
+  last: Position
+  bytes: number
+  /** The last result of the machine's `changes`, and the entry after which it was taken. */
+  hashed?: readonly [index: Index, hash: number | undefined]
+}
+
+/** Applies committed entries to a durable machine, in transactions that fit their time and bytes. */
+export class Transactions<C> {
+  readonly #decode: Required<Codec<C>>['decodeWithin']
+  readonly #veto: Veto | undefined
+  #entriesPerCall = 4
+  #open: OpenTransaction | undefined
+  /** When applying last paused with entries left. */
+  #pausedAt: Millis | undefined
+
+  constructor(
+    private readonly machine: DurableMachine<C, unknown, never, unknown>,
+    private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
+    private readonly backlog: Backlog,
+    private readonly replay: Pick<ReplayCheck, 'check'>,
+  ) {
+    this.#decode = rangeDecoder(settings.codec)
+    this.#veto = vetoOf(settings)
+  }
+
+  /** Whether applied entries wait for `commit`. */
+  get isOpen(): boolean {
+    return this.#open !== undefined
+  }
+
+  /** Applies the first entries of the backlog, and returns their results. Commits them, unless the machine lets that wait. */
+  *run(journal: Journal): Task<AppliedBatch[]> {
+    const { machine, backlog, settings } = this
+    const first = backlog.first!.index
+    const interval = machine.fingerprint === undefined ? Infinity : settings.fingerprintEntries
+    const fingerprintAt = fingerprintIndexAfter(first - 1, interval)
+    const areCommands = hasCommands(backlog.first)
+    if (!areCommands) yield* this.commit(journal)
+    const open = (this.#open ??= { first, last: journal.position, bytes: 0 })
+    const applied = areCommands
+      ? yield* this.#applyCommands(journal, open, fingerprintAt)
+      : [yield* this.#applyOther(journal, backlog.shift())]
+    if (!areCommands) journal.record(applied[0]!)
+    const last = applied.at(-1)!
+    const index = lastIndexOf(last.batch)
+    open.last = { index, term: last.batch.term }
+    const canWait = areCommands && open.bytes < MAX_BYTES && index !== fingerprintAt
+    if (!canWait || !machine.commitDelay) yield* this.commit(journal)
+    journal.position = open.last
+    this.#pausedAt = backlog.first && settings.scheduler.now()
+    if (index !== fingerprintAt) return applied
+    const value = yield* callMachine(`take a fingerprint after entry ${index}`, index + 1, () =>
+      machine.fingerprint!(),
+    )
+    const fingerprint = addFingerprint(journal.facts, toFingerprint(index, value))
+    return [...applied.slice(0, -1), { ...last, fingerprints: [fingerprint] }]
+  }
+
+  /** Commits the open transaction, if there is one, together with the journal's rows. */
+  *commit(journal: Journal): Task {
+    if (this.#open === undefined) return
+    const { machine } = this
+    const open = this.#open
+    const { first, last } = open
+    this.#open = undefined
+    yield* this.#hashChanges(journal, open, last.index)
+    const rows = journal.finish(last)
+    yield* callMachine(`commit entries ${first} to ${last.index}`, first, () =>
+      machine.commit(rows),
+    )
+  }
+
+  /** Gives the journal the hash of what the transaction has changed up to `index`, its last entry so far. */
+  *#hashChanges(journal: Journal, open: OpenTransaction, index: Index): Task {
+    const [hashedAt, before = 0] = open.hashed ?? []
+    if (hashedAt === index) return
+    const hash = yield* callMachine(`commit entries ${open.first} to ${index}`, open.first, () =>
+      this.machine.changes?.(),
+    )
+    open.hashed = [index, hash]
+    const added = hash === undefined ? undefined : hash - before
+    journal.addChanges(index, added, index % this.settings.fingerprintEntries === 0)
+  }
+
+  *#applyCommands(journal: Journal, open: OpenTransaction, lastIndex: Index): Task<AppliedBatch[]> {
+    const { backlog } = this
+    const { scheduler } = this.settings
+    const interval = this.machine.changes ? this.settings.fingerprintEntries : Infinity
+    const deadline = this.#deadline()
+    const applied: AppliedBatch[] = []
+    const hasMore = (to: Index): boolean =>
+      open.bytes < MAX_BYTES && hasCommands(backlog.first) && backlog.first!.index <= to
+    do {
+      const pending = new PendingCommands(journal, this.#decode, this.#veto)
+      const count = this.settings.failEntries === 'find' ? 1 : this.#entriesPerCall
+      const hashAt = fingerprintIndexAfter(backlog.first!.index - 1, interval)
+      const limit = Math.min(lastIndex, hashAt)
+      let to = Math.min(limit, backlog.first!.index + count - 1)
+      while (hasMore(to)) {
+        const batch = backlog.shift(to - backlog.first!.index + 1, MAX_BYTES - open.bytes)
+        open.bytes += batch.bytes.length
+        pending.add(batch, advanceClock(journal.facts, batch))
+        // A stamp or a mark is no work for the machine.
+        if (batch.kind === 'noop' && to < limit) to++
+      }
+      const results = yield* this.#callApply(pending, journal.facts, open.first)
+      const finished = pending.finish(results)
+      yield* this.replay.check(finished, journal.facts.outcomes)
+      applied.push(...finished)
+      // A commit here would report results in two turns, and their callers would go on in ever smaller batches.
+      if (lastIndexOf(applied.at(-1)!.batch) === hashAt)
+        yield* this.#hashChanges(journal, open, hashAt)
+    } while (hasMore(lastIndex) && scheduler.now() < deadline)
+    return applied
+  }
+
+  /** A backlog gets as much time as other work has just taken, or a busy server would never catch up. */
+  #deadline(): Millis {
+    const { scheduler, heartbeat } = this.settings
+    const now = scheduler.now()
+    return now + Math.max(MAX_MS, Math.min(now - (this.#pausedAt ?? now), heartbeat))
+  }
+
+  *#callApply(
+    { entries, decodeAgain: decode }: PendingCommands<C>,
+    facts: Facts,
+    first: Index,
+  ): Task<readonly DurableResult<unknown>[]> {
+    if (entries.length === 0) return []
+    const { scheduler } = this.settings
+    const start = scheduler.now()
+    try {
+      const returned = this.machine.apply(entries, {
+        version: facts.version,
+        seal: facts.seal,
+        decode,
+      })
+      // An async function can block, too, before it returns its promise.
+      const isBlocking = !isPromise(returned) || scheduler.now() - start > MAX_MS
+      const results = isPromise(returned) ? yield returned : returned
+      this.#fit(entries.length, scheduler.now() - start, isBlocking ? SYNCHRONOUS : ASYNCHRONOUS)
+      return checkResults(results, entries.length)
+    } catch (cause) {
+      const named = (cause as { readonly entry?: unknown } | undefined)?.entry
+      const entry = entries.find(({ index }) => index === named || entries.length === 1)?.index
+      throw new MachineFailed(
+        `apply entries ${first} to ${entries.at(-1)!.index}`,
+        first,
+        cause,
+        entry,
+      )
+    }
+  }
+
+  #fit(count: number, elapsed: Millis, { min, max, ms }: typeof SYNCHRONOUS): void {
+    // A short call with few entries says little about a full one.
+    if (elapsed <= ms && 2 * count < this.#entriesPerCall) return
+    const fitting = Math.floor((count * ms) / elapsed)
+    this.#entriesPerCall = Math.max(min, Math.min(max, fitting, 2 * this.#entriesPerCall))
+  }
+
+  /** Other entries without commands have a transaction of their own. */
+  *#applyOther(journal: Journal, batch: Batch): Task<AppliedBatch> {
+    if (batch.kind === 'skip') journal.skip(batch.count)
+    if (versionIn(batch) === undefined) return appliedWithoutCommand(batch)
+    const error = this.#veto?.(batch.index)
+    if (error !== undefined) return failedUpgrade(batch, error)
+    return yield* applyUpgrade(this.machine, journal, batch, advanceClock(journal.facts, batch))
+  }
+}
+
+/** Stamps and the marks of consumers can lie between any two commands, so they end no transaction. */
+function hasCommands(batch: Batch | undefined): boolean {
+  if (batch?.kind !== 'noop') return batch?.kind === 'request' || batch?.kind === 'command'
+  return isStamp(batch) || 'consumer' in (markIn(batch) ?? {})
+}
+
+const isResult = (value: unknown): value is DurableResult<unknown> =>
+  typeof (value as { readonly ok?: unknown } | null | undefined)?.ok === 'boolean'
+
+function checkResults(results: unknown, count: number): readonly DurableResult<unknown>[] {
+  if (Array.isArray(results) && results.length === count && results.every(isResult)) return results
+  throw new TypeError(
+    `apply must return { ok: true, result } or { ok: false, error } for each of its ${count} entries`,
+  )
+}

@@ -1,0 +1,14 @@
+import type { Index } from '../../lib/protocol/types.ts'
+import type { SavedFacts } from './common/ways.ts'
+import type { SnapshotPieces } from './reducer/chunks.ts'
+
+/** The state of a machine after one entry. Later entries do not change it. */
+export type FrozenState = {
+  readonly index: Index
+  readonly machineVersion: number
+  /** It has the commits after this entry that wait for consumers. */
+  readonly waitingAfter: Index
+} & (
+  | { readonly machine: 'reducer'; readonly pieces: SnapshotPieces; readonly facts: SavedFacts }
+  | { readonly machine: 'durable'; readonly chunks: AsyncIterable<Uint8Array> }
+)

@@ -1,0 +1,360 @@
+import { lastIndexOf, mapPayloads, slice, type Batch } from '../../../lib/protocol/batch.ts'
+import { type Fingerprint, type AppliedBatch } from '../../../lib/protocol/events.ts'
+import type { Stamp } from '../../../lib/protocol/entries/stamps.ts'
+import type { SnapshotChunk } from '../../../lib/protocol/turn.ts'
+import type { Index, Position } from '../../../lib/protocol/types.ts'
+import { ImpureReducer, MachineFailed, WrongDatabase } from '../../../lib/protocol/errors.ts'
+import { versionIn } from '../../../lib/protocol/entries/upgrades.ts'
+import { rangeDecoder, type Codec } from '../../../lib/codec.ts'
+import { fingerprintOf, mayHaveFingerprints } from '../../../lib/table/fingerprint.ts'
+import type { Machine } from '../../../lib/types/machine.ts'
+import { applyRequests, type AppliedRequests, type Apply } from '../common/deduplication.ts'
+import { addFingerprint, compact, noFacts, record, type Facts } from '../common/facts.ts'
+import { advanceClock } from '../common/logClock.ts'
+import { FactsReader, piecesOf } from '../common/travel.ts'
+import { undecodable } from '../commandsIn.ts'
+import { appliedWithoutCommand } from '../common/consumerPositions.ts'
+import { copyState } from './copyState.ts'
+import { isDropped, lacksPart } from './namedPieces.ts'
+import { ChunkEncoder, ChunkDecoder, type SnapshotPieces } from './chunks.ts'
+import { withStamp } from './clock.ts'
+import type { Veto } from '../common/failEntries.ts'
+import { fingerprintIndexAfter, toFingerprint } from '../common/fingerprints.ts'
+import { MARKER, matchesMarker } from '../common/marker.ts'
+import { appliedUpgrade, checkVersion, failedUpgrade } from '../common/versions.ts'
+import { reducerOf, type Reduced, type Reducer } from './reducer.ts'
+import { SavedFailures } from './savedFailures.ts'
+import { machineAt } from './shapes.ts'
+import { separateCopy, tryUpgrade } from './upgrades.ts'
+import type { Capture, Snapshots } from '../../../operators/engine/effects/snapshots.ts'
+
+/** The state machine with its present state. Nothing else in a node changes in place. */
+export interface Application<Q, A> extends Required<Snapshots> {
+  /** The present state, and the last entry in it. */
+  readonly view: { readonly index: Index; readonly state: unknown }
+  /**
+   * Applies the commands of a committed batch in order. A command that throws changes nothing. Returns no results for a
+   * batch that a restored snapshot covers already.
+   */
+  readonly apply: (batch: Batch) => AppliedBatch
+  /** Tries the upgrade to a version without an effect, and throws its error. */
+  readonly rehearse: (version: number, stamp: Stamp | undefined) => void
+  /** Throws what the machine throws. */
+  readonly query: (query: Q) => A
+  readonly facts: Facts
+  /** The machine for the shape that the state has now. */
+  readonly current: Machine<unknown, never, unknown, Q, A>
+  isWitness: boolean
+  readonly failures: SavedFailures
+  /** The pieces of the present state. */
+  readonly pieces: () => SnapshotPieces
+}
+
+export const createApplication = <S, C, R, Q, A>(
+  machine: Machine<S, C, R, Q, A>,
+  codec: Codec<C>,
+  fingerprintEntries = Infinity,
+  examine: (reduce: Reducer<S, C, R>) => Reducer<S, C, R> = (reduce) => reduce,
+  veto?: Veto,
+  maxLagBytes = Infinity,
+  onStateAlone?: (index: Index) => void,
+): Application<Q, A> =>
+  new AppliedMachine(
+    machine,
+    codec,
+    mayHaveFingerprints(machine) ? fingerprintEntries : Infinity,
+    examine(reducerOf(machine)),
+    veto,
+    maxLagBytes,
+    onStateAlone,
+  )
+
+class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
+  readonly failures = new SavedFailures()
+  /** A witness has no state to upgrade. */
+  isWitness = false
+  #state: S
+  #facts = noFacts()
+  #position: Position = { index: 0, term: 0 }
+  #restoring: RestoringState<S> | undefined
+  /** The `run` of the commands that are being applied: see `ApplyContext`. */
+  #run: object = {}
+  #stamp: Stamp | undefined
+  #shaped: { readonly version: number; readonly machine: Machine<S, C, R, Q, A> } | undefined
+  readonly #hasVersions: boolean
+  readonly #decode: Required<Codec<C>>['decodeWithin']
+  /** The entry after which the next fingerprint is taken. */
+  #nextFingerprintAt: Index
+
+  constructor(
+    private readonly machine: Machine<S, C, R, Q, A>,
+    codec: Codec<C>,
+    /** Entries between two fingerprints. */
+    private readonly fingerprintInterval: number,
+    private readonly reduce: Reducer<S, C, R>,
+    private readonly veto: Veto | undefined,
+    private readonly maxLagBytes: number,
+    private readonly onStateAlone: ((index: Index) => void) | undefined,
+  ) {
+    this.#hasVersions = machine.version !== undefined
+    this.#decode = rangeDecoder(codec)
+    this.#nextFingerprintAt = fingerprintInterval
+    this.#state = copyState(machine.initial)
+  }
+
+  get facts(): Facts {
+    return this.#facts
+  }
+
+  get current(): Machine<S, C, R, Q, A> {
+    const { version } = this.#facts
+    if (this.#shaped?.version !== version)
+      this.#shaped = { version, machine: machineAt(this.machine, version) }
+    return this.#shaped.machine
+  }
+
+  get view(): Application<Q, A>['view'] {
+    return { index: this.#position.index, state: this.#state }
+  }
+
+  readonly apply = (batch: Batch): AppliedBatch => {
+    if (lastIndexOf(batch) <= this.#position.index) return { batch, results: [] }
+    this.#stamp = advanceClock(this.#facts, batch)
+    const applied = this.#applyNew(batch)
+    this.failures.add(applied, record(this.#facts, applied, this.#stamp, this.maxLagBytes))
+    return applied
+  }
+
+  #applyNew(batch: Batch): AppliedBatch {
+    const last = lastIndexOf(batch)
+    if (batch.kind === 'skip') return this.#skip(batch)
+    return last < this.#nextFingerprintAt ? this.#applyAll(batch) : this.#applyInParts(batch)
+  }
+
+  /** Entries that a recovered cluster skips. They age no session, and need no fingerprint. */
+  #skip(batch: Batch): AppliedBatch {
+    const index = lastIndexOf(batch)
+    this.#facts.sessions.skip(index - this.#position.index)
+    this.#position = { index, term: batch.term }
+    this.#nextFingerprintAt = fingerprintIndexAfter(index, this.fingerprintInterval)
+    return { batch, results: [] }
+  }
+
+  #applyAll(batch: Batch): AppliedBatch {
+    const { term, kind } = batch
+    this.#position = { index: lastIndexOf(batch), term }
+    this.#run = {}
+    if (kind === 'request') return applyRequests(this.#facts, batch, this.#applyOne)
+    if (kind !== 'command') return this.#applyOther(batch)
+    const results = mapPayloads(batch, (bytes, start, end, index) =>
+      this.#applyOne(bytes, start, end, index, term),
+    )
+    return { batch, results }
+  }
+
+  #applyOther(batch: Batch): AppliedBatch {
+    this.isWitness ||= batch.kind === 'withheld'
+    const version = versionIn(batch)
+    if (version === undefined || this.isWitness) return appliedWithoutCommand(batch)
+    const { index } = batch
+    const error = this.veto?.(index)
+    if (error !== undefined) return failedUpgrade(batch, error)
+    // Code without the version passes a failed upgrade too, so the way back stays open.
+    if (this.failures.hasFailedUpgrade(index))
+      return failedUpgrade(batch, new Error('this upgrade failed before, and stays failed'))
+    checkVersion(this.machine, version, index)
+    const inForce = this.#facts.version
+    return version > inForce ? this.#upgrade(batch, version) : appliedUpgrade(batch, inForce)
+  }
+
+  #upgrade(batch: Batch, to: number): AppliedBatch {
+    const { machine } = this
+    const { index, term } = batch
+    // A replayed upgrade may have succeeded before, and a new cluster has no old version to continue with.
+    const canFail = index > Math.max(1, this.failures.lastReplayed(term))
+    const before = canFail ? separateCopy(this.current, this.#state) : undefined
+    const context = withStamp({ index, term }, this.#stamp)
+    for (let next = this.#facts.version + 1; next <= to; next++) {
+      try {
+        if (machine.upgrade !== undefined) this.#state = machine.upgrade(this.#state, next, context)
+      } catch (cause) {
+        const action = `upgrade to version ${next} at entry ${index}`
+        if (!before) throw new MachineFailed(action, index, cause, index === 1 ? undefined : index)
+        this.#state = before.state as S
+        return failedUpgrade(batch, cause)
+      }
+    }
+    this.#facts.version = to
+    return appliedUpgrade(batch, to)
+  }
+
+  readonly rehearse = (to: number, stamp: Stamp | undefined): void => {
+    if (this.isWitness || to <= this.#facts.version) return
+    const context = withStamp({ index: this.#position.index + 1, term: this.#position.term }, stamp)
+    tryUpgrade(this.current, this.#state, { from: this.#facts.version, to, context })
+  }
+
+  /** Cuts the batch at the entries where a fingerprint is taken. */
+  #applyInParts(batch: Batch): AppliedBatch {
+    const last = lastIndexOf(batch)
+    const parts: AppliedBatch[] = []
+    const fingerprints: Fingerprint[] = []
+    for (let from = batch.index; from <= last;) {
+      const to = Math.min(last, this.#nextFingerprintAt)
+      parts.push(this.#applyAll(slice(batch, from, to)))
+      if (to === this.#nextFingerprintAt) fingerprints.push(...this.#fingerprint(to))
+      from = to + 1
+    }
+    const joined = joinResults(batch, parts)
+    return fingerprints.length === 0 ? joined : { ...joined, fingerprints }
+  }
+
+  /** A machine without `fingerprint` has one only while its state has a table. */
+  #fingerprint(index: Index): readonly Fingerprint[] {
+    this.#nextFingerprintAt = index + this.fingerprintInterval
+    const value = fingerprintOf(this.current, this.#state)
+    return value === undefined ? [] : [addFingerprint(this.#facts, toFingerprint(index, value))]
+  }
+
+  readonly #applyOne: Apply<C, R> = (bytes, start, end, index, term) => {
+    let command: C
+    try {
+      command = this.#decode(bytes, start, end)
+    } catch (cause) {
+      return { ...undecodable<C>(bytes.subarray(start, end), index, term, cause), ok: false }
+    }
+    const error = this.veto?.(index)
+    if (error !== undefined) return { index, term, command, ok: false, error }
+    const hasFailed = this.failures.hasFailedBefore(index)
+    // In a run of its own, the command changes nothing in place.
+    if (hasFailed) this.#run = {}
+    const plain = this.#hasVersions
+      ? { index, term, run: this.#run, version: this.#facts.version }
+      : { index, term, run: this.#run }
+    const context = withStamp(plain, this.#stamp)
+    try {
+      const reduced: Reduced<S, R> = this.reduce(this.#state, command, context)
+      const [next, result] = reduced
+      if (hasFailed) throw new Error('this command failed with earlier code, and stays failed')
+      this.#state = next
+      if (reduced.isStateAlone) this.onStateAlone?.(index)
+      if (reduced.nested) return { index, term, command, ok: true, result, nested: reduced.nested }
+      return { index, term, command, ok: true, result }
+    } catch (error) {
+      if (error instanceof ImpureReducer) throw error
+      return { index, term, command, ok: false, error }
+    }
+  }
+
+  readonly query = (query: Q): A => {
+    if (this.current.query === undefined) {
+      throw new TypeError('the state machine has no query function')
+    }
+    return this.current.query(this.#state, query)
+  }
+
+  readonly pieces = (): SnapshotPieces => this.current.snapshot?.(this.#state) ?? [this.#state]
+
+  readonly capture = (): Capture => {
+    const pieces = this.pieces()
+    const encoder = new ChunkEncoder(concatPieces(piecesOf(this.#facts, this.#probe()), pieces))
+    const next: Capture['next'] = (give, fail) => encoder.next(give, fail)
+    return { position: this.#position, next, close: () => encoder.close() }
+  }
+
+  /** Stored fingerprints count only while the code gives the same ones. */
+  #probe(): Partial<Probe> {
+    const isNeeded = this.#facts.fingerprints.length > 0
+    return isNeeded ? { probe: String(fingerprintOf(this.current, this.#state)) } : {}
+  }
+
+  readonly restore = (chunk: SnapshotChunk): void => {
+    const { mark, offset, bytes, isLast } = chunk
+    if (offset === 0 && bytes.length >= MARKER.length && matchesMarker(chunk)) {
+      throw new WrongDatabase(
+        `the snapshot of entry ${mark.index} is that of a durable machine: start this server with that machine`,
+      )
+    }
+    if (offset === 0 || this.#restoring === undefined) {
+      this.#restoring = { decoder: new ChunkDecoder(), factsReader: new FactsReader() }
+    }
+    const restoring = this.#restoring
+    const { decoder, factsReader } = restoring
+    for (const piece of decoder.decode(bytes)) {
+      if (factsReader.isDone) this.#restoreOne(restoring, piece)
+      else factsReader.add(piece)
+      checkVersion(this.machine, factsReader.version, mark.index)
+    }
+    if (!isLast) return
+    this.#restoring = undefined
+    this.#state = this.#partOf(restoring).state
+    this.#facts = factsReader.facts(mark.index)
+    if (this.#probe().probe !== factsReader.first?.probe) this.#facts.fingerprints = []
+    this.isWitness = offset + bytes.length === 0
+    this.#position = mark
+    this.#nextFingerprintAt = fingerprintIndexAfter(mark.index, this.fingerprintInterval)
+  }
+
+  #restoreOne(restoring: RestoringState<S>, piece: unknown): void {
+    const part = this.#partOf(restoring)
+    const { machine, state } = part
+    part.state = machine.restore === undefined ? (piece as S) : machine.restore(state, piece)
+    if (isDropped(piece)) throw lacksPart(piece)
+  }
+
+  /** The state begins after the facts, whose version says what shape it has. */
+  #partOf(restoring: RestoringState<S>): PartialState<S> {
+    if (restoring.part !== undefined) return restoring.part
+    const machine = machineAt(this.machine, restoring.factsReader.version)
+    return (restoring.part = { machine, state: copyState(machine.initial) })
+  }
+
+  readonly forget = (before: Index): void => compact(this.#facts, before)
+}
+
+/** Joins the results of the parts of a batch. */
+function joinResults(batch: Batch, parts: readonly AppliedBatch[]): AppliedBatch {
+  if (parts.length === 1) return parts[0]!
+  const results = concatAll(parts.map((part) => part.results))
+  if (batch.kind !== 'request') return { batch, results }
+  const requests = parts as readonly AppliedRequests<unknown, unknown>[]
+  const entryResults = concatAll(requests.map((part) => part.entryResults))
+  return { batch, results, entryResults } as AppliedBatch
+}
+
+/** Faster than `flat`, which checks for each item whether it exists and is an array. */
+const concatAll = <T>(lists: readonly (readonly T[])[]): readonly T[] =>
+  ([] as T[]).concat(...lists)
+
+/** A state that is being restored. The pieces of the facts come first. */
+interface RestoringState<S> {
+  part?: PartialState<S>
+  readonly decoder: ChunkDecoder
+  readonly factsReader: FactsReader<Probe>
+}
+
+interface PartialState<S> {
+  readonly machine: Pick<Machine<S, never, unknown>, 'restore'>
+  state: S
+}
+
+/** The fingerprint of the state in a snapshot: do not rename the field. */
+interface Probe {
+  readonly probe: string
+}
+
+/** Stays synchronous if both sources are. */
+function concatPieces(first: Iterable<unknown>, second: SnapshotPieces): SnapshotPieces {
+  const isAtOnce = Symbol.iterator in second
+  return isAtOnce ? concatSync(first, second) : concatAsync(first, second)
+}
+
+function* concatSync(first: Iterable<unknown>, second: Iterable<unknown>): Generator<unknown> {
+  yield* first
+  yield* second
+}
+
+async function* concatAsync(first: Iterable<unknown>, second: AsyncIterable<unknown>) {
+  yield* first
+  yield* second
+}

@@ -1,0 +1,82 @@
+import { isTable } from '../../../lib/protocol/support/tableMark.ts'
+import {
+  isExactly,
+  isInstance,
+  isPlainObject,
+  prototypeOf,
+} from '../../../lib/protocol/support/values.ts'
+
+/**
+ * Copies the initial state of a machine, because `apply` may change it in place. Copies plain objects, arrays, maps,
+ * sets, dates and binary values at any depth. Returns functions, objects of classes, and values that are frozen
+ * throughout as they are.
+ */
+export const copyState = <T>(value: T): T => copy(value, new Map()) as T
+
+/** Whether a copy shares this object with its original, although it may change. */
+export const isOfClass = (value: object): boolean =>
+  !isPlainObject(value) &&
+  !isTable(value) &&
+  !ArrayBuffer.isView(value) &&
+  !isInstance(value, ArrayBuffer) &&
+  ![Array, Map, Set, Date].some((type) => isExactly<object>(value, type))
+
+type Copies = Map<unknown, unknown>
+
+function copy(value: unknown, copies: Copies): unknown {
+  if (typeof value !== 'object' || value === null) return value
+  if (copies.has(value)) return copies.get(value)
+  const found = copyObject(value, copies)
+  copies.set(value, found)
+  return found
+}
+
+function copyObject(value: object, copies: Copies): object {
+  if (ArrayBuffer.isView(value) || isInstance(value, ArrayBuffer)) return copyBinary(value)
+  if (isPlainObject(value) || isExactly(value, Array)) return copyProperties(value, copies)
+  if (isExactly(value, Date)) return new Date((value as Date).getTime())
+  if (isExactly(value, Map)) {
+    const map = new Map()
+    copies.set(value, map)
+    for (const [key, item] of value as Map<unknown, unknown>) {
+      map.set(copy(key, copies), copy(item, copies))
+    }
+    return map
+  }
+  if (!isExactly(value, Set)) return value
+  const set = new Set()
+  copies.set(value, set)
+  for (const item of value as Set<unknown>) set.add(copy(item, copies))
+  return set
+}
+
+function copyBinary(value: ArrayBufferView | ArrayBuffer): object {
+  if (isInstance(value, ArrayBuffer)) return value.slice(0)
+  if (isInstance(value, DataView)) return structuredClone(value)
+  // `Buffer` has a `slice` of its own, which shares memory. This one copies, and keeps the class.
+  return Uint8Array.prototype.slice.call(value)
+}
+
+/** Copies getters as getters. */
+function copyProperties(value: object, copies: Copies): object {
+  const isFrozen = Object.isFrozen(value)
+  const made: object = Array.isArray(value) ? [] : (Object.create(prototypeOf(value)) as object)
+  copies.set(value, made)
+  let isSame = isFrozen
+  for (const key of Reflect.ownKeys(value)) {
+    const property: Property = Object.getOwnPropertyDescriptor(value, key)!
+    const item = copy(property.value, copies)
+    if (item !== property.value) {
+      property.value = item
+      isSame = false
+    }
+    // An assignment is several times as fast, but would call the setter of `__proto__`.
+    const isOrdinary = property.writable && property.enumerable && property.configurable
+    if (isOrdinary && !(key in made)) (made as Record<PropertyKey, unknown>)[key] = item
+    else Object.defineProperty(made, key, property)
+  }
+  if (isSame) return value
+  return isFrozen ? Object.freeze(made) : made
+}
+
+type Property = PropertyDescriptor & { value?: unknown }

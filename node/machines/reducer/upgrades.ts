@@ -1,0 +1,81 @@
+import { structuredCodec } from '../../../lib/codec.ts'
+import type { ApplyContext } from '../../../lib/types/machine.ts'
+import { copyState, isOfClass } from './copyState.ts'
+import { findObject } from './findObject.ts'
+
+/** A reducer, or what `combine` makes of several. */
+interface Upgradable {
+  readonly initial?: unknown
+  upgrade?(state: unknown, version: number, context?: ApplyContext): unknown
+  snapshot?(state: unknown): Iterable<unknown> | AsyncIterable<unknown>
+  restore?(state: unknown, piece: unknown): unknown
+  readonly parts?: Readonly<Record<string, Upgradable>>
+}
+
+type States = Readonly<Record<string, unknown>>
+
+/** The upgrades of one entry. */
+interface Upgrade {
+  /** The version in force. */
+  readonly from: number
+  readonly to: number
+  readonly context: ApplyContext
+}
+
+/**
+ * Runs the upgrades on a copy. Throws what the machine throws, and `TypeError` if it returns nothing. Does nothing if the
+ * trial could change the state itself.
+ */
+export function tryUpgrade(machine: Upgradable, present: unknown, upgrade: Upgrade): void {
+  const copy = machine.upgrade && separateCopy(machine, present)
+  if (machine.upgrade === undefined || copy === undefined) return
+  let { state } = copy
+  for (let version = upgrade.from + 1; version <= upgrade.to; version++) {
+    const next = machine.upgrade(state, version, upgrade.context)
+    checkKept(machine, state, next, 'upgrade')
+    state = next
+  }
+}
+
+function checkKept({ parts = {} }: Upgradable, before: unknown, after: unknown, name: string) {
+  if (before === after) return
+  if (after === undefined) throw new TypeError(`${name} returned undefined instead of the state`)
+  for (const [key, part] of Object.entries(parts)) {
+    const stateIn = (states: unknown) =>
+      key in (states as States) ? (states as States)[key] : part.initial
+    checkKept(part, stateIn(before), stateIn(after), `upgrade of the part "${key}"`)
+  }
+}
+
+/** Copies what `upgrade` could change in place. Returns `undefined` if no copy would be separate, or if copying throws. */
+export function separateCopy(
+  machine: Upgradable,
+  state: unknown,
+): { readonly state: unknown } | undefined {
+  const copyOf = (part: Upgradable, value: unknown): unknown => {
+    const { parts } = part
+    if (parts !== undefined) {
+      const entries = Object.entries(value as States)
+      return Object.fromEntries(entries.map(([name, own]) => [name, copyOf(parts[name]!, own)]))
+    }
+    if (part.upgrade === undefined) return value
+    return hasClasses(value) ? copyThroughPieces(part, value) : copyState(value)
+  }
+  try {
+    return { state: copyOf(machine, state) }
+  } catch {
+    return undefined
+  }
+}
+
+const hasClasses = (value: unknown): boolean => findObject(value, isOfClass) !== undefined
+
+/** Only the machine can make objects of its classes. */
+function copyThroughPieces(machine: Upgradable, state: unknown): unknown {
+  const pieces = machine.restore && !hasClasses(machine.initial) && machine.snapshot?.(state)
+  if (!pieces || !(Symbol.iterator in pieces)) throw new TypeError('a copy would share objects')
+  const codec = structuredCodec()
+  let copy = copyState(machine.initial)
+  for (const piece of pieces) copy = machine.restore!(copy, codec.decode(codec.encode(piece)))
+  return copy
+}

@@ -1,0 +1,170 @@
+import {
+  auditTime,
+  concat,
+  defer,
+  distinctUntilChanged,
+  EMPTY,
+  filter,
+  finalize,
+  map,
+  merge,
+  mergeMap,
+  Observable,
+  of,
+  Subject,
+  take,
+  takeUntil,
+  tap,
+  timer,
+  type OperatorFunction,
+} from 'rxjs'
+import type { Event } from '../../../lib/protocol/events.ts'
+import { termAt } from '../../../lib/protocol/log.ts'
+import type { State } from '../../../lib/protocol/state.ts'
+import { UNHASHED } from '../../../lib/protocol/state/comparison.ts'
+import { isUnchecked, type Bookmark, type HashAt } from '../../../lib/protocol/state/replay.ts'
+import type { Step } from '../../../lib/protocol/turn.ts'
+import type { Index } from '../../../lib/protocol/types.ts'
+import { isStateless } from '../../../lib/protocol/witnesses.ts'
+import type { Reporting } from '../../notices/notices.ts'
+import type { EngineSettings } from '../../../lib/options/settings.ts'
+import type { Bookmarked, Storage } from '../../../lib/types/adapterTypes.ts'
+import type { MachineDriver } from '../driver.ts'
+
+/** A storage without a place for the bookmark gets it in a save, at most this often. */
+const SAVE_MS = 1_000
+
+/** A state that takes longer stays without a hash. */
+const HASH_MS = 1_000
+
+/** Tells the storage how far this server has reported results, and the reducer how far it had at its last start. */
+export class Bookmarks {
+  readonly #waiting$ = new Subject<void>()
+  readonly #last$ = new Subject<void>()
+  #place: ReturnType<NonNullable<Bookmarked['openBookmark']>>
+  #state: State | undefined
+  #index: Index = 0
+  #hash: HashAt | undefined
+  /** A bookmark that waits for its save. */
+  #unsaved: string | undefined
+
+  constructor(
+    private readonly driver: Pick<MachineDriver<never, unknown>, 'storage' | 'replay' | 'facts'>,
+    private readonly settings: EngineSettings & Reporting,
+    /** `undefined` for the default storage, which ends with its node. */
+    private readonly given: (Storage & Bookmarked) | undefined,
+  ) {}
+
+  /** The driver's storage, whose first event has the bookmark. */
+  readonly storage: Storage = (requests) =>
+    this.driver.storage(requests).pipe(
+      map((event) => {
+        if (event.type !== 'restored') return event
+        const place = (this.#place = this.given?.openBookmark?.())
+        return place ? { ...event, bookmark: place.text, directory: place.directory } : event
+      }),
+      finalize(() => this.#place?.close()),
+    )
+
+  /** Effects get a step before callers do. So no caller has a result that the bookmark lacks. */
+  readonly effect: OperatorFunction<Step, Event> = (steps) => {
+    const { scheduler, protocol } = this.settings
+    // Marble tests keep their columns only without further saves.
+    const due$ = protocol.isInRealTime ? this.#waiting$.pipe(auditTime(SAVE_MS, scheduler)) : EMPTY
+    const saves$ = merge(due$, this.#last$).pipe(
+      map(() => this.#unsaved),
+      filter((text) => text !== undefined),
+      map((text): Event => ({ type: 'bookmarked', at: scheduler.now(), text })),
+    )
+    const hashes$ = steps.pipe(
+      tap(({ state }) => this.#onState(state)),
+      map(({ state }) => isAtHash(state)),
+      distinctUntilChanged(),
+      filter(Boolean),
+      mergeMap(() => this.driver.replay?.hash().value$ ?? of(UNHASHED)),
+      map((value): Event => ({ type: 'replayHashed', at: scheduler.now(), value })),
+    )
+    return merge(saves$, hashes$)
+  }
+
+  #onState(state: State): void {
+    const { warning } = state.comparison.replay
+    if (warning !== undefined && warning !== this.#state?.comparison.replay.warning)
+      this.settings.notices.report(warning.code, warning.message)
+    this.#state = state
+    if (state.appliedIndex > this.#index) this.#write(state)
+  }
+
+  #write(state: State): void {
+    const { appliedIndex: index, log, cluster, config, comparison } = state
+    const term = termAt(log, index)
+    if (this.given === undefined || term === undefined || !hasCheckedState(state)) return
+    const { failed, base } = comparison.outcomes
+    const { replay } = this.driver
+    const bookmark: Bookmark = {
+      index,
+      term,
+      cluster: cluster.identity.id,
+      server: config.id,
+      lastFailed: failed.findLast((it) => it <= index && !replay?.isUnsaved(it)) ?? base,
+      // A database of version 0.2 does not say which of its entries have failed.
+      unsaved: replay?.unsaved() ?? [[0, Math.min(index, this.driver.facts().failed.base)]],
+      hash: missedHashOf(state) ?? this.#hash,
+    }
+    const text = JSON.stringify(bookmark)
+    this.#index = index
+    this.#unsaved = this.#place?.write(text) === true ? undefined : text
+    if (this.#unsaved !== undefined) this.#waiting$.next()
+  }
+
+  /** Adds the hash of the state before an orderly stop. Completes when the storage has been given the bookmark. */
+  beforeStop(steps$: Observable<Step>): Observable<unknown> {
+    const save$ = new Observable((subscriber) => {
+      // A full disk would hold the stop back.
+      if (this.#unsaved === undefined || this.#state!.disk.isFull) return subscriber.complete()
+      // The stop may go on in the middle of a step, which then comes first.
+      subscriber.add(steps$.pipe(filter(hasBookmark), take(1)).subscribe(subscriber))
+      this.#last$.next()
+    })
+    return concat(
+      defer(() => this.#addHash()),
+      save$,
+    )
+  }
+
+  #addHash(): Observable<unknown> {
+    const state = this.#state
+    const { replay } = this.driver
+    if (!this.given || !state || !replay || !hasCheckedState(state)) return EMPTY
+    if (missedHashOf(state) !== undefined) return EMPTY
+    const { comparison, snapshots, log } = state
+    const { index, value$ } = replay.hash()
+    const term = termAt(log, index)
+    // A replay that corrects a difference is welcome, and a snapshot leaves nothing to replay.
+    if (comparison.difference || !term || index <= (snapshots.latest?.index ?? 0)) return EMPTY
+    return value$.pipe(
+      filter((value) => value !== UNHASHED),
+      tap((value) => {
+        this.#hash = { index, term, value }
+        this.#write(this.#state!)
+      }),
+      takeUntil(timer(HASH_MS, this.settings.scheduler)),
+    )
+  }
+}
+
+const hasBookmark = ({ events }: Step): boolean => events.some(({ type }) => type === 'bookmarked')
+
+const hasCheckedState = (state: State): boolean =>
+  !isUnchecked(state.comparison.replay) &&
+  state.snapshots.restoring === undefined &&
+  !isStateless(state)
+
+/** It counts until a snapshot covers its entry. */
+function missedHashOf({ comparison, snapshots }: State): HashAt | undefined {
+  const { missedHash } = comparison.replay
+  return missedHash && missedHash.index > (snapshots.latest?.index ?? 0) ? missedHash : undefined
+}
+
+const isAtHash = ({ comparison, appliedIndex }: State): boolean =>
+  comparison.replay.hash?.index === appliedIndex

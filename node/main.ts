@@ -1,0 +1,127 @@
+// The entry of the package: everything that programs import from 'rxraft'.
+
+export type { Batch, EntryKind } from '../lib/protocol/batch.ts'
+export { randomAt } from '../lib/protocol/clock/chance.ts'
+export type { Stamp } from '../lib/protocol/entries/stamps.ts'
+export type { Difference } from '../lib/protocol/state/comparison.ts'
+export * from '../lib/protocol/errors.ts'
+export type { Event, Fingerprint, AppliedBatch } from '../lib/protocol/events.ts'
+export type { Envelope, InstallSnapshot, Message } from '../lib/protocol/messages.ts'
+export type {
+  ChunkRead,
+  ChunkRefused,
+  ChunkWritten,
+  DiskEvent,
+  DiskRequest,
+  Compact,
+  Notice,
+  NoticeLevel,
+  ReadChunk,
+  Loaded,
+  Save,
+  Saved,
+  WriteChunk,
+} from '../lib/protocol/storage.ts'
+export { isCaughtUp, isReady, NotCaughtUp } from '../lib/protocol/reads.ts'
+export { SessionExpired, type Session } from '../lib/protocol/requests/sessions.ts'
+export type { Answer, SnapshotChunk, Step } from '../lib/protocol/turn.ts'
+export type {
+  Ballot,
+  CommandList,
+  Identity,
+  Index,
+  InitialMembers,
+  MachineTraits,
+  SnapshotMeta,
+  SnapshotOrigin,
+  Members,
+  Millis,
+  NodeId,
+  MembershipChange,
+  Position,
+  ProtocolConfig,
+  SavedIdentity,
+  Term,
+} from '../lib/protocol/types.ts'
+export type { Role, State } from '../lib/protocol/state.ts'
+export type {
+  AdapterFacts,
+  Bookmarked,
+  BookmarkPlace,
+  Described,
+  Storage,
+  Transport,
+} from '../lib/types/adapterTypes.ts'
+export { bytes, msgpack, NotReplicable, Undecodable, type Codec } from '../lib/codec.ts'
+export { combine } from './combine/combine.ts'
+export { partsOf, type NodePart, type PartOf, type PlainPart } from './combine/partsOf.ts'
+export type { PartContext } from './combine/nested.ts'
+export type {
+  Combined,
+  CombinedDatabase,
+  CombineOptions,
+  DatabaseHandlers,
+  Service,
+} from './combine/types.ts'
+export { defineMachine, type MachineDefinition } from './define/defineMachine.ts'
+export { defineUpgrade, type UpgradeDefinition } from './define/defineUpgrade.ts'
+export type { DefinedMachine } from './define/types.ts'
+export type * from '../lib/types/awaitable.ts'
+export type {
+  Call,
+  Checked,
+  CommandOf,
+  IfTyped,
+  MachineTypes,
+  QueryOf,
+  ResultFor,
+  Typed,
+  WithTypes,
+} from '../lib/types/calls.ts'
+export type { StandardSchema } from '../lib/types/schema.ts'
+export type { NodeFor, NodeOf, TypedCalls, TypedNode } from '../lib/types/typedNode.ts'
+export type * from '../lib/types/durableMachine.ts'
+export type { ApplyContext, Clock, Machine, NestedCommit } from '../lib/types/machine.ts'
+export * from '../lib/options/optionCheck.ts'
+export { RAFT_OPTION_NAMES } from '../lib/options/names.ts'
+export { commandsIn } from './machines/commandsIn.ts'
+export type * from '../lib/types/comparison.ts'
+export type * from '../lib/types/deprecated.ts'
+export type {
+  Applied,
+  ApplyOptions,
+  BackupOptions,
+  ChangeProgress,
+  Commit,
+  Consistency,
+  Leader,
+  ProposalProgress,
+  ProposeOptions,
+  QueryOptions,
+  RaftNode,
+  RequestId,
+  CallCounts,
+  ReadCounts,
+  RoleName,
+  RoleStatus,
+  SubmitObserver,
+  Status,
+  StopOptions,
+  StopTask,
+  SubmitOptions,
+  Trace,
+} from '../lib/types/node.ts'
+export type { DurableRaftOptions, RaftOptions } from '../lib/options/options.ts'
+export { levelOf } from './notices/codes.ts'
+export { warnings as defaultLog } from './notices/warnings.ts'
+export { whyLeaderless } from './notices/whyLeaderless.ts'
+export { printable } from '../lib/support/printable.ts'
+export { raft, raft$ } from './raft.ts'
+export { contextOf } from './streams/contexts.ts'
+export { ConsumerBehind } from './streams/consumerBehind.ts'
+export type * from '../lib/types/streams.ts'
+export type * from '../lib/types/toolTypes.ts'
+export { restoreCluster } from './backup/restoreCluster.ts'
+export * from '../lib/protocol/errors/backupErrors.ts'
+export { verifyBackup } from './backup/format.ts'
+export type * from './backup/types.ts'

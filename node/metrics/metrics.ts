@@ -1,0 +1,90 @@
+import { asyncScheduler, interval, Observable, take, type SchedulerLike } from 'rxjs'
+import { ConfigError } from '../../lib/protocol/errors.ts'
+import type { Millis } from '../../lib/protocol/types.ts'
+import { monotonicScheduler } from '../../lib/support/monotonic.ts'
+import type { CallCounts, RaftNode, Status } from '../../lib/types/node.ts'
+import { Meter } from './meter.ts'
+import type { Metrics } from './types.ts'
+import { checkNames } from '../../lib/options/names.ts'
+
+export interface MetricsOptions {
+  /** Milliseconds between two emissions. Range: 1 or more. Default: 1,000. */
+  readonly period?: Millis
+  /** The clock of the node, if you gave it one. Default: the monotonic clock. */
+  readonly scheduler?: SchedulerLike
+}
+
+/** Milliseconds between two timers that measure the delay of the event loop. */
+const TIMER_PERIOD = 50
+
+/**
+ * Measures a node while there is a subscriber, and emits the result at once and after each period. Completes or errors
+ * with the node.
+ *
+ * ```ts
+ * metrics(node).subscribe(({ commitTime }) => console.log(quantile(commitTime, 0.99)))
+ * ```
+ *
+ * Each subscription counts from 0. Share one if several parts of your program need the metrics.
+ */
+export function metrics(
+  node: Pick<RaftNode<never, unknown>, 'status$' | 'trace$' | 'callCounts'> &
+    Partial<Pick<RaftNode<never, unknown>, 'consumerStatus'>>,
+  options: MetricsOptions = {},
+): Observable<Metrics> {
+  checkNames('metrics', options)
+  const { period = 1_000, scheduler } = options
+  if (!(period > 0 && period < 2 ** 31))
+    throw new ConfigError('period', period, 'a time in ms above 0')
+  return new Observable((subscriber) => {
+    const meter = new Meter()
+    const earlierCalls = node.callCounts()
+    const clock = scheduler ?? monotonicScheduler
+    const emit = (): void => {
+      const status = latestStatus(node)
+      if (status === undefined) return
+      const calls = callsSince(node.callCounts(), earlierCalls)
+      const measured = meter.read(status, calls, asyncScheduler.now(), clock.now())
+      // A witness sees no commands, so each consumer would seem to make progress there.
+      const isWitness = status.members.witnesses?.includes(status.id) === true
+      const consumers = isWitness ? [] : node.consumerStatus?.()
+      subscriber.next({ ...measured, ...(consumers && { consumers }) })
+    }
+    subscriber.add(
+      node.trace$.subscribe({
+        next: (trace) => {
+          if (trace.type === 'step') meter.onStep(trace.step)
+        },
+        error: (error: unknown) => subscriber.error(error),
+        complete: () => subscriber.complete(),
+      }),
+    )
+    let last = clock.now()
+    subscriber.add(
+      interval(TIMER_PERIOD, scheduler).subscribe(() => {
+        const now = clock.now()
+        meter.eventLoopDelay.record(Math.max(0, now - last - TIMER_PERIOD))
+        last = now
+      }),
+    )
+    emit()
+    subscriber.add(interval(period, scheduler).subscribe(emit))
+  })
+}
+
+const callsSince = ({ reads, overloaded }: CallCounts, earlier: CallCounts): CallCounts => ({
+  reads: {
+    linearizable: reads.linearizable - earlier.reads.linearizable,
+    within: reads.within - earlier.reads.within,
+    atLeast: reads.atLeast - earlier.reads.atLeast,
+    stale: reads.stale - earlier.reads.stale,
+  },
+  overloaded: overloaded - earlier.overloaded,
+})
+
+/** `undefined` if the node has stopped. */
+function latestStatus({ status$ }: Pick<RaftNode<never, unknown>, 'status$'>): Status | undefined {
+  let latest: Status | undefined
+  status$.pipe(take(1)).subscribe({ next: (status) => (latest = status), error: () => undefined })
+  return latest
+}

@@ -1,0 +1,85 @@
+import type { SchedulerLike, Subscription } from 'rxjs'
+import type { State } from '../../lib/protocol/state.ts'
+import type { Millis } from '../../lib/protocol/types.ts'
+
+/** Something that the node waits for. `progress` changes while it advances, and is `undefined` while nothing waits. */
+interface Wait {
+  readonly code: string
+  readonly what: string
+  readonly progress: (state: State) => number | undefined
+}
+
+const WAITS: readonly Wait[] = [
+  {
+    code: 'storage-stalled',
+    what: 'the log is not loaded: check the storage, and the database of a durable machine',
+    progress: ({ disk }) => (disk.isLoaded ? undefined : 0),
+  },
+  {
+    code: 'storage-stalled',
+    what: 'the storage does not acknowledge a save: check the disk',
+    progress: ({ pendingSaves, disk }) => (disk.isFull ? undefined : pendingSaves[0]?.sequence),
+  },
+  {
+    code: 'storage-stalled',
+    what: "a snapshot does not advance: check the disk, the machine's `snapshot`, and whether it waits for a consumer",
+    progress: ({ snapshots: { writing, latest } }) => writing && writing.end + (latest?.index ?? 0),
+  },
+  {
+    code: 'machine-stalled',
+    what: 'the state machine applies no committed entry: check its database',
+    progress: ({ commitIndex, appliedIndex, snapshots, comparison }) =>
+      commitIndex > appliedIndex && !snapshots.restoring && !comparison.repair?.loss
+        ? appliedIndex
+        : undefined,
+  },
+  {
+    code: 'machine-stalled',
+    what: 'no server sends its database: start a majority, with one server that has a database and rxraft 0.3 or later',
+    progress: ({ comparison, snapshots }) =>
+      comparison.repair?.loss && !snapshots.restoring ? (snapshots.receiving?.end ?? 0) : undefined,
+  },
+]
+
+/** Writes a notice when the storage or the machine has not advanced between two looks. */
+export class HangWatch {
+  #state: State | undefined
+  #timer: Subscription | undefined
+  readonly #noticed = new Map<Wait, number>()
+
+  constructor(
+    private readonly notice: (code: string, message: string) => void,
+    private readonly interval: Millis,
+    private readonly scheduler: SchedulerLike,
+  ) {}
+
+  onState(state: State): void {
+    this.#state = state
+    // An idle server without peers has no timers, so that its process can end.
+    if (this.#timer !== undefined && state.members.voters.length > 1) return
+    if (WAITS.some((wait) => this.#isNew(wait, state))) {
+      this.#timer ??= this.scheduler.schedule(() => this.#compare(state), this.interval)
+    } else this.stop()
+  }
+
+  stop(): void {
+    this.#timer?.unsubscribe()
+    this.#timer = undefined
+  }
+
+  #isNew(wait: Wait, state: State): boolean {
+    const progress = wait.progress(state)
+    return progress !== undefined && progress !== this.#noticed.get(wait)
+  }
+
+  #compare(before: State): void {
+    const state = this.#state!
+    const hung = WAITS.filter(
+      (wait) => this.#isNew(wait, state) && wait.progress(state) === wait.progress(before),
+    )
+    for (const wait of hung) this.#noticed.set(wait, wait.progress(state)!)
+    this.#timer = undefined
+    this.onState(state)
+    for (const { code, what } of hung) this.notice(code, `for ${this.interval / 1000} s ${what}`)
+  }
+}

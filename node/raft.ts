@@ -1,0 +1,267 @@
+import { defer, merge, Observable, pipe, takeUntil } from 'rxjs'
+import { allows } from '../lib/protocol/levels.ts'
+import type { RequestHeader, Session } from '../lib/protocol/requests/sessions.ts'
+import type { DurableMachine } from '../lib/types/durableMachine.ts'
+import { createBackup } from './backup/createBackup.ts'
+import { restoreBefore } from './backup/newPosition.ts'
+import { isDurable } from '../lib/options/checks.ts'
+import { closableStorage } from './calls/closableStorage.ts'
+import { createRepair } from './comparison/createRepair.ts'
+import { createSeal, sealWhenReady } from './versions/createSeal.ts'
+import { createVerify } from './comparison/createVerify.ts'
+import { markFailedUpgrades } from './versions/markFailedUpgrades.ts'
+import { upgradeWhenReady, type Awaited } from './versions/versions.ts'
+import { Core } from './calls/core.ts'
+import { createReady } from './calls/createReady.ts'
+import { DurableDriver } from './machines/durable/durableDriver.ts'
+import { engine } from '../operators/engine/engine.ts'
+import { markedHistory } from './calls/history.ts'
+import { reducerDriver, type MachineDriver } from './machines/driver.ts'
+import type { CommandResult } from './machines/common/sessions.ts'
+import type { QueryOptions, RaftNode } from '../lib/types/node.ts'
+import type { WithTypes } from '../lib/types/calls.ts'
+import type { NodeFor } from '../lib/types/typedNode.ts'
+import { Admission } from './calls/admission/admission.ts'
+import { resizeChunks } from './calls/resizeChunks.ts'
+import { subscribedOnce } from './calls/subscribedOnce.ts'
+import { withMethodRules } from './calls/withMethodRules.ts'
+import { Notices } from './notices/notices.ts'
+import { warnings } from './notices/warnings.ts'
+import { Peers } from './calls/peers.ts'
+import { observeCall } from './calls/observeCall.ts'
+import { observeChange } from './calls/observeChange.ts'
+import type { DurableRaftOptions, RaftOptions } from '../lib/options/options.ts'
+import { createApply } from './calls/proposals/createApply.ts'
+import { createPropose, createSession } from './calls/proposals/createPropose.ts'
+import { createSubmit } from './calls/proposals/createSubmit.ts'
+import { createUpgrade } from './versions/createUpgrade.ts'
+import { RequestIds } from './calls/proposals/requestIds.ts'
+import { createQuery, createReadIndex } from './calls/reads/createQuery.ts'
+import { resolveSettings, sessionLimits } from '../lib/options/settings.ts'
+import { createStreams } from './streams/createStreams.ts'
+import { snapshotsAfterConsumers } from './streams/snapshotsAfterConsumers.ts'
+import { secondCluster, warnBeforeStop } from './secondCluster.ts'
+import { differenceNotices } from './notices/differenceNotices.ts'
+import { identityNotices } from './notices/identityNotices.ts'
+import { listenForSignals } from './calls/signals.ts'
+import { createStop } from './calls/stop.ts'
+import { Work } from './calls/work.ts'
+import {
+  commits,
+  leader,
+  members,
+  removed,
+  restoredOrResumed,
+  role,
+  status,
+  trace,
+} from './calls/views.ts'
+import { checkNames } from '../lib/options/names.ts'
+import { createTools } from './calls/tools.ts'
+import { Bookmarks } from './machines/replay/bookmarks.ts'
+
+/**
+ * Creates a server of a cluster. It does nothing until `connect()`.
+ *
+ * ```ts
+ * const counter = { initial: 0, apply: (n: number, by: number) => [n + by, n + by] as const }
+ * const node = raft({ id: 'a', machine: counter })
+ * const running = node.connect()
+ * ```
+ *
+ * Throws `ConfigError` for an invalid option.
+ */
+export function raft<S, C, R, Q = never, A = never, T = unknown>(
+  options: RaftOptions<S, C, R, Q, A> & WithTypes<T>,
+): NodeFor<T, C, R, Q, A, S>
+/** Creates a server whose state machine may be a `DurableMachine`. It does nothing until `connect()`. */
+export function raft<S, C, R, Q = never, A = never, T = unknown>(
+  options: Options<S, C, R, Q, A> & WithTypes<T>,
+): NodeFor<T, C, R, Q, A, S>
+export function raft<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A, S> {
+  return createNode(options)
+}
+
+/** Reducers have an overload of their own, so that TypeScript infers the parameters and the tuple of their `apply`. */
+type Options<S, C, R, Q, A> = RaftOptions<S, C, R, Q, A> | DurableRaftOptions<C, R, Q, A>
+
+/** Joins the engine with its adapters, its state machine and the effects of features. */
+function assemble<S, C, R, Q, A>(
+  options: Options<S, C, R, Q, A>,
+  upgrade: (awaited: Awaited) => Observable<number>,
+) {
+  const given = resolveSettings(options as RaftOptions<S, C, R, Q, A>)
+  const { protocol, scheduler } = given
+  const storage = closableStorage(resizeChunks(subscribedOnce(given.storage), given))
+  const peers = new Peers(scheduler)
+  const notices = new Notices({ ...given, peer: peers.peer })
+  const { log = warnings(given.id) } = options
+  if (log !== false) notices.notice$.subscribe(log)
+
+  const transport = peers.track(given.transport)
+  const settings = { ...given, transport, storage: storage.storage, notices }
+  const driver: MachineDriver<Q, A> = isDurable(options.machine)
+    ? new DurableDriver(options.machine as DurableMachine<C, R, Q, A>, settings)
+    : reducerDriver(settings, options.storage !== undefined)
+  const bookmarks = new Bookmarks(driver, settings, options.storage)
+  // Only a reducer has its clock by now. A database may go back to version 0.2 until a caller seals it.
+  const needsNoSeal = () =>
+    protocol.machine?.hasClock !== true || allows(driver.facts().seal, 'stamps')
+
+  const effects = [
+    driver.apply,
+    bookmarks.effect,
+    snapshotsAfterConsumers(driver, settings),
+    ...(settings.autoUpgrade ? [upgradeWhenReady(upgrade, driver, scheduler)] : []),
+    ...(isDurable(options.machine) ? [] : [markFailedUpgrades(scheduler)]),
+    sealWhenReady(needsNoSeal, scheduler),
+    secondCluster(scheduler),
+  ]
+  const watchers = [identityNotices(scheduler), differenceNotices(scheduler)]
+  const lastTime = () => driver.facts().stamp?.[1].now ?? 0
+  const loop = engine(settings, { storage: bookmarks.storage, effects, watchers, lastTime })
+
+  const limits = sessionLimits(settings)
+  const mayBeOpen = (session: Session) => driver.facts().sessions.mayBeOpen(session, limits)
+  const core = new Core<C, R>(settings, pipe(loop, warnBeforeStop(settings)), mayBeOpen, notices)
+  const work = new Work(core, notices, scheduler)
+  return {
+    settings,
+    driver,
+    bookmarks,
+    core,
+    storage,
+    notices,
+    limits,
+    work,
+    tools: createTools(
+      core,
+      given,
+      {
+        ...peers,
+        report: (code, message) => notices.report(code, message),
+        restoredAt: () => restoreBefore(core.state.term),
+        maxCommandBytes: settings.maxCommandBytes,
+      },
+      work,
+    ),
+  }
+}
+
+/** Lists the streams and methods of a node. */
+function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A, S> {
+  checkNames('raft', options, options.strict)
+  const parts = assemble(options, (awaited) => upgradeAfter(awaited)())
+  const { settings, driver, core, notices, limits, tools, work } = parts
+  const { protocol, codec, scheduler, turnScheduler, proposeTimeout, queryTimeout } = settings
+  const { proposals, deadlines, state$, notableState$, steps$ } = core
+  const find = (request: RequestHeader) => reportable(driver.find(request), core)
+  const requestIds = new RequestIds(limits, (...args) => proposals.openSession(...args))
+  const request = proposals.request.bind(proposals)
+  const proposalContext = { requestIds, request, find, codec }
+  const reads = { linearizable: 0, within: 0, atLeast: 0, stale: 0 }
+  const retryDelay = settings.heartbeat
+  const proposeSettings = { timeout: proposeTimeout, retryDelay, deadlines, scheduler }
+  const readIndex = (read?: QueryOptions): Observable<number> => node.readIndex(read)
+  const admission = new Admission<C>(options.machine, { ...parts, readIndex })
+  const drain$ = merge(core.drain$, admission.waiting.drain$.pipe(takeUntil(core.ending$)))
+  const { stop, isRefusing } = createStop(() => node, { ...parts, admission })
+  const upgradeAfter = (awaited?: Awaited): RaftNode<C, R>['upgrade'] =>
+    createUpgrade(options.machine, driver, core, settings, readIndex, awaited)
+  const node: RaftNode<C, R, Q, A, S> = {
+    id: protocol.id,
+    ...createStreams<S, C, Q, A, R>(
+      { core, driver, settings, handlers: work, shortfalls: new Map(), attemptQueue: new Map() },
+      defer(() => readIndex()),
+    ),
+    leader$: notableState$.pipe(leader),
+    role$: notableState$.pipe(role),
+    members$: notableState$.pipe(members),
+    removed$: notableState$.pipe(removed),
+    status$: state$.pipe(
+      status(
+        () => driver.facts().sessions.size,
+        () => driver.version(),
+      ),
+    ),
+    commits$: steps$.pipe(commits<C, R>()),
+    restored$: restoredOrResumed(core.notableSteps$, driver.restored, () => core.state),
+    trace$: steps$.pipe(trace(notices.notice$)),
+    drain$,
+    room$: drain$,
+    apply: createApply(core, admission, proposeTimeout, turnScheduler),
+    ready: createReady(core, turnScheduler),
+    propose: createPropose(proposalContext, proposeSettings, admission),
+    session: () =>
+      createSession((observer) => proposals.openSession(limits, observer), proposeSettings),
+    query: createQuery(driver, core, queryTimeout, reads),
+    readIndex: createReadIndex(core, queryTimeout, reads),
+    submit: createSubmit(core, admission, find, proposeTimeout),
+    scheduler,
+    callCounts: () => ({
+      reads: { ...reads },
+      overloaded: core.overloaded + requestIds.overloaded,
+    }),
+    codec,
+    tools,
+    snapshot: () => observeCall(core.snapshots, undefined),
+    backup: createBackup({ core, driver, settings, readIndex }),
+    transfer: (to) => observeCall(core.transfers, to),
+    change: (plan) => observeChange(core.changes, state$, plan),
+    history: (from, limit) => markedHistory(core.state, codec, driver.facts(), from, limit),
+    upgrade: upgradeAfter(),
+    seal: createSeal(core, () => driver.facts().seal, scheduler),
+    verify: createVerify(core, settings),
+    repair: createRepair(core, driver, scheduler),
+    onStop: (task) => work.add(task),
+    stop,
+    connect: () => {
+      listenForSignals(wrapped, settings.handleSignals)
+      return core.connect(driver.released)
+    },
+  }
+  // The node's own calls go to `node`, so that a stop does not refuse them.
+  const wrapped = withMethodRules(node, { ...parts, isRefusing })
+  return wrapped
+}
+
+/** A retry gets no result from a server that differs, and no failure that may not be on disk yet. */
+function reportable(
+  result: CommandResult | undefined,
+  { diverged, state }: Pick<Core<never, never>, 'diverged' | 'state'>,
+): CommandResult | undefined {
+  const isHeld = result?.ok === false && result.index > state.appliedIndex
+  const isDoubted = state.comparison.replay.doubts.length > 0
+  return isHeld || isDoubted || diverged !== undefined ? undefined : result
+}
+
+/**
+ * Creates a node as a cold Observable, for supervision with `retry`. Each subscription creates a node, emits it and
+ * starts it. The Observable errors if the node fails, and unsubscribing stops the node.
+ *
+ * ```ts
+ * raft$(options).pipe(retry({ delay: 1000 }))
+ * ```
+ */
+export function raft$<S, C, R, Q = never, A = never, T = unknown>(
+  options: RaftOptions<S, C, R, Q, A> & WithTypes<T>,
+): Observable<NodeFor<T, C, R, Q, A, S>>
+/** Creates a node whose state machine may be a `DurableMachine`, as a cold Observable: each subscription starts a new one. */
+export function raft$<S, C, R, Q = never, A = never, T = unknown>(
+  options: Options<S, C, R, Q, A> & WithTypes<T>,
+): Observable<NodeFor<T, C, R, Q, A, S>>
+export function raft$<S, C, R, Q, A>(
+  options: Options<S, C, R, Q, A>,
+): Observable<RaftNode<C, R, Q, A, S>> {
+  return new Observable((subscriber) => {
+    const node = createNode(options)
+    subscriber.add(
+      node.leader$.subscribe({
+        error: (error: unknown) => subscriber.error(error),
+        complete: () => subscriber.complete(),
+      }),
+    )
+    subscriber.next(node)
+    if (!subscriber.closed) subscriber.add(node.connect())
+  })
+}

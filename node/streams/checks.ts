@@ -1,0 +1,47 @@
+import { ConfigError } from '../../lib/protocol/errors.ts'
+import type { ConsumeOptions, FollowOptions, ResumeOptions } from '../../lib/types/streams.ts'
+
+const isIndex = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0
+
+export function checkFollow(options: FollowOptions): void {
+  checkKeys('follow', options, ['after', 'includeFailed', 'query', 'signal'])
+  const { after = 0 } = options
+  if (!isIndex(after)) throw new ConfigError('after', after, 'a whole number from 0 on')
+}
+
+export function checkConsume(handle: unknown, options: ConsumeOptions): void {
+  if (typeof handle !== 'function')
+    throw new ConfigError('handle', handle, 'a function of a commit')
+  checkKeys('consume', options, ['after', 'includeFailed', 'results', 'retryDelay'])
+  const { after = 0, retryDelay = 1 } = options
+  if (after !== 'now' && !isIndex(after))
+    throw new ConfigError('after', after, "'now', or a whole number from 0 on")
+  if (!Number.isFinite(retryDelay) || retryDelay <= 0)
+    throw new ConfigError('retryDelay', retryDelay, 'ms, more than 0')
+}
+
+export function checkConsumerName(name: unknown): void {
+  if (typeof name === 'string' && /^[\w.:/-]{1,100}$/.test(name)) return
+  throw new ConfigError(
+    'the name of a consumer',
+    name,
+    '1 to 100 ASCII letters, digits and _ . : / -',
+  )
+}
+
+/** A misspelt position would silently begin somewhere else. */
+function checkKeys(call: string, options: unknown, known: readonly string[]): void {
+  const names = known.join(', ')
+  if (typeof options !== 'object' || options === null) {
+    throw new ConfigError(`the options of ${call}`, options, `an object with any of ${names}`)
+  }
+  const unknown = Object.keys(options).find((key) => !known.includes(key))
+  if (unknown !== undefined)
+    throw new ConfigError(`an option of ${call}`, unknown, `one of ${names}`)
+}
+
+export function checkSkip(options: ResumeOptions): void {
+  checkKeys('resumeConsumer', options, ['skip'])
+  const { skip = 0 } = options
+  if (!isIndex(skip)) throw new ConfigError('skip', skip, 'the index of a commit')
+}

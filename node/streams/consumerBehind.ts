@@ -1,0 +1,28 @@
+import { RaftError } from '../../lib/protocol/errors/raftError.ts'
+import type { Index } from '../../lib/protocol/types.ts'
+
+export type Lack = 'entries' | 'results'
+
+/** This server no longer has the next commits of a consumer. The consumer stops, and keeps its position. */
+export class ConsumerBehind extends RaftError {
+  readonly code = 'consumer-behind'
+
+  constructor(
+    readonly consumer: string,
+    /** The last entry that the consumer has handled; 0 for a new consumer. */
+    readonly position: Index,
+    /** The lowest value of the option `after` with which this server can continue. */
+    readonly after: Index,
+    lacks: Lack = 'entries',
+  ) {
+    super(
+      (lacks === 'entries'
+        ? `the consumer "${consumer}" needs the entries ${position + 1} to ${after}, which this server has compacted: `
+        : `the consumer "${consumer}" needs the results of the entries ${position + 1} to ${after}, which this server has not kept: `) +
+        `transfer the leadership to a server that has them, or give them up with the option { after: ${after} }` +
+        (position === 0
+          ? ". A new consumer can begin with { after: 'now' }"
+          : ` or with node.promises.resumeConsumer('${consumer}', { skip: ${after} })`),
+    )
+  }
+}

@@ -1,0 +1,80 @@
+import { concatMap, map, raceWith, type Observable } from 'rxjs'
+import { ConfigError, NoState, Timeout } from '../../lib/protocol/errors.ts'
+import { isStateless } from '../../lib/protocol/witnesses.ts'
+import { leaderOf } from '../../lib/protocol/state.ts'
+import type { Mark } from '../../lib/protocol/entries/marks.ts'
+import type { Index } from '../../lib/protocol/types.ts'
+import type { ConsumerStatus } from '../../lib/types/streams.ts'
+import { askUntil, deadline } from '../comparison/calls.ts'
+import { pausedAt } from './attempts.ts'
+import { resumableAfter } from './pages.ts'
+import type { Source } from './source.ts'
+
+/** The first position from `position` on after which this server has all commits, in its outbox or its log. */
+export const deliverableAfter = (source: Source, position: Index): Index =>
+  Math.min(Math.max(position, source.driver.facts().outbox.base), resumableAfter(source, position))
+
+/** Implements `node.consumerStatus`. */
+export function consumerStatus(source: Source): readonly ConsumerStatus[] {
+  // A witness sees no commands, so its consumers seem to be done.
+  if (isStateless(source.core.state)) return []
+  const { consumers, outbox } = source.driver.facts()
+  const { base } = source.core.state.log
+  return [...consumers.positions].map(([name, position]) => {
+    const inLog = Math.max(0, outbox.base - Math.max(position, base.index))
+    const status = { name, position, lag: inLog + outbox.countAfter(position) }
+    const shortfall = source.shortfalls.get(name)
+    const lacking = shortfall?.position === position ? shortfall.after : 0
+    const after = Math.max(deliverableAfter(source, position), lacking)
+    const paused = pausedAt(source, name)
+    if (after > position) return { ...status, state: 'behind', blockedAt: after }
+    if (paused !== undefined) return { ...status, state: 'paused', blockedAt: paused }
+    return { ...status, state: 'running' }
+  })
+}
+
+/** Implements `node.resumeConsumer`. `caughtUp$` emits when this server has applied all that was committed. */
+export const resumeConsumer = (
+  source: Source,
+  caughtUp$: Observable<unknown>,
+  name: string,
+  skip: Index | undefined,
+): Observable<void> =>
+  caughtUp$.pipe(
+    concatMap(() => {
+      const { core, driver, settings } = source
+      const { scheduler, proposeTimeout } = settings
+      checkResume(source, name, skip)
+      const deaths = () => driver.facts().consumers.attempts.get(name)?.terms ?? []
+      const survived = deaths().filter((term) => term < core.state.term)
+      const mark: Mark =
+        skip === undefined ? { consumer: name, survived } : { consumer: name, index: skip }
+      const isDone = (): boolean =>
+        skip === undefined
+          ? !deaths().some((term) => survived.includes(term))
+          : (driver.facts().consumers.positions.get(name) ?? skip) >= skip
+      const late$ = deadline(proposeTimeout, scheduler).pipe(
+        map(() => {
+          throw new Timeout(proposeTimeout, 'unknown')
+        }),
+      )
+      return askUntil(core, { type: 'markWanted', mark }, isDone, scheduler).pipe(raceWith(late$))
+    }),
+  )
+
+function checkResume({ core, driver }: Source, name: string, skip = 0): void {
+  if (isStateless(core.state)) throw new NoState(leaderOf(core.state))
+  const names = [...driver.facts().consumers.positions.keys()]
+  if (!names.includes(name)) {
+    const expected =
+      names.length === 0 ? 'one that has run: none has' : `one of ${names.join(', ')}`
+    throw new ConfigError('the name of a consumer', name, expected)
+  }
+  const { appliedIndex } = core.state
+  if (skip > appliedIndex)
+    throw new ConfigError(
+      'skip',
+      skip,
+      `an index that the log has reached: at most ${appliedIndex}`,
+    )
+}

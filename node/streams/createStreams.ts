@@ -1,0 +1,31 @@
+import type { Observable } from 'rxjs'
+import { checkConsumerName, checkSkip } from './checks.ts'
+import { consumerStatus, resumeConsumer } from './consumerCalls.ts'
+import { createConsume } from './consume.ts'
+import { follow } from './follow.ts'
+import { createLiveQuery, createStateViews } from './liveViews.ts'
+import { proposeMark } from './positions.ts'
+import type { Source } from './source.ts'
+import type { FollowOptions, NodeStreams } from '../../lib/types/streams.ts'
+
+/** Creates the streams of a node on which applications build. */
+export const createStreams = <S, C, Q, A, R>(
+  source: Source<C>,
+  caughtUp$: Observable<unknown>,
+): NodeStreams<S, C, Q, A, R> => ({
+  ...createStateViews<S, C>(source),
+  liveQuery: createLiveQuery(source),
+  follow: <T>(options?: FollowOptions) => follow<T, C>(source, options),
+  consume: createConsume(source),
+  consumers: () => Object.fromEntries(source.driver.facts().consumers.positions),
+  forgetConsumer: (name) => {
+    checkConsumerName(name)
+    return proposeMark(source, { consumer: name, index: null })
+  },
+  consumerStatus: () => consumerStatus(source),
+  resumeConsumer: (name, options = {}) => {
+    checkConsumerName(name)
+    checkSkip(options)
+    return resumeConsumer(source, caughtUp$, name, options.skip)
+  },
+})

@@ -1,0 +1,44 @@
+import { Subject, take, type Subscription } from 'rxjs'
+import type { Feed } from '../../lib/types/streams.ts'
+
+/** Makes the Observable and the async iterable of a feed from its `run`. */
+export const createFeed = <T>(run: Feed<T>['run']): Feed<T> =>
+  Object.assign(
+    run(() => undefined),
+    { run, [Symbol.asyncIterator]: () => iterate(run) },
+  )
+
+const DONE = { done: true, value: undefined } as const
+
+/** An event counts as handled when the next one is asked for. Unlike a generator, it can `return` while it waits. */
+function iterate<T>(run: Feed<T>['run']): AsyncIterator<T, undefined> {
+  type Result = IteratorResult<T, undefined>
+  const pulls: ((result: Result | Promise<Result>) => void)[] = []
+  const pulled$ = new Subject<void>()
+  const nextPull$ = pulled$.pipe(take(1))
+  let running: Subscription | undefined
+  let ending: (() => Promise<Result>) | undefined
+  const end = (how = (): Promise<Result> => Promise.resolve(DONE)): void => {
+    ending = how
+    running?.unsubscribe()
+    for (const resolve of pulls.splice(0)) resolve(how())
+  }
+  const events$ = run((value) => {
+    pulls.shift()!({ done: false, value })
+    return pulls.length === 0 ? nextPull$ : undefined
+  })
+  const error = (cause: Error): void => end(() => Promise.reject(cause))
+  return {
+    next: () =>
+      ending?.() ??
+      new Promise((resolve) => {
+        pulls.push(resolve)
+        if (running === undefined) running = events$.subscribe({ error, complete: end })
+        else pulled$.next()
+      }),
+    return: () => {
+      end()
+      return Promise.resolve(DONE)
+    },
+  }
+}

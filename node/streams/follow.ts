@@ -1,0 +1,97 @@
+import { defer, fromEvent, merge, NEVER, of, takeUntil, type Observable } from 'rxjs'
+import type { Index } from '../../lib/protocol/types.ts'
+import { checkFollow } from './checks.ts'
+import { createFeed } from './feed.ts'
+import { readView } from './liveViews.ts'
+import { LogPages, resumableAfter } from './pages.ts'
+import { reaches } from './reaches.ts'
+import { lastOf, sequence, settled, type Output, type Sequence } from './sequence.ts'
+import { isReadable, isRepairedAfter, Pace, whileRunning, type Source } from './source.ts'
+import type { Feed, FollowEvent, FollowOptions } from '../../lib/types/streams.ts'
+
+type Options = FollowOptions & { readonly query?: unknown }
+
+/** Implements `node.follow`. */
+export function follow<S, C>(source: Source<C>, options: Options = {}): Feed<FollowEvent<S, C>> {
+  checkFollow(options)
+  return createFeed((handle) =>
+    sequence<FollowEvent<S, C>>((output) =>
+      new LogFollower(source, options, handle, output).run(),
+    ).pipe(
+      whileRunning(source),
+      takeUntil(merge(aborted(options.signal), source.handlers.viewEnd$)),
+    ),
+  )
+}
+
+const aborted = (signal: AbortSignal | undefined): Observable<unknown> =>
+  signal === undefined ? NEVER : defer(() => (signal.aborted ? of(0) : fromEvent(signal, 'abort')))
+
+/** One subscription. It reads new commits from the log, like old ones, so there is no seam between them. */
+class LogFollower<S, C> {
+  readonly #pace: Pace
+  readonly #pages: LogPages<C>
+  /** The last entry that the subscriber has. */
+  #position: Index
+
+  constructor(
+    private readonly source: Source<C>,
+    private readonly options: Options,
+    private readonly handle: (event: FollowEvent<S, C>) => unknown,
+    private readonly output: Output<FollowEvent<S, C>>,
+  ) {
+    this.#pace = new Pace(source)
+    this.#pages = new LogPages(source, options.includeFailed === true)
+    this.#position = options.after ?? Infinity
+  }
+
+  *run(): Sequence {
+    yield* this.#pace.untilApplied(0)
+    if (!(yield* this.#reachesPosition())) yield* this.#reset()
+    while (!this.output.closed) {
+      yield* this.#pace.untilApplied(this.#position + 1)
+      yield* this.#nextPage()
+    }
+  }
+
+  /** The position may come from a server that is ahead of this one, or from another cluster. */
+  *#reachesPosition(): Sequence<boolean> {
+    const { source, options } = this
+    if (options.after === undefined) return false
+    // The subscriber may have what this server had wrong before its start.
+    if (options.after > 0 && options.after < source.core.state.comparison.repairedBefore)
+      return false
+    if (options.after <= source.core.state.appliedIndex) return true
+    const isReached = yield* lastOf(reaches(source, options.after))
+    yield* this.#pace.untilApplied(0)
+    return isReached
+  }
+
+  *#nextPage(): Sequence {
+    const { source, output } = this
+    if (isRepairedAfter(source, this.#position)) return yield* this.#reset()
+    if (resumableAfter(source, this.#position) > this.#position) return yield* this.#reset()
+    const page = this.#pages.read(this.#position)
+    if (page.needsReset) return yield* this.#reset()
+    for (const commit of page.commits) {
+      if (this.#pace.isPauseDue) yield* this.#pace.pause()
+      if (output.closed || !isReadable(source.core.state)) return
+      if (isRepairedAfter(source, this.#position)) return
+      yield* this.#emit(commit)
+    }
+    this.#position = page.last
+  }
+
+  *#reset(): Sequence {
+    const { index, state } = yield* readView(this.source, this.#pace, this.options)
+    this.#pages.reset()
+    yield* this.#emit({ type: 'reset', index, state: state as S })
+  }
+
+  *#emit(event: FollowEvent<S, C>): Sequence {
+    const { handle } = this
+    yield* settled(() => handle(event))
+    this.#position = event.index
+    this.output.next(event)
+  }
+}

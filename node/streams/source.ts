@@ -1,0 +1,105 @@
+import {
+  endWith,
+  filter,
+  ignoreElements,
+  NEVER,
+  take,
+  takeUntil,
+  timer,
+  type MonoTypeOperatorFunction,
+  type Observable,
+  type SchedulerLike,
+} from 'rxjs'
+import { NoState } from '../../lib/protocol/errors.ts'
+import { isStateless } from '../../lib/protocol/witnesses.ts'
+import { leaderOf, type State } from '../../lib/protocol/state.ts'
+import type { Index, Millis } from '../../lib/protocol/types.ts'
+import type { Codec } from '../../lib/codec.ts'
+import type { Core } from '../calls/core.ts'
+import type { MachineDriver } from '../machines/driver.ts'
+import type { Reporting } from '../notices/notices.ts'
+import type { EngineSettings } from '../../lib/options/settings.ts'
+import type { Handlers } from '../calls/work.ts'
+import type { Hiding } from '../../lib/support/hiddenParts.ts'
+import type { Sequence } from './sequence.ts'
+import { isCaughtUp } from '../../lib/protocol/reads.ts'
+
+/** A consumer's place among the watched attempts of its server. */
+interface QueuedAttempt {
+  readonly hasDeaths: boolean
+  /** Until when it may hold up later ones. */
+  readonly until: Millis
+}
+
+/** The parts of a node that its streams read. */
+export interface Source<C = unknown> {
+  readonly core: Pick<
+    Core<C, unknown>,
+    'state' | 'state$' | 'notableState$' | 'proposing$' | 'request' | 'inContext'
+  > & {
+    readonly proposals: Pick<Core<C, unknown>['proposals'], 'note'>
+    readonly quorumReads: Pick<Core<C, unknown>['quorumReads'], 'submit'>
+  }
+  readonly handlers: Handlers
+  /** The last error of each consumer that has lacked commits here. */
+  readonly shortfalls: Map<string, { readonly position: Index; readonly after: Index }>
+  /** The consumers that make a watched attempt here, or wait to, in the order in which they came. */
+  readonly attemptQueue: Map<string, QueuedAttempt>
+  readonly driver: MachineDriver<unknown, unknown>
+  readonly settings: EngineSettings &
+    Reporting & {
+      readonly codec: Codec<C>
+      readonly machine: { readonly version?: number } & Hiding
+    }
+}
+
+/** Whether the application may see the state and the commits of this server. */
+export const isReadable = (state: State): boolean => isCaughtUp(state) && !isStateless(state)
+
+/** Whether a repair has replaced the state that this server had at `index`. */
+export const isRepairedAfter = ({ core }: Pick<Source, 'core'>, index: Index): boolean =>
+  core.state.comparison.repairedAt > index
+
+/** Completes when the node stops, and errors when it fails. */
+export const whileRunning = <T>({ core }: Pick<Source, 'core'>): MonoTypeOperatorFunction<T> =>
+  takeUntil(core.notableState$.pipe(ignoreElements(), endWith(undefined)))
+
+/** A reader pauses after this time, so that heartbeats and messages get their turn. */
+const MAX_BUSY_MS = 4
+
+/** Makes one reader wait: for the node, and for the event loop. */
+export class Pace {
+  readonly #core: Source['core']
+  readonly #scheduler: SchedulerLike
+  #busySince: Millis
+
+  constructor({ core, settings }: Pick<Source, 'core'> & { readonly settings: EngineSettings }) {
+    this.#core = core
+    this.#scheduler = settings.scheduler
+    this.#busySince = settings.scheduler.now()
+  }
+
+  get isPauseDue(): boolean {
+    return this.#scheduler.now() - this.#busySince >= MAX_BUSY_MS
+  }
+
+  *pause(ms: Millis = 0, until$: Observable<unknown> = NEVER): Sequence {
+    yield timer(ms, this.#scheduler).pipe(takeUntil(until$))
+    this.#busySince = this.#scheduler.now()
+  }
+
+  *until(holds: (state: State) => boolean): Sequence {
+    if (holds(this.#core.state) && this.isPauseDue) yield* this.pause()
+    if (holds(this.#core.state)) return
+    yield this.#core.state$.pipe(filter(holds), take(1))
+    this.#busySince = this.#scheduler.now()
+  }
+
+  /** Waits until the entry at `index` can be read. Throws `NoState` at a witness. */
+  *untilApplied(index: Index): Sequence {
+    yield* this.until(
+      (state) => isStateless(state) || (isReadable(state) && state.appliedIndex >= index),
+    )
+    if (isStateless(this.#core.state)) throw new NoState(leaderOf(this.#core.state))
+  }
+}

@@ -1,0 +1,68 @@
+import { cpSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { sqlite } from 'rxraft/machine/sqlite'
+import { replica } from 'rxraft/replica'
+import { expect } from 'vitest'
+import { kept, newDirectory, places, withVoters } from '../../../extensions/replica/support.ts'
+import type { Remedy } from '../remedy.ts'
+import { typed } from '../stores.ts'
+
+/** A sum in SQLite, whose file is in the replica's directory. */
+const sumIn = (directory: string) => ({
+  directory,
+  machine: sqlite(join(directory, 'sum.db'), {
+    migrations: ['create table sum (n integer); insert into sum values (0)'],
+    commands: { add: (db) => void db.run('update sum set n = n + 1') },
+    queries: { sum: (db) => db.get('select n from sum') },
+  }),
+})
+
+/** The script of the manual, which opens a directory as a cluster of one. */
+async function readAlone(directory: string, cluster: string): Promise<unknown> {
+  const node = await kept(replica({ ...sumIn(directory), cluster, log: false }))
+  const sum = await node.read({ type: 'sum' }, { timeout: 45_000 })
+  await node.leave()
+  return sum
+}
+
+export const replicaRecovery: Remedy[] = [
+  {
+    title: 'an application reads a trial restore and a copy of its survivor, and then recovers it',
+    advice: {
+      'trouble Read without a majority': [
+        "replica({ machine, directory: 'look', cluster: 'look' })",
+        'Give `sqlite()` a copy of its database',
+      ],
+      'trouble A lost quorum': ["`cluster: 'shop-2'`", 'Replicas with `bootstrap: false` join'],
+    },
+    async follow() {
+      const all = await places(3)
+      const start = (directories: readonly string[], more = {}) =>
+        Promise.all(
+          all.map((it, i) => kept(replica({ ...it, ...sumIn(directories[i]!), ...more }))),
+        )
+      const directories = all.map(({ directory }) => directory)
+      const [survivor, root] = [directories[0]!, newDirectory()]
+      const [backup, trial, look] = [join(root, 'backup'), join(root, 'trial'), join(root, 'look')]
+      const old = await start(directories)
+      await old[0]!.ready()
+      await old[0]!.apply({ type: 'add' })
+      await writeFile(backup, old[0]!.backup())
+      await Promise.all(old.map((node) => node.stop()))
+
+      await typed(`restore ${backup} --data ${trial} --id t --cluster trial`)
+      expect(await readAlone(trial, 'trial')).toEqual({ n: 1 })
+
+      cpSync(survivor, look, { recursive: true })
+      await typed(`recover --data ${look} --unsafe-new-cluster look --yes`)
+      expect(await readAlone(look, 'look')).toEqual({ n: 1 })
+
+      await typed(`recover --data ${survivor} --unsafe-new-cluster shop-2 --yes`)
+      const renewed = [survivor, newDirectory(), newDirectory()]
+      const [, joined] = await start(renewed, { cluster: 'shop-2', bootstrap: false })
+      await withVoters(joined!, 3)
+      expect(await joined!.read({ type: 'sum' }, { timeout: 45_000 })).toEqual({ n: 1 })
+    },
+  },
+]

@@ -1,0 +1,71 @@
+import { filter, NEVER, throwError } from 'rxjs'
+import type { JobInfo } from 'rxraft/coordination'
+import { expect, it } from 'vitest'
+import { JOB_COLUMNS } from '../../../extensions/admin/coordination/columns.ts'
+import { troubleWith } from '../../../extensions/admin/coordination/trouble.ts'
+import { createWorld, record } from './world.ts'
+
+function watched() {
+  const world = createWorld({ isSlow: true }, { sessionTimeout: 3000 })
+  const notices = record(world.servers.node('a').trace$.pipe(filter((it) => it.type === 'notice')))
+  return {
+    ...world,
+    lines: (code: string) => notices.values.flatMap((it) => (it.code === code ? it.message : [])),
+    trouble: async () => troubleWith((await world.settle(world.a.overview())).queues, world.now()),
+  }
+}
+
+it('jobs that fail for good are in the log at once, and then summed up once a minute', async () => {
+  const { a, pass, settle, lines, trouble } = watched()
+  record(a.queue('mails').work(() => throwError(() => new Error('no\nroute'))))
+  await settle(
+    a.queue('mails').addAll([1, 2, 3].map((value) => ({ value, attempts: 2, backoff: 10 }))),
+  )
+  pass(1000)
+  expect(lines('job-failed')).toEqual([
+    expect.stringMatching(/^job 1 of the queue "mails" failed for good: Error: no.+route$/),
+  ])
+  pass(60_000)
+  expect(lines('job-failed').slice(1)).toEqual([
+    expect.stringContaining('2 jobs failed for good (2 in "mails"). The latest: job 3 '),
+  ])
+  expect(await trouble()).toEqual(['3 jobs failed in mails.'])
+  expect(await settle(a.queue('mails').counts())).toMatchObject({ totals: { failures: 3 } })
+})
+
+it('a lost attempt and a missing worker show, but not a delay or a pause', async () => {
+  const { a, b, crash, pass, settle, lines, trouble } = watched()
+  record(b.queue('video').work(() => NEVER))
+  const [video, later, paused] = [a.queue('video'), a.queue('later'), a.queue('paused')]
+  await settle(
+    Promise.all([video.add(1), later.add(1, { delay: 15_000 }), paused.pause(), paused.add(1)]),
+  )
+  pass(100)
+  expect(await trouble()).toEqual([])
+  crash('b')
+  pass(20_000)
+  expect(lines('job-lost')).toEqual([
+    'job 1 of the queue "video" lost its worker b, which died or fell silent',
+  ])
+  expect(await trouble()).toEqual([
+    'No worker takes 1 job in video.',
+    'Jobs in video lost their workers in the last hour.',
+  ])
+})
+
+it('long waits show, with a few names', () => {
+  const counts = { waiting: 1, delayed: 0, running: 1, done: 0, failed: 0, completed: 0 }
+  const queues = [...'abcde'].map((name) => ({ ...counts, name, isPaused: false, waitingSince: 0 }))
+  expect(troubleWith(queues, 60_000)).toEqual([])
+  expect(troubleWith(queues, 7_200_000)).toEqual([
+    'Jobs have waited up to 2 hours in a, b, c and 2 more.',
+  ])
+})
+
+it('a delayed job shows when it is due', () => {
+  const cell = (job: Partial<JobInfo>) => JOB_COLUMNS.at(-1)![1](job as JobInfo, 0)
+  expect(cell({ dueAt: 300_000, error: 'no route' })).toMatch(
+    /^due in 5 minutes, at [\d:]+: no route$/,
+  )
+  expect(cell({ dueAt: 40.5 * 86_400_000 })).toMatch(/^due in 40 days, at Feb \d+ 1970 [\d:]+$/)
+})

@@ -1,0 +1,56 @@
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { writeSaved } from '../../../extensions/replica/directory.ts'
+import { firstSaved, type Saved } from '../../../extensions/replica/rules/profile.ts'
+import { temporaryDirectories } from '../../adapters/storage/directories.ts'
+import { Fleet, formed, isReady, type Host } from '../../../tools/sim/replicas/fleet.ts'
+
+const directory = temporaryDirectories()
+
+const spaceCodes = ({ notices }: Host): string[] =>
+  notices.map(({ code }) => code).filter((code) => code.includes('space'))
+
+it.each([
+  ['ENOSPC', 'space'],
+  ['EDQUOT', 'space'],
+  ['EMFILE', 'descriptor'],
+  ['ENFILE', 'descriptor'],
+])('the file of a replica reports %s as a shortage', (code, shortage) => {
+  const write = vi.spyOn(fs, 'writeFileSync').mockImplementation(() => {
+    throw Object.assign(new Error(code), { code })
+  })
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    write.mockRestore()
+    syncBuiltinESMExports()
+  })
+  expect(writeSaved(directory(), firstSaved('a', false))).toBe(shortage)
+})
+
+it.each<[string, (saved: Saved) => boolean]>([
+  ['its id', () => true],
+  ['that it knows a cluster', (saved) => saved.knowsCluster],
+  ['that it has joined', (saved) => !saved.isNewcomer],
+])('a newcomer waits for space to save %s', async (_, refuses) => {
+  const fleet = new Fleet(1)
+  await formed(fleet)
+  const host = fleet.start(Object.assign(fleet.create(), { refuses }))
+  await fleet.run(5_000)
+  expect([isReady(host), spaceCodes(host)]).toEqual([false, ['no-space']])
+  host.refuses = undefined
+  await fleet.whole()
+  await fleet.verify()
+  expect(spaceCodes(host)).toEqual(['no-space', 'space-again'])
+})
+
+it('no cluster begins with a reservation that is not on disk', async () => {
+  const fleet = new Fleet(1)
+  const host = fleet.add(3)[2]!
+  host.refuses = (saved) => saved.reservation !== undefined
+  await fleet.run(10_000)
+  expect(fleet.clusters.size).toBe(0)
+  host.refuses = undefined
+  await fleet.whole()
+  await fleet.verify()
+})

@@ -1,0 +1,57 @@
+import { concat, NEVER, of, throwError } from 'rxjs'
+import { TestScheduler, type RunHelpers } from 'rxjs/testing'
+import { describe, expect, it } from 'vitest'
+import { expectStream } from '../../../../extensions/testing/marbles/expectStream.ts'
+
+/** Runs a diagram; its own expectation is the only one. */
+const run = (picture: (helpers: RunHelpers) => void): void =>
+  new TestScheduler(() => undefined).run(picture)
+
+const five = { x: { count: 5 } }
+
+describe('expectStream', () => {
+  it.each([
+    ['values that stand for themselves', '--a--b--', '--a--b--'],
+    ['the end, which may be left out', '--a--|', '--a---'],
+    ['several at once', '--(ab)--c', '--(ab)--c'],
+    ['an error', '--a--#', '--a--#'],
+    ['long times', '200ms a 200ms b|', '200ms a 200ms b|'],
+  ])('expectStream passes for %s', (_, stream, picture) => {
+    run(({ hot }) => expectStream(hot(stream)).toBe(picture))
+  })
+
+  it.each([
+    ['another value', '--a--|', '--b--|'],
+    ['another time', '--a--|', '---a-|'],
+    ['no end', '--a---', '--a--|'],
+    ['an error instead of the end', '--a--#', '--a--|'],
+    ['one value too many', '--(aa)|', '--a---|'],
+    ['a value after the picture', '--a------b|', '--a--'],
+  ])('expectStream fails for %s', (_, stream, picture) => {
+    expect(() => run(({ hot }) => expectStream(hot(stream)).toBe(picture))).toThrow('the stream:')
+  })
+
+  it("expectStream distinguishes a value within a group's width from a later one", () => {
+    expect(() =>
+      run(({ hot }) => {
+        const early$ = hot('-(ab)---').pipe((source$) => concat(source$, NEVER))
+        expectStream(early$).toBe('-(ab)c--')
+      }),
+    ).toThrow("'-(ab)c'")
+  })
+
+  it('expectStream compares the content of values, and prints those without a character', () => {
+    run(({ hot }) => expectStream(hot('--x|', { x: { count: 5 } })).toBe('--x|', five))
+    const text = ['the stream:', "  expected  '--x|'", "  but was   '--?|'", '               ^']
+    expect(() =>
+      run(({ hot }) => expectStream(hot('--x|', { x: { count: 6 } })).toBe('--x|', five)),
+    ).toThrow([...text, '  ? is     {"count":6}'].join('\n'))
+    expect(() =>
+      run(() => expectStream(throwError(() => new Error('lost'))).toBe('--x|', five)),
+    ).toThrow('# is     lost')
+  })
+
+  it('expectStream is refused outside run()', () => {
+    expect(() => expectStream(of(1))).toThrow('inside testScheduler.run()')
+  })
+})

@@ -1,7 +1,0 @@
-import { expect, it } from 'vitest'
-import { ConfigError } from '../../lib/errors.ts'
-
-it('the error of a forgotten call does not print the source of the function', () => {
-  const { message } = new ConfigError('tracer', () => 'its source', 'a tracer')
-  expect(message).toBe('tracer is a function: it should be a tracer')
-})

@@ -1,0 +1,55 @@
+import { Diverged } from 'rxraft'
+import { expect, it } from 'vitest'
+import { delayed } from '../../../extensions/testing/simulation/durable/databaseFaults.ts'
+import { SimulatedDatabase } from '../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
+import { repaired, Servers, type Sum } from './servers.ts'
+
+const set = (value: string) => ({ type: 'append', key: 'k', value }) as never
+
+it('a query that is under way when its server finds a difference gives no answer', () => {
+  const servers = new Servers(repaired, { fingerprintEntries: 4 })
+  const held: (() => void)[] = []
+  const [a, b, c] = [...'abc'].map(() => new SimulatedDatabase(true).machine())
+  const faulty = {
+    ...c!,
+    fingerprint: () => 'another',
+    query: () =>
+      delayed(
+        () => 'wrong',
+        (run) => held.push(run),
+      ),
+  }
+  for (const id of 'abc') servers.stop(id)
+  for (const [id, machine] of Object.entries({ a, b, c: faulty }))
+    servers.start(machine as unknown as Sum, id)
+  const seen: unknown[] = []
+  const keep = (value: unknown) => seen.push(value)
+  const node = servers.nodes['c']!
+  node.query(null, { consistency: 'stale', timeout: 60_000 }).subscribe({ next: keep, error: keep })
+  node.liveQuery(null).subscribe(keep)
+  for (const value of 'wxyz') servers.apply(set(value))
+  expect(held).toHaveLength(2)
+  expect(servers.status('c').difference).toBeDefined()
+
+  for (const run of held) run()
+  expect(seen).toEqual([expect.any(Diverged)])
+})
+
+it('a quiet server compares an earlier fingerprint if a restart has cost it the latest', () => {
+  const servers = new Servers(repaired, { fingerprintEntries: 4 })
+  const [a, b, c] = [...'abc'].map(() => new SimulatedDatabase(true).machine())
+  let isFaulty = true
+  const mended = { ...c!, fingerprint: () => (isFaulty ? 'another' : c!.fingerprint!()) }
+  for (const id of 'abc') servers.stop(id)
+  for (const [id, machine] of Object.entries({ a, b, c: mended }))
+    servers.start(machine as unknown as Sum, id)
+  for (const value of 'wxyz') servers.apply(set(value))
+  expect(servers.status('c').difference).toBeDefined()
+
+  isFaulty = false
+  const count = 8 - (servers.status('c').appliedIndex % 4)
+  for (let i = 0; i < count; i++) servers.finish(servers.nodes['a']!.propose(set('v')), 3)
+  expect(servers.status('c').difference).toBeDefined()
+  servers.start(mended as unknown as Sum, 'c')
+  expect(servers.status('c').difference).toBeUndefined()
+})

@@ -1,0 +1,190 @@
+import { mkdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import { filter, firstValueFrom, ignoreElements, lastValueFrom, merge, NEVER, retry } from 'rxjs'
+import { restoreCluster, type ApplyContext, type RaftNode, type RequestId } from 'rxraft'
+import { existingDatabase, type Database, type SqliteContext } from 'rxraft/machine/sqlite'
+import { recoverCluster } from 'rxraft/storage/file'
+import { network } from 'rxraft/transport/memory'
+import { eventually } from '../../../../tools/rig/eventually.ts'
+import * as today from './library.ts'
+
+export type Library = typeof today
+export type Kind = 'reducer' | 'SQLite'
+export type Node = RaftNode<string, string, null, number>
+
+/** The clock stands still, so a leader writes one stamp for many commands. */
+export const NOW = 5_000
+
+function answer(command: string, { now, version }: Partial<SqliteContext>): string {
+  if (command === 'throws') throw new Error('a bug')
+  return `${command} at ${now} in ${version}`
+}
+
+const reducer = (version: number) => ({
+  initial: 0,
+  clock: true,
+  version,
+  apply: (count: number, command: string, context: ApplyContext) =>
+    [count + 1, answer(command, context)] as const,
+  query: (count: number) => count,
+  fingerprint: (count: number) => count,
+})
+
+const count = (db: Pick<Database, 'get'>) => db.get<{ n: number }>('select count(*) n from t')!.n
+
+const database = ({ sqlite }: Library, path: string, version: number) =>
+  sqlite(path, {
+    migrations: ['create table t (v)', 'create table u (v)'].slice(0, version),
+    apply: (db, command: string, context) => {
+      db.run('insert into t values (?)', command)
+      return answer(command, context)
+    },
+    query: count,
+    fingerprint: count,
+  })
+
+/** Servers on real disks. `a` begins alone, and gathers one fact of each kind. */
+export class Journey {
+  readonly #network = network()
+  readonly #nodes = new Map<string, Node>()
+  /** The request of the command `once`, which the log has twice. */
+  request!: RequestId
+  /** The last entry before `once`, and the one at which `throws` has failed. */
+  position!: number
+  failedAt!: number
+
+  constructor(
+    readonly kind: Kind,
+    private readonly root: string,
+  ) {}
+
+  node = (id: string): Node => this.#nodes.get(id)!
+  path = (id: string, name: string): string => join(this.root, id, name)
+
+  async start(id: string, { library = today, version = 2, cluster = 'first' } = {}): Promise<Node> {
+    await this.#nodes.get(id)?.stop({ timeout: 60_000 })
+    mkdirSync(join(this.root, id), { recursive: true })
+    const machine =
+      this.kind === 'reducer' ? reducer(version) : database(library, this.path(id, 'db'), version)
+    const node = library.raft({
+      id,
+      members: id === 'b' ? [] : [id],
+      machine: machine as ReturnType<typeof reducer>,
+      storage: library.file(this.path(id, 'log'), id === 'new' ? {} : { cluster }),
+      transport: this.#network.join(id),
+      now: () => NOW,
+      fingerprintEntries: 2,
+      snapshotTailBytes: 0,
+      // Then only the journey changes the leader, also on a busy machine.
+      checkQuorum: false,
+      proposeTimeout: 100_000,
+      queryTimeout: 100_000,
+      log: false,
+    }) as unknown as Node
+    this.#nodes.set(id, node)
+    node.connect()
+    return node
+  }
+
+  /** The release `first` begins the cluster, and so decides its level. */
+  async gather(library = today, first = library): Promise<Node> {
+    let a = await this.start('a', { library: first, version: 1 })
+    const mailer = a.consume('mailer', () => undefined).subscribe()
+    await a.apply('sent')
+    await a.ready()
+    const { appliedIndex } = await firstValueFrom(a.status$)
+    await eventually(() => a.consumers()['mailer']! >= appliedIndex)
+    mailer.unsubscribe()
+    a = await this.start('a', { library })
+    await a.ready()
+    this.request = { session: await firstValueFrom(a.session()), sequence: 0, lowest: 0 }
+    this.position = a.consumers()['mailer']!
+    const once$ = a.propose('once', { request: this.request })
+    await Promise.all([lastValueFrom(once$), lastValueFrom(once$)])
+    await a.apply('throws').catch(String)
+    this.failedAt = a.history(this.position).find(({ ok }) => ok === false)!.index
+    await lastValueFrom(a.upgrade())
+    for (const command of ['x', 'y', 'z']) await a.apply(command)
+    return a
+  }
+
+  /** `b` gets the state of `a` as a snapshot. */
+  async addB(library = today): Promise<Node> {
+    const a = this.node('a')
+    await lastValueFrom(a.snapshot())
+    const b = await this.start('b', { library })
+    await lastValueFrom(a.change({ voters: ['b'] }).pipe(untilDone()))
+    await b.ready()
+    return b
+  }
+
+  async restore(options: object): Promise<Node> {
+    await restoreCluster(today.file(this.path('new', 'log')), { id: 'new', ...options } as never)
+    return this.start('new')
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([...this.#nodes.values()].map((node) => node.stop({ timeout: 1_000 })))
+  }
+}
+
+/** Each way ends at the server that the state has reached. `old` is the release 101af34. */
+export const WAYS = {
+  replay: async (journey) => (await journey.gather(), journey.start('a')),
+  'own snapshot': async (journey) => {
+    await (await journey.gather()).stop({ snapshot: true, timeout: 60_000 })
+    return journey.start('a')
+  },
+  'installed snapshot': async (journey) => (await journey.gather(), journey.addB()),
+  repair: async (journey) => {
+    await journey.gather()
+    const b = await journey.addB()
+    await lastValueFrom(b.repair({ from: 'a' }))
+    return b
+  },
+  'fetched database': async (journey) => {
+    await journey.gather()
+    await (await journey.addB()).stop({ snapshot: true, timeout: 60_000 })
+    for (const name of ['db', 'db-wal', 'db-shm']) rmSync(journey.path('b', name), { force: true })
+    return journey.start('b')
+  },
+  'backup and restore': async (journey) =>
+    journey.restore({ backup: await buffer((await journey.gather()).backup()) }),
+  import: async (journey) => {
+    await (await journey.gather()).stop({ timeout: 60_000 })
+    return journey.restore(
+      journey.kind === 'reducer'
+        ? { pieces: [5], position: { index: 100, term: 9 }, machineVersion: 2 }
+        : { database: existingDatabase(journey.path('a', 'db'), { migrations: 2 }) },
+    )
+  },
+  recovery: async (journey) => {
+    await (await journey.gather()).stop({ snapshot: true, timeout: 60_000 })
+    await recoverCluster(journey.path('a', 'log'), { id: 'a', cluster: 'second' })
+    return journey.start('a', { cluster: 'second' })
+  },
+  'directory of 101af34': async (journey, old) => {
+    await (await journey.gather(old)).stop({ snapshot: true, timeout: 60_000 })
+    return journey.start('a')
+  },
+  'backup of 101af34': async (journey, old) =>
+    journey.restore({ backup: await buffer((await journey.gather(old)).backup()) }),
+  'snapshot from 101af34': async (journey, old) => (await journey.gather(old), journey.addB()),
+  'snapshot for 101af34': async (journey, old) => {
+    await journey.gather(today, old)
+    await journey.addB(old)
+    return journey.start('b')
+  },
+} satisfies Record<string, (journey: Journey, old: Library) => Promise<Node>>
+
+/** A server may be too slow to catch up within an election timeout. */
+const untilDone = <T>() => retry<T>({ delay: 20 })
+
+export function lead(journey: Journey, node: Node): Promise<unknown> {
+  const transfer$ =
+    node.id === 'b' ? journey.node('a').transfer('b').pipe(untilDone(), ignoreElements()) : NEVER
+  return firstValueFrom(
+    merge(node.status$.pipe(filter(({ role }) => role === 'leader')), transfer$),
+  )
+}

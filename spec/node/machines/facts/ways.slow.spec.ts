@@ -1,0 +1,166 @@
+import { copyFileSync, mkdirSync, symlinkSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import {
+  catchError,
+  filter,
+  firstValueFrom,
+  lastValueFrom,
+  map,
+  noop,
+  of,
+  takeWhile,
+  toArray,
+} from 'rxjs'
+import type { RaftError } from 'rxraft'
+import { beforeAll, describe, expect, it } from 'vitest'
+import { LATEST_LEVEL } from '../../../../lib/protocol/levels.ts'
+import type { Facts } from '../../../../node/machines/common/facts.ts'
+import { temporaryDirectories } from '../../../adapters/storage/directories.ts'
+import { released } from '../../../e2e/released.ts'
+import { levelOf } from '../../../support/levelOf.ts'
+import { Journey, lead, NOW, WAYS, type Kind, type Library, type Node } from './journeys.ts'
+
+// Every fact against every way on which a state travels. docs/internals/facts.md has the same table.
+
+const newDirectory = temporaryDirectories()
+
+/** The bundle looks for the driver of SQLite beside itself. */
+async function release(): Promise<Library> {
+  const directory = newDirectory()
+  mkdirSync(directory, { recursive: true })
+  const bundle = await released(fileURLToPath(new URL('library.ts', import.meta.url)), '101af34')
+  copyFileSync(bundle, join(directory, 'old.mjs'))
+  symlinkSync(resolve('node_modules'), join(directory, 'node_modules'), 'junction')
+  return (await import(pathToFileURL(join(directory, 'old.mjs')).href)) as Library
+}
+const old = await release()
+
+type Way = keyof typeof WAYS
+type Seen = Readonly<Record<keyof Facts, unknown>>
+
+const codeOf = (error: unknown) => (error as RaftError).code
+
+/** Looks at each fact as an application or an operator would. A new fact needs a look, or this does not compile. */
+async function look(journey: Journey, node: Node): Promise<Seen> {
+  await node.ready()
+  const trace = firstValueFrom(node.trace$.pipe(filter((it) => it.type === 'step')))
+  const consumers = node.consumers()['mailer'] === journey.position
+  const next = await node.apply('next')
+  const { comparison, fingerprints, appliedIndex } = (await trace).step.state
+  const followed = await firstValueFrom(node.follow({ after: appliedIndex }))
+  const log = await Promise.resolve()
+    .then(() => node.history(journey.position + 1))
+    .catch(codeOf)
+  const inLog = (command: string) =>
+    typeof log === 'string' ? log : log.filter((it) => it.command === command).map(({ ok }) => ok)
+  const seal = levelOf(node)
+  await lead(journey, node)
+  const retry$ = node.propose('again', { request: journey.request })
+  const outbox$ = node.consume('mailer', noop, { results: true, includeFailed: true }).pipe(
+    takeWhile(({ command }) => command !== 'next'),
+    map(({ command, ok, result, now, version }) => (ok ? [result, now, version] : command)),
+    toArray(),
+  )
+  return {
+    sessions: await lastValueFrom(retry$).then((last) => 'result' in last && last.result, codeOf),
+    skipped: inLog('once'),
+    failed: inLog('throws'),
+    version: next.split(' in ')[1],
+    seal,
+    switchedAt: followed.type === 'commit' && [followed.version, followed.now],
+    stamp: next.split(' ')[2],
+    consumers,
+    outbox: await lastValueFrom(outbox$.pipe(catchError((error: unknown) => of(codeOf(error))))),
+    outcomes: comparison.outcomes.failed.includes(journey.failedAt),
+    fingerprints: fingerprints.taken.some(({ index }) => index < journey.failedAt + 10),
+    changes: comparison.changes && [
+      comparison.changes.since,
+      comparison.changes.versionHashes.length,
+    ],
+  }
+}
+
+const answered = (command: string, version: number) => [
+  `${command} at ${NOW} in ${version}`,
+  NOW,
+  version,
+]
+
+const WHOLE: Seen = {
+  sessions: `once at ${NOW} in 1`,
+  skipped: [true],
+  failed: [false],
+  version: '2',
+  seal: LATEST_LEVEL,
+  switchedAt: [2, NOW],
+  stamp: String(NOW),
+  consumers: true,
+  outbox: [answered('once', 1), 'throws', ...[...'xyz'].map((it) => answered(it, 2))],
+  outcomes: true,
+  fingerprints: true,
+  changes: [0, 2],
+}
+
+/** These facts describe entries of the log, and go with them. */
+const NO_LOG = { skipped: 'compacted', failed: 'compacted' }
+const NEW_CLUSTER = { ...NO_LOG, sessions: 'session-expired', outcomes: false, fingerprints: false }
+/** An import and that release have none. */
+const NO_OUTBOX = { outbox: 'consumer-behind' }
+/** A way of that release may bring no fingerprint. The next one comes after `fingerprintEntries`. */
+const OLD = { ...NO_OUTBOX, seal: 1, fingerprints: expect.any(Boolean) as unknown }
+
+/** What each way may lose. */
+const LOST: Record<Way, (kind: Kind) => Partial<Seen>> = {
+  replay: () => ({}),
+  'own snapshot': () => ({}),
+  'installed snapshot': () => NO_LOG,
+  repair: () => NO_LOG,
+  'fetched database': () => NO_LOG,
+  'backup and restore': () => NEW_CLUSTER,
+  import: () => ({ ...NEW_CLUSTER, ...NO_OUTBOX, consumers: false }),
+  recovery: () => ({}),
+  'directory of 101af34': () => OLD,
+  'backup of 101af34': () => ({ ...NEW_CLUSTER, ...NO_OUTBOX }),
+  'snapshot from 101af34': () => ({ ...NO_LOG, ...OLD }),
+  'snapshot for 101af34': (kind) => ({
+    ...NO_LOG,
+    seal: 1,
+    ...(kind === 'SQLite' && NO_OUTBOX),
+  }),
+}
+
+const KINDS: readonly Kind[] = ['reducer', 'SQLite']
+const rows = KINDS.flatMap((kind) =>
+  (Object.keys(WAYS) as Way[]).map((way) => [kind, way] as const),
+)
+
+async function travel(kind: Kind, way: Way): Promise<Seen> {
+  const journey = new Journey(kind, newDirectory())
+  try {
+    return await look(journey, await WAYS[way](journey, old))
+  } finally {
+    await journey.stop()
+  }
+}
+
+// The journeys mostly wait, so they run side by side.
+const journeys = new Map<string, Promise<Seen>>()
+beforeAll(() => {
+  for (const [kind, way] of rows) {
+    const seen = travel(kind, way)
+    seen.catch(noop)
+    journeys.set(`${kind} ${way}`, seen)
+  }
+})
+
+describe.each(rows)('%s: %s', (kind, way) => {
+  const expected = {
+    ...WHOLE,
+    ...(kind === 'reducer' && { changes: undefined }),
+    ...LOST[way](kind),
+  }
+  it.each(Object.keys(WHOLE) as (keyof Facts)[])('%s', async (fact) => {
+    expect((await journeys.get(`${kind} ${way}`)!)[fact]).toEqual(expected[fact])
+  })
+})

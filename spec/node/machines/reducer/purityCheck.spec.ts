@@ -1,0 +1,150 @@
+import { describe, expect, it } from 'vitest'
+import type { Notice } from '../../../../lib/protocol/storage.ts'
+import type { Machine } from '../../../../lib/types/machine.ts'
+import { freeze } from '../../../../node/machines/reducer/freeze.ts'
+import { isSmall } from '../../../../node/machines/reducer/isSmall.ts'
+import { raft } from '../../../../node/raft.ts'
+
+interface State {
+  readonly items: string[]
+  readonly seen: Map<string, unknown>
+}
+
+interface Add {
+  readonly add: string
+  tags?: string[]
+}
+
+const machine = (apply: Machine<State, Add, unknown>['apply']): Machine<State, Add, unknown> => ({
+  initial: { items: [], seen: new Map() },
+  apply,
+})
+
+const pure = machine((state, { add }) => [{ ...state, items: [...state.items, add] }, add])
+
+const pushes = machine((state, { add }) => [state, state.items.push(add)])
+
+const remembers = machine((state, { add }) => [state, state.seen.set(add, add).size])
+
+const tags = machine((state, command) => [state, (command.tags = ['x'])])
+
+let count = 0
+const counts = machine((state) => [state, count++])
+
+/** What a node says to a command. */
+async function applied(given: Machine<State, Add, unknown>, options = {}) {
+  const notices: Notice[] = []
+  const log = (notice: Notice) => notices.push(notice)
+  const node = raft({ id: 'a', machine: given, log, ...options })
+  const running = node.connect()
+  const result = await node.apply({ add: 'x' }).catch((error: unknown) => error)
+  const again = await node.apply({ add: 'y' }).catch((error: unknown) => error)
+  running.unsubscribe()
+  const told = notices.flatMap(({ code, message }) => (code === 'impure-reducer' ? message : []))
+  return { result, again, told }
+}
+
+const command = 'for the command {"add":"x"}'
+
+describe('the option strict', () => {
+  it('the option strict accepts a pure reducer', async () => {
+    expect(await applied(pure, { strict: true })).toEqual({ result: 'x', again: 'y', told: [] })
+  })
+
+  it.each([
+    ['mutates', 'its state', pushes],
+    ['mutates', 'a map in its state', remembers],
+    ['mutates', 'its command', tags],
+    ['differs', 'something outside', counts],
+  ])('the option strict fails a node whose reducer %s: %s', async (how, _, given) => {
+    const { result } = await applied(given, { strict: true })
+    expect(result).toMatchObject({ code: 'stopped', cause: { code: 'impure-reducer', how } })
+    expect(String(result)).toContain(command)
+  })
+
+  it('the option strict lets a reducer change what it created in the same run', async () => {
+    const owners = new WeakMap<object, object | undefined>()
+    const reuses = machine((state, { add }, { run }) => {
+      const own = owners.get(state) === run ? state : { ...state, items: [...state.items] }
+      owners.set(own, run)
+      return [own, own.items.push(add)]
+    })
+    const node = raft({ id: 'a', machine: reuses, strict: true })
+    const running = node.connect()
+    const results = await Promise.all([...'abc'].map((add) => node.apply({ add })))
+    expect(results).toEqual([1, 2, 3])
+    running.unsubscribe()
+  })
+})
+
+describe('without the option strict', () => {
+  it('a node in development warns once of an impure reducer, and continues', async () => {
+    const { result, again, told } = await applied(pushes)
+    expect([result, again]).toEqual([1, 2])
+    expect(told).toEqual([expect.stringContaining(command)])
+  })
+
+  it('a state that cannot be encoded is not checked', async () => {
+    const secret = { toJSON: () => expect.unreachable() }
+    const hides = machine((state, { add }) => [Object.assign({ secret }, state), add])
+    for (const strict of [undefined, true]) {
+      const { result, again, told } = await applied(hides, { strict })
+      expect([result, again, told]).toEqual(['x', 'y', []])
+    }
+  })
+
+  it('reducers are not checked in production, nor with `strict: false`', async () => {
+    expect((await applied(pushes, { strict: false })).told).toEqual([])
+    const { NODE_ENV } = process.env
+    process.env['NODE_ENV'] = 'production'
+    expect((await applied(pushes)).told).toEqual([])
+    process.env['NODE_ENV'] = NODE_ENV
+  })
+
+  it('a reducer that does not return state and result fails with an explanation in every mode', async () => {
+    const slow = machine((() => Promise.resolve([])) as never)
+    const { result } = await applied(slow, { strict: false })
+    expect(String(result)).toContain('apply is async, but must return [state, result] at once')
+    const silent = machine((() => undefined) as never)
+    expect(String((await applied(silent, { strict: false })).result)).toContain(
+      'apply returned undefined instead of [state, result]',
+    )
+  })
+
+  it('a command that contains itself fails with an explanation', async () => {
+    const node = raft({ id: 'a', machine: pure })
+    const running = node.connect()
+    const circular: Add & { self?: unknown } = { add: 'x' }
+    circular.self = circular
+    await expect(node.apply(circular)).rejects.toThrow(/command.*contains itself/)
+    running.unsubscribe()
+  })
+})
+
+describe('isSmall', () => {
+  it.each([
+    ['a few parts', { a: [1, 'x', new Map([['k', new Set([1])]])] }, true],
+    ['a long text', { a: ['x'.repeat(70_000)] }, false],
+    ['binary', new Map([['x', new Uint8Array(70_000)]]), false],
+    ['many parts', Array.from({ length: 10_000 }, (_, i) => i), false],
+  ])('isSmall recognizes %s', (_, value, expected) => {
+    expect(isSmall(value)).toBe(expected)
+  })
+
+  it('isSmall ends for a value that contains itself', () => {
+    const self: unknown[] = []
+    self.push(self)
+    expect(isSmall(self)).toBe(false)
+  })
+})
+
+describe('freeze', () => {
+  it('freeze reaches plain objects at any depth, also in maps and sets, and leaves other objects alone', () => {
+    const part = { of: [1] }
+    const self: unknown[] = [new Map([['x', part]]), new Uint8Array(1), new Date(0)]
+    self.push(self, new Set([self]))
+    freeze(self)
+    expect([self, part, part.of].every(Object.isFrozen)).toBe(true)
+    expect(Object.isFrozen(self[2])).toBe(false)
+  })
+})

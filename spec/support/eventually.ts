@@ -1,5 +1,0 @@
-import { eventually as poll } from '../../testing/laws/eventually.ts'
-
-/** Waits for a condition, long enough for a busy machine. */
-export const eventually: typeof poll = (ask, what, options) =>
-  poll(ask, what, { within: 45_000, ...options })

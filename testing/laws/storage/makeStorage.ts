@@ -1,4 +1,0 @@
-import type { Storage } from '../../../operators/types/adapterTypes.ts'
-
-/** Creates a storage on an empty disk of its own. Each subscription to it is a start of the node on that disk. */
-export type MakeStorage = () => Storage | Promise<Storage>

@@ -1,0 +1,185 @@
+import { fork } from 'node:child_process'
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Caller } from '../../rig/calls.ts'
+import type { Application, Claim, Rates } from '../jobs/application.ts'
+import { bundle } from '../../rig/bundle.ts'
+import { installLibraries } from '../harness/libraries.ts'
+import { startCluster, type JobCluster } from '../../rig/jobs/cluster.ts'
+import {
+  LIBRARIES,
+  startPostgres,
+  startPostgresWithStandby,
+  startRedis,
+} from '../jobs/databases.ts'
+import type { Target } from '../jobs/queues.ts'
+import { formatResults } from '../report/format.ts'
+import { summarize, type Result } from '../report/report.ts'
+import type { Effort, Suite } from '../suite.ts'
+
+const WORKERS = [1, 16, 256]
+const MAX_TAKEOVER_MS = 500
+
+const OTHERS = [
+  ['BullMQ', startRedis],
+  ['pg-boss', startPostgres],
+  ['pg-boss with standby', startPostgresWithStandby],
+] as const
+
+/** By metric and jobs at a time: the rival, and the least ratio to it. */
+const AIMS: Partial<Record<string, readonly [Target['name'], number]>> = {
+  'both 1': ['pg-boss with standby', 1.5],
+  'both 16': ['BullMQ', 1],
+  'both 256': ['BullMQ', 3],
+}
+
+/** A library with its running servers. */
+interface Subject {
+  readonly name: Target['name']
+  /** Starts a process that uses it. */
+  start(): { readonly caller: Caller<Application>; kill(): unknown }
+}
+
+export const jobs: Suite = {
+  name: 'jobs',
+  about: 'jobs on three servers, compared with BullMQ and pg-boss: rates, and time after kill -9',
+  onlyNamed: true,
+  run: async (effort, { directory: parent, profiles }, print) => {
+    const libraries = join(parent, 'queue-libraries')
+    const directory = mkdtempSync(join(parent, 'jobs-'))
+    // PostgreSQL may run as another user.
+    chmodSync(directory, 0o755)
+    const stops: (() => unknown)[] = [() => rmSync(directory, { recursive: true })]
+    const nodeArgs = profiles === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profiles}`]
+    const script = await bundle(new URL('../jobs/application.ts', import.meta.url), directory)
+    const subjectOf = (name: Target['name'], address: string): Subject => ({
+      name,
+      start: () => {
+        const child = fork(script, [JSON.stringify({ name, address, libraries })], {
+          execArgv: nodeArgs,
+        })
+        stops.push(() => child.connected && child.disconnect())
+        return { caller: new Caller<Application>(child), kill: () => child.kill('SIGKILL') }
+      },
+    })
+    try {
+      const cluster = await startCluster(directory, { nodeArgs })
+      stops.push(() => cluster.stop())
+      const subjects = [subjectOf('rxraft', cluster.address)]
+      for (const [name, start] of OTHERS) {
+        try {
+          const database = await start(directory)
+          stops.push(() => database.stop())
+          installLibraries(libraries, LIBRARIES)
+          subjects.push(subjectOf(name, database.address))
+          print(
+            `${LIBRARIES.find((library) => name.toLowerCase().startsWith(library.split('@')[0]!))!} on ${database.version}`,
+          )
+        } catch (error) {
+          print(`${name} is left out: ${(error as Error).message}`)
+        }
+      }
+      async function* ratesInReplica(): AsyncGenerator<Result> {
+        const home = mkdtempSync(join(directory, 'replicas-'))
+        const others = await startCluster(home, { nodeArgs, started: 2 })
+        const inside = subjectOf('rxraft in a follower', JSON.stringify(others.configOf('c')))
+        stops.push(() => others.stop())
+        yield* rates([inside, ...subjects.slice(1)], effort, [1])
+      }
+      const results: Result[] = []
+      for (const part of [
+        rates(subjects, effort, WORKERS),
+        takeovers(subjects, cluster, effort),
+        ratesInReplica(),
+      ]) {
+        for await (const result of part) {
+          results.push(result)
+          print(formatResults([result]))
+        }
+      }
+      print('Not measured: by default, pg-boss frees the job of a dead worker after 15 minutes.')
+      return results
+    } finally {
+      for (const stop of stops.reverse()) await stop()
+    }
+  },
+}
+
+let names = 0
+const newName = (): string => `q${names++}`
+
+/** Measures the subjects in turns, and compares rxraft with the rival of an aim, or else with the fastest. */
+async function* rates(
+  subjects: readonly Subject[],
+  { runs, seconds, warmup }: Effort,
+  loads: readonly number[],
+): AsyncGenerator<Result> {
+  const callers = subjects.map((subject) => subject.start().caller)
+  for (const workers of loads) {
+    for (const caller of callers) await caller.call('measure', newName(), workers, warmup)
+    const measured = subjects.map((): Rates[] => [])
+    for (let run = 0; run < runs; run++) {
+      for (const [i, caller] of callers.entries())
+        measured[i]!.push(await caller.call('measure', newName(), workers, seconds))
+    }
+    for (const metric of ['added', 'added in bulk', 'worked', 'both'] as const) {
+      const [ours, ...others] = subjects.map(({ name }, i) => {
+        const values = measured[i]!.map((run) => run[metric])
+        return summarize({
+          suite: 'jobs',
+          case: `${name}, ${workers} at a time`,
+          metric,
+          unit: 'jobs/s',
+          values,
+        })
+      })
+      const [name, atLeast = 0] = AIMS[`${metric} ${workers}`] ?? []
+      const rival = others.find((_, i) => subjects[i + 1]!.name === name)
+      const best = rival ?? others.toSorted((a, b) => b.median - a.median)[0]
+      const aim = rival && { atLeast }
+      yield summarize({ ...ours!, baseline: best && { name: best.case, values: best.values }, aim })
+      yield* others
+    }
+  }
+}
+
+async function* takeovers(
+  subjects: readonly Subject[],
+  cluster: JobCluster,
+  { runs, isQuick }: Effort,
+): AsyncGenerator<Result> {
+  const measured = { suite: 'jobs', metric: 'takeover', unit: 'ms' }
+  for (const [claim, dying] of [['job'], ['lock'], ['firing'], ['job', cluster]] as const) {
+    const values: number[] = []
+    for (let run = 0; run < runs; run++) values.push(await takeOver(subjects[0]!, claim, dying))
+    const name = `rxraft, ${claim}${dying ? ' and leader' : ''}`
+    yield summarize({ ...measured, case: name, values, aim: { atMost: MAX_TAKEOVER_MS } })
+  }
+  const bullMq = subjects.find(({ name }) => name === 'BullMQ')
+  // Once, because it takes up to a minute and a half.
+  if (bullMq && !isQuick)
+    yield summarize({ ...measured, case: 'BullMQ, job', values: [await takeOver(bullMq, 'job')] })
+}
+
+/** Kills the holder of a claim, and the leader of `cluster` with it. Returns the ms until another process has the claim. */
+async function takeOver(subject: Subject, claim: Claim, cluster?: JobCluster): Promise<number> {
+  const [holder, next, name] = [subject.start(), subject.start(), newName()]
+  // Both processes have started after this, and the queue has one job.
+  await Promise.all([holder.caller.call('add', name), next.caller.call('add', newName())])
+  const second = (new Date().getSeconds() + 2) % 60
+  await holder.caller.call('hold', claim, name, second)
+  const taken = next.caller.call('hold', claim, name, second).then(() => performance.now())
+  // A random pause, so that the death falls anywhere between two renewals.
+  const early = await Promise.race([taken, sleep(500 + 500 * Math.random())])
+  if (early !== undefined)
+    throw new Error(`${subject.name} gave away the ${claim} of a living process`)
+  const leader = await cluster?.leader()
+  const killedAt = performance.now()
+  holder.kill()
+  await leader?.end('SIGKILL')
+  const took = (await taken) - killedAt
+  next.kill()
+  leader?.restart()
+  return took
+}

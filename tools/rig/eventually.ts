@@ -1,0 +1,5 @@
+import { eventually as poll } from '../../extensions/testing/laws/eventually.ts'
+
+/** Waits for a condition, long enough for a busy machine. */
+export const eventually: typeof poll = (ask, what, options) =>
+  poll(ask, what, { within: 45_000, ...options })
