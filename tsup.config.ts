@@ -1,5 +1,5 @@
-import { dirname } from 'node:path'
 import { defineConfig, type Options } from 'tsup'
+import { DECLARATIONS } from './tools/build/declarations.ts'
 import { BROWSER, LIBRARY, PROGRAM, WORKERS } from './tools/build/entries.ts'
 import { errorNames } from './tools/build/errorNames.ts'
 import { inlineAdmin } from './tools/build/inlineAdmin.ts'
@@ -15,11 +15,6 @@ const common = {
   external: [/^rxraft/],
 } satisfies Options
 
-// tsup starts another compiler for the declarations whenever the next entry is in another folder.
-const byFolder = Object.fromEntries(
-  Object.entries(LIBRARY).sort(([, a], [, b]) => dirname(a).localeCompare(dirname(b))),
-)
-
 export default defineConfig([
   // Node.js runs this copy for `import` too, so a program has one copy of every class.
   {
@@ -30,7 +25,7 @@ export default defineConfig([
     // Without this, tsup turns each `?.` into a closure, which is slow.
     treeshake: true,
     // `npm run typecheck` checks the types. tsup sets `baseUrl`, which TypeScript 6 deprecates.
-    dts: { entry: byFolder, compilerOptions: { noCheck: true, ignoreDeprecations: '6.0' } },
+    dts: { entry: DECLARATIONS, compilerOptions: { noCheck: true, ignoreDeprecations: '6.0' } },
   },
   // Bundlers take this copy, by the condition `module`.
   {

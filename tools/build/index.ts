@@ -10,6 +10,7 @@ import {
 } from 'node:fs'
 import { posix } from 'node:path'
 import { build } from 'tsup'
+import { writeDeclarations } from './declarations.ts'
 import { withoutDocComments } from './docComments.ts'
 import { BOTH_FORMATS, LIBRARY, PAGES } from './entries.ts'
 import { licences } from './licences.ts'
@@ -24,6 +25,7 @@ for (const [folder, sources] of Object.entries(PAGES)) {
   for (const [name, bytes] of await pageFiles(sources))
     writeFileSync(`dist/${folder}/${name}.gz`, bytes)
 }
+if (hasTypes) writeDeclarations()
 await build({ silent: true, ...(!hasTypes && { dts: false }) })
 for (const path of readdirSync('dist', { recursive: true, encoding: 'utf8' })) {
   if (!/\.(d\.cts|c?js)$/.test(path)) continue
