@@ -9,7 +9,6 @@ export default defineConfig({
     // Loading a module takes longer than the tests of a mutant.
     isolate: false,
     include: ['spec/lib/protocol/**/*.spec.ts'],
-    exclude: ['spec/lib/protocol/schedules.spec.ts'],
     testTimeout: 20_000,
   },
 })

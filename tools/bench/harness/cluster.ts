@@ -34,11 +34,10 @@ const IDS = ['a', 'b', 'c']
 /** Starts the subject as a cluster of new processes on empty disks. */
 export async function start(subject: Subject, environment: Environment): Promise<Cluster> {
   const directory = mkdtempSync(join(environment.directory, `${subject.name}-`))
-  const ids = IDS.slice(0, subject.processes)
-  const ports = await freePorts(ids.length)
-  const members = ids.map((id, i) => ({ id, port: ports[i]! }))
+  const ports = await freePorts(IDS.length)
+  const members = IDS.map((id, i) => ({ id, port: ports[i]! }))
   const found = { members, directory, mode: subject.mode, joins: false }
-  const servers = ids.map((id) => launch(subject, { ...found, id }, environment))
+  const servers = IDS.map((id) => launch(subject, { ...found, id }, environment))
   try {
     const leads = await Promise.all(servers.map((server) => server.call('start')))
     const leader = leads.indexOf(true)
@@ -116,11 +115,6 @@ export class Cluster {
   /** Runs an action of the subject's script on the leader. */
   runOnLeader(act: string, argument?: unknown): Promise<unknown> {
     return this.#leader.call('act', act, argument)
-  }
-
-  /** Lets a follower run for this share of the time only, until the returned function is called. */
-  slowDownFollower(share: number): () => void {
-    return this.servers[1]!.slow(share)
   }
 
   /** Ends a follower with `kill -9`, and starts it again on the same disk. */

@@ -1,6 +1,7 @@
 import { bodyLength, decode, headLength, writeHead } from '../../../adapters/transport/codec.ts'
+import { pack } from '../../../lib/protocol/batch.ts'
 import type { Append } from '../../../lib/protocol/messages.ts'
-import { packed } from './lib/reducers.ts'
+import { commands } from '../harness/load.ts'
 import { formatResults } from '../report/format.ts'
 import { summarize, type Result } from '../report/report.ts'
 import type { Suite } from '../suite.ts'
@@ -45,5 +46,5 @@ const append = (count: number): Append => ({
   prevIndex: 1000,
   prevTerm: 3,
   commit: 990,
-  batches: [{ index: 1001, term: 3, kind: 'command', ...packed(count) }],
+  batches: [{ index: 1001, term: 3, kind: 'command', count, bytes: pack(commands(count)) }],
 })

@@ -16,21 +16,15 @@ import { http } from './http.ts'
 import { idle } from './idle.ts'
 import { jobs } from './jobs.ts'
 import { largeValues } from './largeValues.ts'
-import { lib } from './lib.ts'
-import { logAppend } from './logAppend.ts'
 import { machine } from './machine.ts'
-import { memory } from './memory.ts'
 import { metrics } from './metrics.ts'
 import { replicas } from './replicas.ts'
 import { restart } from './restart.ts'
-import { size } from './size.ts'
-import { slowFollower } from './slowFollower.ts'
 import { snapshot } from './snapshot.ts'
 import { soak } from './soak.ts'
 import { streams } from './streams.ts'
 import { table } from './table.ts'
 import type { Suite } from '../suite.ts'
-import { wan } from './wan.ts'
 
 const floor = { name: 'floor', script: 'floor.ts', mode: '' }
 
@@ -45,7 +39,6 @@ export const suites: readonly Suite[] = [
     subject: { name: 'engine', script: 'engine.ts', mode: 'submit' },
     floor,
   }),
-  memory,
   engineSuite({
     name: 'propose',
     about: 'commands through the operator propose(node, { concurrency })',
@@ -82,7 +75,6 @@ export const suites: readonly Suite[] = [
   idle,
   metrics,
   http,
-  size,
   storeSuite(
     {
       name: 'client',
@@ -96,11 +88,7 @@ export const suites: readonly Suite[] = [
     [],
   ),
   election,
-  wan,
-  lib,
   codec,
-  logAppend,
-  slowFollower,
   snapshot,
   machine,
   dates,

@@ -6,8 +6,6 @@ import { sum } from '../machine.ts'
 
 const IDS = ['a', 'b', 'c']
 
-const machine = { ...sum, query: (state: number, _question: 'sum') => state }
-
 const TIMEOUT_MS = 60_000
 
 /** Three servers in virtual time with default timeouts. Messages take `oneWay` ms, disks no time. */
@@ -22,7 +20,8 @@ export class VirtualCluster {
     const { clock } = this
     this.#servers = servers({
       ids: IDS,
-      machine,
+      machine: sum,
+      shortcuts: true,
       codec: bytes,
       seed,
       crash$: this.#crash$,
@@ -32,18 +31,6 @@ export class VirtualCluster {
     })
     this.#running = this.#servers.connect()
     this.#running.add(this.#servers.leaders$.subscribe((leaders) => (this.#leaders = leaders)))
-  }
-
-  get leader() {
-    return this.#servers.node(this.#leaders[0]!)
-  }
-
-  node(id: string) {
-    return this.#servers.node(id)
-  }
-
-  get ids(): readonly string[] {
-    return this.#servers.ids
   }
 
   /** Returns the virtual ms until there is a leader. */
@@ -56,13 +43,6 @@ export class VirtualCluster {
     const [crashed] = this.#leaders
     this.#crash$.next(crashed!)
     return this.#until(() => this.#leaders.some((id) => id !== crashed))
-  }
-
-  /** Returns the virtual ms until `begin` calls back. */
-  time(begin: (done: () => void) => void): number {
-    let isDone = false
-    begin(() => (isDone = true))
-    return this.#until(() => isDone)
   }
 
   stop(): void {
