@@ -132,8 +132,8 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   readonly diskStall?: number
   /**
    * Rounds in which a new voter must catch up, before `change` fails with `ChangeRefused`. A round ends when the voter has
-   * the entries that the leader had at its start. One within the shortest election timeout is enough. Raise it if new
-   * servers gain only slowly on a busy leader.
+   * the entries that the leader had at its start. One within the shortest election timeout and its grace is enough. Raise it
+   * if new servers gain only slowly on a busy leader.
    * Range: 1 to 1,000,000. Default: 10.
    */
   readonly catchUpRounds?: number
@@ -169,8 +169,8 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    */
   readonly maxClockDrift?: number
   /**
-   * Saves a timer in each call on a follower, and a round trip in its reads. Set it in a marble test to get the timing of
-   * production. See docs/internals/architecture.md#shortcuts.
+   * Saves a timer in each call on a follower, and a round trip in its reads. Set it in every test with a `scheduler`, to
+   * get the behaviour of production. See docs/internals/architecture.md#shortcuts.
    * Default: `true`, or `false` if you set `scheduler`.
    */
   readonly shortcuts?: boolean

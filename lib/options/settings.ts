@@ -1,3 +1,4 @@
+import { uses } from '../protocol/behaviours.ts'
 import { initialConfiguration, withPriorities } from '../protocol/members.ts'
 import type { SessionLimits } from '../protocol/requests/sessions.ts'
 import type { MachineTraits, ProtocolConfig } from '../protocol/types.ts'
@@ -39,7 +40,8 @@ export function resolveSettings<S, C, R, Q, A>(
   checkCommandFits(filled)
   checkAdapters(given)
   const { random } = given
-  const isInRealTime = given.scheduler === undefined || filled.shortcuts
+  const { shortcuts } = filled
+  const switches = { shortcuts, isInRealTime: given.scheduler === undefined || shortcuts }
   const choosesSnapshots = (given.snapshotEntries ?? given.snapshotBytes) === undefined
   const mayWaitLonger = given.electionTimeout === undefined
   return {
@@ -48,19 +50,24 @@ export function resolveSettings<S, C, R, Q, A>(
     protocol: {
       ...protocolConfig(filled),
       isSnapshotProportional: choosesSnapshots && !isDurable(given.machine),
-      isSnapshotTimed: choosesSnapshots && (isInRealTime || !isDurable(given.machine)),
-      isTailAutomatic: isInRealTime && given.snapshotTailBytes === undefined,
+      isSnapshotTimed:
+        choosesSnapshots && (uses(switches, 'timedDatabaseSnapshots') || !isDurable(given.machine)),
+      isTailAutomatic: uses(switches, 'automaticTail') && given.snapshotTailBytes === undefined,
       machineVersion: filled.machine.version,
       machine: isDurable(given.machine) ? undefined : traitsOfReducer(filled.machine),
       compares: true,
       lastAcceptedLoss: filled.acceptLossUpTo,
       isStrict: filled.strict === true,
-      isInRealTime,
-      grace: mayWaitLonger && isInRealTime && filled.adaptiveTimeouts === false ? GRACE : undefined,
+      ...switches,
+      grace:
+        mayWaitLonger && uses(switches, 'grace') && filled.adaptiveTimeouts === false
+          ? GRACE
+          : undefined,
       // Without pre-votes, the terms of a server that is cut off rise although no election is slow.
       backsOff: mayWaitLonger && filled.preVote,
       // A database needs its level for the first migration.
-      ...(!isInRealTime && !isDurable(given.machine) && { sealsLater: true }),
+      ...(!uses(switches, 'levelInFirstEntry') &&
+        !isDurable(given.machine) && { sealsLater: true }),
     },
   }
 }

@@ -1,3 +1,4 @@
+import { uses } from './behaviours.ts'
 import { awaitsLeaderDisk } from './earlyCommits.ts'
 import type { Event } from './events.ts'
 import type { Progress } from './progress.ts'
@@ -28,7 +29,7 @@ function isLateAck(state: State, role: LeaderState, progress: Progress, match: I
   if (role.transfer !== undefined || role.pendingChange !== undefined) return false
   if (progress.sentCommit >= match) return true
   // This reply lets the leader announce the commit. Otherwise the heartbeat that tells it must be due.
-  const isIdle = state.config.shortcuts === true && match === state.log.lastIndex
+  const isIdle = uses(state.config, 'commitAnnouncements') && match === state.log.lastIndex
   return !isIdle && role.commitUnsentSince !== undefined
 }
 

@@ -1,3 +1,4 @@
+import { uses } from './behaviours.ts'
 import { termAt } from './log.ts'
 import type { Appended } from './messages.ts'
 import { sendNote } from './notes.ts'
@@ -27,7 +28,7 @@ export function offerToCount(turn: Turn, leader: NodeId): Turn {
 
 export function acceptOffer(turn: Turn, from: NodeId): Turn {
   const { role, config } = turn.state
-  if (role.type !== 'leader' || config.shortcuts !== true) return turn
+  if (role.type !== 'leader' || !uses(config, 'earlyCommits')) return turn
   const progress = role.progress.map((it) =>
     it.id === from ? patchProgress(it, { counts: true }) : it,
   )

@@ -5,6 +5,7 @@ import { findSource } from './comparison/lostState.ts'
 import { continueRepair } from './comparison/repair.ts'
 import { checkReplay } from './comparison/replay.ts'
 import { commitWithLeader } from './earlyCommits.ts'
+import { appendEarlyForwards } from './forwarded.ts'
 import { abandonForwarded } from './forwarding.ts'
 import { settleIdentity } from './identity.ts'
 import * as leader from './leader.ts'
@@ -45,6 +46,7 @@ export function endTurn(turn: Turn): Turn {
 function endLeaderTurn(turn: Turn): Turn {
   if (turn.state.role.type !== 'leader') return settleIdentity(turn)
   let ended = leader.appendEarlyProposals(turn)
+  ended = appendEarlyForwards(ended)
   ended = leader.advanceCommit(ended)
   ended = settleIdentity(ended)
   ended = advanceMembership(ended)

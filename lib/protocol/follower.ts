@@ -1,3 +1,4 @@
+import { uses } from './behaviours.ts'
 import { lastIndexOf, slice, type Batch } from './batch.ts'
 import { offerToCount } from './earlyCommits.ts'
 import { DiskLost, InvariantError } from './errors.ts'
@@ -51,7 +52,7 @@ export function heartbeat(turn: Turn, from: NodeId, message: Heartbeat): Turn {
     commit <= log.base.index || termAt(log, commit) === commitTerm
       ? commitUpTo(following, commit)
       : checkAcknowledged(following, from, commit, commitTerm)
-  if (round === NO_ROUND && checked.state.config.shortcuts === true)
+  if (round === NO_ROUND && uses(checked.state.config, 'commitAnnouncements'))
     return offerToCount(checked, from)
   const reported = checked.state.isFull ? reply(checked, from, { type: 'full', term }) : checked
   const answered = reply(reportIfStuck(reported, from, round), from, {

@@ -1,7 +1,8 @@
+import { uses } from './behaviours.ts'
 import { appendProposal, defersProposals, type ProposalAnswer } from './leader.ts'
 import type { Forward, Forwarded, ForwardRejected } from './messages.ts'
 import { becomeFollower } from './roles.ts'
-import { patchLeader, type Channel } from './state.ts'
+import { patchLeader, type Channel, type LeaderState } from './state.ts'
 import { send, update, type Turn } from './turn.ts'
 import type { NodeId } from './types.ts'
 
@@ -18,8 +19,8 @@ export function handleForward(turn: Turn, from: NodeId, message: Forward): Turn 
   const { role } = turn.state
   // A leader that stepped down in this term no longer knows what it accepted.
   if (role.type !== 'leader') return turn
-  // The follower sends the batch again after a heartbeat.
-  if (defersProposals(turn.state)) return turn
+  if (defersProposals(turn.state) || role.earlyForwards !== undefined)
+    return deferForward(turn, role, from, message)
   const { channel: id, sequence, lowest } = message
   const isSender = (channel: Channel): boolean => channel.from === from && channel.id === id
   const known = role.channels.find(isSender)
@@ -39,6 +40,28 @@ export function handleForward(turn: Turn, from: NodeId, message: Forward): Turn 
   const others = role.channels.filter((other) => !isSender(other))
   const channels = [...others, { from, id, next: sequence + 1, replies }]
   return send(update(appended, { role: patchLeader(role, { channels }) }), from, reply)
+}
+
+/** Keeps at most one window of batches. The follower sends all others again after two heartbeats. */
+function deferForward(turn: Turn, leader: LeaderState, from: NodeId, message: Forward): Turn {
+  const { config } = turn.state
+  const earlyForwards = [...(leader.earlyForwards ?? []), { from, message }]
+  const bytes = earlyForwards.reduce((sum, early) => sum + early.message.bytes.length, 0)
+  const fits =
+    earlyForwards.length <= config.maxInflightMessages && bytes <= config.maxInflightBytes
+  if (!fits || !uses(config, 'earlyForwards')) return turn
+  return update(turn, { role: patchLeader(leader, { earlyForwards }) })
+}
+
+/** Handles the batches that had to wait, as if the network had delayed them. */
+export function appendEarlyForwards(turn: Turn): Turn {
+  const { role } = turn.state
+  if (role.type !== 'leader' || role.earlyForwards === undefined) return turn
+  if (defersProposals(turn.state)) return turn
+  return role.earlyForwards.reduce(
+    (next, { from, message }) => handleForward(next, from, message),
+    update(turn, { role: patchLeader(role, { earlyForwards: undefined }) }),
+  )
 }
 
 /** Replies that the follower has received are no longer kept, and need no repetition. */

@@ -1,3 +1,4 @@
+import { uses } from './behaviours.ts'
 import { lastIndexOf, type Batch } from './batch.ts'
 import { acknowledgeToFollowers } from './earlyCommits.ts'
 import type { Event, ProposeEvent } from './events.ts'
@@ -47,10 +48,10 @@ export function propose(turn: Turn, proposal: ProposeEvent): Turn {
 export const defersProposals = (state: State): boolean =>
   isBootstrapping(state) || awaitsLastTime(state)
 
-/** Code that may yet fail its replay adds no command to the log. Marble tests keep their columns. */
+/** Code that may yet fail its replay adds no command to the log. */
 const defersOwnProposals = (state: State): boolean =>
   defersProposals(state) ||
-  (state.config.isInRealTime === true &&
+  (uses(state.config, 'proposalsAwaitReplay') &&
     state.catchUp !== 'done' &&
     isUnchecked(state.comparison.replay))
 
@@ -357,7 +358,7 @@ const lacksCommit = (
 /** Tells idle followers of a commit at once. For a busy one, the next append does that. */
 export function announceCommit(turn: Turn): Turn {
   const { state } = turn
-  if (state.role.type !== 'leader' || state.config.shortcuts !== true) return turn
+  if (state.role.type !== 'leader' || !uses(state.config, 'commitAnnouncements')) return turn
   const announced = state.role.progress.reduce((sent, follower) => {
     if (follower.inflight.length > 0 || !lacksCommit(state, follower)) return sent
     const message = heartbeatFor(state, follower, NO_ROUND)

@@ -1,3 +1,4 @@
+import { uses } from './behaviours.ts'
 import { isQuorumWith } from './earlyCommits.ts'
 import { RaftError } from './errors.ts'
 import { findConflictByTerm, termAt } from './log.ts'
@@ -61,7 +62,8 @@ export function readIndex(turn: Turn, from: NodeId, message: ReadIndex): Turn {
   if (role.type !== 'leader') return turn
   const isKnown = role.reads.some((read) => read.from === from && read.ticket === message.ticket)
   // The request shows that the follower was in this term after its read began, as a reply to a heartbeat would (thesis §6.4).
-  const isConfirmed = turn.state.config.shortcuts === true && isQuorumWith(turn.state, from)
+  const isConfirmed =
+    uses(turn.state.config, 'selfConfirmedReads') && isQuorumWith(turn.state, from)
   const round = isConfirmed ? NO_ROUND : undefined
   return isKnown ? turn : addPendingRead(turn, role, from, message.ticket, round)
 }
@@ -150,7 +152,7 @@ const START_TICKET = Number.MAX_SAFE_INTEGER
 /** A heartbeat names no entry that this server has missed. So after a start it asks the leader, as for a read. */
 export function noteHeartbeat(turn: Turn, leader: NodeId, commit: Index): Turn {
   const { catchUp, config, term } = turn.state
-  return catchUp === 'unheard' && config.isInRealTime === true
+  return catchUp === 'unheard' && uses(config, 'catchUpRead')
     ? reply(turn, leader, { type: 'readIndex', term, ticket: START_TICKET })
     : noteCommitted(turn, commit)
 }

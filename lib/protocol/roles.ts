@@ -70,6 +70,7 @@ export function becomeLeader(turn: Turn): Turn {
     priorityTarget: undefined,
     channels: [],
     earlyProposals: [],
+    earlyForwards: undefined,
     identified: [],
   }
   const leading = update(turn, {

@@ -1,3 +1,4 @@
+import { uses } from './behaviours.ts'
 import { allows, LATEST_LEVEL } from './levels.ts'
 import { termAt } from './log.ts'
 import { peerOf, type State } from './state.ts'
@@ -8,9 +9,8 @@ import { fullMembers } from './members.ts'
 /** The time that the members of a new cluster have to start, after its first leader did. */
 const START_MS = 5_000
 
-/** Marble tests must keep their columns, so they get no further messages. Their servers are of one release. */
 export const asksBeforeBootstrap = ({ log, config }: State): boolean =>
-  log.lastIndex === 0 && config.shortcuts === true && config.compares === true
+  log.lastIndex === 0 && uses(config, 'levelsBeforeBootstrap') && config.compares === true
 
 /**
  * The level for entry 1: the highest, unless the election has shown that a member lacks it. A member that has voted

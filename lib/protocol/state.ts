@@ -2,7 +2,7 @@ import { NO_COMPARISON, UNKNOWN_PEER, type Comparison, type Peer } from './state
 import type { AppliedEvent, Fingerprint, ProposeEvent } from './events.ts'
 import { emptyLog, type Log } from './log.ts'
 import { hasVote, serversOf } from './members.ts'
-import type { Envelope, ForwardRejected, Forwarded, InstallSnapshot } from './messages.ts'
+import type { Envelope, Forward, ForwardRejected, Forwarded, InstallSnapshot } from './messages.ts'
 import type { Progress, SentHeartbeat } from './progress.ts'
 import { reachedByQuorum } from './quorum.ts'
 import type { Stamp } from './entries/stamps.ts'
@@ -303,6 +303,9 @@ export interface LeaderState {
   readonly channels: readonly Channel[]
   /** Proposals that wait until the identity of a new cluster is confirmed, oldest first. */
   readonly earlyProposals: readonly ProposeEvent[]
+  /** Batches of followers that wait in the same way. */
+  readonly earlyForwards?:
+    readonly { readonly from: NodeId; readonly message: Forward }[] | undefined
   /** Servers that have this leader's identity on disk. Counted until the identity is confirmed. */
   readonly identified: readonly NodeId[]
 }
@@ -497,6 +500,7 @@ const copyLeader = (leader: LeaderState): LeaderState => ({
   priorityTarget: leader.priorityTarget,
   channels: leader.channels,
   earlyProposals: leader.earlyProposals,
+  earlyForwards: leader.earlyForwards,
   identified: leader.identified,
 })
 

@@ -1,3 +1,4 @@
+import { uses } from './behaviours.ts'
 import { sendNote, type Missed, type Stuck } from './notes.ts'
 import { patchProgress } from './progress.ts'
 import { isStalled, patchLeader, type LeaderRead, type LeaderState, type State } from './state.ts'
@@ -15,10 +16,11 @@ const savedIndex = ({ pendingSaves, log }: State): Index => pendingSaves[0]?.aft
 /** Has the cluster committed entries that this server's stuck disk could not take, and still lacks? */
 export const isLeftBehind = (state: State): boolean => savedIndex(state) < state.disk.missedCommit
 
-/** Runs for each heartbeat. Marble tests keep their messages. A machine that waits counts too: this server should not lead. */
+/** Runs for each heartbeat. A machine that waits counts too: this server should not lead. */
 export function reportIfStuck(turn: Turn, leader: NodeId, round: number): Turn {
   const { state, at } = turn
-  const isStuck = state.config.isInRealTime === true && (state.disk.isFull || isStalled(state, at))
+  const isStuck =
+    uses(state.config, 'stuckDiskReports') && (state.disk.isFull || isStalled(state, at))
   if (!isStuck && state.disk.machineLacks === undefined) return turn
   return sendNote(turn, leader, {
     type: 'stuck',

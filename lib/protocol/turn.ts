@@ -1,3 +1,4 @@
+import { uses } from './behaviours.ts'
 import type { Batch } from './batch.ts'
 import { InvariantError, type ChangeRefusedReason, type TransferFailedReason } from './errors.ts'
 import type { AppliedBatch, Event } from './events.ts'
@@ -189,10 +190,12 @@ export const sendAfterSave = (turn: Turn, to: NodeId, message: Message): Turn =>
 export const reply = (turn: Turn, to: NodeId, message: Message): Turn =>
   isIdentitySaved(turn.state) ? send(turn, to, message) : sendAfterSave(turn, to, message)
 
-/** The id is enough: a slow disk may take longer to confirm it than a leader waits. Marble tests keep their times. */
+/** The id is enough: a slow disk may take longer to confirm it than a leader waits. */
 const isIdentitySaved = ({ cluster: { identity, identityOnDisk }, config }: State): boolean =>
   identity === identityOnDisk ||
-  (config.isInRealTime === true && identity.id !== undefined && identity.id === identityOnDisk.id)
+  (uses(config, 'repliesBeforeConfirmation') &&
+    identity.id !== undefined &&
+    identity.id === identityOnDisk.id)
 
 /** Ends a turn: all its writes become one save. */
 export function finish(turn: Turn, events: readonly Event[]): Step {

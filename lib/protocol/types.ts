@@ -149,7 +149,7 @@ export interface ProtocolConfig {
   readonly lastAcceptedLoss?: Index
   /** The server stops if a replay gives another state. Default false. */
   readonly isStrict?: boolean
-  /** No marble test has drawn this server, so it may send and save more than earlier versions. Default false. */
+  /** No marble test has drawn this server, so it may send and save more: see `behaviours.ts`. Default false. */
   readonly isInRealTime?: boolean
   /** Entry 1 gets no level: marble tests have drawn the seals that follow it. Default false. */
   readonly sealsLater?: boolean

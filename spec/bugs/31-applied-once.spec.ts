@@ -2,7 +2,8 @@ import { delay, Subject, take, takeUntil, timer, VirtualTimeScheduler } from 'rx
 import { describe, expect, it } from 'vitest'
 import { latency } from '../../adapters/transport/memory.ts'
 import type { NodeId } from '../../lib/protocol/types.ts'
-import { cluster, type Cluster } from '../../extensions/testing/index.ts'
+import type { Cluster } from '../../extensions/testing/index.ts'
+import { cluster } from '../support/production.ts'
 
 const ids = ['a', 'b', 'c']
 

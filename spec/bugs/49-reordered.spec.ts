@@ -5,10 +5,11 @@ import { memory } from '../../adapters/storage/memory.ts'
 import { latency } from '../../adapters/transport/memory.ts'
 import type { DiskRequest } from '../../lib/protocol/storage.ts'
 import type { Status } from '../../lib/types/node.ts'
-import { cluster, seeded } from '../../extensions/testing/index.ts'
+import { seeded } from '../../extensions/testing/index.ts'
 import { logOf } from '../lib/protocol/harness/entries.ts'
 import { append, heartbeat } from '../lib/protocol/harness/messages.ts'
 import { follower, leader, messagesOf, proposal } from '../lib/protocol/harness/server.ts'
+import { cluster } from '../support/production.ts'
 
 const appended = (match: number) => ({ type: 'appended', term: 1, match }) as const
 

@@ -4,8 +4,8 @@ import { memory } from '../../adapters/storage/memory.ts'
 import { latency, network } from '../../adapters/transport/memory.ts'
 import type { DiskRequest } from '../../lib/protocol/storage.ts'
 import type { NodeId } from '../../lib/protocol/types.ts'
-import { raft } from '../../node/raft.ts'
 import type { Storage, Transport } from '../../lib/types/adapterTypes.ts'
+import { raft } from '../support/production.ts'
 
 interface Parts {
   readonly storage?: Storage

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { nodeFileSystem, type FileSystem } from '../../adapters/storage/file/filesystem.ts'
 import { fileStorage } from '../../adapters/storage/file/storage.ts'
 import type { NodeId } from '../../lib/protocol/types.ts'
-import { cluster } from '../../extensions/testing/index.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
+import { cluster } from '../support/production.ts'
 
 const directory = temporaryDirectories()
 

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import { isQuorum, reachedByQuorum } from '../../lib/protocol/quorum.ts'
 import { raft } from '../../node/raft.ts'
-import { cluster } from '../../extensions/testing/index.ts'
 import { Server, configOf } from '../lib/protocol/harness/server.ts'
+import { cluster } from '../support/production.ts'
 
 const machine = { initial: 0, apply: (n: number) => [n, n] as const }
 

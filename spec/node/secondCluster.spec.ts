@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
-import { raft, SecondCluster, UnknownMembers } from 'rxraft'
+import { SecondCluster, UnknownMembers } from 'rxraft'
 import { memory, memoryDisk, type MemoryDisk } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { pack } from '../../lib/protocol/batch.ts'
@@ -8,6 +8,7 @@ import { encodeMembers, initialConfiguration } from '../../lib/protocol/members.
 import { Prng } from '../../extensions/testing/simulation/profile/prng.ts'
 import { VirtualClock } from '../../extensions/testing/simulation/time/virtualClock.ts'
 import { counter } from '../extensions/replica/support.ts'
+import { raft } from '../support/production.ts'
 
 const ABC = ['a', 'b', 'c']
 

@@ -3,10 +3,9 @@ import { describe, expect, it } from 'vitest'
 import { Compacted, ConfigError } from '../../lib/protocol/errors.ts'
 import { commitsFrom } from '../../operators/commitsFrom.ts'
 import type { Applied, Commit, RaftNode } from '../../lib/types/node.ts'
-import { raft } from '../../node/raft.ts'
 import { propose } from '../../operators/propose.ts'
-import { journal, three, write } from '../node/scenarios/support.ts'
-import { marbles } from './support.ts'
+import { journal, marbles, three, write } from '../node/scenarios/support.ts'
+import { raft } from '../support/production.ts'
 
 type Source = Pick<RaftNode<string, unknown>, 'commits$' | 'restored$' | 'history'>
 
@@ -157,12 +156,15 @@ describe('commitsFrom on a server', () => {
   const end = '              ---------------------------------|'
 
   it('commitsFrom emits only commands of the application', () => {
-    marbles(({ hot, expectObservable }, scheduler) => {
+    marbles(({ by, hot, expectObservable }, scheduler) => {
       const words$ = hot('   --------------x-------y----z-----')
       const early = '        ----------------x-------y----z---|'
       const late = '         -----------------------xy----z---|'
       const lateFrom = '     -----------------------^'
-      const other = '        -------------------x-------y----z|'
+      const other = by({
+        production: '        ---------------x-------y----z----|',
+        asReleased: '        -------------------x-------y----z|',
+      })
       const servers = three(scheduler)
       const said = (id: string) =>
         commitsFrom(servers.node(id), 1).pipe(map(({ command }) => command))
@@ -175,11 +177,14 @@ describe('commitsFrom on a server', () => {
   })
 
   it('commitsFrom emits the commands on disk after a restart, once they are committed again', () => {
-    marbles(({ hot, expectObservable }, scheduler) => {
+    marbles(({ by, hot, expectObservable }, scheduler) => {
       const words$ = hot('   --------------x------------------')
       const crash$ = hot('   ---------------------c-----------')
       const restart$ = hot(' -------------------------c-------')
-      const commits = '      -------------------x--------x----|'
+      const commits = by({
+        production: '        ---------------x----------x------|',
+        asReleased: '        -------------------x--------x----|',
+      })
       const servers = three(scheduler, { crash$, restart$ })
       const said$ = servers.watch('c', (node) => commitsFrom(node, 1))
       expectObservable(said$.pipe(map(({ command }) => command))).toBe(commits)

@@ -33,7 +33,7 @@ const twice = (cause: string, next: string) => [`a ${cause} -`, `a ${cause} ${ne
 it('a leader that is cut off loses its quorum, and the others time out or join the election', () => {
   const { cluster, seen } = three()
   cluster.partition([['a'], ['b', 'c']])
-  cluster.pass(1_000)
+  cluster.pass(2_000)
   cluster.partition(undefined)
   cluster.pass(1_000)
   expect(seen).toEqual({
@@ -75,7 +75,7 @@ it('a late subscriber gets only later changes, with the leader of that time, and
   leaderChanges(cluster.node('b')).subscribe({ next: (it) => events.push(it), complete })
   cluster.pass(500)
   cluster.crash('a')
-  cluster.pass(1_000)
+  cluster.pass(2_000)
   cluster.crash('b')
   const lost = { former: { id: 'a', term: 1 }, cause: 'timeout' }
   expect(events).toEqual([

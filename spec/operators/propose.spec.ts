@@ -8,10 +8,10 @@ import {
   Superseded,
 } from '../../lib/protocol/errors.ts'
 import type { Leader, RaftNode } from '../../lib/types/node.ts'
-import { raft } from '../../node/raft.ts'
 import { propose } from '../../operators/propose.ts'
 import { FakeNode } from './fakes.ts'
 import { marbles, uncaughtDuring } from './support.ts'
+import { raft } from '../support/production.ts'
 
 type Proposer = Pick<RaftNode<string, string>, 'leader$' | 'drain$' | 'submit'>
 

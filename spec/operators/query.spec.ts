@@ -13,10 +13,9 @@ import {
 import { describe, expect, it } from 'vitest'
 import { NotLeader, Overloaded, Stopped, Timeout } from '../../lib/protocol/errors.ts'
 import type { QueryOptions, RaftNode } from '../../lib/types/node.ts'
-import { raft } from '../../node/raft.ts'
 import { query } from '../../operators/query.ts'
-import { journal, three } from '../node/scenarios/support.ts'
-import { marbles } from './support.ts'
+import { journal, marbles, three } from '../node/scenarios/support.ts'
+import { raft } from '../support/production.ts'
 
 type Asked = Pick<RaftNode<never, never, string, string>, 'query' | 'drain$'>
 
@@ -157,13 +156,16 @@ describe('query', () => {
 })
 
 describe('query on the servers of a cluster', () => {
-  it('a query takes one round trip on the leader, and two on a follower', () => {
-    marbles(({ hot, cold, expectObservable }, scheduler) => {
+  it('a query takes one round trip, and on a follower without shortcuts two', () => {
+    marbles(({ by, hot, cold, expectObservable }, scheduler) => {
       const write = '   -------------(w|)'
       const toLeader = '-----------------q---|'
       const byLeader = '-------------------w-|'
       const toOther = ' -----------------------q-------|'
-      const byOther = ' ---------------------------w---|'
+      const byOther = by({
+        production: '   -------------------------w-----|',
+        asReleased: '   ---------------------------w---|',
+      })
       const stale = '   -----------------------w-------|'
       const end = '     --------------------------------|'
       const servers = three(scheduler)
@@ -180,12 +182,15 @@ describe('query on the servers of a cluster', () => {
   })
 
   it('a query sees acknowledged writes, even on a server that has not applied them yet', () => {
-    marbles(({ hot, cold, expectObservable }, scheduler) => {
+    marbles(({ by, hot, cold, expectObservable }, scheduler) => {
       const write = '   -------------(x|)'
       const progress = '-------------q-(rca|)'
       const asked = '   ---------------(q|)'
       const stale = '   ---------------(o|)'
-      const fresh = '   -------------------(x|)'
+      const fresh = by({
+        production: '   -----------------(x|)',
+        asReleased: '   -------------------(x|)',
+      })
       const end = '     ------------------------|'
       const servers = three(scheduler)
       const ask = (options?: QueryOptions) =>

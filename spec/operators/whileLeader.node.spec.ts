@@ -4,10 +4,11 @@ import type { RoleStatus } from '../../node/main.ts'
 import { whileLeader } from '../../operators/whileLeader.ts'
 import { account, bank, collect } from '../node/streams/support.ts'
 import { Servers } from '../node/machines/durable/support.ts'
+import { withoutCommitNews } from '../support/withoutCommitNews.ts'
 
 /** `a` acknowledges a command, and is cut off before the others learn that it is committed. */
 function cutAfterCommit(options: Parameters<typeof bank>[0] = {}) {
-  const world = bank(options)
+  const world = bank(options, withoutCommitNews)
   world.a.commits$.pipe(take(1)).subscribe(() => world.servers.partition([['a'], ['b', 'c']]))
   world.write([5])
   return { ...world, b: world.servers.node('b') }

@@ -2,8 +2,7 @@ import { defer, EMPTY, firstValueFrom, mergeWith, NEVER, of, type ObservableInpu
 import { describe, expect, it } from 'vitest'
 import type { RoleStatus } from '../../lib/types/node.ts'
 import { whileLeader } from '../../operators/whileLeader.ts'
-import { three } from '../node/scenarios/support.ts'
-import { marbles } from './support.ts'
+import { marbles, three } from '../node/scenarios/support.ts'
 
 /** A follower, candidate or leader; a capital letter in a later term. */
 const roles: Readonly<Record<string, RoleStatus>> = {

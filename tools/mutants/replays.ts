@@ -74,7 +74,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     name: 'replay-ends-at-heartbeat',
     defect: 'The commands that a server has missed do not count as its replay.',
     file: 'lib/protocol/reads.ts',
-    find: 'config.isInRealTime === true',
+    find: "uses(config, 'catchUpRead')",
     replace: 'false',
     setting: together({}),
   },

@@ -1,3 +1,4 @@
+import { uses } from '../behaviours.ts'
 import { fullMembers } from '../members.ts'
 import { sendNote, type CommandsNote } from '../notes.ts'
 import { leaderOf, type State } from '../state.ts'
@@ -17,9 +18,8 @@ const MAX_UNANSWERED = Math.ceil(10_000 / ASK_MS)
 const setLists = (turn: Turn, change: Partial<CommandLists>): Turn =>
   update(turn, { comparison: { lists: { ...turn.state.comparison.lists, ...change } } })
 
-/** Marble tests keep their columns only without further notes. */
 const takesPart = (state: State): boolean =>
-  state.config.isInRealTime === true && !isStateless(state)
+  uses(state.config, 'commandLists') && !isStateless(state)
 
 /** Whether the commands of this server's callers must wait for the lists of its peers. */
 export const awaitsLists = (state: State): boolean =>

@@ -1,3 +1,4 @@
+import { uses } from '../behaviours.ts'
 import { forgetFindings } from '../comparison/compare.ts'
 import { InvariantError } from '../errors.ts'
 import type { Event } from '../events.ts'
@@ -116,7 +117,7 @@ export function continueReceiving(turn: Turn, { index, end, isLast }: ChunkWritt
 /** The offer goes before each reply, because the leader forgets it after a loss. */
 function offerWindow(turn: Turn, leader: NodeId, written: number): Turn {
   const { config, term } = turn.state
-  if (config.isInRealTime !== true && written < DRAWN_BYTES) return turn
+  if (!uses(config, 'earlySnapshotWindow') && written < DRAWN_BYTES) return turn
   return sendNote(turn, leader, { type: 'window', term, maxBytes: config.maxInflightBytes })
 }
 

@@ -1,3 +1,4 @@
+import { uses } from '../../../lib/protocol/behaviours.ts'
 import type { AppliedBatch, Event } from '../../../lib/protocol/events.ts'
 import type { State } from '../../../lib/protocol/state.ts'
 import type { Outcomes } from '../../../lib/protocol/state/outcomes.ts'
@@ -40,8 +41,7 @@ export class ReplayCheck {
 
   /** Call it before the results of these entries leave. Without their failures, the bookmark could not check a new database. */
   copyFailures(entries: FailedEntries, first: Index, last: Index): void {
-    // Marble tests keep their columns only without further saves.
-    if (this.#state.config.isInRealTime !== true) return
+    if (!uses(this.#state.config, 'copiedFailures')) return
     const failed = entries.between(first, last).filter((index) => !this.saved.has(index))
     if (failed.length > 0) this.emit({ type: 'failuresStored', at: this.now(), failed })
   }

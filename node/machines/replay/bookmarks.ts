@@ -18,6 +18,7 @@ import {
   timer,
   type OperatorFunction,
 } from 'rxjs'
+import { uses } from '../../../lib/protocol/behaviours.ts'
 import type { Event } from '../../../lib/protocol/events.ts'
 import { termAt } from '../../../lib/protocol/log.ts'
 import type { State } from '../../../lib/protocol/state.ts'
@@ -69,8 +70,9 @@ export class Bookmarks {
   /** Effects get a step before callers do. So no caller has a result that the bookmark lacks. */
   readonly effect: OperatorFunction<Step, Event> = (steps) => {
     const { scheduler, protocol } = this.settings
-    // Marble tests keep their columns only without further saves.
-    const due$ = protocol.isInRealTime ? this.#waiting$.pipe(auditTime(SAVE_MS, scheduler)) : EMPTY
+    const due$ = uses(protocol, 'periodicBookmarks')
+      ? this.#waiting$.pipe(auditTime(SAVE_MS, scheduler))
+      : EMPTY
     const saves$ = merge(due$, this.#last$).pipe(
       map(() => this.#unsaved),
       filter((text) => text !== undefined),

@@ -1,3 +1,4 @@
+import { uses } from '../../../lib/protocol/behaviours.ts'
 import { lastIndexOf } from '../../../lib/protocol/batch.ts'
 import { isReplayed } from '../../../lib/protocol/comparison/replay.ts'
 import type { AppliedBatch, DoubtedEvent } from '../../../lib/protocol/events.ts'
@@ -21,8 +22,7 @@ export function findDoubts(
   { at, batches, outcomes }: Results,
   isSaved: (index: Index) => boolean = () => false,
 ): DoubtedEvent | undefined {
-  // Marble tests keep their columns only without further notes.
-  const list = state.config.isInRealTime === true ? state.config.machine?.commands : undefined
+  const list = uses(state.config, 'commandLists') ? state.config.machine?.commands : undefined
   if (state.catchUp === 'done' && list === undefined) return undefined
   const doubts: Doubt[] = []
   for (const { results } of batches) {

@@ -4,9 +4,9 @@ import { freePorts } from '../../../tools/rig/ports.ts'
 import { connect } from '../../../adapters/client.ts'
 import { serveClients } from '../../../adapters/client/server.ts'
 import type { Leader } from '../../../lib/types/node.ts'
-import { raft } from '../../../node/raft.ts'
 import { journal } from '../../node/scenarios/support.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
+import { raft } from '../../support/production.ts'
 
 /** A server with a fake node, whose leader comes from `leader$` and whose log holds these words. */
 async function serve(listen: string, ...words: readonly string[]) {

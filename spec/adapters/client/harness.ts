@@ -9,10 +9,11 @@ import { serveWebSockets, type ServeWebSocketsOptions } from '../../../adapters/
 import { memory } from '../../../adapters/storage/memory.ts'
 import { network } from '../../../adapters/transport/memory.ts'
 import type { Notice } from '../../../lib/protocol/storage.ts'
-import { raft, type Machine, type RaftNode, type RaftOptions } from '../../../node/main.ts'
+import type { Machine, RaftNode, RaftOptions } from '../../../node/main.ts'
 import { RawClient } from '../transport/rawClient.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { steadyScheduler, steadyTime } from '../../support/steadyScheduler.ts'
+import { raft } from '../../support/production.ts'
 
 /** A counter that returns its new value in words. It throws for 1000. */
 const counter: Machine<number, number, string, string, number> = {

@@ -7,7 +7,7 @@ import {
   Subscription,
   VirtualTimeScheduler,
 } from 'rxjs'
-import { combine, raft } from 'rxraft'
+import { combine } from 'rxraft'
 import { connect } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
 import { coordinate, coordination, JobNotFound, serveCoordination } from 'rxraft/coordination'
@@ -17,6 +17,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { freePorts } from '../../../tools/rig/ports.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { record } from './world.ts'
+import { raft } from '../../support/production.ts'
 
 const counter = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }
 const machine = combine({ counter, ...coordination })

@@ -1,7 +1,7 @@
 // Where SQLite and coordination meet. Run more seeds with SEEDS=100.
 
 import { filter, firstValueFrom, lastValueFrom } from 'rxjs'
-import { raft, restoreCluster, type DurableMachine, type NestedCommit, type RaftNode } from 'rxraft'
+import { restoreCluster, type DurableMachine, type NestedCommit, type RaftNode } from 'rxraft'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { memory } from 'rxraft/storage/memory'
 import { seeded, VirtualClock } from 'rxraft/testing'
@@ -10,6 +10,7 @@ import { temporaryPath } from '../../adapters/machine/support.ts'
 import { NAMES, randomCommand } from './commands.ts'
 import { inMemory, onSqlite, randomProgram, SINCE } from './programs.ts'
 import { record } from './world.ts'
+import { raft } from '../../support/production.ts'
 
 type Durable = DurableMachine<unknown, unknown, unknown, unknown>
 

@@ -249,8 +249,14 @@ it('every call with a signal as its only option finds unknown ones', async () =>
   await Promise.all(calls.map((call) => expect(call).rejects.toThrow('write signal')))
 })
 
-it('a new cluster switches its rules without a member that has never run, after 5 s', async () => {
-  const { b, pass, settle } = createWorld({ absent: 'c' })
+it('a new cluster has the latest rules at once, without a member that has never run', async () => {
+  const { b, settle } = createWorld({ absent: 'c' })
+  const id = await settle(b.queue('q').add(1))
+  expect((await settle(b.queue('q').get(id)))!.addedAt).toBeDefined()
+})
+
+it('a cluster without a level switches its rules without a member that has never run, after 5 s', async () => {
+  const { b, pass, settle } = createWorld({ absent: 'c', shortcuts: false })
   const addedAt = async () =>
     (await settle(b.queue('q').get(await settle(b.queue('q').add(1)))))!.addedAt
   expect(await addedAt()).toBeUndefined()

@@ -119,7 +119,8 @@ describe('a lock', () => {
   it('starts no work on a grant that is over when its answer arrives', () => {
     const { a, b, servers, isolate, heal, pass, endless } = createWorld({}, SHORT_SESSION)
     const late = endless<Held>()
-    const cut = servers.node('a').commits$.subscribe(() => isolate('b'))
+    // `b` is cut off as soon as the leader appends its request.
+    const cut = servers.node('a').tools.steps$.subscribe(({ save }) => save && isolate('b'))
     record(b.lock('x').hold(late.work))
     pass(50)
     cut.unsubscribe()

@@ -120,7 +120,7 @@ describe('a schedule', () => {
   it('does not repeat a firing whose subscriber died while it took it', () => {
     const { b, c, crash, pass } = createWorld()
     const first = record(b.schedule('x', EACH_SECOND))
-    pass(602)
+    pass(601)
     crash('b')
     const second = record(c.schedule('x', EACH_SECOND))
     pass(1500)

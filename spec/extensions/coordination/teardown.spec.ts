@@ -2,8 +2,8 @@ import { concatMap, config, map, Observable, takeUntil, timer } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 import { combine } from 'rxraft'
 import { coordinate, coordination } from 'rxraft/coordination'
-import { cluster } from 'rxraft/testing'
 import { afterEach, describe, expect, it } from 'vitest'
+import { cluster } from '../../support/production.ts'
 
 const stubborn$ = new Observable<never>(() => () => {
   throw new Error('the socket is not open')

@@ -8,7 +8,13 @@ import { VirtualCluster } from '../../support/virtualCluster.ts'
 
 type Options = Pick<
   SizedOptions<unknown, unknown, unknown>,
-  'seed' | 'strict' | 'snapshotEntries' | 'snapshotTailBytes' | 'fingerprintEntries' | 'link'
+  | 'seed'
+  | 'strict'
+  | 'snapshotEntries'
+  | 'snapshotTailBytes'
+  | 'fingerprintEntries'
+  | 'link'
+  | 'shortcuts'
 > & { readonly isSlow?: boolean; readonly absent?: string; readonly epoch?: number }
 
 /** Takes the types of the cluster from its machine. */

@@ -1,7 +1,7 @@
 import { SpanStatusCode } from '@opentelemetry/api'
 import { AlwaysOffSampler, type ReadableSpan } from '@opentelemetry/sdk-trace-base'
 import { concatMap, delay, firstValueFrom, Observable, of, pipe } from 'rxjs'
-import { defineMachine, raft, type NodeOf, type Step, type Storage } from 'rxraft'
+import { defineMachine, type NodeOf, type Step, type Storage } from 'rxraft'
 import { traced } from 'rxraft/opentelemetry'
 import { memory } from 'rxraft/storage/memory'
 import { latency } from 'rxraft/transport/memory'
@@ -9,6 +9,7 @@ import { VirtualClock } from 'rxraft/testing'
 import { expect, expectTypeOf, it, onTestFinished } from 'vitest'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 import { startSdk } from './sdk.ts'
+import { raft } from '../../support/production.ts'
 
 /** `a` leads. A message takes 10 ms, and a save as long as `disks` says. A command or a query of `n` takes `n` ms. */
 async function start(disks: Record<string, number> = { a: 3, b: 5, c: 5 }) {
@@ -123,7 +124,7 @@ it('the time of an election counts for the queue', async () => {
 
 it.each([
   ['a', 20],
-  ['b', 40],
+  ['b', 20],
 ])('a read at %s shows its quorum and its machine', async (id, quorum) => {
   const { servers, on, within, phasesOf } = await start()
   expect(await servers.settle(on(id).read(4))).toBe(3)

@@ -8,9 +8,9 @@ import {
   VirtualTimeScheduler,
 } from 'rxjs'
 import { expect, it } from 'vitest'
-import { raft, type Notice, type Storage } from 'rxraft'
+import type { Notice, Storage } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
-import { cluster } from 'rxraft/testing'
+import { cluster, raft } from '../../support/production.ts'
 
 const machine = {
   initial: 0,

@@ -10,11 +10,11 @@ import {
 } from 'rxraft'
 import { file } from 'rxraft/storage/file'
 import { memory } from 'rxraft/storage/memory'
-import { cluster } from 'rxraft/testing'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { cluster } from '../../support/production.ts'
 
 const counter = {
   initial: 0,

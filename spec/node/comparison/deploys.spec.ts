@@ -141,8 +141,8 @@ describe('a server that differs', () => {
     servers.stop('c')
     split('b', servers)
     expect([...'ab'].map(servers.read)).toMatchObject([diverged, diverged])
-    servers.start(buggy, 'c')
-    expect(servers.readAll()).toMatchObject([0, diverged, 0])
+    servers.start(repaired, 'c')
+    expect(servers.readAll()).toMatchObject([diverged, 100, 100])
   })
 
   it('is found by the digest when thousands of failures have followed', () => {
@@ -250,8 +250,8 @@ describe('an upgrade', () => {
   })
 })
 
-it('servers without a failure or a version send no notes', () => {
-  const servers = new Servers(repaired)
+it('servers without a failure or a version send no notes in a released marble test', () => {
+  const servers = new Servers(repaired, { shortcuts: false })
   servers.apply(1)
   expect(servers.status('a').versions).toEqual({ a: 0 })
 })

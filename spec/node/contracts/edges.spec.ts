@@ -3,9 +3,9 @@ import { expect, it } from 'vitest'
 import { StorageError } from '../../../lib/protocol/errors.ts'
 import type { Loaded } from '../../../lib/protocol/storage.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
-import { raft } from '../../../node/raft.ts'
 import { propose } from '../../../operators/propose.ts'
 import { HandClock, uncaughtDuring } from '../../operators/support.ts'
+import { raft } from '../../support/production.ts'
 
 const sum = {
   initial: 0,

@@ -2,9 +2,9 @@ import { NEVER, retry, tap, VirtualTimeScheduler, type Observable } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 import { defineMachine, type NodeOf } from 'rxraft'
 import { coordinate } from 'rxraft/coordination'
-import { cluster } from 'rxraft/testing'
 import { describe, expect, it } from 'vitest'
 import { TestCluster } from '../../adapters/client/harness.ts'
+import { cluster } from '../../support/production.ts'
 
 const broken = (): never => {
   throw new Error('broken')

@@ -32,14 +32,13 @@ import type { Loaded } from '../../../lib/protocol/storage.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import type { Applied, RaftNode, Status } from '../../../lib/types/node.ts'
 import type { RaftOptions } from '../../../lib/options/options.ts'
-import { raft } from '../../../node/raft.ts'
 import { commitsFrom } from '../../../operators/commitsFrom.ts'
 import { propose } from '../../../operators/propose.ts'
 import { query } from '../../../operators/query.ts'
 import { whileLeader } from '../../../operators/whileLeader.ts'
-import { cluster } from '../../../extensions/testing/index.ts'
 import { temporaryDirectories } from '../../adapters/storage/directories.ts'
 import { uncaughtDuring } from '../../operators/support.ts'
+import { cluster, raft } from '../../support/production.ts'
 
 type Sum = RaftNode<number, number, 'total', number>
 

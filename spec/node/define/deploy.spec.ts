@@ -2,9 +2,10 @@ import { catchError, map, mergeMap, of } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 import type { RaftError } from 'rxraft'
 import { propose } from 'rxraft/operators'
-import { cluster, expectStream } from 'rxraft/testing'
+import { expectStream } from 'rxraft/testing'
 import { expect, it } from 'vitest'
 import { bank, firstBank } from './bank.ts'
+import { cluster } from '../../support/production.ts'
 
 const scheduler = () => new TestScheduler((actual, expected) => expect(actual).toEqual(expected))
 const traitsOf = ({ code, outcome, retryable }: RaftError) => [code, outcome, retryable]

@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { latency } from '../../../adapters/transport/memory.ts'
 import { metrics, prometheusText, quantile, type Metrics } from '../../../node/metrics/index.ts'
 import type { RaftNode } from '../../../lib/types/node.ts'
-import { cluster, type ClusterOptions } from '../../../extensions/testing/index.ts'
+import type { ClusterOptions } from '../../../extensions/testing/index.ts'
+import { cluster } from '../../support/production.ts'
 
 type Node = RaftNode<number, number, 'total', number>
 

@@ -10,12 +10,13 @@ import {
   EMPTY,
 } from 'rxjs'
 import { expect, it } from 'vitest'
-import { raft, type Notice, type RaftOptions } from 'rxraft'
+import type { Notice, RaftOptions } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
 import { stallWatch } from '../../../node/notices/stallWatch.ts'
 import { warnings } from '../../../node/notices/warnings.ts'
 import { Meter } from '../../../node/metrics/meter.ts'
 import { leaderRole, stateWith, stepWith } from '../../operators/support.ts'
+import { raft } from '../../support/production.ts'
 
 const machine = {
   initial: 0,

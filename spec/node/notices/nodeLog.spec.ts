@@ -3,10 +3,9 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { memory } from '../../../adapters/storage/memory.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import type { Notice } from '../../../lib/protocol/storage.ts'
-import { raft } from '../../../node/raft.ts'
 import { warnings } from '../../../node/notices/warnings.ts'
-import { cluster } from '../../../extensions/testing/index.ts'
 import { uncaughtDuring } from '../../operators/support.ts'
+import { cluster, raft } from '../../support/production.ts'
 
 const machine = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }
 

@@ -1,8 +1,9 @@
 import { filter, NEVER, of, pipe, Subject, throwError, VirtualTimeScheduler } from 'rxjs'
-import { defaultLog, raft, type Notice, type RaftNode, type RaftOptions } from 'rxraft'
+import { defaultLog, type Notice, type RaftNode, type RaftOptions } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
 import { describe, expect, it } from 'vitest'
 import { CODES } from '../../../node/notices/codes.ts'
+import { raft } from '../../support/production.ts'
 
 type State = { readonly names: string[] }
 type Options = Partial<RaftOptions<State, string, State>>

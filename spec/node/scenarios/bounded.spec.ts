@@ -2,19 +2,21 @@ import { mergeMap } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { ConfigError, NotLeader, Stopped } from '../../../lib/protocol/errors.ts'
 import type { Consistency } from '../../../lib/types/node.ts'
-import { raft } from '../../../node/raft.ts'
-import { marbles } from '../../operators/support.ts'
-import { appliedBy, journal, three, write } from './support.ts'
+import { appliedBy, journal, marbles, three, write } from './support.ts'
+import { raft } from '../../support/production.ts'
 
 const groups = { p: [['b']], h: undefined }
 
 describe('a query with the bound `within`', () => {
   it('an isolated server answers it until the bound is over, and not later', () => {
-    marbles(({ hot, cold, expectObservable }, scheduler) => {
-      // At 22, `b` receives the confirmation that it had all commits up to 18, when it asked.
+    marbles(({ by, hot, cold, expectObservable }, scheduler) => {
+      // `b` receives the confirmation that it had all commits up to 18, when it asked.
       const toA$ = hot('  -------------x------------y-------------------')
       const confirming = '------------------(q|)'
-      const confirmed = ' ----------------------(x|)'
+      const confirmed = by({
+        production: '     --------------------(x|)',
+        asReleased: '     ----------------------(x|)',
+      })
       const cut$ = hot('  -----------------------p----------------------', groups)
       const within11 = '  -----------------------------(q|)'
       const inTime = '    -----------------------------(x|)'
@@ -35,21 +37,30 @@ describe('a query with the bound `within`', () => {
   })
 
   it('the server asks its leader only if the last confirmation is too old', () => {
-    marbles(({ hot, cold, expectObservable }, scheduler) => {
+    marbles(({ by, hot, cold, expectObservable }, scheduler) => {
       const toA$ = hot(' -------------x-----------y-------')
       const first = '    -----------------(q|)'
-      const asked = '    ---------------------(x|)'
+      const asked = by({
+        production: '    -------------------(x|)',
+        asReleased: '    ---------------------(x|)',
+      })
       const second = '   ---------------------------(q|)'
-      const atOnce = '   ---------------------------(x|)'
+      const atOnce = by({
+        production: '    ---------------------------(z|)',
+        asReleased: '    ---------------------------(x|)',
+      })
       const third = '    ----------------------------(q|)'
-      const again = '    --------------------------------(z|)'
+      const again = by({
+        production: '    ------------------------------(z|)',
+        asReleased: '    --------------------------------(z|)',
+      })
       const end = '      ----------------------------------|'
       const servers = three(scheduler)
       const node = servers.node('c')
       const ask = (when: string) =>
         cold(when).pipe(mergeMap(() => node.query('all', { consistency: { within: 10 } })))
       expectObservable(ask(first)).toBe(asked)
-      expectObservable(ask(second)).toBe(atOnce)
+      expectObservable(ask(second)).toBe(atOnce, { x: 'x', z: 'xy' })
       expectObservable(ask(third)).toBe(again, { z: 'xy' })
       write(servers, 'a', toA$)
       servers.connect(hot(end))
@@ -59,14 +70,20 @@ describe('a query with the bound `within`', () => {
 
 describe('a query with the bound `atLeast`', () => {
   it('a server that is behind waits for the index, and asks no other server', () => {
-    marbles(({ hot, cold, expectObservable }, scheduler) => {
+    marbles(({ by, hot, cold, expectObservable }, scheduler) => {
       // The indexes are 1 for the leader's empty entry, 2 for `x` and 3 for `y`, which `b` lacks at first.
       const toA$ = hot('   -------------x------y----------------')
       const cut$ = hot('   -------------------p----------h------', groups)
       const asked = '      -----------------------(q|)'
-      const appliedByB = ' -----------------x-----------------y-|'
+      const appliedByB = by({
+        production: '      ---------------x--------------------y|',
+        asReleased: '      -----------------x-----------------y-|',
+      })
       const two = '        -----------------------(x|)'
-      const both = '       -----------------------------------(z|)'
+      const both = by({
+        production: '      ------------------------------------(z|)',
+        asReleased: '      -----------------------------------(z|)',
+      })
       const end = '        -------------------------------------|'
       const servers = three(scheduler, { partitions$: cut$ })
       const node = servers.node('b')

@@ -12,13 +12,13 @@ it.each([
   [{ catchUpRounds: 15 }, 15],
 ])('with %j, a busy leader gives a distant server %i rounds to catch up', (options, rounds) => {
   const clock = new VirtualClock()
-  // A round trip takes longer than the shortest election timeout.
+  // A round trip takes longer than the shortest election timeout, which gets no grace if it is set.
   const cluster = new VirtualCluster<number, number, number>(
     { link: () => latency(100, clock) },
     clock,
   )
   onTestFinished(cluster.stop)
-  const a = cluster.restart('a', { machine, ...options })
+  const a = cluster.restart('a', { machine, electionTimeout: [150, 300], ...options })
   cluster.restart('b', { machine, members: [] })
   cluster.pass(500)
   const ignored = { applied: () => undefined, failed: () => undefined }

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest'
 import { NotCaughtUp } from '../../../lib/protocol/reads.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
 import type { Consistency } from '../../../lib/types/node.ts'
-import { raft } from '../../../node/raft.ts'
 import { journal, three as cluster, write } from './support.ts'
+import { raft } from '../../support/production.ts'
 
 /** Starts three servers with `x` and `y`, and restarts all of them at once. */
 function afterPowerLoss() {

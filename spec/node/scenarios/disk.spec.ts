@@ -5,8 +5,7 @@ import { memory } from '../../../adapters/storage/memory.ts'
 import { Overloaded, Timeout } from '../../../lib/protocol/errors.ts'
 import type { DiskRequest } from '../../../lib/protocol/storage.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
-import { marbles } from '../../operators/support.ts'
-import { appliedBy, sets, termsOf, three, write } from './support.ts'
+import { appliedBy, sets, termsOf, marbles, three, write } from './support.ts'
 
 /** Disks of some servers that take this long for each save, from a moment on. */
 const slow = (scheduler: TestScheduler, ms: number, servers: string, since = 0) => ({
@@ -51,9 +50,12 @@ describe('a slow disk', () => {
   })
 
   it('slow disks of a quorum delay commits, and cause no election [F21]', () => {
-    marbles(({ hot, expectObservable }, scheduler) => {
+    marbles(({ by, hot, expectObservable }, scheduler) => {
       const appliedByA = '-----------------------------------------x---------|'
-      const appliedByC = '--------------------------------------------x------|'
+      const appliedByC = by({
+        production: '     ----------------------------------------x----------|',
+        asReleased: '     --------------------------------------------x------|',
+      })
       const servers = three(scheduler, slow(scheduler, 20, 'bc', 18))
       expectObservable(servers.leaders$).toBe(leads, sets)
       expectObservable(appliedBy(servers, 'a')).toBe(appliedByA)
@@ -117,10 +119,13 @@ describe('a disk that hangs', () => {
   const end = '        -------------------------------------------|'
 
   it('if the disk of the leader hangs, it transfers leadership in time, and the cluster loses no write [F21]', () => {
-    marbles(({ hot, expectObservable }, scheduler) => {
+    marbles(({ by, hot, expectObservable }, scheduler) => {
       const leads = '  n---------a--------------------n--b--------|'
       const termOfA = '0-------1------------------------2---------|'
-      const byB = '    -----------------------x------------y-z----|'
+      const byB = by({
+        production: '  ----------------------x-------------y-z----|',
+        asReleased: '  -----------------------x------------y-z----|',
+      })
       const servers = three(scheduler, { ...slow(scheduler, never, 'a', 18), diskStall: 12 })
       expectObservable(servers.leaders$).toBe(leads, sets)
       expectObservable(termsOf(servers, 'a')).toBe(termOfA, { 0: 0, 1: 1, 2: 2 })

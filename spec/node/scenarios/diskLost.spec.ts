@@ -6,8 +6,9 @@ import { DiskLost } from '../../../lib/protocol/errors.ts'
 import type { Save } from '../../../lib/protocol/storage.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
-import { cluster, type Failure } from '../../../extensions/testing/index.ts'
+import type { Failure } from '../../../extensions/testing/index.ts'
 import { journal } from './support.ts'
+import { cluster } from '../../support/production.ts'
 
 /** A disk that can be emptied, or restored to an earlier save. */
 class Changeable {

@@ -1,9 +1,10 @@
 import { map, mergeMap, Subject, timer, VirtualTimeScheduler } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { latency } from '../../../adapters/transport/memory.ts'
-import { cluster, seeded } from '../../../extensions/testing/index.ts'
-import { marbles } from '../../operators/support.ts'
-import { appliedBy, journal, names, sets, termsOf, three } from './support.ts'
+import { seeded } from '../../../extensions/testing/index.ts'
+import { appliedBy, journal, names, sets, termsOf, marbles, three } from './support.ts'
+import { cluster } from '../../support/production.ts'
+import { withoutCommitNews } from '../../support/withoutCommitNews.ts'
 
 describe('an election of three servers with a latency of 1 ms', () => {
   it('an election takes two round trips after the first timeout: the pre-vote and the vote (§5.2)', () => {
@@ -97,14 +98,17 @@ describe('a leader that crashes', () => {
   })
 
   it('the next leader has every acknowledged write, even if the crash came before any other server knew of the commit [bug 36]', () => {
-    marbles(({ hot, cold, expectObservable }, scheduler) => {
+    marbles(({ by, hot, cold, expectObservable }, scheduler) => {
       const word = '       -------------(x|)'
       const progress = '   -------------q-(rca|)'
       const crash$ = hot(' ----------------a-----------------')
       const end = '        ----------------------------------|'
       const appliedByB = ' ------------------------------x---|'
-      const appliedByC = ' --------------------------------x-|'
-      const servers = three(scheduler, { crash$ })
+      const appliedByC = by({
+        production: '      -------------------------------x--|',
+        asReleased: '      --------------------------------x-|',
+      })
+      const servers = three(scheduler, { crash$, link: withoutCommitNews(scheduler) })
       const proposed$ = cold(word).pipe(mergeMap((text) => servers.node('a').propose(text)))
       expectObservable(proposed$.pipe(map(({ type }) => type[0]))).toBe(progress)
       expectObservable(appliedBy(servers, 'b')).toBe(appliedByB)

@@ -2,8 +2,7 @@ import { map, mergeMap } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import type { RaftError } from '../../../lib/protocol/errors.ts'
 import type { ProposalProgress } from '../../../lib/types/node.ts'
-import { marbles } from '../../operators/support.ts'
-import { appliedBy, three } from './support.ts'
+import { appliedBy, marbles, three } from './support.ts'
 import { describeForwarding } from './forwardingSweep.ts'
 
 /** Maps each step of a proposal to its first letter, and the last one to the result. */
@@ -14,11 +13,17 @@ const asText = map<ProposalProgress<string>, string>((progress) => {
 
 describe('a proposal to a follower that forwards it', () => {
   it('reports its progress, and ends with the result of the follower', () => {
-    marbles(({ hot, cold, expectObservable }, scheduler) => {
+    marbles(({ by, hot, cold, expectObservable }, scheduler) => {
       // Two round trips, for the session and for the word. Then the acknowledgement and the commit.
       const toB = '         -------------(p|)'
-      const appliedByB = '  --------------------w----|'
-      const progress = '    -----------------q--(rct|)'
+      const appliedByB = by({
+        production: '       -----------------w-------|',
+        asReleased: '       --------------------w----|',
+      })
+      const progress = by({
+        production: '       -----------------(qrct|)',
+        asReleased: '       -----------------q--(rct|)',
+      })
       const end = '         -------------------------|'
       const servers = three(scheduler, { forward: true })
       expectObservable(appliedBy(servers, 'b')).toBe(appliedByB)

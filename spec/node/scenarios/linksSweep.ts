@@ -2,9 +2,10 @@ import { concat, map, NEVER, timer, VirtualTimeScheduler } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { latency, type Cut } from '../../../adapters/transport/memory.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
-import { cluster, seeded } from '../../../extensions/testing/index.ts'
+import { seeded } from '../../../extensions/testing/index.ts'
 import { journal } from './support.ts'
 import { casesOf, type Part } from '../../support/sweeps.ts'
+import { cluster } from '../../support/production.ts'
 
 /** When links fail, in ms. By then the cluster has a leader and is idle. */
 const CUT = 100

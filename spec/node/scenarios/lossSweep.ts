@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest'
 import { latency } from '../../../adapters/transport/memory.ts'
 import type { Message } from '../../../lib/protocol/messages.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
-import { cluster } from '../../../extensions/testing/index.ts'
 import { journal } from './support.ts'
 import { casesOf, type Part } from '../../support/sweeps.ts'
+import { cluster } from '../../support/production.ts'
 
 const WORDS = [...'pqrstuvwxyz']
 /** Time of the first word, in ms. By then there is a leader, even after an earlier loss. */

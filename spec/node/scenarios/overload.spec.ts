@@ -6,11 +6,11 @@ import { Overloaded } from '../../../lib/protocol/errors.ts'
 import { bytesAfter } from '../../../lib/protocol/log.ts'
 import type { DiskRequest } from '../../../lib/protocol/storage.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
-import { raft } from '../../../node/raft.ts'
 import { propose } from '../../../operators/propose.ts'
 import { query } from '../../../operators/query.ts'
-import { marbles } from '../../operators/support.ts'
-import { sets, three, type Journal } from './support.ts'
+import { sets, marbles, three, type Journal } from './support.ts'
+import { raft } from '../../support/production.ts'
+import { marbles as once } from '../../operators/support.ts'
 
 /** Disks of some servers that take this long for each save, once there is a leader. */
 const slowDisks = (scheduler: TestScheduler, ms: number, slow: string) => (id: NodeId) =>
@@ -89,7 +89,7 @@ describe('a loop that proposes without waiting', () => {
   it('is refused at once when too many proposals wait, and notified when there is space again [bug 52]', () => {
     const results: unknown[] = []
     let refused = 0
-    marbles((_, scheduler) => {
+    once((_, scheduler) => {
       const node = raft({ ...alone, scheduler, turnScheduler: scheduler })
       const count = { applied: () => results.push('applied'), failed: () => refused++ }
       const running = node.connect()
@@ -113,7 +113,7 @@ describe('a loop that proposes without waiting', () => {
 
   it('gets Overloaded from propose(), and a retry succeeds [bug 52]', () => {
     const ends: string[] = []
-    marbles((_, scheduler) => {
+    once((_, scheduler) => {
       const node = raft({ ...alone, scheduler, turnScheduler: scheduler })
       const running = node.connect()
       const proposeAll = (): void => {
@@ -162,6 +162,7 @@ describe('queries', () => {
       query(servers.node('a'))(all$).subscribe(() => answered.push(scheduler.now()))
       servers.connect(hot(end))
     })
-    expect(answered).toEqual([12, 12, 14])
+    // The picture runs with both timings.
+    expect(answered).toEqual([12, 12, 14, 12, 12, 14])
   })
 })

@@ -1,8 +1,7 @@
 import { map, mergeMap, timer } from 'rxjs'
 import { describe, it } from 'vitest'
 import { NotLeader, Timeout } from '../../../lib/protocol/errors.ts'
-import { marbles } from '../../operators/support.ts'
-import { appliedBy, names, sets, termsOf, three, write } from './support.ts'
+import { appliedBy, names, sets, termsOf, marbles, three, write } from './support.ts'
 
 const groups = { p: [['a']], q: [['c']], x: [['a'], ['b'], ['c']], h: undefined }
 
@@ -26,14 +25,20 @@ describe('a leader that is cut off', () => {
   })
 
   it('is replaced by the majority, and its own uncommitted entries are dropped', () => {
-    marbles(({ hot, expectObservable }, scheduler) => {
+    marbles(({ by, hot, expectObservable }, scheduler) => {
       const cut$ = hot('   ------------------p-----------------h----------', groups)
       const toA$ = hot('   -------------x-----y---------------------------')
       const toB$ = hot('   ----------------------------------z------------')
       const end = '        -----------------------------------------------|'
       const appliedByA = ' ---------------x---------------------------z---|'
-      const appliedByB = ' -----------------x------------------z----------|'
-      const appliedByC = ' -----------------x---------------------z-------|'
+      const appliedByB = by({
+        production: '      ---------------x--------------------z----------|',
+        asReleased: '      -----------------x------------------z----------|',
+      })
+      const appliedByC = by({
+        production: '      ---------------x-------------------z-----------|',
+        asReleased: '      -----------------x---------------------z-------|',
+      })
       const servers = three(scheduler, { partitions$: cut$ })
       expectObservable(appliedBy(servers, 'a')).toBe(appliedByA)
       expectObservable(appliedBy(servers, 'b')).toBe(appliedByB)

@@ -1,9 +1,10 @@
 import { VirtualTimeScheduler, type Observable, type Subscription } from 'rxjs'
-import { combine, ConfigError, raft, type Machine, type RaftNode } from 'rxraft'
+import { combine, ConfigError, type Machine, type RaftNode } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
 import { seeded } from 'rxraft/testing'
 import { network } from 'rxraft/transport/memory'
 import { describe, expect, it } from 'vitest'
+import { raft } from '../../support/production.ts'
 
 type Release = Machine<unknown, unknown, unknown, unknown, unknown>
 

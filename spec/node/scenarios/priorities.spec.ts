@@ -1,6 +1,5 @@
 import { describe, it } from 'vitest'
-import { marbles } from '../../operators/support.ts'
-import { appliedBy, sets, three, write } from './support.ts'
+import { appliedBy, sets, marbles, three, write } from './support.ts'
 
 const priorities = { c: 1 }
 
@@ -17,12 +16,18 @@ describe('a server with a priority', () => {
   })
 
   it('is not waited for while it is down, and leads again after it has kept up for ten timeouts', () => {
-    marbles(({ hot, expectObservable }, scheduler) => {
+    marbles(({ by, hot, expectObservable }, scheduler) => {
       const crash$ = hot('  --------------------c-----------------------------')
       const restart$ = hot('----------------------------------------c---------')
       const words = '       ---------------------------------------------x----'
-      const leads = '       n--------------c----n--------------a 141ms nc 21ms |'
-      const byB = '         --------------------------------------------------x 149ms |'
+      const leads = by({
+        production: '       n--------------c----n--------------a 139ms nc 23ms |',
+        asReleased: '       n--------------c----n--------------a 141ms nc 21ms |',
+      })
+      const byB = by({
+        production: '       ----------------------------------------------x 153ms |',
+        asReleased: '       --------------------------------------------------x 149ms |',
+      })
       const end = '         50ms 150ms |'
       const servers = three(scheduler, { priorities, crash$, restart$ })
       expectObservable(servers.leaders$).toBe(leads, sets)

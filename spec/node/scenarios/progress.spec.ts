@@ -2,8 +2,8 @@ import { concatMap, map, pipe, timer } from 'rxjs'
 import { expect, it } from 'vitest'
 import { memory } from '../../../adapters/storage/memory.ts'
 import type { DiskRequest } from '../../../lib/protocol/storage.ts'
-import { raft } from '../../../node/raft.ts'
 import { marbles } from '../../operators/support.ts'
+import { raft } from '../../support/production.ts'
 
 it('each step of a proposal is reported when it happens, however slow the machine is', () => {
   const steps: string[] = []

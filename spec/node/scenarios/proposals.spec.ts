@@ -2,8 +2,7 @@ import { map, mergeMap } from 'rxjs'
 import { describe, it } from 'vitest'
 import type { NodeId } from '../../../lib/protocol/types.ts'
 import type { ProposalProgress } from '../../../lib/types/node.ts'
-import { marbles } from '../../operators/support.ts'
-import { appliedBy, sets, three, write } from './support.ts'
+import { appliedBy, sets, marbles, three, write } from './support.ts'
 import { describeProposals } from './proposalsSweep.ts'
 
 describe('proposals to a leader that is cut off', () => {
@@ -35,14 +34,17 @@ describe('proposals to a leader that is cut off', () => {
   })
 
   it('succeed, and are applied once, if another server has them and wins the election', () => {
-    marbles(({ hot, cold, expectObservable }, scheduler) => {
+    marbles(({ by, hot, cold, expectObservable }, scheduler) => {
       // The word reaches `b` and `c`, but their acknowledgements do not reach `a`.
       const cut$ = hot('   ------------------p-----------------h---------', groups)
       const toA = '        ----------------(a|)'
       const progressA = '  ----------------q------------------------(rca|)'
       const end = '        ----------------------------------------------|'
       const appliedByA = ' -----------------------------------------a----|'
-      const appliedByB = ' -------------------------------a--------------|'
+      const appliedByB = by({
+        production: '      -----------------a----------------------------|',
+        asReleased: '      -------------------------------a--------------|',
+      })
       const servers = three(scheduler, { partitions$: cut$ })
       const progress$ = cold(toA).pipe(
         mergeMap((word) => servers.node('a').propose(word)),

@@ -3,8 +3,8 @@ import { describe, it } from 'vitest'
 import { latency, type LinkOperator } from '../../../adapters/transport/memory.ts'
 import { NotLeader } from '../../../lib/protocol/errors.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
-import { marbles } from '../../operators/support.ts'
-import { appliedBy, sets, three, write } from './support.ts'
+import { appliedBy, sets, marbles, three, write } from './support.ts'
+import { withoutCommitNews } from '../../support/withoutCommitNews.ts'
 
 describe('a query in progress when its server is cut off', () => {
   const groups = { p: [['a']], q: [['b']], h: undefined }
@@ -49,7 +49,7 @@ describe('a query in progress when its server is cut off', () => {
   })
 
   it('late replies to earlier heartbeats do not confirm a query [bug 21]', () => {
-    marbles(({ hot, cold, expectObservable }, scheduler) => {
+    marbles(({ by, hot, cold, expectObservable }, scheduler) => {
       // `a` is cut off from 20 to 45. Replies that were sent to it after 17 arrive 22 ms late. They confirm
       // the early query, which came before `y`, and must not confirm the late one.
       const link = (from: NodeId, to: NodeId): LinkOperator =>
@@ -62,7 +62,10 @@ describe('a query in progress when its server is cut off', () => {
       const toA$ = hot('  -------------x--------------------------------------')
       const early = '     ------------------(q|)'
       const toB$ = hot('  ---------------------------------y------------------')
-      const appliedByB = '-----------------x-----------------y----------------|'
+      const appliedByB = by({
+        production: '     ---------------x-------------------y----------------|',
+        asReleased: '     -----------------x-----------------y----------------|',
+      })
       const late = '      -------------------------------------(q|)'
       const byEarly = '   -----------------------------------------(x|)'
       const byLate = '    ---------------------------------------------------(z|)'
@@ -94,7 +97,7 @@ describe('a query to a new leader', () => {
       const asked = '       ----------------------------(q|)'
       const stale = '       ----------------------------(o|)'
       const fresh = '       ------------------------------(x|)'
-      const servers = three(scheduler, { crash$ })
+      const servers = three(scheduler, { crash$, link: withoutCommitNews(scheduler) })
       const node = servers.node('b')
       expectObservable(servers.leaders$).toBe(leads, sets)
       const ask = (consistency: 'stale' | 'linearizable') =>

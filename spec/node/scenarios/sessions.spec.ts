@@ -3,9 +3,8 @@ import { describe, expect, it } from 'vitest'
 import type { Session } from '../../../lib/protocol/requests/sessions.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
 import type { ProposalProgress, RequestId } from '../../../lib/types/node.ts'
-import { marbles } from '../../operators/support.ts'
 import { retrying } from './retrying.ts'
-import { appliedBy, sets, three, write, type Journal } from './support.ts'
+import { appliedBy, sets, marbles, three, write, type Journal } from './support.ts'
 
 const groups = { p: [['a']], h: undefined }
 
@@ -53,7 +52,7 @@ function client(servers: Journal, word: string) {
 describe('a command that is proposed again', () => {
   it('is applied once if its first leader was cut off and a client tries another server [F43]', () => {
     let results: string[] = []
-    marbles(({ hot, cold, expectObservable }, scheduler) => {
+    marbles(({ by, hot, cold, expectObservable }, scheduler) => {
       // The word reaches `b` and `c`, but their acknowledgements do not reach `a`.
       const cut$ = hot('    ---------------------p--------------h------------', groups)
       const toA = '         ---------------s---p'
@@ -61,7 +60,10 @@ describe('a command that is proposed again', () => {
       const end = '         -------------------------------------------------|'
       const leads = '       n---------a-------------------n-b----------------|'
       const appliedByA = '  -----------------------------------------x-------|'
-      const appliedByB = '  ----------------------------------x--------------|'
+      const appliedByB = by({
+        production: '       --------------------x----------------------------|',
+        asReleased: '       ----------------------------------x--------------|',
+      })
       const servers = three(scheduler, { partitions$: cut$ })
       const its = client(servers, 'x')
       results = its.results
@@ -90,13 +92,16 @@ describe('a command that is proposed again', () => {
   })
 
   it('is applied once by retry() on a leader that was cut off and now follows', () => {
-    marbles(({ hot, cold, expectObservable }, scheduler) => {
+    marbles(({ by, hot, cold, expectObservable }, scheduler) => {
       const cut$ = hot('    ---------------------p--------------h------------', groups)
       const toA = '         -------------------(x|)'
       const end = '         -------------------------------------------------|'
       // The log has the word twice: `a` accepts the second attempt while it still believes that it leads.
       const progress = '    -------------------q---------q------------(f|)'
-      const applied = '     ----------------------------------x--------------|'
+      const applied = by({
+        production: '       --------------------x----------------------------|',
+        asReleased: '       ----------------------------------x--------------|',
+      })
       const servers = three(scheduler, { partitions$: cut$ })
       const progress$ = cold(toA).pipe(
         concatMap((word) => retryAbandoned(servers.node('a').propose(word, { timeout: 10 }))),
@@ -127,7 +132,7 @@ describe('a command that is proposed again', () => {
   })
 
   it('is applied once by retry(), even if a snapshot covers the first attempt [F43]', () => {
-    marbles(({ hot, cold, expectObservable }, scheduler) => {
+    marbles(({ by, hot, cold, expectObservable }, scheduler) => {
       const cut$ = hot(
         '    ---------------------p------------------------h-----------------------------',
         groups,
@@ -136,9 +141,16 @@ describe('a command that is proposed again', () => {
       const toB$ = hot('    -----------------------------------yz----------------------------')
       const end =
         '         -----------------------------------------------------------------------------|'
-      const progress = '    -------------------q-----------------------------(rcf|)'
-      const restored =
-        '    -------------------------------------------------r---------------------------|'
+      const progress = by({
+        production: '       -------------------q------------------------------(rcf|)',
+        asReleased: '       -------------------q-----------------------------(rcf|)',
+      })
+      const restored = by({
+        production:
+          '--------------------------------------------------r--------------------------|',
+        asReleased:
+          '-------------------------------------------------r---------------------------|',
+      })
       const servers = three(scheduler, {
         partitions$: cut$,
         snapshotEntries: 4,

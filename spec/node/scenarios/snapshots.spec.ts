@@ -6,7 +6,8 @@ import type { NodeId } from '../../../lib/protocol/types.ts'
 import { commitsFrom } from '../../../operators/commitsFrom.ts'
 import type { Status } from '../../../lib/types/node.ts'
 import type { Machine } from '../../../lib/types/machine.ts'
-import { cluster, type ClusterOptions } from '../../../extensions/testing/index.ts'
+import type { ClusterOptions } from '../../../extensions/testing/index.ts'
+import { cluster } from '../../support/production.ts'
 
 type Words = readonly string[]
 type WordMachine = Machine<Words, string, number, 'all', Words>

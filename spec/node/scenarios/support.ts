@@ -1,5 +1,6 @@
 import { distinctUntilChanged, map, type Observable } from 'rxjs'
-import type { TestScheduler } from 'rxjs/testing'
+import { TestScheduler, type RunHelpers } from 'rxjs/testing'
+import { expect } from 'vitest'
 import { latency } from '../../../adapters/transport/memory.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
 import type { Machine } from '../../../lib/types/machine.ts'
@@ -15,6 +16,24 @@ export const journal: Machine<string, string, string, 'all', string> = {
 export type Journal = Cluster<string, string, 'all', string>
 
 type Options = Partial<ClusterOptions<string, string, string, 'all', string>>
+
+const withReleasedTiming = new WeakSet<TestScheduler>()
+
+interface Helpers extends RunHelpers {
+  /** Picks the line of this run, where the two timings differ. */
+  readonly by: <T>(lines: { readonly production: T; readonly asReleased: T }) => T
+}
+
+/** Runs a picture of `three` servers twice: as in production, and with the default that released marble tests have drawn. */
+export function marbles(picture: (helpers: Helpers, scheduler: TestScheduler) => void): void {
+  for (const timing of ['production', 'asReleased'] as const) {
+    const scheduler = new TestScheduler((actual, expected) =>
+      expect(actual, timing).toEqual(expected),
+    )
+    if (timing === 'asReleased') withReleasedTiming.add(scheduler)
+    scheduler.run((helpers) => picture({ ...helpers, by: (lines) => lines[timing] }, scheduler))
+  }
+}
 
 /** The election timeout of each server, in ms. */
 const electionTimeouts: Readonly<Record<NodeId, number>> = { a: 6, b: 8, c: 11 }
@@ -32,6 +51,7 @@ export const three = (scheduler: TestScheduler, options: Options = {}): Journal 
     random: (id) => () => (electionTimeouts[id]! - 6) / 6,
     link: () => latency(1, scheduler),
     scheduler,
+    ...(!withReleasedTiming.has(scheduler) && { shortcuts: true }),
     ...options,
   })
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { latency } from '../../../adapters/transport/memory.ts'
-import { cluster } from '../../../extensions/testing/index.ts'
 import { marbles } from '../../operators/support.ts'
 import { journal } from './support.ts'
+import { cluster } from '../../support/production.ts'
 
 interface Run {
   readonly isTuned?: boolean

@@ -1,9 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { concatMap, firstValueFrom, NEVER, noop, skip, timer } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import { combine, partsOf, raft } from '../../../node/main.ts'
+import { combine, partsOf } from '../../../node/main.ts'
 import { append, Servers } from '../machines/durable/support.ts'
 import { account, bank, brief, collect } from './support.ts'
+import { raft } from '../../support/production.ts'
 
 const REFUSED = { code: 'stopped', outcome: 'none' }
 

@@ -1,20 +1,13 @@
 import { map, noop, take, timer } from 'rxjs'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { commitsFrom } from '../../../operators/commitsFrom.ts'
-import {
-  combine,
-  ConfigError,
-  msgpack,
-  NoState,
-  partsOf,
-  raft,
-  type Commit,
-} from '../../../node/main.ts'
-import { cluster } from '../../../extensions/testing/index.ts'
+import { combine, ConfigError, msgpack, NoState, partsOf, type Commit } from '../../../node/main.ts'
 import { journal, write as writeWords } from '../scenarios/support.ts'
 import { marbles } from '../../operators/support.ts'
 import { append, Servers } from '../machines/durable/support.ts'
 import { account, bank, brief, collect, upTo } from './support.ts'
+import { cluster, raft } from '../../support/production.ts'
+import { withoutCommitNews } from '../../support/withoutCommitNews.ts'
 
 const marks = ({ command, ok, isReplay }: Commit<number>) => [command, ok, isReplay]
 
@@ -103,7 +96,10 @@ describe('follow', () => {
     let isBroken = false
     const apply: typeof account.apply = (sum, by, context) =>
       account.apply(sum, isBroken ? -Infinity : by, context)
-    const { servers, write, pass, run } = bank({ machine: { ...account, apply } })
+    const { servers, write, pass, run } = bank(
+      { machine: { ...account, apply } },
+      withoutCommitNews,
+    )
     const c = servers.node('c')
     const seen = [collect(c.follow(), brief), collect(c.state$), collect(c.liveQuery('digits'))]
     collect(servers.failures$)
@@ -114,12 +110,14 @@ describe('follow', () => {
       .commits$.pipe(take(1))
       .subscribe(() => (isBroken = true))
     write([100])
+    pass(50)
     isBroken = false
     pass(1000)
     write([10])
     run(c.repair({ from: 'a' }))
     pass(2000)
     write([1])
+    pass(50)
     expect(seen).toEqual([
       ['=0', '=110', 1],
       [0, 110, 111],

@@ -1,9 +1,10 @@
 import { retry, take } from 'rxjs'
 import { describe, expect, it, vi } from 'vitest'
-import { combine, partsOf, raft } from '../../../node/main.ts'
+import { combine, partsOf } from '../../../node/main.ts'
 import { queryKey } from '../../../node/streams/queryKey.ts'
 import { Servers } from '../machines/durable/support.ts'
 import { account, bank, collect, upTo } from './support.ts'
+import { raft } from '../../support/production.ts'
 
 describe('subscribers of select', () => {
   it.each(['node', 'part'])('of a %s share one reader', async (kind) => {

@@ -1,6 +1,7 @@
 import { noop, type Observable } from 'rxjs'
+import type { LinkOperator } from '../../../adapters/transport/memory.ts'
 import type { FollowEvent, Machine, Notice } from '../../../node/main.ts'
-import type { ClusterOptions } from '../../../extensions/testing/index.ts'
+import { VirtualClock, type ClusterOptions } from '../../../extensions/testing/index.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
 
 /** A balance that refuses an overdraft. */
@@ -16,11 +17,16 @@ export const account: Machine<number, number, number, 'digits', { digits: number
 type Options = Partial<ClusterOptions<number, number, number, 'digits', { digits: number }>>
 
 /** Three servers with an account, in virtual time. `a` leads first. */
-export function bank(options: Options = {}) {
+export function bank(options: Options = {}, links?: (clock: VirtualClock) => () => LinkOperator) {
   const { ids = ['a', 'b', 'c'], joining = [], storage, random, ...shared } = options
-  const servers = new VirtualCluster<number, number, number, 'digits', { digits: number }>({
-    reportsCrashes: true,
-  })
+  const clock = new VirtualClock()
+  const servers = new VirtualCluster<number, number, number, 'digits', { digits: number }>(
+    {
+      reportsCrashes: true,
+      ...(links && { link: links(clock) }),
+    },
+    clock,
+  )
   const notices: Notice[] = []
   for (const id of [...ids, ...joining]) {
     servers.add(id, {
@@ -44,7 +50,7 @@ export function bank(options: Options = {}) {
     call$.subscribe()
     pass()
   }
-  const { clock, crash, restart } = servers
+  const { crash, restart } = servers
   servers.ids.forEach(servers.start)
   pass()
   return { servers, a: servers.node('a'), clock, crash, restart, notices, pass, write, run }

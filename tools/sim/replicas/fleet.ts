@@ -58,7 +58,6 @@ export interface StartOptions {
   readonly voters?: number
   readonly bootstrap?: number | false
   readonly isAlone?: boolean
-  readonly shortcuts?: boolean
 }
 
 function present<T>(stream: Observable<T>): T {
@@ -159,7 +158,7 @@ export class Fleet {
     const node = createReplica(
       {
         ...ENGINE,
-        shortcuts: options.shortcuts ?? false,
+        shortcuts: true,
         machine,
         storage: filling(memory(host.disk), host.isFull$),
         scheduler: clock,

@@ -1,9 +1,10 @@
 import { firstValueFrom, lastValueFrom } from 'rxjs'
-import { defineMachine, msgpack, raft, type Notice, type NoState, type NotLeader } from 'rxraft'
+import { defineMachine, msgpack, type Notice, type NoState, type NotLeader } from 'rxraft'
 import { expect, onTestFinished } from 'vitest'
 import * as z from 'zod'
 import { gotError, gotNotice, outcomeOf, type Remedy } from '../remedy.ts'
 import { buggy, running, Servers, sum } from '../servers.ts'
+import { raft } from '../../../support/production.ts'
 
 const MIB = 1024 * 1024
 const lengths = { initial: 0, apply: (_: number, text: string) => [0, text.length] as const }

@@ -225,7 +225,7 @@ const rows: Row[] = [
     title: 'a replica whose disk was full is ready when it has space',
     advice: { 'waiting catching-up': ['Free space', 'ulimit -n'] },
     async follow(fleet) {
-      fleet.add(3, { shortcuts: true })
+      fleet.add(3)
       await fleet.whole()
       const follower = fleet.voters[1]!
       follower.isFull$.next(true)

@@ -8,8 +8,8 @@ import {
 } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import type { NodeId } from '../../../../lib/protocol/types.ts'
-import { raft, raft$ } from '../../../../node/raft.ts'
-import { cluster } from '../../../../extensions/testing/index.ts'
+import { raft$ } from '../../../../node/raft.ts'
+import { cluster, raft } from '../../../support/production.ts'
 
 /** Words in the order in which they were applied; each result is all of them. */
 const words = {

@@ -5,8 +5,8 @@ import { Deadlines } from '../../../../lib/support/deadlines.ts'
 import type { SubmitObserver } from '../../../../lib/types/node.ts'
 import type { ProposalContext } from '../../../../node/calls/proposals/retryableProposal.ts'
 import { createPropose } from '../../../../node/calls/proposals/createPropose.ts'
-import { raft } from '../../../../node/raft.ts'
 import { RequestIds } from '../../../../node/calls/proposals/requestIds.ts'
+import { raft } from '../../../support/production.ts'
 
 it('a proposal that times out says whether it may still take effect', () => {
   const clock = new VirtualTimeScheduler()

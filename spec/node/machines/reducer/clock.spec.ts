@@ -1,8 +1,9 @@
 import { firstValueFrom, lastValueFrom } from 'rxjs'
 import { combine, EntryFailed, randomAt, type Machine, type RaftOptions } from 'rxraft'
-import { cluster, machineLaws, seeded } from 'rxraft/testing'
+import { machineLaws, seeded } from 'rxraft/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { VirtualCluster } from '../../../support/virtualCluster.ts'
+import { cluster } from '../../../support/production.ts'
 
 type Draw = readonly [now: number | undefined, chance: number | undefined]
 type Draws = readonly Draw[]

@@ -1,7 +1,8 @@
-import { raft, type Machine } from 'rxraft'
+import type { Machine } from 'rxraft'
 import { Table } from 'rxraft/table'
 import { VirtualClock } from 'rxraft/testing'
 import { expect, it } from 'vitest'
+import { raft } from '../../../support/production.ts'
 
 type Rows = object
 const numbers = Array.from({ length: 1_000 }, (_, i) => i)

@@ -1,0 +1,53 @@
+import type { ProtocolConfig } from './types.ts'
+
+type Switches = Pick<ProtocolConfig, 'shortcuts' | 'isInRealTime'>
+
+/**
+ * What a node does in production, and leaves out under a `scheduler` of its own, because released marble tests must keep
+ * their columns. Each row names the setting that switches it on. The option `shortcuts: true` sets both.
+ */
+const BEHAVIOURS = {
+  /** The leader tells idle followers of a commit at once, and they need not reply. */
+  commitAnnouncements: 'shortcuts',
+  /** A follower commits an entry as soon as its own disk and the leader's have it. */
+  earlyCommits: 'shortcuts',
+  /** A follower's request to read counts as its confirmation of the leader (thesis §6.4). */
+  selfConfirmedReads: 'shortcuts',
+  /** The servers of a new cluster learn each other's levels before entry 1. */
+  levelsBeforeBootstrap: 'shortcuts',
+
+  /** Entry 1 of a reducer has the cluster's level, so that no seal has to follow. */
+  levelInFirstEntry: 'isInRealTime',
+  /** Replies wait for the save of the cluster's id, but not for that of its confirmation. */
+  repliesBeforeConfirmation: 'isInRealTime',
+  /** A leader that cannot append yet keeps the batches of followers, who would otherwise wait for two heartbeats. */
+  earlyForwards: 'isInRealTime',
+  /** A server that has started asks the leader how far it must catch up. */
+  catchUpRead: 'isInRealTime',
+  /** Timers wait longer for a silent peer whose connection is open. */
+  grace: 'isInRealTime',
+  /** An election timeout grows by the time that the disk takes to save a vote. */
+  ballotDelay: 'isInRealTime',
+  /** A follower tells the leader that its disk is full or hangs. */
+  stuckDiskReports: 'isInRealTime',
+
+  /** Servers compare the lists of their commands, and doubt the failure of a command that they lack. */
+  commandLists: 'isInRealTime',
+  /** A leader's own commands wait until its replay is checked. */
+  proposalsAwaitReplay: 'isInRealTime',
+  /** A storage without a file for the bookmark saves it while the node runs, and not only at the stop. */
+  periodicBookmarks: 'isInRealTime',
+  /** The storage gets a copy of the list of commands that failed in a database. */
+  copiedFailures: 'isInRealTime',
+
+  /** Several chunks of a snapshot are in flight from its first byte on. */
+  earlySnapshotWindow: 'isInRealTime',
+  /** A database takes a snapshot when its log is slow to apply, as a reducer always does. */
+  timedDatabaseSnapshots: 'isInRealTime',
+  /** The node chooses how much of the log stays behind a snapshot. */
+  automaticTail: 'isInRealTime',
+} as const satisfies Record<string, keyof Switches>
+
+/** The only reader of these settings, so that the record above is complete. ESLint checks that. */
+export const uses = (config: Switches, behaviour: keyof typeof BEHAVIOURS): boolean =>
+  config[BEHAVIOURS[behaviour]] === true

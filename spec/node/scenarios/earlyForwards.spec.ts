@@ -1,0 +1,41 @@
+import { delay, pipe } from 'rxjs'
+import { expect, it, onTestFinished } from 'vitest'
+import { memory } from '../../../adapters/storage/memory.ts'
+import { VirtualCluster } from '../../support/virtualCluster.ts'
+import { journal } from './support.ts'
+
+const HEARTBEAT = 500
+
+/** `b` forwards three batches to a leader that has yet to save the identity of its new cluster. */
+function forwardEarly(ofLeader: object = {}) {
+  const servers = new VirtualCluster<string, string, string, 'all', string>()
+  onTestFinished(servers.stop)
+  const members = [...'abc']
+  for (const [i, id] of members.entries()) {
+    servers.restart(id, {
+      ...{ members, machine: journal, forward: true, random: () => i / 3 },
+      ...{ electionTimeout: [1500, 3000], heartbeat: HEARTBEAT },
+      ...(id === 'a' && { storage: pipe(delay(10, servers.clock), memory()), ...ofLeader }),
+    })
+  }
+  let hasLeader = false
+  servers.node('b').leader$.subscribe((leader) => (hasLeader = leader !== undefined))
+  while (!hasLeader) servers.pass(1)
+  const applied: string[] = []
+  servers.node('c').commits$.subscribe(({ command }) => applied.push(command))
+  for (const word of 'xyz') {
+    servers.node('b').submit(word, { applied: () => undefined, failed: () => undefined })
+    servers.pass(1)
+  }
+  return (ms: number): string => (servers.pass(ms), applied.join(''))
+}
+
+it.each([
+  ['keeps them, so that they wait for no heartbeat', {}, 'xyz'],
+  ['keeps no more than a window', { maxInflightMessages: 2 }, 'xy'],
+  ['drops them in a released marble test', { shortcuts: false }, ''],
+])('a leader that cannot append forwarded commands yet %s', (_, options, atOnce) => {
+  const appliedAfter = forwardEarly(options)
+  expect(appliedAfter(HEARTBEAT / 2)).toBe(atOnce)
+  expect(appliedAfter(5 * HEARTBEAT)).toBe('xyz')
+})
