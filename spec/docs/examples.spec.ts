@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, it } from 'vitest'
+import { compile } from '../../tools/rig/bundle.ts'
 
 const run = promisify(execFile)
 
@@ -8,7 +9,8 @@ it(
   'the example counter counts on three servers, and its process ends by itself',
   { timeout: 120_000 },
   async () => {
-    const { stdout } = await run(process.execPath, ['--import', 'tsx', 'examples/counter.ts'])
+    const program = compile('examples/counter.ts', { rxraft: 'sources' })
+    const { stdout } = await run(process.execPath, [program])
     expect(stdout).toMatch(/[abc] leads in term \d+/)
     expect(stdout).toContain('a answered: counted to 5')
     expect(stdout).toMatch(/c says \{ count: 5 \}/)

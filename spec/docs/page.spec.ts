@@ -1,22 +1,17 @@
-import { spawn } from 'node:child_process'
-import { firstValueFrom, fromEvent, map, scan, filter } from 'rxjs'
+import { firstValueFrom } from 'rxjs'
 import { connect } from 'rxraft/client'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { WebSocket } from 'ws'
+import { compile } from '../../tools/rig/bundle.ts'
+import { startNode } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 
 it(
   'all visitors of the example page share one counter, and SIGTERM ends its server',
   { timeout: 120_000 },
   async () => {
-    const args = ['--import', 'tsx', 'examples/page.ts']
-    const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
-    onTestFinished(() => void child.kill('SIGKILL'))
-    const output$ = fromEvent(child.stdout, 'data').pipe(
-      scan((output, data) => output + String(data), ''),
-      map((output) => /http:\S+/.exec(output)?.[0]),
-      filter((url) => url !== undefined),
-    )
-    const url = await firstValueFrom(output$)
+    const child = forTest(startNode([compile('examples/page.ts', { rxraft: 'sources' })]))
+    const url = await child.until(() => /http:\S+/.exec(child.stdout)?.[0], 'the URL')
     expect(await (await fetch(url)).text()).toContain('src="/page.js"')
     expect(await (await fetch(`${url}/page.js`)).text()).toContain('/clients')
 
@@ -27,8 +22,6 @@ it(
     one!.close()
     other!.close()
 
-    const exited = new Promise((resolve) => child.once('exit', resolve))
-    child.kill('SIGTERM')
-    expect(await exited).toBe(0)
+    expect((await child.end('SIGTERM')).code).toBe(0)
   },
 )

@@ -1,9 +1,9 @@
-import { spawn } from 'node:child_process'
 import { copyFileSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import ts from 'typescript'
+import { stripTypes } from '../../tools/rig/bundle.ts'
+import { startNode } from '../../tools/rig/child.ts'
 import { savedAs, type Block } from './blocks.ts'
 
 export interface Run {
@@ -16,8 +16,6 @@ export interface Run {
 /** Time limit of a block in ms. It also suffices on a busy machine. */
 const TIMEOUT = 90_000
 
-const TSX = pathToFileURL(resolve('node_modules/tsx/dist/loader.mjs')).href
-
 /**
  * Runs TypeScript in a new process and an empty folder, where `rxraft` resolves to the build of this
  * project. A thrown error, an unhandled rejection or an open handle makes it fail.
@@ -25,7 +23,11 @@ const TSX = pathToFileURL(resolve('node_modules/tsx/dist/loader.mjs')).href
 export async function run(code: string, timeout = TIMEOUT): Promise<Run> {
   const folder = folderWith(code)
   try {
-    return await execute(folder, timeout)
+    const child = start(folder)
+    const exit = await child.endWithin(timeout)
+    const hint =
+      exit.code === null ? `\nstill running after ${timeout} ms: it should end by itself` : ''
+    return { code: exit.code, stdout: child.stdout, stderr: child.stderr + hint }
   } finally {
     remove(folder)
   }
@@ -41,7 +43,7 @@ export function folderWith(code: string): string {
   // A package can import itself by its name.
   copyFileSync('package.json', join(folder, 'package.json'))
   symlinkSync(resolve('dist'), join(folder, 'dist'), 'junction')
-  writeFileSync(join(folder, 'block.ts'), code)
+  writeFileSync(join(folder, 'block.js'), stripTypes(code))
   return folder
 }
 
@@ -50,27 +52,7 @@ export const remove = (folder: string): void =>
 
 /** Runs the code of a folder in a new process. */
 export const start = (folder: string, ...args: string[]) =>
-  spawn(process.execPath, ['--import', TSX, 'block.ts', ...args], {
-    cwd: folder,
-    stdio: ['ignore', 'pipe', 'pipe'],
-  })
-
-function execute(folder: string, timeout: number): Promise<Run> {
-  const child = start(folder)
-  let stdout = ''
-  let stderr = ''
-  child.stdout.on('data', (data: Buffer) => (stdout += data.toString()))
-  child.stderr.on('data', (data: Buffer) => (stderr += data.toString()))
-  const timer = setTimeout(() => child.kill('SIGKILL'), timeout)
-  return new Promise((done, fail) => {
-    child.on('error', fail)
-    child.on('close', (code) => {
-      clearTimeout(timer)
-      if (code === null) stderr += `\nstill running after ${timeout} ms: it should end by itself`
-      done({ code, stdout, stderr })
-    })
-  })
-}
+  startNode(['block.js', ...args], { cwd: folder, stdio: ['ignore', 'pipe', 'pipe'] })
 
 /**
  * Type-checks the blocks as if they were files in the root of the project. `context` is TypeScript that

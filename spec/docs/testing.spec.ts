@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, describe, expect, it } from 'vitest'
+import { compile } from '../../tools/rig/bundle.ts'
 import { blocksOf, documents, isRunnable, type Block } from './blocks.ts'
 import { completed } from './context.ts'
 
@@ -44,6 +45,7 @@ for (const { line, code } of tests) {
 
 it('the example of a partition holds, without a test runner', async () => {
   const run = promisify(execFile)
-  const { stdout } = await run(process.execPath, ['--import', 'tsx', 'examples/partition.ts'])
+  const program = compile('examples/partition.ts', { rxraft: 'sources' })
+  const { stdout } = await run(process.execPath, [program])
   expect(stdout).toContain('as it was drawn')
 })

@@ -1,7 +1,8 @@
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { expect, it, onTestFailed, onTestFinished } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
+import { Child } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 import { blocksOf, expectedLines, missingLines, savedAs, type Block } from './blocks.ts'
 import { folderWith, remove } from './run.ts'
 
@@ -34,21 +35,13 @@ it('the tutorial runs as it is written, from one replica to a deploy and a resto
     ...steps.map(typed),
   ].join('\n')
   const folder = folderWith('')
-  const shell = spawn('bash', ['-ec', script], { cwd: folder, detached: true })
-  const closed = once(shell, 'close')
-  let [stdout, stderr] = ['', '']
-  shell.stdout.on('data', (data: Buffer) => (stdout += data.toString()))
-  shell.stderr.on('data', (data: Buffer) => (stderr += data.toString()))
-  onTestFailed(() => console.error(stdout, stderr))
-  onTestFinished(async () => {
-    // The replicas share the shell's process group, and keep its output open while they run.
-    if (shell.stderr.readable) process.kill(-shell.pid!, 'SIGKILL')
-    await closed
-    remove(folder)
-  })
+  onTestFinished(() => remove(folder))
+  // The replicas share the shell's process group, and keep its output open while they run.
+  const shell = forTest(new Child('bash', ['-ec', script], { cwd: folder, detached: true }))
+  onTestFailed(() => console.error(shell.output()))
 
-  expect(await once(shell, 'exit')).toEqual([0, null])
-  await closed
+  expect(await once(shell.process, 'exit')).toEqual([0, null])
+  await shell.exited
   const expected = steps.flatMap(({ code }) => expectedLines(code))
-  expect(missingLines(expected, stdout)).toEqual([])
+  expect(missingLines(expected, shell.stdout)).toEqual([])
 })

@@ -1,15 +1,15 @@
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { BackupSummary } from 'rxraft'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { blocksOf } from '../docs/blocks.ts'
 import { exported, rxraft } from '../kv/rxraft.ts'
 import { ask, containing } from '../kv/support.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
+import { Child, startNode } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 import { get, Writer } from './clients.ts'
 import { cli, Servers, whenReady } from './servers.ts'
 
@@ -39,20 +39,17 @@ test(
     const acknowledged = await eventually(() => writer.acknowledged.at(-1))
 
     const target = ['--data', join(servers.data, 'd'), '--id', 'd', '--json']
-    const backup = spawn(process.execPath, [cli, 'backup', '-', '--servers', follower.http])
-    const restore = spawn(process.execPath, [cli, 'restore', '-', ...target])
-    backup.stdout.pipe(restore.stdin)
-    const [output, ...exits] = await Promise.all([
-      text(restore.stdout),
-      once(backup, 'exit'),
-      once(restore, 'exit'),
-    ])
+    const backup = startNode([cli, 'backup', '-', '--servers', follower.http])
+    const restore = startNode([cli, 'restore', '-', ...target])
+    backup.process.stdout!.pipe(restore.process.stdin!)
+    const exits = await Promise.all([backup, restore].map((child) => forTest(child).exited))
     await writer.stop()
-    expect(exits).toEqual([
+    expect(exits.map(({ code, signal }) => [code, signal])).toEqual([
       [0, null],
       [0, null],
     ])
-    const { index, keys } = (JSON.parse(output) as { backup: Required<BackupSummary> }).backup
+    const { index, keys } = (JSON.parse(restore.stdout) as { backup: Required<BackupSummary> })
+      .backup
     expect(index).toBeGreaterThanOrEqual(acknowledged.index)
     const expected = (await exported(leader.http)).filter(({ version }) => version <= index)
     expect(expected).toHaveLength(keys)
@@ -127,8 +124,7 @@ test(
         .replaceAll(/:([78])101/g, (_, kind) => `:${kind === '7' ? peer : http}`)
         .replaceAll(/^rxraft/gm, `'${process.execPath}' '${cli}'`)
       if (code.startsWith('rxraft serve')) {
-        const trial = spawn('sh', ['-c', `exec ${script}`], { ...shell, stdio: 'ignore' })
-        onTestFinished(() => void trial.kill('SIGKILL'))
+        forTest(new Child('sh', ['-c', `exec ${script}`], shell))
         await whenReady({ id: 't', http: `http://127.0.0.1:${http}` })
       } else execFileSync('sh', ['-ec', script], { ...shell, stdio: 'pipe' })
     }

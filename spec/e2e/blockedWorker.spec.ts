@@ -27,11 +27,10 @@ it('a worker that blocks beyond its session loses the job, finishes it later, an
   serveClients(node, { cluster: 'shop', listen, ...serveCoordination(node) }).subscribe()
   const folder = folderWith(WORKER)
   const worker = start(folder, listen)
-  const exit = once(worker, 'exit')
+  const exit = once(worker.process, 'exit')
   onTestFinished(async () => {
     running.unsubscribe()
-    worker.kill('SIGKILL')
-    await exit
+    await worker.end()
     remove(folder)
   })
   const queue = coordinate(node).queue('q')

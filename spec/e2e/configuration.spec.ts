@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
 import type { LogRecord } from '../../extensions/admin/monitoring/logLine.ts'
-import { codeIn, Folder, type Shell } from './folder.ts'
+import type { Child } from '../../tools/rig/child.ts'
+import { codeIn, Folder } from './folder.ts'
 
 /** CI must have it: Debian's package is `prometheus`. */
 const lacksPromtool = !process.env['CI'] && spawnSync('promtool', ['--version']).error !== undefined
@@ -15,7 +16,7 @@ function expectPromtool(args: readonly string[], input = ''): void {
 
 const folder = new Folder()
 const ports = await freePorts(8)
-const servers: Shell[] = []
+const servers: Child[] = []
 const tokens = { admin: '', read: '' }
 
 /** Replaces the ports of the docs by free ones. */
@@ -24,7 +25,7 @@ const own = (code: string): string =>
 
 const urlOf = (server: number): string => own(`http://127.0.0.1:800${server}`)
 
-const start = (code: string): Shell => folder.start(own(code).replace('rxraft serve', 'exec $&'))
+const start = (code: string): Child => folder.start(own(code).replace('rxraft serve', 'exec $&'))
 
 const run = (code: string, server = 2): Promise<string> =>
   folder.run(code, { RXRAFT_TOKEN: tokens.admin, RXRAFT_SERVERS: urlOf(server) })
@@ -32,11 +33,8 @@ const run = (code: string, server = 2): Promise<string> =>
 const get = (path: string, server = 2): Promise<Response> =>
   fetch(urlOf(server) + path, { headers: { authorization: `Bearer ${tokens.read}` } })
 
-const logOf = ({ output }: Shell): LogRecord[] =>
-  output.stderr
-    .split('\n')
-    .slice(0, -1)
-    .map((line) => JSON.parse(line) as LogRecord)
+const logOf = (server: Child): LogRecord[] =>
+  server.lines('stderr').map((line) => JSON.parse(line) as LogRecord)
 
 /** Waits for a leader with one server to spare. */
 const metricsOfLeader = (among = [1, 2, 3]): Promise<string> =>
@@ -126,7 +124,7 @@ describe('a cluster from one configuration file', () => {
     expect(await run('rxraft get greeting --stale', 4)).toBe('hello')
 
     const removed = start(initial)
-    expect(await removed.exited).toBe(3)
+    expect((await removed.exited).code).toBe(3)
     const last = logOf(removed).at(-1)!
     expect(last).toMatchObject({ level: 'error', server: 'a', event: 'failed' })
     expect(last.message).toContain('the cluster has removed a')

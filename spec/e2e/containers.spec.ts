@@ -114,7 +114,7 @@ describe('as processes', () => {
     for (const { httpGet } of [startupProbe, livenessProbe, readinessProbe]) {
       await folder.until(async () => (await fetch(urlOf(i) + httpGet.path)).ok)
     }
-    const stop = (signal: NodeJS.Signals) => (shell.process.kill(signal), shell.exited)
+    const stop = (signal: NodeJS.Signals) => shell.end(signal).then(({ code }) => code)
     return { variables, stop }
   }
 

@@ -1,9 +1,9 @@
-import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { expect, it, onTestFinished } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { folderWith, remove, start } from '../docs/run.ts'
+import { forTest } from '../support/forTest.ts'
 
 /** Gets its id, its HTTP port, and the addresses of all servers. */
 const PROGRAM = `
@@ -37,21 +37,16 @@ it(
     const ports = (await freePorts(6)).map(String)
     const peers = ports.slice(3).map((port) => `127.0.0.1:${port}`)
     const folder = folderWith(PROGRAM)
-    const children = ['a', 'b', 'c'].map((id, i) => start(folder, id, ports[i]!, ...peers))
-    const exits = children.map((child) => once(child, 'exit'))
-    onTestFinished(async () => {
-      for (const child of children) child.kill('SIGKILL')
-      await Promise.all(exits)
-      remove(folder)
-    })
+    onTestFinished(() => remove(folder))
+    const children = ['a', 'b', 'c'].map((id, i) => forTest(start(folder, id, ports[i]!, ...peers)))
     const times: number[] = []
     let isKillDue = false
     for (const child of children) {
-      createInterface(child.stdout).on('line', (line) => {
+      createInterface(child.process.stdout!).on('line', (line) => {
         const due = Date.parse(line)
         times.push(due)
         // A process that is behind may be taking the next firing already, which would die with it.
-        if (isKillDue && Date.now() - due < 500) isKillDue = !child.kill('SIGKILL')
+        if (isKillDue && Date.now() - due < 500) isKillDue = !child.process.kill('SIGKILL')
       })
     }
     for (const port of ports.slice(0, 3)) {
@@ -63,7 +58,7 @@ it(
     }
     const first = times.length
     isKillDue = true
-    await Promise.race(exits)
+    await Promise.race(children.map(({ exited }) => exited))
     const beforeKill = times.length
     await eventually(() => times.length >= beforeKill + 2)
     const sorted = times.toSorted((a, b) => a - b).slice(first)

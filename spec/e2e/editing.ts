@@ -1,9 +1,9 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished } from 'vitest'
+import { expect } from 'vitest'
 import { eventually } from '../../tools/rig/eventually.ts'
+import { startNode } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 
 /** The module `node.ts`, as the guide shows it for a server that reloads its modules. */
 export const RECIPE = /```ts\n(\/\/ node\.ts\n[^`]*)```/.exec(
@@ -45,23 +45,17 @@ export async function expectSafeEdits(
   const save = (title: string, command = 'book') =>
     writeFileSync(join(folder, 'machine.ts'), machine(title, command))
   save('first')
-  const server = spawn(process.execPath, args, {
+  const server = startNode(args, {
     cwd: folder,
     env: { ...process.env, NODE_ENV: 'development', PORT: `${port}`, NEXT_TELEMETRY_DISABLED: '1' },
     detached: true,
   })
-  const exited = once(server, 'exit')
-  onTestFinished(async () => {
-    if (server.exitCode === null) process.kill(-server.pid!, 'SIGKILL')
-    await exited
-  })
-  let output = ''
-  for (const stream of [server.stdout, server.stderr]) stream.on('data', (text) => (output += text))
+  forTest(server)
   const get = (query = '') =>
     fetch(`http://127.0.0.1:${port}/${query}`).then((response) => response.text(), String)
   const shows = (text: string) =>
     eventually(async () => (await get()) === text, text, { within: 120_000 }).catch(async () =>
-      expect(await get(), output).toBe(text),
+      expect(await get(), server.output()).toBe(text),
     )
 
   await shows('first: ')
@@ -75,7 +69,7 @@ export async function expectSafeEdits(
   await eventually(async () => {
     const text = await get()
     expect(text).not.toMatch(/^third/)
-    return message.test(text + output)
+    return message.test(text + server.output())
   }, 'the message')
   save('fourth')
   await shows('fourth: 1A,1B')

@@ -21,9 +21,8 @@ it("the guide's three processes lose no count when each is killed in turn", asyn
   const all = [0, 1, 2]
   const processes = all.map(start)
   await countAt(all)
-  for (const [i, { child, exit }] of processes.entries()) {
-    child.kill('SIGKILL')
-    await exit
+  for (const [i, child] of processes.entries()) {
+    await child.end()
     await countAt(all.filter((other) => other !== i))
     start(i)
     await countAt([i])

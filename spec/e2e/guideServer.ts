@@ -1,11 +1,11 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { blocksOf } from '../docs/blocks.ts'
 import { folderWith, remove } from '../docs/run.ts'
+import { startNode } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 
 /** A folder with the guide's program for three fixed members, and three ports for HTTP. */
 export async function install() {
@@ -19,10 +19,7 @@ export async function install() {
   )
   function start(i: number) {
     const env = { ...process.env, ID: 'abc'[i], PORT: String(ports[i]) }
-    const child = spawn(process.execPath, ['server.mjs'], { cwd: folder, env, stdio: 'inherit' })
-    const exit = once(child, 'exit')
-    onTestFinished(async () => void (child.kill('SIGKILL'), await exit))
-    return { child, exit }
+    return forTest(startNode(['server.mjs'], { cwd: folder, env, stdio: 'inherit' }))
   }
   return { folder, ports: ports.slice(0, 3), start }
 }

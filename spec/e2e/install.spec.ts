@@ -1,14 +1,15 @@
-import { spawn } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import ts from 'typescript'
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { BOTH_FORMATS, LIBRARY } from '../../tools/build/entries.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { packed, type Packed } from '../support/packed.ts'
+import { startNode } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 import { lacksBrowser, useBrowser } from './browser/dashboard.ts'
 import { BUNDLERS } from './bundlers.ts'
 import { explain, useCompiler } from './compiler.ts'
@@ -79,8 +80,7 @@ describe('the packed package', { timeout: 240_000 }, () => {
     const [listen, web] = [`127.0.0.1:${peer}`, `127.0.0.1:${http}`]
     const place = ['--listen', listen, '--http', web, '--member', `a=${listen},http://${web}`]
     const args = [CLI, 'serve', '--id', 'a', '--data', 'data', ...place]
-    const server = spawn(process.execPath, args, { cwd: app, stdio: 'ignore' })
-    onTestFinished(() => void server.kill('SIGKILL'))
+    forTest(startNode(args, { cwd: app }))
     const ask = (...words: string[]) => node(app, CLI, ...words, '--servers', `http://${web}`)
     await eventually(() => ask('put', 'greeting', 'hello').catch(() => undefined), 'a write')
     expect(await ask('get', 'greeting')).toBe('hello')

@@ -1,9 +1,8 @@
-import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { expect, it, onTestFinished } from 'vitest'
 import { folderWith, remove, start } from '../docs/run.ts'
+import { forTest } from '../support/forTest.ts'
 
 const HANDLER = `
 import { isMainThread } from 'node:worker_threads'
@@ -43,18 +42,11 @@ running.unsubscribe()
 it('a handler in a thread that spins, exits or crashes ends only its thread', async () => {
   const folder = folderWith(PROGRAM)
   writeFileSync(join(folder, 'handler.mjs'), HANDLER)
-  const child = start(folder)
-  onTestFinished(() => {
-    child.kill('SIGKILL')
-    remove(folder)
-  })
-  const [out, err, exit] = await Promise.all([
-    text(child.stdout),
-    text(child.stderr),
-    once(child, 'exit'),
-  ])
-  expect(exit, err).toEqual([0, null])
-  expect(JSON.parse(out)).toMatchObject({
+  onTestFinished(() => remove(folder))
+  const child = forTest(start(folder))
+  const { code, signal } = await child.exited
+  expect([code, signal], child.stderr).toEqual([0, null])
+  expect(JSON.parse(child.stdout)).toMatchObject({
     missing: 'config',
     exit: { state: 'failed' },
     crash: { error: 'Error: uncaught' },

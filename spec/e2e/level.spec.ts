@@ -1,8 +1,6 @@
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { createInterface } from 'node:readline'
 import { ClassicLevel } from 'classic-level'
 import { build } from 'esbuild'
 import { ConfigError, DirectoryLocked } from 'rxraft'
@@ -11,6 +9,8 @@ import { storageLaws } from 'rxraft/testing'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { reopen, run, save, saveAll } from '../../extensions/testing/laws/storage/run.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
+import { SHOW_ERRORS, startNode } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 import { lacksBrowser, shows, useBrowser } from './browser/dashboard.ts'
 
 const directory = temporaryDirectories()
@@ -78,17 +78,11 @@ describe('level on LevelDB', () => {
     )
     let acknowledged = 0
     for (const commands of [30, 9, 45, 1]) {
-      const child = spawn(process.execPath, ['--input-type=module'], {
-        stdio: ['pipe', 'pipe', 'inherit'],
-      })
-      onTestFinished(() => void child.kill('SIGKILL'))
-      const exited = once(child, 'exit')
-      child.stdin.end(program)
-      const sums: number[] = []
-      for await (const line of createInterface(child.stdout)) {
-        if (sums.push(parseInt(line)) === commands) child.kill('SIGKILL')
-      }
-      await exited
+      const child = forTest(startNode(['--input-type=module'], SHOW_ERRORS))
+      child.process.stdin!.end(program)
+      await child.line(commands - 1)
+      await child.end()
+      const sums = child.lines().map(Number)
       // The command in flight may have been saved too.
       expect([acknowledged + 1, acknowledged + 2]).toContain(sums[0])
       acknowledged = sums.at(-1)!

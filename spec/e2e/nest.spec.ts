@@ -1,8 +1,7 @@
-import { join } from 'node:path'
-import { buildSync } from 'esbuild'
 import { expect, it, onTestFinished } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
-import { folderWith, remove, run } from '../docs/run.ts'
+import { run } from '../docs/run.ts'
+import { compile } from '../../tools/rig/bundle.ts'
 import { Folder } from './folder.ts'
 
 const TOKEN = 'a-token-for-the-dashboard'
@@ -10,22 +9,12 @@ const headers = { authorization: `Bearer ${TOKEN}` }
 
 it('replicas of the NestJS example share a counter and a cron job, through a kill and a SIGTERM', async () => {
   const folder = new Folder()
-  const project = folderWith('')
-  onTestFinished(() => folder.close().then(() => remove(project)))
-  buildSync({
-    entryPoints: ['examples/nest/main.ts'],
-    outfile: join(project, 'main.js'),
-    bundle: true,
-    format: 'esm',
-    platform: 'node',
-    packages: 'external',
-    // Without the paths of tsconfig.json, `rxraft` is the built package.
-    tsconfigRaw: { compilerOptions: { experimentalDecorators: true } },
-  })
+  onTestFinished(() => folder.close())
+  const program = compile('examples/nest/main.ts', { rxraft: 'dist' })
   const ports = await freePorts(6)
   const peers = ports.slice(3).map((port) => `127.0.0.1:${port}`)
   const start = (i: number) =>
-    folder.start(`exec node ${join(project, 'main.js')}`, {
+    folder.start(`exec node '${program}'`, {
       DATA: `data/${i}`,
       DISCOVER: peers.join(','),
       LISTEN: peers[i]!,
@@ -49,8 +38,7 @@ it('replicas of the NestJS example share a counter and a cron job, through a kil
   for (const i of [1, 2]) expect(await read(i, '/raft/ui/')).toContain('<html')
   expect((await ask(2, '/raft/status')).status).toBe(401)
 
-  const firings = () =>
-    replicas.flatMap(({ output }) => output.stdout.match(/report for [^Z]+/g) ?? [])
+  const firings = () => replicas.flatMap(({ stdout }) => stdout.match(/report for [^Z]+/g) ?? [])
   const awaitFirings = async (more: number) => {
     const wanted = firings().length + more
     await folder.until(() => Promise.resolve(firings().length >= wanted))
@@ -65,7 +53,7 @@ it('replicas of the NestJS example share a counter and a cron job, through a kil
   // The text rejects if the process ends before the response does.
   const [events] = await Promise.all([live.text(), closed, replicas[0]!.exited])
   expect(events).toContain('data: 1')
-  expect(replicas[0]!.output.stdout).toContain('remains a voter')
+  expect(replicas[0]!.stdout).toContain('remains a voter')
   expect(await read(1, '/visits', { method: 'POST' })).toBe('2')
   await awaitFirings(1)
   expect(firings()).toEqual([...new Set(firings())])

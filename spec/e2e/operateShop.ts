@@ -1,12 +1,11 @@
-import { execFile, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFile } from 'node:child_process'
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Page } from 'playwright-core'
 import { expect, onTestFinished } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
-import { eventually } from '../../tools/rig/eventually.ts'
+import { startNode, type Child } from '../../tools/rig/child.ts'
 import { openRow, shows } from './browser/dashboard.ts'
 
 const IDS = ['a', 'b', 'c']
@@ -60,24 +59,21 @@ async function createShop(cwd: string, kind: string) {
   const urls = IDS.map((_, i) => `http://127.0.0.1:${ports[i]}`)
   const peers = Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[3 + i]}`]))
   const env = { ...process.env, RXRAFT_TOKEN: TOKEN, RXRAFT_SERVERS: `${urls[1]}/raft` }
-  const kills: (() => Promise<unknown>)[] = []
+  const children: Child[] = []
   const startOne = async (id: string, i: number) => {
     mkdirSync(join(cwd, kind), { recursive: true })
     const settings = JSON.stringify({ kind, id, peers, port: ports[i], data: `${kind}/${id}` })
-    const child = spawn(process.execPath, ['shop.js', settings], { cwd, env })
-    const exited = once(child, 'exit')
-    kills.push(() => (child.kill('SIGKILL'), exited))
-    let log = ''
-    child.stderr.on('data', (chunk) => (log += String(chunk)))
+    const child = startNode(['shop.js', settings], { cwd, env })
+    children.push(child)
     const isReady = () =>
       fetch(`${urls[i]}/raft/readyz`).then(
         ({ ok }) => ok,
         () => false,
       )
-    await eventually(isReady, `${id} is ready`, { instead: () => log })
+    await child.until(isReady, `${id} to be ready`)
   }
   const loseDisks = async () => {
-    await Promise.all(kills.splice(0).map((kill) => kill()))
+    await Promise.all(children.splice(0).map((child) => child.end()))
     rmSync(join(cwd, kind), { recursive: true, force: true, maxRetries: 5 })
   }
   onTestFinished(loseDisks)

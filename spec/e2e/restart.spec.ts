@@ -9,9 +9,9 @@ it("a rolling restart of the guide's program by SIGTERM fails no call", async ()
   const { count, underLoad } = counter()
   for (const port of ports) await eventually(() => count(port))
   await underLoad(ports, async () => {
-    for (const [i, { child, exit }] of processes.entries()) {
-      child.kill('SIGTERM')
-      expect(await exit).toEqual([0, null])
+    for (const [i, child] of processes.entries()) {
+      const { code, signal } = await child.end('SIGTERM')
+      expect([code, signal]).toEqual([0, null])
       start(i)
       await eventually(() => count(ports[i]!))
     }

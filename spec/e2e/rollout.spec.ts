@@ -1,42 +1,22 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { build } from 'esbuild'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { newDirectory } from '../extensions/replica/support.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
+import { compile } from '../../tools/rig/bundle.ts'
+import { startNode } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 import type { Settings } from './rolloutReplica.ts'
 
 async function replicas() {
   const root = newDirectory()
-  const program = join(root, 'replica.mjs')
-  await build({
-    entryPoints: [fileURLToPath(new URL('rolloutReplica.ts', import.meta.url))],
-    outfile: program,
-    bundle: true,
-    platform: 'node',
-    format: 'esm',
-    banner: {
-      js: "import { createRequire as own } from 'node:module'; const require = own(import.meta.url);",
-    },
-  })
-  // The sources read their version from the package.
-  mkdirSync(join(root, 'node_modules'))
-  symlinkSync(fileURLToPath(new URL('../..', import.meta.url)), join(root, 'node_modules/rxraft'))
+  const program = compile('spec/e2e/rolloutReplica.ts', { rxraft: 'sources' })
   const ports = await freePorts(6)
   const discover = ports.slice(3).map((port) => `127.0.0.1:${port}`)
   return (i: number, release: Settings['release'], name = String(i)) => {
     const [port, listen, directory] = [ports[i]!, discover[i]!, join(root, name)]
     const settings: Settings = { release, directory, discover, listen, port }
-    const child = spawn(process.execPath, [program, JSON.stringify(settings)])
-    const exited = once(child, 'close')
-    const end = async (signal: NodeJS.Signals) => void (child.kill(signal), await exited)
-    onTestFinished(() => end('SIGKILL'))
-    let output = ''
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += text))
+    const child = forTest(startNode([program, JSON.stringify(settings)]))
     const ask = (path: string): Promise<unknown> =>
       fetch(`http://127.0.0.1:${port}/${path}`).then(
         (response) => (response.ok ? response.json() : undefined),
@@ -44,14 +24,11 @@ async function replicas() {
       )
     /** What a rollout waits for. */
     const probe = async () =>
-      (await ask('raft/readyz')) ? 'ready' : child.exitCode === null ? undefined : 'stopped'
-    return {
-      end,
-      exited,
-      output: () => output,
+      (await ask('raft/readyz')) ? 'ready' : child.process.exitCode === null ? undefined : 'stopped'
+    return Object.assign(child, {
       outcome: () => eventually(probe, `replica ${i} to be ready or to stop`),
       get: (path: string) => eventually(() => ask(path), `an answer to ${path}`),
-    }
+    })
   }
 }
 

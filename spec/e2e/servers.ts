@@ -1,4 +1,3 @@
-import { spawn, type ChildProcess } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { onTestFailed } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
+import { Child, startNode, type ChildOptions, type Exit } from '../../tools/rig/child.ts'
 
 export const cli = fileURLToPath(new URL('../../dist/kv/cli.js', import.meta.url))
 
@@ -15,22 +15,16 @@ const STEADY_LEADER = '--election-timeout=1000-1500'
 /** The program's own timeout, for tests that hold however often the leader changes. */
 export const DEFAULT_TIMEOUT = '--election-timeout=150-300'
 
-export interface Exit {
-  readonly code: number | null
-  readonly signal: NodeJS.Signals | null
-}
+/** A command that reads its input must not wait for it. */
+const NO_INPUT: ChildOptions = { stdio: ['ignore', 'pipe', 'pipe'] }
 
 /** A running `rxraft serve` process. */
-export interface Server {
+export interface Server extends Child {
   readonly id: string
   readonly http: string
   /** URL of the port for peers. */
   readonly peer: string
   readonly data: string
-  readonly process: ChildProcess
-  readonly exited: Promise<Exit>
-  /** Everything that the process has printed. */
-  output(): string
 }
 
 export interface Status {
@@ -102,29 +96,19 @@ export class Servers {
     const members = contact === undefined ? founders : ['--join', contact]
     const { descriptors } = options
     const limit = descriptors === undefined ? '' : `ulimit -n ${descriptors} && `
-    const child = spawn(
+    const child = new Child(
       'sh',
       // prettier-ignore
       ['-c', `${limit}exec "$0" "$@"`, process.execPath, ...(options.nodeFlags ?? []), program, 'serve', '--id', id, '--data', data,
         '--listen', `127.0.0.1:${listen}`, '--http', `127.0.0.1:${http}`, ...members, STEADY_LEADER, ...args],
-      { stdio: ['ignore', 'pipe', 'pipe'] },
+      NO_INPUT,
     )
-    let output = ''
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.on('data', (chunk: Buffer) => (output += chunk.toString()))
-    }
-    const exited = new Promise<Exit>((resolve) =>
-      child.once('close', (code, signal) => resolve({ code, signal })),
-    )
-    const server: Server = {
+    const server: Server = Object.assign(child, {
       id,
       http: `http://127.0.0.1:${http}`,
       peer: `http://127.0.0.1:${listen}`,
       data,
-      process: child,
-      exited,
-      output: () => output,
-    }
+    })
     this.running.set(id, server)
     this.#started.push(server)
     return server
@@ -148,29 +132,27 @@ export class Servers {
   async stop(id: string, signal: NodeJS.Signals): Promise<Exit> {
     const server = this.running.get(id)!
     this.running.delete(id)
-    server.process.kill(signal)
-    return server.exited
+    return server.end(signal)
   }
 
   /** Waits until all servers answer, and one leads and has applied what earlier leaders committed. */
   async leader(): Promise<Server> {
     return eventually(async () => {
-      const alive = [...this.running.values()].filter(isAlive)
+      const alive = [...this.running.values()].filter(({ isRunning }) => isRunning)
       const statuses = await Promise.all(alive.map(statusOf))
       return !statuses.includes(undefined) && alive.find((_, i) => leads(statuses[i]!))
     }, 'a leader, and an answer of every server')
   }
 
   async close(): Promise<void> {
-    for (const { process } of this.#started) process.kill('SIGKILL')
-    await Promise.all(this.#started.map(({ exited }) => exited))
+    await Promise.all(this.#started.map((server) => server.end()))
     rmSync(this.data, { recursive: true, force: true })
   }
 
   /** Prints the output of all servers. */
   #print(): void {
-    for (const { id, output, process } of this.#started) {
-      console.error(`${id} (exit code ${process.exitCode}):\n${output()}`)
+    for (const server of this.#started) {
+      console.error(`${server.id} (exit code ${server.process.exitCode}):\n${server.output()}`)
     }
   }
 
@@ -180,21 +162,13 @@ export class Servers {
   }
 }
 
-const isAlive = ({ process }: Server): boolean => (process.exitCode ?? process.signalCode) === null
-
 const leads = ({ role, commitIndex, isCaughtUp = true }: Status): boolean =>
   role === 'leader' && commitIndex > 0 && isCaughtUp
 
 /** Runs the program until it exits. */
 export async function rxraft(...args: readonly string[]): Promise<Exit & { output: string }> {
-  const child = spawn(process.execPath, [cli, ...args], { stdio: ['ignore', 'pipe', 'pipe'] })
-  let output = ''
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on('data', (chunk: Buffer) => (output += chunk.toString()))
-  }
-  return new Promise((resolve) =>
-    child.once('close', (code, signal) => resolve({ code, signal, output })),
-  )
+  const child = startNode([cli, ...args], NO_INPUT)
+  return { ...(await child.exited), output: child.output() }
 }
 
 export async function statusOf(server: Server): Promise<Status | undefined> {

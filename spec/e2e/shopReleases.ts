@@ -1,11 +1,9 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { cpSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { build } from 'esbuild'
-import { onTestFinished } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
-import { eventually } from '../../tools/rig/eventually.ts'
+import { startNode, type Child } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 
 export const EXAMPLE = resolve('examples/shop')
 export const TOKEN = 'the-token-of-this-shop'
@@ -68,27 +66,23 @@ export async function shopServers(folder: string) {
       SECRET: 'a secret that only this spec uses',
       RXRAFT_TOKEN: TOKEN,
     }
-    let kill = (_signal?: NodeJS.Signals): Promise<unknown> => Promise.resolve()
-    let log = ''
+    const children: Child[] = []
     const isReady = () =>
       fetch(`${url}/raft/readyz`).then(
         ({ ok }) => ok,
         () => false,
       )
     const start = async (release: string): Promise<void> => {
-      const child = spawn(process.execPath, [join(release, 'server.js')], { env })
-      const exited = once(child, 'exit')
-      kill = (signal = 'SIGKILL') => (child.kill(signal), exited)
-      child.stderr.on('data', (chunk) => (log += String(chunk)))
-      await eventually(isReady, `${directory} is ready`, { instead: () => log })
+      const child = startNode([join(release, 'server.js')], { env })
+      children.push(forTest(child))
+      await child.until(isReady, `${directory} to be ready`)
     }
-    onTestFinished(async () => void (await kill()))
     return {
       url,
       directory,
       start,
-      kill: (signal?: NodeJS.Signals) => kill(signal),
-      log: () => log,
+      kill: (signal?: NodeJS.Signals) => children.at(-1)!.end(signal),
+      log: () => children.map(({ stderr }) => stderr).join(''),
     }
   })
 }

@@ -1,8 +1,9 @@
-import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
+import { startNode, WITH_CHANNEL } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 
 const newDirectory = temporaryDirectories()
 const ms = Number(process.env.MIGRATION_MS ?? 1_500)
@@ -16,23 +17,16 @@ it.each(['main', 'worker'])(
       (await freePorts(3)).map((port, i) => [ids[i]!, `127.0.0.1:${port}`]),
     )
     async function run(version: number): Promise<unknown[]> {
-      const servers = ids.map((id) =>
-        fork(
-          new URL('slowMigration/server.js', import.meta.url),
-          [JSON.stringify({ id, peers, directory, version, thread, ms })],
-          { execArgv: [] },
+      const servers = ids.map((id) => {
+        const settings = JSON.stringify({ id, peers, directory, version, thread, ms })
+        return forTest(startNode(['spec/e2e/slowMigration/server.js', settings], WITH_CHANNEL))
+      })
+      const reports = await Promise.all(
+        servers.map(({ process }) =>
+          Promise.race([once(process, 'message'), once(process, 'exit')]),
         ),
       )
-      const exits = servers.map((server) => once(server, 'exit'))
-      const kill = async (): Promise<void> => {
-        for (const server of servers) server.kill('SIGKILL')
-        await Promise.all(exits)
-      }
-      onTestFinished(kill)
-      const reports = await Promise.all(
-        servers.map((server, i) => Promise.race([once(server, 'message'), exits[i]!])),
-      )
-      await kill()
+      await Promise.all(servers.map((server) => server.end()))
       return reports.map(([rows]: unknown[]) => rows)
     }
     await run(1)

@@ -15,6 +15,7 @@ import {
   valueOf,
 } from '../adapters/machine/support.ts'
 import { runSqliteTest } from '../../tools/nemesis/sqlite/run.ts'
+import { compile } from '../../tools/rig/bundle.ts'
 
 const execute = promisify(execFile)
 
@@ -72,15 +73,9 @@ describe('SQLite in real processes', () => {
   })
 
   it('keeps the sum of the example bank under kill -9', async () => {
-    const env = {
-      ...process.env,
-      PORTS: (await freePorts(3)).join(),
-      TSX_TSCONFIG_PATH: 'tools/bench/tsconfig.built.json',
-    }
-    const { stdout } = await execute(process.execPath, ['--import', 'tsx', 'examples/bank.ts'], {
-      env,
-      timeout: 120_000,
-    })
+    const env = { ...process.env, PORTS: (await freePorts(3)).join() }
+    const program = compile('examples/bank.ts', { rxraft: 'dist' })
+    const { stdout } = await execute(process.execPath, [program], { env, timeout: 120_000 })
     const numbers = (name: string) =>
       [...stdout.matchAll(new RegExp(`"${name}":(\\d+)`, 'g'))].map(([, n]) => Number(n))
     expect(numbers('cents')).toEqual(Array(6).fill(10_000))

@@ -1,12 +1,11 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { expect, it, onTestFinished } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { blocksOf } from '../docs/blocks.ts'
 import { folderWith, remove } from '../docs/run.ts'
+import { startNode } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 
 const codeOf = (name: string): string =>
   blocksOf('docs/guide/threads.md').find(({ marks }) => marks.includes(name))!.code
@@ -29,14 +28,10 @@ it("the guide's nodes in threads elect and commit while the main threads are blo
   const same = { ...process.env, PEERS: peers.join(), SECRET: crypto.randomUUID() }
   const servers = peers.map((listen, i) => {
     const env = { ...same, DATA: `data-${i}`, LISTEN: listen }
-    const child = spawn(process.execPath, ['main.mjs'], { cwd, env })
-    const closed = once(child, 'close')
-    onTestFinished(async () => void (child.kill('SIGKILL'), await closed))
-    let log = ''
-    child.stderr.on('data', (chunk: Buffer) => (log += chunk.toString()))
-    const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
-    const next = async () => ((await lines.next()).value as string | undefined) ?? log
-    return { child, closed, next, add: () => (child.stdin.write('.'), next()) }
+    const child = forTest(startNode(['main.mjs'], { cwd, env }))
+    let read = 0
+    const next = () => child.line(read++)
+    return { child, next, add: () => (child.process.stdin!.write('.'), next()) }
   })
   for (const { next } of servers) {
     expect(await next()).toMatch(/^[123]$/)
@@ -45,11 +40,10 @@ it("the guide's nodes in threads elect and commit while the main threads are blo
   const [a, b, c] = servers
 
   // Without `c`, every election and every commit needs `b`, whose main thread stays blocked.
-  c!.child.kill('SIGKILL')
-  await c!.closed
+  await c!.child.end()
   expect([await a!.add(), await a!.next(), await a!.add()]).toEqual(['4', 'blocked', '5'])
 
   expect([await b!.add(), await b!.next(), await b!.add()]).toEqual(['6', 'blocked', '7'])
-  a!.child.kill('SIGTERM')
-  expect(await a!.closed).toEqual([0, null])
+  const { code, signal } = await a!.child.end('SIGTERM')
+  expect([code, signal]).toEqual([0, null])
 })

@@ -1,6 +1,7 @@
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { startNode } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 import { put } from './clients.ts'
 import { cli, Servers, type Server } from './servers.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
@@ -34,17 +35,15 @@ describe('a server without a reader', () => {
 
   test('`rxraft watch` ends quietly when the reader of its output ends, and the server is not affected', async () => {
     const args = [cli, 'watch', '--from', '1', '--servers', server.http]
-    const watch = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] })
-    const ended = once(watch, 'exit')
-    let complaints = ''
-    watch.stderr.on('data', (chunk: Buffer) => (complaints += String(chunk)))
+    const watch = forTest(startNode(args))
+    const ended = once(watch.process, 'close')
     await put(server, 'first', '1')
-    await once(watch.stdout, 'data')
-    watch.stdout.destroy()
+    await watch.line(0)
+    watch.process.stdout!.destroy()
     await eventually(async () => {
       await put(server, 'next', '1')
-      return watch.exitCode ?? undefined
+      return watch.process.exitCode ?? undefined
     }, 'the end of it')
-    expect([await ended, complaints]).toEqual([[0, null], ''])
+    expect([await ended, watch.stderr]).toEqual([[0, null], ''])
   })
 })

@@ -1,14 +1,14 @@
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { isHeld } from '../../adapters/storage/file/lock.ts'
 import { bundle } from '../../tools/rig/bundle.ts'
 import { programOf, type Runtime } from '../e2e/runtimes/install.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
+import { Child } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 
 const directory = temporaryDirectories()
 const script = await bundle(
@@ -22,18 +22,9 @@ const env = { ...process.env, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' }
 /** Opens the directory in a new process. `result` is `open`, or the code of its error. */
 async function openOn(runtime: Runtime, path: string) {
   const flags = runtime === 'Deno' ? ['run', '--allow-all', '--no-config'] : []
-  const child = spawn(await programOf(runtime), [...flags, script, path, 'stay'], {
-    env,
-    stdio: ['pipe', 'pipe', 'inherit'],
-  })
-  const exited = once(child, 'exit')
-  const kill = async (): Promise<void> => {
-    child.kill('SIGKILL')
-    await exited
-  }
-  onTestFinished(kill)
-  for await (const result of createInterface(child.stdout)) return { result, kill }
-  throw new Error(`${runtime} ended without a result`)
+  const args = [...flags, script, path, 'stay']
+  const child = forTest(new Child(await programOf(runtime), args, { env }))
+  return { result: await child.line(0), kill: () => child.end() }
 }
 
 describe.runIf(process.platform === 'linux')('the lock of file()', () => {

@@ -1,9 +1,7 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, expect, it } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { expectSafeEdits, HANDLER, machine, RECIPE } from '../e2e/editing.ts'
 import { emptyApplication } from '../e2e/installed.ts'
@@ -11,6 +9,8 @@ import { execute, npm } from '../e2e/npm.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { packed } from '../support/packed.ts'
 import { removeDirectory } from '../support/removeDirectory.ts'
+import { startNode } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'rxraft-next-'))
 afterAll(() => removeDirectory(root))
@@ -61,9 +61,7 @@ it('next build starts no replica, and under next start a route and a page share 
   expect(existsSync(join(app, 'data'))).toBe(false)
 
   const args = [PROGRAM, 'start', '--hostname', '127.0.0.1', '--port', `${port}`]
-  const server = spawn(process.execPath, args, { cwd: app, env, stdio: 'ignore' })
-  const exited = once(server, 'exit')
-  onTestFinished(async () => void (server.kill('SIGKILL'), await exited))
+  forTest(startNode(args, { cwd: app, env, stdio: 'ignore' }))
   const get = (path: string) =>
     fetch(`http://127.0.0.1:${port}${path}`).then((response) => response.text(), String)
   await eventually(async () => (await get('/')) === 'built: ', 'the first response')

@@ -1,14 +1,14 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { transform } from 'esbuild'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { newDirectory } from '../extensions/replica/support.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
+import { SHOW_ERRORS, startNode } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 import type { Settings } from './busyReplica.ts'
 import { released } from '../e2e/released.ts'
 
@@ -34,10 +34,8 @@ async function shop(kind: Settings['kind']) {
     const [name, directory] = [`${release}${i}`, join(root, String(i))]
     const settings: Settings = { kind, name, directory, discover, listen: discover[i]! }
     const program = [join(root, `${release}.mjs`), JSON.stringify(settings)]
-    const child = spawn(process.execPath, program, { stdio: ['pipe', 'pipe', 'inherit'] })
-    const exited = once(child, 'close')
-    onTestFinished(async () => void (child.kill('SIGKILL'), await exited))
-    createInterface(child.stdout).on('line', (line) => {
+    const child = forTest(startNode(program, SHOW_ERRORS))
+    createInterface(child.process.stdout!).on('line', (line) => {
       const [what, value] = JSON.parse(line) as [string, unknown]
       for (const key of [what, `${name} ${what}`]) all(key).push(value)
     })
@@ -48,12 +46,12 @@ async function shop(kind: Settings['kind']) {
         return eventually(() => all(`${name} taken`).length >= goal, `orders on ${name}`)
       },
       ask(what: 'close' | 'list' | 'verify') {
-        child.stdin.write(`${what}\n`)
+        child.process.stdin!.write(`${what}\n`)
         return eventually(() => all(`${name} ${what}`)[0], `${name} to ${what}`)
       },
       async leave(): Promise<unknown> {
-        child.stdin.write('leave\n')
-        return (await exited)[0]
+        child.process.stdin!.write('leave\n')
+        return (await child.exited).code
       },
     }
   }

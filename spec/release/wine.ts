@@ -1,5 +1,4 @@
-import { spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -7,6 +6,8 @@ import { onTestFinished } from 'vitest'
 import { execute } from '../e2e/npm.ts'
 import type { Launcher } from '../e2e/runtimes/cases.ts'
 import { installOnce } from '../e2e/runtimes/install.ts'
+import { Child } from '../../tools/rig/child.ts'
+import { forTest } from '../support/forTest.ts'
 
 /** docs/reference/runtimes.md names this version. */
 export const NODE = 22
@@ -38,15 +39,10 @@ export async function runToEnd({
   env,
 }: Omit<Launcher, 'stopSignal'>): Promise<string> {
   const path = join(tmpdir(), `rxraft-wine-${crypto.randomUUID()}.log`)
-  const file = fs.openSync(path, 'a')
-  const child = spawn(program, args, { env, stdio: ['ignore', file, file] })
-  onTestFinished(() => {
-    child.kill('SIGKILL')
-    fs.closeSync(file)
-    fs.rmSync(path)
-  })
-  const [code] = (await once(child, 'exit')) as [number | null]
-  const output = fs.readFileSync(path, 'utf8')
+  onTestFinished(() => fs.rmSync(path))
+  const child = forTest(new Child(program, args, { env, log: path }))
+  const { code } = await child.exited
+  const output = child.output()
   if (code !== 0) throw new Error(`${program} ${args.join(' ')} ended with ${code}:\n${output}`)
   return output
 }

@@ -1,5 +1,3 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdirSync, readdirSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { file, verify } from '../../../adapters/storage/file.ts'
@@ -14,6 +12,8 @@ import {
   someBytes,
   write,
 } from '../../../extensions/testing/laws/storage/chunks.ts'
+import { SHOW_ERRORS, startNode } from '../../../tools/rig/child.ts'
+import { forTest } from '../../support/forTest.ts'
 import { released, temporaryDirectories } from './directories.ts'
 import { faulty, type CallOutcome } from './faulty.ts'
 import {
@@ -174,16 +174,11 @@ describe('a crash while snapshots are taken and the log is compacted', { timeout
   it('a process that is killed at any moment leaves a snapshot and the log after it [F7]', async () => {
     const path = directory()
     const script = await bundle(new URL('lockHolderProcess.ts', import.meta.url), directory())
-    for (const lines of [20, 47, 63, 110, 171, 228]) {
-      const args = [script, path, 'compact']
-      const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
-      const exited = once(child, 'exit')
-      let text = ''
-      child.stdout.setEncoding('utf8').on('data', (chunk: string) => (text += chunk))
-      while (text.split('\n').length < lines) await once(child.stdout, 'data')
-      child.kill('SIGKILL')
-      await exited
-      await expectKept(path, text.split('\n').slice(0, -1))
+    for (const last of [18, 45, 61, 108, 169, 226]) {
+      const child = forTest(startNode([script, path, 'compact'], SHOW_ERRORS))
+      await child.line(last)
+      await child.end()
+      await expectKept(path, child.lines())
     }
   })
 

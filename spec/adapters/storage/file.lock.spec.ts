@@ -1,36 +1,23 @@
-import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
-import { afterEach, describe, expect, it, vi } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { file } from '../../../adapters/storage/file.ts'
 import { bundle } from '../../../tools/rig/bundle.ts'
 import { DirectoryLocked } from '../../../lib/protocol/errors.ts'
+import { Child, SHOW_ERRORS } from '../../../tools/rig/child.ts'
+import { forTest } from '../../support/forTest.ts'
 import { temporaryDirectories } from './directories.ts'
 import { batch, reopen, run, save, saveAll } from '../../../extensions/testing/laws/storage/run.ts'
 
 const directory = temporaryDirectories()
 const script = await bundle(new URL('lockHolderProcess.ts', import.meta.url), directory())
-const children: ChildProcess[] = []
-afterEach(() => {
-  for (const child of children.splice(0)) child.kill('SIGKILL')
-})
 
-/** A second process that uses the directory. `lines` has its output. */
+/** A second process that uses the directory. */
 function holder(path: string, then: 'stay' | 'leave' | 'save', before: string[] = []) {
   const [command, ...args] = [...before, process.execPath, script, path, then]
-  const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'] })
-  children.push(child)
-  const exited = once(child, 'exit')
-  let text = ''
-  child.stdout.setEncoding('utf8').on('data', (chunk: string) => (text += chunk))
-  const lines = (): string[] => text.split('\n').slice(0, -1)
-  const said = async (isEnough: (lines: string[]) => boolean): Promise<string[]> => {
-    while (!isEnough(lines())) await Promise.race([once(child.stdout, 'data'), exited])
-    return lines()
-  }
-  return { child, exited, said, first: async () => (await said((items) => items.length > 0))[0] }
+  return forTest(new Child(command, args, SHOW_ERRORS))
 }
 
 const isRoot = process.platform === 'linux' && process.getuid?.() === 0
@@ -103,10 +90,9 @@ describe('a directory belongs to one node', () => {
   it('a second process is refused until the first one is killed [F10]', async () => {
     const path = directory()
     const other = holder(path, 'stay')
-    expect(await other.first()).toBe('open')
+    expect(await other.line(0)).toBe('open')
     expect(await run(file(path)).ended()).toBeInstanceOf(DirectoryLocked)
-    other.child.kill('SIGKILL')
-    await other.exited
+    await other.end()
     expect((await reopen(file(path))).type).toBe('restored')
   })
 
@@ -115,7 +101,7 @@ describe('a directory belongs to one node', () => {
     async () => {
       const path = directory()
       const other = holder(path, 'stay')
-      expect(await other.first()).toBe('open')
+      expect(await other.line(0)).toBe('open')
       rmSync(join(path, 'lock'))
       expect(await run(file(path)).ended()).toBeInstanceOf(DirectoryLocked)
     },
@@ -124,15 +110,15 @@ describe('a directory belongs to one node', () => {
   it('one of many processes that start at once gets the directory', async () => {
     const path = directory()
     const others = [holder(path, 'stay'), holder(path, 'stay'), holder(path, 'stay')]
-    const said = await Promise.all(others.map((item) => item.first()))
+    const said = await Promise.all(others.map((item) => item.line(0)))
     expect(said.sort()).toEqual(['directory-locked', 'directory-locked', 'open'])
   })
 
   it('a suspended process keeps the directory', async () => {
     const path = directory()
     const other = holder(path, 'stay')
-    expect(await other.first()).toBe('open')
-    other.child.kill('SIGSTOP')
+    expect(await other.line(0)).toBe('open')
+    other.signal('SIGSTOP')
     expect(await run(file(path)).ended()).toBeInstanceOf(DirectoryLocked)
   })
 
@@ -141,7 +127,7 @@ describe('a directory belongs to one node', () => {
       const path = shared()
       const node = run(file(path))
       await node.restored()
-      expect(await holder(path, 'stay', stranger).first()).toBe('directory-locked')
+      expect(await holder(path, 'stay', stranger).line(0)).toBe('directory-locked')
       node.stop()
     })
 
@@ -150,9 +136,9 @@ describe('a directory belongs to one node', () => {
       const earlier = createServer().listen(join(path, 'lock'))
       await once(earlier, 'listening')
       chmodSync(join(path, 'lock'), 0o755)
-      expect(await holder(path, 'stay', stranger).first()).toBe('directory-locked')
+      expect(await holder(path, 'stay', stranger).line(0)).toBe('directory-locked')
       earlier.close()
-      expect(await holder(path, 'stay', stranger).first()).toBe('open')
+      expect(await holder(path, 'stay', stranger).line(0)).toBe('open')
     })
   })
 
@@ -161,10 +147,9 @@ describe('a directory belongs to one node', () => {
     async () => {
       const path = directory()
       const inside = holder(path, 'stay', [unshare, '--net'])
-      expect(await inside.first()).toBe('open')
+      expect(await inside.line(0)).toBe('open')
       expect(await run(file(path)).ended()).toBeInstanceOf(DirectoryLocked)
-      inside.child.kill('SIGKILL')
-      await inside.exited
+      await inside.end()
       expect((await reopen(file(path))).type).toBe('restored')
     },
   )
@@ -173,20 +158,20 @@ describe('a directory belongs to one node', () => {
 describe('a process', () => {
   it('a process ends by itself after it has unsubscribed', async () => {
     const path = directory()
-    const { exited, said } = holder(path, 'leave')
-    expect(await exited).toEqual([0, null])
-    expect(await said(() => true)).toEqual(['open', '1'])
+    const child = holder(path, 'leave')
+    const { code, signal } = await child.exited
+    expect([code, signal]).toEqual([0, null])
+    expect(child.lines()).toEqual(['open', '1'])
     expect(readdirSync(path)).toEqual(['00000001.log'])
   })
 
   it('a process that is killed while it saves loses nothing that was acknowledged [F7]', async () => {
     const path = directory()
     for (let round = 0; round < 3; round++) {
-      const { child, exited, said } = holder(path, 'save')
-      await said((lines) => lines.length > 50)
-      child.kill('SIGKILL')
-      await exited
-      const most = Number((await said(() => true)).at(-1))
+      const child = holder(path, 'save')
+      await child.line(50)
+      await child.end()
+      const most = Number(child.lines().at(-1))
       const { batches } = await reopen(file(path))
       expect(batches.at(-1)!.index).toBeGreaterThanOrEqual(most)
     }

@@ -1,10 +1,10 @@
-import { spawn, type ChildProcessByStdio } from 'node:child_process'
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import type { Readable } from 'node:stream'
-import { afterEach, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { bundle } from '../../../tools/rig/bundle.ts'
 import { temporaryDirectories } from '../storage/directories.ts'
+import { Child, SHOW_ERRORS } from '../../../tools/rig/child.ts'
+import { forTest } from '../../support/forTest.ts'
 import { testServers } from './harness.ts'
 import { heartbeat, roundsFrom, type TestPeer } from './testPeer.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
@@ -12,13 +12,6 @@ import { eventually } from '../../../tools/rig/eventually.ts'
 const { addresses, run } = testServers()
 const directory = temporaryDirectories()
 const script = await bundle(new URL('peerProcess.ts', import.meta.url), directory())
-
-type Child = ChildProcessByStdio<null, Readable, null>
-
-const children: Child[] = []
-afterEach(() => {
-  for (const child of children.splice(0)) child.kill('SIGKILL')
-})
 
 /** Starts the server `b` in a process of its own. */
 function startPeer(
@@ -28,9 +21,7 @@ function startPeer(
 ): Child {
   const node = [process.execPath, script]
   const [command, ...args] = [...before, ...node, JSON.stringify(peers), then]
-  const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] })
-  children.push(child)
-  return child
+  return forTest(new Child(command, args, SHOW_ERRORS))
 }
 
 let round = 0
@@ -49,7 +40,7 @@ describe('a server in another process', () => {
     const peers = await addresses('a', 'b')
     const a = run('a', peers)
     const child = startPeer(peers, 'leave')
-    const exited = once(child, 'exit')
+    const exited = once(child.process, 'exit')
     await echo(a)
     expect(await exited).toEqual([0, null])
   })
@@ -59,7 +50,7 @@ describe('a server in another process', () => {
     // Nobody listens at c, and no server knows a: it dials b at the address in a message.
     const a = run('a', { a: peers['a']! })
     const child = startPeer(peers, 'join')
-    const exited = once(child, 'exit')
+    const exited = once(child.process, 'exit')
     a.sendAt('b', peers['b']!, heartbeat(1))
     await echo(a)
     expect(await exited).toEqual([0, null])
@@ -70,7 +61,7 @@ describe('a server in another process', () => {
     const a = run('a', peers, { idleTimeout: 60_000 })
     const child = startPeer(peers, 'stay')
     await echo(a)
-    child.kill('SIGKILL')
+    child.signal('SIGKILL')
     await a.noticed('peer-disconnected')
     startPeer(peers, 'stay')
     await echo(a)
@@ -81,9 +72,9 @@ describe('a server in another process', () => {
     const a = run('a', peers, { idleTimeout: 300 })
     const child = startPeer(peers, 'stay')
     await echo(a)
-    child.kill('SIGSTOP')
+    child.signal('SIGSTOP')
     await a.noticed('peer-disconnected', /silent for too long/)
-    child.kill('SIGCONT')
+    child.signal('SIGCONT')
     await echo(a)
   })
 
@@ -91,8 +82,6 @@ describe('a server in another process', () => {
     const peers = await addresses('a', 'b')
     const a = run('a', peers)
     const child = startPeer(peers, 'stay', ['sh', '-c', 'ulimit -n 48 && exec "$@"', 'sh'])
-    let said = ''
-    child.stdout.setEncoding('utf8').on('data', (chunk: string) => (said += chunk))
     await echo(a)
     let closed = 0
     const port = Number(peers['b']!.split(':')[1])
@@ -104,11 +93,11 @@ describe('a server in another process', () => {
     // The operating system closes connections that it cannot hand over, so the transport reports none of
     // them.
     await eventually(() => closed >= 30, 'the descriptors to be used up')
-    expect(said).not.toContain('peer-refused')
+    expect(child.stdout).not.toContain('peer-refused')
     await echo(a)
     for (const socket of crowd) socket.destroy()
     await echo(a)
-    expect(child.exitCode).toBeNull()
+    expect(child.process.exitCode).toBeNull()
     expect(a.notices.map(({ code }) => code)).not.toContain('peer-disconnected')
   })
 })

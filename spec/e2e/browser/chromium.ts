@@ -1,7 +1,7 @@
-import { spawn } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
+import { Child } from '../../../tools/rig/child.ts'
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome', 'chrome.exe']
 
@@ -25,14 +25,12 @@ export function browse(chromium: string, url: string): () => Promise<void> {
   const isContained = process.getuid?.() === 0 || process.env['CI'] !== undefined
   const sandbox = isContained ? ['--no-sandbox'] : []
   const args = [...options, ...sandbox, `--user-data-dir=${profile}`, url]
-  const child = spawn(chromium, args, { stdio: 'ignore', detached: process.platform !== 'win32' })
-  const exited = new Promise((resolve) => child.once('close', resolve))
+  const child = new Child(chromium, args, {
+    stdio: 'ignore',
+    detached: process.platform !== 'win32',
+  })
   return async () => {
-    if (child.exitCode === null && child.pid !== undefined) {
-      if (process.platform === 'win32') child.kill()
-      else process.kill(-child.pid, 'SIGKILL')
-    }
-    await exited
+    await child.end()
     rmSync(profile, { recursive: true, force: true, maxRetries: 10 })
   }
 }

@@ -1,15 +1,12 @@
 // Runs examples/recipes/server.ts in three processes.
 import { once } from 'node:events'
-import { copyFileSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
-import { join } from 'node:path'
-import { buildSync } from 'esbuild'
 import { expect, it, onTestFinished } from 'vitest'
 import { WebSocket } from 'ws'
 import { freePorts } from '../../../tools/rig/ports.ts'
-import { folderWith, remove } from '../../docs/run.ts'
 import { lacksBrowser, useBrowser } from '../browser/dashboard.ts'
 import { Folder } from '../folder.ts'
+import { compile } from '../../../tools/rig/bundle.ts'
 import { chatClient, whenConnected, portOf } from './support.ts'
 
 const open = useBrowser()
@@ -17,23 +14,12 @@ const ALL = [0, 1, 2]
 
 async function replicas() {
   const folder = new Folder()
-  const project = folderWith('')
-  onTestFinished(() => folder.close().then(() => remove(project)))
-  buildSync({
-    entryPoints: ['examples/recipes/server.ts'],
-    outfile: join(project, 'server.js'),
-    bundle: true,
-    format: 'esm',
-    platform: 'node',
-    packages: 'external',
-    // Without the paths of tsconfig.json, `rxraft` is the built package.
-    tsconfigRaw: {},
-  })
-  copyFileSync('examples/recipes/live.html', join(project, 'live.html'))
+  onTestFinished(() => folder.close())
+  const program = compile('examples/recipes/server.ts', { rxraft: 'dist' })
   const ports = await freePorts(6)
   const peers = ports.slice(3).map((port) => `127.0.0.1:${port}`)
-  const spawn = (i: number) =>
-    folder.start(`exec node ${join(project, 'server.js')}`, {
+  const launch = (i: number) =>
+    folder.start(`exec node '${program}'`, {
       DATA: `data/${i}`,
       DISCOVER: peers.join(','),
       LISTEN: peers[i]!,
@@ -43,7 +29,7 @@ async function replicas() {
       PASSWORD: 'right',
       CRON: '* * * * * *',
     })
-  const running = ALL.map(spawn)
+  const running = ALL.map(launch)
   const started = [...running]
   const ask = async (
     i: number,
@@ -64,13 +50,10 @@ async function replicas() {
   return {
     ports,
     ask,
-    output: () => started.map(({ output }) => output.stdout + output.stderr).join(''),
-    async end(i: number, signal: NodeJS.Signals) {
-      running[i]!.process.kill(signal)
-      await running[i]!.exited
-    },
+    output: () => started.map(({ stdout, stderr }) => stdout + stderr).join(''),
+    end: (i: number, signal: NodeJS.Signals) => running[i]!.end(signal),
     async start(i: number) {
-      started.push((running[i] = spawn(i)))
+      started.push((running[i] = launch(i)))
       await ready(i)
     },
   }

@@ -1,6 +1,4 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { closeSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest'
@@ -9,6 +7,8 @@ import { blocksOf } from '../../docs/blocks.ts'
 import { remove } from '../../docs/run.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { execute } from '../npm.ts'
+import { Child } from '../../../tools/rig/child.ts'
+import { forTest } from '../../support/forTest.ts'
 import { createApplication, programOf, type Runtime } from './install.ts'
 
 export const PAGE = 'docs/reference/runtimes.md'
@@ -77,18 +77,11 @@ function replicaOn(cwd: string, launcher: Launcher, port: number, options: objec
   const settings = { ...options, port, token: TOKEN, directory: `data-${port}` }
   const args = [...launcher.args, 'replica.js', JSON.stringify(settings)]
   // Under wine, a standard stream cannot be a pipe.
-  const logFile = join(cwd, `${port}.log`)
-  const log = () => readFileSync(logFile, 'utf8')
-  const launch = () => {
-    const output = openSync(logFile, 'a')
-    const { program, env } = launcher
-    const child = spawn(program, args, { cwd, env, stdio: ['ignore', output, output] })
-    closeSync(output)
-    return { child, closed: once(child, 'close') }
-  }
+  const place = { cwd, env: launcher.env, log: join(cwd, `${port}.log`) }
+  const launch = () => forTest(new Child(launcher.program, args, place))
   let running = launch()
-  const kill = (signal: NodeJS.Signals = 'SIGKILL') => (running.child.kill(signal), running.closed)
-  onTestFinished(async () => void (await kill()))
+  const log = () => running.output()
+  const kill = (signal?: NodeJS.Signals) => running.end(signal)
   /** Resolves with `undefined` if the replica fails to answer. */
   const ask = <T>(path: string, method = 'GET'): Promise<T | undefined> =>
     fetch(`http://127.0.0.1:${port}${path}`, {
@@ -163,7 +156,7 @@ export async function expectNoLoss(
     expect(status.snapshotIndex).toBeGreaterThan(0)
   }
   const exits = await Promise.all(replicas.map(({ stop }) => stop()))
-  expect(exits.map(([code]: unknown[]) => code)).toEqual([0, 0, 0])
+  expect(exits.map(({ code }) => code)).toEqual([0, 0, 0])
 }
 
 /** Runs the guide's three servers in threads. */

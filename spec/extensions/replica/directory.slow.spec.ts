@@ -1,7 +1,7 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { replica } from 'rxraft/replica'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
+import { startNode } from '../../../tools/rig/child.ts'
+import { forTest } from '../../support/forTest.ts'
 import { counter as machine, kept, newDirectory } from './support.ts'
 
 const PROGRAM = `
@@ -11,17 +11,16 @@ const PROGRAM = `
   process.stdin.resume().on('end', () => node.leave())
   await node.ready()
   await node.apply(1)
-  process.stdout.write(node.id)`
+  console.log(node.id)`
 
 it('a replica says that it waits for the process that has its directory, and takes over', async () => {
   const directory = newDirectory()
-  const old = spawn(process.execPath, ['--input-type=module', '--eval', PROGRAM, directory])
-  onTestFinished(() => void old.kill('SIGKILL'))
-  const [id] = (await once(old.stdout, 'data')) as [Buffer]
+  const old = forTest(startNode(['--input-type=module', '--eval', PROGRAM, directory]))
+  const id = await old.line(0)
   const log = ({ message }: { readonly message: string }): void => {
-    if (message.includes('is in use by another process')) old.stdin.end()
+    if (message.includes('is in use by another process')) old.process.stdin!.end()
   }
   const node = await kept(replica({ machine, directory, log }))
   await node.ready()
-  expect([node.id, await node.apply(1)]).toEqual([String(id), 2])
+  expect([node.id, await node.apply(1)]).toEqual([id, 2])
 })

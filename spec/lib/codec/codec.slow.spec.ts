@@ -1,17 +1,17 @@
 import { execFile } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, it } from 'vitest'
 import { msgpack } from '../../../lib/codec.ts'
+import { compile } from '../../../tools/rig/bundle.ts'
 import { digest } from './cold.ts'
 
 it.each([{}, { MSGPACKR_NATIVE_ACCELERATION_DISABLED: 'true' }])(
   'every process writes and reads the same, with %o and hardly any stack',
   async (env) => {
-    const script = fileURLToPath(new URL('cold.ts', import.meta.url))
+    const script = compile('spec/lib/codec/cold.ts', { rxraft: 'sources' })
     const { stdout } = await promisify(execFile)(
       process.execPath,
-      ['--stack-size=400', '--import', 'tsx', script, 'print'],
+      ['--stack-size=400', script, 'print'],
       { env: { ...process.env, ...env } },
     )
     expect(stdout.trim()).toBe(digest())

@@ -1,7 +1,4 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import {
   concat,
@@ -39,6 +36,8 @@ import { whileLeader } from '../../../operators/whileLeader.ts'
 import { temporaryDirectories } from '../../adapters/storage/directories.ts'
 import { uncaughtDuring } from '../../operators/support.ts'
 import { cluster, raft } from '../../support/production.ts'
+import { bundleCode } from '../../../tools/rig/bundle.ts'
+import { SHOW_ERRORS, startNode } from '../../../tools/rig/child.ts'
 
 type Sum = RaftNode<number, number, 'total', number>
 
@@ -200,16 +199,12 @@ describe('the laws of the streams', () => {
           })
         } }))
       })`
-    const args = ['--import', 'tsx', '--input-type=module', '--eval', script]
-    const options = { cwd: root, timeout: 15_000 }
-    const child = spawn(process.execPath, args, {
-      ...options,
-      stdio: ['ignore', 'pipe', 'inherit'],
-    })
-    const [output, exit] = await Promise.all([text(child.stdout), once(child, 'exit')])
-    expect(output).toContain('TCP')
-    expect(output).toContain('Timeout')
-    expect(exit).toEqual([0, null])
+    const program = await bundleCode(script, `${directory()}/program.mjs`)
+    const child = startNode([program], SHOW_ERRORS)
+    const { code, signal } = await child.endWithin(15_000)
+    expect(child.stdout).toContain('TCP')
+    expect(child.stdout).toContain('Timeout')
+    expect([code, signal]).toEqual([0, null])
   })
 
   it.each<[string, (node: Sum, own: Subscription) => void]>([
