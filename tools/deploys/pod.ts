@@ -1,9 +1,9 @@
-import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import { Agent, request, type ClientRequest, type IncomingMessage } from 'node:http'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
+import type { Child } from '../rig/child.ts'
 import type { Command, Settings } from './application.ts'
 import type { Host } from './host.ts'
 
@@ -20,8 +20,7 @@ export class Pod {
   readonly jobs = new Set<number>()
   /** Requests without a response yet. */
   readonly requests = new Set<Promise<unknown>>()
-  log = ''
-  readonly #child: ChildProcess
+  readonly #child: Child
   readonly #agent = new Agent({ keepAlive: true })
 
   constructor(
@@ -31,22 +30,25 @@ export class Pod {
     onEffect: (effect: Effect, id: number) => void,
   ) {
     const child = (this.#child = host([program, JSON.stringify(settings)]))
-    child.stderr.on('data', (chunk) => (this.log += String(chunk)))
-    createInterface(child.stdout).on('line', (line) => {
+    createInterface(child.process.stdout!).on('line', (line) => {
       const [effect, id] = line.split(' ') as [Effect, string]
       if (effect === 'started') this.jobs.add(Number(id))
       if (effect === 'exported') this.jobs.delete(Number(id))
       onEffect(effect, Number(id))
     })
-    this.ended = once(child, 'close').then(([code, signal]: unknown[]) => {
+    this.ended = child.exited.then(({ code, signal }) => {
       this.#agent.destroy()
       rmSync(settings.directory, { recursive: true, force: true })
       return signal ?? code
     })
   }
 
+  get log(): string {
+    return this.#child.stderr
+  }
+
   get isRunning(): boolean {
-    return this.#child.exitCode === null && this.#child.signalCode === null
+    return this.#child.isRunning
   }
 
   isReady(): Promise<boolean> {
@@ -79,13 +81,12 @@ export class Pod {
   }
 
   terminate(): void {
-    this.#child.kill('SIGTERM')
-    const grace = setTimeout(() => this.kill(), GRACE_MS)
-    void this.ended.then(() => clearTimeout(grace))
+    this.#child.signal('SIGTERM')
+    void this.#child.endWithin(GRACE_MS)
   }
 
   kill(): void {
-    this.#child.kill('SIGKILL')
+    this.#child.signal('SIGKILL')
   }
 
   #open(method: string, path: string, headers = {}): ClientRequest {

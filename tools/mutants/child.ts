@@ -1,6 +1,4 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { text } from 'node:stream/consumers'
+import { startNode } from '../rig/child.ts'
 import type { Catch, Hunt } from './hunt.ts'
 
 /**
@@ -9,18 +7,12 @@ import type { Catch, Hunt } from './hunt.ts'
  */
 export async function hunting(module: string, hunt: Hunt, limit: number): Promise<Catch | null> {
   const args = ['--input-type=module', '-', JSON.stringify(hunt)]
-  const child = spawn(process.execPath, args, { timeout: limit * 1000, killSignal: 'SIGKILL' })
-  const kill = (): void => void child.kill('SIGKILL')
-  process.once('exit', kill)
-  const closed = once(child, 'close') as Promise<[code: number | null, signal: string | null]>
-  const said = Promise.all([text(child.stdout), text(child.stderr)])
-  child.stdin.on('error', () => undefined) // a child that dies early says why on stderr
-  child.stdin.end(module)
-  const [code, signal] = await closed
-  process.off('exit', kill)
-  const [out, err] = await said
+  const child = startNode(args)
+  child.process.stdin!.on('error', () => undefined) // a child that dies early says why on stderr
+  child.process.stdin!.end(module)
+  const { code, signal } = await child.endWithin(limit * 1000)
   if (signal !== null) throw new Error(`no result within ${limit} s`)
   if (code !== 0)
-    throw new Error(err.split('\n').find((line) => /Error/.test(line)) ?? `exit ${code}`)
-  return JSON.parse(out.trim().split('\n').at(-1)!) as Catch | null
+    throw new Error(child.stderr.split('\n').find((line) => /Error/.test(line)) ?? `exit ${code}`)
+  return JSON.parse(child.stdout.trim().split('\n').at(-1)!) as Catch | null
 }

@@ -1,8 +1,8 @@
-import { spawn, type ChildProcess } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { EXIT_REMOVED } from '../../kv/cli/io.ts'
+import { Child } from '../rig/child.ts'
 import { inside, type Site } from './network.ts'
 import type { ProcessFaults } from './processFaults.ts'
 
@@ -32,7 +32,7 @@ export class Server {
   /** Directory of the log. */
   readonly data: string
   readonly exits: Exit[] = []
-  #incarnation: { process: ChildProcess; exited: Promise<void>; isExcused: boolean } | undefined
+  #incarnation: { child: Child; exited: Promise<void>; isExcused: boolean } | undefined
   #holdCount = 0
   #excuseCount = 0
   /** Number of times that the server has reported a full disk. */
@@ -72,27 +72,22 @@ export class Server {
     const places = ['--listen', `${site.host}:${site.peerPort}`]
     const web = ['--http', `${site.host}:${site.httpPort}`]
     const [program, ...args] = inside(site, [...command, ...places, ...web, ...this.args])
-    const child = spawn(program!, args, {
+    const child = new Child(program!, args, {
       // The server stops when this channel closes, and so when this process dies.
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       env: { ...process.env, ...this.faults.environment() },
     })
     this.#output = ''
-    for (const stream of [child.stdout!, child.stderr!]) {
+    for (const stream of [child.process.stdout!, child.process.stderr!]) {
       stream.on('data', (chunk: Buffer) => {
         const text = chunk.toString()
         this.#output = (this.#output + text).slice(-OUTPUT_CHARACTERS)
         this.diskFullNotices += text.split(' is full: ').length - 1
       })
     }
-    const exited = new Promise<void>((resolve) => {
-      child.once('close', (code, signal) => {
-        this.#onExit(code, signal, this.#output)
-        resolve()
-      })
-    })
+    const exited = child.exited.then(({ code, signal }) => this.#onExit(code, signal, this.#output))
     const isExcused = this.#excuseCount > 0 || this.faults.isFailing
-    this.#incarnation = { process: child, exited, isExcused }
+    this.#incarnation = { child, exited, isExcused }
   }
 
   /** Kills the process and waits for its exit. */
@@ -100,7 +95,7 @@ export class Server {
     const incarnation = this.#incarnation
     if (incarnation === undefined) return
     incarnation.isExcused = true
-    incarnation.process.kill('SIGKILL')
+    incarnation.child.signal('SIGKILL')
     await incarnation.exited
   }
 
@@ -129,13 +124,13 @@ export class Server {
   }
 
   signal(signal: NodeJS.Signals): void {
-    this.#incarnation?.process.kill(signal)
+    this.#incarnation?.child.signal(signal)
   }
 
   /** Process state that the kernel reports: `T` is stopped. */
   get processState(): string | undefined {
     try {
-      const stat = readFileSync(`/proc/${this.#incarnation?.process.pid}/stat`, 'utf8')
+      const stat = readFileSync(`/proc/${this.#incarnation?.child.process.pid}/stat`, 'utf8')
       return stat.slice(stat.lastIndexOf(')') + 2)[0]
     } catch {
       return undefined

@@ -1,60 +1,44 @@
-import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
-import { once } from 'node:events'
-import { closeSync, openSync } from 'node:fs'
+import { Child, type ChildOptions } from './child.ts'
 
 /** A program that runs in the background and can be restarted. */
 export class Daemon {
-  #child: ChildProcess
+  #child: Child
 
   constructor(
     private readonly command: string,
     private readonly args: readonly string[],
     /** File for its output. */
     readonly log: string,
-    private readonly options: SpawnOptions = {},
+    private readonly options: ChildOptions = {},
   ) {
-    this.#child = this.#spawn()
+    this.#child = this.#start()
   }
 
   get hasExited(): boolean {
-    return this.#child.exitCode !== null || this.#child.signalCode !== null
+    return !this.#child.isRunning
   }
 
   get exitCode(): number | null {
-    return this.#child.exitCode
+    return this.#child.process.exitCode
   }
 
   signal(signal: NodeJS.Signals): void {
-    this.#child.kill(signal)
+    this.#child.signal(signal)
   }
 
   get pid(): number {
-    return this.#child.pid!
+    return this.#child.process.pid!
   }
 
   restart(): void {
-    this.#child = this.#spawn()
+    this.#child = this.#start()
   }
 
   async end(signal: NodeJS.Signals): Promise<void> {
-    const child = this.#child
-    if (this.hasExited) return
-    const exited = once(child, 'exit')
-    child.kill(signal)
-    await exited
+    await this.#child.end(signal)
   }
 
-  #spawn(): ChildProcess {
-    const output = openSync(this.log, 'a')
-    const child = spawn(this.command, this.args, {
-      ...this.options,
-      stdio: ['ignore', output, output],
-    })
-    closeSync(output)
-    // The program must not outlive this process.
-    const end = (): void => void child.kill('SIGKILL')
-    process.once('exit', end)
-    child.once('exit', () => process.removeListener('exit', end))
-    return child
+  #start(): Child {
+    return new Child(this.command, this.args, { ...this.options, log: this.log })
   }
 }

@@ -1,4 +1,4 @@
-import { fork } from 'node:child_process'
+import { startNode, WITH_CHANNEL } from '../rig/child.ts'
 import type { Options } from './options.ts'
 import { profiles, type Run } from './profiles.ts'
 import { summaryOf, type Summary } from './totals.ts'
@@ -29,7 +29,7 @@ export async function shareSeeds(
   const waiting = seeds[Symbol.iterator]()
   const run = (): Promise<void> =>
     new Promise((resolve, reject) => {
-      const worker = fork(program, ['--worker'])
+      const worker = startNode([...process.execArgv, program, '--worker'], WITH_CHANNEL).process
       let isDone = false
       const serve = (): void => {
         const next = waiting.next()

@@ -1,8 +1,8 @@
-import { fork, type ChildProcess } from 'node:child_process'
-import { once } from 'node:events'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Caller } from '../../rig/calls.ts'
+import { compile } from '../../rig/bundle.ts'
+import { startNode, WITH_CHANNEL, type Child } from '../../rig/child.ts'
 import type { WorkerConfig, Worker } from './worker.ts'
 
 /** What is measured: a script that runs as several processes. */
@@ -33,29 +33,29 @@ export interface Server extends Pick<Caller<Worker>, 'call'> {
 }
 
 const SUBJECTS = fileURLToPath(new URL('../subjects', import.meta.url))
-const BUILT = fileURLToPath(new URL('../tsconfig.built.json', import.meta.url))
 
 export function launch(subject: Subject, config: WorkerConfig, environment: Environment): Server {
   const { profiles } = environment
   const script = resolve(SUBJECTS, subject.script)
-  const loader = script.endsWith('.ts') ? ['--import', 'tsx'] : []
+  // Measure the published package, not the sources.
+  const program = script.endsWith('.ts') ? compile(script, { rxraft: 'dist' }) : script
   // Every thread writes a profile into this folder. That of the main thread has a 0 before its last number.
   const folder = profiles === undefined ? undefined : join(profiles, `${subject.name}-${config.id}`)
   const profiling = folder === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${folder}`]
-  const child = fork(script, [JSON.stringify(config)], {
-    execArgv: ['--expose-gc', ...loader, ...profiling],
-    // Measure the published package: the name `rxraft` resolves to the build, not to the sources.
-    env: { ...process.env, TSX_TSCONFIG_PATH: BUILT },
-    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-  })
-  const caller = new Caller<Worker>(child)
+  const child = startNode(
+    ['--expose-gc', ...profiling, program, JSON.stringify(config)],
+    WITH_CHANNEL,
+  )
+  const caller = new Caller<Worker>(child.process)
   return {
     call: (name, ...args) => caller.call(name, ...args),
     slow: (share) => slow(child, share),
-    stop: () => end(child),
+    stop: async () => {
+      if (child.process.connected) child.process.disconnect()
+      await child.endWithin(5_000)
+    },
     relaunch: async () => {
-      child.kill('SIGKILL')
-      await once(child, 'exit')
+      await child.end()
       return launch(subject, config, environment)
     },
   }
@@ -65,28 +65,19 @@ export function launch(subject: Subject, config: WorkerConfig, environment: Envi
 const SLOW_PERIOD_MS = 100
 
 /** Pauses and continues the process in turns. This slows down all that it does: disk, network and code. */
-function slow(child: ChildProcess, share: number): () => void {
+function slow(child: Child, share: number): () => void {
   let due: NodeJS.Timeout
   const goOn = (): void => {
-    child.kill('SIGCONT')
+    child.signal('SIGCONT')
     due = setTimeout(halt, SLOW_PERIOD_MS * share)
   }
   const halt = (): void => {
-    child.kill('SIGSTOP')
+    child.signal('SIGSTOP')
     due = setTimeout(goOn, SLOW_PERIOD_MS * (1 - share))
   }
   halt()
   return () => {
     clearTimeout(due)
-    child.kill('SIGCONT')
+    child.signal('SIGCONT')
   }
-}
-
-async function end(worker: ChildProcess): Promise<void> {
-  if (worker.exitCode !== null || worker.signalCode !== null) return
-  const exited = once(worker, 'exit')
-  const alarm = setTimeout(() => worker.kill('SIGKILL'), 5_000)
-  if (worker.connected) worker.disconnect()
-  await exited
-  clearTimeout(alarm)
 }

@@ -1,15 +1,14 @@
-import { spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { bundle } from '../../rig/bundle.ts'
 import { freePorts } from '../../rig/ports.ts'
 import { Daemon } from '../../rig/daemon.ts'
 import { etcd, STATUS_REQUEST } from '../stores/etcd.ts'
 import { httpCall } from '../stores/httpCall.ts'
-import { waitFor } from '../../rig/poll.ts'
+import { waitFor } from '../../rig/eventually.ts'
 import type { Store } from '../stores/store.ts'
+import { Child } from '../../rig/child.ts'
 import type { Network } from './network.ts'
 import type { Settings, Status } from './program.ts'
 import { slowDisk } from '../../rig/slowDisk.ts'
@@ -88,12 +87,8 @@ async function traceSyncs(pid: number, ms: number): Promise<() => Promise<unknow
   if (spawnSync('strace', ['-V']).status !== 0) throw new NotImposed('strace is not installed')
   const syncs = 'fsync,fdatasync'
   const rules = [`--trace=${syncs}`, `--inject=${syncs}:delay_enter=${ms * 1_000}`]
-  const tracer = spawn('strace', ['-f', '-o', '/dev/null', ...rules, '-p', String(pid)])
-  const ended = once(tracer, 'close')
-  const [line] = (await once(createInterface(tracer.stderr), 'line')) as [string]
+  const tracer = new Child('strace', ['-f', '-o', '/dev/null', ...rules, '-p', String(pid)])
+  const line = await tracer.until(() => tracer.lines('stderr')[0], 'strace to attach')
   if (!line.includes('attached')) throw new NotImposed(line)
-  return () => {
-    tracer.kill()
-    return ended
-  }
+  return () => tracer.end('SIGTERM')
 }

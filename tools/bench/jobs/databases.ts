@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freePort } from '../../rig/ports.ts'
 import { Daemon } from '../../rig/daemon.ts'
-import { waitFor } from '../../rig/poll.ts'
+import { waitFor } from '../../rig/eventually.ts'
 
 /** Later versions of pg-boss need Node.js 22. */
 export const LIBRARIES = ['bullmq@6.9.0', 'ioredis@5.11.1', 'pg-boss@10.4.2']

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { freePorts } from '../../rig/ports.ts'
 import { httpCall } from './httpCall.ts'
 import { Daemon } from '../../rig/daemon.ts'
-import { waitFor } from '../../rig/poll.ts'
+import { waitFor } from '../../rig/eventually.ts'
 import type { Store } from './store.ts'
 
 /** Says why etcd cannot be measured here; `undefined` if it can. */

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { freePorts } from '../../rig/ports.ts'
 import { httpCall } from './httpCall.ts'
 import { Daemon } from '../../rig/daemon.ts'
-import { waitFor } from '../../rig/poll.ts'
+import { waitFor } from '../../rig/eventually.ts'
 import type { Store } from './store.ts'
 
 const PROGRAM = fileURLToPath(new URL('../../../dist/kv/cli.js', import.meta.url))

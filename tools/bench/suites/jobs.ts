@@ -1,4 +1,3 @@
-import { fork } from 'node:child_process'
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -17,6 +16,7 @@ import type { Target } from '../jobs/queues.ts'
 import { formatResults } from '../report/format.ts'
 import { summarize, type Result } from '../report/report.ts'
 import type { Effort, Suite } from '../suite.ts'
+import { startNode, WITH_CHANNEL } from '../../rig/child.ts'
 
 const WORKERS = [1, 16, 256]
 const MAX_TAKEOVER_MS = 500
@@ -56,9 +56,8 @@ export const jobs: Suite = {
     const subjectOf = (name: Target['name'], address: string): Subject => ({
       name,
       start: () => {
-        const child = fork(script, [JSON.stringify({ name, address, libraries })], {
-          execArgv: nodeArgs,
-        })
+        const args = [...nodeArgs, script, JSON.stringify({ name, address, libraries })]
+        const child = startNode(args, WITH_CHANNEL).process
         stops.push(() => child.connected && child.disconnect())
         return { caller: new Caller<Application>(child), kill: () => child.kill('SIGKILL') }
       },

@@ -39,7 +39,7 @@ async function withLargeCluster<T>(
   environment: Environment,
   work: (cluster: Cluster) => Promise<T>,
 ): Promise<T> {
-  // A restart must not measure the TypeScript loader.
+  // A restart must not measure the loading of many modules.
   const script = await bundle(SUBJECT, environment.directory)
   const cluster = await start({ name: 'large', script, mode: 'large' }, environment)
   return work(cluster).finally(() => cluster.stop())

@@ -1,9 +1,7 @@
-import { fork, type ChildProcess } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
 import { Caller } from '../../rig/calls.ts'
+import { compile } from '../../rig/bundle.ts'
+import { startNode, WITH_CHANNEL, type Child } from '../../rig/child.ts'
 import type { Functions } from './server.ts'
-
-const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url))
 
 export type Server = Caller<Functions>
 
@@ -15,7 +13,7 @@ export class Fleet {
   readonly ready = new Map<string, Server>()
   readonly ids: readonly string[]
   leader = 'a'
-  readonly #children = new Map<string, ChildProcess>()
+  readonly #children = new Map<string, Child>()
 
   constructor(
     readonly directory: string,
@@ -25,22 +23,21 @@ export class Fleet {
   }
 
   start(id: string): void {
-    const child = fork(here('server.ts'), [id, this.directory, JSON.stringify(this.peers)], {
-      execArgv: ['--import', 'tsx', '--no-warnings'],
-      env: { ...process.env, TSX_TSCONFIG_PATH: here('../../bench/tsconfig.built.json') },
-    })
+    const program = compile('tools/nemesis/sqlite/server.ts', { rxraft: 'dist' })
+    const args = ['--no-warnings', program, id, this.directory, JSON.stringify(this.peers)]
+    const child = startNode(args, WITH_CHANNEL)
     this.#children.set(id, child)
-    const server: Server = new Caller(child)
+    const server: Server = new Caller(child.process)
     // A call to a dying process fails at its exit.
-    child.on('error', () => {})
-    child.on('message', ({ event }: { event?: string }) => {
-      if (event === 'ready' && !child.killed) this.ready.set(id, server)
+    child.process.on('error', () => {})
+    child.process.on('message', ({ event }: { event?: string }) => {
+      if (event === 'ready' && !child.process.killed) this.ready.set(id, server)
       if (event === 'restored') this.counts.copies++
       if (event !== 'elected') return
       this.leader = id
       this.counts.leaders++
     })
-    child.on('exit', (code, signal) => {
+    child.process.on('exit', (code, signal) => {
       this.ready.delete(id)
       this.#children.delete(id)
       if (signal !== 'SIGKILL') this.problems.push(`${id} stopped by itself with ${code ?? signal}`)
@@ -49,9 +46,7 @@ export class Fleet {
 
   async kill(...ids: readonly string[]): Promise<void> {
     const children = ids.flatMap((id) => this.#children.get(id) ?? [])
-    for (const child of children) child.kill('SIGKILL')
     this.counts.kills += children.length
-    // `events.once` would reject at the error of a call that is sent meanwhile.
-    await Promise.all(children.map((child) => new Promise((done) => child.once('exit', done))))
+    await Promise.all(children.map((child) => child.end()))
   }
 }

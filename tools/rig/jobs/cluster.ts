@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freePorts } from '../ports.ts'
 import { Daemon } from '../daemon.ts'
-import { waitFor } from '../poll.ts'
+import { waitFor } from '../eventually.ts'
 import { bundle } from '../bundle.ts'
 
 export interface ServerConfig {

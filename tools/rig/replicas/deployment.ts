@@ -1,6 +1,4 @@
-import { fork } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import {
@@ -14,6 +12,7 @@ import {
 } from 'rxjs'
 import { bundle } from '../bundle.ts'
 import { freePort } from '../ports.ts'
+import { startNode, WITH_CHANNEL } from '../child.ts'
 import { dnsServer } from './dnsServer.ts'
 import type { Answer, Call, ProgramOptions, Report } from './program.ts'
 
@@ -61,11 +60,13 @@ export async function deployment(parent: string, options: Partial<ProgramOptions
 }
 
 function startPod(program: string, options: ProgramOptions, onEnd: () => void): Pod {
-  const child = fork(program, [JSON.stringify(options)], { execArgv: [] })
-  const ended = once(child, 'close').then(() => {
+  const { process: child, exited } = startNode([program, JSON.stringify(options)], WITH_CHANNEL)
+  // A call to a dying process fails at its exit.
+  child.on('error', () => {})
+  const ended = exited.then(({ code }) => {
     onEnd()
     rmSync(options.directory, { recursive: true, force: true })
-    return child.exitCode
+    return code
   })
   const messages$ = fromEvent(child, 'message', (message: Answer | Report) => message).pipe(
     takeUntil(ended),
