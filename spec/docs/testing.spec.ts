@@ -5,12 +5,18 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, describe, expect, it } from 'vitest'
 import { compile } from '../../tools/rig/bundle.ts'
+import { sourcesOf } from '../e2e/released.ts'
 import { blocksOf, documents, isRunnable, type Block } from './blocks.ts'
 import { completed } from './context.ts'
 
 const blocks = blocksOf('docs/guide/testing.md').filter(({ language }) => language === 'ts')
 const tests = blocks.filter(({ code }) => code.includes(`from 'vitest'`))
 const isMarbles = ({ marks }: Block): boolean => marks.includes('marbles')
+
+/** Readers have copied these pictures, which have the default timing. */
+const RELEASED = ['testing.md', 'coordination/README.md'].map((page) =>
+  join(sourcesOf('0.4'), 'docs/guide', page),
+)
 
 // The folder is in the project, so that `rxraft` resolves to the sources, and `vitest` to the running one.
 mkdirSync(resolve('coverage'), { recursive: true })
@@ -26,7 +32,7 @@ describe('the guide to testing', () => {
     expect(tests.length + blocks.filter(isMarbles).length).toBeGreaterThan(3)
   })
 
-  it.each(documents().flatMap((file) => blocksOf(file).filter(isMarbles)))(
+  it.each([...documents(), ...RELEASED].flatMap((file) => blocksOf(file).filter(isMarbles)))(
     'draws what happens: $file:$line',
     async (block) => {
       const file = join(folder, `${block.file.replaceAll('/', '-')}-${block.line}.ts`)

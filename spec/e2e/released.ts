@@ -12,6 +12,7 @@ const COMMITS = {
   '0.2': '5dce99f',
   '101af34': '101af34',
   '620b42d': '620b42d',
+  '0.4': '59fc775',
 } as const
 
 export type Release = keyof typeof COMMITS
@@ -66,7 +67,7 @@ function hashOf(entry: string): string {
 }
 
 /** All specs share one directory for each release, and the first one fills it. */
-function sourcesOf(release: Release): string {
+export function sourcesOf(release: Release): string {
   const sources = join(tmpdir(), `rxraft-release-${COMMITS[release]}`)
   if (existsSync(sources)) return sources
   const directory = mkdtempSync(`${sources}-`)

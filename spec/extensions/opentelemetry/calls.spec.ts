@@ -59,7 +59,8 @@ const lengthOf = ({ duration: [seconds, nanos], attributes }: ReadableSpan) =>
 it('a command at the leader shows its disk, its quorum and its machine, within the request', async () => {
   const { servers, on, within, named, childrenOf, phasesOf } = await start()
   expect(await servers.settle(within('request', () => on('a').apply(7)))).toBe(4)
-  expect(phasesOf('rxraft.apply')).toEqual({ queue: 0, disk: 3, quorum: 25, machine: 7 })
+  // Both followers apply the command before the leader does, on the clock that all three share.
+  expect(phasesOf('rxraft.apply')).toEqual({ queue: 0, disk: 3, quorum: 25 + 2 * 7, machine: 7 })
   const [span] = childrenOf(named('request')[0]!)
   const { appliedIndex } = await firstValueFrom(servers.node('a').status$)
   expect(span!.attributes).toEqual({

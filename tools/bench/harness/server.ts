@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Caller } from '../../rig/calls.ts'
 import { compile } from '../../rig/bundle.ts'
-import { startNode, WITH_CHANNEL, type Child } from '../../rig/child.ts'
+import { startNode, WITH_CHANNEL } from '../../rig/child.ts'
 import type { WorkerConfig, Worker } from './worker.ts'
 
 /** What is measured: a script that runs as several processes. */
@@ -11,8 +11,6 @@ export interface Subject {
   /** Path below `tools/bench/subjects/`, or the absolute path of a bundle. */
   readonly script: string
   readonly mode: string
-  /** Number of processes. Default: 3. */
-  readonly processes?: number
 }
 
 export interface Environment {
@@ -24,8 +22,6 @@ export interface Environment {
 
 /** A process of a cluster. */
 export interface Server extends Pick<Caller<Worker>, 'call'> {
-  /** Lets the process run for this share of the time only, until the returned function is called. */
-  slow(share: number): () => void
   /** Stops the process, and resolves when it has exited. */
   stop(): Promise<void>
   /** Ends the process with `kill -9`, and launches another one in its place. */
@@ -49,7 +45,6 @@ export function launch(subject: Subject, config: WorkerConfig, environment: Envi
   const caller = new Caller<Worker>(child.process)
   return {
     call: (name, ...args) => caller.call(name, ...args),
-    slow: (share) => slow(child, share),
     stop: async () => {
       if (child.process.connected) child.process.disconnect()
       await child.endWithin(5_000)
@@ -58,26 +53,5 @@ export function launch(subject: Subject, config: WorkerConfig, environment: Envi
       await child.end()
       return launch(subject, config, environment)
     },
-  }
-}
-
-/** One period of running and pausing, in ms. */
-const SLOW_PERIOD_MS = 100
-
-/** Pauses and continues the process in turns. This slows down all that it does: disk, network and code. */
-function slow(child: Child, share: number): () => void {
-  let due: NodeJS.Timeout
-  const goOn = (): void => {
-    child.signal('SIGCONT')
-    due = setTimeout(halt, SLOW_PERIOD_MS * share)
-  }
-  const halt = (): void => {
-    child.signal('SIGSTOP')
-    due = setTimeout(goOn, SLOW_PERIOD_MS * (1 - share))
-  }
-  halt()
-  return () => {
-    clearTimeout(due)
-    child.signal('SIGCONT')
   }
 }
