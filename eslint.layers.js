@@ -119,6 +119,12 @@ const imports = (paths, allow, more = {}) => ({
 
 const adapters = (paths, values) => imports(paths, [...ADAPTERS, ...values], { allowTypes: BASE })
 
+/** What marble tests leave out stands in one record. */
+const SWITCHES = {
+  selector: `MemberExpression[property.name=/^(isInRealTime|shortcuts)$/]:matches([object.name=/^(config|protocol)$/], [object.property.name=/^(config|protocol)$/])`,
+  message: 'Use a row of lib/protocol/behaviours.ts.',
+}
+
 function without(paths, names) {
   const globals = names.filter((name) => name !== 'Math.random')
   const random = names.includes('Math.random') && { object: 'Math', property: 'random' }
@@ -132,7 +138,7 @@ function without(paths, names) {
     rules: {
       'no-restricted-globals': ['error', ...globals],
       'no-restricted-properties': random ? ['error', random] : 'off',
-      'no-restricted-syntax': ['error', ...banned, ...others],
+      'no-restricted-syntax': ['error', ...banned, SWITCHES, ...others],
     },
   }
 }
@@ -236,5 +242,20 @@ export const layers = [
       CLOCK_AND_CHANCE.filter((name) => !names.includes(name)),
     ),
   ),
+  {
+    files: ['{spec,tools}/**/*.ts'],
+    // The playground's browser must outlive its parent.
+    ignores: ['tools/rig/child.ts', 'tools/playground/build.ts'],
+    rules: {
+      'no-restricted-imports': [
+        'error',
+        {
+          name: 'node:child_process',
+          importNames: ['spawn', 'fork'],
+          message: 'Use tools/rig/child.ts.',
+        },
+      ],
+    },
+  },
   without(['lib/protocol/', 'extensions/replica/rules/'], IMPURE),
 ]

@@ -7,59 +7,36 @@ import { LongestFirst } from './spec/support/longestFirst.ts'
 
 const specs = (...names: string[]): string[] => names.map((name) => `spec/${name}.spec.ts`)
 
-/** What `npm test` leaves to `npm run test:all`: real processes, long sweeps, and tests of the program, the docs and the tools. */
-const slow = specs(
-  '**/*.slow',
-  '{architecture,kv/cli,docs,extensions/testing/simulation,tools}/**/*',
-  'adapters/client/client.order',
-  'adapters/storage/file.lock',
-  'adapters/transport/tcp.process',
-  'extensions/admin/cluster',
-  // The guide's three processes stay, so that `npm test` has a `kill -9`.
-  'e2e/!(guideCounter)',
-  'e2e/recipes/*',
-  'lib/protocol/identity/walks',
-  'kv/{backup,coordination,http/largeResponses,members,mistakes,twoClusters,witness}',
-  'lib/protocol/schedules',
-  'lib/codec/compatibility',
-  'operators/engine/routine',
-)
+// The folder or the name of a spec gives its tier: see CONTRIBUTING.md. A spec that matches nothing here is slow.
 
-/** What changes globals, or measures its own process. Each of these specs gets a new one, which is slow too. All others share what a process has loaded. */
-const apart = specs(
-  'adapters/client/client.{bounds,webSocket,webSocket.hostile,webSocket.security}',
-  'adapters/core',
-  'adapters/machine/files',
-  'adapters/storage/file.{inspection,platforms}',
-  'adapters/transport/{frame,parts,tcp.bounds,tcp.hostile}',
-  'extensions/admin/tunnels',
-  'tools/rig/ports',
-  'node/contracts/restartMemory',
-  'kv/cli/{configuration,signals,terminal}',
-  'fuzz/{frames,segments}{,.slow}',
-  'kv/{access/secured,churn,http/admission,overview/elections,overview/streams}',
-  'operators/copies',
-  'extensions/replica/workingDirectory',
-  // These open so many files that their buffers cause hundreds of full garbage collections, which a small heap makes cheap.
-  'adapters/storage/file{,.compaction,.crash,.damage,.full}',
-  'fuzz/snapshots',
-)
+/** These folders hold pure functions and operators, so their specs are quick unless the name says otherwise. */
+const quick = specs('**/*.quick', '{lib,operators}/**/*')
 
-/** What installs other tools, such as Jest, pm2, Deno and Bun, and the long upgrade under load. `.ci/run` leaves these to `npm run test:release`. */
-const release = specs('release/**/*')
+/** Each of these gets a new process. All others share what a process has loaded. */
+const apart = specs('**/*.apart')
+const release = specs('**/*.release')
+
+/** These install other tools, such as Jest, pm2, Deno and Bun. */
+const installs = specs('release/**/*')
 
 /** Node.js parses these certificates at each start, which triples its cost. Only npm needs them. */
 const certificates = process.env.NODE_EXTRA_CA_CERTS ?? ''
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 
-/** `coverage/test.json` of `npm test`, `coverage/test-all.json` of `npm run test:all`. */
+/** `coverage/test.json` of `npm test`, `coverage/test-slow.json` of `npm run test:slow`. */
 const results = `coverage/${(process.env.npm_lifecycle_event ?? 'test').replace(':', '-')}.json`
+
+/** Prints failures and the totals, and in a terminal the progress. */
+const brief: ['minimal', object] = ['minimal', { summary: true }]
 
 const alias = Object.entries(LIBRARY).map(([entry, source]) => ({
   find: new RegExp(entry === 'index' ? '^rxraft$' : `^rxraft/${entry}$`),
   replacement: here(source),
 }))
+
+/** Each process has its own sixteenth of the ports. */
+const workers = (extra: number) => Math.min(availableParallelism() + extra, 16)
 
 const project = (test: TestUserConfig) => ({
   plugins: [constantImports],
@@ -70,9 +47,12 @@ const project = (test: TestUserConfig) => ({
     env: { NODE_EXTRA_CA_CERTS: '', REGISTRY_CA_CERTS: certificates },
     setupFiles: ['spec/support/setup.ts'],
     // These limits only end what hangs, so they leave room for a busy machine and a slow disk.
-    testTimeout: 120_000,
+    testTimeout: 300_000,
     hookTimeout: 120_000,
     expect: { poll: { timeout: 45_000, interval: 5 } },
+    // Many specs wait for disks, sockets and elections.
+    maxWorkers: workers(1),
+    sequence: { groupOrder: 1 },
     ...test,
   },
 })
@@ -82,27 +62,31 @@ export default defineConfig({
     projects: [
       project({
         name: 'quick',
-        include: specs('**/*'),
-        exclude: [...apart, ...slow, ...release],
+        include: quick,
+        exclude: [...specs('**/*.slow'), ...apart, ...release],
         isolate: false,
+        // These specs hardly wait, and each further process would load the sources again.
+        maxWorkers: workers(0),
+        sequence: { groupOrder: 0 },
+        testTimeout: 120_000,
       }),
       project({
         name: 'slow',
-        include: slow,
-        exclude: apart,
+        include: specs('*', '!(lib|operators)/**/*', '**/*.slow'),
+        exclude: [...specs('**/*.quick'), ...apart, ...release, ...installs],
         isolate: false,
-        testTimeout: 300_000,
       }),
-      project({ name: 'apart', include: apart, testTimeout: 300_000 }),
+      project({ name: 'apart', include: apart }),
+      project({ name: 'release', include: release, isolate: false }),
       project({
-        name: 'release',
-        include: release,
+        name: 'installs',
+        include: installs,
         env: { REGISTRY_CA_CERTS: certificates },
         testTimeout: 600_000,
       }),
     ],
-    // Many specs wait for disks, sockets and elections. Each process has its own sixteenth of the ports.
-    maxWorkers: Math.min(availableParallelism() + 2, 16),
+    // Many specs provoke warnings on purpose.
+    silent: 'passed-only',
     coverage: {
       include: ['{lib,operators,node,adapters,extensions,kv}/**/*.ts'],
       exclude: ['{extensions/admin,kv}/ui/**', 'kv/deploy/**'],
@@ -111,6 +95,6 @@ export default defineConfig({
       reportsDirectory: 'coverage/report',
     },
     sequence: { sequencer: LongestFirst },
-    reporters: process.env.CI ? ['default', ['json', { outputFile: results }]] : ['default'],
+    reporters: process.env.CI ? [brief, ['json', { outputFile: results }]] : [brief],
   },
 })

@@ -1,12 +1,11 @@
 // Prints `N passed, N failed[, N skipped]` from vitest's JSON reports. A file that could not even be
 // loaded counts as one failure, and so does a run that left no report.
-// The slowest files and the failures stand just before that line, because a reader of a long log may get only its end.
+// The failures stand just before that line, because a reader of a long log may get only its end.
 import { existsSync, readFileSync } from 'node:fs'
 import { relative } from 'node:path'
 
 const SHOWN_FAILURES = 10
 const SHOWN_LINES = 8
-const SHOWN_SLOWEST = 10
 
 const hasFailed = ({ status }) => status === 'failed'
 
@@ -21,7 +20,6 @@ function failuresOf(file) {
 }
 
 const failures = []
-const files = []
 let [passed, skipped] = [0, 0]
 for (const path of process.argv.slice(2)) {
   if (!existsSync(path)) {
@@ -30,15 +28,10 @@ for (const path of process.argv.slice(2)) {
   }
   const report = JSON.parse(readFileSync(path, 'utf8'))
   failures.push(...report.testResults.filter(hasFailed).flatMap(failuresOf))
-  files.push(...report.testResults)
   passed += report.numPassedTests
   skipped += report.numPendingTests + report.numTodoTests
 }
 
-const secondsOf = ({ startTime, endTime }) => Math.round((endTime - startTime) / 1000)
-for (const file of files.sort((a, b) => secondsOf(b) - secondsOf(a)).slice(0, SHOWN_SLOWEST)) {
-  console.log(`${String(secondsOf(file)).padStart(4)} s  ${relative('.', file.name)}`)
-}
 for (const { name, message } of failures.slice(0, SHOWN_FAILURES)) {
   console.log(`FAIL ${name}`)
   for (const line of message.split('\n', SHOWN_LINES)) console.log(`  ${line.slice(0, 200)}`)

@@ -37,9 +37,9 @@ jobs:
       - if: matrix.os == 'ubuntu' && matrix.node == 22
         run: npm run check
       - run: npm test
-      # The slow tests run this on Node 20.
+      # The job `release` runs this on Node 20.
       - if: matrix.os == 'ubuntu' && matrix.node != 20
-        run: npm run test:all -- spec/e2e/runtimes spec/release/runtimes spec/e2e/threads
+        run: npx vitest run spec/e2e/runtimes spec/release/runtimes spec/e2e/threads
 
   slow:
     name: slow tests, part ${{ matrix.shard }} of 3
@@ -57,17 +57,15 @@ jobs:
         with:
           node-version: 20
           cache: npm
-      # The runner has Chrome for the dashboard. Metrics and alerts need promtool.
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends prometheus
       - run: npm install
-      - run: npm run test:all -- --project slow --project apart --shard ${{ matrix.shard }}/3
+      - run: npm run test:slow -- --shard ${{ matrix.shard }}/3
       - if: matrix.shard == 1
         run: npm run sim -- --protocol --seeds 100 && npm run sim -- --seeds 10
 
   release:
-    name: tests with other tools
+    name: every tier
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
         with:
@@ -76,8 +74,8 @@ jobs:
         with:
           node-version: 20
           cache: npm
-      # Node.js for Windows comes from conda-forge, and runs under wine.
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends wine wine64
+      # Node.js for Windows comes from conda-forge, and runs under wine. Metrics and alerts need promtool.
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends wine wine64 prometheus
       - uses: mamba-org/setup-micromamba@v2
       - run: npm install
       - run: npm run test:release

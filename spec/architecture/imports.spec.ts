@@ -1,5 +1,6 @@
+import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
-import { ESLint } from 'eslint'
+import { ESLint, type Linter } from 'eslint'
 import { describe, expect, it } from 'vitest'
 import { FOLDERS } from './circles.ts'
 
@@ -9,8 +10,9 @@ const eslint = new ESLint({
   ruleFilter: ({ ruleId }) => /^(layers\/|no-restricted-)/.test(ruleId),
 })
 
-const layers = new URL('../../eslint.layers.js', import.meta.url).href
-const { EXCEPTIONS, TOPICS, PLUGS } = (await import(layers)) as {
+const url = new URL('../../eslint.layers.js', import.meta.url).href
+const { EXCEPTIONS, TOPICS, PLUGS, layers } = (await import(url)) as {
+  layers: Linter.Config[]
   EXCEPTIONS: Record<string, string[]>
   TOPICS: string[]
   PLUGS: string[]
@@ -43,6 +45,52 @@ describe('the layers of the project', () => {
       for (const name of names) expect(found.join(), path).toContain(`'${name}'`)
     }
   })
+})
+
+describe('each block of rules', async () => {
+  const files = execFileSync('git', ['ls-files', '*.ts', '*.tsx'], { encoding: 'utf8' })
+    .trim()
+    .split('\n')
+  const configs = await Promise.all(
+    files.map((file) => eslint.calculateConfigForFile(file) as Promise<Linter.Config | undefined>),
+  )
+  const IMPORTS = 'layers/restricted-imports'
+  const optionsOf = (config?: Linter.Config) =>
+    (config?.rules?.[IMPORTS] as [unknown, Record<string, string[]>] | undefined)?.[1]
+  const exists = (pattern: string): boolean =>
+    files.some((file) => file.startsWith(pattern.replace(/^\.\/|[*{].*/g, '')))
+
+  it('names only paths that exist', () => {
+    const imported = layers.flatMap((block) => Object.values(optionsOf(block) ?? {}).flat())
+    const patterns = [
+      ...layers.flatMap(({ files = [] }) => files.flat()),
+      ...imported.filter((it) => it.startsWith('.')),
+    ]
+    expect(patterns.filter((pattern) => !exists(pattern))).toEqual([])
+  })
+
+  // This block waits for a new extension.
+  const blocks = layers.filter(
+    (block) => optionsOf(block) && block.files![0] !== 'extensions/**/*.ts',
+  )
+
+  it.each(blocks)(
+    'is in force for a file in $files, and refuses an import there',
+    async (block) => {
+      const own = JSON.stringify(optionsOf(block))
+      const folder = String(block.files![0]).replace(/\*.*/, '')
+      const file = files.find(
+        (it, i) => it.startsWith(folder) && JSON.stringify(optionsOf(configs[i])) === own,
+      )
+      expect(file).toBeDefined()
+      const { allow, refuse = [] } = optionsOf(block)!
+      const root = '../'.repeat(file!.split('/').length - 1)
+      for (const pattern of [...refuse, allow!.includes('./*') ? 'rxraft/dist' : './spec/*']) {
+        const from = pattern.replace('./', root).replace('*', 'a.ts')
+        expect(await violations(file!, `import '${from}'`), from).toHaveLength(1)
+      }
+    },
+  )
 })
 
 /** Path, source text, and part of the message. */
@@ -136,6 +184,9 @@ const refused = [
   ['spec/a.ts', `import { a } from '../tools/bench/a.ts'`, 'bench/a.ts'],
   ['tools/rig/a.ts', `import { a } from '../bench/a.ts'`, 'bench/a.ts'],
   ['tools/sim/a.ts', `import { a } from '../../spec/a.ts'`, 'spec/a.ts'],
+  ['spec/a.ts', `import { spawn } from 'node:child_process'`, 'rig/child.ts'],
+  ['lib/protocol/a.ts', `state.config.isInRealTime`, 'behaviours.ts'],
+  ['node/a.ts', `protocol.shortcuts`, 'behaviours.ts'],
   ['lib/support/monotonic.ts', `Date.now()`, "'Date'"],
 ] as const
 

@@ -23,7 +23,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
 
 const CLI = 'node_modules/rxraft/dist/kv/cli.js'
 
-// Entry points that import an optional peer have tests of their own, Drizzle's in `shop.spec.ts`.
+// Entry points that import an optional peer have tests of their own, Drizzle's in `shop.release.spec.ts`.
 const ENTRY_POINTS = Object.keys(LIBRARY)
   .filter((name) => ![...BOTH_FORMATS, 'opentelemetry'].includes(name))
   .map((name) => `rxraft/${name}`.replace('/index', ''))

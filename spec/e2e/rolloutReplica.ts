@@ -1,4 +1,4 @@
-// A replica that sells seats, for `rollout.spec.ts`.
+// A replica that sells seats, for `rollout.release.spec.ts`.
 import { createServer } from 'node:http'
 import { admin } from 'rxraft/admin'
 import { replica } from 'rxraft/replica'

@@ -5,8 +5,10 @@ const LONGEST = [
   '/release/installFromGit',
   '/release/site',
   '/e2e/install',
-  '/adapters/storage/file.spec',
+  '/adapters/storage/file.apart',
   '/docs/readme',
+  '/docs/remedies/remedies.slow',
+  '/tools/availability',
   '/e2e/',
 ]
 

@@ -1,5 +1,5 @@
-import type { Axis } from '../bench/plots/chart.ts'
-import { svg as drawn } from '../bench/plots/page.ts'
+import type { Axis } from '../plots/chart.ts'
+import { svg as drawn } from '../plots/page.ts'
 import { sharesOf, type Mark, type Share } from './shares.ts'
 import type { Row } from './report.ts'
 

@@ -1,5 +1,5 @@
 import { dot, line, type Markish } from '@observablehq/plot'
-import { chart, type Axis, type Chart } from '../bench/plots/chart.ts'
+import { chart, type Axis, type Chart } from '../plots/chart.ts'
 
 /** A cumulative distribution. */
 export interface Share {

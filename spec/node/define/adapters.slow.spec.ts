@@ -83,7 +83,7 @@ it('the server checks the commands of a client, and the later ones go on', async
 it('the compiler names a wrong type and a missing field', () => {
   const code = `
     import { raft } from 'rxraft'
-    import { bank } from './spec/operators/define/bank.ts'
+    import { bank } from './spec/node/define/bank.ts'
     const node = raft({ id: 'a', machine: bank })
     await node.apply({ type: 'depsit', to: 'ada', cents: 1 })
     await node.apply({ type: 'deposit', to: 'ada' })`

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { scaleOf } from '../../../tools/bench/plots/chart.ts'
+import { scaleOf } from '../../../tools/plots/chart.ts'
 import { distributionOf } from '../../../tools/availability/shares.ts'
 import { dotsOf, linesOf, svg, TIME } from '../../../tools/availability/plot.ts'
 import { fiveWrites, otherInterpretations } from '../../../tools/availability/interpretations.ts'

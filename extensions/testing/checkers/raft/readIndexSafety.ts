@@ -1,3 +1,4 @@
+import { uses } from '../../../../lib/protocol/behaviours.ts'
 import type { Step } from '../../../../lib/protocol/turn.ts'
 import type { Members, Millis, NodeId, Term } from '../../../../lib/protocol/types.ts'
 import { PerIncarnation } from '../support/perIncarnation.ts'
@@ -124,7 +125,7 @@ function processStep(leadership: Leadership, id: NodeId, step: Step): void {
 
 /** The members may have changed within the turn. */
 const isQuorumOfTwo = ({ members }: Leadership, { state }: Step, follower: NodeId): boolean =>
-  state.config.shortcuts === true &&
+  uses(state.config, 'selfConfirmedReads') &&
   [members ?? state.members, state.members].some((those) =>
     isMajority(those, (voter) => voter === follower || voter === state.config.id),
   )

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { latencyPlot, pointsIn } from '../../../tools/bench/plots/latency.ts'
+import { latencyPlot, pointsIn } from '../../../tools/plots/latency.ts'
 
 it('a row of the table gives the rate and the median latency of each store', () => {
   const row =

@@ -113,7 +113,7 @@ describe('expectLeader', () => {
     try {
       run(({ hot }) => expectLeader({ ids: ['a'], leader$: () => hot('-|') }, 'a').toBe('a'))
     } catch (error) {
-      expect((error as Error).stack).toMatch(/\^\n {4}at .*expectLeader\.spec\.ts/)
+      expect((error as Error).stack).toMatch(/\^\n {4}at .*expectLeader\.quick\.spec\.ts/)
       return
     }
     expect.unreachable()
