@@ -4,7 +4,9 @@ import { LIBRARY } from '../../tools/build/entries.ts'
 import { OPTION_NAMES } from '../../lib/options/names.ts'
 
 const { config } = ts.readConfigFile('tsconfig.json', ts.sys.readFile) as { config: unknown }
-const sources = Object.values(LIBRARY).filter((path) => /^(operators|adapters|testing)/.test(path))
+const sources = Object.values(LIBRARY).filter((path) =>
+  /^(lib|operators|node|adapters|extensions\/testing)/.test(path),
+)
 const program = ts.createProgram(
   sources,
   ts.parseJsonConfigFileContent(config, ts.sys, '.').options,

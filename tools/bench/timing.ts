@@ -10,17 +10,3 @@ export function perSecond(work: () => void, seconds: number): number {
     if (now >= end) return (count * 1000) / (now - began)
   }
 }
-
-/**
- * Returns the heap bytes that `work` allocates. The median ignores calls during which the garbage collector
- * ran.
- */
-export function allocated(work: () => void, times: number): number {
-  const taken: number[] = []
-  for (let i = 0; i < times; i++) {
-    const before = process.memoryUsage().heapUsed
-    work()
-    taken.push(process.memoryUsage().heapUsed - before)
-  }
-  return taken.sort((a, b) => a - b)[times >> 1]!
-}

@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { file, verify } from '../../../adapters/storage/file.ts'
+import { file, verify, waitForDirectory } from '../../../adapters/storage/file.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { bundle } from '../../../tools/rig/bundle.ts'
 import type { Save } from '../../../lib/protocol/storage.ts'
@@ -179,6 +179,8 @@ describe('a crash while snapshots are taken and the log is compacted', { timeout
       await child.line(last)
       await child.end()
       await expectKept(path, child.lines())
+      // This process releases the lock in the background.
+      await waitForDirectory(path)
     }
   })
 

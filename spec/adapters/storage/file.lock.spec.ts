@@ -3,7 +3,7 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, symlinkSync } fr
 import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
 import { describe, expect, it, vi } from 'vitest'
-import { file } from '../../../adapters/storage/file.ts'
+import { file, waitForDirectory } from '../../../adapters/storage/file.ts'
 import { bundle } from '../../../tools/rig/bundle.ts'
 import { DirectoryLocked } from '../../../lib/protocol/errors.ts'
 import { Child, SHOW_ERRORS } from '../../../tools/rig/child.ts'
@@ -174,6 +174,8 @@ describe('a process', () => {
       const most = Number(child.lines().at(-1))
       const { batches } = await reopen(file(path))
       expect(batches.at(-1)!.index).toBeGreaterThanOrEqual(most)
+      // This process releases the lock in the background.
+      await waitForDirectory(path)
     }
     await saveAll(file(path), [save(1, 1, 'a')])
   })

@@ -48,7 +48,7 @@ export async function start(subject: Subject, environment: Environment): Promise
     ]
     const add = (config: Pick<WorkerConfig, 'id' | 'members'>): Server =>
       launch(subject, { ...found, ...config, joins: true }, environment)
-    return new Cluster(directory, first(ids), members, first(servers), add)
+    return new Cluster(directory, first(IDS), members, first(servers), add)
   } catch (error) {
     await Promise.all(servers.map((server) => server.stop()))
     rmSync(directory, { recursive: true, force: true })

@@ -21,7 +21,7 @@ const aim = ({ target, met }: Result): string =>
   target === null ? '' : `  ${met === true ? 'met' : 'missed'}: ${formatNumber(target)}`
 
 /** Formats a number with three significant digits. */
-export function formatNumber(value: number): string {
+function formatNumber(value: number): string {
   if (Math.abs(value) >= 100 || Number.isInteger(value)) {
     return Math.round(value).toLocaleString('en')
   }

@@ -67,7 +67,7 @@ async function failOver(store: Store, time: number): Promise<number> {
 }
 
 /** Returns the time of the first acknowledged write that begins after this call. */
-export async function nextWrite(
+async function nextWrite(
   { put }: Pick<Store, 'put'>,
   addresses: readonly string[],
   time: number,

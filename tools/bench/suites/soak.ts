@@ -69,7 +69,7 @@ async function takeSamples(
 }
 
 /** Judges the second half only: the JIT compiler and the garbage collector settle in the first. */
-export function memoryResults(samples: readonly (readonly number[])[]): Result[] {
+function memoryResults(samples: readonly (readonly number[])[]): Result[] {
   const late = samples.slice(samples.length >> 1)
   return NAMES.flatMap((name, i) => {
     const values = late.map((sample) => sample[i]!)
@@ -90,7 +90,7 @@ export function memoryResults(samples: readonly (readonly number[])[]): Result[]
 }
 
 /** Counts the kinds of timers and handles whose number has changed. */
-export function handleResults(before: readonly Handles[], after: readonly Handles[]): Result[] {
+function handleResults(before: readonly Handles[], after: readonly Handles[]): Result[] {
   return NAMES.map((name, i) => {
     const kinds = new Set([...Object.keys(before[i]!), ...Object.keys(after[i]!)])
     const changed = [...kinds].filter(
