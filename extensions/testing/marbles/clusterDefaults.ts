@@ -1,4 +1,4 @@
-import { VirtualTimeScheduler, type SchedulerLike } from 'rxjs'
+import { asyncScheduler, VirtualTimeScheduler, type SchedulerLike } from 'rxjs'
 import { latency } from '../../../adapters/transport/memory.ts'
 import { ConfigError } from '../../../lib/protocol/errors.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
@@ -17,8 +17,10 @@ export function clusterDefaults<S, C, R, Q, A>(
     throw new ConfigError('size', size, `a whole number from 1 to ${LETTERS.length}`)
   }
   const ids = [...LETTERS.slice(0, size)]
-  const scheduler = options.scheduler ?? testSchedulerClock()
-  const isVirtual = scheduler instanceof VirtualTimeScheduler || scheduler === testSchedulerClock()
+  const clock = testSchedulerClock()
+  const scheduler = options.scheduler ?? clock
+  const isOfRun = clock !== undefined && (scheduler === clock || scheduler === asyncScheduler)
+  const isVirtual = scheduler instanceof VirtualTimeScheduler || isOfRun
   const drawn = scheduler !== undefined && isVirtual ? timing(ids, scheduler, options.seed) : {}
   return { machine: echo as unknown as Machine<S, C, R, Q, A>, ...drawn, ...options, ids }
 }

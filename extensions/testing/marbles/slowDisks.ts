@@ -7,6 +7,7 @@ import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import { syntaxError, type MarbleFrame } from './marbleParser.ts'
 import { play } from './network.ts'
+import { testSchedulerClock } from './testSchedulerClock.ts'
 
 /**
  * Draws slow disks in memory, for the `storage` of a cluster.
@@ -23,7 +24,7 @@ import { play } from './network.ts'
 export function slowDisks(
   picture: string,
   ms: Millis,
-  scheduler: SchedulerLike = asyncScheduler,
+  scheduler: SchedulerLike = testSchedulerClock() ?? asyncScheduler,
 ): (id: NodeId) => Storage {
   if (!(ms >= 0)) throw new ConfigError('ms', ms, 'milliseconds, 0 or more')
   const slow$ = play('slowDisks', picture, (frame) => parseServers(picture, frame), scheduler)
