@@ -1,7 +1,7 @@
 /**
  * A replicated counter. Three servers in one process, with real files and sockets.
  *
- *   npm run build && npx tsx examples/counter.ts
+ *   npx tsx examples/counter.ts
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

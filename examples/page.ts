@@ -2,7 +2,7 @@
  * A counter that all visitors of a web page share. The page is a client of the cluster, which has
  * one server here.
  *
- *   npm run build && npx tsx examples/page.ts
+ *   npx tsx examples/page.ts
  */
 import { build } from 'esbuild'
 import { createServer } from 'node:http'

@@ -2,7 +2,7 @@
  * Tests a network partition in virtual time, without a test runner. The job under test runs on one
  * server at a time.
  *
- *   npm run build && npx tsx examples/partition.ts
+ *   npx tsx examples/partition.ts
  */
 import { deepStrictEqual } from 'node:assert/strict'
 import { interval, map, merge } from 'rxjs'
