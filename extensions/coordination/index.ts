@@ -1,7 +1,5 @@
 // The entry of 'rxraft/coordination'. This folder uses the public package only, as any application.
 
-import type { CoordinationState as State } from './machine/memory.ts'
-
 export { checkCommand, checkQuery } from './checks.ts'
 export type { Job } from './client/attempt.ts'
 export type { AbortOptions, Work } from './client/calls.ts'
@@ -17,7 +15,7 @@ export type { AttemptResult, WorkOptions } from './client/workTypes.ts'
 export { coordinate, type CoordinateOptions, type Coordinator } from './coordinate.ts'
 export { enqueue } from './enqueue.ts'
 export { ClaimLost, JobFailed, JobNotFound, LockBusy, RetryLater } from './errors.ts'
-export { coordination } from './machine/memory.ts'
+export { coordination, type CoordinationState } from './machine/memory.ts'
 export { sqliteCoordination } from './machine/sqlite.ts'
 export { namesIn } from './protocol.ts'
 export type {
@@ -41,7 +39,3 @@ export type {
 } from './protocol.ts'
 export type { CoordinationNode } from './server/node.ts'
 export { serveCoordination, type CoordinationServer } from './server/serve.ts'
-
-// tsup would declare the class itself as a value, which this entry point does not export.
-/** The state of the machine `coordination`. */
-export type CoordinationState = State

@@ -11,9 +11,10 @@ const program = ts.createProgram(Object.keys(LIBRARY).map(declarationOf), {
 const checker = program.getTypeChecker()
 
 const isValue = (symbol: ts.Symbol): boolean =>
+  !symbol.declarations?.some(ts.isTypeOnlyExportDeclaration) &&
   ((symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol).flags &
     ts.SymbolFlags.Value) !==
-  0
+    0
 
 it.each(Object.entries(LIBRARY))(
   'the built types of %s declare exactly its values',

@@ -1,21 +1,14 @@
 // Runs tsup with `tsup.config.ts`, and adds the dashboard. `--no-dts` leaves out the declarations.
-import {
-  appendFileSync,
-  copyFileSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { build } from 'tsup'
-import { writeDeclarations } from './declarations.ts'
+import { DECLARATIONS, writeDeclarations } from './declarations.ts'
 import { withoutDocComments } from './docComments.ts'
 import { BOTH_FORMATS, LIBRARY, PAGES } from './entries.ts'
 import { licences } from './licences.ts'
 import { withNameableTypes } from './nameableTypes.ts'
 import { pageFiles } from './page.ts'
+import { withTypeOnlyExports } from './typeOnlyExports.ts'
 
 const hasTypes = !process.argv.includes('--no-dts')
 
@@ -42,7 +35,9 @@ for (const name of Object.keys(LIBRARY)) {
   if (!hasTypes) continue
   // TypeScript finds the public name of a shared type, such as `Storage`, only in an entry point that it has read.
   const main = name === 'index' ? '' : "import 'rxraft'\n"
-  appendFileSync(`dist/${name}.d.cts`, main)
+  const bundle = readFileSync(`dist/${name}.d.cts`, 'utf8')
+  const source = readFileSync(DECLARATIONS[name]!, 'utf8')
+  writeFileSync(`dist/${name}.d.cts`, withTypeOnlyExports(bundle, source) + main)
   writeFileSync(`dist/${name}.d.ts`, text + main)
 }
 for (const name of BOTH_FORMATS) {
