@@ -89,7 +89,7 @@ export default defineConfig({
     silent: 'passed-only',
     coverage: {
       include: ['{lib,operators,node,adapters,extensions,kv}/**/*.ts'],
-      exclude: ['{extensions/admin,kv}/ui/**', 'kv/deploy/**'],
+      exclude: ['spec/**', '{extensions/admin,kv}/ui/**', 'kv/deploy/**'],
       reporter: ['text-summary', 'html', 'lcovonly'],
       // Vitest empties this folder, and the one above has the results of the tests.
       reportsDirectory: 'coverage/report',

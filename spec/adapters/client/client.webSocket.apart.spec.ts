@@ -2,7 +2,7 @@
 import { useWire } from './harness.ts'
 import './client.quick.spec.ts'
 import './client.bounds.apart.spec.ts'
-import './client.failover.quick.spec.ts'
+import './client.failover.spec.ts'
 import './client.hostile.quick.spec.ts'
 import './client.watch.spec.ts'
 

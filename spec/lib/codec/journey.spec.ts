@@ -1,3 +1,0 @@
-import { testJourney } from './journey.ts'
-
-testJourney('quick')
