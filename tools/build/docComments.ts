@@ -2,7 +2,11 @@ import ts from 'typescript'
 
 /** Editors read doc comments from the declarations, so the scripts need none. esbuild keeps those within classes and objects. */
 export function withoutDocComments(code: string): string {
-  const file = ts.createSourceFile('script.js', code, ts.ScriptTarget.Latest)
+  if (!code.includes('/**')) return code
+  const file = ts.createSourceFile('script.js', code, {
+    languageVersion: ts.ScriptTarget.Latest,
+    jsDocParsingMode: ts.JSDocParsingMode.ParseNone,
+  })
   const parts: string[] = []
   let kept = 0
   const visit = (node: ts.Node): void => {
