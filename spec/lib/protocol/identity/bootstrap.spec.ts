@@ -3,6 +3,7 @@ import { LATEST_LEVEL } from '../../../../lib/protocol/levels.ts'
 import { namingIn } from '../../../../lib/protocol/entries/naming.ts'
 import { append, ask, heartbeat } from '../harness/messages.ts'
 import {
+  command,
   elect,
   firstEntry,
   receive,
@@ -10,6 +11,7 @@ import {
   NONE,
   propose,
   saveAll,
+  sentBy,
   SHOP,
   started,
   START,
@@ -17,7 +19,7 @@ import {
   directoryOf,
 } from './script.ts'
 import { EMPTY } from '../harness/disk.ts'
-import type { Server } from '../harness/server.ts'
+import type { Options, Server } from '../harness/server.ts'
 
 const kindsOf = ({ state }: Server): string[] =>
   state.log.batches.slice(0, state.log.length).map(({ kind }) => kind)
@@ -166,5 +168,36 @@ describe('the option `members` (rule 8)', () => {
     saveAll(member)
     expect(member.state.role.type).toBe('follower')
     expect(member.state.term).toBe(1)
+  })
+})
+
+describe('forwarded batches before the identity is confirmed, as in production', () => {
+  /** Forwards batches with these numbers to a first leader. Returns the numbers that it accepts once it can. */
+  function acceptedOf(sequences: readonly number[], options: Options = {}): number[] {
+    const member = firstLeader()
+    const config = { ...member.state.config, isInRealTime: true, ...options }
+    member.state = { ...member.state, config }
+    const { count, bytes } = command(1, 1)
+    const batch = { term: 1, channel: 7, lowest: 0, isRequest: false, count, bytes }
+    const identity = unconfirmed(member.state.cluster.identity)
+    for (const sequence of sequences)
+      receive(member, 'c', identity, { type: 'forward', sequence, ...batch })
+    expect(kindsOf(member)).toEqual(['noop'])
+    commit(member)
+    const replies = saveAll(member).flatMap((step) => sentBy(step, 'c'))
+    const accepted = replies.flatMap((it) => (it.type === 'forwarded' ? [it.sequence] : []))
+    expect(member.state.log.lastIndex).toBe(1 + new Set(accepted).size)
+    return accepted
+  }
+
+  it.each<[string, number[], Options, number[]]>([
+    ['enter the log in their order, without a second sending', [0, 1, 2], {}, [0, 1, 2]],
+    ['enter the log once if they arrive twice', [0, 0, 1], {}, [0, 0, 1]],
+    ['do not enter the log behind a gap', [0, 2], {}, [0]],
+    ['are kept up to a window of messages', [0, 1, 2], { maxInflightMessages: 2 }, [0, 1]],
+    ['are kept up to a window of bytes', [0, 1, 2], { maxInflightBytes: 20 }, [0]],
+    ['are dropped under the default timing of marble tests', [0], { isInRealTime: false }, []],
+  ])('forwarded batches %s', (_, sequences, options, accepted) => {
+    expect(acceptedOf(sequences, options)).toEqual(accepted)
   })
 })
