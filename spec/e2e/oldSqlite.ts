@@ -5,13 +5,13 @@ import { temporaryPath } from '../adapters/machine/support.ts'
 import { released, type Release } from './released.ts'
 import type * as present from './sqliteLibrary.ts'
 
-/** The bundle looks for its driver beside itself. */
-export async function oldLibrary(release: Release): Promise<typeof present> {
+/** Imports a program with an earlier release. The bundle looks for its driver beside itself. */
+export async function importWithDriver<T>(program: string, release: Release): Promise<T> {
   const path = `${temporaryPath()}.mjs`
-  copyFileSync(
-    await released(fileURLToPath(new URL('sqliteLibrary.ts', import.meta.url)), release),
-    path,
-  )
+  copyFileSync(await released(program, release), path)
   symlinkSync(resolve('node_modules'), join(dirname(path), 'node_modules'), 'junction')
-  return (await import(pathToFileURL(path).href)) as typeof present
+  return (await import(pathToFileURL(path).href)) as T
 }
+
+export const oldLibrary = (release: Release): Promise<typeof present> =>
+  importWithDriver(fileURLToPath(new URL('sqliteLibrary.ts', import.meta.url)), release)
