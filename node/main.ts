@@ -79,7 +79,13 @@ export type {
   WithTypes,
 } from '../lib/types/calls.ts'
 export type { StandardSchema } from '../lib/types/schema.ts'
-export type { NodeFor, NodeOf, TypedCalls, TypedNode } from '../lib/types/typedNode.ts'
+export type {
+  NodeFor,
+  NodeOf,
+  TypedCalls,
+  TypedNode,
+  TypedPromises,
+} from '../lib/types/typedNode.ts'
 export type * from '../lib/types/durableMachine.ts'
 export type { ApplyContext, Clock, Machine, NestedCommit } from '../lib/types/machine.ts'
 export * from '../lib/options/optionCheck.ts'

@@ -117,12 +117,16 @@ export interface TypedNode<S, C extends Call, Q extends Call>
    *
    * @group Operating
    */
-  readonly promises: Omit<NodePromises<never, never>, 'propose'> & {
-    propose<G extends C['input']>(
-      command: Checked<G, C['input']>,
-      options?: ProposeOptions,
-    ): Promise<ProposalResult<ResultFor<C, G>>>
-  }
+  readonly promises: TypedPromises<C>
+}
+
+/** The promises of a node whose machine is defined. */
+export interface TypedPromises<C extends Call> extends Omit<NodePromises<never, never>, 'propose'> {
+  /** Like `apply`, but with the position in the log: see {@link NodePromises.propose}. */
+  propose<G extends C['input']>(
+    command: Checked<G, C['input']>,
+    options?: ProposeOptions,
+  ): Promise<ProposalResult<ResultFor<C, G>>>
 }
 
 type NodeWith<T extends MachineTypes> = TypedNode<T['state'], T['commands'], T['queries']>

@@ -262,7 +262,7 @@ for (const [create, module] of [[sqlite, 'sum.js'], [required, 'sum.cjs']]) {
 }
 
 const TYPES = `
-import { combine, raft, type RaftNode } from 'rxraft'
+import { combine, defineMachine, raft, type RaftNode } from 'rxraft'
 import { coordinate, coordination } from 'rxraft/coordination'
 import { propose } from 'rxraft/operators'
 import { file } from 'rxraft/storage/file'
@@ -282,4 +282,6 @@ export class Service {
   readonly node = raft({ id: 'a', machine })
   readonly mail = coordinate(this.node).queue<string>('mail')
 }
+const app = defineMachine({ initial: 0, commands: { add: (n, { by }: { by: number }) => [n + by, n] } })
+export const { promises } = raft({ id: 'a', machine: combine({ app, ...coordination }, { main: 'app' }) })
 `
