@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { afterAll, describe, expect, it } from 'vitest'
 import { compile } from '../../tools/rig/bundle.ts'
 import { sourcesOf } from '../e2e/released.ts'
-import { blocksOf, documents, isRunnable, type Block } from './blocks.ts'
+import { blocksOf, documents, isRunnable, savedAs, type Block } from './blocks.ts'
 import { completed } from './context.ts'
 
 const blocks = blocksOf('docs/guide/testing.md').filter(({ language }) => language === 'ts')
@@ -48,6 +48,23 @@ for (const { line, code } of tests) {
   writeFileSync(file, code)
   await import(pathToFileURL(file).href)
 }
+
+it.each([
+  ['today', '.'],
+  ['0.4', sourcesOf('0.4')],
+])('the marble test of the tutorial of %s passes', async (_, root) => {
+  const tutorial = blocksOf(join(root, 'docs/guide/getting-started.md'))
+  const [machine, test] = ['machine.ts', 'machine.test.ts'].map(
+    (name) => tutorial.find((block) => savedAs(block) === name)!.code,
+  )
+  const application = mkdtempSync(join(folder, 'tutorial-'))
+  writeFileSync(join(application, 'machine.ts'), machine!)
+  const runner = "import { test } from 'node:test'"
+  expect(test).toContain(runner)
+  const file = join(application, 'test.ts')
+  writeFileSync(file, test!.replace(runner, 'const test = (_, run) => run()'))
+  await import(pathToFileURL(file).href)
+})
 
 it('the example of a partition holds, without a test runner', async () => {
   const run = promisify(execFile)
