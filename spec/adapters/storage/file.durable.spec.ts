@@ -16,7 +16,9 @@ function server() {
   const machine = new SimulatedDatabase().machine((_call, effect) => Promise.resolve().then(effect))
   const start = (cluster: string) => {
     const storage = file(path, { cluster, segmentSize: 16 << 10, unsafeNoFsync: true })
-    const node = raft({ id: 'a', machine, storage, snapshotTailBytes: 0 })
+    // On a busy machine, a start under wine can outlast the default timeouts.
+    const timeouts = { proposeTimeout: 60_000, queryTimeout: 60_000 }
+    const node = raft({ id: 'a', machine, storage, snapshotTailBytes: 0, ...timeouts })
     const running = node.connect()
     const stop = async (): Promise<void> => {
       running.unsubscribe()
