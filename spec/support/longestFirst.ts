@@ -7,7 +7,7 @@ const LONGEST = [
   '/e2e/install',
   '/adapters/storage/file.apart',
   '/docs/readme',
-  '/docs/remedies/remedies.slow',
+  '/docs/remedies/remedies.release',
   '/tools/availability',
   '/e2e/',
 ]
