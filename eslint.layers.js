@@ -39,9 +39,7 @@ const CLIENT_VALUES = [
   ...['./lib/codec/decode.ts', './lib/codec/memory.ts'],
   ...['./lib/protocol/support/sequenceMap.ts', './lib/protocol/requests/sessionWindow.ts'],
   ...['./lib/support/deadlines.ts', './lib/support/monotonic.ts'],
-  ...['answerOf', 'awaitWatch', 'paceRetries', 'production'].map(
-    (name) => `./lib/support/${name}.ts`,
-  ),
+  ...['./lib/support/answerOf.ts', './lib/boundary/boundary.ts', './lib/boundary/operatorRows.ts'],
 ]
 
 /** The folders of `lib/protocol/` that can wait, and the only files of the protocol and the loop that import them. */
@@ -70,6 +68,8 @@ const CLOCK_AND_CHANCE = ['Date', 'Math.random', 'performance', 'setTimeout', 's
 /** Files that provide the default clock and the default random numbers, and other exceptions. */
 export const EXCEPTIONS = {
   'lib/support/monotonic.ts': ['performance', 'setTimeout'],
+  // A test may never move its own clock.
+  'lib/boundary/yieldThen.ts': ['setTimeout'],
   'lib/options/options.ts': ['Math.random', 'Date'],
   // A backup names its time, and a restored cluster takes its indexes from the wall clock.
   'node/backup/createBackup.ts': ['Date'],
@@ -98,8 +98,9 @@ export const EXCEPTIONS = {
   'adapters/machine/sqlite/waits.ts': ['performance', 'setTimeout'],
   // These files copy, compare and encode dates, and read no clock.
   'extensions/testing/laws/assertions.ts': ['Date'],
-  'node/machines/reducer/copyState.ts': ['Date'],
+  'lib/support/copyState.ts': ['Date'],
   'node/machines/asAsked.ts': ['Date'],
+  'lib/boundary/copies.ts': ['Date'],
   'lib/codec/dates.ts': ['Date'],
   'adapters/net/security/renewal.ts': ['Date'],
   'lib/codec/leaves.ts': ['Date'],
@@ -174,6 +175,7 @@ export const layers = [
   imports(['lib/codec/msgpackr.ts'], [...RX, './lib/*', 'msgpackr/index-no-eval'], {
     allowTypes: ['msgpackr*'],
   }),
+  imports(['lib/boundary/selfWaits.ts'], [...RX, './lib/*'], { allowTypes: ['node:async_hooks'] }),
   imports(['lib/table/btree.ts'], ['./lib/*', 'sorted-btree*']),
   adapters(['adapters/'], ADAPTER_VALUES),
   adapters(['adapters/client.ts', 'adapters/client/'], CLIENT_VALUES),

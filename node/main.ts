@@ -88,6 +88,8 @@ export type {
 } from '../lib/types/typedNode.ts'
 export type * from '../lib/types/durableMachine.ts'
 export type { ApplyContext, Clock, Machine, NestedCommit } from '../lib/types/machine.ts'
+export { Boundary, boundaryOf } from '../lib/boundary/boundary.ts'
+export type { Row as BoundaryRow, RowsOf as BoundaryRows } from '../lib/boundary/row.ts'
 export * from '../lib/options/optionCheck.ts'
 export { RAFT_OPTION_NAMES } from '../lib/options/names.ts'
 export { commandsIn } from './machines/commandsIn.ts'

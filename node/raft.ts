@@ -24,7 +24,7 @@ import type { NodeFor } from '../lib/types/typedNode.ts'
 import { Admission } from './calls/admission/admission.ts'
 import { resizeChunks } from './calls/resizeChunks.ts'
 import { subscribedOnce } from './calls/subscribedOnce.ts'
-import { withMethodRules } from './calls/withMethodRules.ts'
+import { createBoundary, withBoundary } from './calls/withBoundary.ts'
 import { Notices } from './notices/notices.ts'
 import { warnings } from './notices/warnings.ts'
 import { Peers } from './calls/peers.ts'
@@ -89,6 +89,7 @@ type Options<S, C, R, Q, A> = RaftOptions<S, C, R, Q, A> | DurableRaftOptions<C,
 function assemble<S, C, R, Q, A>(
   options: Options<S, C, R, Q, A>,
   upgrade: (awaited: Awaited) => Observable<number>,
+  isRefusing: () => boolean,
 ) {
   const given = resolveSettings(options as RaftOptions<S, C, R, Q, A>)
   const { protocol, scheduler } = given
@@ -124,7 +125,8 @@ function assemble<S, C, R, Q, A>(
   const limits = sessionLimits(settings)
   const mayBeOpen = (session: Session) => driver.facts().sessions.mayBeOpen(session, limits)
   const core = new Core<C, R>(settings, pipe(loop, warnBeforeStop(settings)), mayBeOpen, notices)
-  const work = new Work(core, notices, scheduler)
+  const boundary = createBoundary(core, settings, isRefusing)
+  const work = new Work(core, notices, scheduler, boundary)
   return {
     settings,
     driver,
@@ -134,6 +136,7 @@ function assemble<S, C, R, Q, A>(
     notices,
     limits,
     work,
+    boundary,
     tools: createTools(
       core,
       given,
@@ -151,7 +154,11 @@ function assemble<S, C, R, Q, A>(
 /** Lists the streams and methods of a node. */
 function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C, R, Q, A, S> {
   checkNames('raft', options, options.strict)
-  const parts = assemble(options, (awaited) => upgradeAfter(awaited)())
+  const parts = assemble(
+    options,
+    (awaited) => upgradeAfter(awaited)(),
+    () => isRefusing(),
+  )
   const { settings, driver, core, notices, limits, tools, work } = parts
   const { protocol, codec, scheduler, turnScheduler, proposeTimeout, queryTimeout } = settings
   const { proposals, deadlines, state$, notableState$, steps$ } = core
@@ -221,7 +228,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     },
   }
   // The node's own calls go to `node`, so that a stop does not refuse them.
-  const wrapped = withMethodRules(node, { ...parts, isRefusing })
+  const wrapped = withBoundary(node, parts)
   return wrapped
 }
 

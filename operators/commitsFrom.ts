@@ -1,4 +1,5 @@
 import { EMPTY, filter, Observable, switchMap, take, tap } from 'rxjs'
+import { guarded } from '../lib/boundary/operatorRows.ts'
 import { Compacted } from '../lib/protocol/errors.ts'
 import { codeOf } from '../lib/protocol/errors/raftError.ts'
 import type { Index } from '../lib/protocol/types.ts'
@@ -22,7 +23,7 @@ export function commitsFrom<C>(
     Partial<Pick<RaftNode<C, unknown>, 'status$'>>,
   index: Index,
 ): Observable<Commit<C>> {
-  return new Observable((subscriber) => {
+  const commits$ = new Observable<Commit<C>>((subscriber) => {
     let next = index
     const emit = (commit: Commit<C>): void => {
       if (commit.index < next) return
@@ -61,6 +62,7 @@ export function commitsFrom<C>(
       }),
     )
   })
+  return guarded('commitsFrom', node, commits$)
 }
 
 /** The log has neither results nor the errors of `apply`, and new commits look like old ones. */

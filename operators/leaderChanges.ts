@@ -1,4 +1,5 @@
 import { defer, filter, map, take, tap, type Observable } from 'rxjs'
+import { guarded } from '../lib/boundary/operatorRows.ts'
 import { hasVote } from '../lib/protocol/members.ts'
 import { isStalled, leaderOf } from '../lib/protocol/state.ts'
 import type { Step } from '../lib/protocol/turn.ts'
@@ -42,7 +43,9 @@ export interface LeaderChange {
  */
 export const leaderChanges = (
   node: Pick<RaftNode<never, unknown>, 'leader$' | 'tools'>,
-): Observable<LeaderChange> =>
+): Observable<LeaderChange> => guarded('leaderChanges', node, changesOf(node))
+
+const changesOf: typeof leaderChanges = (node) =>
   defer(() => {
     let last: LeaderChange = { leader: undefined, former: undefined, cause: 'start' }
     // A failed node gives its error to the steps, too.

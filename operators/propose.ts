@@ -1,4 +1,5 @@
 import { filter } from 'rxjs'
+import { guarded } from '../lib/boundary/operatorRows.ts'
 import type { NotLeader } from '../lib/protocol/errors.ts'
 import { codeOf } from '../lib/protocol/errors/raftError.ts'
 import { drainOf, type DrainSource } from './drainSource.ts'
@@ -52,7 +53,7 @@ export function propose<C, R>(
   checkNames('propose', options)
   const leader$ = node.leader$.pipe(filter((leader) => leader !== undefined))
   const submitOptions = ordered ? { ordered, forward } : undefined
-  return inOrder<C, R>((subscriber) => {
+  const operator = inOrder<C, R>((subscriber) => {
     const submit = (slot: Slot<C, R>): void => node.submit(slot.value, slot, submitOptions)
     // A later value must not overtake those that wait for a drain.
     const begin = (slot: Slot<C, R>): void =>
@@ -78,4 +79,5 @@ export function propose<C, R>(
     }
     return { begin, recover }
   }, options)
+  return (commands) => guarded('propose', node, operator(commands))
 }

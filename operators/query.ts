@@ -1,3 +1,4 @@
+import { guarded, innerOf } from '../lib/boundary/operatorRows.ts'
 import { codeOf } from '../lib/protocol/errors/raftError.ts'
 import { drainOf, type DrainSource } from './drainSource.ts'
 import type { QueryOptions, RaftNode } from '../lib/types/node.ts'
@@ -24,9 +25,10 @@ export function query<Q, A>(
 ): InputOperator<Q, A> {
   checkNames('query', options)
   const queryOptions = optionsFor('node.query', options)
-  return inOrder<Q, A>((subscriber) => {
+  const ask = innerOf(node, 'query')
+  const operator = inOrder<Q, A>((subscriber) => {
     const begin = (slot: Slot<Q, A>): void => {
-      const subscription = node.query(slot.value, queryOptions).subscribe({
+      const subscription = ask(slot.value, queryOptions).subscribe({
         next: (answer) => slot.applied(answer),
         error: (error: unknown) => slot.failed(error),
       })
@@ -40,4 +42,5 @@ export function query<Q, A>(
     }
     return { begin, recover }
   }, options)
+  return (queries) => guarded('query', node, operator(queries))
 }

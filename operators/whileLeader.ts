@@ -11,6 +11,7 @@ import {
   type ObservableInput,
   type OperatorFunction,
 } from 'rxjs'
+import { guarded } from '../lib/boundary/operatorRows.ts'
 import type { RaftNode, RoleStatus } from '../lib/types/node.ts'
 import type { Term } from '../lib/protocol/types.ts'
 
@@ -52,7 +53,8 @@ export function whileLeader<T>(
 ): Observable<T> | OperatorFunction<RoleStatus, T> {
   const [node, work] = args
   if (typeof node === 'function') return duringTerms(node)
-  return node.role$.pipe(duringTerms((term) => logApplied(node).pipe(switchMap(() => work!(term)))))
+  const once = (term: Term) => logApplied(node).pipe(switchMap(() => work!(term)))
+  return guarded('whileLeader', node, node.role$.pipe(duringTerms(once)))
 }
 
 /** Emits once the present log is applied. A leader's log has every committed entry (§5.4.1). */

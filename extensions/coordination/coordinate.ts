@@ -6,7 +6,8 @@ import { toPromise, type AbortOptions } from './client/calls.ts'
 import { limit, type LimitOptions, type LimitReceipt } from './client/limit.ts'
 import { Link } from './client/link.ts'
 import { createLeadership, createLock, type Leadership, type Lock } from './client/lock.ts'
-import { createNameCheck, createPlainCall } from './client/options.ts'
+import { createNameCheck } from './client/options.ts'
+import { COORDINATOR_ROWS, ownerOf } from './client/rows.ts'
 import type { CoordinationClient } from './client/presence.ts'
 import { Producer } from './client/producer.ts'
 import { createTurns } from './client/quarantine.ts'
@@ -111,12 +112,18 @@ export function coordinate(
   // Only the second rules keep the trace of a job.
   const link = new Link(target, timeout, scheduler, tracer ? RULES.second : RULES.first)
   const session = new Session(link, { ...options, label, grace })
-  const call = createPlainCall(strict)
-  return createCoordinator({ link, session, checkNames, call, tracer, turns$: createTurns() })
+  const coordinator = createCoordinator({
+    link,
+    session,
+    checkNames,
+    tracer,
+    turns$: createTurns(),
+  })
+  return link.boundary.guard(ownerOf('coordinator', checkNames), COORDINATOR_ROWS, coordinator)
 }
 
 function createCoordinator(context: Omit<QueueContext, 'name'>): Coordinator {
-  const { link, checkNames, call } = context
+  const { link, checkNames } = context
   const producer = new Producer(link)
   const updates = new Map<string, Promise<unknown>>()
   const contextOf = (name: string) => {
@@ -126,20 +133,17 @@ function createCoordinator(context: Omit<QueueContext, 'name'>): Coordinator {
   return {
     schedule: (name, expression, options = {}) =>
       createSchedule(contextOf(name), expression, options),
-    unschedule: (name, options) =>
-      call('unschedule', link.send({ type: 'unschedule', name }), options),
+    unschedule: (name, options) => toPromise(link.send({ type: 'unschedule', name }), options),
     lock: (name) => createLock({ ...contextOf(name), kind: 'lock' }),
     leader: (name) => createLeadership({ ...contextOf(name), kind: 'leader' }),
     queue: (name) => createQueue(contextOf(name), producer),
-    limit: (name, options) => limit({ link, name, checkNames, call }, options),
+    limit: (name, options) => limit({ link, name, checkNames }, options),
     async deleteLimit(name, options = {}) {
-      checkNames('deleteLimit', options)
       const { isPrefix = false } = options
       return toPromise(link.sendAll({ type: 'deleteLimit', name, isPrefix }), options)
     },
     shared: (name, initial) => createShared(contextOf(name), updates, initial),
     async overview(options) {
-      checkNames('overview', options)
       return toPromise(link.query({ type: 'overview', name: options?.prefix ?? '' }), options)
     },
   }

@@ -14,7 +14,7 @@ import {
   type Observable,
 } from 'rxjs'
 import { ConfigError, Stopped, Timeout } from 'rxraft'
-import { checkCount, checkNames, MAX_VOTERS } from './checks.ts'
+import { checkCount, MAX_VOTERS } from './checks.ts'
 import { leave, type LeaveContext } from './leave.ts'
 import type { ReplicaNode } from './node.ts'
 import { isReady } from './rules/lifecycle.ts'
@@ -22,20 +22,15 @@ import type { ReplicaState } from './rules/state.ts'
 
 const TIMEOUT_MS = 20_000
 
-interface CallContext extends LeaveContext {
-  readonly isStrict: boolean | undefined
-}
-
 /** Creates the methods that a replica adds to its node. */
 export function createCalls(
-  context: CallContext,
+  context: LeaveContext,
 ): Pick<ReplicaNode<never, never>, 'ready' | 'resize' | 'leave'> {
   let left: Promise<void> | undefined
   let isLeaving = false
   let resized: Promise<unknown> = Promise.resolve()
   return {
     ready: async (options = {}) => {
-      checkNames('node.ready', options, context.isStrict)
       const { signal } = options
       signal?.throwIfAborted()
       const aborted$ = signal
@@ -49,7 +44,6 @@ export function createCalls(
       await (resized = resized.then(next, next))
     },
     leave: async (options = {}) => {
-      checkNames('node.leave', options, context.isStrict)
       const { timeout = TIMEOUT_MS, waitForSuccessor = false, snapshot = false } = options
       checkCount('timeout', timeout, 2 ** 31 - 1)
       // A task of `onStop` may call `leave()` while the first call begins it.
@@ -61,7 +55,7 @@ export function createCalls(
 }
 
 const until = (
-  { state$ }: CallContext,
+  { state$ }: LeaveContext,
   isDone: (state: ReplicaState) => boolean,
   outcome: Stopped['outcome'],
 ): Observable<unknown> =>
@@ -71,7 +65,7 @@ const until = (
     throwIfEmpty(() => new Stopped(outcome)),
   )
 
-function resize(context: CallContext, voters: number): Observable<unknown> {
+function resize(context: LeaveContext, voters: number): Observable<unknown> {
   const { node, send } = context
   const isDone = ({ view: { members, isSettled, leader } }: ReplicaState): boolean =>
     leader !== undefined &&

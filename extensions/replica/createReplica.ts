@@ -26,12 +26,12 @@ import {
 } from 'rxraft'
 import { peerAddress } from './addresses.ts'
 import { createCalls } from './calls.ts'
-import { reportingFailure } from './failure.ts'
 import { leavingOnSignal } from './leave.ts'
 import { loop, type World } from './loop.ts'
 import type { ReplicaNode } from './node.ts'
 import { aloneNotices, crowdNotices, isMisleading, waitingNotices } from './notices.ts'
 import type { ReplicaOptions } from './options.ts'
+import { innerOf, withBoundary } from './boundary.ts'
 import { isReady } from './rules/lifecycle.ts'
 import type { Profile } from './rules/profile.ts'
 import type { ReplicaEvent, ReplicaState } from './rules/state.ts'
@@ -50,7 +50,7 @@ export function createReplica<S, C, R, Q, A>(
   createTransport: CreateTransport,
 ): ReplicaNode<C, R, Q, A, S> {
   const { id } = world.saved
-  const { log = defaultLog(id), strict: isStrict } = options
+  const { log = defaultLog(id) } = options
   const latest$ = new BehaviorSubject<ReplicaState | undefined>(undefined)
   const calls$ = new Subject<ReplicaEvent>()
   const notices$ = new Subject<Notice>()
@@ -66,7 +66,7 @@ export function createReplica<S, C, R, Q, A>(
       waitingNotices(waiting$, node.scheduler),
       crowdNotices(state$),
       aloneNotices(state$),
-      loop(node, world, calls$),
+      loop(inner, world, calls$),
     ),
   ).pipe(
     tap((output) => 'saved' in output && latest$.next(output)),
@@ -94,13 +94,14 @@ export function createReplica<S, C, R, Q, A>(
     transport: Object.assign(withRules, transport),
     log: typeof log === 'function' ? (notice) => isMisleading(notice) || log(notice) : log,
   })
+  const inner = innerOf(node)
   const send = (event: ReplicaEvent): void =>
     void state$.pipe(take(1)).subscribe(() => calls$.next(event))
   const report = (notice: Notice): void => notices$.next(notice)
-  const { state$: running$, ...streams } = streamsOf(node, latest$, waiting$)
+  const { state$: running$, ...streams } = streamsOf(inner, latest$, waiting$)
   const { isAlone } = world.settings
-  const own = createCalls({ node, state$: running$, send, report, isStrict, isAlone })
-  const replica: ReplicaNode<C, R, Q, A, S> = { ...node, ...streams, ...own }
+  const own = createCalls({ node: inner, state$: running$, send, report, isAlone })
+  const replica: ReplicaNode<C, R, Q, A, S> = withBoundary(node, { ...streams, ...own })
   return replica
 }
 
@@ -111,17 +112,12 @@ function streamsOf<S, C, R, Q, A>(
   waiting$: Observable<Waiting | undefined>,
 ) {
   const end$ = node.removed$.pipe(ignoreElements())
-  const observed = reportingFailure(end$)
   const whileRunning = <T>(source: Observable<T>): Observable<T> =>
-    observed(source.pipe(takeUntil(end$.pipe(endWith(true)))))
+    source.pipe(takeUntil(end$.pipe(endWith(true))))
   return {
     state$: whileRunning(latest$.pipe(filter((state) => state !== undefined))),
-    leader$: observed(node.leader$),
-    role$: observed(node.role$),
-    commits$: observed(node.commits$),
-    members$: observed(node.members$),
-    trace$: observed(node.trace$.pipe(filter((it) => it.type !== 'notice' || !isMisleading(it)))),
-    removed$: observed(end$),
+    trace$: node.trace$.pipe(filter((it) => it.type !== 'notice' || !isMisleading(it))),
+    removed$: end$,
     status$: whileRunning(
       combineLatest([node.status$, waiting$], (status, waiting) => ({ waiting, ...status })),
     ),

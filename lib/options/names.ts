@@ -1,4 +1,3 @@
-import { METHOD_OPTIONS } from '../support/methods.ts'
 import { optionCheck } from './optionCheck.ts'
 
 // `npm run docs:reference` writes these two lists, because importing the declarations would load the engine.
@@ -34,7 +33,22 @@ export const OPTION_NAMES = {
   defineMachine: 'initial commands queries version upgrade clock fingerprint snapshot restore',
   defineUpgrade: 'version upgrade commands queries clock fingerprint snapshot restore empty',
 
-  ...METHOD_OPTIONS,
+  'node.apply': 'signal timeout onQueued',
+  'node.read': 'consistency timeout signal',
+  'node.ready': 'signal',
+  'node.propose': 'timeout request',
+  'node.query': 'consistency timeout',
+  'node.readIndex': 'consistency timeout',
+  'node.submit': 'request encoded ordered forward',
+  'node.follow': 'after includeFailed signal query',
+  'node.consume': 'after includeFailed results retryDelay',
+  'node.change': 'voters learners witnesses remove addresses priorities wantedVoters expected',
+  'node.upgrade': 'timeout force',
+  'node.backup': 'consistency timeout signal store',
+  'node.verify': 'timeout',
+  'node.repair': 'from timeout',
+  'node.stop': 'timeout snapshot',
+  'node.resumeConsumer': 'skip',
 
   propose: 'ordered forward concurrency buffer',
   query: 'concurrency buffer consistency timeout',
@@ -51,6 +65,7 @@ export const OPTION_NAMES = {
     ${CONNECTION} ${DIALING}`,
   'client.propose': 'timeout project',
   'client.apply': 'timeout signal',
+  'client.read': 'consistency timeout signal',
   'client.query': 'consistency timeout',
   serveClients: `tls ${SERVING} ${CONNECTION}`,
   serveWebSockets: `WebSocketServer server https path origins checkRequest needsSecret ${SERVING} ${CONNECTION}`,

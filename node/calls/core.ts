@@ -48,6 +48,7 @@ export class Core<C, R> {
   #state: State
   #appliedIndex: Index = 0
   #failure: ErrorOptions | undefined
+  #hasEnded = false
   readonly #drain$ = new Subject<void>()
   readonly #ending$ = new ReplaySubject<void>(1)
   readonly #proposing$ = new Subject<void>()
@@ -164,8 +165,13 @@ export class Core<C, R> {
 
   /** Throws the error of a node that has failed. */
   get state(): State {
-    if (this.#failure !== undefined) throw this.#failure.cause
+    if (this.#hasEnded && this.#failure !== undefined) throw this.#failure.cause
     return this.#state
+  }
+
+  /** Has the cause, from before the first stream or call of a failed node ends. */
+  get failure(): ErrorOptions | undefined {
+    return this.#failure
   }
 
   /** Ahead of `state` while a step answers its reads. */
@@ -302,6 +308,7 @@ export class Core<C, R> {
 
   /** Errors all streams and calls. If none has an observer, RxJS reports the error as unhandled. */
   #fail(cause: unknown): void {
+    this.#failure = { cause }
     // An observer of this notice may stop the node, which must still end with the error.
     this.#isDelivering = true
     this.notices.report(
@@ -345,7 +352,7 @@ export class Core<C, R> {
       failure === undefined ? stream.complete() : stream.error(failure.cause)
     end(this.#steps)
     // Whoever hears that the steps have ended may still read the state.
-    this.#failure ??= failure
+    this.#hasEnded = true
     end(this.#states)
     end(this.#drain$)
   }

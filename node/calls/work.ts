@@ -2,6 +2,7 @@ import {
   concat,
   defer,
   EMPTY,
+  endWith,
   finalize,
   first,
   from,
@@ -19,6 +20,7 @@ import {
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
+import type { Boundary } from '../../lib/boundary/boundary.ts'
 import { ConfigError, messageOf } from '../../lib/protocol/errors.ts'
 import type { Millis } from '../../lib/protocol/types.ts'
 import type { Reporting } from '../notices/notices.ts'
@@ -28,6 +30,7 @@ import { MAX_TIMER_MS } from '../../lib/support/deadlines.ts'
 import type { StopTask } from '../../lib/types/node.ts'
 import { isServer, whenClosed } from './closingServer.ts'
 import type { Core } from './core.ts'
+import { RunningHandler } from './runningHandler.ts'
 
 /** How often a stopping node looks whether its handlers and calls have ended. */
 export const POLL_MS = 5
@@ -37,6 +40,9 @@ const ABORT_MS = 1_000
 
 /** A live view gets this long during a stop, and at most half of the time: a request may wait for its next value. */
 const VIEW_MS = 1_000
+
+/** The handler of a former subscription or term holds up its consumer for this long at most. */
+const ABANDONED_MS = 30_000
 
 /** A task of a stop that has not ended. */
 interface BegunTask {
@@ -49,8 +55,14 @@ interface BegunTask {
 export interface Handlers {
   /** No handler begins any more. */
   readonly isStopping: boolean
-  /** The consumers whose handler runs. */
-  readonly running: Set<string>
+  /** Notes that the handler of a consumer begins. */
+  begin(name: string): RunningHandler
+  /** Runs the code of a handler. */
+  readonly run: Boundary['runHandler']
+  /** The subscription or the term of a handler has ended. */
+  abandon(handler: RunningHandler): void
+  /** Completes when no handler of this consumer runs. */
+  whenIdle(name: string): Observable<never>
   /** The consumers whose position is on its way into the log. */
   readonly storing: Set<string>
   /** Emits when a live view that subscribes now may be all that a stop waits for. */
@@ -66,7 +78,7 @@ export function checkStopTimeout(timeout: Millis): void {
 
 /** What runs on this node, and may finish before it stops: the handlers of consumers, and the tasks of `onStop`. */
 export class Work implements Handlers {
-  readonly running = new Set<string>()
+  readonly #running = new Map<string, RunningHandler>()
   readonly storing = new Set<string>()
   #phase: 'working' | 'finishing' | 'over' = 'working'
   readonly #registered = new Map<Subscription, () => void>()
@@ -82,6 +94,7 @@ export class Work implements Handlers {
     private readonly core: Pick<Core<never, never>, 'isStarted' | 'isStopped' | 'ending$'>,
     private readonly notices: Reporting['notices'],
     private readonly scheduler: SchedulerLike,
+    private readonly boundary: Pick<Boundary, 'runHandler'>,
   ) {
     core.ending$.subscribe(() => this.#abort())
   }
@@ -92,12 +105,12 @@ export class Work implements Handlers {
 
   /** Whether a stop waits for work. */
   get isAwaited(): boolean {
-    return this.#phase === 'finishing' && this.#begun.size + this.running.size > 0
+    return this.#phase === 'finishing' && this.#begun.size + this.#running.size > 0
   }
 
   /** Whether a new leader would repeat a commit of a consumer. */
   get hasCommitInHand(): boolean {
-    return this.running.size + this.storing.size > 0
+    return this.storing.size > 0 || [...this.#running.values()].some((it) => !it.isAbandoned)
   }
 
   /**
@@ -113,6 +126,31 @@ export class Work implements Handlers {
       ),
     )
   })
+
+  begin(name: string): RunningHandler {
+    const handler = new RunningHandler(name, () => this.#running.delete(name))
+    this.#running.set(name, handler)
+    return handler
+  }
+
+  readonly run: Handlers['run'] = (handler, call) => this.boundary.runHandler(handler, call)
+
+  abandon(handler: RunningHandler): void {
+    handler.abandon()
+    if (!handler.isRunning) return
+    const overdue = (): void => {
+      const message = `a handler of ${handler.title} has not ended ${ABANDONED_MS} ms after its subscription or its term did: the next one no longer waits for it`
+      this.notices.report('consumer-overlaps', message)
+      handler.end()
+    }
+    timer(ABANDONED_MS, this.scheduler)
+      .pipe(takeUntil(merge(handler.ended$.pipe(endWith(true)), this.core.ending$)))
+      .subscribe(overdue)
+  }
+
+  whenIdle(name: string): Observable<never> {
+    return defer(() => this.#running.get(name)?.ended$ ?? EMPTY)
+  }
 
   add(task: StopTask): Subscription {
     assertOption('the task of onStop', task, typeof task === 'function', 'a function')
@@ -182,18 +220,23 @@ export class Work implements Handlers {
     if (this.#isAborted) controller.abort()
     const begun: BegunTask = { controller, kind: 'observable' }
     this.#begun.set(registration, begun)
-    registration.add(
-      defer(() => endOf(task(controller.signal), begun, this.scheduler))
-        .pipe(finalize(() => registration.unsubscribe()))
-        .subscribe({
-          error: (error: unknown) => this.#report('a task of onStop', messageOf(error)),
-        }),
+    const handler = {
+      title: 'a task of onStop',
+      get isRunning() {
+        return !registration.closed
+      },
+      giveUp: () => (controller.abort(), registration.unsubscribe()),
+    }
+    const end$ = defer(() => endOf(task(controller.signal), begun, this.scheduler)).pipe(
+      finalize(() => registration.unsubscribe()),
     )
+    const error = (error: unknown): void => this.#report(handler.title, messageOf(error))
+    registration.add(this.run(handler, () => end$.subscribe({ error })))
   }
 
   #endViews(): void {
     const kinds = new Set([...this.#begun.values()].map(({ kind }) => kind))
-    if (kinds.size === 0 || kinds.has('observable') || this.running.size > 0) return
+    if (kinds.size === 0 || kinds.has('observable') || this.#running.size > 0) return
     this.#stalled$.next({ onlyServers: !kinds.has('promise') })
   }
 
@@ -205,7 +248,7 @@ export class Work implements Handlers {
   }
 
   #onDeadline(): void {
-    for (const name of this.running)
+    for (const name of this.#running.keys())
       this.#report(`the commit of the consumer "${name}"`, 'the time was up')
     this.close()
   }

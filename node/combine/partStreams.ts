@@ -1,6 +1,6 @@
 import { defer, distinctUntilChanged, filter, map, pipe, type Observable } from 'rxjs'
 import { createFeed } from '../streams/feed.ts'
-import { pipeUnwatched } from '../streams/unwatched.ts'
+import { pipeUnwatched } from '../../lib/boundary/unwatched.ts'
 import { ALL_PARTS } from '../../lib/support/hiddenParts.ts'
 import type {
   ConsumeOptions,

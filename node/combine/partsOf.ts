@@ -1,4 +1,8 @@
 import { filter, map } from 'rxjs'
+import { boundaryOf } from '../../lib/boundary/boundary.ts'
+import { PART_ROWS } from '../../lib/boundary/nodeRows.ts'
+import { innerOf } from '../../lib/boundary/operatorRows.ts'
+import { ownerOf as nodeOwner } from '../calls/withBoundary.ts'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import { isDurable } from '../../lib/options/checks.ts'
 import { readOf } from '../../lib/support/answerOf.ts'
@@ -84,6 +88,8 @@ export function partsOf<P extends Parts>(
   if (machine?.parts === undefined)
     throw new ConfigError('machine.parts', undefined, 'set: give partsOf the result of combine()')
   const { parts, main, upgrades } = machine
+  const boundary = boundaryOf(node)
+  const commits$ = innerOf(node, 'commits$')
   const names = Object.keys(parts)
   const ownerOf = (command: unknown) =>
     (Array.isArray(command) ? names.find((name) => name === command[0]) : undefined) ?? main
@@ -98,17 +104,18 @@ export function partsOf<P extends Parts>(
       (isDurable(parts[name]) || parts[name]!.version === undefined ? undefined : [])
     const versionAt = (version: number) =>
       own === undefined ? version : ownVersion({ upgrades: own }, version)
-    return {
+    const part: PlainPart<Part> = {
       ...partStreams(node, { wrap, unwrap, owns, stateOf, versionAt }),
       apply: (command, options) => node.apply(wrap(command), options),
       propose: (command, options) => node.propose(wrap(command), options),
       query: (query, options) => node.query(wrap(query), options),
       read: (query, options) => readOf(node.query.bind(node))(wrap(query), options),
-      commits$: node.commits$.pipe(
+      commits$: commits$.pipe(
         filter(({ command }) => owns(command)),
         map((commit) => ({ ...commit, command: unwrap(commit.command) })),
       ),
     }
+    return boundary?.guard(nodeOwner(boundary), PART_ROWS, part) ?? part
   }
   return Object.fromEntries(names.map((name) => [name, partOf(name)]))
 }

@@ -1,5 +1,5 @@
 import type { SnapshotPieces } from '../machines/reducer/chunks.ts'
-import { copyState } from '../machines/reducer/copyState.ts'
+import { copyState } from '../../lib/support/copyState.ts'
 import { isNamed, lacksPart, markTaken, TAG } from '../machines/reducer/namedPieces.ts'
 import type { NamedPiece } from '../machines/reducer/namedPieces.ts'
 import type { Part, Parts, States } from './types.ts'

@@ -1,6 +1,6 @@
 import { isTable } from '../../lib/protocol/support/tableMark.ts'
 import { isInstance, isPlainObject } from '../../lib/protocol/support/values.ts'
-import { copyState, isOfClass } from './reducer/copyState.ts'
+import { copyState, isOfClass } from '../../lib/support/copyState.ts'
 
 type Fields = Record<string, unknown>
 

@@ -103,6 +103,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
   // Consumers
   'consumer-failed': quoting(WARNING, 'a consumer has failed, and repeats its entry'),
   'consumer-behind': WARNING,
+  'consumer-overlaps': INCIDENT,
   'consumer-paused': FAILURE,
   'backup-lacks-commits': INCIDENT,
 

@@ -18,7 +18,7 @@ import { checkConsume, checkConsumerName } from './checks.ts'
 import { work, type Consumer } from './consumerWork.ts'
 import { register } from './register.ts'
 import { isReadable, whileRunning, type Source } from './source.ts'
-import { orUnwatched } from './unwatched.ts'
+import { orUnwatched } from '../../lib/boundary/unwatched.ts'
 
 /** Creates `node.consume`. */
 export function createConsume<C>(source: Source<C>) {
@@ -44,6 +44,7 @@ export function createConsume<C>(source: Source<C>) {
       // An operator may have forgotten the consumer since its subscription.
       const term$ = concat(
         registered$,
+        source.handlers.whenIdle(name),
         defer(() => work(consumer)),
       )
       const terms$ = source.core.state$.pipe(

@@ -14,13 +14,15 @@ export class ConsumerBehind extends RaftError {
     /** The lowest value of the option `after` with which this server can continue. */
     readonly after: Index,
     lacks: Lack = 'entries',
+    /** `after: 'now'` has no effect once the log has a position, even that of 0. */
+    isNew = position === 0,
   ) {
     super(
       (lacks === 'entries'
         ? `the consumer "${consumer}" needs the entries ${position + 1} to ${after}, which this server has compacted: `
         : `the consumer "${consumer}" needs the results of the entries ${position + 1} to ${after}, which this server has not kept: `) +
         `transfer the leadership to a server that has them, or give them up with the option { after: ${after} }` +
-        (position === 0
+        (isNew
           ? ". A new consumer can begin with { after: 'now' }"
           : ` or with node.promises.resumeConsumer('${consumer}', { skip: ${after} })`),
     )

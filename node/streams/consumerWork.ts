@@ -4,9 +4,10 @@ import { ConfigError } from '../../lib/protocol/errors.ts'
 import { messageOf } from '../../lib/protocol/support/messageOf.ts'
 import type { State } from '../../lib/protocol/state.ts'
 import type { Index } from '../../lib/protocol/types.ts'
-import { copyState } from '../machines/reducer/copyState.ts'
+import { copyState } from '../../lib/support/copyState.ts'
 import type { InContext } from '../../lib/support/asyncContext.ts'
 import type { ConsumeOptions, FollowedCommit } from '../../lib/types/streams.ts'
+import type { RunningHandler } from '../calls/runningHandler.ts'
 import { AttemptLog } from './attempts.ts'
 import { ConsumerBehind, type Lack } from './consumerBehind.ts'
 import { deliverableAfter } from './consumerCalls.ts'
@@ -45,11 +46,12 @@ export function work<C>(consumer: Consumer<C>): Observable<FollowedCommit<C>> {
   const { source, name, inContext } = consumer
   const position = new ConsumerPosition(source, name, startOf(consumer))
   const attempts = new AttemptLog(source, name)
+  let term: TermWork<C> | undefined
   const live = (output: Output<FollowedCommit<C>>): Sequence =>
-    new TermWork(consumer, position, attempts, output).live()
+    (term = new TermWork(consumer, position, attempts, output)).live()
   return merge(position.storing$, sequence(live, inContext)).pipe(
     finalize(() => {
-      source.handlers.running.delete(name)
+      if (term?.handler !== undefined) source.handlers.abandon(term.handler)
       attempts.close()
     }),
   )
@@ -68,6 +70,8 @@ class TermWork<C> {
   /** The commit in hand. */
   #commit: FollowedCommit<C> | undefined
   #lack: ConsumerBehind | undefined
+  /** Set while the handler runs. */
+  handler: RunningHandler | undefined
 
   constructor(
     private readonly consumer: Consumer<C>,
@@ -156,16 +160,22 @@ class TermWork<C> {
   *#handle(commit: FollowedCommit<C>): Sequence<boolean> {
     const { consumer, attempts } = this
     const { name, handle } = consumer
-    const { running } = this.#source.handlers
-    running.add(name)
+    const { handlers } = this.#source
+    const handler = (this.handler = handlers.begin(name))
+    const call = (): unknown => (attempts.inHand = handle(forAttempt(commit)))
     try {
-      yield* settled(() => (attempts.inHand = handle(forAttempt(commit))), this.#skipped$)
+      yield* settled(
+        () => handler.call(call),
+        this.#skipped$,
+        (code) => handlers.run(handler, code),
+      )
       return true
     } catch (cause) {
       logFailure(consumer, commit.index, cause)
       return false
     } finally {
-      running.delete(name)
+      this.handler = undefined
+      handler.end()
     }
   }
 
@@ -189,7 +199,7 @@ class TermWork<C> {
     const { consumer, position } = this
     const { core, settings } = this.#source
     // A new consumer that lacks its first commits stores no position, so that it can begin elsewhere.
-    if (this.#page === undefined) checkDeliverable(consumer, position.index)
+    if (this.#page === undefined) checkDeliverable(consumer, position.index, position.isNew)
     position.moveTo(this.#page?.last ?? position.index)
     yield* this.#pace.until((state) => state.appliedIndex > position.index)
     // A command may have failed on this server alone: to pass it would skip it for the whole cluster.
@@ -233,13 +243,19 @@ function startOf<C>({ source, name, after = 0, subscribedAt }: Consumer<C>): Ind
   )
 }
 
-function checkDeliverable<C>(consumer: Consumer<C>, position: Index): void {
+function checkDeliverable<C>(consumer: Consumer<C>, position: Index, isNew = false): void {
   const after = deliverableAfter(consumer.source, position)
-  if (after > position) throw behind(consumer, position, after, 'entries')
+  if (after > position) throw behind(consumer, position, after, 'entries', isNew)
 }
 
-function behind<C>({ source, name }: Consumer<C>, position: Index, after: Index, lacks: Lack) {
-  const error = new ConsumerBehind(name, position, after, lacks)
+function behind<C>(
+  { source, name }: Consumer<C>,
+  position: Index,
+  after: Index,
+  lacks: Lack,
+  isNew = false,
+) {
+  const error = new ConsumerBehind(name, position, after, lacks, isNew)
   source.shortfalls.set(name, error)
   source.settings.notices.report('consumer-behind', error.message)
   return error

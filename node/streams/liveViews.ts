@@ -2,7 +2,7 @@ import { defer, distinctUntilChanged, map, Observable, take } from 'rxjs'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import { isDurable } from '../../lib/options/checks.ts'
 import type { View } from '../machines/driver.ts'
-import { copyState } from '../machines/reducer/copyState.ts'
+import { copyState } from '../../lib/support/copyState.ts'
 import type { MachineStreams } from '../../lib/types/streams.ts'
 import { distinctContent, withContent, type EncodedView } from './contents.ts'
 import { queryKey } from './queryKey.ts'
@@ -77,11 +77,7 @@ export function createLiveQuery<C, Q, A>(
         isEqual === undefined
           ? encoded.read(key, results$.pipe(withContent)).pipe(distinctContent)
           : plain.read(key, results$).pipe(distinctUntilChanged(isEqual, ({ state }) => state as A))
-      const reads = isEqual === undefined ? encoded : plain
-      // A subscriber may sort its rows in place.
-      return changes$.pipe(
-        map(({ state }) => (reads.isShared(key) ? copyState(state) : state) as A),
-      )
+      return changes$.pipe(map(({ state }) => state as A))
     })
 }
 

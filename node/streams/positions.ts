@@ -48,6 +48,11 @@ export class ConsumerPosition<C> {
     return Math.max(this.start, this.handled, this.#stored)
   }
 
+  /** Whether the log has no position, and none is on its way there. */
+  get isNew(): boolean {
+    return Math.max(this.handled, this.#stored) < 0
+  }
+
   get #stored(): Index {
     return this.source.driver.facts().consumers.positions.get(this.name) ?? -1
   }

@@ -2,14 +2,9 @@ import { finalize, Observable, share, take } from 'rxjs'
 import type { View } from '../machines/driver.ts'
 import type { Source } from './source.ts'
 
-interface Run<V> {
-  readonly views$: Observable<V>
-  isShared: boolean
-}
-
 /** Runs one reader for all subscribers of a key, and keeps nothing of it after the last. */
 export class SharedReads<V extends View> {
-  readonly #runs = new Map<unknown, Run<V>>()
+  readonly #runs = new Map<unknown, Observable<V>>()
 
   constructor(private readonly source: Pick<Source, 'core' | 'handlers'>) {}
 
@@ -27,25 +22,19 @@ export class SharedReads<V extends View> {
       const complete = (): void => subscriber.complete()
       subscriber.add(this.source.handlers.viewEnd$.subscribe(complete))
       const joined = this.#runs.get(key)
-      if (joined !== undefined) joined.isShared = true
-      const { views$ } = joined ?? this.#start(key, reader$)
+      const views$ = joined ?? this.#start(key, reader$)
       subscriber.add(views$.subscribe({ next, error, complete }))
       // The last view may be out of date, or from a server that differs by now, so a newcomer reads once by itself.
       if (joined !== undefined) subscriber.add(reader$.pipe(take(1)).subscribe({ next, error }))
     })
   }
 
-  /** Whether a view of this key can reach more than one subscriber. */
-  isShared(key: unknown): boolean {
-    return this.#runs.get(key)?.isShared !== false
-  }
-
-  #start(key: unknown, reader$: Observable<V>): Run<V> {
+  #start(key: unknown, reader$: Observable<V>): Observable<V> {
     const forget = (): void => {
-      if (this.#runs.get(key) === run) this.#runs.delete(key)
+      if (this.#runs.get(key) === views$) this.#runs.delete(key)
     }
-    const run: Run<V> = { views$: reader$.pipe(finalize(forget), share()), isShared: false }
-    this.#runs.set(key, run)
-    return run
+    const views$: Observable<V> = reader$.pipe(finalize(forget), share())
+    this.#runs.set(key, views$)
+    return views$
   }
 }

@@ -16,12 +16,17 @@ const exported = sources.flatMap((path) =>
   checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(path)!)!),
 )
 
-const OWNERS: Readonly<Record<string, string>> = { node: 'RaftNode', client: 'TypedClient' }
+const OWNERS: Readonly<Record<string, string>> = {
+  node: 'RaftNode',
+  'node.read': 'AwaitableCalls',
+  client: 'TypedClient',
+}
 
 /** Returns the function or method that a call names. */
 function symbolOf(call: string): ts.Symbol {
   const [name = '', method] = call.split('.')
-  const symbol = exported.find((it) => it.name === (OWNERS[name] ?? name))!
+  const owner = OWNERS[call] ?? OWNERS[name] ?? name
+  const symbol = exported.find((it) => it.name === owner)!
   return method ? checker.getDeclaredTypeOfSymbol(symbol).getProperty(method)! : symbol
 }
 

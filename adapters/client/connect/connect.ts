@@ -19,7 +19,7 @@ import {
 } from './requests.ts'
 import { resolveEndpoints, type ParseEndpoint } from './endpoint.ts'
 import type { Client, Committed } from './typedClient.ts'
-import { withPromises } from './withPromises.ts'
+import { withBoundary } from './withBoundary.ts'
 import { checkNames } from '../../../lib/options/names.ts'
 
 export type { Client, Committed }
@@ -101,7 +101,6 @@ export function createClient<S, C, R, Q, A>(
   const { router, deadlines, scheduler } = createRouter(options, values, createParser)
   const client: Client<C, R, Q, A> = {
     propose: (command, given = {}) => {
-      checkNames('client.propose', given, options.strict)
       const { timeout = defaultTimeout, project = sameValue } = given
       const bytes = tryEncode(codec, command)
       if (bytes instanceof RaftError) return throwError(() => bytes)
@@ -112,7 +111,6 @@ export function createClient<S, C, R, Q, A>(
       )
     },
     query: (question, given = {}) => {
-      checkNames('client.query', given, options.strict)
       const { consistency = 'linearizable', timeout = defaultTimeout } = given
       const bytes = tryEncode(queries, question)
       if (bytes instanceof RaftError) return throwError(() => bytes)
@@ -131,7 +129,7 @@ export function createClient<S, C, R, Q, A>(
       deadlines.stop()
     },
   }
-  return withPromises(client, deadlines, scheduler, options.strict)
+  return withBoundary(client, scheduler, options.strict)
 }
 
 /** The default of `project`. */

@@ -1,6 +1,6 @@
 import type { Subscription } from 'rxjs'
 import { Timeout } from 'rxraft'
-import { JobFailed, RetryLater } from '../errors.ts'
+import { ClaimLost, JobFailed, RetryLater } from '../errors.ts'
 import type { Report, TakenJob } from '../protocol.ts'
 import type { Work } from './calls.ts'
 import type { InContext } from './context.ts'
@@ -91,6 +91,14 @@ export class Attempt<T, R> implements ClaimObserver {
     this.#abort(reason)
   }
 
+  get title(): string {
+    return `job ${this.id} of the queue ${JSON.stringify(this.owner.name)}`
+  }
+
+  abort(): void {
+    this.#abort(new ClaimLost('the job did not end before its node stopped'))
+  }
+
   setProgress(value: unknown): void {
     const progress = encodeValue(value)
     if (this.#isOver) return
@@ -130,7 +138,7 @@ export class Attempt<T, R> implements ClaimObserver {
 
   #startRun(): void {
     let last: R | undefined
-    this.#run = new Run()
+    this.#run = new Run(this.owner.link.boundary, this)
     this.#run.start(() => this.#callHandler(), {
       next: (value) => (last = value),
       error: (error: unknown) => this.#fail(error),

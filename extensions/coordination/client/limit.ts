@@ -3,6 +3,7 @@ import { isRaftError } from 'rxraft'
 import * as check from '../checks.ts'
 import { RULES, type LimitResult, type Rate } from '../protocol.ts'
 import { toPromise, type AbortOptions } from './calls.ts'
+import { ownerOf, RECEIPT_ROWS } from './rows.ts'
 import type { QueueContext } from './workTypes.ts'
 
 export interface LimitOptions extends Rate, AbortOptions {
@@ -22,10 +23,9 @@ export interface LimitReceipt extends LimitResult {
 }
 
 export async function limit(
-  { link, name, checkNames, call }: Pick<QueueContext, 'link' | 'name' | 'checkNames' | 'call'>,
+  { link, name, checkNames }: Pick<QueueContext, 'link' | 'name' | 'checkNames'>,
   options: LimitOptions,
 ): Promise<LimitReceipt> {
-  checkNames('limit', options)
   check.rate(options, 'options')
   const { per, max, cost = 1 } = options
   check.whole(0, max)(cost, 'cost')
@@ -41,7 +41,8 @@ export async function limit(
     return link.send({ type: 'refund', name, per, cost, window }).pipe(tap({ error }))
   }
   const refund: LimitReceipt['refund'] = (options) =>
-    call('refund', isOwed ? link.afterUpgrade(defer(send), RULES.third) : of(false), options)
+    toPromise(isOwed ? link.afterUpgrade(defer(send), RULES.third) : of(false), options)
+  const own = link.boundary.guard(ownerOf('receipt', checkNames), RECEIPT_ROWS, { refund })
   const plain = { allowed, left, retryAfter, resetAfter }
-  return Object.defineProperty(plain, 'refund', { value: refund }) as LimitReceipt
+  return Object.defineProperty(plain, 'refund', { value: own.refund }) as LimitReceipt
 }

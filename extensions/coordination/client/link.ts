@@ -31,7 +31,7 @@ import {
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
-import { ConfigError, isRaftError, Timeout, type StopTask } from 'rxraft'
+import { Boundary, boundaryOf, ConfigError, isRaftError, Timeout, type StopTask } from 'rxraft'
 import { afterPromises, isVirtual, wallClock } from '../ambient.ts'
 import { checkCommand, checkQuery } from '../checks.ts'
 import { Observers } from '../observers.ts'
@@ -62,13 +62,11 @@ import type { Taker } from './takers.ts'
 import { createWindow } from './window.ts'
 
 /** Milliseconds before a refused call is made again. */
-const RETRY_DELAY = 50
+export const RETRY_DELAY = 50
 /** The same while a server is at its limit. */
 const FULL_RETRY_DELAY = 1000
 /** The same while the cluster waits for the version that brings coordination, as during a deploy. */
 const PENDING_DELAY = 250
-/** Enough for any counted retry, and far too few to fill the stack. */
-const UNPACED_FAILURES = 100
 /** Commands of schedules and workers in flight. Thousands at once would delay renewals and heartbeats. */
 const WINDOW = 128
 /** Topics have no history, and count from here. A client opens watches with an index in bursts that a server can bear. */
@@ -90,6 +88,8 @@ interface OpenTopic {
 /** The cluster, whether this process is one of its servers or a client. */
 export class Link {
   readonly scheduler: SchedulerLike
+  /** That of the node or client. A mock of those gets its own. */
+  readonly boundary: Boundary
   /** Emits when the node stops. A closed client shows that by its errors. */
   readonly stopped$: Observable<unknown>
   /** Completes at a time of the wall clock, or when that steps back. */
@@ -117,6 +117,7 @@ export class Link {
     rules: number = RULES.first,
   ) {
     this.scheduler = scheduler ?? ('submit' in target ? target.scheduler : monotonicScheduler)
+    this.boundary = boundaryOf(target) ?? new Boundary({ scheduler: this.scheduler })
     this.alarm = createAlarms(this.scheduler)
     this.clock = new CheckedClock({
       wall: () => this.wallClock(),
@@ -209,7 +210,11 @@ export class Link {
   query<T extends QueryType>(query: Query<T> & { type: T }): Observable<QueryResult<T>> {
     return defer(() => {
       checkQuery(query)
-      return this.target.query([PART, query], { timeout: this.timeout }).pipe(explainOldServer)
+      const { target, timeout } = this
+      return this.boundary
+        .inner(target.query)
+        .call(target, [PART, query], { timeout })
+        .pipe(explainOldServer)
     }) as Observable<QueryResult<T>>
   }
 
@@ -245,19 +250,6 @@ export class Link {
         return isTransient(error) ? timer(RETRY_DELAY, this.scheduler) : throwError(() => error)
       },
     })
-  }
-
-  /** After a stop, a stream can fail at once, each time. Without a pause, `retry()` would then freeze the process. */
-  paceRetries<T>(): MonoTypeOperatorFunction<T> {
-    return (source) => {
-      let failures = 0
-      const attempt$ = source.pipe(tap({ next: () => (failures = 0), error: () => failures++ }))
-      return defer(() =>
-        failures < UNPACED_FAILURES
-          ? attempt$
-          : timer(RETRY_DELAY, this.scheduler).pipe(concatMap(() => attempt$)),
-      )
-    }
   }
 
   /** For the streams of users: completes when the node stops or the client is closed, and emits in their context. */
@@ -351,10 +343,13 @@ export class Link {
   #propose(command: Command, ms: number): Observable<unknown> {
     const { target, scheduler } = this
     if (!('submit' in target)) {
-      return target.propose([PART, command], { timeout: ms }).pipe(
-        map(({ result }) => result),
-        explainOldServer,
-      )
+      return this.boundary
+        .inner(target.propose)
+        .call(target, [PART, command], { timeout: ms })
+        .pipe(
+          map(({ result }) => result),
+          explainOldServer,
+        )
     }
     const fail = () => throwError(() => new Timeout(ms, 'unknown'))
     return submitTo(target, command).pipe(

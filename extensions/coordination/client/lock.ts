@@ -1,6 +1,8 @@
 import {
   distinctUntilChanged,
   filter,
+  isObservable,
+  lastValueFrom,
   map,
   NEVER,
   Observable,
@@ -14,7 +16,6 @@ import type { LockInfo, LockKind } from '../protocol.ts'
 import { failOnAbort, untilAborted, type AbortOptions, type Work } from './calls.ts'
 import { captureContext, inSubscriberContext } from './context.ts'
 import type { Link } from './link.ts'
-import type { CheckNames } from './options.ts'
 import { Run } from './run.ts'
 import type { ClaimObserver, Session } from './session.ts'
 
@@ -51,6 +52,16 @@ export interface Lock {
   hold<T>(work: (held: Held) => Work<T>, options?: HoldOptions): Observable<T>
   /** The present holder or `undefined`, then later ones. It may skip a holder. */
   readonly holder$: Observable<Holder | undefined>
+  /** `hold` as a promise: `await lock.promises.hold(work)`. */
+  readonly promises: LockPromises
+}
+
+/** The cold call of a lock as a promise. It begins at once, and rejects with the errors of its Observable. */
+export interface LockPromises {
+  /** Resolves with the last value of the Observable, or `undefined` without one. */
+  hold<T>(work: (held: Held) => Observable<T>, options?: HoldOptions): Promise<T | undefined>
+  /** Waits for the lock, runs `work`, and resolves with its result once the cluster confirms that the lock was held to the end. */
+  hold<T>(work: (held: Held) => T, options?: HoldOptions): Promise<Awaited<T>>
 }
 
 export interface Leadership extends Pick<Lock, 'holder$'> {
@@ -73,28 +84,31 @@ interface LockContext {
   readonly link: Link
   readonly session: Session
   readonly kind: LockKind
-  readonly checkNames: CheckNames
   readonly name: string
 }
 
-export const createLock = (context: LockContext): Lock => ({
-  hold<T>(work: (held: Held) => Work<T>, options: HoldOptions = {}) {
+export function createLock(context: LockContext): Lock {
+  function holdCold<T>(work: (held: Held) => Work<T>, options: HoldOptions = {}): Observable<T> {
     const { wait = Infinity, signal } = options
-    context.checkNames('hold', options)
     check.callable(work, 'work')
     if (wait !== Infinity) check.timerDuration(0)(wait, 'wait')
-    return hold(context, work, wait).pipe(
-      failOnAbort(signal),
-      context.link.paceRetries(),
-      inSubscriberContext,
-    )
-  },
-  holder$: holders(context),
-})
+    return hold(context, work, wait).pipe(failOnAbort(signal), inSubscriberContext)
+  }
+  const promises: LockPromises = {
+    async hold<T>(work: (held: Held) => Observable<T> | T, options?: HoldOptions) {
+      check.callable(work, 'work')
+      const whole = (held: Held): Work<T> => {
+        const result = work(held)
+        return isObservable(result) ? result : Promise.resolve(result)
+      }
+      return lastValueFrom(holdCold(whole, options), { defaultValue: undefined })
+    },
+  }
+  return { hold: holdCold, holder$: holders(context), promises }
+}
 
 export const createLeadership = (context: LockContext): Leadership => ({
   run(service, options = {}) {
-    context.checkNames('the run of a leader', options)
     check.callable(service, 'service')
     return hold(context, service, Infinity).pipe(
       context.link.untilStopped(),
@@ -174,7 +188,9 @@ class LockClaim<T> implements ClaimObserver {
     if (this.#fence === undefined) return stopTask.unsubscribe()
     this.#stopTask = stopTask
     const { signal } = (this.#controller = new AbortController())
-    this.#run = new Run()
+    const { link, kind, name } = this.context
+    const title = `the ${kind === 'lock' ? 'holder of the lock' : 'service of the leader'} ${JSON.stringify(name)}`
+    this.#run = new Run(link.boundary, { title, abort: this.#onStop })
     this.#run.start(() => this.work({ fence, signal }), {
       next: (value) => this.subscriber.next(value),
       error: this.#fail,

@@ -1,8 +1,6 @@
 // Finds options that would be ignored without a word.
 
-import type { Observable } from 'rxjs'
 import { optionCheck } from 'rxraft'
-import { toPromise, type AbortOptions } from './calls.ts'
 
 export const JOB_OPTIONS = [
   'key',
@@ -83,13 +81,6 @@ const checkBulk = optionCheck(
   OUR_NAMES,
 )
 
-export type CheckNames = (call: keyof typeof OPTIONS_OF, options: object | undefined) => void
-
-export const createNameCheck =
-  (isStrict: boolean): CheckNames =>
-  (call, options) =>
-    call === 'addAll' ? checkBulk(call, options, isStrict) : checkNames(call, options, isStrict)
-
 /** The calls whose only option is `signal`. */
 const PLAIN_CALLS = [
   'result',
@@ -113,16 +104,13 @@ const checkPlain = optionCheck(Object.fromEntries(PLAIN_CALLS.map((call) => [cal
   abortSignal: 'signal',
 })
 
-/** Checks the options of such a call, and resolves with the first value of its source. */
-export type PlainCall = <T>(
-  call: (typeof PLAIN_CALLS)[number],
-  source: Observable<T>,
-  options: AbortOptions | undefined,
-) => Promise<T>
+/** Checks the options of a call, by the name that its warnings have. */
+export type CheckNames = (call: string, options: object | undefined) => void
 
-export const createPlainCall =
-  (isStrict: boolean): PlainCall =>
-  async (call, source, options) => {
-    checkPlain(call, options, isStrict)
-    return toPromise(source, options)
+export const createNameCheck =
+  (isStrict: boolean): CheckNames =>
+  (call, options) => {
+    if (call === 'addAll') checkBulk(call, options, isStrict)
+    else if (call in OPTIONS_OF) checkNames(call as keyof typeof OPTIONS_OF, options, isStrict)
+    else checkPlain(call, options, isStrict)
   }

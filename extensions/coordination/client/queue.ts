@@ -140,7 +140,6 @@ function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
     return options?.signal === undefined ? added : toPromise(from(added), options)
   }
   const addOnce: Adding<T>['addOnce'] = async (value, options) => {
-    checkNames('addOnce', options)
     check.name(options?.once, 'once')
     const job = newJob(link, value, options)
     if (!link.isUpgraded) await toPromise(link.afterUpgrade(of(true)), options)
@@ -149,7 +148,6 @@ function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
   }
   return {
     async add(value, options) {
-      checkNames('add', options)
       if (options?.onDuplicate === undefined || options.once === undefined)
         return Math.abs((await add([newJob(link, value, options)], options))[0]!)
       const { onDuplicate, once, ...rest } = options
@@ -161,14 +159,12 @@ function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
     addOnce,
     async addAll(jobs, options) {
       check.array(jobs, 'jobs')
-      checkNames('addAll', options)
       for (const job of jobs) checkNames('a job of addAll', job)
       const added = jobs.map((job) => newJob(link, job.value, job))
       return (await add(added, options)).map(Math.abs)
     },
     repeat(schedule, expression, value, options = {}) {
       check.name(schedule, 'name')
-      checkNames('repeat', options)
       const job = newJob(link, value, { ...options, runAt: undefined })
       const timetable = new Timetable(expression, options)
       const jobs = { queue: name, jobOf: () => job }
@@ -180,17 +176,13 @@ function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
 }
 
 export function createQueue<T, R>(context: QueueContext, producer: Producer): Queue<T, R> {
-  const { link, name, checkNames, call } = context
+  const { link, name } = context
   return {
     ...createAdding(context, producer),
-    work(handle, options) {
-      checkNames('work', options)
-      return work(context, handle, options)
-    },
+    work: (handle, options) => work(context, handle, options),
     events$: defer(() => eventsOf(context)),
     async result(id, options) {
-      const job = await call(
-        'result',
+      const job = await toPromise(
         watchJob<T, R>(context, id).pipe(link.untilStopped(), filter(isFinished)),
         options,
       )
@@ -203,11 +195,10 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
       const found$ = isByOnce(id)
         ? link.query({ type: 'jobByOnce', name, once: id.once })
         : link.query({ type: 'job', name, id })
-      const { job } = await call('get', found$, options)
+      const { job } = await toPromise(found$, options)
       return job && decodeJob(job)
     },
     async jobs(state, options = {}) {
-      checkNames('jobs', options)
       const { limit = 100, offset = 0, after } = options
       // A server of version 0.2 would ignore the offset, but refuses the other type.
       const type = offset === 0 ? 'jobs' : 'laterJobs'
@@ -220,18 +211,17 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
       )
       return jobs.map(decodeJob<T, R>)
     },
-    counts: (options) => call('counts', link.query({ type: 'counts', name }), options),
+    counts: (options) => toPromise(link.query({ type: 'counts', name }), options),
     retry: (id, options) =>
-      call('retry', link.send({ type: 'retry', name, id, at: link.wallClock() }), options),
-    remove: (id, options) => call('remove', removeJob(context, id), options),
+      toPromise(link.send({ type: 'retry', name, id, at: link.wallClock() }), options),
+    remove: (id, options) => toPromise(removeJob(context, id), options),
     retryAll: (options) =>
-      call('retryAll', link.sendAll({ type: 'retryAll', name, at: link.wallClock() }), options),
+      toPromise(link.sendAll({ type: 'retryAll', name, at: link.wallClock() }), options),
     removeAll: (state, options) =>
-      call('removeAll', link.sendAll({ type: 'removeAll', name, state }), options),
-    delete: (options) => call('delete', link.sendAll({ type: 'deleteQueue', name }), options),
-    pause: (options) => call('pause', link.send({ type: 'pause', name, isPaused: true }), options),
-    resume: (options) =>
-      call('resume', link.send({ type: 'pause', name, isPaused: false }), options),
+      toPromise(link.sendAll({ type: 'removeAll', name, state }), options),
+    delete: (options) => toPromise(link.sendAll({ type: 'deleteQueue', name }), options),
+    pause: (options) => toPromise(link.send({ type: 'pause', name, isPaused: true }), options),
+    resume: (options) => toPromise(link.send({ type: 'pause', name, isPaused: false }), options),
   }
 }
 

@@ -82,14 +82,12 @@ export function createSchedule(
   expression: string,
   options: ScheduleOptions,
 ): Schedule {
-  const { link, name, checkNames } = context
-  checkNames('schedule', options)
+  const { link, name } = context
   const timetable = new Timetable(expression, options)
   function run<R>(
     handle: (firing: Firing & Job<Date>) => Work<R>,
     runOptions: RunOptions = {},
   ): Observable<AttemptResult<Date, R>> {
-    checkNames('run', runOptions)
     const { attempts, backoff, jitter, maxLosses, overlap = 'wait', ...workOptions } = runOptions
     check.oneOf('wait', 'skip', 'allow')(overlap, 'overlap')
     const [key, concurrency] = overlap === 'allow' ? [undefined, MAX_OVERLAP] : [name, 1]

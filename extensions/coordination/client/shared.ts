@@ -1,4 +1,4 @@
-import { concatMap, distinctUntilChanged, map, of, type Observable } from 'rxjs'
+import { concatMap, distinctUntilChanged, from, map, of, type Observable } from 'rxjs'
 import { Timeout } from 'rxraft'
 import * as check from '../checks.ts'
 import type { Versioned } from '../protocol.ts'
@@ -27,7 +27,7 @@ export interface Shared<T> {
 
 /** `updates` has the latest update of each name: those of one process take turns, so they do not conflict. */
 export function createShared<T>(
-  { link, name, call }: Pick<QueueContext, 'link' | 'name' | 'call'>,
+  { link, name }: Pick<QueueContext, 'link' | 'name'>,
   updates: Map<string, Promise<unknown>>,
   initial: T,
 ): Shared<T> {
@@ -42,7 +42,7 @@ export function createShared<T>(
   const compareAndSet: Shared<T>['update'] = async (change, options) => {
     check.callable(change, 'change')
     const deadline = link.scheduler.now() + link.timeout
-    let present = await call('update', present$, options)
+    let present = await toPromise(present$, options)
     do {
       const next = await change(decode(present))
       const version = present.value === undefined ? 0 : present.version
@@ -66,19 +66,20 @@ export function createShared<T>(
       map(decode),
       link.asView(),
     ),
-    get: (options) => call('get', present$.pipe(map(decode)), options),
+    get: (options) => toPromise(present$.pipe(map(decode)), options),
     async set(value, options) {
-      await call('set', link.send({ type: 'set', name, value: encodeValue(value) }), options)
+      await toPromise(link.send({ type: 'set', name, value: encodeValue(value) }), options)
     },
     delete: (options) =>
-      call('delete', link.afterUpgrade(link.send({ type: 'deleteShared', name })), options),
+      toPromise(link.afterUpgrade(link.send({ type: 'deleteShared', name })), options),
     update(change, options) {
       const start = () => compareAndSet(change, options)
       const update = updates.get(name)?.then(start, start) ?? start()
       updates.set(name, update)
-      return update.finally(() => {
-        if (updates.get(name) === update) updates.delete(name)
-      })
+      const forget = (): void => void (updates.get(name) === update && updates.delete(name))
+      void update.then(forget, forget)
+      // The signal also ends the waiting for an earlier update, or for `change`.
+      return toPromise(from(update), options)
     },
   }
 }

@@ -2,7 +2,7 @@ import type { ObservableInput } from 'rxjs'
 import type { Rate, ReportedState } from '../protocol.ts'
 import type { AbortOptions } from './calls.ts'
 import type { Link } from './link.ts'
-import type { CheckNames, PlainCall } from './options.ts'
+import type { CheckNames } from './options.ts'
 import type { Turns } from './quarantine.ts'
 import type { Session } from './session.ts'
 import type { JobTracer } from './tracer.ts'
@@ -55,6 +55,5 @@ export interface QueueContext {
   readonly name: string
   readonly turns$: Turns
   readonly checkNames: CheckNames
-  readonly call: PlainCall
   readonly tracer: JobTracer | undefined
 }

@@ -16,7 +16,7 @@ import {
   tap,
   type Observable,
 } from 'rxjs'
-import { ConfigError } from 'rxraft'
+import { boundaryOf, ConfigError } from 'rxraft'
 import type { LogEvent, WatchSource } from 'rxraft/client/server'
 import * as check from '../checks.ts'
 import { Observers } from '../observers.ts'
@@ -87,7 +87,7 @@ class Server {
     ignoreError(risks(node, notices$).pipe(takeUntil(this.stopped$))).subscribe((risk) =>
       this.#risk$.next(risk),
     )
-    ignoreError(node.commits$).subscribe((commit) => {
+    ignoreError(boundaryOf(node)?.inner(node.commits$) ?? node.commits$).subscribe((commit) => {
       if (!commit.ok) return
       for (const { command, result } of commit.nested ?? [commit]) {
         // An earlier release lets these commands reach the main part before `since`.

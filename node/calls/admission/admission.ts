@@ -7,7 +7,7 @@ import { leaderOf, type State } from '../../../lib/protocol/state.ts'
 import type { Millis } from '../../../lib/protocol/types.ts'
 import type { Codec } from '../../../lib/codec.ts'
 import { checkMemory } from '../../../lib/codec/memory.ts'
-import { copyState } from '../../machines/reducer/copyState.ts'
+import { copyState } from '../../../lib/support/copyState.ts'
 import { findLack } from '../../../lib/support/commandList.ts'
 import { findRule, isPending, latePart, PASSAGE } from '../../../lib/support/commandRules.ts'
 import type {

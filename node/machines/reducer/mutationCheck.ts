@@ -15,7 +15,7 @@ type Checked<Q, A> = Pick<Application<Q, A>, 'apply' | 'query'>
 
 /**
  * Wraps `apply` and `query` in development. Warns once if the state changes between two batches: results share objects
- * with it, so a caller that changes one changes this server alone.
+ * with it, so a caller that changes one changes this server alone. Takes samples of small states, unless it is `strict`.
  */
 export function checkMutations<Q, A>(
   application: Checked<Q, A> & Pick<Application<Q, A>, 'view'>,
@@ -26,7 +26,9 @@ export function checkMutations<Q, A>(
   let [batches, queries] = [0, 0]
   let hasWarned = false
   const isDue = (count: number): boolean =>
-    !hasWarned && notices.isObserved && (count <= FIRST_RUNS || count % 100 === 0)
+    !hasWarned &&
+    notices.isObserved &&
+    (strict === true || count <= FIRST_RUNS || count % 100 === 0)
   return {
     apply(batch) {
       if (watches.some((hasChanged) => hasChanged?.())) {
@@ -37,7 +39,7 @@ export function checkMutations<Q, A>(
         notices.report('state-changed', message)
       }
       const applied = application.apply(batch)
-      watches = isDue(++batches) ? [watch(application.view.state, applied)] : []
+      watches = isDue(++batches) ? [watch(application.view.state, applied, strict)] : []
       return applied
     },
     query(query) {
@@ -52,12 +54,12 @@ export function checkMutations<Q, A>(
 /** Tells whether a value has changed. */
 type Watch = () => boolean
 
-const watch = (state: unknown, { results }: AppliedBatch): Watch | undefined =>
-  watchValue(state) ?? watchResult(state, results.slice(-WATCHED_RESULTS))
+const watch = (state: unknown, { results }: AppliedBatch, isStrict = false): Watch | undefined =>
+  watchValue(state, isStrict) ?? watchResult(state, results.slice(-WATCHED_RESULTS))
 
 /** Returns `undefined` for a value that is too large, or that cannot be encoded. */
-function watchValue(value: unknown): Watch | undefined {
-  const before = encodeForComparison(value, isSmall)
+function watchValue(value: unknown, hasAnySize = false): Watch | undefined {
+  const before = encodeForComparison(value, hasAnySize ? undefined : isSmall)
   return before && (() => !isSame(before, encodeForComparison(value)))
 }
 

@@ -1,6 +1,6 @@
 import { structuredCodec } from '../../../lib/codec.ts'
 import type { ApplyContext } from '../../../lib/types/machine.ts'
-import { copyState, isOfClass } from './copyState.ts'
+import { copyState, isOfClass } from '../../../lib/support/copyState.ts'
 import { findObject } from './findObject.ts'
 
 /** A reducer, or what `combine` makes of several. */

@@ -5,7 +5,7 @@ import type {
   DurableRow,
   DurableWrite,
 } from '../../../../lib/types/durableMachine.ts'
-import { copyState } from '../../../../node/machines/reducer/copyState.ts'
+import { copyState } from '../../../../lib/support/copyState.ts'
 import { assertEqual } from '../assertions.ts'
 import { stampFor, type Replica } from './replica.ts'
 

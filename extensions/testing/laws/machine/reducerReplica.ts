@@ -1,6 +1,6 @@
 import type { DurableEntry, DurableResult } from '../../../../lib/types/durableMachine.ts'
 import { withStamp } from '../../../../node/machines/reducer/clock.ts'
-import { copyState } from '../../../../node/machines/reducer/copyState.ts'
+import { copyState } from '../../../../lib/support/copyState.ts'
 import { reducerOf } from '../../../../node/machines/reducer/reducer.ts'
 import { machineAt } from '../../../../node/machines/reducer/shapes.ts'
 import { fingerprintOf } from '../../../../lib/table/fingerprint.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { copyState } from '../../../../node/machines/reducer/copyState.ts'
+import { copyState } from '../../../../lib/support/copyState.ts'
 
 describe('a copy of the initial state', () => {
   it('a copied state shares nothing that can be changed in place', () => {

@@ -1,10 +1,5 @@
-import { isTable } from '../../../lib/protocol/support/tableMark.ts'
-import {
-  isExactly,
-  isInstance,
-  isPlainObject,
-  prototypeOf,
-} from '../../../lib/protocol/support/values.ts'
+import { isTable } from '../protocol/support/tableMark.ts'
+import { isExactly, isInstance, isPlainObject, prototypeOf } from '../protocol/support/values.ts'
 
 /**
  * Copies the initial state of a machine, because `apply` may change it in place. Copies plain objects, arrays, maps,

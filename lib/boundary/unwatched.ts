@@ -30,3 +30,7 @@ export function pipeUnwatched<T, U>(
   )
   return orUnwatched(source$.pipe(operator), unwatched$.pipe(operator))
 }
+
+/** Whether the source wants to learn if its subscriber takes errors. */
+export const isUnwatched = (source$: Observable<unknown>): boolean =>
+  Object.hasOwn(source$, 'subscribe')

@@ -1,0 +1,54 @@
+import type { SchedulerLike } from 'rxjs'
+import { Boundary, type Owner } from '../../../lib/boundary/boundary.ts'
+import type { RowsOf } from '../../../lib/boundary/row.ts'
+import { checkNames, type OPTION_NAMES } from '../../../lib/options/names.ts'
+import { answerOf, readOf } from '../../../lib/support/answerOf.ts'
+import type { AwaitableClient, Client } from './typedClient.ts'
+
+type WholeClient<C, R, Q, A> = Client<C, R, Q, A> & AwaitableClient<C, R, Q, A>
+
+/** One row for each member of a client. */
+const CLIENT_ROWS: RowsOf<WholeClient<never, never, never, never>> = {
+  apply: { kind: 'promise', takes: 1, hasOptions: true },
+  read: { kind: 'promise', takes: 1, hasOptions: true },
+  propose: { kind: 'call', takes: 1, hasOptions: true, instead: 'await client.apply() instead' },
+  query: { kind: 'call', takes: 1, hasOptions: true, instead: 'await client.read() instead' },
+  commits: { kind: 'stream', takes: 1 },
+  watch: { kind: 'stream', takes: 2 },
+  announce: { kind: 'plain', takes: 1 },
+  close: { kind: 'plain' },
+}
+
+/** Milliseconds between the attempts of a call that keeps failing, as on a closed client. */
+const RETRY_PAUSE = 50
+
+/** The one wrapper of a client: adds `apply` and `read`, and makes each member follow its row. */
+export function withBoundary<C, R, Q, A>(
+  client: Client<C, R, Q, A>,
+  scheduler: SchedulerLike,
+  strict: boolean | undefined,
+): WholeClient<C, R, Q, A> {
+  const boundary = new Boundary({ scheduler, strict })
+  const owner: Owner = {
+    name: 'client',
+    checkNames: (method, options) =>
+      checkNames(method as keyof typeof OPTION_NAMES, options, strict),
+    pause: RETRY_PAUSE,
+  }
+  const members: WholeClient<C, R, Q, A> = {
+    ...client,
+    apply: (command, options) =>
+      answerOf(
+        () => client.propose(command, { timeout: options?.timeout, project: resultOf }),
+        options?.signal,
+      ),
+    read: readOf(client.query.bind(client)),
+    close: () => {
+      boundary.close()
+      client.close()
+    },
+  }
+  return boundary.mark(boundary.guard(owner, CLIENT_ROWS, members))
+}
+
+const resultOf = <R>({ result }: { readonly result: R }): R => result

@@ -1,0 +1,77 @@
+// One row for each member of a coordinator, and of what it returns.
+
+import type { BoundaryRow, BoundaryRows } from 'rxraft'
+import type { Coordinator } from '../coordinate.ts'
+import type { LimitReceipt } from './limit.ts'
+import { RETRY_DELAY } from './link.ts'
+import type { Leadership, Lock, LockPromises } from './lock.ts'
+import type { CheckNames } from './options.ts'
+import type { Queue } from './queue.ts'
+import type { Shared } from './shared.ts'
+
+/** A method with so many parameters before its options. */
+const promise = (takes: number): BoundaryRow => ({ kind: 'promise', takes, hasOptions: true })
+const stream = (takes: number): BoundaryRow => ({ kind: 'stream', takes, hasOptions: true })
+
+const VIEW: BoundaryRow = { kind: 'stream', instead: 'await firstValueFrom() of it' }
+
+const LOCK: BoundaryRows<Lock> = {
+  hold: { kind: 'call', takes: 1, hasOptions: true, instead: 'await lock.promises.hold() instead' },
+  promises: { kind: 'plain', members: { hold: promise(1) } satisfies BoundaryRows<LockPromises> },
+  holder$: VIEW,
+}
+
+const LEADER: BoundaryRows<Leadership> = { run: stream(1), holder$: VIEW }
+
+const QUEUE: BoundaryRows<Queue<unknown>> = {
+  add: promise(1),
+  addOnce: promise(1),
+  addAll: promise(1),
+  repeat: stream(3),
+  work: stream(1),
+  result: promise(1),
+  watch: { kind: 'stream', takes: 1, instead: 'await queue.result() instead' },
+  events$: { kind: 'stream', copies: 'value' },
+  get: promise(1),
+  jobs: promise(1),
+  counts: { ...promise(0), copies: 'value' },
+  retry: promise(1),
+  remove: promise(1),
+  retryAll: promise(0),
+  removeAll: promise(1),
+  delete: promise(0),
+  pause: promise(0),
+  resume: promise(0),
+}
+
+const SHARED: BoundaryRows<Shared<unknown>> = {
+  value$: { kind: 'stream', instead: 'await shared.get() instead' },
+  get: promise(0),
+  set: promise(1),
+  delete: promise(0),
+  update: promise(1),
+}
+
+export const COORDINATOR_ROWS: BoundaryRows<Coordinator> = {
+  schedule: { ...stream(2), members: { run: stream(1) } },
+  unschedule: promise(1),
+  lock: { kind: 'plain', takes: 1, members: LOCK },
+  leader: { kind: 'plain', takes: 1, members: LEADER },
+  queue: { kind: 'plain', takes: 1, members: QUEUE },
+  limit: promise(1),
+  deleteLimit: promise(1),
+  shared: { kind: 'plain', takes: 2, members: SHARED },
+  overview: { ...promise(0), copies: 'value' },
+}
+
+export const RECEIPT_ROWS: BoundaryRows<Pick<LimitReceipt, 'refund'>> = { refund: promise(0) }
+
+export const ownerOf = (name: string, checkNames: CheckNames) => ({
+  name,
+  checkNames: (method: string, options: object): void =>
+    checkNames(
+      method === 'leader.run' ? 'the run of a leader' : method.split('.').at(-1)!,
+      options,
+    ),
+  pause: RETRY_DELAY,
+})

@@ -1,0 +1,49 @@
+import { throwError } from 'rxjs'
+import { boundaryOf, type BoundaryRow, type BoundaryRows, type RaftNode } from 'rxraft'
+import { checkNames } from './checks.ts'
+import type { ReplicaCalls, ReplicaNode } from './node.ts'
+
+type AnyReplica = ReplicaNode<never, never>
+type OwnMembers = ReplicaCalls & Pick<AnyReplica, 'ready' | 'trace$' | 'removed$'>
+
+const HOT: BoundaryRow = { kind: 'stream', instead: false }
+
+/** One row for each member that a replica adds to its node, or replaces. */
+const REPLICA_ROWS: BoundaryRows<OwnMembers> = {
+  ready: { kind: 'promise', hasOptions: true },
+  resize: { kind: 'promise', takes: 1 },
+  leave: { kind: 'promise', hasOptions: true, refuses: 'never', waitsForHandlers: true },
+  status$: { ...HOT, copies: 'changes' },
+  waiting$: { ...HOT, copies: 'value' },
+  isReady$: HOT,
+  trace$: HOT,
+  removed$: HOT,
+}
+
+/** Returns the node as the rules use it. What they see of a failure has not reached the application. */
+export function innerOf<N extends object>(node: N): N {
+  const boundary = boundaryOf(node)!
+  const members = Object.entries(node).map(([key, member]) => [
+    key,
+    boundary.inner<unknown>(member),
+  ])
+  return Object.fromEntries(members) as N
+}
+
+/** Adds the members of a replica to its node. */
+export function withBoundary<C, R, Q, A, S>(
+  node: RaftNode<C, R, Q, A, S>,
+  members: OwnMembers,
+): ReplicaNode<C, R, Q, A, S> {
+  const boundary = boundaryOf(node)!
+  // A node whose failure nobody observes ends the process. The rules always observe it, and would hide that.
+  const report = (cause: unknown): void => {
+    if (!boundary.hasDeliveredFailure) throwError(() => cause).subscribe()
+  }
+  boundary.inner(node.removed$).subscribe({
+    error: (cause: unknown) => node.scheduler.schedule(() => report(cause)),
+  })
+  const check = (method: string, options: object): void =>
+    checkNames(method as 'node.ready' | 'node.leave', options, boundary.isStrict)
+  return { ...node, ...boundary.guard({ name: 'node', checkNames: check }, REPLICA_ROWS, members) }
+}

@@ -1,0 +1,21 @@
+import type { Row } from './row.ts'
+
+/** Says what a call would ignore among its arguments. It names no value, which may be a secret. */
+export function findIgnored(
+  { takes = 0, hasOptions }: Row,
+  values: readonly unknown[],
+): string | undefined {
+  const options = hasOptions && values[takes]
+  if (options !== undefined && options !== null) {
+    if (typeof options !== 'object')
+      return `ignores the ${typeof options} in the place of its options: give an object`
+    if (options instanceof AbortSignal)
+      return 'ignores the signal in the place of its options: write { signal }'
+  }
+  const count = hasOptions ? takes + 1 : takes
+  for (let i = count; i < values.length; i++) {
+    if (values[i] === undefined) continue
+    return `ignores its argument number ${i + 1}: it takes ${count || 'none'}. As a callback, wrap it in an arrow function`
+  }
+  return undefined
+}

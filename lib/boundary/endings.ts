@@ -1,0 +1,142 @@
+import { mergeMap, Observable, timer, type SchedulerLike, type Subscriber } from 'rxjs'
+import { Stopped } from '../protocol/errors.ts'
+import type { Millis } from '../protocol/types.ts'
+import type { Copy } from './copies.ts'
+import { Gate } from './gate.ts'
+import { yieldThen } from './yieldThen.ts'
+
+/** The rest of an endless loop of failures. */
+const REST_MS = 50
+
+/** After so many failures in a row, each further subscription to one call begins with a pause. */
+const UNPACED_FAILURES = 100
+
+/** How one member ends. */
+export interface Ending {
+  /** A call has an answer. All else ends with its node. */
+  readonly isCall: boolean
+  /** The pause between the attempts of a call that keeps failing. */
+  readonly pause?: Millis | undefined
+  readonly copier?: () => Copy | undefined
+}
+
+const resolved = Promise.resolve()
+
+/** Decides how and when the Observables and promises of one node or client end. It never delays a beginning, so commands keep their order. */
+export class Endings {
+  /** Whether the failure of the node has reached a subscriber or a caller. */
+  hasDeliveredFailure = false
+  readonly #failures: Gate
+  /** A node without disk and peers answers within microtasks, so a loop of successes can starve the event loop too. */
+  readonly #answers: Gate
+  #isCounted = false
+
+  constructor(
+    private readonly scheduler: SchedulerLike,
+    private readonly failure: () => ErrorOptions | undefined,
+  ) {
+    this.#failures = new Gate(scheduler, REST_MS)
+    this.#answers = new Gate(scheduler)
+  }
+
+  observable<T>(source$: Observable<T>, ending: Ending): Observable<T> {
+    const { pause } = ending
+    const failures = { count: 0 }
+    return new Observable((subscriber) => {
+      const isPaced = pause !== undefined && failures.count >= UNPACED_FAILURES
+      const attempt$ = isPaced
+        ? timer(pause, this.scheduler).pipe(mergeMap(() => source$))
+        : source$
+      this.#subscribe(attempt$, subscriber, ending, failures)
+    })
+  }
+
+  promise<T>(promise: Promise<T>, isCall: boolean, copy?: Copy): Promise<T> {
+    this.#countCall()
+    const ended = promise.then(copy as (value: T) => T, isCall ? this.#failCall : this.#failStream)
+    if (!this.#answers.isClosed) return ended
+    const opened = new Promise<void>((open) => this.#answers.pass(open))
+    return ended.finally(() => opened)
+  }
+
+  /** Runs `work` a turn after the endings that are held now, if there may be any. */
+  afterHeld(work: () => void): void {
+    for (const gate of [this.#failures, this.#answers])
+      if (gate.isClosed) gate.pass(() => yieldThen(work, this.scheduler))
+  }
+
+  /** Returns the error that the application gets. The state of a failed node throws the bare cause at its readers. */
+  errorOf(error: unknown, isCall: boolean): unknown {
+    const failure = this.failure()
+    if (failure === undefined) return error
+    this.hasDeliveredFailure = true
+    if (isCall) return error === failure.cause ? new Stopped('unknown', failure) : error
+    return error instanceof Stopped && error.cause === failure.cause ? failure.cause : error
+  }
+
+  readonly #failCall = (error: unknown): never => {
+    throw this.errorOf(error, true)
+  }
+
+  readonly #failStream = (error: unknown): never => {
+    throw this.errorOf(error, false)
+  }
+
+  /** Counts calls that follow from one another. Those of a burst come before the next microtask, and count once. */
+  #countCall(): void {
+    if (this.#isCounted) return
+    this.#isCounted = true
+    this.#answers.count()
+    void resolved.then(this.#uncount)
+  }
+
+  readonly #uncount = (): void => void (this.#isCounted = false)
+
+  #subscribe<T>(
+    source$: Observable<T>,
+    subscriber: Subscriber<T>,
+    { isCall, copier }: Ending,
+    failures: { count: number },
+  ): void {
+    const copy = copier?.() as ((value: T) => T) | undefined
+    let isEarly = true
+    /** The notifications of this subscriber that wait at a gate, in their order. */
+    let held: (() => void)[] | undefined
+    const pass = (gate: Gate, notify: () => void): void => {
+      if (held !== undefined) return void held.push(notify)
+      const waiting = (held = [notify])
+      gate.pass(() => {
+        for (const call of waiting) call()
+        held = undefined
+      })
+    }
+    const next = (given: T): void => {
+      failures.count = 0
+      const value = copy === undefined ? given : copy(given)
+      // Programs read a value that is there at once right after they subscribe.
+      const mustWait = held !== undefined || (isCall && !isEarly && this.#answers.isClosed)
+      if (mustWait) pass(this.#answers, () => subscriber.next(value))
+      else subscriber.next(value)
+    }
+    const error = (given: unknown): void => {
+      failures.count++
+      const error = this.errorOf(given, isCall)
+      pass(this.#failures, () => subscriber.error(error))
+    }
+    const complete = (): void => {
+      const failure = isCall ? undefined : this.failure()
+      if (failure !== undefined) return error(failure.cause)
+      if (!isEarly && held === undefined && !this.#answers.isClosed) return subscriber.complete()
+      pass(isEarly && !isCall ? this.#failures : this.#answers, () => subscriber.complete())
+    }
+    this.#countCall()
+    const failure = isCall ? undefined : this.failure()
+    if (failure !== undefined) return error(failure.cause)
+    // A source that emits during the subscription must see at once that the subscriber has left.
+    new Observable<T>((own) => {
+      subscriber.add(own)
+      return source$.subscribe(own)
+    }).subscribe({ next, error, complete })
+    isEarly = false
+  }
+}

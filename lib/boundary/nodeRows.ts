@@ -1,0 +1,79 @@
+import type { AwaitableCalls, NodePromises } from '../types/awaitable.ts'
+import type { RaftNode } from '../types/node.ts'
+import type { Row, RowsOf } from './row.ts'
+
+const PLAIN: Row = { kind: 'plain' }
+const HOT: Row = { kind: 'stream', instead: false }
+
+/** The cold calls that have a twin in `node.promises`. */
+const CALLS: RowsOf<NodePromises<never, never>> = {
+  propose: { kind: 'call', takes: 1, hasOptions: true, refuses: 'in a stop' },
+  readIndex: { kind: 'call', hasOptions: true, refuses: 'in a stop' },
+  change: { kind: 'call', hasOptions: true },
+  transfer: { kind: 'call', takes: 1 },
+  upgrade: { kind: 'call', takes: 1, hasOptions: true },
+  verify: { kind: 'call', hasOptions: true, copies: 'value' },
+  repair: { kind: 'call', hasOptions: true },
+  resumeConsumer: { kind: 'call', takes: 1, hasOptions: true },
+  forgetConsumer: { kind: 'call', takes: 1 },
+  session: { kind: 'call', copies: 'value' },
+  snapshot: { kind: 'call' },
+  seal: { kind: 'call', takes: 1 },
+}
+
+const eachCall = (change: (name: string) => Partial<Row>) =>
+  Object.fromEntries(
+    Object.entries(CALLS).map(([name, row]) => [name, { ...row, ...change(name) }]),
+  ) as typeof CALLS
+
+/** The members that a part of a machine has too. */
+export const PART_ROWS = {
+  apply: { kind: 'promise', takes: 1, hasOptions: true, refuses: 'in a stop' },
+  read: { kind: 'promise', takes: 1, hasOptions: true, refuses: 'in a stop' },
+  propose: { ...CALLS.propose, instead: 'await node.apply() instead' },
+  query: {
+    kind: 'call',
+    takes: 1,
+    hasOptions: true,
+    refuses: 'in a stop',
+    instead: 'await node.read() instead',
+  },
+  commits$: { ...HOT, copies: 'command' },
+  state$: { kind: 'stream', instead: 'await firstValueFrom() of it' },
+  select: { kind: 'stream', takes: 2, instead: 'await firstValueFrom() of it' },
+  liveQuery: { kind: 'stream', takes: 2, copies: 'value', instead: 'await node.read() instead' },
+  follow: { kind: 'stream', hasOptions: true, members: { run: { kind: 'stream', takes: 1 } } },
+  consume: { kind: 'stream', takes: 2, hasOptions: true },
+} satisfies Record<string, Row>
+
+/** One row for each member of a node. `room$` is another name of `drain$`. */
+export const NODE_ROWS: RowsOf<
+  Omit<RaftNode<never, never>, 'room$'> & AwaitableCalls<never, never, never, never>
+> = {
+  ...eachCall((name) => ({ instead: `await node.promises.${name}() instead` })),
+  promises: { kind: 'plain', members: eachCall(() => ({ kind: 'promise' })) },
+  ...PART_ROWS,
+  ready: { kind: 'promise', hasOptions: true },
+  stop: { kind: 'promise', hasOptions: true, refuses: 'never', waitsForHandlers: true },
+  backup: { kind: 'iterable', hasOptions: true },
+  leader$: HOT,
+  role$: HOT,
+  members$: { ...HOT, copies: 'value' },
+  status$: { ...HOT, copies: 'changes' },
+  removed$: HOT,
+  restored$: HOT,
+  drain$: HOT,
+  trace$: HOT,
+  // Backpressure needs its refusal at once, so no gate holds it.
+  submit: { kind: 'plain', takes: 2, hasOptions: true },
+  connect: PLAIN,
+  onStop: { kind: 'plain', takes: 1 },
+  history: { kind: 'plain', takes: 2 },
+  callCounts: PLAIN,
+  consumers: PLAIN,
+  consumerStatus: PLAIN,
+  id: PLAIN,
+  codec: PLAIN,
+  scheduler: PLAIN,
+  tools: PLAIN,
+}

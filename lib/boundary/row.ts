@@ -1,0 +1,32 @@
+/** How one public member behaves. The boundary gives it the laws of docs/internals/laws.md. */
+export interface Row {
+  /**
+   * What the member is, or what it returns if it is a method.
+   *
+   * - `stream`: an Observable that ends with its node or client.
+   * - `call`: a cold Observable that ends with its answer.
+   * - `promise`, `iterable`: a promise, or an async iterable.
+   * - `plain`: any other value.
+   */
+  readonly kind: 'stream' | 'call' | 'promise' | 'iterable' | 'plain'
+  /** The number of parameters before the options. Default: 0. */
+  readonly takes?: number
+  /** Whether options follow the parameters. */
+  readonly hasOptions?: true
+  /** What each subscriber gets a copy of. Default: nothing, because the value is made for it, or borrowed. */
+  readonly copies?: 'value' | 'command' | 'changes'
+  /** From when on new calls fail with `Stopped`, without effect. Default: once the node has failed. */
+  readonly refuses?: 'in a stop' | 'never'
+  /** The promise waits for handlers, so a handler that awaits it would wait for itself. */
+  readonly waitsForHandlers?: true
+  /** What to write in place of awaiting the Observable. Default: to subscribe. A hot stream has `false`. */
+  readonly instead?: string | false
+  /** The rows of the members that the result has. */
+  readonly members?: Rows
+}
+
+/** The row of each member, by its name. */
+export type Rows = Readonly<Record<string, Row>>
+
+/** A row for each member of `T`. A member without one does not compile. */
+export type RowsOf<T> = Readonly<Record<keyof T & string, Row>>

@@ -1,0 +1,97 @@
+import { last, map, merge, Subject, takeUntil, type Observable } from 'rxjs'
+import { Boundary, type Owner } from '../../lib/boundary/boundary.ts'
+import { NODE_ROWS } from '../../lib/boundary/nodeRows.ts'
+import type { Codec } from '../../lib/codec.ts'
+import { checkNames, type OPTION_NAMES } from '../../lib/options/names.ts'
+import type { EngineSettings } from '../../lib/options/settings.ts'
+import type { Millis } from '../../lib/protocol/types.ts'
+import { answerOf, readOf } from '../../lib/support/answerOf.ts'
+import type { NodePromises } from '../../lib/types/awaitable.ts'
+import type { ChangeProgress, ProposalProgress, RaftNode } from '../../lib/types/node.ts'
+import type { Reporting } from '../notices/notices.ts'
+import type { Core } from './core.ts'
+import type { Work } from './work.ts'
+
+type Ending = Pick<Core<never, never>, 'failure' | 'ending$'>
+
+/** Creates the boundary of a node. */
+export function createBoundary<C>(
+  core: Ending,
+  settings: EngineSettings & Reporting & { strict: boolean | undefined; codec: Codec<C> },
+  isRefusing: () => boolean,
+): Boundary {
+  const { scheduler, strict, codec, notices } = settings
+  const boundary = new Boundary({
+    scheduler,
+    strict,
+    isRefusing,
+    failure: () => core.failure,
+    report: (code, message) => notices.report(code, message),
+    recode: (command) => codec.decode(new Uint8Array(codec.encode(command as C))),
+  })
+  core.ending$.subscribe(() => boundary.close())
+  return boundary
+}
+
+/** A node and the parts of its machine have the same options. */
+export const ownerOf = ({ isStrict }: Boundary, pause?: Millis): Owner => ({
+  name: 'node',
+  checkNames: (method, options) =>
+    checkNames(method.replace('.promises', '') as keyof typeof OPTION_NAMES, options, isStrict),
+  pause,
+})
+
+interface Context {
+  readonly boundary: Boundary
+  readonly core: Ending
+  readonly settings: { readonly heartbeat: Millis }
+  readonly work: Pick<Work, 'afterHandlers'>
+}
+
+/** The one wrapper of a node: adds `read` and `promises`, and makes each member follow its row of `NODE_ROWS`. */
+export function withBoundary<C, R, Q, A, S>(
+  bare: RaftNode<C, R, Q, A, S>,
+  context: Context,
+): RaftNode<C, R, Q, A, S> {
+  const { boundary, settings, work } = context
+  const own: typeof bare = {
+    ...bare,
+    change: (plan) => work.afterHandlers(bare.change(plan)),
+    transfer: (to) => work.afterHandlers(bare.transfer(to)),
+    submit(command, observer, options) {
+      const refusal = boundary.refusal({ refuses: 'in a stop' })
+      return refusal ? observer.failed(refusal) : bare.submit(command, observer, options)
+    },
+    drain$: merge(bare.drain$, drainsAfterRefusals(bare.drain$, context)),
+  }
+  const members = { ...own, read: readOf(bare.query.bind(bare)), promises: promisesOf(own) }
+  const node = boundary.guard(ownerOf(boundary, settings.heartbeat), NODE_ROWS, members)
+  return boundary.mark({ ...node, room$: node.drain$ })
+}
+
+/** A caller whose `Overloaded` is held at a gate would miss the drain that it then waits for. */
+function drainsAfterRefusals(drain$: Observable<void>, { boundary, core }: Context) {
+  const again$ = new Subject<void>()
+  drain$.pipe(takeUntil(core.ending$)).subscribe(() => boundary.afterHeld(() => again$.next()))
+  return again$.pipe(takeUntil(core.ending$))
+}
+
+type Twin = keyof NodePromises<never, never>
+
+/** Each promise resolves with this function of the last value of its call. Default: the value. */
+const ANSWERS: Partial<Record<Twin, (last: never) => unknown>> = {
+  change: (step: ChangeProgress) => (step.type === 'done' ? step.index : 0),
+  propose(step: Extract<ProposalProgress<unknown>, { type: 'applied' | 'abandoned' }>) {
+    if (step.type === 'abandoned') throw step.reason
+    return { index: step.index, term: step.term, result: step.result }
+  },
+}
+
+function promisesOf(node: Record<Twin, (...values: never[]) => Observable<unknown>>): object {
+  const twinOf = (name: Twin) => {
+    const answer = (ANSWERS[name] ?? ((last) => last)) as (last: unknown) => unknown
+    return (...values: never[]) => answerOf(() => node[name](...values).pipe(last(), map(answer)))
+  }
+  const names = Object.keys(NODE_ROWS.promises.members!) as Twin[]
+  return Object.fromEntries(names.map((name) => [name, twinOf(name)]))
+}
