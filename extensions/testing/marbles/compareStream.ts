@@ -1,6 +1,6 @@
 import { asyncScheduler, type Observable } from 'rxjs'
 import type { Millis } from '../../../lib/protocol/types.ts'
-import { diffMarbles } from './diffMarbles.ts'
+import { diffMarbles, type Marks } from './diffMarbles.ts'
 
 /** A character of a marble diagram and its time. */
 export type DrawnEvent = readonly [at: Millis, character: string]
@@ -14,7 +14,7 @@ interface ExpectedDiagram {
   readonly changes: readonly DrawnEvent[]
   /** Length in ms. */
   readonly length: Millis
-  readonly draw: (changes: readonly DrawnEvent[]) => string
+  readonly draw: (changes: readonly DrawnEvent[]) => Marks
 }
 
 /** Compares the stream with the diagram twice: at the end of the diagram, and when the stream ends. */

@@ -4,6 +4,7 @@ import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
 import type { Cluster } from '../cluster.ts'
 import { testSchedulerClock } from './testSchedulerClock.ts'
 import { compareStream, END, errorsAt, type DrawnEvent } from './compareStream.ts'
+import type { Marks } from './diffMarbles.ts'
 import { syntaxError, parseMarbles } from './marbleParser.ts'
 
 /** What an expectation reads from a cluster. */
@@ -94,13 +95,9 @@ function parse(
 }
 
 /** Draws one column per ms. Only the last change within a column is drawn, and only if the leader changed. */
-function draw(changes: readonly DrawnEvent[]): string {
+function draw(changes: readonly DrawnEvent[]): Marks {
   const latest = new Map(changes.map(([at, character]) => [Math.floor(at), character]))
-  let picture = ''
-  let last = NO_LEADER
-  for (const [column, character] of [...latest].sort(([a], [b]) => a - b)) {
-    if (character !== last) picture = picture.padEnd(column, '-') + character
-    last = character
-  }
-  return picture
+  return [...latest]
+    .sort(([a], [b]) => a - b)
+    .filter(([, character], i, all) => character !== (all[i - 1]?.[1] ?? NO_LEADER))
 }

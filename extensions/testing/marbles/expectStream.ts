@@ -3,6 +3,7 @@ import { ConfigError, messageOf } from '../../../lib/protocol/errors.ts'
 import { structuredCodec } from '../../../lib/codec.ts'
 import { testSchedulerClock } from './testSchedulerClock.ts'
 import { compareStream, errorsAt, type DrawnEvent } from './compareStream.ts'
+import type { Marks } from './diffMarbles.ts'
 import { parseMarbles } from './marbleParser.ts'
 
 /** The value that each character stands for. */
@@ -10,6 +11,9 @@ type Values = Readonly<Record<string, unknown>>
 
 /** Character for a value that is not in the diagram's values. */
 const UNKNOWN = '?'
+
+/** An error prints no more values than this. */
+const MAX_EXPLAINED = 5
 
 /**
  * Compares a stream with a marble diagram, inside `testScheduler.run()`. Works like RxJS's
@@ -43,7 +47,9 @@ export function expectStream(stream$: Observable<unknown>): {
         tap({ error: (error: unknown) => unknown.push(`  # is     ${messageOf(error)}`) }),
         map((value) => {
           const letter = characterFor(value, values)
-          if (letter === UNKNOWN) unknown.push(`  ? is     ${format(value)}`)
+          if (letter === UNKNOWN && unknown.length < MAX_EXPLAINED) {
+            unknown.push(`  ? is     ${format(value).slice(0, 200)}`)
+          }
           return letter
         }),
       )
@@ -75,19 +81,19 @@ const format = (value: unknown): string => {
 }
 
 /** Draws one column per ms. A value that arrives within the width of a previous group is drawn with its time. */
-function draw(changes: readonly DrawnEvent[]): string {
+function draw(changes: readonly DrawnEvent[]): Marks {
   const columns = new Map<number, string>()
   for (const [at, character] of changes) {
     const column = Math.floor(at)
     columns.set(column, (columns.get(column) ?? '') + character)
   }
-  let picture = ''
+  const marks: [number, string][] = []
+  let next = 0
   for (const [column, text] of columns) {
-    const drawn = text.length === 1 ? text : `(${text})`
-    picture =
-      picture.length <= column
-        ? picture.padEnd(column, '-') + drawn
-        : `${picture} ${drawn}@${column}ms `
+    const group = text.length === 1 ? text : `(${text})`
+    const drawn = next <= column ? group : ` ${group}@${column}ms `
+    next = Math.max(next, column)
+    for (const character of drawn.split('')) marks.push([next++, character])
   }
-  return picture
+  return marks
 }

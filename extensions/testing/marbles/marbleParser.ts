@@ -33,6 +33,11 @@ export function parseMarbles(name: string, picture: string): MarbleDiagram {
   const frames: MarbleFrame[] = []
   let at = 0
   for (let i = 0; i < picture.length;) {
+    if (picture[i] === '-') {
+      at++
+      i++
+      continue
+    }
     const time = i === 0 || picture[i - 1] === ' ' ? TIME.exec(picture.slice(i)) : null
     if (time !== null) {
       at += Number(time[1]) * UNIT[time[2] as keyof typeof UNIT]
@@ -43,7 +48,7 @@ export function parseMarbles(name: string, picture: string): MarbleDiagram {
     const positions = range(i, end).filter((position) => picture[position] !== ' ')
     const text = positions.map((position) => picture[position]).join('')
     if (text === ')') throw syntaxError(name, picture, i, 'after a ( that it closes')
-    if (text !== '' && text !== '-') {
+    if (text !== '') {
       frames.push({ at, text, positions: positions.map((position) => position + 1) })
     }
     at += text.length

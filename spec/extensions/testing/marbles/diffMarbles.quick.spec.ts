@@ -1,9 +1,16 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { diffMarbles } from '../../../../extensions/testing/marbles/diffMarbles.ts'
+import {
+  diffMarbles as diffMarks,
+  type Marks,
+} from '../../../../extensions/testing/marbles/diffMarbles.ts'
 import { parseMarbles } from '../../../../extensions/testing/marbles/marbleParser.ts'
 
 const lines = (...text: string[]): string => text.join('\n')
+
+const marksOf = (picture: string): Marks => [...[...picture].entries()]
+const diffMarbles = (expected: string, actual: string) =>
+  diffMarks(marksOf(expected), marksOf(actual))
 
 describe('diffMarbles', () => {
   it('diffMarbles prints two diagrams one above the other and marks the difference', () => {
@@ -32,6 +39,19 @@ describe('diffMarbles', () => {
     )
   })
 
+  it('diffMarbles cuts a busy diagram to the part around the first difference', () => {
+    const busy = 'a-'.repeat(500)
+    const before = `… 960ms ${'a-'.repeat(20)}`
+    const after = `${'a-'.repeat(19)}a …`
+    expect(diffMarbles(`${busy}x${busy}`, `${busy}y${busy}`)).toBe(
+      lines(
+        `  expected  '${before}x${after}'`,
+        `  but was   '${before}y${after}'`,
+        `             ${' '.repeat(before.length)}^`,
+      ),
+    )
+  })
+
   it('diffMarbles prints the actual diagram so that it can be copied', () => {
     const mark = fc.record({ gap: fc.nat(60), letter: fc.constantFrom('a', 'b', 'n') })
     const pictures = fc
@@ -44,6 +64,7 @@ describe('diffMarbles', () => {
           expect(actual).toBe(expected)
           return
         }
+        fc.pre(!text.includes('…'))
         const rows = text.split('\n')
         const [one, other] = rows.map((row) => /'(.*)'/.exec(row)?.[1])
         expect(marksIn(one!)).toEqual(marksIn(expected))
