@@ -5,6 +5,7 @@ import { testSchedulerClock } from './testSchedulerClock.ts'
 import { compareStream, errorsAt, type DrawnEvent } from './compareStream.ts'
 import type { Marks } from './diffMarbles.ts'
 import { parseMarbles } from './marbleParser.ts'
+import { isSameContent } from './sameContent.ts'
 
 /** The value that each character stands for. */
 type Values = Readonly<Record<string, unknown>>
@@ -27,6 +28,8 @@ const MAX_EXPLAINED = 5
  * A character stands for its value in `values`, or for itself. `(ab)` is two values at once, `#` an error.
  * You can leave out `|`, the end. Spaces and times work as in RxJS's marbles.
  *
+ * Values are compared by content, so the order of keys does not count.
+ *
  * Throws `ConfigError` for an invalid diagram.
  */
 export function expectStream(stream$: Observable<unknown>): {
@@ -45,8 +48,8 @@ export function expectStream(stream$: Observable<unknown>): {
       const unknown: string[] = []
       const letter$ = stream$.pipe(
         tap({ error: (error: unknown) => unknown.push(`  # is     ${messageOf(error)}`) }),
-        map((value) => {
-          const letter = characterFor(value, values)
+        map((value, i) => {
+          const letter = characterFor(value, values, changes[i]?.[1])
           if (letter === UNKNOWN && unknown.length < MAX_EXPLAINED) {
             unknown.push(`  ? is     ${format(value).slice(0, 200)}`)
           }
@@ -60,8 +63,19 @@ export function expectStream(stream$: Observable<unknown>): {
   }
 }
 
-function characterFor(value: unknown, values: Values): string {
-  const known = Object.keys(values).find((letter) => isSame(values[letter], value))
+/** Prefers `drawn`, the character that the diagram has for this value, because several can stand for equal values. */
+function characterFor(value: unknown, values: Values, drawn: string | undefined): string {
+  const byEncoding = characterByEncoding(value, values)
+  if (byEncoding === drawn) return drawn
+  const letters = Object.keys(values)
+  const matches = (letter: string): boolean => isSameContent(values[letter], value)
+  if (drawn !== undefined && letters.includes(drawn) && matches(drawn)) return drawn
+  return letters.find(matches) ?? byEncoding
+}
+
+/** Released tests rely on this looser comparison, which ignores functions and the class of an object. */
+function characterByEncoding(value: unknown, values: Values): string {
+  const known = Object.keys(values).find((letter) => isSameEncoding(values[letter], value))
   if (known !== undefined) return known
   const isLetter = typeof value === 'string' && value.length === 1 && !Object.hasOwn(values, value)
   return isLetter ? value : UNKNOWN
@@ -69,8 +83,14 @@ function characterFor(value: unknown, values: Values): string {
 
 const codec = structuredCodec()
 
-const isSame = (a: unknown, b: unknown): boolean =>
-  String(codec.encode(a)) === String(codec.encode(b))
+function isSameEncoding(a: unknown, b: unknown): boolean {
+  try {
+    return String(codec.encode(a)) === String(codec.encode(b))
+  } catch {
+    // The codec's error would be drawn as an error of the stream.
+    return false
+  }
+}
 
 const format = (value: unknown): string => {
   try {

@@ -7,6 +7,10 @@ import { expectStream } from '../../../../extensions/testing/marbles/expectStrea
 const run = (picture: (helpers: RunHelpers) => void): void =>
   new TestScheduler(() => undefined).run(picture)
 
+class Count {
+  readonly count = 5
+}
+
 const five = { x: { count: 5 } }
 
 describe('expectStream', () => {
@@ -49,6 +53,27 @@ describe('expectStream', () => {
     expect(() =>
       run(() => expectStream(throwError(() => new Error('lost'))).toBe('--x|', five)),
     ).toThrow('# is     lost')
+  })
+
+  it('expectStream ignores the order of keys', () => {
+    const leader = { id: 'a', term: 1 }
+    run(() => expectStream(of([leader])).toBe('x', { x: [{ term: 1, id: 'a' }] }))
+  })
+
+  it('expectStream lets several characters stand for equal values', () => {
+    const values = { x: { a: 1, b: 2 }, y: { b: 2, a: 1 }, z: { a: 1, b: 2 } }
+    run(() => expectStream(of(values.x, values.y, values.z)).toBe('(xyz)', values))
+  })
+
+  it.each([
+    ['an object of a class for a plain one', new Count(), { count: 5 }],
+    ['another function', { run: () => 1 }, { run: () => 2 }],
+  ])('expectStream accepts %s, as released tests expect', (_, value, x) => {
+    run(() => expectStream(of(value)).toBe('x', { x }))
+  })
+
+  it('expectStream accepts a question mark for a value without a character', () => {
+    run(() => expectStream(of({ count: 6 })).toBe('?', five))
   })
 
   it('expectStream is refused outside run()', () => {
