@@ -7,7 +7,7 @@ export type DrawnEvent = readonly [at: Millis, character: string]
 
 /** Characters for the completion and the error of a stream. */
 export const END = '|'
-const ERROR = '#'
+export const ERROR = '#'
 
 /** The expected diagram. */
 interface ExpectedDiagram {

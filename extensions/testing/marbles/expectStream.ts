@@ -2,7 +2,8 @@ import { map, tap, type Observable } from 'rxjs'
 import { ConfigError, messageOf } from '../../../lib/protocol/errors.ts'
 import { structuredCodec } from '../../../lib/codec.ts'
 import { testSchedulerClock } from './testSchedulerClock.ts'
-import { compareStream, errorsAt, type DrawnEvent } from './compareStream.ts'
+import { compareStream, END, ERROR, errorsAt, type DrawnEvent } from './compareStream.ts'
+import { describeValue } from './describeValue.ts'
 import type { Marks } from './diffMarbles.ts'
 import { parseMarbles } from './marbleParser.ts'
 import { isSameContent } from './sameContent.ts'
@@ -13,8 +14,8 @@ type Values = Readonly<Record<string, unknown>>
 /** Character for a value that is not in the diagram's values. */
 const UNKNOWN = '?'
 
-/** An error prints no more values than this. */
-const MAX_EXPLAINED = 5
+/** An error explains no further values once it has so many lines about them. */
+const MAX_LEGEND = 6
 
 /**
  * Compares a stream with a marble diagram, inside `testScheduler.run()`. Works like RxJS's
@@ -25,7 +26,7 @@ const MAX_EXPLAINED = 5
  * expectStream(result$).toBe('----------------x----', { x: { count: 5 } })
  * ```
  *
- * A character stands for its value in `values`, or for itself. `(ab)` is two values at once, `#` an error.
+ * A character stands for its value in `values`, or for itself as a string. `(ab)` is two values at once, `#` an error.
  * You can leave out `|`, the end. Spaces and times work as in RxJS's marbles.
  *
  * Values are compared by content, so the order of keys does not count.
@@ -45,23 +46,32 @@ export function expectStream(stream$: Observable<unknown>): {
         [...text.replace(/[()]/g, '')].map((character): DrawnEvent => [at, character]),
       )
       const fail = errorsAt(toBe)
-      const unknown: string[] = []
+      const legend = new Set<string>()
+      const explain = (letter: string, text: string) => legend.add(`  ${letter} is     ${text}`)
       const letter$ = stream$.pipe(
-        tap({ error: (error: unknown) => unknown.push(`  # is     ${messageOf(error)}`) }),
+        tap({ error: (error: unknown) => explain(ERROR, messageOf(error)) }),
         map((value, i) => {
-          const letter = characterFor(value, values, changes[i]?.[1])
-          if (letter === UNKNOWN && unknown.length < MAX_EXPLAINED) {
-            unknown.push(`  ? is     ${format(value).slice(0, 200)}`)
+          const drawn = changes[i]?.[1]
+          const letter = characterFor(value, values, drawn)
+          if (letter === UNKNOWN && legend.size < MAX_LEGEND) {
+            explain(UNKNOWN, describeValue(value))
+            if (isValue(drawn)) explain(drawn, describeValue(valueOf(drawn, values)))
           }
           return letter
         }),
       )
       compareStream({ changes, length, draw }, letter$, (text) => {
-        throw fail(['the stream:', text, ...unknown].join('\n'))
+        throw fail(['the stream:', text, ...legend].join('\n'))
       })
     },
   }
 }
+
+const isValue = (drawn: string | undefined): drawn is string =>
+  drawn !== undefined && ![END, ERROR, UNKNOWN].includes(drawn)
+
+const valueOf = (letter: string, values: Values): unknown =>
+  Object.hasOwn(values, letter) ? values[letter] : letter
 
 /** Prefers `drawn`, the character that the diagram has for this value, because several can stand for equal values. */
 function characterFor(value: unknown, values: Values, drawn: string | undefined): string {
@@ -89,14 +99,6 @@ function isSameEncoding(a: unknown, b: unknown): boolean {
   } catch {
     // The codec's error would be drawn as an error of the stream.
     return false
-  }
-}
-
-const format = (value: unknown): string => {
-  try {
-    return JSON.stringify(value) ?? String(value)
-  } catch {
-    return String(value)
   }
 }
 

@@ -76,6 +76,26 @@ describe('expectStream', () => {
     run(() => expectStream(of({ count: 6 })).toBe('?', five))
   })
 
+  it('the error of expectStream tells the number 2 from the marble 2', () => {
+    expect(() => run(() => expectStream(of(2)).toBe('2'))).toThrow(
+      '  ? is     the number 2\n  2 is     the string "2"',
+    )
+    expect(() => run(() => expectStream(of('2')).toBe('2', { 2: 2 }))).toThrow(
+      '  ? is     the string "2"\n  2 is     the number 2',
+    )
+  })
+
+  it.each([
+    [2n, '2n'],
+    [{ a: undefined, b: [NaN, -0] }, '{"a":undefined,"b":[NaN,-0]}'],
+    [new Map([['a', new Set([1])]]), 'Map [["a",Set [1]]]'],
+    [new Date(0), 'Date 1970-01-01T00:00:00.000Z'],
+    [Uint8Array.of(1, 2), 'Uint8Array [1,2]'],
+    [new Count(), 'Count {"count":5}'],
+  ])('the error of expectStream prints what JSON would lose of %o', (value, text) => {
+    expect(() => run(() => expectStream(of(value)).toBe('x'))).toThrow(`  ? is     ${text}\n`)
+  })
+
   it('expectStream is refused outside run()', () => {
     expect(() => expectStream(of(1))).toThrow('inside testScheduler.run()')
   })
