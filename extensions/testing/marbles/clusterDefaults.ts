@@ -1,4 +1,4 @@
-import { asyncScheduler, VirtualTimeScheduler, type SchedulerLike } from 'rxjs'
+import { VirtualTimeScheduler, type SchedulerLike } from 'rxjs'
 import { latency } from '../../../adapters/transport/memory.ts'
 import { ConfigError } from '../../../lib/protocol/errors.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
@@ -19,8 +19,7 @@ export function clusterDefaults<S, C, R, Q, A>(
   const ids = [...LETTERS.slice(0, size)]
   const clock = testSchedulerClock()
   const scheduler = options.scheduler ?? clock
-  const isOfRun = clock !== undefined && (scheduler === clock || scheduler === asyncScheduler)
-  const isVirtual = scheduler instanceof VirtualTimeScheduler || isOfRun
+  const isVirtual = scheduler instanceof VirtualTimeScheduler || scheduler === clock
   const drawn = scheduler !== undefined && isVirtual ? timing(ids, scheduler, options.seed) : {}
   return { machine: echo as unknown as Machine<S, C, R, Q, A>, ...drawn, ...options, ids }
 }

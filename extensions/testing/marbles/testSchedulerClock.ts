@@ -1,38 +1,54 @@
-import { asyncScheduler, type SchedulerAction, type SchedulerLike, type Subscription } from 'rxjs'
+import { asyncScheduler, noop, Subscription, type SchedulerLike } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 
-/**
- * As `asyncScheduler`, but a timer that is cancelled in the column in which it is due still fires, and does nothing.
- * `run()` of RxJS 7 throws "Expected a due immediate or interval" if the end of a turn removes such a timer.
- */
-function schedule<T>(
-  work: (this: SchedulerAction<T>, state?: T) => void,
-  delay = 0,
-  state?: T,
-): Subscription {
-  let due: number | undefined = asyncScheduler.now() + delay
-  let isCancelled = false
-  function fire(this: SchedulerAction<T>, given?: T): void {
-    due = undefined
-    if (isCancelled) this.unsubscribe()
-    else work.call(this, given)
-  }
-  // The action of RxJS itself keeps the order of the timers within a column.
-  const action = asyncScheduler.schedule(fire, delay, state) as SchedulerAction<T>
-  const [reschedule, remove] = [action.schedule.bind(action), action.unsubscribe.bind(action)]
-  action.schedule = (next, ms = 0) => {
-    due = asyncScheduler.now() + ms
-    return reschedule(next, ms)
-  }
-  action.unsubscribe = () => {
-    isCancelled = true
-    if (due !== asyncScheduler.now()) remove()
-  }
-  return action
+/** The virtual clock inside `testScheduler.run()`, where one column is 1 ms; `undefined` elsewhere. */
+export function testSchedulerClock(): SchedulerLike | undefined {
+  if (TestScheduler.frameTimeFactor !== 1) return undefined
+  const running = unmendedScheduler()
+  if (running !== undefined) tolerateCancelledTimers(running)
+  return asyncScheduler
 }
 
-const clock: SchedulerLike = { now: () => asyncScheduler.now(), schedule }
+/**
+ * `run()` of RxJS 7 schedules an action for each timer, but an action runs whichever timer is first in line.
+ * If that one cancels the action's own timer, a later action finds nothing to run, and throws this.
+ */
+const NOTHING_DUE = 'Expected a due immediate or interval'
 
-/** The virtual clock inside `testScheduler.run()`, where one column is 1 ms; `undefined` elsewhere. */
-export const testSchedulerClock = (): SchedulerLike | undefined =>
-  TestScheduler.frameTimeFactor === 1 ? clock : undefined
+/** Lets an action that finds nothing to run do nothing, which keeps the order of all others. */
+function tolerateCancelledTimers(scheduler: TestScheduler): void {
+  const schedule = scheduler.schedule.bind(scheduler)
+  scheduler.schedule = (work, delay, state) =>
+    schedule(
+      function (given) {
+        try {
+          work.call(this, given)
+        } catch (error) {
+          if (!(error instanceof Error && error.message === NOTHING_DUE)) throw error
+        }
+      },
+      delay,
+      state,
+    )
+}
+
+/**
+ * Finds the scheduler whose `run()` is under way, unless it has its own `schedule` already. RxJS does not
+ * expose it, so this watches where a timer arrives.
+ */
+function unmendedScheduler(): TestScheduler | undefined {
+  const found: TestScheduler[] = []
+  const { prototype } = TestScheduler
+  const own = Object.getOwnPropertyDescriptor(prototype, 'schedule')
+  prototype.schedule = function (this: TestScheduler) {
+    found.push(this)
+    return Subscription.EMPTY
+  }
+  try {
+    asyncScheduler.schedule(noop).unsubscribe()
+  } finally {
+    if (own === undefined) Reflect.deleteProperty(prototype, 'schedule')
+    else Object.defineProperty(prototype, 'schedule', own)
+  }
+  return found[0]
+}

@@ -1,4 +1,4 @@
-import { map, noop, pipe, Subject, tap, timer } from 'rxjs'
+import { delay, map, noop, pipe, Subject, tap, timer } from 'rxjs'
 import { defineMachine, type Storage } from 'rxraft'
 import { propose } from 'rxraft/operators'
 import { memory } from 'rxraft/storage/memory'
@@ -49,6 +49,35 @@ describe.each([true, false])('a picture with shortcuts: %s', (shortcuts) => {
     for (const id of 'abc')
       for (const at of [30, 31, 32]) expect(endWithinTurn(cause, id, at, shortcuts)).toEqual([id])
   })
+})
+
+describe.each([true, false])("the application's own timers, with shortcuts: %s", (shortcuts) => {
+  it.each([30, 31, 32])('a server that fails at %i ms cancels the delay of its link', (at) => {
+    for (const id of 'abc') {
+      const failed: string[] = []
+      marbles(({ hot }, scheduler) => {
+        const fail = (): void => {
+          if (scheduler.now() >= at) throw new Error('EIO')
+        }
+        const storage = (own: string): Storage =>
+          own === id ? pipe(tap(fail), delay(1), memory()) : memory()
+        const servers = cluster(3, { shortcuts, storage, link: () => delay(1) })
+        servers.failures$.subscribe((failure) => failed.push(failure.id))
+        hot('25ms xxxxxxxxxx')
+          .pipe(propose(servers.node('b'), { forward: true }))
+          .subscribe({ error: noop })
+        servers.connect(hot('100ms |'))
+      })
+      expect(failed).toEqual([id])
+    }
+  })
+})
+
+it('any other error of a timer still fails the test', () => {
+  const fail = (): void => {
+    throw new Error('planted')
+  }
+  expect(() => marbles(() => void testSchedulerClock()!.schedule(fail, 5))).toThrow('planted')
 })
 
 it('a timer that is cancelled in its own column does no work', () => {
