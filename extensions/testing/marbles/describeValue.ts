@@ -22,6 +22,7 @@ function show(value: unknown, depth: number): string {
   if (depth === MAX_DEPTH) return '…'
   const inner = (item: unknown): string => show(item, depth + 1)
   const name = isPlainObject(value) || Array.isArray(value) ? '' : `${value.constructor?.name} `
+  // eslint-disable-next-line no-restricted-globals -- this reads no clock
   if (isInstance(value, Date)) return `${name}${value.toJSON()}`
   if (isInstance(value, Error)) return `${name}${inner(messageOf(value))}`
   if (isInstance(value, RegExp) || value instanceof URL) return `${name}${String(value)}`
