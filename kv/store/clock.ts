@@ -1,5 +1,5 @@
 import { switchMap } from 'rxjs'
-import type { Applied, Term } from 'rxraft'
+import { boundaryOf, type Applied, type Term } from 'rxraft'
 import type { Command, Result, StoreNode } from './types.ts'
 
 /**
@@ -35,7 +35,8 @@ export class LogClock {
         ),
       )
       .subscribe({ next: ({ now }) => this.#update(now), error })
-    node.commits$.subscribe({ next: (commit) => this.#onCommit(commit), error })
+    const commits$ = boundaryOf(node)?.inner(node.commits$) ?? node.commits$
+    commits$.subscribe({ next: (commit) => this.#onCommit(commit), error })
   }
 
   /** Current time of the log, as this server knows it. */

@@ -2,6 +2,7 @@ import { mergeMap, Observable, timer, type SchedulerLike, type Subscriber } from
 import { Stopped } from '../protocol/errors.ts'
 import type { Millis } from '../protocol/types.ts'
 import type { Copy } from './copies.ts'
+import { Delivery } from './delivery.ts'
 import { Gate } from './gate.ts'
 import { yieldThen } from './yieldThen.ts'
 
@@ -66,7 +67,7 @@ export class Endings {
   }
 
   /** Returns the error that the application gets. The state of a failed node throws the bare cause at its readers. */
-  errorOf(error: unknown, isCall: boolean): unknown {
+  #errorOf(error: unknown, isCall: boolean): unknown {
     const failure = this.failure()
     if (failure === undefined) return error
     this.hasDeliveredFailure = true
@@ -75,11 +76,11 @@ export class Endings {
   }
 
   readonly #failCall = (error: unknown): never => {
-    throw this.errorOf(error, true)
+    throw this.#errorOf(error, true)
   }
 
   readonly #failStream = (error: unknown): never => {
-    throw this.errorOf(error, false)
+    throw this.#errorOf(error, false)
   }
 
   /** Counts calls that follow from one another. Those of a burst come before the next microtask, and count once. */
@@ -99,39 +100,27 @@ export class Endings {
     failures: { count: number },
   ): void {
     const copy = copier?.() as ((value: T) => T) | undefined
+    const delivery = new Delivery(subscriber)
+    const answers = this.#answers
     let isEarly = true
-    /** The notifications of this subscriber that wait at a gate, in their order. */
-    let held: (() => void)[] | undefined
-    const pass = (gate: Gate, notify: () => void): void => {
-      if (held !== undefined) return void held.push(notify)
-      const waiting = (held = [notify])
-      gate.pass(() => {
-        for (const call of waiting) call()
-        held = undefined
-      })
-    }
-    const next = (given: T): void => {
+    const next = (value: T): void => {
       failures.count = 0
-      const value = copy === undefined ? given : copy(given)
-      // Programs read a value that is there at once right after they subscribe.
-      const mustWait = held !== undefined || (isCall && !isEarly && this.#answers.isClosed)
-      if (mustWait) pass(this.#answers, () => subscriber.next(value))
-      else subscriber.next(value)
+      // A program may read a value that is there at once right after it subscribes.
+      const mustWait = isCall && !isEarly && answers.isClosed
+      delivery.next(copy === undefined ? value : copy(value), mustWait ? answers : undefined)
     }
-    const error = (given: unknown): void => {
+    const error = (error: unknown): void => {
       failures.count++
-      const error = this.errorOf(given, isCall)
-      pass(this.#failures, () => subscriber.error(error))
+      delivery.error(this.#errorOf(error, isCall), this.#failures)
     }
     const complete = (): void => {
       const failure = isCall ? undefined : this.failure()
-      if (failure !== undefined) return error(failure.cause)
-      if (!isEarly && held === undefined && !this.#answers.isClosed) return subscriber.complete()
-      pass(isEarly && !isCall ? this.#failures : this.#answers, () => subscriber.complete())
+      if (failure !== undefined) error(failure.cause)
+      else if (isEarly) delivery.complete(isCall ? answers : this.#failures)
+      else delivery.complete(answers.isClosed ? answers : undefined)
     }
     this.#countCall()
-    const failure = isCall ? undefined : this.failure()
-    if (failure !== undefined) return error(failure.cause)
+    if (!isCall && this.failure() !== undefined) return complete()
     // A source that emits during the subscription must see at once that the subscriber has left.
     new Observable<T>((own) => {
       subscriber.add(own)

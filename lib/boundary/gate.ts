@@ -4,7 +4,7 @@ import { captureContext } from '../support/asyncContext.ts'
 import { yieldThen } from './yieldThen.ts'
 
 /** Enough for any counted retry, and far too few to fill the stack. */
-const BUDGET = 120
+const BUDGET = 100
 
 /** A smaller count needs no timer to reset it. */
 const UNTIMED = 20

@@ -22,8 +22,8 @@ export function* settled(
   // A new step has a new context, without what the last handler has entered.
   yield EMPTY
   const returned = run(handle)
-  if (isObservable(returned)) yield abortable(returned, run).pipe(takeUntil(until$))
-  else if (isPromise(returned)) yield from(returned).pipe(takeUntil(until$))
+  if (isObservable(returned) || isPromise(returned))
+    yield abortable(from(returned), run).pipe(takeUntil(until$))
 }
 
 /** Aborted work has no outcome, so a teardown that throws counts no more than a promise that rejects. */

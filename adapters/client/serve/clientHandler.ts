@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { filter, take, type Subscription } from 'rxjs'
+import { innerOf } from '../../../lib/boundary/operatorRows.ts'
 import {
   CommandTooLarge,
   isRaftError,
@@ -315,7 +316,9 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
       this.#requests.remove(id)
       this.#track(id, room$.subscribe({ next: () => this.#answer(id, answer), error }))
     }
-    this.#track(id, this.node.query(question, { consistency }).subscribe({ next, error }))
+    // The errors of a client must not hold up those of the application.
+    const answer$ = innerOf(this.node, 'query')(question, { consistency })
+    this.#track(id, answer$.subscribe({ next, error }))
   }
 
   #answer(id: number, answer: A): void {
