@@ -8,7 +8,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { LATEST_LEVEL } from '../../lib/protocol/levels.ts'
 import { insert, Server, startAll, threeServers } from '../adapters/machine/servers.ts'
 import { oldLibrary } from '../e2e/oldSqlite.ts'
-import type { Release } from '../e2e/released.ts'
+import type { Release } from '../../tools/rig/released.ts'
 import { levelOf } from '../support/levelOf.ts'
 
 const RELEASES: readonly Release[] = ['0.2', '101af34', '620b42d']

@@ -6,7 +6,7 @@ import { seeded, VirtualClock } from 'rxraft/testing'
 import { network } from 'rxraft/transport/memory'
 import { expect, it, onTestFinished } from 'vitest'
 import { latency } from '../../adapters/transport/memory.ts'
-import { released } from '../e2e/released.ts'
+import { released } from '../../tools/rig/released.ts'
 
 const library = fileURLToPath(new URL('../node/machines/facts/library.ts', import.meta.url))
 const bundle = pathToFileURL(await released(library, '101af34')).href

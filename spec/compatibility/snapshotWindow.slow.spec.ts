@@ -1,7 +1,7 @@
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { raft } from 'rxraft'
 import { expect, it } from 'vitest'
-import { released } from '../e2e/released.ts'
+import { released } from '../../tools/rig/released.ts'
 import { transferSnapshot } from '../support/snapshotTransfer.ts'
 
 const library = fileURLToPath(new URL('../node/machines/facts/library.ts', import.meta.url))

@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, describe, expect, it } from 'vitest'
 import { compile } from '../../tools/rig/bundle.ts'
-import { sourcesOf } from '../e2e/released.ts'
+import { sourcesOf } from '../../tools/rig/released.ts'
 import { blocksOf, documents, isRunnable, savedAs, type Block } from './blocks.ts'
 import { completed } from './context.ts'
 

@@ -12,7 +12,7 @@ import { buggy, repaired } from '../node/comparison/servers.ts'
 import { duringTest } from '../support/duringTest.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import * as present from './library.ts'
-import { released } from './released.ts'
+import { released } from '../../tools/rig/released.ts'
 
 const directory = temporaryDirectories()
 const members = ['a', 'b', 'c']

@@ -9,7 +9,7 @@ import { VirtualClock } from '../../extensions/testing/simulation/time/virtualCl
 import { store, type StoreNode } from '../../extensions/testing/simulation/workload/store.ts'
 import { append } from '../node/machines/durable/support.ts'
 import { brief, collect } from '../node/streams/support.ts'
-import { released } from './released.ts'
+import { released } from '../../tools/rig/released.ts'
 
 const bundle = pathToFileURL(await released('operators/engine/index.ts', '0.2')).href
 const { raft: oldRaft } = (await import(bundle)) as { raft: typeof raft }

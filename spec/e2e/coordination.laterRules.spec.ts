@@ -11,7 +11,7 @@ import { temporaryPath } from '../adapters/machine/support.ts'
 import { randomHistory, sessionOf, tickOf, value } from '../extensions/coordination/commands.ts'
 import { record } from '../extensions/coordination/world.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
-import { released, type Release } from './released.ts'
+import { released, type Release } from '../../tools/rig/released.ts'
 
 const load = async <T>(source: string, release: Release) =>
   (await import(pathToFileURL(await released(source, release)).href)) as T

@@ -14,7 +14,7 @@ import { WebSocket } from 'ws'
 import { randomHistory } from '../extensions/coordination/commands.ts'
 import { record } from '../extensions/coordination/world.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
-import { released } from './released.ts'
+import { released } from '../../tools/rig/released.ts'
 import { Servers, whenReady } from './servers.ts'
 
 const load02 = async <T>(source: string) =>

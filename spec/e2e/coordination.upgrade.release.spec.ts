@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { WebSocket } from 'ws'
 import { rxraft } from '../kv/rxraft.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
-import { released } from './released.ts'
+import { released } from '../../tools/rig/released.ts'
 import { Servers, statusOf } from './servers.ts'
 
 it('coordination waits until no member runs the first release, and then ignores such a server', async () => {

@@ -5,7 +5,7 @@ import type { Page } from 'playwright-core'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { lacksBrowser, shows, useBrowser } from './browser/dashboard.ts'
-import { released } from './released.ts'
+import { released } from '../../tools/rig/released.ts'
 import { rxraft, Servers, type Server } from './servers.ts'
 
 const program = fileURLToPath(new URL('browser/faultyDisk.js', import.meta.url))

@@ -2,7 +2,7 @@ import { copyFileSync, symlinkSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { temporaryPath } from '../adapters/machine/support.ts'
-import { released, type Release } from './released.ts'
+import { released, type Release } from '../../tools/rig/released.ts'
 import type * as present from './sqliteLibrary.ts'
 
 /** Imports a program with an earlier release. The bundle looks for its driver beside itself. */

@@ -17,7 +17,7 @@ import {
   withVoters,
 } from '../extensions/replica/support.ts'
 import type * as library from './library.ts'
-import { released } from './released.ts'
+import { released } from '../../tools/rig/released.ts'
 
 it('a cluster of 0.2 becomes replicas one server at a time, with its ids and data, and then heals', async () => {
   const bundle = await released(fileURLToPath(new URL('library.ts', import.meta.url)), '0.2')

@@ -5,7 +5,7 @@ import type { Membership } from '../../kv/serve/membership/removal.ts'
 import { rxraft } from '../kv/rxraft.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { get, put } from './clients.ts'
-import { released } from './released.ts'
+import { released } from '../../tools/rig/released.ts'
 import { Servers, statusOf, whenReady, type Server } from './servers.ts'
 
 async function create(others: readonly string[] = []): Promise<Servers> {

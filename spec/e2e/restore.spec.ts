@@ -10,7 +10,7 @@ import { rxraft } from '../kv/rxraft.ts'
 import { ask } from '../kv/support.ts'
 import { duringTest } from '../support/duringTest.ts'
 import { get } from './clients.ts'
-import { released } from './released.ts'
+import { released } from '../../tools/rig/released.ts'
 import { cli, Servers, whenReady } from './servers.ts'
 
 let servers: Servers

@@ -7,7 +7,7 @@ import { request } from '../../kv/cli/cliClient.ts'
 import { jsonIn } from '../../extensions/admin/httpClient/httpRequest.ts'
 import { exported, rxraft } from '../kv/rxraft.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
-import { released, type Release } from './released.ts'
+import { released, type Release } from '../../tools/rig/released.ts'
 import { Servers, statusOf, whenReady, DEFAULT_TIMEOUT } from './servers.ts'
 
 /** Creates a key, and resolves with its version. A write that was applied twice fails its condition. */

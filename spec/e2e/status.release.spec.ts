@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { rxraft } from '../kv/rxraft.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
-import { released } from './released.ts'
+import { released } from '../../tools/rig/released.ts'
 import { cli, Servers } from './servers.ts'
 
 describe.each([

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
 import { put, Writer, type Acknowledged } from './clients.ts'
-import { released } from './released.ts'
+import { released } from '../../tools/rig/released.ts'
 import { Servers, type Server, whenApplied } from './servers.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 

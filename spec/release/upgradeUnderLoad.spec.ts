@@ -10,7 +10,7 @@ import { eventually } from '../../tools/rig/eventually.ts'
 import { SHOW_ERRORS, startNode } from '../../tools/rig/child.ts'
 import { forTest } from '../support/forTest.ts'
 import type { Settings } from './busyReplica.ts'
-import { released } from '../e2e/released.ts'
+import { released } from '../../tools/rig/released.ts'
 
 /** Writes the same program twice: bundled with 620b42d, and on the built package. */
 async function install(root: string): Promise<void> {

@@ -3,7 +3,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { it, onTestFinished } from 'vitest'
 import { tcp } from '../../../adapters/transport/tcp.ts'
 import type * as library from '../../e2e/library.ts'
-import { released } from '../../e2e/released.ts'
+import { released } from '../../../tools/rig/released.ts'
 import { authority } from './certificates.ts'
 import { freeAddresses, meet, start } from './testPeer.ts'
 

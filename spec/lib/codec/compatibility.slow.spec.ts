@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import * as current from '../../../lib/codec.ts'
-import { released } from '../../e2e/released.ts'
+import { released } from '../../../tools/rig/released.ts'
 import { anything, plain } from './values.ts'
 
 const { href } = pathToFileURL(await released('operators/codec.ts', '0.2'))

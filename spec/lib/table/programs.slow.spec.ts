@@ -6,7 +6,7 @@ import { expect, it } from 'vitest'
 import { LIBRARY } from '../../../tools/build/entries.ts'
 import { message, type structuredCodec } from '../../../lib/codec.ts'
 import { encodePiece } from '../../../lib/codec/statePieces.ts'
-import { released } from '../../e2e/released.ts'
+import { released } from '../../../tools/rig/released.ts'
 
 const seats = Table.from([['1A', { owner: 'ada' }]], { indexes: ['owner'] })
 

@@ -23,6 +23,7 @@ import { restart } from './restart.ts'
 import { snapshot } from './snapshot.ts'
 import { soak } from './soak.ts'
 import { streams } from './streams.ts'
+import { subscriber } from './subscriber.ts'
 import { table } from './table.ts'
 import type { Suite } from '../suite.ts'
 
@@ -72,6 +73,7 @@ export const suites: readonly Suite[] = [
   replicas,
   restart,
   streams,
+  subscriber,
   idle,
   metrics,
   http,

@@ -17,7 +17,7 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { LATEST_LEVEL } from '../../../../lib/protocol/levels.ts'
 import type { Facts } from '../../../../node/machines/common/facts.ts'
 import { temporaryDirectories } from '../../../adapters/storage/directories.ts'
-import { released } from '../../../e2e/released.ts'
+import { released } from '../../../../tools/rig/released.ts'
 import { levelOf } from '../../../support/levelOf.ts'
 import { Journey, lead, NOW, WAYS, type Kind, type Library, type Node } from './journeys.ts'
 

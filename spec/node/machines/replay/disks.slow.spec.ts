@@ -11,7 +11,7 @@ import { level } from 'rxraft/storage/level'
 import { lmdb } from 'rxraft/storage/lmdb'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type * as library from '../../../e2e/library.ts'
-import { released } from '../../../e2e/released.ts'
+import { released } from '../../../../tools/rig/released.ts'
 import { newDirectory } from '../../../extensions/replica/support.ts'
 import { ALL, booking, changed, first, renamed, type Shop } from './releases.ts'
 
