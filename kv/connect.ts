@@ -1,15 +1,16 @@
 import { catchError, firstValueFrom, map, type Observable, type ObservedValueOf } from 'rxjs'
 import {
+  boundaryOf,
   CommandTooLarge,
   ConfigError,
   connect as connectTo,
   InvalidRequest,
-  optionCheck,
   RaftError,
   type ConnectOptions,
   type LogEvent,
 } from 'rxraft/client'
 import type { Consistency, Index } from 'rxraft'
+import { withBoundary } from './clientRows.ts'
 import { commandCodec, resultCodec } from './store/codec.ts'
 import type { Change } from './changes/changeBuffer.ts'
 import type { Store } from './store/state.ts'
@@ -121,8 +122,6 @@ const written =
     return project(result)
   }
 
-const checkNames = optionCheck({ put: 'if timeout', delete: 'if timeout' })
-
 const encoder = new TextEncoder()
 
 const bytesOf = (value: string | Uint8Array): Uint8Array =>
@@ -164,12 +163,13 @@ export function connect({
   cluster = 'rxraft',
   ...options
 }: StoreOptions): StoreClient & { readonly promises: StorePromises } {
-  const client = connectTo<Store, Command, Result, Query, QueryResult>({
+  const guarded = connectTo<Store, Command, Result, Query, QueryResult>({
     ...options,
     cluster,
     codec: commandCodec(),
     results: resultCodec(),
   })
+  const client = boundaryOf(guarded)!.innerOf(guarded)
   const now = (): number => (options.scheduler ?? performance).now()
   function send<T>(
     key: string,
@@ -189,13 +189,11 @@ export function connect({
   }
   const store: StoreClient = {
     put: (key, value, write = {}) => {
-      checkNames('put', write, options.strict)
       const bytes = bytesOf(value)
       const put$ = send(key, (condition) => ['put', key, bytes, condition], write, versionOf)
       return bytes?.length > SHORT_BYTES ? put$.pipe(catchError(rejectLongValue)) : put$
     },
     delete: (key, write = {}) => {
-      checkNames('delete', write, options.strict)
       return send(key, (condition) => ['delete', key, condition], write, isDone)
     },
     get: (key, read) =>
@@ -206,7 +204,7 @@ export function connect({
       client.watch(prefix, from).pipe(map(({ item }: LogEvent<unknown>) => item as Change)),
     close: () => client.close(),
   }
-  return { ...store, promises: promisesOf(store) }
+  return withBoundary(guarded, { ...store, promises: promisesOf(store) })
 }
 
 const promisesOf = (store: StoreClient): StorePromises => ({

@@ -28,3 +28,4 @@ export {
 export type { WebSocketConstructor } from './connect/webSocketConnector.ts'
 export type { LogEvent } from './serve/logTailer.ts'
 export type { WebSocketLike } from './protocol/webSocketStream.ts'
+export { boundaryOf } from '../../lib/boundary/boundary.ts'

@@ -20,16 +20,6 @@ const REPLICA_ROWS: BoundaryRows<OwnMembers> = {
   removed$: HOT,
 }
 
-/** Returns the node as the rules use it. What they see of a failure has not reached the application. */
-export function innerOf<N extends object>(node: N): N {
-  const boundary = boundaryOf(node)!
-  const members = Object.entries(node).map(([key, member]) => [
-    key,
-    boundary.inner<unknown>(member),
-  ])
-  return Object.fromEntries(members) as N
-}
-
 /** Adds the members of a replica to its node. */
 export function withBoundary<C, R, Q, A, S>(
   node: RaftNode<C, R, Q, A, S>,

@@ -16,6 +16,7 @@ import {
   type Observable,
 } from 'rxjs'
 import {
+  boundaryOf,
   defaultLog,
   raft,
   type Envelope,
@@ -31,7 +32,7 @@ import { loop, type World } from './loop.ts'
 import type { ReplicaNode } from './node.ts'
 import { aloneNotices, crowdNotices, isMisleading, waitingNotices } from './notices.ts'
 import type { ReplicaOptions } from './options.ts'
-import { innerOf, withBoundary } from './boundary.ts'
+import { withBoundary } from './boundary.ts'
 import { isReady } from './rules/lifecycle.ts'
 import type { Profile } from './rules/profile.ts'
 import type { ReplicaEvent, ReplicaState } from './rules/state.ts'
@@ -94,7 +95,8 @@ export function createReplica<S, C, R, Q, A>(
     transport: Object.assign(withRules, transport),
     log: typeof log === 'function' ? (notice) => isMisleading(notice) || log(notice) : log,
   })
-  const inner = innerOf(node)
+  // What the rules see of a failure has not reached the application.
+  const inner = boundaryOf(node)!.innerOf(node)
   const send = (event: ReplicaEvent): void =>
     void state$.pipe(take(1)).subscribe(() => calls$.next(event))
   const report = (notice: Notice): void => notices$.next(notice)

@@ -94,6 +94,15 @@ export class Boundary {
     return (this.#inner.get(member as object) as T | undefined) ?? member
   }
 
+  /** Returns a node or client with the `inner` of each member. */
+  innerOf<T extends object>(target: T): T {
+    const members = Object.entries(target).map(([key, member]) => [
+      key,
+      this.inner<unknown>(member),
+    ])
+    return Object.fromEntries(members) as T
+  }
+
   /** Calls a handler, so that it does not wait for itself if it awaits the stop of this node. */
   runHandler<T>(handler: Handler, call: () => T): T {
     return this.host.isRefusing === undefined ? call() : this.#selfWaits.run(handler, call)

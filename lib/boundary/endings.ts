@@ -3,7 +3,7 @@ import { Stopped } from '../protocol/errors.ts'
 import type { Millis } from '../protocol/types.ts'
 import type { Copy } from './copies.ts'
 import { Delivery } from './delivery.ts'
-import { Gate } from './gate.ts'
+import { Throttle } from './throttle.ts'
 import { yieldThen } from './yieldThen.ts'
 
 /** The rest of an endless loop of failures. */
@@ -27,17 +27,17 @@ const resolved = Promise.resolve()
 export class Endings {
   /** Whether the failure of the node has reached a subscriber or a caller. */
   hasDeliveredFailure = false
-  readonly #failures: Gate
+  readonly #failures: Throttle
   /** A node without disk and peers answers within microtasks, so a loop of successes can starve the event loop too. */
-  readonly #answers: Gate
+  readonly #answers: Throttle
   #isCounted = false
 
   constructor(
     private readonly scheduler: SchedulerLike,
     private readonly failure: () => ErrorOptions | undefined,
   ) {
-    this.#failures = new Gate(scheduler, REST_MS)
-    this.#answers = new Gate(scheduler)
+    this.#failures = new Throttle(scheduler, REST_MS)
+    this.#answers = new Throttle(scheduler)
   }
 
   observable<T>(source$: Observable<T>, ending: Ending): Observable<T> {
@@ -55,15 +55,15 @@ export class Endings {
   promise<T>(promise: Promise<T>, isCall: boolean, copy?: Copy): Promise<T> {
     this.#countCall()
     const ended = promise.then(copy as (value: T) => T, isCall ? this.#failCall : this.#failStream)
-    if (!this.#answers.isClosed) return ended
-    const opened = new Promise<void>((open) => this.#answers.pass(open))
-    return ended.finally(() => opened)
+    if (!this.#answers.isFull) return ended
+    const nextTurn = new Promise<void>((resolve) => this.#answers.pass(resolve))
+    return ended.finally(() => nextTurn)
   }
 
   /** Runs `work` a turn after the endings that are held now, if there may be any. */
   afterHeld(work: () => void): void {
-    for (const gate of [this.#failures, this.#answers])
-      if (gate.isClosed) gate.pass(() => yieldThen(work, this.scheduler))
+    for (const throttle of [this.#failures, this.#answers])
+      if (throttle.isFull) throttle.pass(() => yieldThen(work, this.scheduler))
   }
 
   /** Returns the error that the application gets. The state of a failed node throws the bare cause at its readers. */
@@ -106,7 +106,7 @@ export class Endings {
     const next = (value: T): void => {
       failures.count = 0
       // A program may read a value that is there at once right after it subscribes.
-      const mustWait = isCall && !isEarly && answers.isClosed
+      const mustWait = isCall && !isEarly && answers.isFull
       delivery.next(copy === undefined ? value : copy(value), mustWait ? answers : undefined)
     }
     const error = (error: unknown): void => {
@@ -117,7 +117,7 @@ export class Endings {
       const failure = isCall ? undefined : this.failure()
       if (failure !== undefined) error(failure.cause)
       else if (isEarly) delivery.complete(isCall ? answers : this.#failures)
-      else delivery.complete(answers.isClosed ? answers : undefined)
+      else delivery.complete(answers.isFull ? answers : undefined)
     }
     this.#countCall()
     if (!isCall && this.failure() !== undefined) return complete()

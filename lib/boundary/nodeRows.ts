@@ -64,7 +64,7 @@ export const NODE_ROWS: RowsOf<
   restored$: HOT,
   drain$: HOT,
   trace$: HOT,
-  // Backpressure needs its refusal at once, so no gate holds it.
+  // Backpressure needs its refusal at once, so no throttle holds it.
   submit: { kind: 'plain', takes: 2, hasOptions: true },
   connect: PLAIN,
   onStop: { kind: 'plain', takes: 1 },

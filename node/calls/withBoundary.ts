@@ -69,7 +69,7 @@ export function withBoundary<C, R, Q, A, S>(
   return boundary.mark({ ...node, room$: node.drain$ })
 }
 
-/** A caller whose `Overloaded` is held at a gate would miss the drain that it then waits for. */
+/** A caller whose `Overloaded` is held at a throttle would miss the drain that it then waits for. */
 function drainsAfterRefusals(drain$: Observable<void>, { boundary, core }: Context) {
   const again$ = new Subject<void>()
   drain$.pipe(takeUntil(core.ending$)).subscribe(() => boundary.afterHeld(() => again$.next()))

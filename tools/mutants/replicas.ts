@@ -190,17 +190,17 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'replica-11-transfer-before-handler',
     defect: 'A leaving leader transfers while a consumer has a commit in hand.',
-    file: 'lib/support/methods.ts',
-    find: "transfer: { promise: same, stop: 'delays' }",
-    replace: "transfer: { promise: same, stop: 'serves' }",
+    file: 'node/calls/withBoundary.ts',
+    find: 'work.afterHandlers(bare.transfer(to))',
+    replace: 'bare.transfer(to)',
     setting: { replicas: 'commit in hand' },
   },
   {
     name: 'replica-11-change-before-handler',
     defect: 'A leaving leader gives up its vote while a consumer has a commit in hand.',
-    file: 'lib/support/methods.ts',
-    find: "promise: indexOf, stop: 'delays'",
-    replace: "promise: indexOf, stop: 'serves'",
+    file: 'node/calls/withBoundary.ts',
+    find: 'work.afterHandlers(bare.change(plan))',
+    replace: 'bare.change(plan)',
     setting: { replicas: 'commit in hand' },
   },
   {

@@ -17,11 +17,11 @@ const FREE_TURNS = 100
  * the next. In a marble test that is the same column. It counts for a whole node or client, because `defer` and promises
  * make a new call for each attempt.
  */
-export class Gate {
+export class Throttle {
   #count = 0
   #held: (() => void)[] = []
   #busyTurns = 0
-  #openedAt: Millis | undefined
+  #resetAt: Millis | undefined
 
   /** An endless loop waits for `rest` instead of a turn, which spares the processor and lets virtual time pass. */
   constructor(
@@ -29,18 +29,18 @@ export class Gate {
     private readonly rest: Millis = 0,
   ) {}
 
-  get isClosed(): boolean {
+  get isFull(): boolean {
     return this.#count >= BUDGET
   }
 
   count(): void {
     if (++this.#count !== UNTIMED) return
-    yieldThen(() => this.#open(), this.scheduler, this.#busyTurns < FREE_TURNS ? 0 : this.rest)
+    yieldThen(() => this.#reset(), this.scheduler, this.#busyTurns < FREE_TURNS ? 0 : this.rest)
   }
 
-  /** Calls `end` at once, or when the gate opens. */
+  /** Calls `end` at once, or in the next turn. */
   pass(end: () => void): void {
-    if (this.isClosed) {
+    if (this.isFull) {
       const inContext = captureContext()
       return void this.#held.push(() => inContext(end, undefined))
     }
@@ -48,10 +48,10 @@ export class Gate {
     end()
   }
 
-  #open(): void {
+  #reset(): void {
     const [held, now] = [this.#held, this.scheduler.now()]
-    this.#busyTurns = held.length > 0 || now === this.#openedAt ? this.#busyTurns + 1 : 0
-    this.#openedAt = now
+    this.#busyTurns = held.length > 0 || now === this.#resetAt ? this.#busyTurns + 1 : 0
+    this.#resetAt = now
     this.#count = 0
     this.#held = []
     for (const end of held) end()

@@ -1,0 +1,40 @@
+import type { BoundaryRow } from 'rxraft'
+import { boundaryOf, optionCheck } from 'rxraft/client'
+
+/** Milliseconds between the attempts of a call that keeps failing, as in `rxraft/client`. */
+const RETRY_PAUSE = 50
+
+const checkNames = optionCheck({
+  put: 'if timeout',
+  delete: 'if timeout',
+  get: 'consistency timeout',
+  list: 'after limit consistency timeout',
+})
+
+type Call = Parameters<typeof checkNames>[0]
+
+const eachCall = (rowOf: (name: Call) => BoundaryRow): Record<Call, BoundaryRow> => ({
+  put: { takes: 2, hasOptions: true, ...rowOf('put') },
+  delete: { takes: 1, hasOptions: true, ...rowOf('delete') },
+  get: { takes: 1, hasOptions: true, ...rowOf('get') },
+  list: { takes: 1, hasOptions: true, ...rowOf('list') },
+})
+
+/** One row for each member of a client of the store. */
+const ROWS = {
+  ...eachCall((name) => ({ kind: 'call', instead: `await store.promises.${name}() instead` })),
+  promises: { kind: 'plain', members: eachCall(() => ({ kind: 'promise' })) },
+  watch: { kind: 'stream', takes: 2 },
+  close: { kind: 'plain' },
+} satisfies Record<string, BoundaryRow>
+
+/** Gives the members of a store the laws of its client. A member without a row does not compile. */
+export function withBoundary<T extends object>(
+  client: object,
+  members: T & Record<Exclude<keyof T, keyof typeof ROWS>, never>,
+): T {
+  const boundary = boundaryOf(client)!
+  const check = (method: string, options: object): void =>
+    checkNames(method.split('.').at(-1) as Call, options, boundary.isStrict)
+  return boundary.guard({ name: 'store', checkNames: check, pause: RETRY_PAUSE }, ROWS, members)
+}
