@@ -328,6 +328,7 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
    * Every applied command once, in order. If this server was far behind, it restores a snapshot of the leader instead,
    * and `commits$` skips the commands that the snapshot covers: see `restored$`.
    * A start emits the log again, with `isReplay`. Use `follow` for a projection, and `consume` for side effects.
+   * Each subscriber gets a copy of the command. The result is borrowed: do not change it.
    *
    * @group Everyday
    */
@@ -340,7 +341,7 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
    * ```
    *
    * All tasks run side by side. One that you register during a stop begins at once. Unsubscribing removes the task, and
-   * ends the waiting for it. A task must not wait for `stop()` or `leave()`.
+   * ends the waiting for it. A task that awaits `stop()` or `leave()` is aborted after 1 s.
    *
    * @group Everyday
    */
@@ -537,7 +538,7 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
    */
   readonly restored$: Observable<Index>
   /**
-   * Every step of the engine and every notice, for logs and debugging.
+   * Every step of the engine and every notice, for logs and debugging. The steps are borrowed: do not change them.
    *
    * @group Low level
    */
