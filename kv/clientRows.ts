@@ -34,7 +34,7 @@ export function withBoundary<T extends object>(
   members: T & Record<Exclude<keyof T, keyof typeof ROWS>, never>,
 ): T {
   const boundary = boundaryOf(client)!
-  const check = (method: string, options: object): void =>
+  const check = (method: string, options: object | undefined): void =>
     checkNames(method.split('.').at(-1) as Call, options, boundary.isStrict)
   return boundary.guard({ name: 'store', checkNames: check, pause: RETRY_PAUSE }, ROWS, members)
 }

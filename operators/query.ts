@@ -25,10 +25,9 @@ export function query<Q, A>(
 ): InputOperator<Q, A> {
   checkNames('query', options)
   const queryOptions = optionsFor('node.query', options)
-  const ask = innerOf(node, 'query')
   const operator = inOrder<Q, A>((subscriber) => {
     const begin = (slot: Slot<Q, A>): void => {
-      const subscription = ask(slot.value, queryOptions).subscribe({
+      const subscription = innerOf(node, 'query')(slot.value, queryOptions).subscribe({
         next: (answer) => slot.applied(answer),
         error: (error: unknown) => slot.failed(error),
       })

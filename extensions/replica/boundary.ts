@@ -30,10 +30,10 @@ export function withBoundary<C, R, Q, A, S>(
   const report = (cause: unknown): void => {
     if (!boundary.hasDeliveredFailure) throwError(() => cause).subscribe()
   }
-  boundary.inner(node.removed$).subscribe({
+  boundary.inner(node, 'removed$').subscribe({
     error: (cause: unknown) => node.scheduler.schedule(() => report(cause)),
   })
-  const check = (method: string, options: object): void =>
+  const check = (method: string, options: object | undefined): void =>
     checkNames(method as 'node.ready' | 'node.leave', options, boundary.isStrict)
   return { ...node, ...boundary.guard({ name: 'node', checkNames: check }, REPLICA_ROWS, members) }
 }

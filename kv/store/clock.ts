@@ -35,7 +35,7 @@ export class LogClock {
         ),
       )
       .subscribe({ next: ({ now }) => this.#update(now), error })
-    const commits$ = boundaryOf(node)?.inner(node.commits$) ?? node.commits$
+    const commits$ = boundaryOf(node)?.inner(node, 'commits$') ?? node.commits$
     commits$.subscribe({ next: (commit) => this.#onCommit(commit), error })
   }
 

@@ -29,12 +29,16 @@ export interface Owner {
   /** Such as `node` or `queue`. */
   readonly name: string
   /** Warns of an unknown option of a method such as `node.apply`, or throws. */
-  readonly checkNames: (method: string, options: object) => void
+  readonly checkNames: (method: string, options: object | undefined) => void
   /** Milliseconds between the attempts of a call that keeps failing. Default: none. */
   readonly pause?: Millis | undefined
 }
 
+type Members = Record<string, unknown>
 type Method = (...values: unknown[]) => unknown
+
+/** Turns a property, or the result of a method, into what the application gets. */
+type Wrapper = (result: unknown) => unknown
 
 /** A spread keeps this key, so a wrapper of a node has its boundary. */
 const KEY = /* @__PURE__ */ Symbol.for('rxraft.boundary')
@@ -73,13 +77,12 @@ export class Boundary {
 
   /** Returns those members that have a row, as the application gets them. */
   guard<T extends object>(owner: Owner, rows: Rows, members: T): T {
-    const guarded: Record<string, unknown> = {}
-    for (const key in rows) {
-      const member = (members as Record<string, unknown>)[key]
-      guarded[key] =
-        typeof member === 'function'
-          ? this.#method(owner, key, rows[key]!, member as Method)
-          : this.#property(owner, key, rows[key]!, member)
+    const guarded = this.#members(owner, rows, members)
+    for (const [key, member] of Object.entries(guarded)) {
+      const own = (members as Members)[key]
+      if (member === own) continue
+      const inner = typeof own === 'function' ? this.#refusing(rows[key]!, own as Method) : own
+      this.#inner.set(member as object, inner)
     }
     return guarded as T
   }
@@ -90,17 +93,14 @@ export class Boundary {
   }
 
   /** Returns a member for the use of rxraft itself. It copies and delays nothing, and its errors reach no application. */
-  inner<T>(member: T): T {
-    return (this.#inner.get(member as object) as T | undefined) ?? member
+  inner<T extends object, K extends keyof T>(target: T, key: K): T[K] {
+    return (this.#inner.get(target[key] as object) as T[K] | undefined) ?? boundMember(target, key)
   }
 
   /** Returns a node or client with the `inner` of each member. */
   innerOf<T extends object>(target: T): T {
-    const members = Object.entries(target).map(([key, member]) => [
-      key,
-      this.inner<unknown>(member),
-    ])
-    return Object.fromEntries(members) as T
+    const keys = Object.keys(target) as (keyof T)[]
+    return Object.fromEntries(keys.map((key) => [key, this.inner(target, key)])) as T
   }
 
   /** Calls a handler, so that it does not wait for itself if it awaits the stop of this node. */
@@ -135,31 +135,38 @@ export class Boundary {
     )(source$) as Observable<T>
   }
 
-  #property(owner: Owner, key: string, row: Row, member: unknown): unknown {
-    const guarded = this.#wrapperOf(owner, `${owner.name}.${key}`, row)(member)
-    if (guarded !== member) this.#inner.set(guarded as object, member)
+  #members(owner: Owner, rows: Rows, members: object): Members {
+    const guarded: Members = {}
+    for (const key in rows) {
+      const [row, member] = [rows[key]!, (members as Members)[key]]
+      guarded[key] =
+        typeof member === 'function'
+          ? this.#method(owner, key, row, member as Method)
+          : this.#wrapperOf(owner, `${owner.name}.${key}`, row)(member)
+    }
     return guarded
   }
 
   #method(owner: Owner, key: string, row: Row, method: Method): Method {
-    const name = `${owner.name}.${key}`
     const { kind, takes = 0, hasOptions } = row
+    const name = `${owner.name}.${key}`
     const inner = this.#refusing(row, method)
-    const wrap = this.#wrapperOf(owner, `${name}()`, row)
-    const guarded: Method = (...values) => {
+    let wrap: Wrapper | undefined
+    return (...values) => {
+      // A program may make a queue for each job, and call one of its many methods.
+      wrap ??= this.#wrapperOf(owner, `${name}()`, row)
       try {
         if (values.length > takes) {
           this.#warnOnce(name, findIgnored(row, values))
-          if (hasOptions && values[takes] !== undefined) owner.checkNames(name, values[takes]!)
+          if (hasOptions) owner.checkNames(name, values[takes] as object | undefined)
         }
         return wrap(inner(...values))
       } catch (error) {
-        if (kind === 'promise') return wrap(Promise.reject(error as Error))
+        if (kind === 'promise') return wrap(Promise.reject(error))
+        // The state of a failed node throws the bare cause.
         throw error === this.host.failure?.()?.cause ? (this.refusal({}) ?? error) : error
       }
     }
-    this.#inner.set(guarded, inner)
-    return guarded
   }
 
   /** Decides at the call, so a second subscription to an earlier proposal keeps its outcome. */
@@ -175,12 +182,12 @@ export class Boundary {
     }
   }
 
-  #wrapperOf(owner: Owner, name: string, row: Row): (result: unknown) => unknown {
+  #wrapperOf(owner: Owner, name: string, row: Row): Wrapper {
     const copier = () => copierOf(row, this.host.recode)
     // The result of a method goes by the name of that method, as in `queue.add`.
-    const inner = { ...owner, name: /(\w+)\(\)$/.exec(name)?.[1] ?? name }
+    const nested = row.members && { ...owner, name: /(\w+)\(\)$/.exec(name)?.[1] ?? name }
     const membersOf = (result: unknown) =>
-      row.members && this.guard(inner, row.members, result as object)
+      nested && this.#members(nested, row.members, result as object)
     switch (row.kind) {
       case 'plain':
         return (result) => membersOf(result) ?? result
@@ -203,7 +210,7 @@ export class Boundary {
         return (result) => {
           const guarded$ = this.#observable(result as Observable<unknown>, ending)
           if (row.members !== undefined)
-            Object.assign(guarded$, membersOf(result), this.#iterable(result as never, false))
+            void Object.assign(guarded$, membersOf(result), this.#iterable(result as never, false))
           return isWatched ? this.#awaits.watch(guarded$, warning) : guarded$
         }
       }
@@ -237,6 +244,12 @@ export class Boundary {
     this.#warned.add(name)
     warn(`${name} ${problem}`)
   }
+}
+
+/** The methods of a mock may need their `this`. */
+export function boundMember<T extends object, K extends keyof T>(target: T, key: K): T[K] {
+  const member = target[key]
+  return typeof member === 'function' ? (member.bind(target) as T[K]) : member
 }
 
 const warn = (text: string): void => console.warn(`rxraft: ${text}`)

@@ -1,5 +1,5 @@
 import type { Observable } from 'rxjs'
-import { boundaryOf } from './boundary.ts'
+import { boundaryOf, boundMember } from './boundary.ts'
 import type { Row } from './row.ts'
 
 /** One row for each operator that takes a node. */
@@ -20,8 +20,5 @@ export const guarded = <T>(
   boundaryOf(node)?.observable(`${name}()`, OPERATOR_ROWS[name], source$) ?? source$
 
 /** Returns a member of a node for the use of rxraft itself: see `Boundary.inner`. */
-export function innerOf<N extends object, K extends keyof N>(node: N, key: K): N[K] {
-  const member = node[key]
-  const inner = boundaryOf(node)?.inner(member) ?? member
-  return inner === member && typeof member === 'function' ? (member.bind(node) as N[K]) : inner
-}
+export const innerOf = <N extends object, K extends keyof N>(node: N, key: K): N[K] =>
+  boundaryOf(node)?.inner(node, key) ?? boundMember(node, key)

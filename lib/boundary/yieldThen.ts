@@ -19,7 +19,7 @@ export function yieldThen(work: () => void, scheduler: SchedulerLike, ms: Millis
     if (isDone) return
     isDone = true
     if (turn === undefined) clearTimer(timer)
-    else clearTurn!(turn)
+    else clearTurn(turn)
     work()
   }
   const turn = ms === 0 ? setTurn?.(run) : undefined

@@ -22,7 +22,7 @@ export class RunningHandler implements Handler {
 
   /** Completes when the handler has ended. */
   get ended$(): Observable<never> {
-    return (this.#ended$ ??= new ReplaySubject())
+    return (this.#ended$ ??= new ReplaySubject(1))
   }
 
   call(handle: () => unknown): unknown {

@@ -37,6 +37,7 @@ export function createBoundary<C>(
 export const ownerOf = ({ isStrict }: Boundary, pause?: Millis): Owner => ({
   name: 'node',
   checkNames: (method, options) =>
+    options &&
     checkNames(method.replace('.promises', '') as keyof typeof OPTION_NAMES, options, isStrict),
   pause,
 })

@@ -21,11 +21,11 @@ export class SharedReads<V extends View> {
       const error = (cause: unknown): void => subscriber.error(cause)
       const complete = (): void => subscriber.complete()
       subscriber.add(this.source.handlers.viewEnd$.subscribe(complete))
-      const joined = this.#runs.get(key)
-      const views$ = joined ?? this.#start(key, reader$)
+      const joined$ = this.#runs.get(key)
+      const views$ = joined$ ?? this.#start(key, reader$)
       subscriber.add(views$.subscribe({ next, error, complete }))
       // The last view may be out of date, or from a server that differs by now, so a newcomer reads once by itself.
-      if (joined !== undefined) subscriber.add(reader$.pipe(take(1)).subscribe({ next, error }))
+      if (joined$ !== undefined) subscriber.add(reader$.pipe(take(1)).subscribe({ next, error }))
     })
   }
 

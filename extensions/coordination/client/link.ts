@@ -211,10 +211,7 @@ export class Link {
     return defer(() => {
       checkQuery(query)
       const { target, timeout } = this
-      return this.boundary
-        .inner(target.query)
-        .call(target, [PART, query], { timeout })
-        .pipe(explainOldServer)
+      return this.boundary.inner(target, 'query')([PART, query], { timeout }).pipe(explainOldServer)
     }) as Observable<QueryResult<T>>
   }
 
@@ -344,8 +341,7 @@ export class Link {
     const { target, scheduler } = this
     if (!('submit' in target)) {
       return this.boundary
-        .inner(target.propose)
-        .call(target, [PART, command], { timeout: ms })
+        .inner(target, 'propose')([PART, command], { timeout: ms })
         .pipe(
           map(({ result }) => result),
           explainOldServer,

@@ -98,8 +98,8 @@ export function createLock(context: LockContext): Lock {
     async hold<T>(work: (held: Held) => Observable<T> | T, options?: HoldOptions) {
       check.callable(work, 'work')
       const whole = (held: Held): Work<T> => {
-        const result = work(held)
-        return isObservable(result) ? result : Promise.resolve(result)
+        const result: unknown = work(held)
+        return (isObservable(result) ? result : Promise.resolve(result)) as Work<T>
       }
       return lastValueFrom(holdCold(whole, options), { defaultValue: undefined })
     },

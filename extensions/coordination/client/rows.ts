@@ -68,7 +68,7 @@ export const RECEIPT_ROWS: BoundaryRows<Pick<LimitReceipt, 'refund'>> = { refund
 
 export const ownerOf = (name: string, checkNames: CheckNames) => ({
   name,
-  checkNames: (method: string, options: object): void =>
+  checkNames: (method: string, options: object | undefined): void =>
     checkNames(
       method === 'leader.run' ? 'the run of a leader' : method.split('.').at(-1)!,
       options,

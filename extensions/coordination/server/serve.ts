@@ -87,7 +87,7 @@ class Server {
     ignoreError(risks(node, notices$).pipe(takeUntil(this.stopped$))).subscribe((risk) =>
       this.#risk$.next(risk),
     )
-    ignoreError(boundaryOf(node)?.inner(node.commits$) ?? node.commits$).subscribe((commit) => {
+    ignoreError(boundaryOf(node)?.inner(node, 'commits$') ?? node.commits$).subscribe((commit) => {
       if (!commit.ok) return
       for (const { command, result } of commit.nested ?? [commit]) {
         // An earlier release lets these commands reach the main part before `since`.
