@@ -3,10 +3,10 @@ import { Stopped } from '../protocol/errors.ts'
 import type { Millis } from '../protocol/types.ts'
 import { findIgnored } from './arguments.ts'
 import { AwaitWatch } from './awaitWatch.ts'
-import { copierOf, type Copy } from './copies.ts'
+import type { Copy } from './copies.ts'
 import { Endings, type Ending } from './endings.ts'
 import type { Row, Rows } from './row.ts'
-import { SelfWaits, type Handler } from './selfWaits.ts'
+import type { Handler, SelfWaits } from './selfWaits.ts'
 import { isUnwatched, pipeUnwatched } from './unwatched.ts'
 
 /** The node or client behind a boundary. A client has only the first two. */
@@ -20,8 +20,9 @@ export interface Host {
   readonly isRefusing?: () => boolean
   /** Default: `console.warn`. */
   readonly report?: (code: string, message: string) => void
-  /** Copies a command that is more than plain data. */
-  readonly recode?: Copy
+  /** Creates the copier of one subscriber. A client has no state that its values could share. */
+  readonly copierOf?: (row: Row) => Copy | undefined
+  readonly selfWaits?: SelfWaits
 }
 
 /** An object with public members. */
@@ -54,7 +55,6 @@ export const boundaryOf = (target: object): Boundary | undefined =>
 export class Boundary {
   readonly #endings: Endings
   readonly #awaits: AwaitWatch
-  readonly #selfWaits: SelfWaits
   readonly #inner = new WeakMap<object, unknown>()
   readonly #warned = new Set<string>()
 
@@ -62,7 +62,6 @@ export class Boundary {
     const { scheduler, failure = () => undefined, report = (_, text) => warn(text) } = host
     this.#endings = new Endings(scheduler, failure)
     this.#awaits = new AwaitWatch(scheduler, (text) => report('never-subscribed', text))
-    this.#selfWaits = new SelfWaits(scheduler, (text) => report('stop-cut-short', text))
   }
 
   /** The option `strict` of the node or client. */
@@ -105,7 +104,8 @@ export class Boundary {
 
   /** Calls a handler, so that it does not wait for itself if it awaits the stop of this node. */
   runHandler<T>(handler: Handler, call: () => T): T {
-    return this.host.isRefusing === undefined ? call() : this.#selfWaits.run(handler, call)
+    const { selfWaits } = this.host
+    return selfWaits === undefined ? call() : selfWaits.run(handler, call)
   }
 
   /** Runs `work` a turn after the errors and results that are held now, if there may be any. */
@@ -162,7 +162,7 @@ export class Boundary {
         }
         return wrap(inner(...values))
       } catch (error) {
-        if (kind === 'promise') return wrap(Promise.reject(error))
+        if (kind === 'promise') return wrap(rejected(error))
         // The state of a failed node throws the bare cause.
         throw error === this.host.failure?.()?.cause ? (this.refusal({}) ?? error) : error
       }
@@ -183,7 +183,7 @@ export class Boundary {
   }
 
   #wrapperOf(owner: Owner, name: string, row: Row): Wrapper {
-    const copier = () => copierOf(row, this.host.recode)
+    const copier = () => this.host.copierOf?.(row)
     // The result of a method goes by the name of that method, as in `queue.add`.
     const nested = row.members && { ...owner, name: /(\w+)\(\)$/.exec(name)?.[1] ?? name }
     const membersOf = (result: unknown) =>
@@ -197,7 +197,7 @@ export class Boundary {
         const copy = copier()
         return (result) => {
           const promise = this.#endings.promise(result as Promise<unknown>, true, copy)
-          return row.waitsForHandlers ? this.#selfWaits.watch(name.slice(0, -2), promise) : promise
+          return (row.waitsForHandlers && this.host.selfWaits?.watch(name, promise)) || promise
         }
       }
       case 'call':
@@ -251,5 +251,10 @@ export function boundMember<T extends object, K extends keyof T>(target: T, key:
   const member = target[key]
   return typeof member === 'function' ? (member.bind(target) as T[K]) : member
 }
+
+const rejected = (error: unknown): Promise<never> =>
+  new Promise(() => {
+    throw error
+  })
 
 const warn = (text: string): void => console.warn(`rxraft: ${text}`)

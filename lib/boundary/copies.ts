@@ -6,7 +6,7 @@ import type { Row } from './row.ts'
 export type Copy = (value: unknown) => unknown
 
 /** Creates the copier of one subscriber. `recode` copies a command through the codec. */
-export function copierOf({ copies }: Row, recode: Copy = copyState): Copy | undefined {
+export function copierOf({ copies }: Row, recode: Copy): Copy | undefined {
   switch (copies) {
     case undefined:
       return undefined

@@ -33,7 +33,7 @@ export class SelfWaits {
     return contexts.run([...outer, [this, handler]], call)
   }
 
-  /** Returns the promise of a stop, as one that notices who awaits it. */
+  /** Returns the promise of a call such as `node.stop()`, as one that notices who awaits it. */
   watch<T>(call: string, stopping: Promise<T>): Promise<T> {
     return WatchedPromise.of(stopping, () => {
       for (const [owner, handler] of contexts?.getStore() ?? []) {
@@ -48,7 +48,7 @@ export class SelfWaits {
   #giveUp(call: string, handler: Handler): void {
     if (!handler.isRunning) return
     this.warn(
-      `the node stops without waiting for ${handler.title}, which awaits ${call}() and would wait for itself: write void ${call}() there`,
+      `the node stops without waiting for ${handler.title}, which awaits ${call} and would wait for itself: write void ${call} there`,
     )
     handler.giveUp()
   }

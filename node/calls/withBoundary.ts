@@ -1,6 +1,8 @@
 import { last, map, merge, Subject, takeUntil, type Observable } from 'rxjs'
 import { Boundary, type Owner } from '../../lib/boundary/boundary.ts'
+import { copierOf } from '../../lib/boundary/copies.ts'
 import { NODE_ROWS } from '../../lib/boundary/nodeRows.ts'
+import { SelfWaits } from '../../lib/boundary/selfWaits.ts'
 import type { Codec } from '../../lib/codec.ts'
 import { checkNames, type OPTION_NAMES } from '../../lib/options/names.ts'
 import type { EngineSettings } from '../../lib/options/settings.ts'
@@ -21,13 +23,15 @@ export function createBoundary<C>(
   isRefusing: () => boolean,
 ): Boundary {
   const { scheduler, strict, codec, notices } = settings
+  const recode = (command: unknown): C => codec.decode(new Uint8Array(codec.encode(command as C)))
   const boundary = new Boundary({
     scheduler,
     strict,
     isRefusing,
     failure: () => core.failure,
     report: (code, message) => notices.report(code, message),
-    recode: (command) => codec.decode(new Uint8Array(codec.encode(command as C))),
+    copierOf: (row) => copierOf(row, recode),
+    selfWaits: new SelfWaits(scheduler, (message) => notices.report('stop-cut-short', message)),
   })
   core.ending$.subscribe(() => boundary.close())
   return boundary
