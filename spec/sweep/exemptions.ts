@@ -1,0 +1,49 @@
+// The faults that are none, each with its reason. The whole sweep fails if a row matches no cell.
+import type { Finding } from './report.ts'
+
+interface Exemption {
+  readonly member: RegExp
+  /** Default: each state. */
+  readonly state?: RegExp
+  readonly habit: RegExp
+  readonly fault: RegExp
+  readonly reason: string
+}
+
+export const EXEMPTIONS: readonly Exemption[] = [
+  {
+    member: /^node\.submit$/,
+    habit: /^await in an endless loop$/,
+    fault: /^starves/,
+    reason:
+      'submit calls its observer as early as it can, because backpressure needs a refusal at once',
+  },
+  {
+    member: /^leader\.run$/,
+    habit: /works on$/,
+    fault: /^the stop aborts the handler$/,
+    reason:
+      'a service has no end of its own, so a stop aborts it at once, and waits only for its promise',
+  },
+  {
+    member: /^rows\.row$/,
+    habit: /^(await without subscribe|surplus argument)$/,
+    fault: /^says nothing$/,
+    reason: 'rowsOf takes any Observable of tables, so it knows no node that could warn',
+  },
+  {
+    member: /^operators\.ofType$/,
+    habit: /^surplus argument$/,
+    fault: /^says nothing$/,
+    reason: 'ofType takes any number of types',
+  },
+]
+
+export const exemptionFor = ({ member, state, habit, fault }: Finding): Exemption | undefined =>
+  EXEMPTIONS.find(
+    (it) =>
+      it.member.test(member) &&
+      (it.state?.test(state) ?? true) &&
+      it.habit.test(habit) &&
+      it.fault.test(fault),
+  )

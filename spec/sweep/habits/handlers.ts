@@ -1,0 +1,97 @@
+// What the handler of a consumer, a job, a lock, a leader, a schedule or a stop does.
+import { BehaviorSubject, noop, switchMap } from 'rxjs'
+import { OWN_ERROR, type Cell } from '../cell.ts'
+import type { Handler } from '../member.ts'
+import { pass, sleep } from '../world/clock.ts'
+import { callBack, handles, isSteady, isStream, once, type Habit, type Habits } from './habit.ts'
+
+/** A stop waits 1 s for a handler that waits for it. */
+const ANSWER_MS = 1_500
+
+/** Longer than that second, and shorter than the time that a stop leaves for work. */
+const WORK_MS = 2_000
+
+/** Gives the member a handler that acts at its first call. */
+const handleFirst = (cell: Cell, handle: Handler): void =>
+  void cell.watch(cell.open({ handle: once(handle) }))
+
+/** A handler that only begins the stop keeps all its time. */
+const workingOnAfter = (beginStop: (cell: Cell) => void): Habit => ({
+  when: (it) => handles(it) && isSteady(it) && it.member.holdsStop && it.state.host !== 'client',
+  workMs: WORK_MS,
+  begin(cell) {
+    let workEnded = Infinity
+    handleFirst(cell, async (value) => {
+      const signal =
+        value instanceof AbortSignal ? value : (value as { signal?: AbortSignal }).signal
+      beginStop(cell)
+      await sleep(WORK_MS)
+      if (signal?.aborted) cell.fault('the stop aborts the handler')
+      workEnded = performance.now()
+    })
+    return async () => {
+      await pass(WORK_MS, () => workEnded < Infinity)
+      if (cell.world.stopBegan === undefined) return cell.fault('never calls its handler')
+      if ((await cell.world.stopEnded) < workEnded) cell.fault('the stop ends before the handler')
+    }
+  },
+})
+
+export const handlers: Habits = {
+  'handler throws': {
+    when: handles,
+    begin: (cell) =>
+      handleFirst(cell, () => {
+        throw OWN_ERROR
+      }),
+  },
+  'handler awaits a call': {
+    when: handles,
+    begin: (cell) => handleFirst(cell, () => callBack(cell)),
+  },
+  'handler begins the stop': {
+    when: handles,
+    begin: (cell) => handleFirst(cell, () => void cell.world.stop()),
+  },
+  'handler begins the stop and works on': workingOnAfter(({ world }) => void world.stop()),
+  'handler begins the stop with catch and works on': workingOnAfter(
+    ({ world }) => void world.stop().catch(noop),
+  ),
+  'handler awaits the stop': {
+    when: (it) => handles(it) && isSteady(it),
+    begin: (cell) =>
+      handleFirst(cell, async () => {
+        const began = performance.now()
+        await cell.expect('the awaited stop', cell.world.stop())
+        const took = performance.now() - began
+        if (took > ANSWER_MS) cell.fault('the stop waits for its own caller', `for ${took} ms`)
+      }),
+  },
+  'resubscribe under a running handler': {
+    when: (it) => handles(it) && isStream(it) && it.member.isSerial,
+    begin(cell) {
+      const again$ = new BehaviorSubject(0)
+      const handle = once(async () => {
+        await sleep(5)
+        again$.next(1)
+        again$.complete()
+        await sleep(55)
+      })
+      const opened$ = cell.open({ handle })
+      cell.watch(again$.pipe(switchMap(() => opened$)))
+    },
+  },
+  'leadership returns under a running handler': {
+    when: (it) => handles(it) && it.member.isSerial && it.state.name === 'node leader',
+    begin(cell) {
+      const { subject, peer } = cell.world.cluster
+      async function thereAndBack(): Promise<void> {
+        await subject.promises.transfer(peer.id)
+        await sleep(15)
+        await peer.promises.transfer(subject.id)
+        await sleep(40)
+      }
+      handleFirst(cell, () => cell.expect('the transfer', thereAndBack()))
+    },
+  },
+}

@@ -1,0 +1,47 @@
+// Chooses the cells of one run.
+import type { NamedHabit } from './habits/index.ts'
+import type { Member } from './member.ts'
+import { MEMBERS } from './members.ts'
+import type { Extent } from './report.ts'
+import { STATES, type State } from './states.ts'
+
+interface Selection {
+  hasPair(member: Member, state: State): boolean
+  /** Is asked once for each cell in which the habit can act. */
+  hasHabit(habit: NamedHabit): boolean
+}
+
+export const select = (extent: Extent, pattern: string | undefined): Selection =>
+  pattern === undefined && extent === 'sample' ? sample() : matching(pattern ?? '')
+
+/** Takes `member | state | habit`. An empty field matches all, and one that ends with `*` all that begin so. */
+function matching(pattern: string): Selection {
+  const [member, state, habit] = pattern.split('|').map((field) => field.trim())
+  const matches = (field: string | undefined, { name }: { name: string }): boolean =>
+    !field || (field.endsWith('*') ? name.startsWith(field.slice(0, -1)) : name === field)
+  return {
+    hasPair: (its, itsState) => matches(member, its) && matches(state, itsState),
+    hasHabit: (its) => matches(habit, its),
+  }
+}
+
+/** These keep the sample within 50 s of processor time. */
+const PAIR_STRIDE = 3
+const HABIT_STRIDE = 7
+
+/** Some habits act only on a member like this one, so the sample has it in each state. */
+const ALWAYS = 'node.consume'
+
+function sample(): Selection {
+  const counts = new Map<NamedHabit, number>()
+  return {
+    hasPair: (member, state) =>
+      member.name === ALWAYS ||
+      (MEMBERS.indexOf(member) + STATES.indexOf(state)) % PAIR_STRIDE === 0,
+    hasHabit(habit) {
+      const count = counts.get(habit) ?? 0
+      counts.set(habit, count + 1)
+      return count % HABIT_STRIDE === 0
+    },
+  }
+}

@@ -1,0 +1,15 @@
+// The sweep uses each public member, in each state, with each habit of RxJS. One such combination is a cell.
+//
+// members.ts, states.ts, habits/   the three tables
+// oracle.ts                        what must hold in each cell
+// exemptions.ts                    the faults that are none
+//
+// SWEEP='node.apply | node leader | plain' runs one cell, and SWEEP='queue.* | | retry()' many.
+import { it } from 'vitest'
+import { expectCellsToHold, LIMIT_MS } from './expectCellsToHold.ts'
+
+it(
+  'each public member has a row, and a sample of cells with each member, state and habit holds',
+  ({ annotate }) => expectCellsToHold('sample', annotate),
+  LIMIT_MS.sample,
+)

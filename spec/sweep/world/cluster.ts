@@ -1,0 +1,154 @@
+// Starts the servers of one cell.
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { asyncScheduler, delay, firstValueFrom, identity, pipe, Subject, takeUntil } from 'rxjs'
+import { raft, StorageError, type NodeOf, type Notice, type Storage } from 'rxraft'
+import { replica, type ReplicaOf } from 'rxraft/replica'
+import { memory } from 'rxraft/storage/memory'
+import { network } from 'rxraft/transport/memory'
+import { freePorts } from '../../../tools/rig/ports.ts'
+import { within } from './clock.ts'
+import { fillableMemory } from './fillableMemory.ts'
+import { reducerMachine, sqliteMachine } from './machines.ts'
+
+type Reducer = ReturnType<typeof reducerMachine>
+export type Node = NodeOf<Reducer>
+export type Replica = ReplicaOf<Reducer>
+
+/** Of each call, in ms. */
+export const TIMEOUT = 400
+
+/** What a state needs of its cluster. The *subject* is the server whose members the cell uses. */
+export interface Setup {
+  /** Default: 1. */
+  readonly servers?: number
+  /** Default: the subject leads. */
+  readonly follows?: boolean
+  /** Starts too few servers for an election, or none. */
+  readonly start?: 'minority' | 'none'
+  /** The subject's machine. Default: a correct reducer. */
+  readonly machine?: 'sqlite' | 'buggy'
+  /** Default: a lone node's disk takes 1 ms, so that its calls can be under way. */
+  readonly hasInstantDisk?: boolean
+  readonly hasLowLimits?: boolean
+  readonly strict?: boolean
+  readonly isInProduction?: boolean
+}
+
+export class Cluster {
+  readonly nodes: Node[] = []
+  subject!: Node
+  /** Another server, if there is one. */
+  peer!: Node
+  /** The codes of the subject's notices. */
+  readonly notices: string[] = []
+  /** The error with which `fail` ends the subject. */
+  readonly cause = new StorageError('the disk is gone')
+  readonly #fault$ = new Subject<never>()
+  readonly #full$ = new Subject<void>()
+  #directory: string | undefined
+
+  constructor(private readonly setup: Setup) {}
+
+  async startNodes(): Promise<void> {
+    const { servers = 1, follows, start, hasLowLimits } = this.setup
+    const members = ['a', 'b', 'c'].slice(0, servers)
+    const subjectId = follows ? members.at(-1) : 'a'
+    const net = network({ scheduler: asyncScheduler })
+    for (const id of start ? ['a'] : members) {
+      const isSubject = id === subjectId
+      const node = raft({
+        ...this.#options(() => isSubject),
+        ...(hasLowLimits && { maxOpenProposals: 16, maxOpenQueries: 16 }),
+        id,
+        members,
+        machine: isSubject ? this.#subjectMachine() : reducerMachine(),
+        storage: isSubject ? this.#subjectStorage() : memory(),
+        transport: net.join(id),
+        heartbeat: 100,
+        electionTimeout: id === 'a' ? [300, 310] : [500, 600],
+      })
+      this.nodes.push(node)
+      if (start !== 'none') node.connect()
+    }
+    await this.#choose(() => Promise.resolve(subjectId))
+  }
+
+  async startReplicas(): Promise<void> {
+    const { servers = 1, follows, start } = this.setup
+    const addresses = (await freePorts(start ? 1 : servers)).map((port) => `127.0.0.1:${port}`)
+    const starts = addresses.map((listen, at) =>
+      replica({
+        ...this.#options(() => this.subject !== undefined && this.nodes[at] === this.subject),
+        machine: reducerMachine(),
+        directory: this.#path(String(at)),
+        file: { unsafeNoFsync: true, segmentSize: 16_384 },
+        listen,
+        discover: addresses,
+        voters: servers,
+        wrapTransport: (transport) => pipe(transport, takeUntil(this.#fault$)),
+      }),
+    )
+    this.nodes.push(...(await within(30_000, Promise.all(starts))))
+    await this.#choose(async () => {
+      const { id, leader } = await firstValueFrom(this.nodes[0]!.status$)
+      return follows ? this.nodes.find((node) => node.id !== leader)?.id : id
+    })
+  }
+
+  fail(): void {
+    this.#fault$.error(this.cause)
+  }
+
+  fillDisk(): void {
+    this.#full$.next()
+  }
+
+  async close(): Promise<void> {
+    // Only a stop waits until the files are closed.
+    if (this.#directory === undefined) for (const node of this.nodes) node.connect().unsubscribe()
+    else {
+      await within(30_000, Promise.allSettled(this.nodes.map((node) => node.stop())))
+      rmSync(this.#directory, { recursive: true, force: true })
+    }
+  }
+
+  async #choose(subjectId: () => Promise<string | undefined>): Promise<void> {
+    const { nodes, setup } = this
+    if (!setup.start) await within(30_000, Promise.all(nodes.map((node) => node.ready())))
+    const id = await subjectId()
+    this.subject = nodes.find((node) => node.id === id)!
+    this.peer = nodes.find((node) => node.id !== id) ?? this.subject
+  }
+
+  #options(isSubject: () => boolean) {
+    return {
+      log: ({ code }: Notice) => void (isSubject() && this.notices.push(code)),
+      proposeTimeout: TIMEOUT,
+      queryTimeout: TIMEOUT,
+      ...(this.setup.strict && { strict: true }),
+    }
+  }
+
+  #subjectMachine(): Reducer {
+    const { machine } = this.setup
+    if (machine !== 'sqlite') return reducerMachine({ hasBug: machine === 'buggy' })
+    // The rows call a durable machine like a reducer, to see what it answers.
+    return sqliteMachine(this.#path('app.db')) as unknown as Reducer
+  }
+
+  #subjectStorage(): Storage {
+    const { servers = 1, hasInstantDisk } = this.setup
+    return pipe(
+      servers === 1 && !hasInstantDisk ? delay(1) : identity,
+      fillableMemory(this.#full$),
+      takeUntil(this.#fault$),
+    )
+  }
+
+  #path(name: string): string {
+    this.#directory ??= mkdtempSync(join(tmpdir(), 'rxraft-sweep-'))
+    return join(this.#directory, name)
+  }
+}
