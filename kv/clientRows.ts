@@ -1,4 +1,4 @@
-import type { BoundaryRow } from 'rxraft'
+import type { BoundaryRow, BoundaryRows } from 'rxraft'
 import { boundaryOf, optionCheck } from 'rxraft/client'
 
 /** Milliseconds between the attempts of a call that keeps failing, as in `rxraft/client`. */
@@ -28,7 +28,7 @@ const ROWS = {
   close: { kind: 'plain' },
 } satisfies Record<string, BoundaryRow>
 
-/** Gives the members of a store the laws of its client. A member without a row does not compile. */
+/** Gives the members of a store the laws of its client. */
 export function withBoundary<T extends object>(
   client: object,
   members: T & Record<Exclude<keyof T, keyof typeof ROWS>, never>,
@@ -36,5 +36,9 @@ export function withBoundary<T extends object>(
   const boundary = boundaryOf(client)!
   const check = (method: string, options: object | undefined): void =>
     checkNames(method.split('.').at(-1) as Call, options, boundary.isStrict)
-  return boundary.guard({ name: 'store', checkNames: check, pause: RETRY_PAUSE }, ROWS, members)
+  return boundary.guard(
+    { name: 'store', checkNames: check, pause: RETRY_PAUSE },
+    ROWS as BoundaryRows<T>,
+    members as T,
+  )
 }

@@ -1,4 +1,5 @@
 import { defer, merge, Observable, pipe, takeUntil } from 'rxjs'
+import type { Boundary } from '../lib/boundary/boundary.ts'
 import { allows } from '../lib/protocol/levels.ts'
 import type { RequestHeader, Session } from '../lib/protocol/requests/sessions.ts'
 import type { DurableMachine } from '../lib/types/durableMachine.ts'
@@ -124,8 +125,14 @@ function assemble<S, C, R, Q, A>(
 
   const limits = sessionLimits(settings)
   const mayBeOpen = (session: Session) => driver.facts().sessions.mayBeOpen(session, limits)
-  const core = new Core<C, R>(settings, pipe(loop, warnBeforeStop(settings)), mayBeOpen, notices)
-  const boundary = createBoundary(core, settings, isRefusing)
+  const core = new Core<C, R>(
+    settings,
+    pipe(loop, warnBeforeStop(settings)),
+    mayBeOpen,
+    notices,
+    (cause) => boundary.throwUnlessHandled(cause),
+  )
+  const boundary: Boundary = createBoundary(core, settings, isRefusing)
   const work = new Work(core, notices, scheduler, boundary)
   return {
     settings,

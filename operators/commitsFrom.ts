@@ -22,6 +22,7 @@ export function commitsFrom<C>(
   node: Pick<RaftNode<C, unknown>, 'commits$' | 'restored$' | 'history'> &
     Partial<Pick<RaftNode<C, unknown>, 'status$'>>,
   index: Index,
+  ...surplus: []
 ): Observable<Commit<C>> {
   const commits$ = new Observable<Commit<C>>((subscriber) => {
     let next = index
@@ -62,7 +63,7 @@ export function commitsFrom<C>(
       }),
     )
   })
-  return guarded('commitsFrom', node, commits$)
+  return guarded('commitsFrom', [node, index, ...surplus], commits$)
 }
 
 /** The log has neither results nor the errors of `apply`, and new commits look like old ones. */

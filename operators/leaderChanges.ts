@@ -43,7 +43,8 @@ export interface LeaderChange {
  */
 export const leaderChanges = (
   node: Pick<RaftNode<never, unknown>, 'leader$' | 'tools'>,
-): Observable<LeaderChange> => guarded('leaderChanges', node, changesOf(node))
+  ...surplus: []
+): Observable<LeaderChange> => guarded('leaderChanges', [node, ...surplus], changesOf(node))
 
 const changesOf: typeof leaderChanges = (node) =>
   defer(() => {

@@ -48,8 +48,10 @@ export interface ProposeStreamOptions extends InOrderOptions {
  */
 export function propose<C, R>(
   node: Pick<RaftNode<C, R>, 'leader$' | 'submit'> & DrainSource,
-  { ordered = true, forward = false, ...options }: ProposeStreamOptions = {},
+  options: ProposeStreamOptions = {},
+  ...surplus: []
 ): InputOperator<C, R> {
+  const { ordered = true, forward = false } = options
   checkNames('propose', options)
   const leader$ = node.leader$.pipe(filter((leader) => leader !== undefined))
   const submitOptions = ordered ? { ordered, forward } : undefined
@@ -79,5 +81,5 @@ export function propose<C, R>(
     }
     return { begin, recover }
   }, options)
-  return (commands) => guarded('propose', node, operator(commands))
+  return (commands) => guarded('propose', [node, options, ...surplus], operator(commands))
 }

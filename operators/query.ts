@@ -22,6 +22,7 @@ import { checkNames, optionsFor } from '../lib/options/names.ts'
 export function query<Q, A>(
   node: Pick<RaftNode<never, never, Q, A>, 'query'> & DrainSource,
   options: InOrderOptions & QueryOptions = {},
+  ...surplus: []
 ): InputOperator<Q, A> {
   checkNames('query', options)
   const queryOptions = optionsFor('node.query', options)
@@ -41,5 +42,5 @@ export function query<Q, A>(
     }
     return { begin, recover }
   }, options)
-  return (queries) => guarded('query', node, operator(queries))
+  return (queries) => guarded('query', [node, options, ...surplus], operator(queries))
 }

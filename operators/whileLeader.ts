@@ -54,7 +54,7 @@ export function whileLeader<T>(
   const [node, work] = args
   if (typeof node === 'function') return duringTerms(node)
   const once = (term: Term) => logApplied(node).pipe(switchMap(() => work!(term)))
-  return guarded('whileLeader', node, node.role$.pipe(duringTerms(once)))
+  return guarded('whileLeader', args as [Node, Work<T>], node.role$.pipe(duringTerms(once)))
 }
 
 /** Emits once the present log is applied. A leader's log has every committed entry (§5.4.1). */

@@ -1,4 +1,3 @@
-import { throwError } from 'rxjs'
 import { boundaryOf, type BoundaryRow, type BoundaryRows, type RaftNode } from 'rxraft'
 import { checkNames } from './checks.ts'
 import type { ReplicaCalls, ReplicaNode } from './node.ts'
@@ -27,12 +26,9 @@ export function withBoundary<C, R, Q, A, S>(
 ): ReplicaNode<C, R, Q, A, S> {
   const boundary = boundaryOf(node)!
   // A node whose failure nobody observes ends the process. The rules always observe it, and would hide that.
-  const report = (cause: unknown): void => {
-    if (!boundary.hasDeliveredFailure) throwError(() => cause).subscribe()
-  }
-  boundary.inner(node, 'removed$').subscribe({
-    error: (cause: unknown) => node.scheduler.schedule(() => report(cause)),
-  })
+  boundary
+    .inner(node, 'removed$')
+    .subscribe({ error: (cause: unknown) => boundary.throwUnlessHandled(cause) })
   const check = (method: string, options: object | undefined): void =>
     checkNames(method as 'node.ready' | 'node.leave', options, boundary.isStrict)
   return { ...node, ...boundary.guard({ name: 'node', checkNames: check }, REPLICA_ROWS, members) }

@@ -1,11 +1,12 @@
 import { throwError, type Observable, type SchedulerLike } from 'rxjs'
 import { Stopped } from '../protocol/errors.ts'
 import type { Millis } from '../protocol/types.ts'
+import { reportUnhandledError } from '../support/report.ts'
 import { findIgnored } from './arguments.ts'
 import { AwaitWatch } from './awaitWatch.ts'
 import type { Copy } from './copies.ts'
 import { Endings, type Ending } from './endings.ts'
-import type { Row, Rows } from './row.ts'
+import type { Row, Rows, RowsOf } from './row.ts'
 import type { Handler, SelfWaits } from './selfWaits.ts'
 import { isUnwatched, pipeUnwatched } from './unwatched.ts'
 
@@ -16,6 +17,8 @@ export interface Host {
   readonly strict?: boolean | undefined
   /** Has the cause, once the node has failed. */
   readonly failure?: () => ErrorOptions | undefined
+  /** Whether commands were under way when the node failed. Their observers have got the error. */
+  readonly hadCallers?: () => boolean
   /** Whether a stop refuses new commands and queries. */
   readonly isRefusing?: () => boolean
   /** Default: `console.warn`. */
@@ -69,13 +72,8 @@ export class Boundary {
     return this.host.strict
   }
 
-  /** Whether the failure of the node has reached a subscriber or a caller. */
-  get hasDeliveredFailure(): boolean {
-    return this.#endings.hasDeliveredFailure
-  }
-
-  /** Returns those members that have a row, as the application gets them. */
-  guard<T extends object>(owner: Owner, rows: Rows, members: T): T {
+  /** Returns the members as the application gets them. A member without a row does not compile. */
+  guard<T extends object>(owner: Owner, rows: Rows & RowsOf<NoInfer<T>>, members: T): T {
     const guarded = this.#members(owner, rows, members)
     for (const [key, member] of Object.entries(guarded)) {
       const own = (members as Members)[key]
@@ -108,9 +106,25 @@ export class Boundary {
     return selfWaits === undefined ? call() : selfWaits.run(handler, call)
   }
 
-  /** Runs `work` a turn after the errors and results that are held now, if there may be any. */
-  afterHeld(work: () => void): void {
-    this.#endings.afterHeld(work)
+  /** Runs `work` once the refusals of this turn have reached their callers, if some may be late. */
+  afterRefusals(work: () => void): void {
+    this.#endings.afterRefusals(work)
+  }
+
+  /** Ends the process with the failure of the node, unless a subscriber or a caller gets it within a turn. */
+  throwUnlessHandled(cause: unknown): void {
+    const isHandled = (): boolean =>
+      this.#endings.hasDeliveredFailure || this.host.hadCallers?.() === true
+    this.host.scheduler.schedule(() => void (isHandled() || reportUnhandledError(cause)))
+  }
+
+  /** Warns if a function with this row would ignore one of these arguments. */
+  checkArguments(name: string, row: Row, values: readonly unknown[]): void {
+    const problem = findIgnored(row, values)
+    if (problem === undefined || this.#warned.has(name)) return
+    this.#warned.add(name)
+    // It never throws: `map(node.apply)` passes an index and an array, and has always worked.
+    warn(`${name} ${problem}`)
   }
 
   /** The error for a new call, if the node refuses it. */
@@ -157,7 +171,7 @@ export class Boundary {
       wrap ??= this.#wrapperOf(owner, `${name}()`, row)
       try {
         if (values.length > takes) {
-          this.#warnOnce(name, findIgnored(row, values))
+          this.checkArguments(name, row, values)
           if (hasOptions) owner.checkNames(name, values[takes] as object | undefined)
         }
         return wrap(inner(...values))
@@ -236,13 +250,6 @@ export class Boundary {
       }
     }
     return source[Symbol.asyncIterator] && { [Symbol.asyncIterator]: iterate }
-  }
-
-  /** Never throws: `map(node.apply)` passes an index and an array, and has always worked. */
-  #warnOnce(name: string, problem: string | undefined): void {
-    if (problem === undefined || this.#warned.has(name)) return
-    this.#warned.add(name)
-    warn(`${name} ${problem}`)
   }
 }
 

@@ -1,5 +1,6 @@
 import { mergeMap, Observable, timer, type SchedulerLike, type Subscriber } from 'rxjs'
 import { Stopped } from '../protocol/errors.ts'
+import { codeOf } from '../protocol/errors/raftError.ts'
 import type { Millis } from '../protocol/types.ts'
 import type { Copy } from './copies.ts'
 import { Delivery } from './delivery.ts'
@@ -31,6 +32,10 @@ export class Endings {
   /** A node without disk and peers answers within microtasks, so a loop of successes can starve the event loop too. */
   readonly #answers: Throttle
   #isCounted = false
+  /** Grows with each microtask that follows a call. */
+  #microtask = 0
+  /** Whether a promise has got `Overloaded` since the last drain. */
+  #hasRejected = false
 
   constructor(
     private readonly scheduler: SchedulerLike,
@@ -60,10 +65,17 @@ export class Endings {
     return ended.finally(() => nextTurn)
   }
 
-  /** Runs `work` a turn after the endings that are held now, if there may be any. */
-  afterHeld(work: () => void): void {
-    for (const throttle of [this.#failures, this.#answers])
-      if (throttle.isFull) throttle.pass(() => yieldThen(work, this.scheduler))
+  /** Runs `work` once the refusals of this turn have reached their callers, if some may be late. */
+  afterRefusals(work: () => void): void {
+    const later = (): void => yieldThen(work, this.scheduler)
+    const full = [this.#failures, this.#answers].filter(({ isFull }) => isFull)
+    for (const throttle of full) throttle.pass(later)
+    // A rejection takes some microtasks.
+    yieldThen(() => {
+      const hasRejected = this.#hasRejected
+      this.#hasRejected = false
+      if (hasRejected) work()
+    }, this.scheduler)
   }
 
   /** Returns the error that the application gets. The state of a failed node throws the bare cause at its readers. */
@@ -76,6 +88,7 @@ export class Endings {
   }
 
   readonly #failCall = (error: unknown): never => {
+    this.#hasRejected ||= codeOf(error) === 'overloaded'
     throw this.#errorOf(error, true)
   }
 
@@ -91,7 +104,10 @@ export class Endings {
     void resolved.then(this.#uncount)
   }
 
-  readonly #uncount = (): void => void (this.#isCounted = false)
+  readonly #uncount = (): void => {
+    this.#isCounted = false
+    this.#microtask++
+  }
 
   #subscribe<T>(
     source$: Observable<T>,
@@ -102,6 +118,7 @@ export class Endings {
     const copy = copier?.() as ((value: T) => T) | undefined
     const delivery = new Delivery(subscriber)
     const answers = this.#answers
+    const begunIn = this.#microtask
     let isEarly = true
     const next = (value: T): void => {
       failures.count = 0
@@ -117,7 +134,8 @@ export class Endings {
       const failure = isCall ? undefined : this.failure()
       if (failure !== undefined) error(failure.cause)
       else if (isEarly) delivery.complete(isCall ? answers : this.#failures)
-      else delivery.complete(answers.isFull ? answers : undefined)
+      // The engine handles what a step causes in the same microtask.
+      else delivery.complete(answers.isFull || begunIn === this.#microtask ? answers : undefined)
     }
     this.#countCall()
     if (!isCall && this.failure() !== undefined) return complete()

@@ -4,20 +4,23 @@ import type { Row } from './row.ts'
 
 /** One row for each operator that takes a node. */
 const OPERATOR_ROWS = {
-  commitsFrom: { kind: 'stream' },
-  leaderChanges: { kind: 'stream', copies: 'value' },
-  whileLeader: { kind: 'stream' },
-  propose: { kind: 'call' },
-  query: { kind: 'call' },
+  commitsFrom: { kind: 'stream', takes: 2 },
+  leaderChanges: { kind: 'stream', takes: 1, copies: 'value' },
+  whileLeader: { kind: 'stream', takes: 2 },
+  propose: { kind: 'call', takes: 1, hasOptions: true },
+  query: { kind: 'call', takes: 1, hasOptions: true },
 } satisfies Record<string, Row>
 
-/** Gives the result of an operator the laws of its node. A mock of a node has none. */
-export const guarded = <T>(
+/** Gives the result of an operator the laws of its node, which is the first of its `values`. A mock of a node has none. */
+export function guarded<T>(
   name: keyof typeof OPERATOR_ROWS,
-  node: object,
+  values: readonly [node: object, ...unknown[]],
   source$: Observable<T>,
-): Observable<T> =>
-  boundaryOf(node)?.observable(`${name}()`, OPERATOR_ROWS[name], source$) ?? source$
+): Observable<T> {
+  const boundary = boundaryOf(values[0])
+  boundary?.checkArguments(name, OPERATOR_ROWS[name], values)
+  return boundary?.observable(`${name}()`, OPERATOR_ROWS[name], source$) ?? source$
+}
 
 /** Returns a member of a node for the use of rxraft itself: see `Boundary.inner`. */
 export const innerOf = <N extends object, K extends keyof N>(node: N, key: K): N[K] =>

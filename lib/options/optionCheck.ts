@@ -16,7 +16,7 @@ export interface StrictOption {
   readonly strict?: boolean
 }
 
-/** Data in the place of options can have any number of names. */
+/** Data in the place of options can have any number of names, so each call warns of this many. */
 const MAX_WARNINGS = 100
 
 /**
@@ -36,7 +36,7 @@ export function optionCheck<Names extends OptionNames>(
   hints: OptionNames = {},
 ): OptionCheck<keyof Names & string> {
   const known = new Map(Object.entries(names).map(([call, list]) => [call, list.split(/\s+/)]))
-  const warned = new Set<string>()
+  const warnings = new Map<string, Set<string>>()
   return (call, options, isStrict = false) => {
     if (typeof options !== 'object' || options === null) return
     const own = known.get(call)!
@@ -44,6 +44,7 @@ export function optionCheck<Names extends OptionNames>(
       if (own.includes(option)) continue
       if (!Object.hasOwn(options, option) || Reflect.get(options, option) === undefined) continue
       const problem = `${call} ignores the option ${JSON.stringify(option)}`
+      const warned = warnings.get(call) ?? new Set()
       if (!isStrict && (warned.has(problem) || warned.size >= MAX_WARNINGS)) continue
       const meant = [
         option,
@@ -53,7 +54,7 @@ export function optionCheck<Names extends OptionNames>(
         adviceFor(meant, own, known) ??
         [hints[call], `it has ${own.join(', ')}`].filter(Boolean).join('; ')
       if (isStrict) throw new ConfigError(`an option of ${call}`, option, `a known one: ${advice}`)
-      warned.add(problem)
+      warnings.set(call, warned.add(problem))
       console.warn(`rxraft: ${problem}: ${advice}`)
     }
   }

@@ -27,7 +27,6 @@ import { Proposals } from './proposals/proposals.ts'
 import { IndexReads } from './reads/indexReads.ts'
 import { QuorumReads } from './reads/quorumReads.ts'
 import { Semaphore } from './reads/semaphore.ts'
-import { reportUnhandledError } from '../../lib/support/report.ts'
 import { sessionLimits, type EngineSettings } from '../../lib/options/settings.ts'
 
 /** Requests of an administrator to the reducer. */
@@ -49,6 +48,8 @@ export class Core<C, R> {
   #appliedIndex: Index = 0
   #failure: ErrorOptions | undefined
   #hasEnded = false
+  /** Whether commands were under way when the node failed. */
+  hadCallers = false
   readonly #drain$ = new Subject<void>()
   readonly #ending$ = new ReplaySubject<void>(1)
   readonly #proposing$ = new Subject<void>()
@@ -86,6 +87,7 @@ export class Core<C, R> {
     private readonly engine: OperatorFunction<Event, Step>,
     mayBeOpen: (session: Session) => boolean,
     private readonly notices: Notices,
+    private readonly onUnobservedFailure: (cause: unknown) => void,
   ) {
     const { protocol, scheduler, turnScheduler, random, codec } = settings
     // Tickets begin at random: an answer to an earlier incarnation of this server must not match a call of this one.
@@ -306,7 +308,7 @@ export class Core<C, R> {
     }
   }
 
-  /** Errors all streams and calls. If none has an observer, RxJS reports the error as unhandled. */
+  /** Errors all streams and calls.  */
   #fail(cause: unknown): void {
     this.#failure = { cause }
     // An observer of this notice may stop the node, which must still end with the error.
@@ -320,8 +322,9 @@ export class Core<C, R> {
     this.#ending$.next()
     const streams = [this.#steps, this.#states, this.#drain$]
     const hasObserver = streams.some((stream$) => stream$.observed) || this.isAwaited
+    this.hadCallers = [this.proposals, this.ordered, this.forwarded].some((it) => it.isAwaited)
     this.#end({ cause })
-    if (!hasObserver) reportUnhandledError(cause)
+    if (!hasObserver) this.onUnobservedFailure(cause)
   }
 
   /** Everything that callers can wait for. */

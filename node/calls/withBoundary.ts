@@ -14,7 +14,7 @@ import type { Reporting } from '../notices/notices.ts'
 import type { Core } from './core.ts'
 import type { Work } from './work.ts'
 
-type Ending = Pick<Core<never, never>, 'failure' | 'ending$'>
+type Ending = Pick<Core<never, never>, 'failure' | 'hadCallers' | 'ending$'>
 
 /** Creates the boundary of a node. */
 export function createBoundary<C>(
@@ -29,6 +29,7 @@ export function createBoundary<C>(
     strict,
     isRefusing,
     failure: () => core.failure,
+    hadCallers: () => core.hadCallers,
     report: (code, message) => notices.report(code, message),
     copierOf: (row) => copierOf(row, recode),
     selfWaits: new SelfWaits(scheduler, (message) => notices.report('stop-cut-short', message)),
@@ -69,15 +70,19 @@ export function withBoundary<C, R, Q, A, S>(
     },
     drain$: merge(bare.drain$, drainsAfterRefusals(bare.drain$, context)),
   }
-  const members = { ...own, read: readOf(bare.query.bind(bare)), promises: promisesOf(own) }
+  const { room$: _, ...members } = {
+    ...own,
+    read: readOf(bare.query.bind(bare)),
+    promises: promisesOf(own),
+  }
   const node = boundary.guard(ownerOf(boundary, settings.heartbeat), NODE_ROWS, members)
   return boundary.mark({ ...node, room$: node.drain$ })
 }
 
-/** A caller whose `Overloaded` is held at a throttle would miss the drain that it then waits for. */
+/** A caller whose `Overloaded` arrives late would miss the drain that it then waits for. */
 function drainsAfterRefusals(drain$: Observable<void>, { boundary, core }: Context) {
   const again$ = new Subject<void>()
-  drain$.pipe(takeUntil(core.ending$)).subscribe(() => boundary.afterHeld(() => again$.next()))
+  drain$.pipe(takeUntil(core.ending$)).subscribe(() => boundary.afterRefusals(() => again$.next()))
   return again$.pipe(takeUntil(core.ending$))
 }
 

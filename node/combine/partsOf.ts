@@ -98,7 +98,12 @@ export function partsOf<P extends Parts>(
     const unwrap = (value: unknown) => (name === main ? value : (value as readonly unknown[])[1])
     const owns = (command: unknown): boolean => ownerOf(command) === name
     const stateOf = (states: unknown) =>
-      name in (states as States) ? (states as States)[name] : parts[name]!.initial
+      // The reset of a database has no state.
+      states === undefined
+        ? undefined
+        : name in (states as States)
+          ? (states as States)[name]
+          : parts[name]!.initial
     const own =
       upgrades?.[name] ??
       (isDurable(parts[name]) || parts[name]!.version === undefined ? undefined : [])
@@ -109,7 +114,7 @@ export function partsOf<P extends Parts>(
       apply: (command, options) => node.apply(wrap(command), options),
       propose: (command, options) => node.propose(wrap(command), options),
       query: (query, options) => node.query(wrap(query), options),
-      read: (query, options) => readOf(node.query.bind(node))(wrap(query), options),
+      read: (query, options) => readOf(innerOf(node, 'query'))(wrap(query), options),
       commits$: commits$.pipe(
         filter(({ command }) => owns(command)),
         map((commit) => ({ ...commit, command: unwrap(commit.command) })),

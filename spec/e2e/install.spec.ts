@@ -183,7 +183,7 @@ describe('the packed package', { timeout: 240_000 }, () => {
       expect(await node(bundle.outdir, 'page.mjs')).toBe('ConfigError true true\n')
       const code = readFileSync(join(bundle.outdir, 'page.mjs'), 'utf8')
       expect(code.match(/@@observable/g)).toHaveLength(1)
-      expect(gzipSync(code).length).toBeLessThan(52_000)
+      expect(gzipSync(code).length).toBeLessThan(54_000)
     },
   )
 

@@ -32,6 +32,21 @@ export const EXEMPTIONS: readonly Exemption[] = [
     reason: 'rowsOf takes any Observable of tables, so it knows no node that could warn',
   },
   {
+    member: /^queue\.result$/,
+    state: /^client stopped$/,
+    habit: /^plain$/,
+    fault: /./,
+    reason: 'its released error on a closed client is Stopped, and programs may test that code',
+  },
+  {
+    member: /^operators\.(propose|query)/,
+    state: /^node strict$/,
+    habit: /^unknown option$/,
+    fault: /^only warns$/,
+    reason:
+      'strict covers a node and its methods, and an operator that threw would break released programs',
+  },
+  {
     member: /^operators\.ofType$/,
     habit: /^surplus argument$/,
     fault: /^says nothing$/,

@@ -76,8 +76,8 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     name: 'position-before-handling',
     defect: 'A consumer stores its position before it has handled the commit.',
     file: `${STREAMS}/consumerWork.ts`,
-    find: 'yield* settled(() => (attempts.inHand',
-    replace: 'this.position.moveTo(commit.index); yield* settled(() => (attempts.inHand',
+    find: 'yield* settled(',
+    replace: 'this.position.moveTo(commit.index); yield* settled(',
   },
   {
     name: 'failed-handler-skipped',

@@ -85,7 +85,7 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
 
   /** Queues a request. Returns the error if it cannot be accepted. */
   submit(request: PendingRequest): RaftError | undefined {
-    if (this.#isClosed) return new ClientClosed('none')
+    if (this.#isClosed) return new ClientClosed(request.outcome)
     if (this.#refusal !== undefined) return this.#refusal
     const { maxWaiting } = this.options
     if (this.#queue.length >= maxWaiting) {
@@ -144,10 +144,12 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
     this.#ticks.unsubscribe()
     for (const server of this.#servers.values()) server.stop()
     const handlers = [...this.#servers.values()].flatMap((server) => server.recallAll())
-    this.#failAll(
-      (request) => new ClientClosed(request.isInFlight ? 'unknown' : request.outcome),
-      handlers.filter(isPendingRequest),
-    )
+    this.#failAll((request) => {
+      if (!request.isInFlight) return new ClientClosed(request.outcome)
+      // A retry would otherwise wait for the answer.
+      request.lost()
+      return new ClientClosed('unknown')
+    }, handlers.filter(isPendingRequest))
     for (const waiter of this.#connectionWaiters.removeAll()) waiter.complete()
     for (const handler of handlers) handler.dropped?.()
   }

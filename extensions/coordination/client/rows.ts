@@ -1,8 +1,6 @@
 // One row for each member of a coordinator, and of what it returns.
 
 import type { BoundaryRow, BoundaryRows } from 'rxraft'
-import type { Coordinator } from '../coordinate.ts'
-import type { LimitReceipt } from './limit.ts'
 import { RETRY_DELAY } from './link.ts'
 import type { Leadership, Lock, LockPromises } from './lock.ts'
 import type { CheckNames } from './options.ts'
@@ -52,7 +50,7 @@ const SHARED: BoundaryRows<Shared<unknown>> = {
   update: promise(1),
 }
 
-export const COORDINATOR_ROWS: BoundaryRows<Coordinator> = {
+export const COORDINATOR_ROWS = {
   schedule: { ...stream(2), members: { run: stream(1) } },
   unschedule: promise(1),
   lock: { kind: 'plain', takes: 1, members: LOCK },
@@ -62,9 +60,9 @@ export const COORDINATOR_ROWS: BoundaryRows<Coordinator> = {
   deleteLimit: promise(1),
   shared: { kind: 'plain', takes: 2, members: SHARED },
   overview: { ...promise(0), copies: 'value' },
-}
+} satisfies Record<string, BoundaryRow>
 
-export const RECEIPT_ROWS: BoundaryRows<Pick<LimitReceipt, 'refund'>> = { refund: promise(0) }
+export const RECEIPT_ROWS = { refund: promise(0) }
 
 export const ownerOf = (name: string, checkNames: CheckNames) => ({
   name,

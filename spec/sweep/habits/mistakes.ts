@@ -50,7 +50,6 @@ export const mistakes: Habits = {
     },
   },
   'unknown option': {
-    // A process gives 100 such warnings at most, so one state has to do.
     when: (it) => isHealthy(it) && !it.state.isInProduction && it.member.options !== undefined,
     isMistake: true,
     begin(cell) {
