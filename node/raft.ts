@@ -130,7 +130,7 @@ function assemble<S, C, R, Q, A>(
     pipe(loop, warnBeforeStop(settings)),
     mayBeOpen,
     notices,
-    (cause) => boundary.throwUnlessHandled(cause),
+    (cause, hadCommands) => boundary.throwUnlessHandled(cause, hadCommands),
   )
   const boundary: Boundary = createBoundary(core, settings, isRefusing)
   const work = new Work(core, notices, scheduler, boundary)

@@ -1,5 +1,5 @@
 import { filter } from 'rxjs'
-import { guarded } from '../lib/boundary/operatorRows.ts'
+import { guarded, innerOf } from '../lib/boundary/operatorRows.ts'
 import type { NotLeader } from '../lib/protocol/errors.ts'
 import { codeOf } from '../lib/protocol/errors/raftError.ts'
 import { drainOf, type DrainSource } from './drainSource.ts'
@@ -56,7 +56,8 @@ export function propose<C, R>(
   const leader$ = node.leader$.pipe(filter((leader) => leader !== undefined))
   const submitOptions = ordered ? { ordered, forward } : undefined
   const operator = inOrder<C, R>((subscriber) => {
-    const submit = (slot: Slot<C, R>): void => node.submit(slot.value, slot, submitOptions)
+    const submitTo = innerOf(node, 'submit')
+    const submit = (slot: Slot<C, R>): void => submitTo(slot.value, slot, submitOptions)
     // A later value must not overtake those that wait for a drain.
     const begin = (slot: Slot<C, R>): void =>
       ordered && drain.hasWaiting() ? drain.park(slot) : submit(slot)

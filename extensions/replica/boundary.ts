@@ -25,10 +25,6 @@ export function withBoundary<C, R, Q, A, S>(
   members: OwnMembers,
 ): ReplicaNode<C, R, Q, A, S> {
   const boundary = boundaryOf(node)!
-  // A node whose failure nobody observes ends the process. The rules always observe it, and would hide that.
-  boundary
-    .inner(node, 'removed$')
-    .subscribe({ error: (cause: unknown) => boundary.throwUnlessHandled(cause) })
   const check = (method: string, options: object | undefined): void =>
     checkNames(method as 'node.ready' | 'node.leave', options, boundary.isStrict)
   return { ...node, ...boundary.guard({ name: 'node', checkNames: check }, REPLICA_ROWS, members) }

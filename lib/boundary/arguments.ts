@@ -2,7 +2,7 @@ import type { Row } from './row.ts'
 
 /** Says what a call would ignore among its arguments. It names no value, which may be a secret. */
 export function findIgnored(
-  { takes = 0, hasOptions }: Row,
+  { takes = 0, hasOptions, hasComparer }: Row,
   values: readonly unknown[],
 ): string | undefined {
   const options = hasOptions && values[takes]
@@ -12,6 +12,9 @@ export function findIgnored(
     if (options instanceof AbortSignal)
       return 'ignores the signal in the place of its options: write { signal }'
   }
+  const isEqual = hasComparer && values[takes - 1]
+  if (isEqual !== undefined && isEqual !== null && typeof isEqual !== 'function')
+    return `ignores the ${typeof isEqual} in the place of isEqual: give a function, or nothing`
   const count = hasOptions ? takes + 1 : takes
   for (let i = count; i < values.length; i++) {
     if (values[i] === undefined) continue

@@ -17,8 +17,7 @@ export interface Host {
   readonly strict?: boolean | undefined
   /** Has the cause, once the node has failed. */
   readonly failure?: () => ErrorOptions | undefined
-  /** Whether commands were under way when the node failed. Their observers have got the error. */
-  readonly hadCallers?: () => boolean
+  readonly isStopped?: () => boolean
   /** Whether a stop refuses new commands and queries. */
   readonly isRefusing?: () => boolean
   /** Default: `console.warn`. */
@@ -60,6 +59,8 @@ export class Boundary {
   readonly #awaits: AwaitWatch
   readonly #inner = new WeakMap<object, unknown>()
   readonly #warned = new Set<string>()
+  /** Whether the application has called a method that takes an observer. */
+  #hasObservers = false
 
   constructor(private readonly host: Host) {
     const { scheduler, failure = () => undefined, report = (_, text) => warn(text) } = host
@@ -111,11 +112,13 @@ export class Boundary {
     this.#endings.afterRefusals(work)
   }
 
-  /** Ends the process with the failure of the node, unless a subscriber or a caller gets it within a turn. */
-  throwUnlessHandled(cause: unknown): void {
-    const isHandled = (): boolean =>
-      this.#endings.hasDeliveredFailure || this.host.hadCallers?.() === true
-    this.host.scheduler.schedule(() => void (isHandled() || reportUnhandledError(cause)))
+  /**
+   * Ends the process with the failure of the node, unless a subscriber or a caller gets it within a turn.
+   * `hadCommands` says whether commands were under way, whose observers the boundary does not see.
+   */
+  throwUnlessHandled(cause: unknown, hadCommands: boolean): void {
+    if (hadCommands && this.#hasObservers) return
+    this.#endings.unlessFailureIsDelivered(() => reportUnhandledError(cause))
   }
 
   /** Warns if a function with this row would ignore one of these arguments. */
@@ -131,8 +134,8 @@ export class Boundary {
   refusal({ refuses }: Pick<Row, 'refuses'>): Stopped | undefined {
     if (refuses === 'never') return undefined
     const failure = this.host.failure?.()
-    const isRefused = failure !== undefined || (refuses && this.host.isRefusing?.())
-    return isRefused ? new Stopped('none', failure) : undefined
+    const isRefused = refuses ? this.host.isRefusing?.() : this.host.isStopped?.()
+    return failure !== undefined || isRefused ? new Stopped('none', failure) : undefined
   }
 
   /** Gives the warnings that are still due, because the node or client ends. */
@@ -167,10 +170,11 @@ export class Boundary {
     const inner = this.#refusing(row, method)
     let wrap: Wrapper | undefined
     return (...values) => {
+      if (row.hasObserver) this.#hasObservers = true
       // A program may make a queue for each job, and call one of its many methods.
       wrap ??= this.#wrapperOf(owner, `${name}()`, row)
       try {
-        if (values.length > takes) {
+        if (values.length > takes || row.hasComparer) {
           this.checkArguments(name, row, values)
           if (hasOptions) owner.checkNames(name, values[takes] as object | undefined)
         }
@@ -217,8 +221,9 @@ export class Boundary {
       case 'call':
       case 'stream': {
         const isCall = row.kind === 'call'
-        const ending = { isCall, pause: isCall ? owner.pause : undefined, copier }
         const { instead = 'call subscribe() on it' } = row
+        const pause = isCall ? owner.pause : undefined
+        const ending = { isCall, isHot: instead === false, pause, copier }
         const isWatched = instead !== false && this.host.strict !== false
         const warning = `${name} was awaited, but it ${name.endsWith(')') ? 'returns' : 'is'} an Observable, which does nothing until you subscribe: ${instead}`
         return (result) => {

@@ -5,7 +5,7 @@ import type { Millis } from '../protocol/types.ts'
 import type { Copy } from './copies.ts'
 import { Delivery } from './delivery.ts'
 import { Throttle } from './throttle.ts'
-import { yieldThen } from './yieldThen.ts'
+import { afterTurn, yieldThen } from './yieldThen.ts'
 
 /** The rest of an endless loop of failures. */
 const REST_MS = 50
@@ -17,6 +17,8 @@ const UNPACED_FAILURES = 100
 export interface Ending {
   /** A call has an answer. All else ends with its node. */
   readonly isCall: boolean
+  /** Hot streams keep one order among them, so none of their values waits. */
+  readonly isHot: boolean
   /** The pause between the attempts of a call that keeps failing. */
   readonly pause?: Millis | undefined
   readonly copier?: () => Copy | undefined
@@ -27,7 +29,8 @@ const resolved = Promise.resolve()
 /** Decides how and when the Observables and promises of one node or client end. It never delays a beginning, so commands keep their order. */
 export class Endings {
   /** Whether the failure of the node has reached a subscriber or a caller. */
-  hasDeliveredFailure = false
+  #hasDeliveredFailure = false
+  #hasPromised = false
   readonly #failures: Throttle
   /** A node without disk and peers answers within microtasks, so a loop of successes can starve the event loop too. */
   readonly #answers: Throttle
@@ -58,6 +61,7 @@ export class Endings {
   }
 
   promise<T>(promise: Promise<T>, isCall: boolean, copy?: Copy): Promise<T> {
+    this.#hasPromised = true
     this.#countCall()
     const ended = promise.then(copy as (value: T) => T, isCall ? this.#failCall : this.#failStream)
     if (!this.#answers.isFull) return ended
@@ -78,11 +82,18 @@ export class Endings {
     }, this.scheduler)
   }
 
+  /** Runs `work` in the next turn, unless the failure of the node has reached the application by then. */
+  unlessFailureIsDelivered(work: () => void): void {
+    const check = (): void => void (this.#hasDeliveredFailure || work())
+    // Virtual time passes without the microtasks in which a promise rejects.
+    this.scheduler.schedule(() => (this.#hasPromised ? afterTurn(check) : check()))
+  }
+
   /** Returns the error that the application gets. The state of a failed node throws the bare cause at its readers. */
   #errorOf(error: unknown, isCall: boolean): unknown {
     const failure = this.failure()
     if (failure === undefined) return error
-    this.hasDeliveredFailure = true
+    this.#hasDeliveredFailure = true
     if (isCall) return error === failure.cause ? new Stopped('unknown', failure) : error
     return error instanceof Stopped && error.cause === failure.cause ? failure.cause : error
   }
@@ -112,18 +123,19 @@ export class Endings {
   #subscribe<T>(
     source$: Observable<T>,
     subscriber: Subscriber<T>,
-    { isCall, copier }: Ending,
+    { isCall, isHot, copier }: Ending,
     failures: { count: number },
   ): void {
     const copy = copier?.() as ((value: T) => T) | undefined
     const delivery = new Delivery(subscriber)
     const answers = this.#answers
     const begunIn = this.#microtask
+    const mayWait = isCall || (!isHot && answers.isFull)
     let isEarly = true
     const next = (value: T): void => {
       failures.count = 0
       // A program may read a value that is there at once right after it subscribes.
-      const mustWait = isCall && !isEarly && answers.isFull
+      const mustWait = mayWait && !isEarly && answers.isFull
       delivery.next(copy === undefined ? value : copy(value), mustWait ? answers : undefined)
     }
     const error = (error: unknown): void => {

@@ -3,7 +3,7 @@ import type { RaftNode } from '../types/node.ts'
 import type { Row, RowsOf } from './row.ts'
 
 const PLAIN: Row = { kind: 'plain' }
-const HOT: Row = { kind: 'stream', instead: false }
+export const HOT: Row = { kind: 'stream', instead: false }
 
 /** The cold calls that have a twin in `node.promises`. */
 const CALLS: RowsOf<NodePromises<never, never>> = {
@@ -40,15 +40,21 @@ export const PART_ROWS = {
   },
   commits$: { ...HOT, copies: 'command' },
   state$: { kind: 'stream', instead: 'await firstValueFrom() of it' },
-  select: { kind: 'stream', takes: 2, instead: 'await firstValueFrom() of it' },
-  liveQuery: { kind: 'stream', takes: 2, copies: 'value', instead: 'await node.read() instead' },
+  select: { kind: 'stream', takes: 2, hasComparer: true, instead: 'await firstValueFrom() of it' },
+  liveQuery: {
+    kind: 'stream',
+    takes: 2,
+    hasComparer: true,
+    copies: 'value',
+    instead: 'await node.read() instead',
+  },
   follow: { kind: 'stream', hasOptions: true, members: { run: { kind: 'stream', takes: 1 } } },
   consume: { kind: 'stream', takes: 2, hasOptions: true },
 } satisfies Record<string, Row>
 
-/** One row for each member of a node. `room$` is another name of `drain$`. */
+/** One row for each member of a node. */
 export const NODE_ROWS: RowsOf<
-  Omit<RaftNode<never, never>, 'room$'> & AwaitableCalls<never, never, never, never>
+  RaftNode<never, never> & AwaitableCalls<never, never, never, never>
 > = {
   ...eachCall((name) => ({ instead: `await node.promises.${name}() instead` })),
   promises: { kind: 'plain', members: eachCall(() => ({ kind: 'promise' })) },
@@ -63,9 +69,10 @@ export const NODE_ROWS: RowsOf<
   removed$: HOT,
   restored$: HOT,
   drain$: HOT,
+  room$: HOT,
   trace$: HOT,
   // Backpressure needs its refusal at once, so no throttle holds it.
-  submit: { kind: 'plain', takes: 2, hasOptions: true },
+  submit: { kind: 'plain', takes: 2, hasOptions: true, hasObserver: true },
   connect: PLAIN,
   onStop: { kind: 'plain', takes: 1 },
   history: { kind: 'plain', takes: 2 },

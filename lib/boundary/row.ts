@@ -13,9 +13,13 @@ export interface Row {
   readonly takes?: number
   /** Whether options follow the parameters. */
   readonly hasOptions?: true
+  /** Whether the last parameter is an optional function `isEqual`. */
+  readonly hasComparer?: true
+  /** Whether the method notifies an observer in place of returning its result. */
+  readonly hasObserver?: true
   /** What each subscriber gets a copy of. Default: nothing, because the value is made for it, or borrowed. */
   readonly copies?: 'value' | 'command' | 'changes'
-  /** From when on new calls fail with `Stopped`, without effect. Default: once the node has failed. */
+  /** From when on new calls fail with `Stopped`, without effect. Default: once the node has stopped or failed. */
   readonly refuses?: 'in a stop' | 'never'
   /** The promise waits for handlers, so a handler that awaits it would wait for itself. */
   readonly waitsForHandlers?: true

@@ -26,3 +26,6 @@ export function yieldThen(work: () => void, scheduler: SchedulerLike, ms: Millis
   const timer = turn === undefined ? setTimer(run, ms) : undefined
   scheduler.schedule(run, ms)
 }
+
+/** Runs `work` after all microtasks, whatever a test has done to the timers. */
+export const afterTurn = (work: () => void): void => void (setTurn ?? setTimer)(work)

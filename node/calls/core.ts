@@ -48,8 +48,6 @@ export class Core<C, R> {
   #appliedIndex: Index = 0
   #failure: ErrorOptions | undefined
   #hasEnded = false
-  /** Whether commands were under way when the node failed. */
-  hadCallers = false
   readonly #drain$ = new Subject<void>()
   readonly #ending$ = new ReplaySubject<void>(1)
   readonly #proposing$ = new Subject<void>()
@@ -87,7 +85,7 @@ export class Core<C, R> {
     private readonly engine: OperatorFunction<Event, Step>,
     mayBeOpen: (session: Session) => boolean,
     private readonly notices: Notices,
-    private readonly onUnobservedFailure: (cause: unknown) => void,
+    private readonly onFailure: (cause: unknown, hadCommands: boolean) => void,
   ) {
     const { protocol, scheduler, turnScheduler, random, codec } = settings
     // Tickets begin at random: an answer to an earlier incarnation of this server must not match a call of this one.
@@ -320,11 +318,9 @@ export class Core<C, R> {
     )
     this.#isDelivering = false
     this.#ending$.next()
-    const streams = [this.#steps, this.#states, this.#drain$]
-    const hasObserver = streams.some((stream$) => stream$.observed) || this.isAwaited
-    this.hadCallers = [this.proposals, this.ordered, this.forwarded].some((it) => it.isAwaited)
+    const hadCommands = [this.proposals, this.ordered, this.forwarded].some((it) => it.isAwaited)
     this.#end({ cause })
-    if (!hasObserver) this.onUnobservedFailure(cause)
+    this.onFailure(cause, hadCommands)
   }
 
   /** Everything that callers can wait for. */

@@ -1,7 +1,7 @@
 import { last, map, merge, Subject, takeUntil, type Observable } from 'rxjs'
 import { Boundary, type Owner } from '../../lib/boundary/boundary.ts'
 import { copierOf } from '../../lib/boundary/copies.ts'
-import { NODE_ROWS } from '../../lib/boundary/nodeRows.ts'
+import { HOT, NODE_ROWS } from '../../lib/boundary/nodeRows.ts'
 import { SelfWaits } from '../../lib/boundary/selfWaits.ts'
 import type { Codec } from '../../lib/codec.ts'
 import { checkNames, type OPTION_NAMES } from '../../lib/options/names.ts'
@@ -14,7 +14,7 @@ import type { Reporting } from '../notices/notices.ts'
 import type { Core } from './core.ts'
 import type { Work } from './work.ts'
 
-type Ending = Pick<Core<never, never>, 'failure' | 'hadCallers' | 'ending$'>
+type Ending = Pick<Core<never, never>, 'failure' | 'isStopped' | 'ending$'>
 
 /** Creates the boundary of a node. */
 export function createBoundary<C>(
@@ -29,7 +29,7 @@ export function createBoundary<C>(
     strict,
     isRefusing,
     failure: () => core.failure,
-    hadCallers: () => core.hadCallers,
+    isStopped: () => core.isStopped,
     report: (code, message) => notices.report(code, message),
     copierOf: (row) => copierOf(row, recode),
     selfWaits: new SelfWaits(scheduler, (message) => notices.report('stop-cut-short', message)),
@@ -38,12 +38,19 @@ export function createBoundary<C>(
   return boundary
 }
 
+/** A misspelt position would silently begin somewhere else. */
+const ALWAYS_STRICT = /\.(follow|consume|resumeConsumer)$/
+
 /** A node and the parts of its machine have the same options. */
 export const ownerOf = ({ isStrict }: Boundary, pause?: Millis): Owner => ({
   name: 'node',
   checkNames: (method, options) =>
     options &&
-    checkNames(method.replace('.promises', '') as keyof typeof OPTION_NAMES, options, isStrict),
+    checkNames(
+      method.replace('.promises', '') as keyof typeof OPTION_NAMES,
+      options,
+      isStrict || ALWAYS_STRICT.test(method),
+    ),
   pause,
 })
 
@@ -68,14 +75,16 @@ export function withBoundary<C, R, Q, A, S>(
       const refusal = boundary.refusal({ refuses: 'in a stop' })
       return refusal ? observer.failed(refusal) : bare.submit(command, observer, options)
     },
+    tools: { ...bare.tools, steps$: boundary.observable('tools.steps$', HOT, bare.tools.steps$) },
     drain$: merge(bare.drain$, drainsAfterRefusals(bare.drain$, context)),
   }
-  const { room$: _, ...members } = {
+  const members = {
     ...own,
     read: readOf(bare.query.bind(bare)),
     promises: promisesOf(own),
   }
   const node = boundary.guard(ownerOf(boundary, settings.heartbeat), NODE_ROWS, members)
+  // The deprecated name stays the same object.
   return boundary.mark({ ...node, room$: node.drain$ })
 }
 

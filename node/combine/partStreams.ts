@@ -28,10 +28,10 @@ export function partStreams(node: Streams, lens: Lens): Streams {
   const state$ = defer(() => node.select(lens.stateOf))
   return {
     state$,
-    select: (selector, isEqual = Object.is) =>
+    select: (selector, isEqual) =>
       state$.pipe(
         map((state) => selector(state)),
-        distinctUntilChanged(isEqual),
+        distinctUntilChanged(typeof isEqual === 'function' ? isEqual : Object.is),
       ),
     liveQuery: (query, isEqual) => node.liveQuery(lens.wrap(query), isEqual),
     follow: (options: FollowOptions & { readonly query?: unknown } = {}) => {

@@ -12,7 +12,9 @@ export function commandsIn<C>(batch: Batch, codec: Codec<C>): Commit<C>[] {
   const commits: Commit<C>[] = []
   const decode = rangeDecoder(codec)
   const requests = new RequestReader()
-  mapPayloads(batch, (bytes, start, end, index) => {
+  // Binary values are views, and their reader must not be able to change the log.
+  const own = { ...batch, bytes: Uint8Array.prototype.slice.call(batch.bytes) }
+  mapPayloads(own, (bytes, start, end, index) => {
     const request = kind === 'request' ? requests.read(bytes, start, end) : undefined
     // The entry that opens a session has no command.
     if (kind === 'request' && !(request !== undefined && 'session' in request)) return

@@ -36,10 +36,10 @@ export function createStateViews<S, C>(
   )
   return {
     state$,
-    select: (selector, isEqual = Object.is) =>
+    select: (selector, isEqual) =>
       state$.pipe(
         map((state) => selector(state)),
-        distinctUntilChanged(isEqual),
+        distinctUntilChanged(typeof isEqual === 'function' ? isEqual : Object.is),
       ),
   }
 }
@@ -74,7 +74,7 @@ export function createLiveQuery<C, Q, A>(
       // The reader may outlive this subscriber, who is then free to change its query.
       const results$ = results(source, key === query ? query : copyState(query))
       const changes$ =
-        isEqual === undefined
+        typeof isEqual !== 'function'
           ? encoded.read(key, results$.pipe(withContent)).pipe(distinctContent)
           : plain.read(key, results$).pipe(distinctUntilChanged(isEqual, ({ state }) => state as A))
       return changes$.pipe(map(({ state }) => state as A))

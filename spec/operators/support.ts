@@ -33,7 +33,8 @@ export async function uncaughtDuring(run: () => unknown): Promise<unknown[]> {
   config.onUnhandledError = (error) => thrown.push(error)
   try {
     await run()
-    await new Promise((resolve) => setTimeout(resolve))
+    // A node gives its application a turn to handle a failure, and RxJS reports in another.
+    for (let turn = 0; turn < 3; turn++) await new Promise((resolve) => setTimeout(resolve))
     return thrown
   } finally {
     config.onUnhandledError = null

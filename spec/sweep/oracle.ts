@@ -62,7 +62,12 @@ function endsAsPromised(cell: Cell, { end, error }: Seen): boolean {
     if (state.outlook !== 'fails' || (member.isFinite && end === 'complete')) return true
     return error === cause || causeOf(error) === cause
   }
-  if (state.name.endsWith('stopped')) return codeOf(error) === (world.client ? 'closed' : 'stopped')
+  if (state.name.endsWith('stopped'))
+    return (
+      isRaftError(error) &&
+      error.code === (world.client ? 'closed' : 'stopped') &&
+      error.outcome === 'none'
+    )
   // A call that began before the failure may have its own answer.
   if (state.outlook !== 'fails' || (state.later && error !== cause)) return true
   return codeOf(error) === 'stopped' && causeOf(error) === cause

@@ -348,7 +348,7 @@ export class Link {
         )
     }
     const fail = () => throwError(() => new Timeout(ms, 'unknown'))
-    return submitTo(target, command).pipe(
+    return submitTo({ submit: this.boundary.inner(target, 'submit') }, command).pipe(
       ms === Infinity ? identity : timeout({ first: ms, scheduler, with: fail }),
     )
   }

@@ -16,7 +16,7 @@ import type { LockInfo, LockKind } from '../protocol.ts'
 import { failOnAbort, untilAborted, type AbortOptions, type Work } from './calls.ts'
 import { captureContext, inSubscriberContext } from './context.ts'
 import type { Link } from './link.ts'
-import { Run } from './run.ts'
+import { isAsyncGenerator, Run } from './run.ts'
 import type { ClaimObserver, Session } from './session.ts'
 
 export interface Held {
@@ -58,8 +58,11 @@ export interface Lock {
 
 /** The cold call of a lock as a promise. It begins at once, and rejects with the errors of its Observable. */
 export interface LockPromises {
-  /** Resolves with the last value of the Observable, or `undefined` without one. */
-  hold<T>(work: (held: Held) => Observable<T>, options?: HoldOptions): Promise<T | undefined>
+  /** Resolves with the last value of the Observable or generator, or `undefined` without one. */
+  hold<T>(
+    work: (held: Held) => Observable<T> | AsyncGenerator<T>,
+    options?: HoldOptions,
+  ): Promise<T | undefined>
   /** Waits for the lock, runs `work`, and resolves with its result once the cluster confirms that the lock was held to the end. */
   hold<T>(work: (held: Held) => T, options?: HoldOptions): Promise<Awaited<T>>
 }
@@ -95,11 +98,16 @@ export function createLock(context: LockContext): Lock {
     return hold(context, work, wait).pipe(failOnAbort(signal), inSubscriberContext)
   }
   const promises: LockPromises = {
-    async hold<T>(work: (held: Held) => Observable<T> | T, options?: HoldOptions) {
+    async hold<T>(
+      work: (held: Held) => Observable<T> | AsyncGenerator<T> | T,
+      options?: HoldOptions,
+    ) {
       check.callable(work, 'work')
       const whole = (held: Held): Work<T> => {
         const result: unknown = work(held)
-        return (isObservable(result) ? result : Promise.resolve(result)) as Work<T>
+        return (
+          isObservable(result) || isAsyncGenerator(result) ? result : Promise.resolve(result)
+        ) as Work<T>
       }
       return lastValueFrom(holdCold(whole, options), { defaultValue: undefined })
     },

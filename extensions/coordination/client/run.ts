@@ -105,5 +105,5 @@ export class Run<T> {
   }
 }
 
-const isAsyncGenerator = (work: unknown): work is AsyncGenerator =>
+export const isAsyncGenerator = (work: unknown): work is AsyncGenerator =>
   Object.prototype.toString.call(work) === '[object AsyncGenerator]'

@@ -15,7 +15,10 @@ export type CoordinationNode = Pick<
   >
 
 /** Like `node.apply`, but without a promise, which would not settle in virtual time. */
-export const submitTo = (node: CoordinationNode, command: Command): Observable<Result> =>
+export const submitTo = (
+  node: Pick<CoordinationNode, 'submit'>,
+  command: Command,
+): Observable<Result> =>
   new Observable((subscriber) =>
     node.submit(
       [PART, command],

@@ -87,7 +87,7 @@ class Server {
     ignoreError(risks(node, notices$).pipe(takeUntil(this.stopped$))).subscribe((risk) =>
       this.#risk$.next(risk),
     )
-    ignoreError(boundaryOf(node)?.inner(node, 'commits$') ?? node.commits$).subscribe((commit) => {
+    ignoreError(node.commits$).subscribe((commit) => {
       if (!commit.ok) return
       for (const { command, result } of commit.nested ?? [commit]) {
         // An earlier release lets these commands reach the main part before `since`.
@@ -134,7 +134,9 @@ const isResult = (value: unknown): value is Result =>
 const servers = new WeakMap<object, Server>()
 
 export function serverOf(node: CoordinationNode): Server {
-  if (!servers.has(node.commits$)) servers.set(node.commits$, new Server(node))
+  if (!servers.has(node.commits$))
+    // What the server sees of a failure has not reached the application.
+    servers.set(node.commits$, new Server(boundaryOf(node)?.innerOf(node) ?? node))
   return servers.get(node.commits$)!
 }
 

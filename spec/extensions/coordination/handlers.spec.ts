@@ -12,23 +12,27 @@ describe('a job that awaits the stop of its node', () => {
     'an Observable': (stop) => defer(stop),
   }
 
-  it.each(Object.keys(WAYS))('by %s goes back to the queue, while the others finish', async (way) => {
-    const { a, b, servers, sleep, flow, settle } = createWorld({ isSlow: true })
-    await settle(a.queue('q').addAll([{ value: 'slow' }, { value: 'stop' }]))
-    let hasStopped = false
-    const stop = () => servers.node('b').stop({ timeout: 60_000 })
-    const handle = ({ value }: Job<unknown>) => (value === 'slow' ? sleep(3000) : WAYS[way]!(stop))
-    const worker = record(b.queue('q').work(handle, { concurrency: 2 }))
-    await flow(500)
-    void stop().then(() => (hasStopped = true))
-    const next = record(a.queue('q').work(({ attempt }) => attempt))
-    await flow(4000)
-    expect(worker.values).toMatchObject([
-      { value: 'stop', state: 'lost' },
-      { value: 'slow', state: 'done' },
-    ])
-    expect([hasStopped, next.values]).toMatchObject([true, [{ value: 'stop', state: 'done' }]])
-  })
+  it.each(Object.keys(WAYS))(
+    'by %s goes back to the queue, while the others finish',
+    async (way) => {
+      const { a, b, servers, sleep, flow, settle } = createWorld({ isSlow: true })
+      await settle(a.queue('q').addAll([{ value: 'slow' }, { value: 'stop' }]))
+      let hasStopped = false
+      const stop = () => servers.node('b').stop({ timeout: 60_000 })
+      const handle = ({ value }: Job<unknown>) =>
+        value === 'slow' ? sleep(3000) : WAYS[way]!(stop)
+      const worker = record(b.queue('q').work(handle, { concurrency: 2 }))
+      await flow(500)
+      void stop().then(() => (hasStopped = true))
+      const next = record(a.queue('q').work(({ attempt }) => attempt))
+      await flow(4000)
+      expect(worker.values).toMatchObject([
+        { value: 'stop', state: 'lost' },
+        { value: 'slow', state: 'done' },
+      ])
+      expect([hasStopped, next.values]).toMatchObject([true, [{ value: 'stop', state: 'done' }]])
+    },
+  )
 
   it('inside a lock frees both', async () => {
     const { a, b, servers, flow, settle } = createWorld({ isSlow: true })
@@ -58,8 +62,17 @@ describe('lock.promises.hold', () => {
   it('resolves with the whole result, or with the last value of an Observable', async () => {
     const { a, settle } = createWorld()
     const { hold } = a.lock('l').promises
-    const results = [hold(() => [1, 2]), hold(() => of(1, 2)), hold(() => EMPTY), hold(noop)]
-    expect(await settle(Promise.all(results))).toEqual([[1, 2], 2, undefined, undefined])
+    async function* steps() {
+      yield await Promise.resolve('last')
+    }
+    const results = [
+      hold(() => [1, 2]),
+      hold(() => of(1, 2)),
+      hold(() => EMPTY),
+      hold(noop),
+      hold(steps),
+    ]
+    expect(await settle(Promise.all(results))).toEqual([[1, 2], 2, undefined, undefined, 'last'])
   })
 
   it('rejects with the error of the work, and releases the lock', async () => {

@@ -86,7 +86,23 @@ const changingBorrowed = (change: (item: Item) => void): Habit => ({
   },
 })
 
+const bytesIn = (value: unknown): Uint8Array[] =>
+  [...objectsIn(value, BORROWED_KEYS)]
+    .flatMap(Object.values)
+    .filter((it) => it instanceof Uint8Array)
+
 export const changes: Habits = {
+  'subscriber wipes its bytes': {
+    when: (it) => isSteady(it) && !it.member.isBorrowed && bytesIn(it.plain.values).length > 0,
+    begin(cell) {
+      const wipe = (value: unknown): void => bytesIn(value).forEach((bytes) => bytes.fill(0))
+      cell.watch(cell.open({ handle: wipe }), { next: wipe })
+      return () => {
+        const logged = bytesIn(cell.world.node.history(1)).filter(({ length }) => length > 0)
+        if (logged.some((bytes) => bytes.every((byte) => byte === 0))) cell.fault('changes the log')
+      }
+    },
+  },
   'subscriber changes its values': {
     when: (it) => isSteady(it) && !it.member.isBorrowed && objectsIn(it.plain.values).size > 1,
     begin(cell) {

@@ -7,6 +7,8 @@ import { Table } from 'rxraft/table'
 export interface Put {
   readonly type: 'put'
   readonly tags: string[]
+  /** Decoded bytes are views, unless somebody copies them. */
+  readonly key: Uint8Array
 }
 
 export interface Item {
@@ -20,7 +22,7 @@ export interface App {
   readonly rows: Table<string, { readonly count: number; readonly tags: string[] }>
 }
 
-export const put = (): Put => ({ type: 'put', tags: ['x', 'y'] })
+export const put = (): Put => ({ type: 'put', tags: ['x', 'y'], key: Uint8Array.of(1, 2) })
 export const listItems = () => ({ type: 'items' }) as const
 
 type ListItems = ReturnType<typeof listItems>
