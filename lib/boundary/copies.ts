@@ -71,8 +71,9 @@ function firstCopy(value: unknown, ...ways: Copy[]): unknown {
 
 function copyTree(value: object): unknown {
   if (--objectsLeft < 0) return NO_TREE
-  const prototype: unknown = Object.getPrototypeOf(value)
-  if (prototype === Array.prototype) {
+  // This is faster than asking for the prototype.
+  const type: unknown = value.constructor
+  if (type === Array) {
     const items = (value as unknown[]).slice()
     for (let i = 0; i < items.length; i++) {
       const item = items[i]
@@ -81,11 +82,11 @@ function copyTree(value: object): unknown {
     }
     return items
   }
-  if (prototype !== Object.prototype)
-    return value instanceof Uint8Array || prototype === Date.prototype ? copyState(value) : NO_TREE
+  if (type !== Object)
+    return value instanceof Uint8Array || type === Date ? copyState(value) : NO_TREE
   const fields: Record<string, unknown> = { ...value }
-  for (const key in fields) {
-    const field = fields[key]
+  for (const key in value) {
+    const field = (value as typeof fields)[key]
     if (typeof field === 'object' && field !== null && (fields[key] = copyTree(field)) === NO_TREE)
       return NO_TREE
   }
