@@ -203,7 +203,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     trace$: steps$.pipe(trace(notices.notice$)),
     drain$,
     room$: drain$,
-    apply: createApply(core, admission, proposeTimeout, turnScheduler),
+    apply: createApply(core, admission, proposeTimeout, turnScheduler, parts.boundary),
     ready: createReady(core, turnScheduler),
     propose: createPropose(proposalContext, proposeSettings, admission),
     session: () =>

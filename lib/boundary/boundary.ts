@@ -138,6 +138,11 @@ export class Boundary {
     return failure !== undefined || isRefused ? new Stopped('none', failure) : undefined
   }
 
+  /** Returns the error with which the promise of a call rejects. */
+  rejection(error: unknown): Error {
+    return this.#endings.rejection(error) as Error
+  }
+
   /** Gives the warnings that are still due, because the node or client ends. */
   close(): void {
     this.#awaits.stop()
@@ -212,6 +217,7 @@ export class Boundary {
       case 'iterable':
         return (result) => this.#iterable(result as AsyncIterable<unknown>, true)
       case 'promise': {
+        if (row.isDirect) return (result) => this.#endings.throttled(result as Promise<unknown>)
         const copy = copier()
         return (result) => {
           const promise = this.#endings.promise(result as Promise<unknown>, true, copy)

@@ -61,12 +61,23 @@ export class Endings {
   }
 
   promise<T>(promise: Promise<T>, isCall: boolean, copy?: Copy): Promise<T> {
+    const fail = isCall ? this.#failCall : this.#failStream
+    return this.throttled(promise.then(copy as (value: T) => T, fail))
+  }
+
+  /** Takes a promise whose errors have passed `rejection`. */
+  throttled<T>(promise: Promise<T>): Promise<T> {
     this.#hasPromised = true
     this.#countCall()
-    const ended = promise.then(copy as (value: T) => T, isCall ? this.#failCall : this.#failStream)
-    if (!this.#answers.isFull) return ended
+    if (!this.#answers.isFull) return promise
     const nextTurn = new Promise<void>((resolve) => this.#answers.pass(resolve))
-    return ended.finally(() => nextTurn)
+    return promise.finally(() => nextTurn)
+  }
+
+  /** Returns the error with which the promise of a call rejects. */
+  rejection(error: unknown): unknown {
+    this.#hasRejected ||= codeOf(error) === 'overloaded'
+    return this.#errorOf(error, true)
   }
 
   /** Runs `work` once the refusals of this turn have reached their callers, if some may be late. */
@@ -99,8 +110,7 @@ export class Endings {
   }
 
   readonly #failCall = (error: unknown): never => {
-    this.#hasRejected ||= codeOf(error) === 'overloaded'
-    throw this.#errorOf(error, true)
+    throw this.rejection(error)
   }
 
   readonly #failStream = (error: unknown): never => {

@@ -28,7 +28,7 @@ const eachCall = (change: (name: string) => Partial<Row>) =>
 
 /** The members that a part of a machine has too. */
 export const PART_ROWS = {
-  apply: { kind: 'promise', takes: 1, hasOptions: true, refuses: 'in a stop' },
+  apply: { kind: 'promise', takes: 1, hasOptions: true, refuses: 'in a stop', isDirect: true },
   read: { kind: 'promise', takes: 1, hasOptions: true, refuses: 'in a stop' },
   propose: { ...CALLS.propose, instead: 'await node.apply() instead' },
   query: {

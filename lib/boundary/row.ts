@@ -21,6 +21,8 @@ export interface Row {
   readonly copies?: 'value' | 'command' | 'changes'
   /** From when on new calls fail with `Stopped`, without effect. Default: once the node has stopped or failed. */
   readonly refuses?: 'in a stop' | 'never'
+  /** The method itself passes its errors through `Boundary.rejection`, which saves each command a second promise. */
+  readonly isDirect?: true
   /** The promise waits for handlers, so a handler that awaits it would wait for itself. */
   readonly waitsForHandlers?: true
   /** What to write in place of awaiting the Observable. Default: to subscribe. A hot stream has `false`. */

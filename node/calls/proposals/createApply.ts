@@ -1,4 +1,5 @@
 import type { SchedulerLike, Unsubscribable } from 'rxjs'
+import type { Boundary } from '../../../lib/boundary/boundary.ts'
 import { NoState, NotLeader, Timeout } from '../../../lib/protocol/errors.ts'
 import { isStateless } from '../../../lib/protocol/witnesses.ts'
 import { leaderOf } from '../../../lib/protocol/state.ts'
@@ -23,6 +24,7 @@ export const createApply = <C, R>(
   admission: Pick<Admission<C>, 'admit'>,
   defaultTimeout: Millis,
   turnScheduler: SchedulerLike,
+  boundary: Pick<Boundary, 'rejection'>,
 ): RaftNode<C, R>['apply'] => {
   const signals = new AbortSignals()
   const submit = (command: C, call: ApplyCall<R>, onQueued: ApplyOptions['onQueued']): void => {
@@ -36,7 +38,7 @@ export const createApply = <C, R>(
   return (command, { signal, timeout = defaultTimeout, onQueued } = {}) =>
     new Promise<R>((resolve, reject) => {
       checkSignal(signal)
-      const call = new ApplyCall<R>(resolve, reject, context)
+      const call = new ApplyCall<R>(resolve, reject, context, boundary)
       call.startTimeout(context.deadlines, timeout)
       if (signal !== undefined) call.cancelOnAbort(signals, signal)
       failUnlessStarted(context, turnScheduler, (error) => call.cancel(error))
@@ -67,6 +69,7 @@ class ApplyCall<R> implements SubmitObserver<R>, DeadlineObserver {
     private readonly resolve: (result: R) => void,
     private readonly reject: (error: Error) => void,
     private readonly node: StartState,
+    private readonly boundary: Pick<Boundary, 'rejection'>,
   ) {}
 
   startTimeout(deadlines: Deadlines, timeout: Millis): void {
@@ -90,8 +93,10 @@ class ApplyCall<R> implements SubmitObserver<R>, DeadlineObserver {
   }
 
   failed(error: Error): void {
+    // A caller that has given up gets no later error.
+    if (this.closed) return
     this.#end()
-    this.reject(explainNotLeader(error, this.node))
+    this.reject(this.boundary.rejection(explainNotLeader(error, this.node)))
   }
 
   onDeadline(): void {
