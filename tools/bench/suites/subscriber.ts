@@ -1,13 +1,15 @@
 import { fileURLToPath } from 'node:url'
 import { bundle } from '../../rig/bundle.ts'
 import { released } from '../../rig/released.ts'
-import { start, type Cluster } from '../harness/cluster.ts'
-import type { Environment } from '../harness/server.ts'
+import { launch, type Environment } from '../harness/server.ts'
 import { formatResults } from '../report/format.ts'
 import { summarize, type Result } from '../report/report.ts'
 import type { Effort, Suite } from '../suite.ts'
 
 const SCRIPT = new URL('../subjects/subscriber.ts', import.meta.url)
+
+/** The speed of a shared host changes within a second, by more than a subscriber costs. */
+const TURN_MS = 100
 
 /** In this order, a drift of the machine's speed affects both alike. */
 const TURNS = ['old', 'new', 'new', 'old'] as const
@@ -42,28 +44,34 @@ export const subscriber: Suite = {
   },
 }
 
-/** Each run has new processes, because two equal clusters differ by several percent. */
+/** Each run has new processes, because two equal ones differ by a few percent. */
 async function measure(
   scripts: Record<Side, string>,
   { outstanding: loads, seconds, warmup }: Effort,
   environment: Environment,
 ): Promise<Costs> {
-  const clusters = new Map<Side, Cluster>()
-  try {
-    for (const side of ['old', 'new'] as const) {
-      const cluster = await start({ name: side, script: scripts[side], mode: '' }, environment)
-      clusters.set(side, cluster)
-      await cluster.measure({ outstanding: 256 }, warmup)
-    }
-    const costs: Costs = []
-    for (const outstanding of loads) {
-      const cost = { old: 0, new: 0 }
+  const config = { id: 'a', members: [], joins: false, directory: environment.directory, mode: '' }
+  const open = (name: Side) =>
+    launch({ name, script: scripts[name], mode: '' }, config, environment)
+  const servers = { old: open('old'), new: open('new') }
+  const costAt = async (load: number, ms: number): Promise<Costs[number]> => {
+    const rounds = Math.ceil(ms / (2 * TURN_MS))
+    const cost = { old: 0, new: 0 }
+    for (let round = 0; round < rounds; round++)
       for (const side of TURNS)
-        cost[side] += (await clusters.get(side)!.measure({ outstanding }, seconds / 2)).cpu / 2
-      costs.push(cost)
+        cost[side] +=
+          Number(await servers[side].call('act', 'cost', [load, TURN_MS])) / (2 * rounds)
+    return cost
+  }
+  try {
+    for (const server of Object.values(servers)) await server.call('start')
+    const costs: Costs = []
+    for (const load of loads) {
+      await costAt(load, warmup * 1000)
+      costs.push(await costAt(load, seconds * 1000))
     }
     return costs
   } finally {
-    for (const cluster of clusters.values()) await cluster.stop()
+    for (const server of Object.values(servers)) await server.stop()
   }
 }
