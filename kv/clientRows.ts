@@ -39,6 +39,6 @@ export function withBoundary<T extends object>(
   return boundary.guard(
     { name: 'store', checkNames: check, pause: RETRY_PAUSE },
     ROWS as BoundaryRows<T>,
-    members as T,
+    members,
   )
 }

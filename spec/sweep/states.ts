@@ -1,11 +1,21 @@
 // The states in which each member is used. To add one, add a row.
 import { noop } from 'rxjs'
 import { isRaftError } from 'rxraft'
-import type { HabitGroup } from './habits/index.ts'
 import { pass, sleep, within } from './world/clock.ts'
 import type { Setup } from './world/cluster.ts'
 import { listItems, put } from './world/machines.ts'
 import type { Host, World } from './world/world.ts'
+
+/** The files of `habits/`. */
+export type HabitGroup =
+  | 'operators'
+  | 'loops'
+  | 'subscribers'
+  | 'failures'
+  | 'signals'
+  | 'handlers'
+  | 'changes'
+  | 'mistakes'
 
 interface Row extends Setup {
   /** Whether calls work, or else what has become of the host by the end of the cell. */

@@ -1,5 +1,6 @@
 import { getHeapStatistics } from 'node:v8'
 import { share, Subscription, takeUntil, type Observable } from 'rxjs'
+import { boundaryOf } from 'rxraft'
 import type { Guard } from '../access/guard.ts'
 import type { AnyNode } from '../anyNode.ts'
 import { latestOf } from '../currentStatus.ts'
@@ -86,14 +87,18 @@ function start(node: AnyNode, directory: string | undefined): Omit<NodeRouter, '
 
 /** Watching a node must not swallow a failure that would end the process. */
 function passive(node: AnyNode): AnyNode {
+  const inner = boundaryOf(node)?.innerOf(node) ?? node
   const untilEnd = <T>(value$: Observable<T>) => value$.pipe(takeUntil(node.tools.ending$))
   return {
     ...node,
+    ...inner,
+    // Coordination knows a node by this stream.
+    commits$: node.commits$,
     // Five parts read it, and each subscription would cost time in every step.
-    trace$: untilEnd(node.trace$).pipe(share()),
-    role$: untilEnd(node.role$),
-    leader$: untilEnd(node.leader$),
-    members$: untilEnd(node.members$),
+    trace$: untilEnd(inner.trace$).pipe(share()),
+    role$: untilEnd(inner.role$),
+    leader$: untilEnd(inner.leader$),
+    members$: untilEnd(inner.members$),
   }
 }
 

@@ -1,8 +1,9 @@
 // What users of RxJS and of promises do with any member. To add a habit, add a row to its group.
 import { checkCurrent, checkEnding } from '../oracle.ts'
+import type { HabitGroup } from '../states.ts'
 import { changes } from './changes.ts'
 import { failures } from './failures.ts'
-import type { Habit } from './habit.ts'
+import type { Habit, Habits } from './habit.ts'
 import { handlers } from './handlers.ts'
 import { loops } from './loops.ts'
 import { mistakes } from './mistakes.ts'
@@ -10,9 +11,16 @@ import { operators } from './operators.ts'
 import { signals } from './signals.ts'
 import { subscribers } from './subscribers.ts'
 
-const GROUPS = { operators, loops, subscribers, failures, signals, handlers, changes, mistakes }
-
-export type HabitGroup = keyof typeof GROUPS
+const GROUPS: Record<HabitGroup, Habits> = {
+  operators,
+  loops,
+  subscribers,
+  failures,
+  signals,
+  handlers,
+  changes,
+  mistakes,
+}
 
 export interface NamedHabit extends Habit {
   readonly name: string
