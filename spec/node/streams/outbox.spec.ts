@@ -84,7 +84,9 @@ describe('a consumer with results', () => {
     world.run(world.servers.node(leaderOf(world)).transfer('a'))
     const sent = collect(world.servers.node('a').consume('mailer', noop, { results: true }))
     expect(sent).toEqual([expect.any(ConsumerBehind)])
-    expect(String(sent[0])).toMatch(/results of the entries.*{ after: \d+ } or with .*resumeConsumer/)
+    expect(String(sent[0])).toMatch(
+      /results of the entries.*{ after: \d+ } or with .*resumeConsumer/,
+    )
     world.pass()
     expect(world.servers.node('a').consumerStatus()).toMatchObject([{ state: 'behind' }])
   })
