@@ -89,6 +89,13 @@ describe('a consumer with results', () => {
     )
     world.pass()
     expect(world.servers.node('a').consumerStatus()).toMatchObject([{ state: 'behind' }])
+
+    const after = Number(/{ after: (\d+) }/.exec(String(sent[0]))![1])
+    const advised$ = world.servers.node('a').consume('mailer', noop, { results: true, after })
+    const later = collect(advised$, resultOf)
+    world.write([4])
+    world.pass()
+    expect(later).toEqual([10])
   })
 
   it('gets a backlog of several parcels whole, also from a snapshot', () => {
