@@ -1,5 +1,5 @@
 // Servers of different releases compare these hashes, so they are a format.
-import { isTable, TABLE } from '../protocol/support/tableMark.ts'
+import { isTable, TABLE, type Sums, type TableHashes } from '../protocol/support/tableMark.ts'
 import { isExactly, isInstance, isPlainObject } from '../protocol/support/values.ts'
 import { describe } from './keys.ts'
 import type { Key } from './types.ts'
@@ -11,10 +11,13 @@ export const MAX_ROW_DEPTH = 100
  * Checks, freezes and hashes a row in one walk. A row that changed in place would leave the hash and the indexes of its
  * table wrong. Equal rows have the same hash, also after a snapshot.
  */
-export function admitRow(key: Key, row: unknown): number {
+export function admitRow(key: Key, row: unknown): Sums {
   try {
     if (row === undefined) throw new Unfit('undefined')
-    return spread(mix(hashOf(key, 0), hashOf(row, 0)))
+    const walk: Walk = { isExact: false, hasUndefined: false }
+    const dataSum = hashRow(key, row, walk)
+    const sum = walk.hasUndefined ? hashRow(key, row, { ...walk, isExact: true }) : dataSum
+    return { sum, dataSum }
   } catch (error) {
     if (!(error instanceof Unfit)) throw error
     const expected = row === undefined ? 'use `without` to remove a row' : 'expected plain data'
@@ -22,6 +25,24 @@ export function admitRow(key: Key, row: unknown): number {
     throw new TypeError(`row${error.path} of a table is ${error.message}: ${expected}`)
   }
 }
+
+/** Adds the hashes of a row to those of its table, or with a `sign` of -1 takes them away. */
+export const addSums = (table: Sums, row: Sums, sign = 1): Sums => ({
+  sum: (table.sum + sign * row.sum) | 0,
+  dataSum: (table.dataSum + sign * row.dataSum) | 0,
+})
+
+export const NO_SUMS: Sums = { sum: 0, dataSum: 0 }
+
+/** Only a row with an `undefined` field has two hashes, and needs a second walk. */
+interface Walk {
+  /** Counts such a field, as release 0.4 does. */
+  readonly isExact: boolean
+  hasUndefined: boolean
+}
+
+const hashRow = (key: Key, row: unknown, walk: Walk): number =>
+  spread(mix(hashOf(key, 0, walk), hashOf(row, 0, walk)))
 
 class Unfit extends Error {
   path = ''
@@ -39,30 +60,32 @@ const KIND = {
   table: 9,
 }
 
-function hashOf(value: unknown, depth: number): number {
+function hashOf(value: unknown, depth: number, walk: Walk): number {
   if (typeof value === 'string') return ofText(KIND.text, value)
   if (typeof value === 'number') return ofNumber(value)
   if (typeof value === 'function' || typeof value === 'symbol') throw new Unfit(describe(value))
   if (typeof value !== 'object' || value === null) return ofText(KIND.other, String(value))
   if (depth === MAX_ROW_DEPTH)
     throw new Unfit(`over ${MAX_ROW_DEPTH} objects deep, or contains itself`)
-  if (isPlainObject(value)) return ofFields(value as Record<string, unknown>, depth + 1)
-  if (isExactly(value, Array)) return ofList(value as unknown[], depth + 1)
-  return ofInstance(value, depth + 1)
+  if (isPlainObject(value)) return ofFields(value as Record<string, unknown>, depth + 1, walk)
+  if (isExactly(value, Array)) return ofList(value as unknown[], depth + 1, walk)
+  return ofInstance(value, depth + 1, walk)
 }
 
-function ofFields(fields: Readonly<Record<string, unknown>>, depth: number): number {
+function ofFields(fields: Readonly<Record<string, unknown>>, depth: number, walk: Walk): number {
   let sum = 0
   for (const name of Object.keys(fields)) {
-    sum = (sum + spread(mix(ofText(KIND.text, name), ofPart(fields[name], name, depth)))) | 0
+    const field = fields[name]
+    if (field === undefined && !walk.isExact) walk.hasUndefined = true
+    else sum = (sum + spread(mix(ofText(KIND.text, name), ofPart(field, name, depth, walk)))) | 0
   }
   Object.freeze(fields)
   return mix(KIND.fields, sum)
 }
 
-function ofList(items: readonly unknown[], depth: number): number {
+function ofList(items: readonly unknown[], depth: number, walk: Walk): number {
   let hash = KIND.list
-  for (let i = 0; i < items.length; i++) hash = mix(hash, ofPart(items[i], i, depth))
+  for (let i = 0; i < items.length; i++) hash = mix(hash, ofPart(items[i], i, depth, walk))
   Object.freeze(items)
   return spread(hash)
 }
@@ -70,9 +93,9 @@ function ofList(items: readonly unknown[], depth: number): number {
 /** Of a longer path, an error shows the beginning. */
 const PATH_DEPTH = 8
 
-function ofPart(part: unknown, step: string | number, depth: number): number {
+function ofPart(part: unknown, step: string | number, depth: number, walk: Walk): number {
   try {
-    return hashOf(part, depth)
+    return hashOf(part, depth, walk)
   } catch (error) {
     if (error instanceof Unfit && depth <= PATH_DEPTH)
       error.path = (typeof step === 'number' ? `[${step}]` : `.${step}`) + error.path
@@ -80,19 +103,24 @@ function ofPart(part: unknown, step: string | number, depth: number): number {
   }
 }
 
-function ofInstance(value: object, depth: number): number {
+function ofInstance(value: object, depth: number, walk: Walk): number {
   const bytes = bytesOf(value)
   if (bytes !== undefined) return ofBytes(bytes)
-  if (isTable(value)) return mix(KIND.table, value[TABLE].sum)
+  if (isTable(value)) return mix(KIND.table, ofTable(value[TABLE], walk))
   if (isExactly(value, Date)) return mix(KIND.other, ofNumber((value as Date).getTime()))
-  if (isExactly(value, Map)) return mix(KIND.map, ofCollection(value as Set<unknown>, depth))
-  if (isExactly(value, Set)) return mix(KIND.set, ofCollection(value as Set<unknown>, depth))
+  if (isExactly(value, Map)) return mix(KIND.map, ofCollection(value as Set<unknown>, depth, walk))
+  if (isExactly(value, Set)) return mix(KIND.set, ofCollection(value as Set<unknown>, depth, walk))
   throw new Unfit(describe(value))
 }
 
-function ofCollection(items: Iterable<unknown>, depth: number): number {
+function ofTable({ sum, dataSum = sum }: TableHashes, walk: Walk): number {
+  walk.hasUndefined ||= sum !== dataSum
+  return walk.isExact ? sum : dataSum
+}
+
+function ofCollection(items: Iterable<unknown>, depth: number, walk: Walk): number {
   let [sum, i] = [0, 0]
-  for (const item of items) sum = (sum + spread(ofPart(item, i++, depth))) | 0
+  for (const item of items) sum = (sum + spread(ofPart(item, i++, depth, walk))) | 0
   // Freezing alone does not stop the methods of a map or a set.
   if (!Object.hasOwn(items, 'clear') && Object.isExtensible(items))
     Object.freeze(Object.defineProperties(items, READ_ONLY))

@@ -1,8 +1,8 @@
-import { TABLE, type TableHashes } from '../protocol/support/tableMark.ts'
+import { TABLE, type Sums, type TableHashes } from '../protocol/support/tableMark.ts'
 import { buildIndex, moveInIndex, toIndexFields, unknownIndex, withRowKeys } from './indexes.ts'
 import { compareKeys, toKey, type TreeKey } from './keys.ts'
 import { entriesIn, inIndex, spanOf } from './ranges.ts'
-import { admitRow } from './rows.ts'
+import { addSums, admitRow, NO_SUMS } from './rows.ts'
 import { extendTrail, newTrail, type Trail } from './trail.ts'
 import { currentTrees, type Tree } from './tree.ts'
 import type { Key, KeyRange } from './types.ts'
@@ -30,7 +30,7 @@ const ROWS = {
 class Table {
   readonly indexes: readonly string[]
   readonly #rows: Tree
-  #sum: number
+  #sums: Sums
   readonly #trail: Trail
   /** One for each of `indexes`. A table that arrives whole builds them at their first use. */
   #indexTrees: readonly Tree[] | undefined
@@ -38,13 +38,13 @@ class Table {
   constructor(
     indexes: readonly string[],
     rows: Tree,
-    sum: number,
+    sums: Sums,
     trees?: readonly Tree[],
     trail = newTrail(),
   ) {
     this.indexes = indexes
     this.#rows = rows
-    this.#sum = sum
+    this.#sums = sums
     this.#trail = trail
     this.#indexTrees = trees
     Object.defineProperty(this, 'rows', ROWS)
@@ -64,15 +64,17 @@ class Table {
 
   with(given: unknown, row: unknown): Table {
     const key = toKey(given)
-    const hash = admitRow(key, row)
+    const sums = admitRow(key, row)
     const before = this.#rows.get(key)
-    return Object.is(before, row) ? this : this.#cloneFor(key).#change(key, before, row, hash)
+    return Object.is(before, row) ? this : this.#cloneFor(key).#change(key, before, row, sums)
   }
 
   without(given: unknown): Table {
     const key = toKey(given)
     const before = this.#rows.get(key)
-    return before === undefined ? this : this.#cloneFor(key).#change(key, before, undefined, 0)
+    return before === undefined
+      ? this
+      : this.#cloneFor(key).#change(key, before, undefined, NO_SUMS)
   }
 
   range(range: KeyRange<Key> = {}): Entries {
@@ -116,7 +118,8 @@ class Table {
 
   get [TABLE](): TableInternals {
     const tree = this.#rows
-    return { tree, trail: this.#trail, sum: this.#sum, ofRows: () => hashesOf(tree) }
+    const { sum, dataSum } = this.#sums
+    return { tree, trail: this.#trail, sum, dataSum, ofRows: (kind) => hashesOf(tree, kind) }
   }
 
   [Symbol.for('nodejs.util.inspect.custom')](
@@ -137,22 +140,23 @@ class Table {
   #cloneFor(key: Key): Table {
     const trail = extendTrail(this.#trail, key)
     const trees = this.#builtIndexes().map((index) => index.clone())
-    return new Table(this.indexes, this.#rows.clone(), this.#sum, trees, trail)
+    return new Table(this.indexes, this.#rows.clone(), this.#sums, trees, trail)
   }
 
   /** Changes a clone in place. If it throws, no one has seen that clone. */
-  #change(key: Key, before: unknown, after: unknown, hash: number): this {
+  #change(key: Key, before: unknown, after: unknown, sums: Sums): this {
     for (let i = 0; i < this.indexes.length; i++)
       moveInIndex(this.#indexTrees![i]!, this.indexes[i]!, key, before, after)
     if (after === undefined) this.#rows.delete(key)
     else this.#rows.set(key, after)
-    this.#sum = (this.#sum + hash - (before === undefined ? 0 : admitRow(key, before))) | 0
+    const added = addSums(this.#sums, sums)
+    this.#sums = before === undefined ? added : addSums(added, admitRow(key, before), -1)
     return this
   }
 }
 
-function* hashesOf(rows: Tree): Generator<number> {
-  for (const [key, row] of rows.entries()) yield admitRow(key as Key, row)
+function* hashesOf(rows: Tree, kind: keyof Sums = 'sum'): Generator<number> {
+  for (const [key, row] of rows.entries()) yield admitRow(key as Key, row)[kind]
 }
 
 /** Returns a table with these rows. Of equal keys the last counts. */
@@ -160,10 +164,10 @@ export function tableOf(indexes: unknown, entries: Iterable<readonly [unknown, u
   const fields = toIndexFields(indexes)
   const rows = currentTrees().create()
   for (const [key, row] of entries) rows.set(toKey(key), row)
-  let sum = 0
-  for (const hash of hashesOf(rows)) sum = (sum + hash) | 0
+  let sums = NO_SUMS
+  for (const [key, row] of rows.entries()) sums = addSums(sums, admitRow(key as Key, row))
   const trees = fields.map((field) => buildIndex(rows, field))
-  return new Table(fields, rows, sum, trees)
+  return new Table(fields, rows, sums, trees)
 }
 
 /** Collects rows that come in the order of their keys. It copies nothing, because no table has its trees yet. */
@@ -172,7 +176,7 @@ export class TableLoader {
   readonly #trees = currentTrees()
   #rows = this.#trees.create()
   readonly #indexTrees: readonly Tree[] | undefined
-  #sum = 0
+  #sums = NO_SUMS
   #last: Key | undefined
   #table: Table | undefined
 
@@ -195,7 +199,7 @@ export class TableLoader {
   }
 
   finish(): Table {
-    return (this.#table ??= new Table(this.#indexes, this.#rows, this.#sum, this.#indexTrees))
+    return (this.#table ??= new Table(this.#indexes, this.#rows, this.#sums, this.#indexTrees))
   }
 
   /** Checks a row, adds it to the sum and the indexes, and returns its key. */
@@ -203,7 +207,7 @@ export class TableLoader {
     if (this.#last !== undefined && compareKeys(this.#last, key) >= 0)
       throw new TypeError('the keys of a table are not in order')
     this.#last = key
-    this.#sum = (this.#sum + admitRow(key, row)) | 0
+    this.#sums = addSums(this.#sums, admitRow(key, row))
     for (let i = 0; i < (this.#indexTrees?.length ?? 0); i++)
       moveInIndex(this.#indexTrees![i]!, this.#indexes[i]!, key, undefined, row)
     return key

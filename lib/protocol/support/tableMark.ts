@@ -1,12 +1,20 @@
 /** A registered symbol, so that each copy of the package knows the tables of the others. */
 export const TABLE: unique symbol = Symbol.for('rxraft.table')
 
-/** What a node needs of a table to compare it. */
-export interface TableHashes {
-  /** The sum of the hashes of all rows, which each change keeps up to date. */
+/** The hashes of a row, or their sums over all rows of a table. */
+export interface Sums {
+  /** A field that is `undefined` counts as absent. */
+  readonly dataSum: number
+  /** Such a field counts. Servers of release 0.4 compare this one. */
   readonly sum: number
+}
+
+/** What a node needs of a table to compare it. Each change keeps the sums up to date. */
+export interface TableHashes extends Omit<Sums, 'dataSum'> {
+  /** A table of release 0.4, in a program with two copies of the package, lacks it. */
+  readonly dataSum?: number
   /** Hashes each row anew. */
-  readonly ofRows: () => Iterable<number>
+  readonly ofRows: (kind?: keyof Sums) => Iterable<number>
 }
 
 export interface MarkedTable extends ReadonlyMap<unknown, unknown> {
