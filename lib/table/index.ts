@@ -4,10 +4,31 @@ import { btrees } from './btree.ts'
 import { describe } from './keys.ts'
 import { tableOf } from './table.ts'
 import { registerTrees } from './tree.ts'
-import type { IndexField, IndexValue, Key, KeyRange, TableOptions } from './types.ts'
+import type {
+  CompoundRange,
+  IndexField,
+  IndexFields,
+  IndexValue,
+  IndexValues,
+  Key,
+  KeyRange,
+  TableOptions,
+} from './types.ts'
 
+export { pageOf } from './pageOf.ts'
 export { rowsOf, type Rows } from './rowsOf.ts'
-export type { IndexField, IndexValue, Key, KeyRange, RowChange, TableOptions } from './types.ts'
+export type {
+  CompoundRange,
+  IndexField,
+  IndexFields,
+  IndexValue,
+  IndexValues,
+  Key,
+  KeyRange,
+  Page,
+  RowChange,
+  TableOptions,
+} from './types.ts'
 
 registerTrees(btrees)
 
@@ -16,7 +37,7 @@ registerTrees(btrees)
  * takes microseconds at any size. Each method throws `TypeError` for a key that is no {@link Key}, or is `NaN`.
  */
 export interface Table<K extends Key, V> extends ReadonlyMap<K, V> {
-  /** The fields that have an index. */
+  /** The fields that have an index. A compound index appears as the JSON of its fields. */
   readonly indexes: readonly string[]
   /** Returns a table with this row. Freezes the row, and throws `TypeError` if a snapshot could not keep it. */
   with(key: K, row: V): Table<K, V>
@@ -24,8 +45,23 @@ export interface Table<K extends Key, V> extends ReadonlyMap<K, V> {
   without(key: K): Table<K, V>
   /** Yields keys and rows in the order of the keys. */
   range(range?: KeyRange<K>): IterableIterator<[K, V]>
-  /** Yields the keys and rows whose field has this value, in the order of the keys. Throws for a field without an index. */
-  by<F extends IndexField<V>>(field: F, value: IndexValue<V, F>): IterableIterator<[K, V]>
+  /** Yields the keys and rows whose fields have these values. Throws if the fields have no compound index. */
+  by<const F extends IndexFields<V>>(
+    fields: F,
+    values: NoInfer<IndexValues<V, F>>,
+    range?: KeyRange<K>,
+  ): IterableIterator<[K, V]>
+  /** Yields the keys and rows whose field has this value, within a range of keys. Throws for a field without an index. */
+  by<F extends IndexField<V>>(
+    field: F,
+    value: IndexValue<V, F>,
+    range?: KeyRange<K>,
+  ): IterableIterator<[K, V]>
+  /** Yields keys and rows in the order of a compound index, and then of the keys. Throws if the fields have none. */
+  rangeBy<const F extends IndexFields<V>>(
+    fields: F,
+    range?: NoInfer<CompoundRange<IndexValues<V, F>>>,
+  ): IterableIterator<[K, V]>
   /** Yields keys and rows in the order of a field, and then of the keys. Throws for a field without an index. */
   rangeBy<F extends IndexField<V>>(
     field: F,

@@ -1,59 +1,45 @@
-import { compareKeys, describe, toKey, type TreeKey } from './keys.ts'
+import type { Fields } from './indexNames.ts'
+import { compareKeys, toKey, type TreeKey } from './keys.ts'
 import { currentTrees, type Tree } from './tree.ts'
 import type { Key } from './types.ts'
 
-// An index is a tree from the pair `[value, key]` to the row.
-
-/** Each one costs as much as the table itself. */
-const MAX_INDEXES = 32
-
-/** Returns the fields in one order, so that equal tables look alike. */
-export function toIndexFields(fields: unknown): readonly string[] {
-  const wrong = (found: string): TypeError =>
-    new TypeError(`\`indexes\` of a table is ${found}: expected a list of names of fields`)
-  if (!Array.isArray(fields)) throw wrong(describe(fields))
-  for (const field of fields as unknown[]) {
-    if (typeof field !== 'string') throw wrong(`a list with ${describe(field)}`)
-    // A path would find no row, in silence.
-    if (field.includes('.')) throw wrong(`a list with the path "${field}"`)
-  }
-  if (fields.length > MAX_INDEXES)
-    throw new TypeError(`a table has ${fields.length} indexes: expected at most ${MAX_INDEXES}`)
-  return Object.freeze([...new Set(fields as string[])].sort())
-}
-
-export function unknownIndex(field: unknown, fields: readonly string[]): TypeError {
-  const known = fields.length === 0 ? 'it has none' : `it has ${fields.join(', ')}`
-  return new TypeError(
-    `the table has no index "${String(field)}": ${known}. Name it in \`indexes\`: of Table.empty in a new cluster, or of Table.from in an upgrade`,
-  )
-}
+// An index is a tree from the pair `[value, key]` to the row. In a compound index, the value is a list of keys.
 
 /** Returns `undefined` for a row that is not in the index. */
-function pairOf(field: string, key: TreeKey, row: unknown): TreeKey | undefined {
-  if (typeof row !== 'object' || row === null || !Object.hasOwn(row, field)) return undefined
+function pairOf(fields: Fields, key: TreeKey, row: unknown): TreeKey | undefined {
+  if (typeof row !== 'object' || row === null) return undefined
+  const value = typeof fields === 'string' ? valueOf(row, fields) : valuesOf(row, fields)
+  return value === undefined ? undefined : [value, key]
+}
+
+function valueOf(row: object, field: string): Key | undefined {
+  if (!Object.hasOwn(row, field)) return undefined
   const value = (row as Readonly<Record<string, unknown>>)[field] ?? undefined
-  if (value === undefined) return undefined
-  return [toKey(value, `the indexed field "${field}" of a row`), key]
+  return value === undefined ? undefined : toKey(value, `the indexed field "${field}" of a row`)
+}
+
+function valuesOf(row: object, fields: readonly string[]): TreeKey | undefined {
+  const values = fields.map((field) => valueOf(row, field))
+  return values.includes(undefined) ? undefined : (values as Key[])
 }
 
 /** Changes the index in place. `undefined` stands for no row. */
 export function moveInIndex(
   index: Tree,
-  field: string,
+  fields: Fields,
   key: Key,
   before: unknown,
   after: unknown,
 ): void {
-  const [from, to] = [pairOf(field, key, before), pairOf(field, key, after)]
+  const [from, to] = [pairOf(fields, key, before), pairOf(fields, key, after)]
   if (from !== undefined && (to === undefined || compareKeys(from, to) !== 0)) index.delete(from)
   if (to !== undefined) index.set(to, after)
 }
 
-export function buildIndex(rows: Tree, field: string): Tree {
+export function buildIndex(rows: Tree, fields: Fields): Tree {
   const entries: [TreeKey, unknown][] = []
   for (const [key, row] of rows.entries()) {
-    const pair = pairOf(field, key, row)
+    const pair = pairOf(fields, key, row)
     if (pair !== undefined) entries.push([pair, row])
   }
   entries.sort((a, b) => compareKeys(a[0], b[0]))
@@ -65,8 +51,16 @@ export function buildIndex(rows: Tree, field: string): Tree {
   )
 }
 
-export function* withRowKeys(
-  entries: Iterable<[TreeKey, unknown]>,
-): IterableIterator<[TreeKey, unknown]> {
-  for (const [pair, row] of entries) yield [(pair as readonly TreeKey[])[1]!, row]
+/** A step takes a few milliseconds at a million rows. */
+export const ROWS_PER_STEP = 512
+
+/** Inserts row by row, because a sort cannot pause. */
+export function* buildIndexInSteps(rows: Tree, fields: Fields): Generator<void, Tree> {
+  const index = currentTrees().create()
+  let count = 0
+  for (const [key, row] of rows.entries()) {
+    if (count++ % ROWS_PER_STEP === 0) yield
+    moveInIndex(index, fields, key as Key, undefined, row)
+  }
+  return index
 }

@@ -15,13 +15,16 @@ export interface Span {
   readonly limit: number
 }
 
-const NAMES = ['gt', 'gte', 'lt', 'lte', 'prefix', 'reverse', 'limit']
+const NAMES = ['gt', 'gte', 'lt', 'lte', 'prefix', 'reverse', 'limit', 'after']
 
-export function spanOf(range: KeyRange<Key>): Span {
+const plainBound = (value: unknown, option: string): TreeKey =>
+  toKey(value, `\`${option}\` of a range`)
+
+export function spanOf(range: KeyRange<Key>, toBound = plainBound): Span {
   checkRange(range)
   const { gt, gte, lt, lte, prefix, reverse = false, limit = Infinity } = range
   const bound = (name: string, value: unknown, isIncluded: boolean): Bound[] =>
-    value === undefined ? [] : [{ key: toKey(value, `\`${name}\` of a range`), isIncluded }]
+    value === undefined ? [] : [{ key: toBound(value, name), isIncluded }]
   const start = bound('prefix', prefix, true)
   const end = start.map(({ key }) => ({ key: afterPrefix(key), isIncluded: false }))
   // Of equal bounds the first wins, so those that exclude their key come first.
@@ -29,7 +32,7 @@ export function spanOf(range: KeyRange<Key>): Span {
   const highs = [...bound('lt', lt, false), ...end, ...bound('lte', lte, true)]
   const [low] = lows.sort((a, b) => compareKeys(b.key, a.key))
   const [high] = highs.sort((a, b) => compareKeys(a.key, b.key))
-  return { low, high, reverse, limit }
+  return { low, high, reverse: Boolean(reverse), limit }
 }
 
 function checkRange(range: KeyRange<Key>): void {
@@ -60,6 +63,23 @@ export const inIndex = ({ low, high, ...rest }: Span): Span => ({
   low: low && { ...low, key: low.isIncluded ? [low.key] : [low.key, LAST] },
   high: high && { ...high, key: high.isIncluded ? [high.key, LAST] : [high.key] },
 })
+
+/** Turns a span of row keys into one of the pairs with this value. */
+export const inValue = (value: TreeKey, { low, high, reverse, limit }: Span): Span => ({
+  low: { key: low ? [value, low.key] : [value], isIncluded: low?.isIncluded ?? true },
+  high: { key: [value, high?.key ?? LAST], isIncluded: high?.isIncluded ?? true },
+  reverse,
+  limit,
+})
+
+/** Narrows a span to what follows `last`. It never widens one, because a cursor comes from outside. */
+export function beginAfter(span: Span, last: TreeKey | undefined): Span {
+  if (last === undefined) return span
+  const [side, sign] = span.reverse ? (['high', -1] as const) : (['low', 1] as const)
+  const start = span[side]
+  if (start !== undefined && sign * compareKeys(last, start.key) < 0) return span
+  return { ...span, [side]: { key: last, isIncluded: false } }
+}
 
 export function* entriesIn(tree: Tree, span: Span): IterableIterator<[TreeKey, unknown]> {
   const { low, high, reverse } = span

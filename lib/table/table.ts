@@ -1,8 +1,22 @@
-import { TABLE, type Sums, type TableHashes } from '../protocol/support/tableMark.ts'
-import { buildIndex, moveInIndex, toIndexFields, unknownIndex, withRowKeys } from './indexes.ts'
+import {
+  TABLE,
+  type MarkedTable,
+  type Sums,
+  type TableHashes,
+} from '../protocol/support/tableMark.ts'
+import { buildIndex, buildIndexInSteps, moveInIndex } from './indexes.ts'
+import {
+  fieldsOf,
+  nameOf,
+  quoteIndex,
+  toIndexNames,
+  unknownIndex,
+  type Fields,
+} from './indexNames.ts'
 import { compareKeys, toKey, type TreeKey } from './keys.ts'
-import { entriesIn, inIndex, spanOf } from './ranges.ts'
+import { moveInLateIndexes, withLateIndex, type LateIndex } from './lateIndexes.ts'
 import { addSums, admitRow, NO_SUMS } from './rows.ts'
+import { scanKeys, scanValue, scanValues } from './scans.ts'
 import { extendTrail, newTrail, type Trail } from './trail.ts'
 import { currentTrees, type Tree } from './tree.ts'
 import type { Key, KeyRange } from './types.ts'
@@ -13,6 +27,22 @@ type Entries = IterableIterator<[TreeKey, unknown]>
 export interface TableInternals extends TableHashes {
   readonly tree: Tree
   readonly trail: Trail
+  /** Returns a table with exactly these indexes, which refuses all others. Errors name the table by `path`. */
+  readonly withIndexes: (names: readonly string[], path: string) => Generator<void, MarkedTable>
+}
+
+/** What all versions of a table share. */
+interface Layout {
+  readonly names: readonly string[]
+  /** One for each of `names`. */
+  readonly fields: readonly Fields[]
+  /** Whether it builds an unknown index at its first use, as a restored table does that no initial state declares. */
+  readonly isOpen: boolean
+}
+
+function layoutOf(indexes: unknown, isOpen = false): Layout {
+  const names = toIndexNames(indexes)
+  return { names, fields: names.map(fieldsOf), isOpen }
 }
 
 /** Rows that `console.log` shows. */
@@ -29,20 +59,17 @@ const ROWS = {
 /** Implements the interface of the same name, which has the types and the doc comments. */
 class Table {
   readonly indexes: readonly string[]
+  readonly #layout: Layout
   readonly #rows: Tree
   #sums: Sums
   readonly #trail: Trail
   /** One for each of `indexes`. A table that arrives whole builds them at their first use. */
   #indexTrees: readonly Tree[] | undefined
+  #late: readonly LateIndex[] | undefined
 
-  constructor(
-    indexes: readonly string[],
-    rows: Tree,
-    sums: Sums,
-    trees?: readonly Tree[],
-    trail = newTrail(),
-  ) {
-    this.indexes = indexes
+  constructor(layout: Layout, rows: Tree, sums: Sums, trees?: readonly Tree[], trail = newTrail()) {
+    this.indexes = layout.names
+    this.#layout = layout
     this.#rows = rows
     this.#sums = sums
     this.#trail = trail
@@ -78,18 +105,17 @@ class Table {
   }
 
   range(range: KeyRange<Key> = {}): Entries {
-    return entriesIn(this.#rows, spanOf(range))
+    return scanKeys(this.#rows, range)
   }
 
-  by(field: string, given: unknown): Entries {
-    const value = toKey(given, `the value for the index "${field}"`)
-    return this.rangeBy(field, { gte: value, lte: value })
+  by(index: unknown, value: unknown, range: KeyRange<Key> = {}): Entries {
+    const name = this.#nameOf(index)
+    return scanValue(this.#index(name), name, value, range)
   }
 
-  rangeBy(field: string, range: KeyRange<Key> = {}): Entries {
-    const at = this.indexes.indexOf(field)
-    if (at < 0) throw unknownIndex(field, this.indexes)
-    return withRowKeys(entriesIn(this.#builtIndexes()[at]!, inIndex(spanOf(range))))
+  rangeBy(index: unknown, range: KeyRange<Key> = {}): Entries {
+    const name = this.#nameOf(index)
+    return scanValues(this.#index(name), name, range)
   }
 
   *entries(): Entries {
@@ -119,7 +145,14 @@ class Table {
   get [TABLE](): TableInternals {
     const tree = this.#rows
     const { sum, dataSum } = this.#sums
-    return { tree, trail: this.#trail, sum, dataSum, ofRows: (kind) => hashesOf(tree, kind) }
+    return {
+      tree,
+      trail: this.#trail,
+      sum,
+      dataSum,
+      ofRows: (kind) => hashesOf(tree, kind),
+      withIndexes: (names, path) => this.#withIndexes(names, path),
+    }
   }
 
   [Symbol.for('nodejs.util.inspect.custom')](
@@ -134,24 +167,64 @@ class Table {
   }
 
   #builtIndexes(): readonly Tree[] {
-    return (this.#indexTrees ??= this.indexes.map((field) => buildIndex(this.#rows, field)))
+    return (this.#indexTrees ??= this.#layout.fields.map((one) => buildIndex(this.#rows, one)))
+  }
+
+  #nameOf(index: unknown): string {
+    const name = nameOf(index)
+    if (name !== undefined && (this.#layout.isOpen || this.indexes.includes(name))) return name
+    throw unknownIndex(index, this.indexes)
+  }
+
+  #index(name: string): Tree {
+    const at = this.indexes.indexOf(name)
+    if (at >= 0) return this.#builtIndexes()[at]!
+    this.#late = withLateIndex(this.#late ?? [], this.#rows, name)
+    return this.#late.find((index) => index.name === name)!.tree
+  }
+
+  *#withIndexes(names: readonly string[], path: string): Generator<void, MarkedTable> {
+    const layout = layoutOf(names)
+    const isSame = JSON.stringify(layout.names) === JSON.stringify(this.indexes)
+    if (isSame && !this.#layout.isOpen) return this as unknown as MarkedTable
+    const trees: Tree[] = []
+    for (const name of layout.names) {
+      const built = this.#indexTrees?.[this.indexes.indexOf(name)]
+      trees.push(built ?? (yield* newIndex(this.#rows, name, path)))
+    }
+    return new Table(layout, this.#rows, this.#sums, trees, this.#trail) as unknown as MarkedTable
   }
 
   #cloneFor(key: Key): Table {
     const trail = extendTrail(this.#trail, key)
     const trees = this.#builtIndexes().map((index) => index.clone())
-    return new Table(this.indexes, this.#rows.clone(), this.#sums, trees, trail)
+    const clone = new Table(this.#layout, this.#rows.clone(), this.#sums, trees, trail)
+    clone.#late = this.#late
+    return clone
   }
 
   /** Changes a clone in place. If it throws, no one has seen that clone. */
   #change(key: Key, before: unknown, after: unknown, sums: Sums): this {
-    for (let i = 0; i < this.indexes.length; i++)
-      moveInIndex(this.#indexTrees![i]!, this.indexes[i]!, key, before, after)
+    const { fields } = this.#layout
+    for (let i = 0; i < fields.length; i++)
+      moveInIndex(this.#indexTrees![i]!, fields[i]!, key, before, after)
+    this.#late &&= moveInLateIndexes(this.#late, key, before, after)
     if (after === undefined) this.#rows.delete(key)
     else this.#rows.set(key, after)
     const added = addSums(this.#sums, sums)
     this.#sums = before === undefined ? added : addSums(added, admitRow(key, before), -1)
     return this
+  }
+}
+
+function* newIndex(rows: Tree, name: string, path: string): Generator<void, Tree> {
+  try {
+    return yield* buildIndexInSteps(rows, fieldsOf(name))
+  } catch (cause) {
+    throw new TypeError(
+      `the table at ${path} cannot get the index ${quoteIndex(name)}, because ${(cause as Error).message}. Run the code without this index, correct such rows with a command, and take a snapshot. Then add the index`,
+      { cause },
+    )
   }
 }
 
@@ -161,18 +234,18 @@ function* hashesOf(rows: Tree, kind: keyof Sums = 'sum'): Generator<number> {
 
 /** Returns a table with these rows. Of equal keys the last counts. */
 export function tableOf(indexes: unknown, entries: Iterable<readonly [unknown, unknown]>): Table {
-  const fields = toIndexFields(indexes)
+  const layout = layoutOf(indexes)
   const rows = currentTrees().create()
   for (const [key, row] of entries) rows.set(toKey(key), row)
   let sums = NO_SUMS
   for (const [key, row] of rows.entries()) sums = addSums(sums, admitRow(key as Key, row))
-  const trees = fields.map((field) => buildIndex(rows, field))
-  return new Table(fields, rows, sums, trees)
+  const trees = layout.fields.map((fields) => buildIndex(rows, fields))
+  return new Table(layout, rows, sums, trees)
 }
 
 /** Collects rows that come in the order of their keys. It copies nothing, because no table has its trees yet. */
 export class TableLoader {
-  readonly #indexes: readonly string[]
+  readonly #layout: Layout
   readonly #trees = currentTrees()
   #rows = this.#trees.create()
   readonly #indexTrees: readonly Tree[] | undefined
@@ -180,10 +253,10 @@ export class TableLoader {
   #last: Key | undefined
   #table: Table | undefined
 
-  /** With `isLazy`, the table builds its indexes at their first use, in one step. */
+  /** Loads a table of a snapshot. With `isLazy` it loads one of a result, which builds its indexes at their first use. */
   constructor(indexes: unknown, isLazy = false) {
-    this.#indexes = toIndexFields(indexes)
-    this.#indexTrees = isLazy ? undefined : this.#indexes.map(() => this.#trees.create())
+    this.#layout = layoutOf(indexes, !isLazy)
+    this.#indexTrees = isLazy ? undefined : this.#layout.names.map(() => this.#trees.create())
   }
 
   /** Takes keys and rows in turns, from the position `from` on. */
@@ -199,7 +272,7 @@ export class TableLoader {
   }
 
   finish(): Table {
-    return (this.#table ??= new Table(this.#indexes, this.#rows, this.#sums, this.#indexTrees))
+    return (this.#table ??= new Table(this.#layout, this.#rows, this.#sums, this.#indexTrees))
   }
 
   /** Checks a row, adds it to the sum and the indexes, and returns its key. */
@@ -209,7 +282,7 @@ export class TableLoader {
     this.#last = key
     this.#sums = addSums(this.#sums, admitRow(key, row))
     for (let i = 0; i < (this.#indexTrees?.length ?? 0); i++)
-      moveInIndex(this.#indexTrees![i]!, this.#indexes[i]!, key, undefined, row)
+      moveInIndex(this.#indexTrees![i]!, this.#layout.fields[i]!, key, undefined, row)
     return key
   }
 }
