@@ -73,8 +73,22 @@ async function huntReplicas(seeds: readonly number[], words: string): Promise<Ca
   return null
 }
 
+async function huntIndexes(seeds: readonly number[]): Promise<Catch | null> {
+  // To load `rxraft/table` turns on fingerprints, which would change the other hunts.
+  const { runIndexes } = await import('../sim/indexRun.ts')
+  for (const seed of seeds) {
+    try {
+      runIndexes(seed)
+    } catch (error) {
+      return { seed, checker: 'indexes', message: (error as Error).message }
+    }
+  }
+  return null
+}
+
 const asked = JSON.parse(process.argv[2]!) as Hunt
 const { replicas } = asked.setting
 const name = (Object.keys(presets) as PresetName[]).find((it) => asked.setting[it] === true)
-const huntSeeds = () => (name ? huntApplication(name, asked) : hunt(asked))
+const huntCluster = () => (name ? huntApplication(name, asked) : hunt(asked))
+const huntSeeds = () => (asked.setting.indexes ? huntIndexes(asked.seeds) : huntCluster())
 console.log(JSON.stringify(await (replicas ? huntReplicas(asked.seeds, replicas) : huntSeeds())))

@@ -40,6 +40,8 @@ export interface Setting {
   readonly preset?: Partial<Preset>
   /** Runs the scenarios of `tools/sim/replicas` with these words in their names instead. */
   readonly replicas?: string
+  /** Runs `tools/sim/indexRun.ts` instead, which needs no cluster. */
+  readonly indexes?: boolean
   /** Virtual seconds of faults. */
   readonly seconds?: number
   /** Founders that are witnesses. */

@@ -7,6 +7,7 @@ import { fingerprints } from './fingerprints.ts'
 import { forwarding } from './forwarding.ts'
 import { growth } from './growth.ts'
 import { identity } from './identity.ts'
+import { indexes } from './indexes.ts'
 import type { Mutant } from './mutant.ts'
 import { members } from './members.ts'
 import { proposals } from './proposals.ts'
@@ -36,6 +37,7 @@ export const mutants: readonly Mutant[] = [
   ...witnesses,
   ...fingerprints,
   ...identity,
+  ...indexes,
   ...durableMachines,
   ...streams,
   ...applications,

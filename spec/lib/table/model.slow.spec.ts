@@ -3,7 +3,15 @@ import { isDeepStrictEqual } from 'node:util'
 import fc from 'fast-check'
 import { Subject } from 'rxjs'
 import { msgpack } from 'rxraft'
-import { rowsOf, Table, type Key, type KeyRange, type RowChange } from 'rxraft/table'
+import {
+  pageOf,
+  rowsOf,
+  Table,
+  type Key,
+  type KeyRange,
+  type Page,
+  type RowChange,
+} from 'rxraft/table'
 import { it } from 'vitest'
 import { pack } from '../../../lib/protocol/batch.ts'
 import { hashValue } from '../../../lib/protocol/comparison/hashValue.ts'
@@ -25,7 +33,7 @@ interface Command {
 }
 
 const machine = {
-  initial: { deep: [Table.empty<Key, Row>({ indexes: ['group'] })] },
+  initial: { deep: [Table.empty<Key, Row>({ indexes: ['group', ['n', 'group']] })] },
   apply({ deep: [rows] }: { deep: Rows[] }, { writes, throws }: Command) {
     const next = writes.reduce((t, [key, row]) => (row ? t.with(key, row) : t.without(key)), rows!)
     if (throws) throw new Error('after its writes')
@@ -163,6 +171,30 @@ it('tables, indexes and changes agree with a Map, through throws, snapshots and 
             [...table.rangeBy('group', one)],
             within(indexed, ([, row]) => row.group!, one),
           )
+          for (const [, { group, n }] of indexed.slice(0, 1)) {
+            const ofGroup = indexed.filter(([, row]) => compareKeys(row.group!, group!) === 0)
+            same(
+              [...table.by('group', group!, one)],
+              within(ofGroup, ([key]) => key, one),
+            )
+            const ofBoth = ofGroup.filter(([, row]) => row.n === n)
+            same(
+              [...table.by(['n', 'group'], [n, group!], one)],
+              within(ofBoth, ([key]) => key, one),
+            )
+          }
+          const { gt, gte, lt, lte, reverse, limit } = one
+          const pair = (group: Key | undefined) =>
+            group === undefined ? undefined : ([1, group] as const)
+          const bounds = { gt: pair(gt), gte: pair(gte), lt: pair(lt), lte: pair(lte) }
+          same(
+            [...table.rangeBy(['n', 'group'], { ...bounds, prefix: [1], reverse, limit })],
+            within(
+              indexed.filter(([, { n }]) => n === 1),
+              ([, row]) => row.group!,
+              { ...one, prefix: undefined },
+            ),
+          )
         }
         const fresh = { deep: [Table.from(entries)] }
         same(fingerprintOf(machine, state()), fingerprintOf(machine, fresh))
@@ -178,6 +210,56 @@ it('tables, indexes and changes agree with a Map, through throws, snapshots and 
       }
     }),
     runs,
+  )
+})
+
+type Paging = Pick<KeyRange<Key>, 'after' | 'limit' | 'reverse'>
+
+const reads: readonly ((table: Rows, paging: Paging) => IterableIterator<[Key, Row]>)[] = [
+  (table, paging) => table.range(paging),
+  (table, paging) => table.range({ ...paging, gt: 5, lte: ['a'] }),
+  (table, paging) => table.rangeBy('group', paging),
+  (table, paging) => table.by('n', 1, paging),
+  (table, paging) => table.rangeBy(['n', 'group'], paging),
+  (table, paging) => table.rangeBy(['n', 'group'], { ...paging, prefix: [1] }),
+]
+
+it('pages have each row that stays once and in order, whatever changes between them', () => {
+  const first = fc.array(fc.tuple(key, row), { maxLength: 80, size: 'max' })
+  const gap = fc.record({
+    writes: few,
+    dropsLast: fc.boolean(),
+    limit: fc.integer({ min: 1, max: 6 }),
+  })
+  const gaps = fc.array(gap, { maxLength: 20, size: 'max' })
+  fc.assert(
+    fc.property(
+      first,
+      gaps,
+      fc.constantFrom(...reads),
+      fc.boolean(),
+      (rows, gaps, read, reverse) => {
+        let table: Rows = Table.from(rows, { indexes: ['group', 'n', ['n', 'group']] })
+        const all = [...read(table, { reverse })]
+        const [seen, changed]: [[Key, Row][], Set<string>] = [[], new Set()]
+        let after: string | null = null
+        for (const { writes, dropsLast, limit } of [...gaps, { writes: [], limit: Infinity }]) {
+          const text: string = JSON.stringify(pageOf(read(table, { reverse, limit, after })))
+          const page = JSON.parse(text) as Page<Key, Row>
+          seen.push(...page.rows)
+          after = page.cursor
+          if (after === null) break
+          const last: Write[] = dropsLast === true ? [[page.rows.at(-1)![0], null]] : []
+          for (const [key, row] of [...writes, ...last]) {
+            table = row === null ? table.without(key) : table.with(key, row)
+            changed.add(JSON.stringify(key))
+          }
+        }
+        const stays = ([key]: [Key, Row]) => !changed.has(JSON.stringify(key))
+        same(seen.filter(stays), all.filter(stays))
+      },
+    ),
+    { numRuns: 20 * runs.numRuns },
   )
 })
 

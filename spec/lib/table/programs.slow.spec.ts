@@ -5,8 +5,13 @@ import { Table } from 'rxraft/table'
 import { expect, it } from 'vitest'
 import { LIBRARY } from '../../../tools/build/entries.ts'
 import { message, type structuredCodec } from '../../../lib/codec.ts'
-import { encodePiece } from '../../../lib/codec/statePieces.ts'
+import { encodePiece, PieceDecoder } from '../../../lib/codec/statePieces.ts'
 import { released } from '../../../tools/rig/released.ts'
+
+interface Pieces {
+  readonly encodePiece: typeof encodePiece
+  readonly PieceDecoder: typeof PieceDecoder
+}
 
 const seats = Table.from([['1A', { owner: 'ada' }]], { indexes: ['owner'] })
 
@@ -52,6 +57,26 @@ it('two copies of the package handle the tables of each other', async () => {
     console.log(two.Table.isTable(copy), one.fingerprintOf({}, made) === two.fingerprintOf({}, copy))
     two.rowsOf(two.of(made, copy.with(2, 'b'))).changes$.subscribe(console.log)`
   expect(run(text + text + program)).toBe("true true\n{ key: 2, before: undefined, after: 'b' }\n")
+})
+
+it('release 0.4 reads a table with a compound index, and hands that index back', async () => {
+  const load = async (module: string): Promise<unknown> =>
+    import(pathToFileURL(await released(module, '0.4')).href)
+  const codec = (await load('operators/codec.ts')) as { message: typeof message }
+  const earlier = (await load('operators/codec/statePieces.ts')) as Pieces
+  const pass = (table: typeof orders, from: Pieces, to: Pieces) => {
+    const decoder = new to.PieceDecoder()
+    const pieces = Array.from(from.encodePiece(table), (bytes) => bytes.slice())
+    return pieces.flatMap((bytes) => decoder.decode(bytes))[0] as typeof orders
+  }
+  const orders = Table.from([[1, { user: 'ada', at: 5 }]], { indexes: [['user', 'at']] })
+  const result = codec.message('answer').decode(message('answer').encode(orders)) as typeof orders
+  expect([...result]).toEqual([...orders])
+  const present = { encodePiece, PieceDecoder }
+  const changed = pass(orders, present, earlier).with(2, { user: 'ada', at: 4 })
+  expect([...pass(changed, earlier, present).rangeBy(['user', 'at'])].map(([key]) => key)).toEqual([
+    2, 1,
+  ])
 })
 
 it('a release without tables refuses each piece with one, and so takes no wrong state', async () => {
