@@ -33,6 +33,10 @@ const BEHAVIOURS = {
 
   /** Servers compare the lists of their commands, and doubt the failure of a command that they lack. */
   commandLists: 'isInRealTime',
+  /** A server compares its state with those of the voters before it is ready. */
+  startCheck: 'isInRealTime',
+  /** A snapshot has the form and the hashes of its state. They make it longer. */
+  snapshotForms: 'isInRealTime',
   /** A leader's own commands wait until its replay is checked. */
   proposalsAwaitReplay: 'isInRealTime',
   /** A storage without a file for the bookmark saves it while the node runs, and not only at the stop. */

@@ -1,5 +1,6 @@
-import { pack } from './batch.ts'
+import { pack, type Batch } from './batch.ts'
 import { encodeBarrier } from './entries/barriers.ts'
+import { encodeCheck, isCheck } from './entries/checks.ts'
 import { isBootstrapping } from './identity.ts'
 import { appendProposal, defersProposals, propose } from './leader.ts'
 import { read } from './log.ts'
@@ -7,11 +8,12 @@ import { encodeMark } from './entries/marks.ts'
 import { sendNote, type Note, type UpgradeRequest } from './notes.ts'
 import { leaderOf } from './state.ts'
 import { update, type Turn } from './turn.ts'
+import type { Index } from './types.ts'
 import { maySeal } from './seal.ts'
 import { encodeSeal, encodeUpgrade, isUpgradeTo } from './entries/upgrades.ts'
 
 /** A request for a control entry (`entries/`). */
-type Control = Extract<Note, { type: 'barrier' | 'mark' | 'seal' | 'upgrade' }>
+type Control = Extract<Note, { type: 'barrier' | 'check' | 'mark' | 'seal' | 'upgrade' }>
 
 /** Appends the entry here, or asks the leader. The request may get lost or arrive twice. */
 export function requestControl(turn: Turn, control: Control): Turn {
@@ -30,6 +32,8 @@ export function appendControl(turn: Turn, control: Control): Turn {
   switch (control.type) {
     case 'barrier':
       return append(turn, encodeBarrier(control.ticket))
+    case 'check':
+      return batchesSince(turn, control.after).some(isCheck) ? turn : append(turn, encodeCheck())
     case 'mark':
       return append(turn, encodeMark(control.mark))
     case 'seal': {
@@ -57,11 +61,14 @@ function deferNewConsumer(turn: Turn, control: Control): Turn {
 }
 
 /** Once, however often the request arrives: a failing migration must not run again and again. */
-function mayUpgrade({ state }: Turn, { term, version, after }: UpgradeRequest): boolean {
-  const { log, config } = state
+function mayUpgrade(turn: Turn, { term, version, after }: UpgradeRequest): boolean {
+  const { state } = turn
+  const { config } = state
   // Older code may have no clock, so the upgrade would lack its time.
   if (term !== state.term || defersProposals(state) || version > (config.machineVersion ?? 0))
     return false
-  const later = read(log, Math.max(after, log.base.index) + 1, log.lastIndex)
-  return !later.some((batch) => isUpgradeTo(batch, version))
+  return !batchesSince(turn, after).some((batch) => isUpgradeTo(batch, version))
 }
+
+const batchesSince = ({ state: { log } }: Turn, after: Index): readonly Batch[] =>
+  read(log, Math.max(after, log.base.index) + 1, log.lastIndex)

@@ -4,6 +4,7 @@ import { keepEvidence } from './comparison/evidence.ts'
 import { findSource } from './comparison/lostState.ts'
 import { continueRepair } from './comparison/repair.ts'
 import { checkReplay } from './comparison/replay.ts'
+import { checkStart } from './comparison/startCheck.ts'
 import { commitWithLeader } from './earlyCommits.ts'
 import { appendEarlyForwards } from './forwarded.ts'
 import { abandonForwarded } from './forwarding.ts'
@@ -27,7 +28,7 @@ import { checkFormerWitness } from './witnesses.ts'
 export function endTurn(turn: Turn): Turn {
   let ended = continueRepair(findSource(turn))
   // A leader's own proposals wait for this check.
-  ended = checkReplay(ended)
+  ended = checkStart(checkReplay(ended))
   ended = endLeaderTurn(ended)
   ended = commitWithLeader(ended)
   ended = readNextChunk(ended)

@@ -25,7 +25,8 @@ import type {
   Term,
 } from './types.ts'
 import type { WantedUpgrade } from './entries/upgrades.ts'
-import type { Doubt } from './state/replay.ts'
+import type { Component, Digest } from './state/digest.ts'
+import type { DigestAt, Doubt } from './state/replay.ts'
 
 /** All events of a server, each with the time at which it came. */
 export type Event =
@@ -106,11 +107,18 @@ export type Event =
       readonly fingerprints?: readonly Fingerprint[]
       /** The state is still this server's own: its database was as new as the snapshot, or the server has just started. */
       readonly isKept?: boolean
+      /** The machine has needed further turns after the last chunk. */
+      readonly isLate?: boolean
     }
   | AppliedEvent
   | DoubtedEvent
   /** The state machine has hashed its state at the entry of the last orderly stop. */
-  | { readonly type: 'replayHashed'; readonly at: Millis; readonly value: string }
+  | {
+      readonly type: 'replayHashed'
+      readonly at: Millis
+      readonly value: string
+      readonly digest?: Digest | undefined
+    }
   /** A database has these failures on disk. The storage gets them too, in case the database is lost. */
   | { readonly type: 'failuresStored'; readonly at: Millis; readonly failed: readonly Index[] }
   /** The next save is to carry this bookmark. */
@@ -120,6 +128,8 @@ export type Event =
   | { readonly type: 'changesHashed'; readonly at: Millis; readonly changes: Changes }
   /** The state machine has hashed its state at a barrier. */
   | { readonly type: 'hashed'; readonly at: Millis; readonly hash: StateHash }
+  /** It has taken a digest at a check. */
+  | Stamped<{ readonly type: 'digested' } & DigestAt>
   | Stamped<ComparisonEvent>
 
 /** The state machine has applied all entries up to `index`. */
@@ -209,4 +219,6 @@ export interface AppliedBatch {
 export interface Fingerprint {
   readonly index: Index
   readonly value: string
+  /** What a reducer's servers compare in place of `value`, from level 4 on. */
+  readonly components?: readonly Component[] | undefined
 }

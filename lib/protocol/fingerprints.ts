@@ -3,7 +3,9 @@ import type { Fingerprint } from './events.ts'
 import type { StateFingerprint } from './messages.ts'
 import { peerOf, type Fingerprints } from './state.ts'
 import { send, update, updatePeer, type Turn } from './turn.ts'
-import type { Finding } from './state/comparison.ts'
+import { allows } from './levels.ts'
+import type { Finding, Peer } from './state/comparison.ts'
+import { firstOther } from './state/digest.ts'
 import type { Millis, NodeId } from './types.ts'
 
 /**
@@ -63,29 +65,44 @@ function compare(
   const { from, value } = expected
   if (own.value === value && !state.comparison.isAlert) return turn
   if (state.config.compares !== true) throw new Diverged(own.index, own.value, value, from)
-  const fingerprints = compareFingerprints(
-    peerOf(state, from).fingerprints,
-    [own],
-    { ...own, value },
-    at,
-  )
+  // The message has no components. The answer to a question brings them.
+  const other = { index: own.index, value }
+  const fingerprints = compareFingerprints(peerOf(state, from), [own], other, at)
   return update(updatePeer(turn, from, { fingerprints }), { comparison: { isAlert: true } })
 }
 
 /** Compares the fingerprint of a peer with this server's own at the same entry. */
 export function compareFingerprints(
-  before: Finding,
+  { fingerprints: before, seal = 0 }: Pick<Peer, 'fingerprints' | 'seal'>,
   taken: readonly Fingerprint[],
-  { index, value: other }: Fingerprint,
+  theirs: Fingerprint,
   at: Millis,
 ): Finding {
-  const own = taken.find((fingerprint) => fingerprint.index === index)?.value
-  if (own === undefined || index < (before.conflict?.index ?? before.agreed)) return before
+  const { index } = theirs
+  const ours = taken.find((fingerprint) => fingerprint.index === index)
+  if (ours === undefined || index < (before.conflict?.index ?? before.agreed)) return before
+  const values = valuesToCompare(ours, theirs, seal)
+  if (values === undefined) return before
+  const [own, other] = values
   if (own === other) return { agreed: index }
   return {
     agreed: Math.min(before.agreed, index - 1),
     conflict: before.conflict ?? { kind: 'fingerprint', index, own, other, foundAt: at },
   }
+}
+
+/** A `value` also changes with the code, so it counts only where there is nothing better. */
+function valuesToCompare(
+  own: Fingerprint,
+  other: Fingerprint,
+  level: number,
+): readonly [own: string, other: string] | undefined {
+  if (own.components && other.components) {
+    const [, ours = '', theirs = ''] = firstOther(own.components, other.components) ?? []
+    return [ours, theirs]
+  }
+  const hasBetter = allows(level, 'namedComponents') && (own.components ?? other.components)
+  return hasBetter && own.value !== other.value ? undefined : [own.value, other.value]
 }
 
 /** Runs with each heartbeat of the leader. */
@@ -96,9 +113,10 @@ export function sendFingerprint(turn: Turn, round: number): Turn {
   if (role.type !== 'leader') return turn
   // Followers of earlier versions stop at a mismatch, so a leader that may be wrong keeps quiet.
   if (turn.state.comparison.difference !== undefined) return turn
+  const { index, value } = latest
   return role.progress.reduce(
     (sent, { id }) =>
-      id === config.id ? sent : send(sent, id, { type: 'fingerprint', term, ...latest }),
+      id === config.id ? sent : send(sent, id, { type: 'fingerprint', term, index, value }),
     turn,
   )
 }

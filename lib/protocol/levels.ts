@@ -19,6 +19,8 @@ const LEVELS = {
   stepwiseFirstMigrations: 3,
   foldersAsTheirTools: 3,
   parcelsAsPieces: 3,
+  // Release 0.5.
+  namedComponents: 4,
 } as const
 
 /** The highest level of this release. */

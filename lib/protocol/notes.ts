@@ -9,7 +9,8 @@ import type { Outcomes } from './state/outcomes.ts'
 import type { StateHash } from './state/comparison.ts'
 import type { WantedUpgrade } from './entries/upgrades.ts'
 import { isLevel } from './levels.ts'
-import type { Past } from './state/replay.ts'
+import { areComponents, isDigest } from './state/digest.ts'
+import type { DigestAt, Past } from './state/replay.ts'
 
 /**
  * What servers tell each other outside the protocol. A note travels as a `forward` of term 0, which has no leader:
@@ -20,6 +21,7 @@ export type Note =
   | Question
   | Report
   | BarrierRequest
+  | CheckRequest
   | ChunkRequest
   | Chunk
   | MembershipQuestion
@@ -127,6 +129,8 @@ export interface Question {
   readonly fingerprinted?: Index | undefined
   /** The highest level of the sender's release. Default: 1. */
   readonly seal?: number
+  /** Asks for the digest at this entry. */
+  readonly checked?: Index | undefined
 }
 
 /** The reply to a {@link Question}. */
@@ -145,6 +149,15 @@ export interface Report {
   /** During the sender's replay: how far `outcomes` go, and what its bookmark says. */
   readonly replay?: { readonly lastRun: Index; readonly past: Past | undefined } | undefined
   readonly seal?: number
+  /** The sender has caught up, and can take a digest. Default: it has no `replay`. */
+  readonly isServing?: boolean
+  readonly digest?: DigestAt | undefined
+}
+
+/** Asks the leader to append a check, unless its log has one after this entry. */
+interface CheckRequest {
+  readonly type: 'check'
+  readonly after: Index
 }
 
 /** Asks the leader to append a barrier. */
@@ -247,6 +260,8 @@ function isValid(note: Note): boolean {
         (note.changes === undefined || areChanges(note.changes)) &&
         (note.replay === undefined || isReplay(note.replay)) &&
         note.hashes.every(isValueAtIndex) &&
+        [...note.hashes, note.digest].every((it) => !it?.digest || isDigest(it.digest)) &&
+        areComponents(note.fingerprint?.components ?? []) &&
         (note.fingerprint === undefined || isValueAtIndex(note.fingerprint))
       )
     }
@@ -274,6 +289,8 @@ function isValid(note: Note): boolean {
       return areCounts([note.commitIndex])
     case 'barrier':
       return areCounts([note.ticket])
+    case 'check':
+      return areCounts([note.after])
     case 'fetch':
       return areCounts([note.after, note.index, note.offset])
     case 'chunk':

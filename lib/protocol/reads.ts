@@ -8,7 +8,7 @@ import { leaderOf, patchLeader, progressOf } from './state.ts'
 import type { LeaderRead, LeaderState, State } from './state.ts'
 import { isLeftBehind, isNobodyAhead } from './stuckDisk.ts'
 import { answer, reply, send, update, type Answer, type Turn } from './turn.ts'
-import type { Index, NodeId } from './types.ts'
+import type { Index, NodeId, Position } from './types.ts'
 import { isUnchecked } from './state/replay.ts'
 import { isStateless } from './witnesses.ts'
 
@@ -159,15 +159,21 @@ export function noteHeartbeat(turn: Turn, leader: NodeId, commit: Index): Turn {
 
 /** Runs at the end of every turn, until this server has applied what was committed when it started. */
 export function noteCaughtUp(turn: Turn): Turn {
-  const { catchUp, role, log, appliedIndex, term } = turn.state
-  if (catchUp === 'done' || isUnchecked(turn.state.comparison.replay)) return turn
-  const goal = role.type === 'leader' ? { index: role.noopIndex, term } : catchUp
-  if (goal === 'unheard' || appliedIndex < goal.index) return turn
-  // A new leader may name a commit index that is too low. But its first entry comes after all committed ones (§8).
-  const hasReached = (termAt(log, appliedIndex) ?? 0) >= goal.term
-  if (!hasReached) return turn
+  const { log, appliedIndex, comparison } = turn.state
+  const goal = reachedGoal(turn.state)
+  if (goal === undefined || isUnchecked(comparison.replay)) return turn
   const lastReplayed = Math.max(goal.index, findConflictByTerm(log, appliedIndex, goal.term - 1))
   return update(turn, { catchUp: 'done', lastReplayed })
+}
+
+/** The last entry that was committed at the start, from when this server has applied it until it has caught up. */
+export function reachedGoal(state: State): Position | undefined {
+  const { catchUp, role, log, appliedIndex, term } = state
+  if (catchUp === 'done') return undefined
+  const goal = role.type === 'leader' ? { index: role.noopIndex, term } : catchUp
+  if (goal === 'unheard' || appliedIndex < goal.index) return undefined
+  // A new leader may name a commit index that is too low. But its first entry comes after all committed ones (§8).
+  return (termAt(log, appliedIndex) ?? 0) >= goal.term ? goal : undefined
 }
 
 /**
@@ -184,10 +190,10 @@ export const isReady = (state: State): boolean =>
   state.disk.machineLacks === undefined &&
   (isCaughtUp(state) || (state.snapshots.restoring === undefined && isStateless(state)))
 
-/** Runs at the end of every turn: answers confirmed reads whose index is applied. */
+/** Runs at the end of every turn: answers confirmed reads whose index is applied, from a checked state. */
 export function answerReads(turn: Turn): Turn {
-  const { confirmedReads, appliedIndex } = turn.state
-  if (confirmedReads.length === 0) return turn
+  const { confirmedReads, appliedIndex, comparison } = turn.state
+  if (confirmedReads.length === 0 || comparison.replay.start !== undefined) return turn
   const waiting = confirmedReads.filter(({ index }) => index > appliedIndex)
   if (waiting.length === confirmedReads.length) return turn
   const answers = confirmedReads

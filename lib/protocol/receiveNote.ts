@@ -26,6 +26,7 @@ export function receiveNote(turn: Turn, from: NodeId, note: Note | undefined): T
     case 'datagram':
       return turn
     case 'barrier':
+    case 'check':
     case 'upgrade':
     case 'mark':
       return appendControl(turn, note)

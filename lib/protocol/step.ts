@@ -69,6 +69,7 @@ import { requestControl } from './controls.ts'
 import type { NodeId } from './types.ts'
 import { isValidMessage } from './validate.ts'
 import { loadBookmark } from './comparison/bookmark.ts'
+import { addDigest, awaitCheck } from './comparison/startCheck.ts'
 import { addDoubts, compareHash } from './comparison/replay.ts'
 
 /**
@@ -131,7 +132,7 @@ function handle(turn: Turn, event: Event): Turn {
     // Disk
     case 'restored':
       if (turn.state.disk.isLoaded) throw new InvariantError('the storage was loaded twice')
-      return loadBookmark(loadEvidence(restart(turn, event), event), event)
+      return awaitCheck(loadBookmark(loadEvidence(restart(turn, event), event), event))
     case 'saved':
       return handleSaved(turn, event)
     case 'space':
@@ -153,7 +154,7 @@ function handle(turn: Turn, event: Event): Turn {
     case 'doubted':
       return addDoubts(turn, event)
     case 'replayHashed':
-      return compareHash(turn, event.value)
+      return compareHash(turn, event)
     case 'failuresStored':
       return patchTurn(turn, { failed: turn.failed.concat(event.failed) })
     case 'bookmarked':
@@ -166,6 +167,8 @@ function handle(turn: Turn, event: Event): Turn {
       return update(turn, { comparison: { changes: event.changes } })
     case 'hashed':
       return comparison.addHash(turn, event.hash)
+    case 'digested':
+      return addDigest(turn, event)
     case 'captured':
       return snapshots.writeCaptured(turn, event)
     case 'captureRefused':

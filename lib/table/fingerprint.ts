@@ -1,6 +1,6 @@
 // Servers of different releases compare these fingerprints, so they are a format, with the limits of the search.
 import { fnv1a } from '../protocol/support/fnv1a.ts'
-import { isTable, TABLE } from '../protocol/support/tableMark.ts'
+import { isTable, TABLE, type TableHashes } from '../protocol/support/tableMark.ts'
 import { isInstance } from '../protocol/support/values.ts'
 import { usesTables } from './tree.ts'
 
@@ -21,7 +21,7 @@ interface Fingerprinted<S> {
 export const mayHaveFingerprints = (machine: Fingerprinted<never>): boolean =>
   machine.fingerprint !== undefined || usesTables()
 
-/** The machine's own fingerprint, joined with that of its tables. `undefined` if it has neither. */
+/** What servers of release 0.4 compare: the machine's own fingerprint, joined with that of its tables. `undefined` if it has neither. */
 export function fingerprintOf<S>(machine: Fingerprinted<S>, state: S): string | undefined {
   const own = machine.fingerprint && String(machine.fingerprint(state))
   const sums = usesTables() ? sumsOf(machine, state) : []
@@ -33,25 +33,25 @@ export function fingerprintOf<S>(machine: Fingerprinted<S>, state: S): string | 
 
 /** The state of a machine with `restore` may hold what differs between servers, such as a cache. */
 function sumsOf({ restore, parts }: Fingerprinted<never>, state: unknown): readonly number[] {
-  if (restore === undefined) return sumsIn(state)
+  if (restore === undefined) return tablesIn(state).map(({ sum }) => sum)
   const states = Object(state) as Readonly<Record<string, unknown>>
   return Object.entries(parts ?? {}).flatMap(([name, part]) => sumsOf(part, states[name]))
 }
 
 /** Searches level by level, so that neither the order of fields nor shared objects change what it finds. */
-function sumsIn(state: unknown): readonly number[] {
-  const sums: number[] = []
+export function tablesIn(state: unknown): readonly TableHashes[] {
+  const tables: TableHashes[] = []
   let left = MAX_VALUES
   for (let level = [state]; level.length > 0 && left >= 0;) {
     const next: unknown[] = []
     for (const value of level) {
-      if (isTable(value)) sums.push(value[TABLE].sum)
+      if (isTable(value)) tables.push(value[TABLE])
       else if (next.length <= left) next.push(...partsOf(value))
     }
     left -= next.length
     level = next
   }
-  return sums
+  return tables
 }
 
 function partsOf(value: unknown): Iterable<unknown> {

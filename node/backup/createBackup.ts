@@ -93,7 +93,16 @@ async function* backup(context: BackupContext, options: BackupOptions): AsyncGen
       consumers,
       waitingAfter: store ? index : Math.min(index, frozen.waitingAfter),
     }
-    yield writer.header({ ...origin, index, term, machine, machineVersion, ...seals, ...waiting })
+    const header = {
+      ...origin,
+      index,
+      term,
+      machine,
+      machineVersion,
+      ...seals,
+      ...waiting,
+    } as const
+    yield writer.header(header, frozen.machine === 'reducer' && !store ? frozen.form : undefined)
     let busySince = scheduler.now()
     for await (const body of bodiesOf(frozen, facts, options)) {
       yield writer.frame(body)

@@ -4,6 +4,7 @@ import type { Millis, Position, SnapshotOrigin } from '../../lib/protocol/types.
 import { msgpack } from '../../lib/codec.ts'
 import { encodePiece } from '../../lib/codec/statePieces.ts'
 import type { SnapshotPieces } from '../machines/reducer/chunks.ts'
+import type { Form } from '../machines/reducer/forms.ts'
 import { loadFacts, piecesOf, restoreFacts } from '../machines/common/travel.ts'
 import type { SavedFacts } from '../machines/common/ways.ts'
 import { MARKER } from '../machines/common/marker.ts'
@@ -23,6 +24,7 @@ export function snapshotOfBackup(
   header: BackupHeader,
   bodies: Bytes,
   saved: SavedFacts,
+  form?: Form,
 ): FirstSnapshot {
   const { index, identity, machineVersion, consumers } = header
   const origin = {
@@ -36,7 +38,7 @@ export function snapshotOfBackup(
     case 'durable':
       return snapshotOfDatabase(position, origin, bodies)
     case 'reducer':
-      return snapshotOfReducer(position, origin, bodies, saved)
+      return snapshotOfReducer(position, origin, bodies, saved, form)
     case 'store':
       return snapshotOfReducer(position, origin, encoded(movedStore(position, bodies)))
   }
@@ -64,10 +66,11 @@ export function snapshotOfReducer(
   origin: SnapshotOrigin,
   pieces: Bytes,
   saved: SavedFacts = {},
+  form?: Form,
 ): FirstSnapshot {
   const facts = restoreFacts(loadFacts(saved, origin.index), origin, position.index)
   async function* bytes(): Bytes {
-    yield* withLengths(encoded(piecesOf(facts)))
+    yield* withLengths(encoded(piecesOf(facts, form && { form })))
     yield* withLengths(pieces)
   }
   return { index: position.index, term: position.term, bytes: bytes() }

@@ -5,6 +5,7 @@ import { msgpack, structuredCodec } from '../../lib/codec.ts'
 import type { Parcel } from '../machines/common/outbox.ts'
 import { loadFacts, restoreFacts, withParcels } from '../machines/common/travel.ts'
 import type { SavedFacts } from '../machines/common/ways.ts'
+import type { Form } from '../machines/reducer/forms.ts'
 import { crc32 } from '../../lib/support/crc32.ts'
 import { checkNames } from '../../lib/options/names.ts'
 import { ByteReader } from './byteReader.ts'
@@ -49,8 +50,8 @@ export class BackupWriter {
     return this.#hashed(new TextEncoder().encode(LINES[format - 1]))
   }
 
-  header(header: BackupHeader): Uint8Array {
-    return this.frame(new TextEncoder().encode(JSON.stringify(header)))
+  header(header: BackupHeader, form?: Form): Uint8Array {
+    return this.frame(new TextEncoder().encode(JSON.stringify({ ...header, form })))
   }
 
   frame(body: Uint8Array): Uint8Array {
@@ -96,6 +97,7 @@ export class BackupReader {
   #keys: number | undefined
   /** `header` reads them, if the backup has any. */
   facts: SavedFacts = {}
+  form: Form | undefined
 
   constructor(
     source: BackupSource,
@@ -122,7 +124,9 @@ export class BackupReader {
     else if (!LINES.includes(line)) throw this.#invalid(whatElse(line))
     this.#hash.update(start)
     const text = new TextDecoder().decode(await this.#frame())
-    this.#header = this.#decoded('its header', () => parseHeader(text))
+    const { form, ...header } = this.#decoded('its header', () => parseHeader(text))
+    this.#header = header
+    this.form = form
     if ((this.#header.seal ?? 0) > LATEST_LEVEL)
       throw this.#invalid('has the rules of a later rxraft: upgrade rxraft')
     if (line === FACTS_LINE || line === PARCELS_LINE) this.facts = await this.#readFacts()

@@ -1,3 +1,4 @@
+import type { Form } from '../machines/reducer/forms.ts'
 import type { BackupHeader } from './types.ts'
 
 /** A restore continues far above the index and the term of the backup, so they must leave room. */
@@ -26,7 +27,7 @@ const FIELDS: { readonly [Name in keyof BackupHeader]?: (value: unknown) => bool
 }
 
 /** Throws if the text is no header. Keeps unknown fields, and fills in those that version 0.2 did not write. */
-export function parseHeader(text: string): BackupHeader {
+export function parseHeader(text: string): BackupHeader & { readonly form?: Form } {
   const defaults = { machine: 'store', machineVersion: 0, consumers: [] }
   const header: Record<string, unknown> = { ...defaults, ...(JSON.parse(text) as object) }
   for (const [name, isValid] of Object.entries(FIELDS))

@@ -58,6 +58,7 @@ export async function restoreCluster(storage: Storage, options: Options): Promis
       header,
       reader.bodies(),
       reader.facts,
+      reader.form,
     )
     const servers = { ...options, id: options.id ?? header.server }
     const cluster = await writeCluster(storage, snapshot, servers, at)

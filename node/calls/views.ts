@@ -18,6 +18,7 @@ import type { Step } from '../../lib/protocol/turn.ts'
 import type { Index, Members, NodeId } from '../../lib/protocol/types.ts'
 import { emitEach } from '../../lib/support/emitEach.ts'
 import type { Applied, Leader, RoleStatus, Status, Trace } from '../../lib/types/node.ts'
+import type { Fingerprint } from '../../lib/protocol/events.ts'
 import { isCaughtUp, isReady } from '../../lib/protocol/reads.ts'
 
 // The streams of a node, as operators on its states or steps.
@@ -98,7 +99,7 @@ const statusOf = (
   machineVersion,
   versions,
   difference: state.comparison.difference,
-  fingerprint: state.fingerprints.taken.at(-1),
+  fingerprint: withoutComponents(state.fingerprints.taken.at(-1)),
   members: state.members,
   identity: state.cluster.identity,
   unidentified: state.cluster.identity.isConfirmed ? NONE : unidentified(state),
@@ -179,3 +180,6 @@ export const trace =
       subscriber.add(notice$.subscribe((notice) => subscriber.next(notice)))
       return steps.pipe(map((step): Trace => ({ type: 'step', step }))).subscribe(subscriber)
     })
+
+const withoutComponents = (taken: Fingerprint | undefined): Fingerprint | undefined =>
+  taken?.components === undefined ? taken : { index: taken.index, value: taken.value }

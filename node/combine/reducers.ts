@@ -1,6 +1,7 @@
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import { fnv1a } from '../../lib/protocol/support/fnv1a.ts'
 import { copyState } from '../../lib/support/copyState.ts'
+import { derived } from '../machines/digests/components.ts'
 import { reducerOf, type Reduced, type Reducer } from '../machines/reducer/reducer.ts'
 import { machineAt, shapeOf, type Shape } from '../machines/reducer/shapes.ts'
 import type { ApplyContext, Machine } from '../../lib/types/machine.ts'
@@ -44,7 +45,7 @@ export function combineReducers(
     ...(routes.some(({ part }) => part.clock === true) && { clock: true }),
     upgrade: (states, version, context) =>
       routes.reduce((upgraded, route) => upgradePart(upgraded, route, version, context), states),
-    fingerprint: (states) => fingerprintOf(parts, main, states),
+    fingerprint: derived((states: States) => fingerprintOf(parts, main, states)),
     snapshot: (states) => piecesOf(parts, main, states),
     restore: (states, piece) => restorePiece(parts, main, states, piece),
   }

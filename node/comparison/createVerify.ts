@@ -1,6 +1,7 @@
 import { defer, filter, map, merge, subscribeOn, take } from 'rxjs'
 import { fullMembers } from '../../lib/protocol/members.ts'
 import { UNHASHED, type StateHash } from '../../lib/protocol/state/comparison.ts'
+import { findMismatch, isHashed, type Digest } from '../../lib/protocol/state/digest.ts'
 import { NoState, Timeout } from '../../lib/protocol/errors.ts'
 import { isStateless } from '../../lib/protocol/witnesses.ts'
 import { leaderOf, peerOf, type State } from '../../lib/protocol/state.ts'
@@ -78,14 +79,24 @@ function summarize(
   ids: readonly NodeId[],
   hashOf: (id: NodeId) => StateHash | undefined,
 ): Verification {
-  const byValue = new Map<string, readonly NodeId[]>()
-  for (const id of ids) {
-    const hash = hashOf(id)
-    const value = hash?.index === index ? hash.value : UNHASHED
-    byValue.set(value, [...(byValue.get(value) ?? []), id])
+  const isKnown = (id: NodeId): boolean =>
+    hashOf(id)?.index === index && hashOf(id)!.value !== UNHASHED
+  const missing = ids.filter((id) => !isKnown(id))
+  const groups: NodeId[][] = []
+  for (const id of ids.filter(isKnown)) {
+    const group = groups.find((all) => all.every((other) => isSame(hashOf(id)!, hashOf(other)!)))
+    if (group === undefined) groups.push([id])
+    else group.push(id)
   }
-  const missing = byValue.get(UNHASHED) ?? []
-  byValue.delete(UNHASHED)
-  const groups = [...byValue.values()].sort((a, b) => b.length - a.length)
+  groups.sort((a, b) => b.length - a.length)
   return { index, isEqual: groups.length === 1 && missing.length === 0, groups, missing }
 }
+
+/** Servers with other code can have the same data, and other values. Only a digest without gaps shows that. */
+const isSame = (a: StateHash, b: StateHash): boolean =>
+  a.value === b.value ||
+  (isComplete(a.digest) && isComplete(b.digest) && findMismatch(a.digest, b.digest) === undefined)
+
+const isComplete = (digest: Digest | undefined): digest is Digest =>
+  digest?.parts.every(({ pieces, fields }) => pieces !== undefined || fields.every(isHashed)) ===
+  true

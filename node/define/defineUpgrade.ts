@@ -1,4 +1,5 @@
 import { ConfigError } from '../../lib/protocol/errors.ts'
+import { derived } from '../machines/digests/components.ts'
 import { machineAt, shapeOf, type Shape } from '../machines/reducer/shapes.ts'
 import { checkNames } from '../../lib/options/names.ts'
 import { rulesOf, type CommandRule } from '../../lib/support/commandRules.ts'
@@ -90,7 +91,7 @@ export function defineUpgrade(given: object, options: object): object {
   checkKept(earlier, commands, previous.queryTypes, queries)
   const apply = applyOf(commands)
   // The node asks once whether a machine has fingerprints, so all versions have them or none.
-  const blank = (next.fingerprint ?? previous.fingerprint) && (() => 0)
+  const blank = (next.fingerprint ?? previous.fingerprint) && derived(() => 0)
   const shapeAt = (inForce: number): Shape => {
     if (inForce >= version) return restore === undefined ? {} : { initial: next.empty }
     const shape = shapeOf(machineAt(previous, inForce))

@@ -1,5 +1,8 @@
 import {
+  catchError,
   defer,
+  filter,
+  forkJoin,
   map,
   merge,
   mergeMap,
@@ -30,7 +33,7 @@ import type { Facts } from './common/facts.ts'
 import { saveFacts } from './common/travel.ts'
 import { vetoOf } from './common/failEntries.ts'
 import { checkMutations } from './reducer/mutationCheck.ts'
-import { barrierFinder, hashPieces, hashState, type Barrier } from './common/hashes.ts'
+import { barrierFinder, hashPieces, type Barrier } from './common/hashes.ts'
 import { createPurityCheck } from './reducer/purityCheck.ts'
 import { warnOfSlowCopies } from './reducer/slowCopies.ts'
 import { reportStateAlone } from './reducer/stateAlone.ts'
@@ -40,6 +43,11 @@ import { outgrowsWitness, reportFailedUpgrade } from './common/versions.ts'
 import { findDoubts } from './replay/doubts.ts'
 import type { Range } from '../../lib/protocol/state/replay.ts'
 import type { State } from '../../lib/protocol/state.ts'
+import { uses } from '../../lib/protocol/behaviours.ts'
+import { needsDigest } from '../../lib/protocol/comparison/startCheck.ts'
+import type { Digest } from '../../lib/protocol/state/digest.ts'
+import { inSlices } from '../../lib/support/inSlices.ts'
+import { digestForStart, digestForStop, digestForVerify } from './digests/digests.ts'
 import { emitEach } from '../../lib/support/emitEach.ts'
 
 /** The state, or the result of a query, after exactly the entry at `index`. */
@@ -53,8 +61,10 @@ interface ReplayOfReducer {
   isUnsaved(index: Index): boolean
   /** These contain all failures that are not saved. */
   unsaved(): readonly Range[]
-  /** The last entry in the state, and its hash. Subscribe at once. */
+  /** The last entry in the state, and its hash as release 0.4 takes it. Subscribe at once. */
   hash(): { readonly index: Index; readonly value$: Observable<string> }
+  /** The digest of the same state. Subscribe at once. */
+  readonly digest$: Observable<Digest | undefined>
 }
 
 /** Connects a node with its state machine, which is a reducer or a durable machine. */
@@ -102,7 +112,11 @@ export function reducerDriver<S, C, R, Q, A>(
     createPurityCheck(settings),
     vetoOf(settings),
     settings.maxConsumerLagBytes,
-    reportStateAlone(settings),
+    {
+      onStateAlone: reportStateAlone(settings),
+      recordsForms: uses(settings.protocol, 'snapshotForms'),
+      report: (code, message) => settings.notices.report(code, message),
+    },
   )
   const { failures } = application
   const findObstacle = () =>
@@ -140,7 +154,7 @@ export function reducerDriver<S, C, R, Q, A>(
     ),
     replay: replayOf(application, scheduler),
     snapshots: pipe(snapshots(application, scheduler, findObstacle), map(withFacts)),
-    restored,
+    restored: restored(() => application.finishRestore() !== undefined),
     facts: () => application.facts,
     version: () => application.facts.version,
     lastKnown: () => failures.last,
@@ -162,7 +176,7 @@ export function reducerDriver<S, C, R, Q, A>(
 }
 
 const replayOf = (
-  application: Pick<Application<never, unknown>, 'view' | 'failures' | 'pieces'>,
+  application: Pick<Application<never, unknown>, 'view' | 'failures' | 'pieces' | 'current'>,
   scheduler: SchedulerLike,
 ): ReplayOfReducer => ({
   isUnsaved: (index) => application.failures.isUnsaved(index),
@@ -171,10 +185,26 @@ const replayOf = (
     index: application.view.index,
     value$: hashPieces(application.pieces, scheduler),
   }),
+  digest$: digestWith(digestForStop, application, scheduler),
 })
 
+/** Takes a digest of the state at the subscription. An error of the machine leaves the state without one. */
+const digestWith = (
+  take: typeof digestForStop,
+  application: Pick<Application<never, unknown>, 'view' | 'current'>,
+  scheduler: SchedulerLike,
+): Observable<Digest | undefined> =>
+  inSlices(() => take(application.current, application.view.state), scheduler).pipe(
+    catchError(() => of(undefined)),
+  )
+
 function freeze(
-  { view, facts, pieces }: Pick<Application<never, unknown>, 'view' | 'facts' | 'pieces'>,
+  {
+    view,
+    facts,
+    pieces,
+    form,
+  }: Pick<Application<never, unknown>, 'view' | 'facts' | 'pieces' | 'form'>,
   machine: Parameters<typeof findUnrestorable>[0],
 ): FrozenState {
   const obstacle = findUnrestorable(machine, view.state)
@@ -185,6 +215,7 @@ function freeze(
     machineVersion: facts.version,
     waitingAfter: facts.outbox.base,
     facts: saveFacts(facts),
+    form: form(),
     pieces: pieces(),
   }
 }
@@ -216,7 +247,20 @@ const applyAndReport =
   (steps) => {
     const { failures, pieces } = application
     const barriers$ = new Subject<Barrier>()
+    const checks$ = new Subject<Index>()
     const findBarrier = barrierFinder()
+    const hashAt = (barrier: Barrier): Observable<Event> =>
+      forkJoin({
+        value: hashPieces(pieces, scheduler),
+        digest: digestWith(digestForVerify, application, scheduler),
+      }).pipe(
+        map((hash) => ({ type: 'hashed', at: scheduler.now(), hash: { ...barrier, ...hash } })),
+      )
+    const digestAt = (index: Index): Observable<Event> =>
+      digestWith(digestForStart, application, scheduler).pipe(
+        filter((digest) => digest !== undefined),
+        map((digest) => ({ type: 'digested', at: scheduler.now(), index, digest })),
+      )
     const applyBatch = (batch: Batch) => {
       // Nobody waits for a barrier in a replay, and a snapshot may have passed it.
       const isNew =
@@ -224,6 +268,8 @@ const applyAndReport =
         batch.index > Math.max(application.view.index, failures.lastReplayed(batch.term))
       const barrier = isNew ? findBarrier(batch) : undefined
       if (barrier !== undefined) barriers$.next(barrier)
+      if (batch.index > application.view.index && needsDigest(latest(), batch))
+        checks$.next(batch.index)
       return applyChecked(batch)
     }
     const isSaved = (index: Index): boolean => failures.hasFailedBefore(index)
@@ -235,7 +281,8 @@ const applyAndReport =
       output.next({ type, at, index, batches, took, outcomes, failed: failures.shift() })
     })
     return merge(
-      barriers$.pipe(mergeMap((barrier) => hashState(barrier, pieces, scheduler))),
+      barriers$.pipe(mergeMap(hashAt)),
+      checks$.pipe(mergeMap(digestAt)),
       steps.pipe(apply(applyBatch, scheduler), withFailures),
     )
   }

@@ -1,6 +1,7 @@
 import type { Index } from '../../lib/protocol/types.ts'
 import type { SavedFacts } from './common/ways.ts'
 import type { SnapshotPieces } from './reducer/chunks.ts'
+import type { Form } from './reducer/forms.ts'
 
 /** The state of a machine after one entry. Later entries do not change it. */
 export type FrozenState = {
@@ -9,6 +10,11 @@ export type FrozenState = {
   /** It has the commits after this entry that wait for consumers. */
   readonly waitingAfter: Index
 } & (
-  | { readonly machine: 'reducer'; readonly pieces: SnapshotPieces; readonly facts: SavedFacts }
+  | {
+      readonly machine: 'reducer'
+      readonly pieces: SnapshotPieces
+      readonly facts: SavedFacts
+      readonly form: Form | undefined
+    }
   | { readonly machine: 'durable'; readonly chunks: AsyncIterable<Uint8Array> }
 )

@@ -84,6 +84,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'entry-failed': INCIDENT,
   'replay-differs': INCIDENT,
   'replay-unconfirmed': INCIDENT,
+  'restore-differs': INCIDENT,
   'loss-accepted': INCIDENT,
   'upgrade-refused': quoting(WARNING, 'the trial of an upgrade failed, and changed nothing'),
   'upgrade-failed': quoting(INCIDENT, 'an upgrade failed, and the old version stays in force'),

@@ -17,7 +17,10 @@ export function loadBookmark(turn: Turn, loaded: LoadedEvent): Turn {
     .filter((found) => isOwn(found, state))
     .sort((a, b) => b.index - a.index)
   const { directory } = loaded
-  const known = bookmark && { past: pastIn(bookmark, loaded), hash: bookmark.hash }
+  const known = bookmark && {
+    past: pastIn(bookmark, loaded),
+    hash: bookmark.stopped ?? bookmark.hash,
+  }
   const replay = { ...state.comparison.replay, directory, ...known }
   return update(turn, { comparison: { replay } })
 }

@@ -13,8 +13,9 @@ import { sendNote, type Question, type Report } from '../notes.ts'
 import { outcomesAfter } from '../state/outcomes.ts'
 import { asksBeforeBootstrap, sealOfPeer } from '../seal.ts'
 import { LATEST_LEVEL } from '../levels.ts'
-import { ASK_MS, NO_FINDING, type StateHash } from '../state/comparison.ts'
+import { ASK_MS, NO_FINDING, type Peer, type StateHash, type Topic } from '../state/comparison.ts'
 import { isUnchecked } from '../state/replay.ts'
+import { isServing, noteOpinion } from './opinions.ts'
 import { pastOf, shortened } from './bookmark.ts'
 
 /** Servers ask each other what their state machines have done. docs/internals/comparison.md explains the rules. */
@@ -79,6 +80,7 @@ function askPeer(turn: Turn, id: NodeId): Turn {
     // A restart can cost a database its latest fingerprint, which it then could not compare.
     fingerprinted: fingerprints.taken.at(-1)?.index,
     seal: LATEST_LEVEL,
+    checked: comparison.replay.start?.own?.index,
   })
 }
 
@@ -101,16 +103,28 @@ export function report(turn: Turn, to: NodeId, question: Question): Turn {
     takesUpgrades: true,
     seal: LATEST_LEVEL,
     replay: isUnchecked(comparison.replay) ? { lastRun, past: past && shortened(past) } : undefined,
+    isServing: isServing(turn.state),
+    digest: comparison.digests.find(({ index }) => index === question.checked),
   })
 }
 
-export function handleReport(turn: Turn, from: NodeId, report: Report): Turn {
-  const { state, at } = turn
-  const { askedAt, version, hashes, fingerprint, machine, seal } = report
+export function handleReport(before: Turn, from: NodeId, report: Report): Turn {
+  const { state, at } = before
+  const { askedAt, version, hashes, machine, seal } = report
   const peer = peerOf(state, from)
   // Reports can overtake each other, or answer an earlier incarnation.
-  if (askedAt < Math.max(peer.askedAt, state.disk.loadedAt) || askedAt > at) return turn
-  if (isUnchecked(state.comparison.replay)) return noteWord(turn, from, report)
+  if (askedAt < Math.max(peer.askedAt, state.disk.loadedAt) || askedAt > at) return before
+  const turn = updatePeer(before, from, { version, machine, seal, hashes })
+  const found = compareWith(turn, from, report)
+  if (isUnchecked(state.comparison.replay))
+    return noteOpinion(noteWord(turn, from, report), from, report, found)
+  const judged = judge(updatePeer(turn, from, { askedAt, ...found }))
+  return found.outcomes.agreed < peer.outcomes.agreed ? askPeer(judged, from) : judged
+}
+
+function compareWith({ state, at }: Turn, from: NodeId, report: Report): Pick<Peer, Topic> {
+  const { fingerprint } = report
+  const peer = peerOf(state, from)
   const last = Math.min(state.appliedIndex, report.applied)
   const outcomes = compareOutcomes(
     peer.outcomes,
@@ -124,16 +138,13 @@ export function handleReport(turn: Turn, from: NodeId, report: Report): Turn {
   const fingerprints =
     fingerprint === undefined
       ? renewed
-      : compareFingerprints(peer.fingerprints, state.fingerprints.taken, fingerprint, at)
+      : compareFingerprints(peer, state.fingerprints.taken, fingerprint, at)
   const own = state.comparison.changes
   const changes =
     own && report.changes
       ? compareChanges(peer.changes, [own, report.changes], last, at)
       : peer.changes
-  const found = { outcomes, fingerprints, changes }
-  const reported = { askedAt, version, machine, seal, hashes }
-  const judged = judge(updatePeer(turn, from, { ...reported, ...found }))
-  return outcomes.agreed < peer.outcomes.agreed ? askPeer(judged, from) : judged
+  return { outcomes, fingerprints, changes }
 }
 
 /** A state that is not checked yet leads to no finding, so that a rollback has nothing to undo. */

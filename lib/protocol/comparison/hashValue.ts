@@ -1,6 +1,6 @@
 // Servers of different releases compare these hashes, so they are a format.
 import { fnv1a } from '../support/fnv1a.ts'
-import { isTable, TABLE } from '../support/tableMark.ts'
+import { isTable, TABLE, type TableHashes } from '../support/tableMark.ts'
 
 /** A step takes about a millisecond at most. The unit of work is a value, or 32 bytes. */
 const [WORK_PER_STEP, BYTES_PER_WORK] = [1024, 32]
@@ -29,6 +29,14 @@ export function hashUnordered(values: Iterable<unknown>): number {
   return sum
 }
 
+/** What counts of a table, and of an object with fields. */
+export interface Reading {
+  readonly ofTable: (table: TableHashes) => Iterable<number>
+  readonly ofObject: (value: object) => Iterable<unknown>
+}
+
+const EXACT: Reading = { ofTable: (table) => table.ofRows(), ofObject: entriesOf }
+
 /** An object whose content is being hashed. */
 interface Frame {
   readonly value: object
@@ -42,7 +50,11 @@ interface Frame {
 }
 
 /** `hashValue` with pauses, in linear time. Throws `RangeError` for a value whose cycles have too many paths. */
-export function* hashInSteps(root: unknown, maxRepeats = repeatLimit): Generator<void, number> {
+export function* hashInSteps(
+  root: unknown,
+  maxRepeats = repeatLimit,
+  reading = EXACT,
+): Generator<void, number> {
   if (!isObject(root)) return hashPrimitive(root)
   const path: Frame[] = []
   const depths = new Map<object, number>()
@@ -50,7 +62,7 @@ export function* hashInSteps(root: unknown, maxRepeats = repeatLimit): Generator
   let [work, repeats, pauseAt] = [0, 0, WORK_PER_STEP]
   const enter = (value: object, isRepeated: boolean): void => {
     const tag = Object.prototype.toString.call(value).slice(8, -1)
-    const content = contentOf(tag, value)
+    const content = contentOf(tag, value, reading)
     depths.set(value, path.length)
     path.push({ value, tag, content, workBefore: work, isRepeated, hash: 0, refersTo: Infinity })
   }
@@ -100,11 +112,11 @@ interface Content {
   readonly fold: typeof mix | undefined
 }
 
-function contentOf(tag: string, value: object): Content {
+function contentOf(tag: string, value: object, reading: Reading): Content {
   if (ArrayBuffer.isView(value)) {
     return bytesOf(new Uint8Array(value.buffer, value.byteOffset, value.byteLength))
   }
-  if (isTable(value)) return itemsOf(value[TABLE].ofRows(), add)
+  if (isTable(value)) return itemsOf(reading.ofTable(value[TABLE]), add)
   switch (tag) {
     case 'Array':
       return itemsOf(value as unknown[], mix)
@@ -123,7 +135,7 @@ function contentOf(tag: string, value: object): Content {
     case 'Error':
       return itemsOf([], add)
     default:
-      return itemsOf(entriesOf(value), add)
+      return itemsOf(reading.ofObject(value), add)
   }
 }
 

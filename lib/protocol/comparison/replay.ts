@@ -5,7 +5,8 @@ import { fullMembers } from '../members.ts'
 import { releaseChecked, setOutcomes } from '../results.ts'
 import { leaderOf, type State } from '../state.ts'
 import { UNHASHED } from '../state/comparison.ts'
-import { isUnchecked, type Doubt, type Replay } from '../state/replay.ts'
+import { findMismatch } from '../state/digest.ts'
+import { isReplayUnchecked, type Doubt, type HashAt, type Replay } from '../state/replay.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Index, NodeId, Position } from '../types.ts'
 import { firstSuccess } from './bookmark.ts'
@@ -17,10 +18,10 @@ import { ask } from './compare.ts'
  */
 
 /** A peer that is down, or of version 0.2, never answers. */
-const ANSWER_MS = 2_000
-const ASK_AGAIN_MS = 100
+export const ANSWER_MS = 2_000
+export const ASK_AGAIN_MS = 100
 
-const setReplay = (turn: Turn, change: Partial<Replay>): Turn =>
+export const setReplay = (turn: Turn, change: Partial<Replay>): Turn =>
   update(turn, { comparison: { replay: { ...turn.state.comparison.replay, ...change } } })
 
 /** Whether an entry may have been committed before this server started. */
@@ -59,12 +60,14 @@ function acceptLoss(turn: Turn, accepted: readonly Doubt[]): Turn {
 }
 
 /** The machine has hashed its state at the entry of the last orderly stop. */
-export function compareHash(turn: Turn, value: string): Turn {
+export function compareHash(turn: Turn, { value, digest }: Omit<HashAt, keyof Position>): Turn {
   const { config, comparison } = turn.state
   const { hash, directory } = comparison.replay
   const compared = setReplay(turn, { hash: undefined })
-  if (hash === undefined || value === hash.value || value === UNHASHED) return compared
-  const error = new ReplayDiffers(hash.index, directory)
+  if (hash === undefined) return compared
+  const mismatch = digest && hash.digest && findMismatch(digest, hash.digest)
+  if (mismatch === undefined && (value === hash.value || value === UNHASHED)) return compared
+  const error = new ReplayDiffers(hash.index, directory, mismatch)
   const missedHash = hash.index > (config.lastAcceptedLoss ?? 0) ? hash : undefined
   if (config.isStrict === true && missedHash !== undefined) throw error
   return setReplay(compared, { missedHash, warning: { code: error.code, message: error.message } })
@@ -73,7 +76,7 @@ export function compareHash(turn: Turn, value: string): Turn {
 /** Runs at the end of every turn. Throws `ReplayFailed`. */
 export function checkReplay(turn: Turn): Turn {
   const { replay } = turn.state.comparison
-  if (!isUnchecked(replay)) return turn
+  if (!isReplayUnchecked(replay)) return turn
   return passBookmark(replay.doubts.length > 0 ? resolveDoubts(turn) : turn)
 }
 
@@ -119,7 +122,7 @@ function peersOf(state: State): readonly NodeId[] {
   )
 }
 
-const hasContact = ({ state, at }: Turn): boolean =>
+export const hasContact = ({ state, at }: Turn): boolean =>
   state.role.type === 'leader' ||
   (leaderOf(state) !== undefined && at - state.lastContact <= state.config.electionTimeoutMax)
 
@@ -137,7 +140,7 @@ function findLoss(state: State): ReplayFailed | undefined {
 }
 
 /** The end of the replay, as far as this server knows it. */
-function lastKnown({ log, catchUp, comparison }: State): Index {
+export function lastKnown({ log, catchUp, comparison }: State): Index {
   const goal = typeof catchUp === 'object' ? catchUp.index : 0
   return Math.max(log.lastIndex, goal, comparison.replay.past?.index ?? 0)
 }

@@ -9,6 +9,7 @@ const KINDS = {
   identity: 'naming',
   version: 'upgrade',
   barrier: 'barrier',
+  check: 'check',
   consumer: 'consumerMark',
   failedUpgrade: 'upgradeMark',
 } as const

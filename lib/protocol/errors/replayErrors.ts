@@ -37,18 +37,61 @@ export class ReplayFailed extends RaftError {
   }
 }
 
-/** A replay has given another state than the server had at its last orderly stop. With `strict`, the node stops. */
+/** How the state of a starting server differs. */
+interface Finding {
+  /** Such as `state.seats`. */
+  readonly where?: string
+  /** The voters that have another state. Default: the server itself had one at its stop. */
+  readonly peers?: readonly NodeId[]
+  /** The server goes on, because they are too few. */
+  readonly goesOn?: boolean
+}
+
+/**
+ * A start has given another state than most voters have: the node stops, and its data stays as it was. For another
+ * state than the server had at its last orderly stop, it stops only with `strict`.
+ */
 export class ReplayDiffers extends RaftError {
   readonly code = 'replay-differs'
+  /** The voters that have another state. Empty if the server has compared with its own stop. */
+  readonly peers: readonly NodeId[]
 
   constructor(
-    /** The last entry before that stop, and the value for the option `acceptLossUpTo`. */
+    /** The last entry of the replay, and the value for the option `acceptLossUpTo`. */
     readonly index: Index,
     directory?: string,
+    { where, peers = [], goesOn = false }: Finding = {},
+  ) {
+    const place = where === undefined ? '' : `, in ${where}`
+    const finding =
+      peers.length === 0
+        ? `this server had at its stop${place}: this code treats old commands differently, or keeps the same data in another shape`
+        : `on ${peers.join(', ')}${place}: this code treats old commands differently or has another \`initial\` or hook, or a handler is not deterministic. ` +
+          (goesOn ? GOES_ON : STOPS)
+    super(
+      `the replay up to entry ${index} gives another state than ${finding}. ${waysOn(index, directory)}`,
+    )
+    this.peers = peers
+  }
+}
+
+const GOES_ON =
+  'This server goes on, because the voters do not settle who is right: call node.promises.verify()'
+const STOPS =
+  'This server stops, and has changed nothing. If the old code stops too, accept the loss on this server, and call node.promises.repair()'
+
+/** This code cannot restore a snapshot that other code has taken. The node stops, and its data stays as it was. */
+export class SnapshotUnreadable extends RaftError {
+  readonly code = 'snapshot-unreadable'
+
+  constructor(
+    /** The last entry in the snapshot. */
+    readonly index: Index,
+    reason: string,
   ) {
     super(
-      `the replay up to entry ${index} gives another state than this server had at its stop: this code treats old ` +
-        `commands differently, or keeps the same data in another shape. ${waysOn(index, directory)}`,
+      `this code cannot restore the snapshot of entry ${index}: ${reason}. This server stops, and has changed nothing. ` +
+        'Start the code that took the snapshot again. To change the state or its hooks, use defineUpgrade',
     )
   }
 }

@@ -9,7 +9,8 @@ import type {
 } from '../types.ts'
 import type { Changes } from './changes.ts'
 import { NO_OUTCOMES, type Outcomes } from './outcomes.ts'
-import { NO_REPLAY, type Replay } from './replay.ts'
+import type { Digest } from './digest.ts'
+import { NO_REPLAY, type DigestAt, type Replay } from './replay.ts'
 
 /** What a server knows about its own state machine and those of its peers. */
 export interface Comparison {
@@ -18,6 +19,8 @@ export interface Comparison {
   readonly changes?: Changes
   /** Hashes of the state at the latest barriers, newest last. */
   readonly hashes: readonly StateHash[]
+  /** The same for checks. */
+  readonly digests: readonly DigestAt[]
   readonly peers: ReadonlyMap<NodeId, Peer>
   /** When this server last asked its peers. */
   readonly askedAt: Millis
@@ -134,6 +137,8 @@ export interface StateHash {
   readonly ticket: number
   readonly index: Index
   readonly value: string
+  /** Of a reducer, from level 4 on. Equal data in another shape has another `value`. */
+  readonly digest?: Digest | undefined
 }
 
 /** The value of a state that the machine cannot hash. */
@@ -177,6 +182,7 @@ const NO_PEERS: Comparison['peers'] = new Map()
 export const NO_COMPARISON: Comparison = {
   outcomes: NO_OUTCOMES,
   hashes: [],
+  digests: [],
   peers: NO_PEERS,
   askedAt: -Infinity,
   isAlert: false,
@@ -200,5 +206,5 @@ const READER_MS = 10 * ASK_MS
 export const hasReaders = ({ readers }: Comparison, at: Millis): boolean =>
   readers.size > 0 && [...readers.values()].some((askedAt) => at - askedAt < READER_MS)
 
-export const conflictWith = (peer: Peer | undefined): Conflict | undefined =>
+export const conflictWith = (peer: Pick<Peer, Topic> | undefined): Conflict | undefined =>
   peer?.outcomes.conflict ?? peer?.fingerprints.conflict ?? peer?.changes.conflict

@@ -1,4 +1,5 @@
 import type { Index, Millis, NodeId, Position, Term } from '../types.ts'
+import type { Digest } from './digest.ts'
 
 /** What a server knows while it checks its replay (`comparison/replay.ts`). */
 export interface Replay {
@@ -21,8 +22,35 @@ export interface Replay {
   readonly askedAt: Millis
   /** Peers that have let that time pass once. */
   readonly absent: readonly NodeId[]
+  /** Until the voters have had their word on this server's state. */
+  readonly start?: StartCheck | undefined
   /** The latest thing that the operator should hear. */
   readonly warning?: { readonly code: string; readonly message: string }
+}
+
+/** What a server knows while it compares its state with those of the voters (`comparison/startCheck.ts`). */
+export interface StartCheck {
+  /** When it had caught up. */
+  readonly begunAt?: Millis
+  readonly askedAt: Millis
+  /** The machine takes a digest at a check after this entry. */
+  readonly after?: Index
+  readonly own?: DigestAt
+  readonly opinions: ReadonlyMap<NodeId, Opinion>
+}
+
+/** What follows from the latest report of a voter. */
+export interface Opinion {
+  /** Only a server that has passed its own start counts. */
+  readonly isServing: boolean
+  /** What the comparison of running servers would find. */
+  readonly conflict: string | undefined
+  readonly digest: Digest | undefined
+}
+
+export interface DigestAt {
+  readonly index: Index
+  readonly digest: Digest
 }
 
 /** A command that has failed in a replay, and of which this server has no saved failure. */
@@ -53,7 +81,9 @@ export interface Word {
 
 /** The hash of a reducer's state after an entry. */
 export interface HashAt extends Position {
+  /** Release 0.4 has only this. */
   readonly value: string
+  readonly digest?: Digest | undefined
 }
 
 /** How far a server has reported results. Its storage keeps this as JSON: do not rename the fields. */
@@ -64,8 +94,10 @@ export interface Bookmark extends Position {
   readonly lastFailed: Index
   /** These contain all failures that it has not saved. */
   readonly unsaved: readonly Range[]
-  /** From an orderly stop. */
+  /** From an orderly stop of release 0.4. */
   readonly hash?: HashAt | undefined
+  /** The same with a digest, in a field that 0.4 ignores. */
+  readonly stopped?: HashAt | undefined
 }
 
 export const NO_REPLAY: Replay = {
@@ -80,5 +112,9 @@ export const NO_REPLAY: Replay = {
 }
 
 /** Whether the state may still prove to be wrong. Until then the server does not catch up, and takes no snapshot. */
-export const isUnchecked = ({ past, hash, doubts }: Replay): boolean =>
+export const isUnchecked = (replay: Replay): boolean =>
+  replay.start !== undefined || isReplayUnchecked(replay)
+
+/** The same without the comparison with the voters, which comes last. */
+export const isReplayUnchecked = ({ past, hash, doubts }: Replay): boolean =>
   past !== undefined || hash !== undefined || doubts.length > 0

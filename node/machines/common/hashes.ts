@@ -3,7 +3,6 @@ import type { Batch } from '../../../lib/protocol/batch.ts'
 import { ticketIn } from '../../../lib/protocol/entries/barriers.ts'
 import { hashInSteps } from '../../../lib/protocol/comparison/hashValue.ts'
 import { UNHASHED, type StateHash } from '../../../lib/protocol/state/comparison.ts'
-import type { Event } from '../../../lib/protocol/events.ts'
 import type { SnapshotPieces } from '../reducer/chunks.ts'
 
 /** Hashing pauses after this time, so that heartbeats and messages get their turn. */
@@ -33,15 +32,6 @@ export const hashPieces = (
   sumOfPieces(pieces, scheduler).pipe(
     map((sum) => String(sum)),
     catchError(() => of(UNHASHED)),
-  )
-
-export const hashState = (
-  barrier: Barrier,
-  pieces: () => SnapshotPieces,
-  scheduler: SchedulerLike,
-): Observable<Event> =>
-  hashPieces(pieces, scheduler).pipe(
-    map((value) => ({ type: 'hashed', at: scheduler.now(), hash: { ...barrier, value } })),
   )
 
 const sumOfPieces = (open: () => SnapshotPieces, scheduler: SchedulerLike): Observable<number> =>

@@ -1,12 +1,16 @@
-import { concatAll, filter, map, pipe, type OperatorFunction } from 'rxjs'
+import { concatAll, concatMap, filter, map, pipe, type OperatorFunction } from 'rxjs'
 import { isCovering } from '../../../lib/protocol/routine.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
 
-export const restored: OperatorFunction<Step, Index> = pipe(
-  filter(({ restore }) => restore?.isLast === true),
-  map(({ restore }) => restore!.mark.index),
-)
+/** `isFinishing` tells whether the machine needs further turns after the last chunk. */
+export const restored = (isFinishing: () => boolean): OperatorFunction<Step, Index> =>
+  concatMap(({ restore, events }) => [
+    ...events.flatMap((event) =>
+      event.type === 'pieceRestored' && event.isLate ? event.index : [],
+    ),
+    ...(restore?.isLast === true && !isFinishing() ? [restore.mark.index] : []),
+  ])
 
 /** `restored` for a durable machine: its database covers a snapshot, and often entries after it. */
 export const covered: OperatorFunction<Step, Index> = pipe(

@@ -10,6 +10,7 @@ import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import { read, type Log } from '../../../lib/protocol/log.ts'
 import { isStateless } from '../../../lib/protocol/witnesses.ts'
 import { showCluster } from '../../../lib/protocol/entries/naming.ts'
+import type { Digest } from '../../../lib/protocol/state/digest.ts'
 import type { State } from '../../../lib/protocol/state.ts'
 import type { SnapshotChunk } from '../../../lib/protocol/turn.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
@@ -56,12 +57,14 @@ export class Database<C> {
   /** The identity of the log's cluster, once it is confirmed. */
   #cluster: string | undefined
   #rebuildsUpTo: Index = 0
+  /** The open transaction has a failure or a migration. */
+  #hasUnsaved = false
   #syncing: Awaitable<void> = undefined
 
   constructor(
     private readonly machine: DurableMachine<C, unknown, never, unknown>,
     private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
-    replay: Pick<ReplayCheck, 'check'>,
+    replay: Pick<ReplayCheck, 'check' | 'isStarting'>,
     private readonly host: DurableHost,
   ) {
     this.#transactions = new Transactions(machine, settings, this.backlog, replay)
@@ -78,8 +81,21 @@ export class Database<C> {
     return this.#transactions.isOpen
   }
 
-  commit(): Task {
-    return this.#transactions.commit(this.journal)
+  /** Whether the open transaction waits for the check of the start. */
+  get isHeld(): boolean {
+    return this.#transactions.isOpen && this.#transactions.isHeld
+  }
+
+  *commit(): Task {
+    yield* this.#hasUnsaved ? this.#save() : this.#transactions.commit(this.journal)
+  }
+
+  /** The sum of the changes, if the machine has one after the last entry. Only sums with the same beginning are equal. */
+  digest(): Digest {
+    const { since, latest } = this.journal.facts.changes
+    const [index, sum] = latest.at(-1) ?? []
+    const components = index === this.index ? [[`changes:${since}`, String(sum)] as const] : []
+    return { components, parts: [] }
   }
 
   *open(): Task {
@@ -167,7 +183,8 @@ export class Database<C> {
       const { version } = journal.facts
       const applied = yield* this.#transactions.run(journal)
       const isMigrated = journal.facts.version > version && this.machine.versionHashes !== undefined
-      if (journal.facts.outcomes !== outcomes || isMigrated) yield* this.#save()
+      this.#hasUnsaved ||= journal.facts.outcomes !== outcomes || isMigrated
+      if (this.#hasUnsaved && !this.isHeld) yield* this.#save()
       reportFailedUpgrade(applied[0]!, version, this.settings)
       return applied
     }
@@ -193,6 +210,7 @@ export class Database<C> {
 
   /** Failures and migrations go to the disk before they are reported: other code must not change them in a replay. */
   *#save(): Task {
+    this.#hasUnsaved = false
     yield* this.commit()
     yield* this.awaitSync()
     yield* this.sync()

@@ -15,6 +15,7 @@ import {
 } from 'rxjs'
 import { lastIndexOf } from '../../../lib/protocol/batch.ts'
 import { barriersAfter } from '../../../lib/protocol/entries/barriers.ts'
+import { needsDigest } from '../../../lib/protocol/comparison/startCheck.ts'
 import { evidenceOf } from '../../../lib/protocol/comparison/evidence.ts'
 import {
   DatabaseBehind,
@@ -300,6 +301,8 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   #needsCommit(): boolean {
     if (!this.#database.hasOpenTransaction || this.#failure !== undefined) return false
     const hasOtherWork = this.#tasks.length + this.#chunks.length > 0
+    // A stop drops a held transaction, as a crash would.
+    if (this.#database.isHeld) return hasOtherWork && this.#stopped === undefined
     return this.#isCommitDue || this.#queries.areWaiting || hasOtherWork
   }
 
@@ -375,6 +378,8 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     this.#replay.copyFailures(failed, batches[0]!.batch.index, index)
     const at = scheduler.now()
     this.#events.next({ type: 'applied', at, index, batches, outcomes, took: at - begun })
+    if (batch.index === this.#database.index && needsDigest(this.#step.state, batch))
+      this.#events.next({ type: 'digested', at, index, digest: this.#database.digest() })
     const barrier = batch.index === this.#database.index ? this.#findBarrier(batch) : undefined
     if (barrier !== undefined) yield* this.#hash(barrier)
     const hasMore = this.#database.backlog.first !== undefined && !this.#events.closed

@@ -26,6 +26,11 @@ export class ReplayCheck {
     private readonly now: () => Millis,
   ) {}
 
+  /** Whether the voters have yet to confirm this server's state. */
+  get isStarting(): boolean {
+    return this.#state.comparison.replay.start !== undefined
+  }
+
   /** Returns when the results may be committed. Throws if the node stops before. */
   *check(batches: readonly AppliedBatch[], outcomes: Outcomes): Task {
     const doubted = findDoubts(this.#state, { at: this.now(), batches, outcomes })

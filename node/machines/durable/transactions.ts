@@ -2,9 +2,11 @@ import { lastIndexOf, type Batch } from '../../../lib/protocol/batch.ts'
 import { MachineFailed } from '../../../lib/protocol/errors.ts'
 import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import { isStamp } from '../../../lib/protocol/entries/stamps.ts'
+import { isCheck } from '../../../lib/protocol/entries/checks.ts'
+import { ticketIn } from '../../../lib/protocol/entries/barriers.ts'
 import { markIn } from '../../../lib/protocol/entries/marks.ts'
 import type { Index, Millis, Position } from '../../../lib/protocol/types.ts'
-import { versionIn } from '../../../lib/protocol/entries/upgrades.ts'
+import { sealIn, versionIn } from '../../../lib/protocol/entries/upgrades.ts'
 import { rangeDecoder, type Codec } from '../../../lib/codec.ts'
 import type { DurableMachine, DurableResult } from '../../../lib/types/durableMachine.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
@@ -26,6 +28,8 @@ import type { ReplayCheck } from './replayCheck.ts'
 const MAX_MS = 6
 /** A transaction ends after this many bytes. */
 const MAX_BYTES = 1024 * 1024
+/** The same while the start is checked. */
+const MAX_HELD_BYTES = 64 * 1024 * 1024
 
 /**
  * Entries in one call of `apply`, and the time that it should take. Synchronous calls are short, because cheap commands
@@ -55,7 +59,7 @@ export class Transactions<C> {
     private readonly machine: DurableMachine<C, unknown, never, unknown>,
     private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
     private readonly backlog: Backlog,
-    private readonly replay: Pick<ReplayCheck, 'check'>,
+    private readonly replay: Pick<ReplayCheck, 'check' | 'isStarting'>,
   ) {
     this.#decode = rangeDecoder(settings.codec)
     this.#veto = vetoOf(settings)
@@ -66,24 +70,35 @@ export class Transactions<C> {
     return this.#open !== undefined
   }
 
+  /** Whether the commit waits until the voters have confirmed this server's state. If they do not, the database stays as it was. */
+  get isHeld(): boolean {
+    const { machine, replay } = this
+    const canHold = Boolean(machine.commitDelay) && machine.changes !== undefined
+    return canHold && replay.isStarting && (this.#open?.bytes ?? 0) < MAX_HELD_BYTES
+  }
+
   /** Applies the first entries of the backlog, and returns their results. Commits them, unless the machine lets that wait. */
   *run(journal: Journal): Task<AppliedBatch[]> {
     const { machine, backlog, settings } = this
     const first = backlog.first!.index
-    const interval = machine.fingerprint === undefined ? Infinity : settings.fingerprintEntries
+    const isHeld = this.isHeld && !needsOwnTransaction(backlog.first!)
+    // A fingerprint sees only committed rows.
+    const interval = machine.fingerprint && !isHeld ? settings.fingerprintEntries : Infinity
     const fingerprintAt = fingerprintIndexAfter(first - 1, interval)
     const areCommands = hasCommands(backlog.first)
-    if (!areCommands) yield* this.commit(journal)
+    if (!areCommands && !isHeld) yield* this.commit(journal)
     const open = (this.#open ??= { first, last: journal.position, bytes: 0 })
+    const maxBytes = MAX_BYTES + (isHeld ? open.bytes : 0)
     const applied = areCommands
-      ? yield* this.#applyCommands(journal, open, fingerprintAt)
+      ? yield* this.#applyCommands(journal, open, fingerprintAt, maxBytes)
       : [yield* this.#applyOther(journal, backlog.shift())]
     if (!areCommands) journal.record(applied[0]!)
     const last = applied.at(-1)!
     const index = lastIndexOf(last.batch)
     open.last = { index, term: last.batch.term }
     const canWait = areCommands && open.bytes < MAX_BYTES && index !== fingerprintAt
-    if (!canWait || !machine.commitDelay) yield* this.commit(journal)
+    if (!isHeld && (!canWait || !machine.commitDelay)) yield* this.commit(journal)
+    else if (isCheck(last.batch)) yield* this.#hashChanges(journal, open, index)
     journal.position = open.last
     this.#pausedAt = backlog.first && settings.scheduler.now()
     if (index !== fingerprintAt) return applied
@@ -120,14 +135,19 @@ export class Transactions<C> {
     journal.addChanges(index, added, index % this.settings.fingerprintEntries === 0)
   }
 
-  *#applyCommands(journal: Journal, open: OpenTransaction, lastIndex: Index): Task<AppliedBatch[]> {
+  *#applyCommands(
+    journal: Journal,
+    open: OpenTransaction,
+    lastIndex: Index,
+    maxBytes: number,
+  ): Task<AppliedBatch[]> {
     const { backlog } = this
     const { scheduler } = this.settings
     const interval = this.machine.changes ? this.settings.fingerprintEntries : Infinity
     const deadline = this.#deadline()
     const applied: AppliedBatch[] = []
     const hasMore = (to: Index): boolean =>
-      open.bytes < MAX_BYTES && hasCommands(backlog.first) && backlog.first!.index <= to
+      open.bytes < maxBytes && hasCommands(backlog.first) && backlog.first!.index <= to
     do {
       const pending = new PendingCommands(journal, this.#decode, this.#veto)
       const count = this.settings.failEntries === 'find' ? 1 : this.#entriesPerCall
@@ -135,7 +155,7 @@ export class Transactions<C> {
       const limit = Math.min(lastIndex, hashAt)
       let to = Math.min(limit, backlog.first!.index + count - 1)
       while (hasMore(to)) {
-        const batch = backlog.shift(to - backlog.first!.index + 1, MAX_BYTES - open.bytes)
+        const batch = backlog.shift(to - backlog.first!.index + 1, maxBytes - open.bytes)
         open.bytes += batch.bytes.length
         pending.add(batch, advanceClock(journal.facts, batch))
         // A stamp or a mark is no work for the machine.
@@ -206,6 +226,12 @@ export class Transactions<C> {
     return yield* applyUpgrade(this.machine, journal, batch, advanceClock(journal.facts, batch))
   }
 }
+
+const needsOwnTransaction = (batch: Batch): boolean =>
+  batch.kind === 'skip' ||
+  versionIn(batch) !== undefined ||
+  sealIn(batch) > 0 ||
+  ticketIn(batch) !== undefined
 
 /** Stamps and the marks of consumers can lie between any two commands, so they end no transaction. */
 function hasCommands(batch: Batch | undefined): boolean {

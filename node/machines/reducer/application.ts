@@ -3,7 +3,12 @@ import { type Fingerprint, type AppliedBatch } from '../../../lib/protocol/event
 import type { Stamp } from '../../../lib/protocol/entries/stamps.ts'
 import type { SnapshotChunk } from '../../../lib/protocol/turn.ts'
 import type { Index, Position } from '../../../lib/protocol/types.ts'
-import { ImpureReducer, MachineFailed, WrongDatabase } from '../../../lib/protocol/errors.ts'
+import {
+  ImpureReducer,
+  MachineFailed,
+  SnapshotUnreadable,
+  WrongDatabase,
+} from '../../../lib/protocol/errors.ts'
 import { versionIn } from '../../../lib/protocol/entries/upgrades.ts'
 import { rangeDecoder, type Codec } from '../../../lib/codec.ts'
 import { fingerprintOf, mayHaveFingerprints } from '../../../lib/table/fingerprint.ts'
@@ -15,7 +20,10 @@ import { FactsReader, piecesOf } from '../common/travel.ts'
 import { undecodable } from '../commandsIn.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
-import { isDropped, lacksPart } from './namedPieces.ts'
+import { componentsOf } from '../digests/components.ts'
+import { checkRestored, formOf, type Form } from './forms.ts'
+import { Origins } from './origins.ts'
+import { StateReader } from './stateReader.ts'
 import { ChunkEncoder, ChunkDecoder, type SnapshotPieces } from './chunks.ts'
 import { withStamp } from './clock.ts'
 import type { Veto } from '../common/failEntries.ts'
@@ -48,6 +56,14 @@ export interface Application<Q, A> extends Required<Snapshots> {
   readonly failures: SavedFailures
   /** The pieces of the present state. */
   readonly pieces: () => SnapshotPieces
+  /** What a snapshot or a backup says about them. */
+  readonly form: () => Form | undefined
+}
+
+interface ApplicationOptions {
+  readonly onStateAlone?: (index: Index) => void
+  readonly recordsForms?: boolean
+  readonly report?: (code: string, message: string) => void
 }
 
 export const createApplication = <S, C, R, Q, A>(
@@ -57,7 +73,7 @@ export const createApplication = <S, C, R, Q, A>(
   examine: (reduce: Reducer<S, C, R>) => Reducer<S, C, R> = (reduce) => reduce,
   veto?: Veto,
   maxLagBytes = Infinity,
-  onStateAlone?: (index: Index) => void,
+  options: ApplicationOptions = {},
 ): Application<Q, A> =>
   new AppliedMachine(
     machine,
@@ -66,7 +82,7 @@ export const createApplication = <S, C, R, Q, A>(
     examine(reducerOf(machine)),
     veto,
     maxLagBytes,
-    onStateAlone,
+    options,
   )
 
 class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
@@ -76,7 +92,10 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   #state: S
   #facts = noFacts()
   #position: Position = { index: 0, term: 0 }
-  #restoring: RestoringState<S> | undefined
+  #restoring: RestoringState | undefined
+  /** What the latest restore had left to do after its last chunk. */
+  #finishing: Iterator<void, void> | undefined
+  #origins: Origins | undefined
   /** The `run` of the commands that are being applied: see `ApplyContext`. */
   #run: object = {}
   #stamp: Stamp | undefined
@@ -94,7 +113,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     private readonly reduce: Reducer<S, C, R>,
     private readonly veto: Veto | undefined,
     private readonly maxLagBytes: number,
-    private readonly onStateAlone: ((index: Index) => void) | undefined,
+    private readonly options: ApplicationOptions,
   ) {
     this.#hasVersions = machine.version !== undefined
     this.#decode = rangeDecoder(codec)
@@ -213,7 +232,9 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   #fingerprint(index: Index): readonly Fingerprint[] {
     this.#nextFingerprintAt = index + this.fingerprintInterval
     const value = fingerprintOf(this.current, this.#state)
-    return value === undefined ? [] : [addFingerprint(this.#facts, toFingerprint(index, value))]
+    if (value === undefined) return []
+    const components = componentsOf(this.current, this.#state)
+    return [addFingerprint(this.#facts, { ...toFingerprint(index, value), components })]
   }
 
   readonly #applyOne: Apply<C, R> = (bytes, start, end, index, term) => {
@@ -237,7 +258,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
       const [next, result] = reduced
       if (hasFailed) throw new Error('this command failed with earlier code, and stays failed')
       this.#state = next
-      if (reduced.isStateAlone) this.onStateAlone?.(index)
+      if (reduced.isStateAlone) this.options.onStateAlone?.(index)
       if (reduced.nested) return { index, term, command, ok: true, result, nested: reduced.nested }
       return { index, term, command, ok: true, result }
     } catch (error) {
@@ -255,15 +276,27 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
 
   readonly pieces = (): SnapshotPieces => this.current.snapshot?.(this.#state) ?? [this.#state]
 
+  readonly form = (): Form | undefined =>
+    this.options.recordsForms === true
+      ? formOf({ machine: this.current, state: this.#state }, this.#originsAt(this.#facts.version))
+      : undefined
+
+  #originsAt(version: number): Origins {
+    if (this.#origins?.version !== version) this.#origins = new Origins(this.machine, version)
+    return this.#origins
+  }
+
   readonly capture = (): Capture => {
+    const form = this.form()
     const pieces = this.pieces()
-    const encoder = new ChunkEncoder(concatPieces(piecesOf(this.#facts, this.#probe()), pieces))
+    const facts = piecesOf(this.#facts, { ...this.#probe(), ...(form && { form }) })
+    const encoder = new ChunkEncoder(concatPieces(facts, pieces))
     const next: Capture['next'] = (give, fail) => encoder.next(give, fail)
     return { position: this.#position, next, close: () => encoder.close() }
   }
 
   /** Stored fingerprints count only while the code gives the same ones. */
-  #probe(): Partial<Probe> {
+  #probe(): Pick<Extras, 'probe'> {
     const isNeeded = this.#facts.fingerprints.length > 0
     return isNeeded ? { probe: String(fingerprintOf(this.current, this.#state)) } : {}
   }
@@ -276,37 +309,51 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
       )
     }
     if (offset === 0 || this.#restoring === undefined) {
-      this.#restoring = { decoder: new ChunkDecoder(), factsReader: new FactsReader() }
+      this.#restoring = { mark, decoder: new ChunkDecoder(), factsReader: new FactsReader() }
+      this.#finishing = undefined
     }
     const restoring = this.#restoring
     const { decoder, factsReader } = restoring
     for (const piece of decoder.decode(bytes)) {
-      if (factsReader.isDone) this.#restoreOne(restoring, piece)
+      if (factsReader.isDone) this.#readerOf(restoring).add(piece)
       else factsReader.add(piece)
       checkVersion(this.machine, factsReader.version, mark.index)
     }
     if (!isLast) return
     this.#restoring = undefined
-    this.#state = this.#partOf(restoring).state
+    const steps = this.#replaceState(restoring, offset + bytes.length === 0)
+    this.#finishing = steps.next().done === true ? undefined : steps
+  }
+
+  finishRestore(): Iterator<void, void> | undefined {
+    return this.#finishing
+  }
+
+  *#replaceState(restoring: RestoringState, isWitness: boolean): Generator<void, void> {
+    const { mark, factsReader } = restoring
+    const reader = this.#readerOf(restoring)
+    const state = yield* checkRestored(reader, {
+      form: factsReader.first?.form,
+      origins: this.#originsAt(factsReader.version),
+      refuse: refusalOf(mark),
+      warn: (message) => this.options.report?.('restore-differs', message),
+    })
+    this.#state = state as S
     this.#facts = factsReader.facts(mark.index)
     if (this.#probe().probe !== factsReader.first?.probe) this.#facts.fingerprints = []
-    this.isWitness = offset + bytes.length === 0
+    this.isWitness = isWitness
     this.#position = mark
     this.#nextFingerprintAt = fingerprintIndexAfter(mark.index, this.fingerprintInterval)
   }
 
-  #restoreOne(restoring: RestoringState<S>, piece: unknown): void {
-    const part = this.#partOf(restoring)
-    const { machine, state } = part
-    part.state = machine.restore === undefined ? (piece as S) : machine.restore(state, piece)
-    if (isDropped(piece)) throw lacksPart(piece)
-  }
-
   /** The state begins after the facts, whose version says what shape it has. */
-  #partOf(restoring: RestoringState<S>): PartialState<S> {
-    if (restoring.part !== undefined) return restoring.part
-    const machine = machineAt(this.machine, restoring.factsReader.version)
-    return (restoring.part = { machine, state: copyState(machine.initial) })
+  #readerOf(restoring: RestoringState): StateReader {
+    const { mark, factsReader } = restoring
+    return (restoring.reader ??= new StateReader(
+      machineAt(this.machine, factsReader.version),
+      factsReader.first?.form,
+      refusalOf(mark),
+    ))
   }
 
   readonly forget = (before: Index): void => compact(this.#facts, before)
@@ -327,21 +374,25 @@ const concatAll = <T>(lists: readonly (readonly T[])[]): readonly T[] =>
   ([] as T[]).concat(...lists)
 
 /** A state that is being restored. The pieces of the facts come first. */
-interface RestoringState<S> {
-  part?: PartialState<S>
+interface RestoringState {
+  reader?: StateReader
+  readonly mark: Position
   readonly decoder: ChunkDecoder
-  readonly factsReader: FactsReader<Probe>
+  readonly factsReader: FactsReader<Extras>
 }
 
-interface PartialState<S> {
-  readonly machine: Pick<Machine<S, never, unknown>, 'restore'>
-  state: S
+/** What a snapshot has beside the facts: do not rename the fields. */
+interface Extras {
+  /** The fingerprint of its state. */
+  readonly probe?: string
+  readonly form?: Form
 }
 
-/** The fingerprint of the state in a snapshot: do not rename the field. */
-interface Probe {
-  readonly probe: string
-}
+const refusalOf =
+  ({ index }: Position) =>
+  (reason: string): never => {
+    throw new SnapshotUnreadable(index, reason)
+  }
 
 /** Stays synchronous if both sources are. */
 function concatPieces(first: Iterable<unknown>, second: SnapshotPieces): SnapshotPieces {

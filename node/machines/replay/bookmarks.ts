@@ -83,10 +83,19 @@ export class Bookmarks {
       map(({ state }) => isAtHash(state)),
       distinctUntilChanged(),
       filter(Boolean),
-      mergeMap(() => this.driver.replay?.hash().value$ ?? of(UNHASHED)),
-      map((value): Event => ({ type: 'replayHashed', at: scheduler.now(), value })),
+      mergeMap(() => this.#hashLike(this.#state!.comparison.replay.hash!)),
+      map((hash): Event => ({ type: 'replayHashed', at: scheduler.now(), ...hash })),
     )
     return merge(saves$, hashes$)
+  }
+
+  /** Hashes the state in the way of the release that has stopped. */
+  #hashLike(stopped: HashAt): Observable<Pick<HashAt, 'value' | 'digest'>> {
+    const { replay } = this.driver
+    if (replay === undefined) return of({ value: UNHASHED })
+    return stopped.digest === undefined
+      ? replay.hash().value$.pipe(map((value) => ({ value })))
+      : replay.digest$.pipe(map((digest) => ({ value: UNHASHED, digest })))
   }
 
   #onState(state: State): void {
@@ -103,6 +112,7 @@ export class Bookmarks {
     if (this.given === undefined || term === undefined || !hasCheckedState(state)) return
     const { failed, base } = comparison.outcomes
     const { replay } = this.driver
+    const hash = missedHashOf(state) ?? this.#hash
     const bookmark: Bookmark = {
       index,
       term,
@@ -111,7 +121,7 @@ export class Bookmarks {
       lastFailed: failed.findLast((it) => it <= index && !replay?.isUnsaved(it)) ?? base,
       // A database of version 0.2 does not say which of its entries have failed.
       unsaved: replay?.unsaved() ?? [[0, Math.min(index, this.driver.facts().failed.base)]],
-      hash: missedHashOf(state) ?? this.#hash,
+      ...(hash?.digest === undefined ? { hash } : { stopped: hash }),
     }
     const text = JSON.stringify(bookmark)
     this.#index = index
@@ -140,14 +150,14 @@ export class Bookmarks {
     if (!this.given || !state || !replay || !hasCheckedState(state)) return EMPTY
     if (missedHashOf(state) !== undefined) return EMPTY
     const { comparison, snapshots, log } = state
-    const { index, value$ } = replay.hash()
+    const { index } = replay.hash()
     const term = termAt(log, index)
     // A replay that corrects a difference is welcome, and a snapshot leaves nothing to replay.
     if (comparison.difference || !term || index <= (snapshots.latest?.index ?? 0)) return EMPTY
-    return value$.pipe(
-      filter((value) => value !== UNHASHED),
-      tap((value) => {
-        this.#hash = { index, term, value }
+    return replay.digest$.pipe(
+      filter((digest) => digest !== undefined),
+      tap((digest) => {
+        this.#hash = { index, term, value: UNHASHED, digest }
         this.#write(this.#state!)
       }),
       takeUntil(timer(HASH_MS, this.settings.scheduler)),

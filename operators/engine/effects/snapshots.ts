@@ -1,8 +1,15 @@
-import { Observable, type OperatorFunction, type SchedulerLike, type Subscriber } from 'rxjs'
+import {
+  Observable,
+  type OperatorFunction,
+  type SchedulerLike,
+  type Subscriber,
+  type Subscription,
+} from 'rxjs'
 import type { RaftError } from '../../../lib/protocol/errors.ts'
 import type { Event } from '../../../lib/protocol/events.ts'
 import type { SnapshotChunk, Step } from '../../../lib/protocol/turn.ts'
 import type { Index, Position } from '../../../lib/protocol/types.ts'
+import { inSlices } from '../../../lib/support/inSlices.ts'
 import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
 
 /** A state machine that can give and restore its state. */
@@ -11,6 +18,8 @@ export interface Snapshots {
   readonly capture: () => Capture
   /** Restores a chunk of a snapshot. The last chunk replaces the present state. Left out if another effect does it. */
   readonly restore?: (chunk: SnapshotChunk) => void
+  /** After the last chunk: the steps that remain before the restored state replaces the present one, if there are any. */
+  readonly finishRestore?: () => Iterator<void, void> | undefined
   /** The log is compacted: no one reads entries before this index. */
   readonly forget?: (before: Index) => void
 }
@@ -61,6 +70,7 @@ export function snapshots(
 class SnapshotStreamer {
   #capture: Capture | undefined
   #offset = 0
+  #finishing: Subscription | undefined
 
   constructor(
     private readonly machine: Snapshots,
@@ -104,10 +114,17 @@ class SnapshotStreamer {
 
   #restore(chunk: SnapshotChunk): void {
     if (this.machine.restore === undefined) return
+    this.#finishing?.unsubscribe()
     this.machine.restore(chunk)
     const { mark, isLast } = chunk
-    const { index } = mark
-    this.subscriber.next({ type: 'pieceRestored', at: this.scheduler.now(), index, isLast })
+    const event = { type: 'pieceRestored', index: mark.index, isLast } as const
+    const steps = isLast ? this.machine.finishRestore?.() : undefined
+    if (steps === undefined) return this.subscriber.next({ ...event, at: this.scheduler.now() })
+    this.#finishing = inSlices(() => steps, this.scheduler).subscribe({
+      next: () => this.subscriber.next({ ...event, at: this.scheduler.now(), isLate: true }),
+      error: (error: unknown) => this.subscriber.error(error),
+    })
+    this.subscriber.add(this.#finishing)
   }
 
   #startCapture(): void {

@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { currentStatus } from '../../../extensions/admin/currentStatus.ts'
 import { hashInSteps, hashValue } from '../../../lib/protocol/comparison/hashValue.ts'
 import type { Envelope } from '../../../lib/protocol/messages.ts'
-import { hashState } from '../../../node/machines/common/hashes.ts'
+import { hashPieces } from '../../../node/machines/common/hashes.ts'
 import { delayed } from '../../../extensions/testing/simulation/durable/databaseFaults.ts'
 import { Servers as Databases } from '../machines/durable/support.ts'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
@@ -100,7 +100,7 @@ describe('the hash of a state', () => {
     const clock = new VirtualClock()
     let [now, isDone] = [0, false]
     const schedule = vi.fn(clock.schedule.bind(clock)) as VirtualClock['schedule']
-    hashState({ ticket: 1, index: 1 }, pieces, { now: () => now++, schedule }).subscribe(() => {
+    hashPieces(pieces, { now: () => now++, schedule }).subscribe(() => {
       isDone = true
     })
     while (!isDone) {

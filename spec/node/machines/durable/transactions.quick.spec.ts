@@ -29,7 +29,10 @@ function transactionsOf(count: number, length: number, ms: number, otherWorkMs =
     codec: bytes,
     notices,
   }
-  const transactions = new Transactions(machine, settings, backlog, { *check() {} })
+  const transactions = new Transactions(machine, settings, backlog, {
+    *check() {},
+    isStarting: false,
+  })
   const journal = new Journal([], 0)
   const sizes: number[] = []
   while (backlog.first !== undefined) {

@@ -1,0 +1,88 @@
+import { allows } from '../levels.ts'
+import type { Report } from '../notes.ts'
+import { isCaughtUp } from '../reads.ts'
+import { lacksSpace, leaderOf, peerOf, type State } from '../state.ts'
+import { conflictWith, type Difference, type Peer, type Topic } from '../state/comparison.ts'
+import { findMismatch, firstOther, pathOf, type Digest } from '../state/digest.ts'
+import type { Opinion, StartCheck } from '../state/replay.ts'
+import { update, type Turn } from '../turn.ts'
+import type { NodeId } from '../types.ts'
+
+/** What the report of a voter says about the state of a starting server (`startCheck.ts`). */
+
+/** A full disk would get no check into its log. */
+export const isServing = (state: State): boolean => isCaughtUp(state) && !lacksSpace(state)
+
+export function noteOpinion(
+  turn: Turn,
+  from: NodeId,
+  report: Report,
+  found: Pick<Peer, Topic>,
+): Turn {
+  const { replay } = turn.state.comparison
+  const { start } = replay
+  if (start?.begunAt === undefined) return turn
+  const conflict = conflictWith(found)
+  const opinion: Opinion = {
+    isServing: report.isServing ?? report.replay === undefined,
+    conflict: conflict && SUBJECTS[conflict.kind],
+    digest: report.digest?.index === start.own?.index ? report.digest?.digest : undefined,
+  }
+  const opinions = new Map(start.opinions).set(from, opinion)
+  return update(turn, { comparison: { replay: { ...replay, start: { ...start, opinions } } } })
+}
+
+const SUBJECTS: Readonly<Record<Difference['kind'], string>> = {
+  outcome: 'the commands that fail',
+  digest: 'the commands that fail',
+  fingerprint: 'its fingerprint',
+  changes: 'the rows of its database',
+  migration: 'the migrations of its database',
+}
+
+export type Vote =
+  | { readonly type: 'silent' | 'awaited' | 'abstains' | 'agrees' }
+  | {
+      readonly type: 'contradicts'
+      readonly where: string
+      /** Running servers would find it too, and refuse their callers. */
+      readonly isFatal: boolean
+      /** Absent if the hooks may explain the difference. */
+      readonly digest?: Digest | undefined
+    }
+
+export function voteOf(state: State, { opinions, own }: StartCheck, id: NodeId): Vote {
+  const opinion = opinions.get(id)
+  if (opinion === undefined) return { type: 'silent' }
+  const { isServing, conflict, digest } = opinion
+  if (!isServing) return { type: 'abstains' }
+  if (conflict !== undefined) return { type: 'contradicts', where: conflict, isFatal: true }
+  if (own && digest) return compareDigests(own.digest, digest)
+  const knowsChecks = (peer: NodeId | undefined): boolean =>
+    peer === undefined ||
+    !opinions.has(peer) ||
+    allows(peerOf(state, peer).seal ?? 0, 'namedComponents')
+  return { type: knowsChecks(id) && knowsChecks(leaderOf(state)) ? 'awaited' : 'abstains' }
+}
+
+function compareDigests(own: Digest, digest: Digest): Vote {
+  const mismatch = findMismatch(own, digest)
+  const [component] = firstOther(own.components, digest.components) ?? []
+  const fatal = findUnreadable(own, digest) ?? (component && (mismatch?.where ?? nameOf(component)))
+  if (fatal !== undefined) return { type: 'contradicts', where: fatal, isFatal: true }
+  if (mismatch === undefined) return { type: 'agrees' }
+  const { where, isCertain } = mismatch
+  return { type: 'contradicts', where, isFatal: false, digest: isCertain ? digest : undefined }
+}
+
+const nameOf = (component: string): string =>
+  SUBJECTS[component.startsWith('changes') ? 'changes' : 'fingerprint']
+
+/** A server without `restore` could not take a snapshot from such a peer. */
+function findUnreadable(own: Digest, other: Digest): string | undefined {
+  const part = other.parts.find(
+    ({ name, hasPieces }) =>
+      hasPieces === true && own.parts.some((it) => it.name === name && it.hooks === undefined),
+  )
+  return part && `the snapshots of ${pathOf(part.name)}, which need \`restore\``
+}

@@ -1,0 +1,143 @@
+import { uses } from '../behaviours.ts'
+import type { Batch } from '../batch.ts'
+import { requestControl } from '../controls.ts'
+import { isCheck } from '../entries/checks.ts'
+import { ReplayDiffers } from '../errors.ts'
+import { read } from '../log.ts'
+import { fullVoters } from '../members.ts'
+import { reachedGoal } from '../reads.ts'
+import { lacksSpace, type State } from '../state.ts'
+import { findMismatch } from '../state/digest.ts'
+import { isReplayUnchecked, type DigestAt, type StartCheck } from '../state/replay.ts'
+import { update, type Turn } from '../turn.ts'
+import type { NodeId } from '../types.ts'
+import { isStateless } from '../witnesses.ts'
+import { ask } from './compare.ts'
+import { voteOf, type Vote } from './opinions.ts'
+import { ANSWER_MS, ASK_AGAIN_MS, hasContact, lastKnown, setReplay } from './replay.ts'
+
+/**
+ * A server compares its state with those of the voters before it is ready, and stops if most of them contradict it. So a
+ * broken release ends at its first server. docs/internals/replay.md explains the rules.
+ */
+
+/** The time for a check to be committed, and for the voters to take their digests. */
+const DIGEST_MS = 10_000
+
+/** Servers that can start at the same time. */
+const MAX_DIGESTS = 4
+
+const NOT_BEGUN: StartCheck = { askedAt: -Infinity, opinions: new Map() }
+
+/** Runs after `loadEvidence`. A server that knows of a difference must start, for its repair. */
+export function awaitCheck(turn: Turn): Turn {
+  const { config, comparison } = turn.state
+  const isDue = uses(config, 'startCheck') && config.compares === true && !comparison.difference
+  return isDue ? setReplay(turn, { start: NOT_BEGUN }) : turn
+}
+
+/** Whether the machine takes a digest after this batch. Nobody waits for a check in a replay. */
+export const needsDigest = ({ catchUp, comparison }: State, batch: Batch): boolean =>
+  isCheck(batch) &&
+  (catchUp === 'done' || batch.index > (comparison.replay.start?.after ?? Infinity))
+
+export function addDigest(before: Turn, { index, digest }: DigestAt): Turn {
+  const { digests, replay } = before.state.comparison
+  const own = { index, digest }
+  const turn = update(before, { comparison: { digests: [...digests, own].slice(-MAX_DIGESTS) } })
+  if (replay.start === undefined || replay.start.own !== undefined) return turn
+  return setReplay(turn, { start: { ...replay.start, own, askedAt: -Infinity } })
+}
+
+/** Runs at the end of every turn. Throws `ReplayDiffers`. */
+export function checkStart(turn: Turn): Turn {
+  const { state, at } = turn
+  const { replay } = state.comparison
+  if (replay.start === undefined) return turn
+  // A full disk may need a snapshot before it can catch up.
+  if (isStateless(state) || state.disk.isFull) return setReplay(turn, { start: undefined })
+  if (isReplayUnchecked(replay)) return turn
+  if (replay.start.begunAt === undefined && reachedGoal(state) === undefined) return turn
+  if (replay.start.begunAt === undefined && !hasCommands(state))
+    return setReplay(turn, { start: undefined })
+  // Silence says nothing about the voters while this server is cut off.
+  const begunAt = hasContact(turn) ? (replay.start.begunAt ?? at) : at
+  return countVotes(turn, { ...replay.start, begunAt }, at - begunAt)
+}
+
+/** The servers of a new cluster have nothing to compare, and its log gets no further entry. */
+const hasCommands = ({ snapshots, log, appliedIndex }: State): boolean =>
+  snapshots.latest !== undefined ||
+  read(log, 1, appliedIndex).some(({ kind }) => kind === 'command' || kind === 'request')
+
+type Objection = Extract<Vote, { type: 'contradicts' }> & { readonly id: NodeId }
+
+function countVotes(turn: Turn, start: StartCheck, waited: number): Turn {
+  const { state } = turn
+  const voters = fullVoters(state.members).filter((id) => id !== state.config.id)
+  const votes = voters.map((id) => ({ id, ...voteOf(state, start, id) }))
+  const isMajority = (count: number): boolean => 2 * count > voters.length
+  const having = (type: Vote['type']) => votes.filter((vote) => vote.type === type)
+  const objections = having('contradicts') as readonly Objection[]
+  if (objections.some((one) => isMajority(objections.filter(supports(one)).length)))
+    return outvoted(turn, objections)
+  const silent = waited < ANSWER_MS ? having('silent') : []
+  const awaited = waited < DIGEST_MS && !lacksSpace(state) ? having('awaited') : []
+  const open = [...silent, ...awaited].map(({ id }) => id)
+  if (open.length > 0 && isMajority(objections.length + open.length))
+    return askVoters(turn, start, open, awaited.length > 0)
+  if (objections.length > 0) return goOn(turn, objections)
+  const isUnconfirmed = waited >= DIGEST_MS && having('agrees').length === 0
+  const message = `the voters have not compared their states with this server's within ${DIGEST_MS / 1000} s. It goes on: call node.promises.verify()`
+  const warning = isUnconfirmed && { warning: { code: 'replay-unconfirmed', message } }
+  return setReplay(turn, { start: undefined, ...warning })
+}
+
+/** Voters that also differ from each other have differed before this start, and no release would equal them all. */
+const supports =
+  (one: Objection) =>
+  (other: Objection): boolean =>
+    other.isFatal ||
+    (one.digest !== undefined &&
+      other.digest !== undefined &&
+      findMismatch(one.digest, other.digest) === undefined)
+
+function askVoters(
+  turn: Turn,
+  start: StartCheck,
+  voters: readonly NodeId[],
+  needsCheck: boolean,
+): Turn {
+  const { state, at } = turn
+  const wantsCheck = needsCheck && start.own === undefined
+  const isDue = at - start.askedAt >= ASK_AGAIN_MS || (wantsCheck && start.after === undefined)
+  if (!isDue) return setReplay(turn, { start })
+  // A snapshot of the leader may have passed the check.
+  const after = Math.max(start.after ?? state.applyingIndex, state.snapshots.latest?.index ?? 0)
+  const noted = setReplay(turn, { start: { ...start, askedAt: at, ...(wantsCheck && { after }) } })
+  return ask(wantsCheck ? requestControl(noted, { type: 'check', after }) : noted, voters)
+}
+
+function outvoted(turn: Turn, objections: readonly Objection[]): Turn {
+  const { config, snapshots } = turn.state
+  // The option counts until a snapshot covers its entry.
+  if ((config.lastAcceptedLoss ?? 0) <= (snapshots.latest?.index ?? 0))
+    throw errorOf(turn.state, objections, false)
+  const message = `the state differs from that on ${idsOf(objections).join(', ')}, in ${objections[0]!.where}, and an option accepts that: start all servers with the same code, and call node.promises.verify()`
+  return setReplay(turn, { start: undefined, warning: { code: 'loss-accepted', message } })
+}
+
+function goOn(turn: Turn, objections: readonly Objection[]): Turn {
+  const { code, message } = errorOf(turn.state, objections, true)
+  return setReplay(turn, { start: undefined, warning: { code, message } })
+}
+
+const errorOf = (state: State, objections: readonly Objection[], goesOn: boolean): ReplayDiffers =>
+  new ReplayDiffers(lastKnown(state), state.comparison.replay.directory, {
+    where: objections[0]!.where,
+    peers: idsOf(objections),
+    goesOn,
+  })
+
+const idsOf = (objections: readonly Objection[]): readonly NodeId[] =>
+  objections.map(({ id }) => id)

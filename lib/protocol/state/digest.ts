@@ -1,0 +1,108 @@
+// Notes, bookmarks and snapshots contain these fields: do not rename them.
+
+/** A named value that equal states have in common, such as the hash of one table. */
+export type Component = readonly [name: string, value: string]
+
+/** The hashes of a whole state, by name. So code with another part, field or hook can compare the rest. */
+export interface Digest {
+  /** What running servers compare too. */
+  readonly components: readonly Component[]
+  readonly parts: readonly PartDigest[]
+}
+
+/** A machine without `combine` is one part. */
+export interface PartDigest {
+  /** Empty for the main part, which is the same with and without `combine`. */
+  readonly name: string
+  /** With `restore`: a hash of the text of its hooks, because other hooks may keep the same data in another shape. */
+  readonly hooks?: string | undefined
+  /** It has `snapshot` and `restore`. */
+  readonly hasPieces?: boolean | undefined
+  /** The hash of the pieces. */
+  readonly pieces?: string | undefined
+  readonly fields: readonly FieldDigest[]
+}
+
+/** A field of a state. Any state but a small object is one field without a name. */
+export interface FieldDigest {
+  readonly name: string
+  /** The number of its items. */
+  readonly size: number
+  /** Absent if the field is too large, or hides its data. */
+  readonly hash?: string | undefined
+  /** It is empty, or has its initial value. So it makes no difference if the other side lacks it. */
+  readonly isUntouched?: boolean | undefined
+  /** `initial` has it. Any other name may be data of users, which no message shows. */
+  readonly isDeclared?: boolean | undefined
+}
+
+/** Where two states differ. */
+export interface Mismatch {
+  /** Such as `state.seats`. */
+  readonly where: string
+  /** The hooks cannot explain it. */
+  readonly isCertain: boolean
+}
+
+/** The first component that both sides have, with other values. */
+export function firstOther(
+  own: readonly Component[],
+  other: readonly Component[],
+): readonly [name: string, own: string, other: string] | undefined {
+  const values = new Map(other)
+  const found = own.find(([name, value]) => (values.get(name) ?? value) !== value)
+  return found && [...found, values.get(found[0])!]
+}
+
+/** Compares the data of two states, and prefers a certain mismatch. */
+export function findMismatch(own: Digest, other: Digest): Mismatch | undefined {
+  const found = pairsOf(own.parts, other.parts).flatMap(([a, b]) => mismatchOf(a, b) ?? [])
+  return found.find(({ isCertain }) => isCertain) ?? found[0]
+}
+
+function mismatchOf(own?: PartDigest, other?: PartDigest): Mismatch | undefined {
+  const part = (own ?? other)!
+  const inFields = firstOtherField(own?.fields ?? [], other?.fields ?? [])
+  const where = pathOf(part.name, inFields)
+  if (own === undefined || other === undefined) return inFields && { where, isCertain: true }
+  if (own.hooks !== other.hooks || own.pieces === undefined || other.pieces === undefined)
+    return inFields && { where, isCertain: (own.hooks ?? other.hooks) === undefined }
+  if (own.pieces === other.pieces) return undefined
+  // Pieces may follow an order that a restore has changed.
+  return { where, isCertain: inFields !== undefined || !own.fields.every(isHashed) }
+}
+
+export const firstOtherField = (
+  own: readonly FieldDigest[],
+  other: readonly FieldDigest[],
+): FieldDigest | undefined =>
+  pairsOf(own, other)
+    .filter(([a, b]) => (a && b ? !isEqual(a, b) : (a ?? b)!.isUntouched !== true))
+    .map(([a, b]) => (a ?? b)!)[0]
+
+const isEqual = (a: FieldDigest, b: FieldDigest): boolean =>
+  a.size === b.size && (a.hash === b.hash || !isHashed(a) || !isHashed(b))
+
+export const isHashed = ({ hash }: FieldDigest): boolean => hash !== undefined
+
+/** Names a part or one of its fields, as the application's code does. */
+export const pathOf = (part: string, field?: Pick<FieldDigest, 'name' | 'isDeclared'>): string =>
+  ['state', part, field?.isDeclared === true ? field.name : ''].filter(Boolean).join('.')
+
+/** Pairs the items that have the same name. */
+function pairsOf<T extends { readonly name: string }>(
+  own: readonly T[],
+  other: readonly T[],
+): readonly (readonly [T | undefined, T | undefined])[] {
+  const named = (items: readonly T[], name: string) => items.find((item) => item.name === name)
+  const names = new Set([...own, ...other].map(({ name }) => name))
+  return [...names].map((name) => [named(own, name), named(other, name)])
+}
+
+export const areComponents = (components: readonly Component[]): boolean =>
+  components.every(([name, value]) => typeof name === 'string' && typeof value === 'string')
+
+/** Throws if a list is missing. */
+export const isDigest = ({ components, parts }: Digest): boolean =>
+  areComponents(components) &&
+  parts.every((part) => [part, ...part.fields].every(({ name }) => typeof name === 'string'))

@@ -1,0 +1,116 @@
+// Servers of different releases compare these digests, so they are a format.
+import type { Digest, FieldDigest, PartDigest } from '../../../lib/protocol/state/digest.ts'
+import { fnv1a } from '../../../lib/protocol/support/fnv1a.ts'
+import { isTable } from '../../../lib/protocol/support/tableMark.ts'
+import { isInstance } from '../../../lib/protocol/support/values.ts'
+import { componentsOf, hasOwnFingerprint } from './components.ts'
+import { atOnce, hashData, hasSameData, type Budget } from './hashData.ts'
+import { fieldsOf, isRecord, leavesOf, type Composed, type Leaf } from './leaves.ts'
+
+/** About a million values. Of a larger field, a digest has only the size. */
+const STEPS_OF_START = 1024
+
+/** A snapshot takes its digest without a pause, because a machine may change its state in place. */
+const STEPS_OF_SNAPSHOT = 32
+
+/** For a server that starts. A part with `fingerprint` and `restore` has said what counts of its state. */
+export function digestForStart(machine: Composed, state: unknown): Generator<void, Digest> {
+  const leaves = leavesOf(machine, state).map((leaf) => {
+    const isSummed = hasOwnFingerprint(leaf.machine) && leaf.machine.restore !== undefined
+    return isSummed ? { ...leaf, isSummed } : withPieces(leaf)
+  })
+  return digestOf(componentsOf(machine, state), leaves, { steps: STEPS_OF_START })
+}
+
+export const digestForStop = (machine: Composed, state: unknown): Generator<void, Digest> =>
+  digestOf([], leavesOf(machine, state).map(withPieces), { steps: STEPS_OF_START })
+
+export const digestForVerify = (machine: Composed, state: unknown): Generator<void, Digest> =>
+  digestOf([], leavesOf(machine, state).map(withPieces), { steps: Infinity, readsRows: true })
+
+export const digestForSnapshot = (machine: Composed, state: unknown): Digest =>
+  atOnce(
+    digestOf(componentsOf(machine, state), leavesOf(machine, state), { steps: STEPS_OF_SNAPSHOT }),
+  )
+
+interface Source extends Leaf {
+  readonly pieces?: Iterable<unknown>
+  readonly isSummed?: boolean
+}
+
+/** Calls `snapshot` at once, so that the pieces of all parts show the same entry. */
+function withPieces(leaf: Leaf): Source {
+  const pieces = leaf.machine.snapshot?.(leaf.state)
+  return pieces !== undefined && Symbol.iterator in pieces ? { ...leaf, pieces } : leaf
+}
+
+function* digestOf(
+  components: Digest['components'],
+  sources: readonly Source[],
+  budget: Budget,
+): Generator<void, Digest> {
+  const parts: PartDigest[] = []
+  for (const source of sources) parts.push(yield* digestOfPart(source, { ...budget }))
+  return { components, parts }
+}
+
+function* digestOfPart(source: Source, budget: Budget): Generator<void, PartDigest> {
+  const { name, machine, state, isSummed } = source
+  const initial = new Map(fieldsOf(machine.initial))
+  const pieces = source.pieces && (yield* hashPieces(source.pieces, { ...budget }))
+  const fields: FieldDigest[] = []
+  for (const [field, value] of fieldsOf(state)) {
+    const isDeclared = initial.has(field)
+    const isUntouched = isEmpty(value) || (isDeclared && isInitial(value, initial.get(field)))
+    const hash = isSummed ? undefined : yield* hashData(value, budget)
+    fields.push({ name: field, size: isSummed ? 0 : sizeOf(value), hash, isUntouched, isDeclared })
+  }
+  return { name, ...hooksOf(machine), pieces, fields }
+}
+
+/** The pieces count in any order. */
+function* hashPieces(
+  pieces: Iterable<unknown>,
+  budget: Budget,
+): Generator<void, string | undefined> {
+  let [sum, count] = [0, 0]
+  for (const piece of pieces) {
+    const hash = yield* hashData(piece, budget)
+    if (hash === undefined || budget.steps < 0) return undefined
+    sum = (sum + Number(hash)) >>> 0
+    if (++count % PIECES_PER_STEP > 0) continue
+    budget.steps--
+    yield
+  }
+  return String(sum)
+}
+
+/** A piece of fewer than 1,024 values takes no step by itself. */
+const PIECES_PER_STEP = 16
+
+function hooksOf({ snapshot, restore }: Hooks): Partial<PartDigest> {
+  if ((snapshot ?? restore) === undefined) return {}
+  const hooks = String(fnv1a([snapshot, restore].map(String).join()))
+  return { hooks, hasPieces: snapshot !== undefined && restore !== undefined }
+}
+
+interface Hooks {
+  readonly snapshot?: unknown
+  readonly restore?: unknown
+}
+
+/** A large `initial` counts as touched. */
+const isInitial = (value: unknown, initial: unknown): boolean =>
+  Object.is(value, initial) ||
+  (sizeOf(value) === sizeOf(initial) && hasSameData(initial, value, STEPS_OF_SNAPSHOT))
+
+const isCollection = (value: unknown): value is { readonly size: number } =>
+  isTable(value) || isInstance(value, Map) || isInstance(value, Set)
+
+const sizeOf = (value: unknown): number =>
+  isCollection(value) ? value.size : Array.isArray(value) ? value.length : 0
+
+const isEmpty = (value: unknown): boolean =>
+  isRecord(value)
+    ? fieldsOf(value).length === 0
+    : (isCollection(value) || Array.isArray(value)) && sizeOf(value) === 0

@@ -1,0 +1,143 @@
+import {
+  firstOther,
+  firstOtherField,
+  isHashed,
+  pathOf,
+} from '../../../lib/protocol/state/digest.ts'
+import type { Digest, PartDigest } from '../../../lib/protocol/state/digest.ts'
+import { copyState } from '../../../lib/support/copyState.ts'
+import { digestForSnapshot } from '../digests/digests.ts'
+import { hasSameData } from '../digests/hashData.ts'
+import { fieldsOf, isRecord, partsIn, type Fields, type Leaf } from '../digests/leaves.ts'
+import { alignIndexes, declaredIndexes, type DeclaredIndexes } from './indexes.ts'
+import type { Origins } from './origins.ts'
+
+// Other code may restore a snapshot than has taken it. It must get the state that its own replay of the log would give.
+
+/** What a snapshot or a backup says about its state, and about the code that had it: do not rename the fields. */
+export interface Form extends Digest {
+  readonly declared: readonly Declared[]
+}
+
+/** What the `initial` of a part has. */
+interface Declared {
+  readonly name: string
+  readonly fields: readonly string[]
+  readonly indexes: DeclaredIndexes
+}
+
+/** The machine in the shape of the version in force, and its state. */
+type Whole = Omit<Leaf, 'name'>
+
+export function formOf({ machine, state }: Whole, origins: Origins): Form {
+  const digest = digestForSnapshot(machine, state)
+  const declared = digest.parts.map(({ name }) => ({
+    name,
+    fields: declaredFields(origins.first(name)),
+    indexes: declaredIndexes(origins.withTables(name, state)),
+  }))
+  return { ...digest, declared }
+}
+
+const declaredFields = (initial: unknown): readonly string[] =>
+  fieldsOf(initial).flatMap(([name]) => name || [])
+
+export const partIn = (form: Form | undefined, name: string): PartDigest | undefined =>
+  form?.parts.find((part) => part.name === name)
+
+/** Returns where the restored state differs from the one that the snapshot was taken of. */
+function findLoss({ machine, state }: Whole, form: Form): string | undefined {
+  const restored = digestForSnapshot(machine, state)
+  const [found] = restored.parts.flatMap(({ name, fields }) => {
+    const written = partIn(form, name)
+    if (written === undefined) return []
+    const field = firstOtherField(fields, written.fields)
+    // A fingerprint leaves out what `restore` may drop, such as a cache. But it may have changed with the code.
+    const [own, other] = [restored, form].map(({ components }) =>
+      components.filter(([key]) => key === `fingerprint:${name}`),
+    )
+    const isSummed = own!.length + other!.length === 2
+    const hasOtherSum = firstOther(own!, other!) !== undefined
+    const isLost = isSummed ? hasOtherSum && (field ?? !fields.every(isHashed)) : field
+    return isLost ? [pathOf(name, field)] : []
+  })
+  return found
+}
+
+interface Fitting {
+  readonly form: Form | undefined
+  readonly origins: Origins
+  readonly whole: unknown
+  readonly refuse: (reason: string) => never
+  readonly warn: (message: string) => void
+}
+
+/** Checks a restored state, and returns it with the fields and indexes that this code declares. */
+export function checkRestored(
+  { machine, state }: Whole,
+  fitting: Omit<Fitting, 'whole'>,
+): Generator<void, unknown> {
+  const loss = fitting.form && findLoss({ machine, state }, fitting.form)
+  // `restore` may rightly build another shape, so the node goes on.
+  if (loss !== undefined)
+    fitting.warn(
+      `the restored snapshot differs from the state that it was taken of, in ${loss}: \`snapshot\` or \`restore\` loses or changes data. If that is intended, as for a cache, give the machine a \`fingerprint\` of the data that counts`,
+    )
+  return fitToCode({ name: '', machine, state }, { ...fitting, whole: state })
+}
+
+function* fitToCode(leaf: Leaf, fitting: Fitting): Generator<void, unknown> {
+  const parts = partsIn(leaf)
+  if (parts === undefined) {
+    const { form, origins, whole } = fitting
+    const before = form?.declared.find(({ name }) => name === leaf.name)
+    const now = declaredIndexes(origins.withTables(leaf.name, whole))
+    return yield* alignIndexes(fitFields(leaf, before, fitting), now, before?.indexes)
+  }
+  let states = leaf.state as Fields
+  for (const [key, part] of parts) {
+    const state = yield* fitToCode(part, fitting)
+    if (state !== part.state) states = { ...states, [key]: state }
+  }
+  return states
+}
+
+/** A machine with `restore` begins with `initial` by itself. */
+function fitFields(
+  { name, machine, state }: Leaf,
+  before: Declared | undefined,
+  { form, origins, refuse, warn }: Fitting,
+): unknown {
+  const initial = origins.first(name)
+  if (machine.restore !== undefined || !isRecord(state) || !isRecord(initial)) return state
+  const pathTo = (field: string): string => pathOf(name, { name: field, isDeclared: true })
+  const lacking = declaredFields(initial).filter(
+    (field) =>
+      !Object.hasOwn(state, field) &&
+      !before?.fields.includes(field) &&
+      // An upgrade may have changed or removed it.
+      hasSameData(initial[field], (Object(origins.inForce(name)) as Fields)[field]),
+  )
+  if (before === undefined) {
+    // A command may have deleted the field.
+    if (lacking.length > 0)
+      warn(
+        `the snapshot lacks ${pathTo(lacking[0]!)}, and is too old to say whether \`initial\` had it: if that field is new, go back, call node.promises.snapshot() on each server, and deploy again`,
+      )
+    return state
+  }
+  const removed = partIn(form, name)!.fields.filter(
+    (field) => before.fields.includes(field.name) && initial[field.name] === undefined,
+  )
+  const used = removed.find(({ isUntouched }) => isUntouched !== true)
+  if (used !== undefined && lacking.length > 0)
+    refuse(
+      `it has data in ${pathTo(used.name)}, and \`initial\` has ${pathTo(lacking[0]!)} in its place`,
+    )
+  const unused = removed.filter(({ isUntouched }) => isUntouched === true).map((it) => it.name)
+  if (lacking.length + unused.length === 0) return state
+  return Object.fromEntries([
+    ...Object.entries(state).filter(([field]) => !unused.includes(field)),
+    ...lacking.map((field) => [field, copyState(initial[field])] as const),
+  ])
+}
