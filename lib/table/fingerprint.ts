@@ -33,13 +33,13 @@ export function fingerprintOf<S>(machine: Fingerprinted<S>, state: S): string | 
 
 /** The state of a machine with `restore` may hold what differs between servers, such as a cache. */
 function sumsOf({ restore, parts }: Fingerprinted<never>, state: unknown): readonly number[] {
-  if (restore === undefined) return tablesIn(state).map(({ sum }) => sum)
+  if (restore === undefined) return sumsIn(state).map(({ sum }) => sum)
   const states = Object(state) as Readonly<Record<string, unknown>>
   return Object.entries(parts ?? {}).flatMap(([name, part]) => sumsOf(part, states[name]))
 }
 
 /** Searches level by level, so that neither the order of fields nor shared objects change what it finds. */
-export function tablesIn(state: unknown): readonly TableHashes[] {
+export function sumsIn(state: unknown): readonly TableHashes[] {
   const tables: TableHashes[] = []
   let left = MAX_VALUES
   for (let level = [state]; level.length > 0 && left >= 0;) {

@@ -1,7 +1,7 @@
 // Servers of different releases compare these components, so they are a format.
 import type { Component } from '../../../lib/protocol/state/digest.ts'
 import { fnv1a } from '../../../lib/protocol/support/fnv1a.ts'
-import { tablesIn } from '../../../lib/table/fingerprint.ts'
+import { sumsIn } from '../../../lib/table/fingerprint.ts'
 import { usesTables } from '../../../lib/table/tree.ts'
 import { fieldsOf, partsIn, type Composed, type Leaf } from './leaves.ts'
 
@@ -32,7 +32,7 @@ export function componentsOf(machine: Composed, state: unknown, name = ''): read
 function ofTables({ name, machine, state }: Leaf): readonly Component[] {
   if (machine.restore !== undefined || !usesTables()) return []
   return fieldsOf(state).flatMap(([field, value]): Component[] => {
-    const sums = tablesIn(value).map(({ sum, dataSum = sum }) => dataSum)
+    const sums = sumsIn(value).map(({ sum, dataSum = sum }) => dataSum)
     // An empty table equals an absent one. A plain sum would miss a row that is in the wrong table.
     const hash = sums.reduce((all, sum) => (sum === 0 ? all : (all + fnv1a(String(sum))) >>> 0), 0)
     return sums.length === 0 ? [] : [[`tables:${name}:${field}`, String(hash)]]

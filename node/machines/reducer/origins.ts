@@ -1,5 +1,5 @@
 import type { ApplyContext } from '../../../lib/types/machine.ts'
-import { tablesIn } from '../../../lib/table/fingerprint.ts'
+import { sumsIn } from '../../../lib/table/fingerprint.ts'
 import { usesTables } from '../../../lib/table/tree.ts'
 import { leavesOf, nameOfPart, type Composed } from '../digests/leaves.ts'
 import { withStamp } from './clock.ts'
@@ -34,7 +34,7 @@ export class Origins {
 
   /** Like `inForce`, but runs no upgrade for a state without tables. */
   withTables(name: string, whole: unknown): unknown {
-    return usesTables() && tablesIn(whole).length > 0 ? this.inForce(name) : undefined
+    return usesTables() && sumsIn(whole).length > 0 ? this.inForce(name) : undefined
   }
 
   /** If an upgrade cannot run on a copy of `initial`, nothing is known of any part. */

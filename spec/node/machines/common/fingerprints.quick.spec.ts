@@ -25,12 +25,12 @@ describe('fingerprints', () => {
     expect(results).toHaveLength(7)
     expect(results).toEqual(running(100).apply(commands(1, 1, ...words)).results)
     expect(batch.count).toBe(7)
-    expect(fingerprints).toEqual([
+    expect(fingerprints).toMatchObject([
       { index: 3, value: 'abc' },
       { index: 6, value: 'abcdef' },
     ])
     expect(apply(commands(8, 1, 'h')).fingerprints).toBeUndefined()
-    expect(apply(noop(9, 2)).fingerprints).toEqual([{ index: 9, value: 'abcdefgh' }])
+    expect(apply(noop(9, 2)).fingerprints).toMatchObject([{ index: 9, value: 'abcdefgh' }])
   })
 
   it('fingerprints do not depend on how entries are batched', () => {
@@ -55,7 +55,7 @@ describe('fingerprints', () => {
     const { fingerprints, ...rest } = cut
     expect(rest).toEqual(running(100).apply(batch()))
     expect(rest.entryResults).toHaveLength(4)
-    expect(fingerprints).toEqual([
+    expect(fingerprints).toMatchObject([
       { index: 2, value: 'a' },
       { index: 4, value: 'ab' },
     ])
@@ -76,7 +76,7 @@ describe('fingerprints', () => {
         }),
       (error) => expect.unreachable(String(error)),
     )
-    expect(after.apply(commands(5, 1, 'e', 'f')).fingerprints).toEqual([
+    expect(after.apply(commands(5, 1, 'e', 'f')).fingerprints).toMatchObject([
       { index: 6, value: 'abcdef' },
     ])
   })

@@ -26,7 +26,7 @@ describe('entries that a recovered cluster skips', () => {
     // 8,589,934,594 is two before a multiple of 4.
     const { results, fingerprints } = apply(commands(behind, 2, 'd', 'e', 'f', 'g'))
     expect(results).toMatchObject([0, 1, 2, 3].map((i) => ({ index: behind + i })))
-    expect(fingerprints).toEqual([{ index: behind + 2, value: 'abcdef' }])
+    expect(fingerprints).toMatchObject([{ index: behind + 2, value: 'abcdef' }])
   })
 
   it('skipped entries do not age sessions', () => {

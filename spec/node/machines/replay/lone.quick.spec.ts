@@ -180,7 +180,7 @@ describe('a replay that gives another state without a throw', () => {
     expect(theatre.read()).toEqual({ '1A': 'undefined' })
   })
 
-  it('goes unnoticed if the state takes over a second to hash', async () => {
+  it('is noticed without the pieces of a `snapshot` that never ends', async () => {
     const endless: Shop = {
       ...first,
       async *snapshot(seats: Seats) {
@@ -193,7 +193,7 @@ describe('a replay that gives another state without a throw', () => {
     await theatre.stop('a')
     expect(theatre.cluster.clock.now() - begun).toBeLessThan(1_100)
     theatre.start(changed, 'a', { strict: true })
-    expect(theatre.ready.size).toBe(1)
+    expect(theatre.errors.a).toBeInstanceOf(ReplayDiffers)
   })
 })
 

@@ -1,0 +1,281 @@
+import { combine, defineMachine, defineUpgrade, type ReplayDiffers } from 'rxraft'
+import { Table } from 'rxraft/table'
+import { describe, expect, it } from 'vitest'
+import { Servers } from './servers.ts'
+
+type Names = ReadonlyMap<string, unknown>
+type Seats = Table<string, object>
+
+const inMap = (valueOf: (key: string) => unknown, more: object = {}) => ({
+  initial: { names: new Map() as Names },
+  apply: (state: { names: Names }, key: string) => [
+    { ...state, names: new Map(state.names).set(key, valueOf(key)) },
+    'set',
+  ],
+  query: (state: { names: Names }, key: string) => state.names.get(key),
+  ...more,
+})
+const first = inMap(() => 'ada')
+const changed = inMap(() => 'ADA')
+
+const inTable = (rowOf: () => object, more: object = {}) => ({
+  initial: Table.empty(),
+  apply: (seats: Seats, key: string) => [seats.with(key, rowOf()), 'set'],
+  ...more,
+})
+
+function used(machine: object = first, members = 'abc', options = {}): Servers {
+  const servers = new Servers(machine, members, options)
+  servers.apply('1A', '2B')
+  return servers
+}
+
+const lastIndex = (servers: Servers): number => {
+  let index = 0
+  servers.cluster
+    .node('a')
+    .status$.subscribe((status) => (index = status.lastIndex))
+    .unsubscribe()
+  return index
+}
+
+describe('a start with another state than the voters have', () => {
+  it('stops, names the field, and leaves the way back open', () => {
+    const servers = used()
+    servers.start(changed, 'c', { snapshotEntries: 1 })
+    expect(servers.outcome('c')).toBe('replay-differs')
+    expect(servers.errors.c).toMatchObject({ peers: ['a', 'b'] })
+    expect(servers.errors.c!.message).toMatch(/on a, b, in state\.names.*Start the old code again/)
+    servers.start(first, 'c')
+    expect([servers.outcome('c'), servers.warnings]).toEqual(['ready', []])
+    expect(servers.state('c')).toEqual(servers.state('a'))
+  })
+
+  it('answers no read meanwhile', () => {
+    const servers = used()
+    servers.start(changed, 'c', {}, 0)
+    const answer = servers.finish(servers.cluster.node('c').query('1A'))
+    expect(answer).toMatchObject({ code: 'stopped' })
+  })
+
+  it('stops while commands go on', () => {
+    const servers = used()
+    servers.start(changed, 'c', {}, 0)
+    for (let i = 0; i < 100; i++) servers.finish(servers.cluster.node('a').propose(`seat ${i}`))
+    expect(servers.outcome('c')).toBe('replay-differs')
+  })
+
+  it.each(['ab', 'abcde'])('stops among the voters %s', (members) => {
+    const servers = used(first, members)
+    servers.start(changed, 'b')
+    expect(servers.outcome('b')).toBe('replay-differs')
+  })
+
+  it('stops beside another server that starts with the same release', () => {
+    const servers = used(first, 'abcde')
+    servers.start(changed, 'de')
+    expect(['d', 'e'].map((id) => servers.outcome(id))).toEqual([
+      'replay-differs',
+      'replay-differs',
+    ])
+  })
+
+  it('stops if only an old command writes a new field', () => {
+    const counting = {
+      ...first,
+      apply: (state: { names: Names; count?: number }, key: string) =>
+        first.apply({ ...state, count: (state.count ?? 0) + 1 } as never, key),
+    }
+    const servers = used()
+    servers.start(counting, 'c')
+    expect(servers.outcome('c')).toBe('replay-differs')
+  })
+
+  it('stops if a command succeeds that has failed on them', () => {
+    const refusing = {
+      ...first,
+      apply(state: { names: Names }, key: string) {
+        if (key === 'none') throw new Error('refused')
+        return first.apply(state, key)
+      },
+    }
+    const servers = used(refusing)
+    servers.cluster.crash('c')
+    servers.apply('none')
+    const apply = (state: never, key: string) =>
+      key === 'none' ? [state, 'ok'] : first.apply(state, key)
+    servers.start({ ...first, apply }, 'c')
+    expect(servers.errors.c?.message).toContain('in the commands that fail')
+  })
+
+  it('stops for a changed `fingerprint`, long before the first one is due', () => {
+    const servers = used(inMap(() => 'ada', { fingerprint: () => 1 }))
+    servers.start(
+      inMap(() => 'ada', { fingerprint: () => 2 }),
+      'c',
+    )
+    expect(servers.errors.c?.message).toContain('in its fingerprint')
+  })
+
+  it('stops without `restore`, if the voters write pieces', () => {
+    const servers = used({
+      ...first,
+      snapshot: (state: object) => [state],
+      restore: (_: object, piece: object) => piece,
+    })
+    servers.start(first, 'c')
+    expect(servers.errors.c?.message).toContain('need `restore`')
+  })
+
+  it('shows no key of the data', () => {
+    const sessions = (value: number) => ({
+      initial: {},
+      apply: (all: object, token: string) => [{ ...all, [token]: value }, 'set'],
+    })
+    const servers = used(sessions(1))
+    servers.start(sessions(2), 'c')
+    expect(servers.errors.c?.message).toContain('in state:')
+  })
+
+  it('goes on with `acceptLossUpTo`, and a repair ends the difference', () => {
+    const servers = used()
+    servers.start(changed, 'c')
+    servers.start(changed, 'c', { acceptLossUpTo: (servers.errors.c as ReplayDiffers).index })
+    expect([servers.outcome('c'), servers.codes()]).toEqual(['ready', ['c loss-accepted']])
+    servers.finish(servers.cluster.node('c').repair({ from: 'a' }))
+    expect(servers.verify()).toMatchObject({ isEqual: true })
+  })
+
+  it('warns and goes on if only one of two voters answers', () => {
+    const servers = used()
+    servers.cluster.crash('b')
+    servers.start(changed, 'c', {}, 5_000)
+    expect([servers.outcome('c'), servers.codes()]).toEqual(['ready', ['c replay-differs']])
+  })
+
+  it('warns and goes on if the voters differ from each other too, as with Date.now() in a handler', () => {
+    let now = 0
+    const dated = inMap(() => now++)
+    const servers = used(dated)
+    servers.start(dated, 'c')
+    expect([servers.outcome('c'), servers.codes()]).toEqual(['ready', ['c replay-differs']])
+  })
+
+  it('stops in that case if the rows of tables differ, which would end in `Diverged`', () => {
+    let now = 0
+    const dated = inTable(() => ({ at: now++ }))
+    const servers = used(dated)
+    servers.start(dated, 'c')
+    expect(servers.outcome('c')).toBe('replay-differs')
+  })
+
+  it('warns and goes on if other hooks may keep the same data in another shape', () => {
+    const servers = used()
+    const asList = {
+      initial: { names: [] },
+      apply: ({ names }: { names: string[] }, key: string) => [{ names: [...names, key] }, 'set'],
+      restore: (_: object, { names }: { names: Names }) => ({ names: [...names.keys()] }),
+    }
+    servers.start(asList, 'c')
+    expect([servers.outcome('c'), servers.codes()]).toEqual(['ready', ['c replay-differs']])
+  })
+})
+
+describe('a start with the same data', () => {
+  it('takes one entry and a few round trips', () => {
+    const servers = used()
+    const before = lastIndex(servers)
+    servers.start(first, 'c')
+    expect(lastIndex(servers)).toBe(before + 1)
+    expect(servers.readyAfter.c).toBeLessThan(100)
+  })
+
+  it('adds no entry to a cluster without commands', () => {
+    const servers = new Servers(first)
+    const before = lastIndex(servers)
+    servers.start(first, 'c')
+    expect([servers.outcome('c'), lastIndex(servers)]).toEqual(['ready', before])
+  })
+
+  it('does not wait for a voter that is down', () => {
+    const servers = used(first, 'abcde')
+    servers.cluster.crash('b')
+    servers.start(first, 'c')
+    expect(servers.readyAfter.c).toBeLessThan(100)
+  })
+
+  it.each([
+    ['the same code', first],
+    ['other code', changed],
+  ])('does not wait for others that start too, with %s', (_, machine) => {
+    const servers = used()
+    servers.snapshot('b')
+    servers.start(machine, 'abc', {}, 1_500)
+    expect([...'abc'].map((id) => servers.outcome(id))).toEqual(['ready', 'ready', 'ready'])
+  })
+
+  it('passes with a cache that `snapshot` leaves out', () => {
+    const cached = {
+      initial: { keys: [], hits: 0 },
+      apply: ({ keys, hits }: { keys: string[]; hits: number }, key: string) => [
+        { keys: [...keys, key], hits: hits + 1 },
+        'set',
+      ],
+      snapshot: ({ keys }: { keys: string[] }) => keys,
+      restore: ({ keys }: { keys: string[] }, key: string) => ({ keys: [...keys, key], hits: 0 }),
+    }
+    const servers = used(cached)
+    servers.snapshot('c')
+    servers.start(cached, 'c')
+    expect([servers.outcome('c'), servers.codes()]).toEqual(['ready', ['c restore-differs']])
+  })
+})
+
+describe('a fingerprint depends on data alone', () => {
+  const plain = inTable(() => ({ owner: 'ada' }))
+  const flags = { initial: 0, apply: (n: number) => [n + 1, n] }
+  const defined = defineMachine({ initial: 0, commands: { add: (n) => [n + 1, n] } })
+  const upgraded = defineUpgrade(defined, {
+    version: 1,
+    upgrade: (n) => n,
+    commands: { add: (n) => [n + 1, n] },
+    fingerprint: (n) => n,
+  })
+  const nested = (row: object) => inTable(() => ({ inner: Table.empty().with(1, row) }))
+
+  it.each<[string, object, object, unknown?]>([
+    ['an undefined field in a row', plain, inTable(() => ({ owner: 'ada', note: undefined }))],
+    ['the same in a table of a row', nested({ a: 1 }), nested({ a: 1, b: undefined })],
+    ['the same in a Map', inMap(() => ({ a: 1 })), inMap(() => ({ a: 1, b: undefined }))],
+    ['`combine` around it', plain, combine({ plain, flags } as never, { main: 'plain' } as never)],
+    ['a new `fingerprint`', plain, { ...plain, fingerprint: (seats: Seats) => seats.size }],
+    ['a new table', first, { ...first, initial: { ...first.initial, holds: Table.empty() } }],
+    ['a new constant', first, { ...first, initial: { ...first.initial, limit: 5 } }],
+    [
+      'the `fingerprint` of a later version',
+      { ...defined, fingerprint: (n: number) => n },
+      upgraded,
+      { type: 'add' },
+    ],
+  ])('with %s', async (_, before, after, command) => {
+    const servers = new Servers(before, 'abc', { fingerprintEntries: 4 })
+    const work = (from: number) =>
+      servers.apply(...Array.from({ length: 10 }, (_, i) => command ?? `seat ${from + i}`))
+    work(0)
+    await servers.stop('c')
+    servers.start(after, 'c', { strict: true })
+    work(10)
+    servers.cluster.pass(3_000)
+    expect([servers.outcome('c'), servers.warnings]).toEqual(['ready', []])
+    expect(servers.verify()).toMatchObject({ isEqual: true })
+  })
+
+  it('and finds other rows in a part of `combine`', () => {
+    const servers = new Servers(plain, 'abc', { fingerprintEntries: 4 })
+    const other = inTable(() => ({ owner: 'bob' }))
+    servers.start(combine({ other, flags } as never, { main: 'other' } as never), 'c')
+    servers.apply(...'12345678')
+    servers.cluster.pass(3_000)
+    expect(servers.codes()).toContain('c diverged')
+  })
+})

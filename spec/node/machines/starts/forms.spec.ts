@@ -1,0 +1,277 @@
+import { buffer } from 'node:stream/consumers'
+import { combine, defineMachine, defineUpgrade, restoreCluster } from 'rxraft'
+import { memory } from 'rxraft/storage/memory'
+import { Table } from 'rxraft/table'
+import { describe, expect, it } from 'vitest'
+import { Servers } from './servers.ts'
+
+type Seats = ReadonlyMap<string, string>
+type Fields = Readonly<Record<string, unknown>>
+
+const plain = {
+  initial: new Map(),
+  apply: (seats: Seats, seat: string) => [new Map(seats).set(seat, 'ada'), 'booked'],
+}
+const inEntries = {
+  ...plain,
+  snapshot: (seats: Seats) => seats.entries(),
+  restore: (seats: Map<string, string>, [seat, name]: [string, string]) => seats.set(seat, name),
+}
+const BOOKED = new Map([
+  ['1A', 'ada'],
+  ['2B', 'ada'],
+])
+
+/** Without the behaviours of production, a snapshot has no form, like one of release 0.4. */
+const FORMS = [
+  ['with a form', { shortcuts: true }],
+  ['without a form', { shortcuts: false }],
+] as const
+
+/** A lone server takes a snapshot with one release, and starts with another. */
+function deployed(before: object, after: object, options = {}, commands: unknown[] = ['1A', '2B']) {
+  const servers = new Servers(before, 'a', options)
+  servers.apply(...commands)
+  servers.snapshot()
+  servers.start(after, 'a', { shortcuts: true })
+  return servers
+}
+
+describe.each(FORMS)('a snapshot %s', (_, options) => {
+  const list = { initial: [], apply: (all: string[], seat: string) => [[...all, seat], 'ok'] }
+  const byName = {
+    initial: {},
+    apply: (all: Fields, seat: string) => [{ ...all, [seat]: 1 }, 'ok'],
+  }
+  const inField = {
+    initial: { seats: new Map() },
+    apply: ({ seats }: { seats: Seats }, seat: string) => [
+      { seats: plain.apply(seats, seat)[0] },
+      'ok',
+    ],
+  }
+
+  it.each<[string, object, object, unknown]>([
+    ['a Map', plain, inEntries, BOOKED],
+    [
+      'an object of keys',
+      byName,
+      {
+        snapshot: (all: Fields) => Object.entries(all).map(([key, value]) => ({ key, value })),
+        restore: (all: Fields, { key, value }: Fields) => ({ ...all, [key as string]: value }),
+      },
+      { '1A': 1, '2B': 1 },
+    ],
+    [
+      'a field, whose `restore` throws at a whole state',
+      inField,
+      {
+        snapshot: ({ seats }: { seats: Seats }) => seats.entries(),
+        restore: ({ seats }: { seats: Map<string, string> }, [seat, name]: [string, string]) => ({
+          seats: seats.set(seat, name),
+        }),
+      },
+      { seats: BOOKED },
+    ],
+    [
+      'a list in slices',
+      list,
+      {
+        snapshot: (all: string[]) => all.map((seat) => [seat]),
+        restore: (all: string[], more: string[]) => [...all, ...more],
+      },
+      ['1A', '2B'],
+    ],
+  ])('is whole after a release adds hooks to %s', (_, before, hooks, state) => {
+    const servers = deployed(before, { ...before, ...hooks }, options)
+    expect([servers.state(), servers.warnings]).toEqual([state, []])
+  })
+
+  it('is whole after a part of `combine` has gained hooks', () => {
+    const [before, after] = [plain, inEntries].map((seats) => combine({ seats } as never) as object)
+    const commands = ['1A', '2B'].map((seat) => ['seats', seat])
+    expect(deployed(before!, after!, options, commands).state()).toEqual({ seats: BOOKED })
+  })
+
+  it('keeps its only piece apart from a whole state', () => {
+    const lists = {
+      initial: [],
+      apply: (all: string[][], seat: string) => [[...all, [seat, 'ada']], 'ok'],
+      snapshot: (all: string[][]) => all,
+      restore: (all: string[][], row: string[]) => [...all, row],
+    }
+    expect(deployed(lists, lists, options, ['1A']).state()).toEqual([['1A', 'ada']])
+  })
+
+  it('starts with a `restore` that converts the old state to another shape', () => {
+    const converting = {
+      ...inEntries,
+      restore: (seats: Map<string, string>, piece: string[]) =>
+        piece[1] === 'ada' ? seats.set(piece[0]!, 'ada') : new Map(piece.map((it) => [it, 'ada'])),
+    }
+    const servers = deployed(list, converting, options)
+    expect([servers.outcome('a'), servers.state()]).toEqual(['ready', BOOKED])
+  })
+
+  it('stops a release without the hooks, and the old one starts again', () => {
+    const servers = deployed(inEntries, plain, options)
+    expect(servers.outcome('a')).toBe('snapshot-unreadable')
+    servers.start(inEntries, 'a')
+    expect(servers.state()).toEqual(BOOKED)
+  })
+
+  const indexed = (indexes: 'owner'[]) =>
+    defineMachine({
+      initial: Table.empty<string, { owner: string }>({ indexes }),
+      commands: {
+        book: (seats, { seat }: { seat: string }) => [seats.with(seat, { owner: 'ada' }), 'ok'],
+      },
+    })
+  const bookings = (count: number) =>
+    Array.from({ length: count }, (_, i) => ({ type: 'book', seat: `seat ${i}` }))
+
+  it('gains the index that the code has gained', () => {
+    const servers = deployed(indexed([]), indexed(['owner']), options, bookings(2))
+    expect(servers.state()).toMatchObject({ indexes: ['owner'] })
+  })
+
+  it('gains the index that an upgrade has gained', () => {
+    const map = defineMachine({
+      initial: new Map<string, { owner: string }>(),
+      commands: { book: (seats) => [seats, 'ok'] },
+    })
+    const release = (indexes: 'owner'[]) =>
+      defineUpgrade(map, {
+        version: 1,
+        upgrade: (seats) => Table.from(seats, { indexes }),
+        commands: { book: (seats) => [seats.with('1A', { owner: 'ada' }), 'ok'] },
+      })
+    const servers = deployed(release([]), release(['owner']), options, bookings(1))
+    expect(servers.state()).toMatchObject({ indexes: ['owner'] })
+  })
+
+  it('shows no state before a large index is built', () => {
+    const rows = Array.from({ length: 20_000 }, (_, i) => [`seat ${i}`, { owner: 'ada' }] as const)
+    const large = { ...indexed([]), initial: Table.from(rows) }
+    const servers = new Servers(large, 'a', options)
+    servers.apply(...bookings(1))
+    servers.snapshot()
+    servers.start(indexed(['owner']), 'a', {}, 0)
+    const seen: unknown[] = []
+    const node = servers.cluster.node('a')
+    node.restored$.subscribe(() => seen.push('restored'))
+    node.state$.subscribe((seats) => seen.push((seats as Table<string, object>).indexes))
+    servers.cluster.pass(3_000)
+    expect(seen).toEqual(['restored', ['owner']])
+  })
+
+  it.runIf(options.shortcuts)('loses the index that the code has lost', () => {
+    const servers = deployed(indexed(['owner']), indexed([]), options, bookings(2))
+    expect(servers.state()).toMatchObject({ indexes: [] })
+  })
+})
+
+describe('a `restore` that gives another state', () => {
+  const counted = {
+    initial: { seats: [], count: 0 },
+    apply: ({ seats, count }: { seats: string[]; count: number }, seat: string) => [
+      { seats: [...seats, seat], count: count + 1 },
+      'ok',
+    ],
+    snapshot: ({ seats }: { seats: string[] }) => seats,
+    restore: (state: { seats: string[] }, seat: string) => ({
+      ...state,
+      seats: [...state.seats, seat],
+    }),
+  }
+
+  it('is named, with the field that it loses', () => {
+    const servers = deployed(counted, counted, { strict: true })
+    expect(servers.outcome('a')).toBe('ready')
+    expect(servers.warnings).toEqual([
+      expect.stringMatching(/^a restore-differs: .* in state\.count/),
+    ])
+  })
+
+  it('is right if it keeps the `fingerprint`', () => {
+    const cached = { ...counted, fingerprint: ({ seats }: { seats: string[] }) => seats.length }
+    expect(deployed(cached, cached).warnings).toEqual([])
+  })
+
+  it('stops the server if it misreads a whole state, and no pieces can replace that', () => {
+    const later = {
+      ...inEntries,
+      async *snapshot(seats: Seats) {
+        yield* await Promise.resolve(seats)
+      },
+    }
+    expect(deployed(plain, later).outcome('a')).toBe('snapshot-unreadable')
+  })
+})
+
+describe('the fields of `initial`', () => {
+  const withFields = (initial: Fields, field = 'seats') => ({
+    initial,
+    apply: (state: Fields, seat: string) => [{ ...state, [field]: seat }, 'ok'],
+  })
+  const first = withFields({ seats: '' })
+  const withLimit = withFields({ seats: '', limit: 5 })
+
+  it('are added to a snapshot', () => {
+    expect(deployed(first, withLimit).state()).toEqual({ seats: '2B', limit: 5 })
+  })
+
+  it('are added to a backup', async () => {
+    const servers = new Servers(first, 'a')
+    servers.apply('1A')
+    const backup = await servers.cluster.settle(buffer(servers.cluster.node('a').backup()))
+    const storage = memory()
+    await restoreCluster(storage, { backup, id: 'a' })
+    servers.start(withLimit, 'a', { storage })
+    expect([servers.state(), servers.warnings]).toEqual([{ seats: '1A', limit: 5 }, []])
+  })
+
+  it('are not added to a snapshot without a form, and the node says so', () => {
+    const servers = deployed(first, withLimit, { shortcuts: false })
+    expect([servers.state(), servers.codes()]).toEqual([{ seats: '2B' }, ['a restore-differs']])
+  })
+
+  it('do not return after a command has deleted them', () => {
+    const deleting = { ...withLimit, apply: (_: Fields, seats: string) => [{ seats }, 'ok'] }
+    expect(deployed(deleting, deleting).state()).toEqual({ seats: '2B' })
+  })
+
+  it('are not added where an upgrade would have removed them', () => {
+    const upgrade = ({ seats }: Fields) => ({ seats })
+    const [before, after] = [first, withLimit].map((it) => ({ ...it, version: 1, upgrade }))
+    expect(deployed(before!, after!).state()).toEqual({ seats: '2B' })
+  })
+
+  it('are removed from a snapshot if no command has touched them', () => {
+    expect(deployed(withLimit, first).state()).toEqual({ seats: '2B' })
+  })
+
+  it('stay in a snapshot if they hold data', () => {
+    const both = withFields({ seats: '', last: '' }, 'last')
+    expect(deployed(both, first).state()).toEqual({ seats: '', last: '2B' })
+  })
+
+  it('cannot be renamed', () => {
+    const servers = deployed(first, withFields({ places: '' }, 'places'))
+    expect(servers.errors.a?.message).toMatch(/state\.seats.*state\.places.*defineUpgrade/)
+  })
+})
+
+describe('a main part', () => {
+  const app = { initial: 0, apply: (n: number) => [n + 1, n] }
+  const without = combine({ seats: plain } as never) as object
+  const withMain = combine({ app, seats: plain } as never, { main: 'app' } as never) as object
+
+  it('can be taken back before its first command', () => {
+    expect(deployed(withMain, without, {}, [['seats', '1A']]).outcome('a')).toBe('ready')
+  })
+
+  it('cannot afterwards', () => {
+    expect(deployed(withMain, without, {}, ['add']).errors.a?.message).toContain('option `main`')
+  })
+})
