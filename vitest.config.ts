@@ -4,6 +4,7 @@ import { defineConfig, type TestUserConfig } from 'vitest/config'
 import { LIBRARY } from './tools/build/entries.ts'
 import { constantImports } from './spec/support/constantImports.ts'
 import { LongestFirst } from './spec/support/longestFirst.ts'
+import { plantedMutant } from './spec/support/plantedMutant.ts'
 
 const specs = (...names: string[]): string[] => names.map((name) => `spec/${name}.spec.ts`)
 
@@ -39,7 +40,7 @@ const alias = Object.entries(LIBRARY).map(([entry, source]) => ({
 const workers = (extra: number) => Math.min(availableParallelism() + extra, 16)
 
 const project = (test: TestUserConfig) => ({
-  plugins: [constantImports],
+  plugins: [plantedMutant, constantImports],
   resolve: { alias },
   test: {
     // Simulated clusters allocate much, so a larger young generation saves them garbage collections.

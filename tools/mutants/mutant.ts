@@ -42,6 +42,8 @@ export interface Setting {
   readonly replicas?: string
   /** Runs `tools/sim/indexRun.ts` instead, which needs no cluster. */
   readonly indexes?: boolean
+  /** Runs this spec instead, for a rule about edits of the application's code. */
+  readonly spec?: string
   /** Virtual seconds of faults. */
   readonly seconds?: number
   /** Founders that are witnesses. */

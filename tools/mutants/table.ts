@@ -1,4 +1,5 @@
 import { applications } from './applications.ts'
+import { deploys } from './deploys.ts'
 import { durability } from './durability.ts'
 import { durableMachines } from './durableMachines.ts'
 import { elections } from './elections.ts'
@@ -36,6 +37,7 @@ export const mutants: readonly Mutant[] = [
   ...forwarding,
   ...witnesses,
   ...fingerprints,
+  ...deploys,
   ...identity,
   ...indexes,
   ...durableMachines,

@@ -1,6 +1,7 @@
 import { bundle } from './bundle.ts'
 import { hunting } from './child.ts'
 import type { Catch, Hunt } from './hunt.ts'
+import { huntInSpec } from './inSpecs.ts'
 import { rememberSeed, seedsFor } from './killingSeeds.ts'
 import type { Mutant } from './mutant.ts'
 import type { Options } from './options.ts'
@@ -32,6 +33,8 @@ export async function trial(mutant: Mutant, options: Options): Promise<Verdict> 
   try {
     const [unknown] = unknownNames(mutant)
     if (unknown !== undefined) return verdict({ missed: `its replacement is stale: ${unknown}` })
+    const { spec } = mutant.setting ?? {}
+    if (spec !== undefined) return verdict(await trialInSpec(spec, mutant, options.limit))
     const hunt = huntFor(mutant, options, seedsFor(mutant.name, options.seeds))
     const caught = await hunting(await bundle(mutant), hunt, options.limit)
     if (caught === null) return verdict({ missed: `${options.seeds} seeds passed` })
@@ -44,6 +47,16 @@ export async function trial(mutant: Mutant, options: Options): Promise<Verdict> 
   } catch (error) {
     return verdict({ missed: (error as Error).message })
   }
+}
+
+async function trialInSpec(spec: string, mutant: Mutant, limit: number): Promise<Partial<Verdict>> {
+  const caught = await huntInSpec(spec, mutant, limit)
+  if (caught === null) return { missed: `${spec} passed` }
+  if (!soundRuns.has(spec)) soundRuns.set(spec, huntInSpec(spec, undefined, limit))
+  const sound = await soundRuns.get(spec)!
+  return sound === null
+    ? { caught }
+    : { missed: `the engine without it fails too: ${sound.message}` }
 }
 
 let soundBundle: Promise<string> | undefined

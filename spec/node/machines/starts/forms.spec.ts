@@ -1,8 +1,11 @@
 import { buffer } from 'node:stream/consumers'
+import { concat, NEVER, of } from 'rxjs'
 import { combine, defineMachine, defineUpgrade, restoreCluster } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
 import { Table } from 'rxraft/table'
+import { VirtualClock } from 'rxraft/testing'
 import { describe, expect, it } from 'vitest'
+import { snapshots } from '../../../../operators/engine/effects/snapshots.ts'
 import { Servers } from './servers.ts'
 
 type Seats = ReadonlyMap<string, string>
@@ -36,6 +39,16 @@ function deployed(before: object, after: object, options = {}, commands: unknown
   servers.start(after, 'a', { shortcuts: true })
   return servers
 }
+
+const indexed = (indexes: 'owner'[]) =>
+  defineMachine({
+    initial: Table.empty<string, { owner: string }>({ indexes }),
+    commands: {
+      book: (seats, { seat }: { seat: string }) => [seats.with(seat, { owner: 'ada' }), 'ok'],
+    },
+  })
+const bookings = (count: number) =>
+  Array.from({ length: count }, (_, i) => ({ type: 'book', seat: `seat ${i}` }))
 
 describe.each(FORMS)('a snapshot %s', (_, options) => {
   const list = { initial: [], apply: (all: string[], seat: string) => [[...all, seat], 'ok'] }
@@ -120,16 +133,6 @@ describe.each(FORMS)('a snapshot %s', (_, options) => {
     expect(servers.state()).toEqual(BOOKED)
   })
 
-  const indexed = (indexes: 'owner'[]) =>
-    defineMachine({
-      initial: Table.empty<string, { owner: string }>({ indexes }),
-      commands: {
-        book: (seats, { seat }: { seat: string }) => [seats.with(seat, { owner: 'ada' }), 'ok'],
-      },
-    })
-  const bookings = (count: number) =>
-    Array.from({ length: count }, (_, i) => ({ type: 'book', seat: `seat ${i}` }))
-
   it('gains the index that the code has gained', () => {
     const servers = deployed(indexed([]), indexed(['owner']), options, bookings(2))
     expect(servers.state()).toMatchObject({ indexes: ['owner'] })
@@ -150,25 +153,48 @@ describe.each(FORMS)('a snapshot %s', (_, options) => {
     expect(servers.state()).toMatchObject({ indexes: ['owner'] })
   })
 
-  it('shows no state before a large index is built', () => {
-    const rows = Array.from({ length: 20_000 }, (_, i) => [`seat ${i}`, { owner: 'ada' }] as const)
+  it('gains a large index on a follower, which reports the restore once', () => {
+    const rows = Array.from({ length: 10_000 }, (_, i) => [`seat ${i}`, { owner: 'ada' }] as const)
     const large = { ...indexed([]), initial: Table.from(rows) }
-    const servers = new Servers(large, 'a', options)
-    servers.apply(...bookings(1))
+    const servers = new Servers(large, 'abc', { ...options, snapshotTailBytes: 0 })
+    servers.cluster.partition([['a', 'b'], ['c']])
+    servers.start(indexed(['owner']), 'c', {}, 0)
+    servers.apply(...bookings(2))
     servers.snapshot()
-    servers.start(indexed(['owner']), 'a', {}, 0)
-    const seen: unknown[] = []
-    const node = servers.cluster.node('a')
-    node.restored$.subscribe(() => seen.push('restored'))
-    node.state$.subscribe((seats) => seen.push((seats as Table<string, object>).indexes))
+    const restores: number[] = []
+    servers.cluster.node('c').restored$.subscribe((index) => restores.push(index))
+    servers.cluster.partition(undefined)
     servers.cluster.pass(3_000)
-    expect(seen).toEqual(['restored', ['owner']])
+    const { indexes, size } = servers.state('c') as Table<string, object>
+    expect([restores.length, indexes, size]).toEqual([1, ['owner'], 10_000])
   })
+})
 
-  it.runIf(options.shortcuts)('loses the index that the code has lost', () => {
-    const servers = deployed(indexed(['owner']), indexed([]), options, bookings(2))
-    expect(servers.state()).toMatchObject({ indexes: [] })
-  })
+it('a snapshot loses the index that the code has lost', () => {
+  const servers = deployed(indexed(['owner']), indexed([]), {}, bookings(2))
+  expect(servers.state()).toMatchObject({ indexes: [] })
+})
+
+it('the last steps of a restore pause, and the node waits for them', () => {
+  const clock = new VirtualClock()
+  let [now, left] = [0, 100]
+  const scheduler = { now: () => now, schedule: clock.schedule.bind(clock) }
+  function* steps(): Generator<void, void> {
+    for (; left > 0; left--) yield void now++
+  }
+  const machine = {
+    capture: () => expect.unreachable(),
+    restore: () => undefined,
+    finishRestore: steps,
+  }
+  const step = { state: { snapshots: {} }, disk: [], restore: { mark: { index: 7 }, isLast: true } }
+  const events: unknown[] = []
+  concat(of(step as never), NEVER)
+    .pipe(snapshots(machine, scheduler))
+    .subscribe((event) => events.push(event))
+  expect([left > 90, events]).toEqual([true, []])
+  clock.runUntil(100)
+  expect([left, events]).toMatchObject([0, [{ type: 'pieceRestored', index: 7 }]])
 })
 
 describe('a `restore` that gives another state', () => {
