@@ -52,7 +52,7 @@ export function buildIndex(rows: Tree, fields: Fields): Tree {
 }
 
 /** A step takes a few milliseconds at a million rows. */
-export const ROWS_PER_STEP = 512
+export const ROWS_PER_STEP = 256
 
 /** Inserts row by row, because a sort cannot pause. */
 export function* buildIndexInSteps(rows: Tree, fields: Fields): Generator<void, Tree> {

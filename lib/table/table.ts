@@ -186,13 +186,13 @@ class Table {
   *#withIndexes(names: readonly string[], path: string): Generator<void, MarkedTable> {
     const layout = layoutOf(names)
     const isSame = JSON.stringify(layout.names) === JSON.stringify(this.indexes)
-    if (isSame && !this.#layout.isOpen) return this as unknown as MarkedTable
+    if (isSame && !this.#layout.isOpen) return this
     const trees: Tree[] = []
     for (const name of layout.names) {
       const built = this.#indexTrees?.[this.indexes.indexOf(name)]
       trees.push(built ?? (yield* newIndex(this.#rows, name, path)))
     }
-    return new Table(layout, this.#rows, this.#sums, trees, this.#trail) as unknown as MarkedTable
+    return new Table(layout, this.#rows, this.#sums, trees, this.#trail)
   }
 
   #cloneFor(key: Key): Table {
