@@ -1,0 +1,132 @@
+import { buffer } from 'node:stream/consumers'
+import { restoreCluster } from 'rxraft'
+import { coordination } from 'rxraft/coordination'
+import { expect } from 'vitest'
+import { Callers } from './callers.ts'
+import type { Cell } from './cells.ts'
+import type { Code, Release, Traffic } from './edit.ts'
+import { combined, FIRST } from './releases.ts'
+import { FINGERPRINT_ENTRIES, Servers, type Incarnation } from './servers.ts'
+
+/** The server from which a restored cluster has its backup. */
+const ORIGIN = 'origin'
+
+function codeOf(release: Release, { kind, isPart }: Cell): Code {
+  const code = release[kind]!
+  if (!isPart) return code
+  return (path) => {
+    const app = code(path)
+    const hasUpgrades = kind !== 'SQLite' && app.version === 1
+    return combined({ app, ...coordination }, hasUpgrades ? { upgrades: { app: [1] } } : {})
+  }
+}
+
+const trafficOf = ({ edit, isPart }: Cell): Traffic =>
+  edit.traffic ?? { bookings: isPart ? 'named' : 'plain', hasJobs: isPart }
+
+/** The cluster of one cell, and the steps that its operator takes. */
+export class Deployment {
+  readonly servers: Servers
+  readonly callers: Callers
+  readonly before: Code
+  readonly after: Code
+  /** The voters. */
+  ids: readonly string[]
+
+  constructor(
+    readonly cell: Cell,
+    directory: string,
+  ) {
+    this.ids = cell.rollout === 'lone' ? ['a'] : ['a', 'b', 'c']
+    this.servers = new Servers(cell.past === 'restored' ? [ORIGIN] : this.ids, directory)
+    this.callers = new Callers(this.servers, trafficOf(cell), cell.isPart)
+    this.before = codeOf(cell.edit.before ?? FIRST, cell)
+    this.after = codeOf(cell.edit.after, cell)
+  }
+
+  /** Runs the old code. Each past ends with commands that no snapshot covers. */
+  async livePast(): Promise<void> {
+    const { past } = this.cell
+    await (past === 'restored' ? this.#restore() : this.#bootstrap())
+    if (past === 'fingerprinted' || past === 'snapshots') await this.passFingerprints(1)
+    if (past === 'snapshots') {
+      for (const id of this.ids) {
+        await this.snapshot(id)
+        await this.callers.send(this.ids)
+      }
+    }
+    await this.callers.send(this.ids)
+    await this.servers.time.pass(500)
+  }
+
+  async passFingerprints(count: number, ids = this.ids): Promise<void> {
+    for (let i = 0; i < 2 * count; i++) await this.callers.send(ids, FINGERPRINT_ENTRIES / 2 + 1)
+  }
+
+  snapshot = (id: string) =>
+    this.servers.finish(this.servers.at(id).node.snapshot(), `a snapshot of ${id}`)
+
+  othersThan = (id: string): string[] => this.ids.filter((other) => other !== id)
+
+  /** Starts a server anew on its disk. The others get commands while it is down, and while it starts. */
+  async restart(id: string, code: Code): Promise<Incarnation> {
+    await this.servers.stop(id)
+    await this.#keepBusy(this.othersThan(id))
+    this.servers.launch(id, code)
+    await this.#keepBusy(this.othersThan(id))
+    return this.servers.started(id)
+  }
+
+  /** Starts a learner on an empty disk. */
+  async add(id: string, code: Code): Promise<Incarnation> {
+    this.servers.launch(id, code)
+    await this.#change({ learners: [id] })
+    return this.servers.started(id)
+  }
+
+  /** Gives the vote of `old` to a learner, and stops `old` for good. */
+  async replace(old: string, id: string): Promise<void> {
+    await this.#change({ voters: [id] })
+    await this.servers.stop(old)
+    this.ids = [...this.othersThan(old), id]
+    await this.callers.send(this.ids)
+    await this.#change({ remove: [old] })
+  }
+
+  /** Sends commands between two replicas of a rollout. */
+  pause = (): Promise<void> => this.#keepBusy(this.ids)
+
+  async #keepBusy(ids: readonly string[]): Promise<void> {
+    if (this.cell.rollout !== 'quiet' && ids.length > 0) await this.callers.send(ids)
+  }
+
+  async #change(change: Partial<Record<'voters' | 'learners' | 'remove', string[]>>) {
+    const leader = await this.servers.leader()
+    await this.servers.finish(leader.change(change), JSON.stringify(change))
+  }
+
+  async #bootstrap(ids = this.ids): Promise<void> {
+    for (const id of ids) this.servers.launch(id, this.before)
+    for (const id of ids) expectReady(await this.servers.started(id))
+    await this.callers.send(ids)
+  }
+
+  async #restore(): Promise<void> {
+    const { servers } = this
+    await this.#bootstrap([ORIGIN])
+    await this.passFingerprints(1, [ORIGIN])
+    const backup = await servers.time.settle(buffer(servers.at(ORIGIN).node.backup()), 'a backup')
+    await servers.stop(ORIGIN)
+    await restoreCluster(servers.storageOf('a'), { id: 'a', backup })
+    await this.#bootstrap(['a'])
+    for (const id of this.othersThan('a')) {
+      expectReady(await this.add(id, this.before))
+      await this.#change({ voters: [id] })
+    }
+  }
+}
+
+export function expectReady({ node, error, wasReady }: Incarnation): void {
+  if (error !== undefined) throw new Error(`${node.id} stops: ${String(error)}`, { cause: error })
+  expect(wasReady, `${node.id} is ready`).toBe(true)
+}

@@ -1,0 +1,7 @@
+import { cellsMatching, SAMPLE } from './cells.ts'
+import { describeCells } from './describeCells.ts'
+
+// DEPLOYS='adds an index | table part | snapshots | new disks' runs one cell, and DEPLOYS='| SQLite | | lone' many.
+const pattern = process.env['DEPLOYS']
+
+describeCells(pattern === undefined ? SAMPLE : cellsMatching(pattern))
