@@ -12,8 +12,8 @@ const COMPARISON_MS = 4_000
 /** The cause and the remedy that the message of each error names. */
 const MESSAGES: Readonly<Record<string, readonly [cause: RegExp, remedy: RegExp]>> = {
   'replay-failed': [/fails to replay/, /old code/],
-  'replay-differs': [/another state|differ/, /old code/],
-  'snapshot-unreadable': [/snapshot/, /old code/],
+  'replay-differs': [/another state/, /old code/],
+  'snapshot-unreadable': [/cannot restore the snapshot/, /Start the code that took/],
   'migration-changed': [/migration .* is not the one/, /undo the edit/],
   'unknown-version': [/knows versions up to/, /start it with code that has/],
 }
@@ -151,7 +151,7 @@ async function expectHealth(deployment: Deployment, fingerprints = 3, ...also: s
   const ids = [...new Set([...deployment.ids, ...also])]
   await deployment.passFingerprints(fingerprints)
   await servers.time.pass(COMPARISON_MS)
-  expect(servers.warnings, 'the warnings').toEqual([])
+  expect(servers.warnings, servers.lastWarning).toEqual([])
   for (const id of ids) await callers.expectAnswers(id)
   const verification = await servers.finish((await servers.leader()).verify(), 'verify')
   expect(verification).toMatchObject({ isEqual: true, missing: [] })

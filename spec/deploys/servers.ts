@@ -26,6 +26,8 @@ export class Servers {
   readonly time = new VirtualTime()
   /** The warnings and errors of all servers, such as `a diverged`. */
   readonly warnings: string[] = []
+  /** The message of the last of them. */
+  lastWarning = ''
   readonly #cluster = new VirtualCluster<unknown, unknown, unknown, unknown, unknown>(
     { link: () => identity },
     this.time.clock,
@@ -65,8 +67,10 @@ export class Servers {
       snapshotTailBytes: 0,
       forward: true,
       strict: false,
-      log: ({ code, level }) => {
-        if (level === 'warn' || level === 'error') this.warnings.push(`${id} ${code}`)
+      log: ({ code, level, message }) => {
+        if (level !== 'warn' && level !== 'error') return
+        this.warnings.push(`${id} ${code}`)
+        this.lastWarning = message
       },
     })
     const incarnation: Incarnation = { node, wasReady: false, isLeader: false }

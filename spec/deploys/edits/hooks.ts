@@ -49,6 +49,7 @@ export const HOOK_EDITS: readonly Edit[] = [
     before: IN_PIECES,
     after: reducers(),
     ...MISFITS,
+    lone: { usually: 'works', withSnapshot: 'stops' },
     remedy: 'keep them, or leave them out of a new version with `defineUpgrade`',
   },
 ]
