@@ -21,7 +21,7 @@ export const USAGE = `npm run bench -- [SUITE…] [options]
   --bytes N[,N…]  sizes of the values that these clients write (default 64,4096)
   --megabytes N[,N…]  sizes of the large databases of \`machine\` (default 100,2000)
   --jobs N[,N…]   numbers of jobs of \`backlog\` (default 100000,1000000)
-  --rows N[,N…]   numbers of rows of \`application\` and \`table\` (default 1000,100000,1000000)
+  --rows N[,N…]   numbers of rows of \`application\`, \`table\` and \`table-restart\` (default 1000,100000,1000000)
   --entries N     number of commands of \`flat\` (default 10000000)
   --json FILE     also write the results to this file
   --dir DIR       working directory, on a real disk (default data/bench)

@@ -37,7 +37,7 @@ export interface Effort {
   readonly megabytes: readonly number[]
   /** Numbers of jobs of `backlog`. */
   readonly jobs: readonly number[]
-  /** Numbers of rows of `application` and `table`. */
+  /** Numbers of rows of `application`, `table` and `table-restart`. */
   readonly rows: readonly number[]
   /** Number of commands of `flat`. */
   readonly entries: number

@@ -25,6 +25,7 @@ import { soak } from './soak.ts'
 import { streams } from './streams.ts'
 import { subscriber } from './subscriber.ts'
 import { table } from './table.ts'
+import { tableRestart } from './tableRestart.ts'
 import type { Suite } from '../suite.ts'
 
 const floor = { name: 'floor', script: 'floor.ts', mode: '' }
@@ -32,6 +33,7 @@ const floor = { name: 'floor', script: 'floor.ts', mode: '' }
 export const suites: readonly Suite[] = [
   application,
   table,
+  tableRestart,
   counts,
   engineSuite({
     name: 'engine',
