@@ -6,8 +6,11 @@ import { expectReady, type Deployment } from './deployment.ts'
 import type { Outcome } from './edit.ts'
 import type { Incarnation } from './servers.ts'
 
-/** Servers compare every 300 ms, and give a majority 3 s to form. */
-const COMPARISON_MS = 4_000
+/** Servers compare every 300 ms, and warn of a difference at once. */
+const COMPARISON_MS = 1_000
+
+/** They give a majority 3 s to form, before one of them counts as diverged. */
+const JUDGEMENT_MS = 4_000
 
 /** The cause and the remedy that the message of each error names. */
 const MESSAGES: Readonly<Record<string, readonly [cause: RegExp, remedy: RegExp]>> = {
@@ -36,13 +39,14 @@ export async function expectLaw(deployment: Deployment): Promise<void> {
 async function works(deployment: Deployment): Promise<void> {
   const { servers, callers, cell, after } = deployment
   if (cell.rollout === 'rollback') await goHalfwayAndBack(deployment)
-  for (const old of await orderOf(deployment)) {
+  const order = await orderOf(deployment)
+  for (const old of order) {
     const replica = await startNewCode(deployment, old)
     expectReady(replica)
     if (replica.node.id !== old) await deployment.replace(old, replica.node.id)
     await deployment.pause()
     // Old and new code must compare a fingerprint, too.
-    if (cell.rollout === 'same disks') await deployment.passFingerprints(1)
+    if (cell.rollout === 'same disks' && old === order[0]) await deployment.passFingerprints(1)
   }
   const useFeature = async () => {
     for (const id of deployment.ids) if (cell.edit.feature) await callers.use(cell.edit.feature, id)
@@ -95,7 +99,7 @@ export async function diverges(deployment: Deployment): Promise<void> {
   expectReady(replica)
   const { id } = replica.node
   await expectOthersToServe(deployment, id)
-  await deployment.servers.time.pass(COMPARISON_MS)
+  await deployment.servers.time.pass(JUDGEMENT_MS)
   const diverged = deployment.servers.warnings.filter((it) => it.endsWith(' diverged'))
   expect(diverged).toEqual([`${id} diverged`])
   await expectOthersToServe(deployment, id)

@@ -1,5 +1,5 @@
 // The application that most edits change, with its seats in a `Map` or a table.
-import { defineMachine } from 'rxraft'
+import { defineMachine, defineUpgrade } from 'rxraft'
 import { Table } from 'rxraft/table'
 import type { AnyMachine, Release } from './edit.ts'
 
@@ -57,9 +57,13 @@ export const queries = {
 
 export const initialOf = (empty: Empty): State => ({ seats: empty(), sold: 0 })
 
+// Edits replace any member of a definition, so no type fits all of them.
+const defined = defineMachine as unknown as (definition: object) => AnyMachine
+export const upgraded = defineUpgrade as unknown as (old: AnyMachine, next: object) => AnyMachine
+
 /** The first release, with these members in place of its own. */
 export const shop = (empty: Empty, changes: object = {}) =>
-  defineMachine({ initial: initialOf(empty), commands: { book }, queries, ...changes })
+  defined({ initial: initialOf(empty), commands: { book }, queries, ...changes })
 
 const EMPTY: Record<'Map' | 'table', Empty> = {
   Map: () => new Map(),

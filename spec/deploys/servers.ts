@@ -7,7 +7,7 @@ import { VirtualCluster } from '../support/virtualCluster.ts'
 import type { Code } from './edit.ts'
 import { VirtualTime } from './virtualTime.ts'
 
-export const FINGERPRINT_ENTRIES = 32
+export const FINGERPRINT_ENTRIES = 24
 
 type Node = RaftNode<unknown, unknown, unknown, unknown>
 

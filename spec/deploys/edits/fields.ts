@@ -1,7 +1,6 @@
-import { defineUpgrade } from 'rxraft'
 import type { Edit } from '../edit.ts'
 import { book, initialOf, inMemory, ownersIn, put, queries, reducers } from '../reducers.ts'
-import { rowOf, shop, storing, type Booking, type Rows, type State } from '../reducers.ts'
+import { rowOf, shop, storing, upgraded, type Booking, type Rows, type State } from '../reducers.ts'
 import { booksWith, DIFFERS, MISFITS, RESTART, UPGRADE, WORKS } from './common.ts'
 
 const BY_UPGRADE = 'use `defineUpgrade`'
@@ -112,14 +111,13 @@ export const FIELD_EDITS: readonly Edit[] = [
   {
     label: 'changes the state with `defineUpgrade`',
     after: inMemory((empty) =>
-      defineUpgrade(shop(empty), {
+      upgraded(shop(empty), {
         version: 1,
-        upgrade: ({ seats, sold }): Counted => ({ seats, count: sold }),
+        upgrade: ({ seats, sold }: State): Counted => ({ seats, count: sold }),
         commands: { book: bookCounted },
         queries: {
-          owners: ({ seats }) => ownersIn(seats),
-          field: ({ seats }, query) => queries.field({ seats, sold: 0 }, query),
-          isCounted: ({ seats, count }) => count === seats.size,
+          ...queries,
+          isCounted: ({ seats, count }: Counted) => count === seats.size,
         },
       }),
     ),

@@ -1,8 +1,7 @@
-import { defineUpgrade } from 'rxraft'
 import { Table } from 'rxraft/table'
 import type { Edit, Feature, Release } from '../edit.ts'
 import { book, initialOf, inMemory, ownersIn, put, queries, reducers } from '../reducers.ts'
-import { rowOf, shop, type Booking, type Context, type Row } from '../reducers.ts'
+import { rowOf, shop, upgraded, type Booking, type Context, type Row } from '../reducers.ts'
 import type { Rows, State } from '../reducers.ts'
 import { MISFITS, RESTART, UPGRADE, WORKS } from './common.ts'
 
@@ -88,9 +87,9 @@ export const TABLE_EDITS: readonly Edit[] = [
     label: 'moves from a `Map` to a table with `defineUpgrade`',
     after: {
       Map: inMemory((empty) =>
-        defineUpgrade(shop(empty), {
+        upgraded(shop(empty), {
           version: 1,
-          upgrade: ({ seats, sold }): State => ({
+          upgrade: ({ seats, sold }: State): State => ({
             seats: Table.from(seats, { indexes: ['name'] }),
             sold,
           }),
