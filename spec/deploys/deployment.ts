@@ -127,6 +127,7 @@ export class Deployment {
 }
 
 export function expectReady({ node, error, wasReady }: Incarnation): void {
-  if (error !== undefined) throw new Error(`${node.id} stops: ${String(error)}`, { cause: error })
+  if (error instanceof Error)
+    throw new Error(`${node.id} stops: ${error.message}`, { cause: error })
   expect(wasReady, `${node.id} is ready`).toBe(true)
 }

@@ -97,7 +97,7 @@ export const FIELD_EDITS: readonly Edit[] = [
         ],
       },
     })),
-    ...MISFITS,
+    ...DIFFERS,
     remedy: BY_UPGRADE,
   },
   {

@@ -84,7 +84,8 @@ export const MIGRATION_EDITS: readonly Edit[] = [
     after: database({ migrations: [SCHEMA.replace(/\)$/, ', note text)')] }),
     cluster: 'stops',
     lone: 'stops',
-    errors: ['migration-changed'],
+    // A new disk runs the changed migration, and then differs from the voters.
+    errors: ['migration-changed', 'replay-differs'],
     remedy: 'add a new migration',
   },
   {

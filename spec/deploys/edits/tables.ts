@@ -3,7 +3,7 @@ import type { Edit, Feature, Release } from '../edit.ts'
 import { book, initialOf, inMemory, ownersIn, put, queries, reducers } from '../reducers.ts'
 import { rowOf, shop, upgraded, type Booking, type Context, type Row } from '../reducers.ts'
 import type { Rows, State } from '../reducers.ts'
-import { MISFITS, RESTART, UPGRADE, WORKS } from './common.ts'
+import { DIFFERS, MISFITS, RESTART, UPGRADE, WORKS } from './common.ts'
 
 type WithGuests = State & { readonly guests: Rows }
 
@@ -80,7 +80,7 @@ export const TABLE_EDITS: readonly Edit[] = [
       },
     })),
     after: reducers(),
-    ...MISFITS,
+    ...DIFFERS,
     remedy: 'use `defineUpgrade`',
   },
   {
