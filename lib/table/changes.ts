@@ -1,4 +1,4 @@
-import { Observable, type OperatorFunction, type SchedulerLike } from 'rxjs'
+import type { SchedulerLike, Subscriber } from 'rxjs'
 import { isTable } from '../protocol/support/tableMark.ts'
 import { fewChanges } from './btree.ts'
 import { compareKeys, toKey, type TreeKey } from './keys.ts'
@@ -6,7 +6,9 @@ import { isSameRow } from './sameRow.ts'
 import type { RowChange } from './types.ts'
 
 export type AnyRows = ReadonlyMap<unknown, unknown>
-type Change = RowChange<unknown, unknown>
+export type Change = RowChange<unknown, unknown>
+
+export const NO_ROWS: AnyRows = /* @__PURE__ */ new Map()
 
 /** Rows that are compared without a pause. They take some milliseconds. */
 export const ROWS_PER_SLICE = 4096
@@ -15,44 +17,48 @@ export const ROWS_PER_SLICE = 4096
  * Emits the rows that differ between each table and the next. After a snapshot two tables share nothing, so it compares
  * them in slices, and then continues with the latest table.
  */
-export const changes =
-  (scheduler: SchedulerLike): OperatorFunction<AnyRows, Change> =>
-  (tables$) =>
-    new Observable((subscriber) => {
-      let reached: AnyRows | undefined
-      let latest: AnyRows | undefined
-      let isBusy = false
-      let isComplete = false
-      function* catchUp(): Generator<Change | typeof PAUSE> {
-        while (reached !== latest) yield* changesBetween(reached!, (reached = latest!))
+export class Comparison {
+  /** Unless it is busy, the subscriber has all changes up to this table. */
+  latest: AnyRows | undefined
+  isBusy = false
+  #reached: AnyRows | undefined
+
+  constructor(
+    private readonly subscriber: Subscriber<Change>,
+    private readonly scheduler: SchedulerLike,
+    private readonly onIdle: () => void,
+    first?: AnyRows,
+  ) {
+    this.latest = this.#reached = first
+  }
+
+  advance(table: AnyRows): void {
+    this.latest = table
+    this.#reached ??= table
+    if (!this.isBusy) this.#work(this.#catchUp())
+  }
+
+  *#catchUp(): Generator<Change | typeof PAUSE> {
+    while (this.#reached !== this.latest)
+      yield* changesBetween(this.#reached!, (this.#reached = this.latest!))
+  }
+
+  #work(steps: Iterator<Change | typeof PAUSE>): void {
+    const { subscriber, scheduler } = this
+    this.isBusy = true
+    try {
+      for (let step = steps.next(); step.done !== true; step = steps.next()) {
+        if (subscriber.closed) return
+        if (step.value === PAUSE) return subscriber.add(scheduler.schedule(() => this.#work(steps)))
+        subscriber.next(step.value)
       }
-      const work = (steps: Iterator<Change | typeof PAUSE>): void => {
-        isBusy = true
-        try {
-          for (let step = steps.next(); step.done !== true; step = steps.next()) {
-            if (subscriber.closed) return
-            if (step.value === PAUSE) return subscriber.add(scheduler.schedule(() => work(steps)))
-            subscriber.next(step.value)
-          }
-        } catch (error) {
-          return subscriber.error(error)
-        }
-        isBusy = false
-        if (isComplete) subscriber.complete()
-      }
-      return tables$.subscribe({
-        next: (table) => {
-          latest = table
-          reached ??= table
-          if (!isBusy) work(catchUp())
-        },
-        error: (error: unknown) => subscriber.error(error),
-        complete: () => {
-          isComplete = true
-          if (!isBusy) subscriber.complete()
-        },
-      })
-    })
+    } catch (error) {
+      return subscriber.error(error)
+    }
+    this.isBusy = false
+    this.onIdle()
+  }
+}
 
 const PAUSE = Symbol('pause')
 

@@ -1,6 +1,7 @@
 import {
   asyncScheduler,
-  distinctUntilChanged,
+  defer,
+  filter,
   ignoreElements,
   map,
   Observable,
@@ -12,13 +13,17 @@ import {
 import { isTable } from '../protocol/support/tableMark.ts'
 import { isInstance } from '../protocol/support/values.ts'
 import { btrees, fewChanges } from './btree.ts'
-import { changes, ROWS_PER_SLICE, type AnyRows } from './changes.ts'
+import { ChangeFeed } from './changeFeed.ts'
+import { NO_ROWS, ROWS_PER_SLICE, type AnyRows } from './changes.ts'
 import { describe, toKey, type TreeKey } from './keys.ts'
+import { beginsWithoutRows, withoutPlaceholder } from './placeholder.ts'
 import { isSameRow } from './sameRow.ts'
 import type { Key, RowChange } from './types.ts'
 
-/** The streams of a table. Both compare rows by content, and end as their source does. */
+/** The streams of a table. They compare rows by content, and end as their source does. */
 export interface Rows<K, V> {
+  /** Gives each subscriber the present rows, as changes without `before`, and then each change. */
+  readonly all$: Observable<RowChange<K, V>>
   /** Each row that changes after the first table, in the order of the keys. Hot: its subscribers share one comparison. */
   readonly changes$: Observable<RowChange<K, V>>
   /** Emits the present row, and then each change of it. `undefined` stands for no row. */
@@ -32,26 +37,29 @@ export interface Rows<K, V> {
  * ```ts
  * const seats = rowsOf(node.select((state) => state.seats))
  * seats.row('1A').subscribe(console.log)
- * seats.changes$.subscribe(({ key, before, after }) => console.log(key, before, after))
+ * seats.all$.subscribe(({ key, before, after }) => console.log(key, before, after))
  * ```
  *
- * Before the upgrade that brings the table, the source may emit a `Map`, or `undefined` for no rows. `changes$` pauses
- * on the `scheduler` while it compares thousands of rows.
+ * Before the upgrade that brings the table, the source may emit a `Map`, or `undefined` for no rows. `all$` and
+ * `changes$` pause on the `scheduler` while they read thousands of rows.
  */
 export function rowsOf<K extends Key, V>(
   source$: Observable<ReadonlyMap<K, V> | undefined>,
   scheduler: SchedulerLike = asyncScheduler,
 ): Rows<K, V> {
   const tables$ = source$.pipe(map(toRows))
-  const watched = new WatchedRows(tables$)
-  const changes$ = tables$.pipe(changes(scheduler), share())
+  const watched = new WatchedRows(withoutPlaceholder(tables$))
+  const feed = new ChangeFeed(tables$, scheduler)
+  // A source with `startWith(undefined)` asks for the present rows, also for a late subscriber.
+  const changes$ = defer(() =>
+    feed.hasBegunWithoutRows && beginsWithoutRows(tables$) ? feed.all$ : feed.changes$,
+  )
   return {
+    all$: feed.all$ as Observable<RowChange<K, V>>,
     changes$: changes$ as Observable<RowChange<K, V>>,
     row: (key) => watched.row(toKey(key)) as Observable<V | undefined>,
   }
 }
-
-const NO_ROWS: AnyRows = /* @__PURE__ */ new Map()
 
 function toRows(value: unknown): AnyRows {
   if (value === undefined) return NO_ROWS
@@ -60,6 +68,15 @@ function toRows(value: unknown): AnyRows {
     `rowsOf got ${describe(value)}: expected a table, as from node.select((state) => state.seats)`,
   )
 }
+
+const NOT_YET = Symbol('not yet')
+
+/** Unlike `distinctUntilChanged`, it keeps the latest of equal rows, with which the next one shares its objects. */
+const distinctRows = (rows$: Observable<unknown>): Observable<unknown> =>
+  defer(() => {
+    let last: unknown = NOT_YET
+    return rows$.pipe(filter((row) => !isSameRow(last, (last = row))))
+  })
 
 /** To find a change costs at most as much as to look up this many keys. */
 const LOOKUPS_PER_CHANGE = 8
@@ -91,7 +108,7 @@ class WatchedRows {
       if (this.#latest !== undefined) subscriber.next(this.#latest.get(key))
       return subscriber.closed ? undefined : this.#connection$.subscribe(subscriber)
     })
-    return rows$.pipe(distinctUntilChanged(isSameRow))
+    return distinctRows(rows$)
   }
 
   #advance(table: AnyRows): void {

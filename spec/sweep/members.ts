@@ -157,6 +157,7 @@ const ROWS: Record<OwnerName, Rows> = {
   feed: { run: { kind: 'service', ...handler } },
   rows: {
     row: { kind: 'view', args: () => ['key'], isBorrowed: true, needsReducer: true },
+    all$: { kind: 'events', isBorrowed: true, needsReducer: true },
     changes$: { kind: 'events', isBorrowed: true, needsReducer: true },
   },
   operators: {
