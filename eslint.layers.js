@@ -28,6 +28,7 @@ const ADAPTER_VALUES = [
     './lib/support/crc32.ts',
   ],
   './lib/support/memory.ts',
+  './lib/results/*',
   ...['./lib/options/names.ts', './lib/options/optionCheck.ts'],
   ...['./node/define/handlers.ts', './lib/support/commandRules.ts'],
 ]

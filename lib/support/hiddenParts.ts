@@ -4,7 +4,7 @@ export interface Hiding {
   readonly hiddenParts?: readonly string[] | undefined
 }
 
-/** With this key among its options, `consume` leaves out no part. `partsOf` picks the commands itself. */
+/** With this key among its options, `consume` leaves out no part. `partsOf` picks the commands itself, and gives its test as the value. */
 export const ALL_PARTS = /* @__PURE__ */ Symbol.for('rxraft.allParts')
 
 export const isOfHiddenPart = ({ hiddenParts }: Hiding, command: unknown): boolean =>

@@ -52,15 +52,16 @@ export function partStreams(node: Streams, lens: Lens): Streams {
       narrow(
         lens,
         handle,
-        (handleAny) => node.consume(name, handleAny as never, ofAllParts(options)) as Observable<T>,
+        (handleAny) =>
+          node.consume(name, handleAny as never, ofAllParts(lens, options)) as Observable<T>,
       ),
   }
 }
 
 /** `consume` refuses options that are no object. */
-const ofAllParts = (options: ConsumeOptions = {}): ConsumeOptions =>
+const ofAllParts = ({ owns }: Lens, options: ConsumeOptions = {}): ConsumeOptions =>
   typeof options === 'object' && options !== null
-    ? { ...options, ...{ [ALL_PARTS]: true } }
+    ? { ...options, ...{ [ALL_PARTS]: owns } }
     : options
 
 /** Gives the handler and the subscriber only the events of the part, without its name. */

@@ -68,7 +68,16 @@ export function createConsume<C>(source: Source<C>) {
     checkConsume(handle, options)
     const takes = (command: C): boolean =>
       ALL_PARTS in options || !isOfHiddenPart(source.settings.machine, command)
-    const consumer = { ...options, source, name, takes, handle: handle as Consumer<C>['handle'] }
+    const owns = (options as { readonly [ALL_PARTS]?: unknown })[ALL_PARTS]
+    const reads = typeof owns === 'function' ? (owns as typeof takes) : takes
+    const consumer = {
+      ...options,
+      source,
+      name,
+      takes,
+      reads,
+      handle: handle as Consumer<C>['handle'],
+    }
     return orUnwatched(run(consumer, true), run(consumer, false)) as Observable<T>
   }
 }

@@ -4,6 +4,7 @@ import { ConfigError } from '../../lib/protocol/errors.ts'
 import { messageOf } from '../../lib/protocol/support/messageOf.ts'
 import type { State } from '../../lib/protocol/state.ts'
 import type { Index } from '../../lib/protocol/types.ts'
+import { rewound } from '../../lib/results/iterators.ts'
 import { copyState } from '../../lib/support/copyState.ts'
 import type { InContext } from '../../lib/support/asyncContext.ts'
 import type { ConsumeOptions, FollowedCommit } from '../../lib/types/streams.ts'
@@ -33,6 +34,8 @@ export interface Consumer<C> extends ConsumeOptions {
   readonly inContext: InContext
   /** Whether the handler gets a command. */
   readonly takes: (command: C) => boolean
+  /** Whether the application's handler gets this command. The result of any other may be missing. */
+  readonly reads: (command: C) => boolean
   /** Whether the subscriber takes errors. */
   readonly isWatched: boolean
 }
@@ -217,7 +220,8 @@ class TermWork<C> {
 /** A handler may change its commit, and then fail. One that is too deep to copy must not block the consumer. */
 function forAttempt<C>(commit: FollowedCommit<C>): FollowedCommit<C> {
   try {
-    return copyState(commit)
+    const own = copyState(commit)
+    return 'result' in own ? Object.assign(own, { result: rewound(own.result, copyState) }) : own
   } catch {
     return commit
   }
@@ -273,7 +277,7 @@ function nextPage<C>(
   checkDeliverable(consumer, index)
   const { base } = source.driver.facts().outbox
   if (index >= base) {
-    const page = readOutbox(source, index, last, consumer)
+    const page = readOutbox(source, index, last, consumer, consumer.reads)
     if (page.last === index) throw behind(consumer, index, index + 1, 'results')
     return page
   }

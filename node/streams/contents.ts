@@ -1,24 +1,34 @@
 import { defer, filter, map, type MonoTypeOperatorFunction, type OperatorFunction } from 'rxjs'
-import { structuredCodec } from '../../lib/codec.ts'
-import type { View } from '../machines/driver.ts'
+import { encode } from '../../lib/codec/encode.ts'
+import type { MarkedTable } from '../../lib/protocol/support/tableMark.ts'
+import { isSameRow } from '../../lib/table/sameRow.ts'
+import type { ResultView } from './resultViews.ts'
 
 /** A result that cannot be encoded has no content to compare, and always counts as new. */
-type Content = Uint8Array | undefined
+type Content = Outline | undefined
+
+/** The bytes have a number in place of each table, so that no rows are read. */
+interface Outline {
+  readonly bytes: Uint8Array
+  tables: readonly MarkedTable[]
+}
 
 /** A result of a query with its content. */
-export interface EncodedView extends View {
+export interface EncodedView extends ResultView {
   readonly content: Content
 }
 
 /** Encodes each result. An unchanged one keeps the bytes of the last, so that each subscriber compares only a reference. */
-export const withContent: OperatorFunction<View, EncodedView> = (views$) =>
+export const withContent: OperatorFunction<ResultView, EncodedView> = (views$) =>
   defer(() => {
     let content: Content
     return views$.pipe(
-      map(({ index, state }) => {
-        const encoded = contentOf(state)
-        if (!isSameContent(content, encoded)) content = encoded
-        return { index, state, content }
+      map((view) => {
+        const encoded = contentOf(view.state)
+        // The next tables are made from the latest, and older ones would stay in memory.
+        if (isSameContent(content, encoded)) content!.tables = encoded!.tables
+        else content = encoded
+        return { ...view, content }
       }),
     )
   })
@@ -36,15 +46,22 @@ export const distinctContent: MonoTypeOperatorFunction<EncodedView> = (views$) =
     )
   })
 
-const codec = structuredCodec()
-
 function contentOf(result: unknown): Content {
+  const tables: MarkedTable[] = []
   try {
-    return codec.encode(result)
+    const bytes = encode(result, 'state', 'state', (table) => tables.push(table))
+    return { bytes: new Uint8Array(bytes), tables }
   } catch {
     return undefined
   }
 }
 
 const isSameContent = (a: Content, b: Content): boolean =>
-  a !== undefined && (a === b || (a.length === b?.length && a.every((byte, i) => byte === b[i])))
+  a !== undefined &&
+  (a === b ||
+    (a.bytes.length === b?.bytes.length &&
+      a.bytes.every((byte, i) => byte === b.bytes[i]) &&
+      a.tables.every((table, i) => isSameTable(table, b.tables[i]!))))
+
+const isSameTable = (a: MarkedTable, b: MarkedTable): boolean =>
+  String(a.indexes) === String(b.indexes) && isSameRow(a, b)

@@ -6,6 +6,7 @@ import { copyState } from '../../lib/support/copyState.ts'
 import type { MachineStreams } from '../../lib/types/streams.ts'
 import { distinctContent, withContent, type EncodedView } from './contents.ts'
 import { queryKey } from './queryKey.ts'
+import { ownResult, resultView, type ResultView } from './resultViews.ts'
 import { SharedReads } from './sharedReads.ts'
 import { lastOf, sequence, type Sequence } from './sequence.ts'
 import { isReadable, isRepairedAfter, Pace, whileRunning, type Source } from './source.ts'
@@ -20,7 +21,10 @@ export function* readView<C>(
   of: { readonly query?: unknown },
 ): Sequence<View> {
   const view = yield* lastOf(
-    new Observable<View>((observer) => source.driver.view(of, observer)).pipe(take(1)),
+    new Observable<View>((observer) => source.driver.view(of, observer)).pipe(
+      take(1),
+      map((found) => ('query' in of ? resultView(found) : found)),
+    ),
   )
   yield* pace.untilApplied(view.index)
   return isRepairedAfter(source, view.index) ? yield* readView(source, pace, of) : view
@@ -66,25 +70,27 @@ const states = <C>(source: Source<C>): Observable<View> =>
 export function createLiveQuery<C, Q, A>(
   source: Source<C>,
 ): MachineStreams<unknown, C, Q, A>['liveQuery'] {
-  const plain = new SharedReads(source)
+  const plain = new SharedReads<ResultView>(source)
   const encoded = new SharedReads<EncodedView>(source)
   return (query, isEqual) =>
     defer(() => {
       const key = queryKey(query)
       // The reader may outlive this subscriber, who is then free to change its query.
       const results$ = results(source, key === query ? query : copyState(query))
-      const changes$ =
+      const changes$: Observable<ResultView> =
         typeof isEqual !== 'function'
           ? encoded.read(key, results$.pipe(withContent)).pipe(distinctContent)
-          : plain.read(key, results$).pipe(distinctUntilChanged(isEqual, ({ state }) => state as A))
-      return changes$.pipe(map(({ state }) => state as A))
+          : plain
+              .read(key, results$)
+              .pipe(distinctUntilChanged((a, b) => isEqual(ownResult(a) as A, ownResult(b) as A)))
+      return changes$.pipe(map((view) => ownResult(view) as A))
     })
 }
 
 /** Each result includes the entry at its index, and perhaps later ones. */
-function results<C>(source: Source<C>, query: unknown): Observable<View> {
+function results<C>(source: Source<C>, query: unknown): Observable<ResultView> {
   const { core, driver, settings } = source
-  return sequence<View>(function* (output) {
+  return sequence<ResultView>(function* (output) {
     const pace = new Pace(source)
     for (let next = 0; ;) {
       yield* pace.untilApplied(next)
@@ -94,7 +100,7 @@ function results<C>(source: Source<C>, query: unknown): Observable<View> {
       // This server may learn that it differs while a database computes the answer.
       if (!isReadable(core.state) || isRepairedAfter(source, index)) continue
       next = index + 1
-      output.next({ index, state })
+      output.next(resultView({ index, state }))
       const elapsed = settings.scheduler.now() - start
       if (elapsed > 0) yield* pace.pause(REST_FACTOR * elapsed)
     }

@@ -3,6 +3,7 @@ import { afterSkipped, read } from '../../lib/protocol/log.ts'
 import type { Index } from '../../lib/protocol/types.ts'
 import { versionIn } from '../../lib/protocol/entries/upgrades.ts'
 import { commandsIn } from '../machines/commandsIn.ts'
+import { resultAgain, UNKEPT } from '../../lib/results/kept.ts'
 import { firstReadable } from '../calls/history.ts'
 import { LogContext, type BatchContext } from './contexts.ts'
 import type { Source } from './source.ts'
@@ -77,12 +78,13 @@ export class LogPages<C> {
   }
 }
 
-/** Reads the outbox, which has all commits after its `base`. Stops before a result that it lacks, if results are wanted. */
+/** Reads the outbox, which has all commits after its `base`. Stops before a wanted result that it lacks. */
 export function readOutbox<C>(
   source: Source<C>,
   position: Index,
   last: Index,
   { includeFailed = false, results = false }: ConsumeOptions,
+  reads: (command: C) => boolean,
 ): Omit<Page<C>, 'needsReset'> {
   const commits: FollowedCommit<C>[] = []
   let [entries, bytes, end] = [0, 0, position]
@@ -90,14 +92,21 @@ export function readOutbox<C>(
     if (waiting.index > last) break
     if (entries >= PAGE_ENTRIES || bytes >= PAGE_BYTES) return { commits, last: end }
     const first = Math.max(position + 1, waiting.index)
-    const lost = results ? waiting.lost?.find((index) => index >= first) : undefined
-    end = Math.min(last, lastIndexOf(waiting), first + PAGE_ENTRIES - 1, (lost ?? Infinity) - 1)
+    end = Math.min(last, lastIndexOf(waiting), first + PAGE_ENTRIES - 1)
     if (end < first) return { commits, last: end }
+    const lost = new Set(waiting.lost)
     const batch = slice(waiting, first, end)
     const marks = { skipped: new Set(waiting.skipped), failed: new Set(waiting.failed) }
     for (const commit of commitsOf(source, batch, waiting, marks, includeFailed)) {
-      const result = waiting.results[commit.index - waiting.index]
-      commits.push(results ? Object.assign(commit, { result }) : commit)
+      if (results && reads(commit.command)) {
+        const { index } = commit
+        const result = lost.has(index)
+          ? UNKEPT
+          : resultAgain(waiting.results[index - waiting.index])
+        if (result === UNKEPT) return { commits, last: index - 1 }
+        Object.assign(commit, { result })
+      }
+      commits.push(commit)
     }
     if (end < lastIndexOf(waiting)) return { commits, last: end }
     entries += batch.count

@@ -3,6 +3,7 @@ import { SESSION_HEADER_BYTES, RequestReader } from '../../../lib/protocol/reque
 import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
 import type { Applied } from '../../../lib/types/node.ts'
+import { shareResult } from '../../../lib/results/kept.ts'
 import type { CommandResult, Sessions } from './sessions.ts'
 import type { SkippedEntries } from './skippedEntries.ts'
 
@@ -52,6 +53,7 @@ export function applyRequests<C, R>(
       return typeof known === 'string' ? undefined : known
     }
     const outcome = apply(bytes, start + SESSION_HEADER_BYTES, end, index, term)
+    shareResult(outcome)
     results.push(outcome)
     const result: CommandResult = outcome.ok
       ? { index, term, ok: true, result: outcome.result }

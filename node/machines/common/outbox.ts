@@ -2,7 +2,13 @@ import { lastIndexOf } from '../../../lib/protocol/batch.ts'
 import { BATCH_BYTES } from '../../../lib/protocol/snapshots/threshold.ts'
 import { Fifo } from '../../../lib/protocol/support/fifo.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
-import { decodeWaiting, encodeWaiting, type Waiting } from './waiting.ts'
+import {
+  decodeWaiting,
+  encodeWaiting,
+  withUnstored,
+  type Unstored,
+  type Waiting,
+} from './waiting.ts'
 
 type Positions = ReadonlyMap<string, Index>
 
@@ -30,12 +36,17 @@ const PARCEL_BYTES = 1024 * 1024
 /** The first commands of a cluster can overtake the first position of its consumer. */
 const FIRST_BYTES = 256 * 1024
 
+/** A result that stays in memory counts as this many bytes, about as much as the largest table that is stored. */
+const UNSTORED_BYTES = 32 * 1024
+
 /** The commits that consumers have yet to handle. The log lacks their results, and does not travel with a state. */
 export class Outbox {
   #base: Index
   /** A consumer before this entry was too far behind, and holds back nothing. */
   #givenUp: Index
   readonly #parcels: Fifo<Parcel>
+  /** Their tables share nearly all memory with the state, so this server keeps them for its consumers. */
+  readonly #unstored = new WeakMap<Parcel, Unstored>()
   #parcelSize: number
   #recent = new Fifo<Waiting>()
   #recentSize = 0
@@ -106,8 +117,7 @@ export class Outbox {
   *after(position: Index): Generator<Waiting> {
     for (const parcel of this.#parcels) {
       if (parcel.last <= position) continue
-      if (this.#opened?.parcel !== parcel)
-        this.#opened = { parcel, batches: decodeWaiting(parcel.bytes) }
+      if (this.#opened?.parcel !== parcel) this.#opened = { parcel, batches: this.#open(parcel) }
       for (const batch of this.#opened.batches) if (lastIndexOf(batch) > position) yield batch
     }
     for (const batch of this.#recent) if (lastIndexOf(batch) > position) yield batch
@@ -126,9 +136,16 @@ export class Outbox {
     return { base: this.#base, givenUp: this.#givenUp, parcels: [...this.#parcels, ...recent] }
   }
 
+  #open(parcel: Parcel): readonly Waiting[] {
+    const [batches, unstored] = [decodeWaiting(parcel.bytes), this.#unstored.get(parcel)]
+    return unstored ? batches.map((batch) => withUnstored(batch, unstored)) : batches
+  }
+
   #packRecent(): void {
     if (this.#recent.length === 0) return
-    const parcel = parcelOf([...this.#recent])
+    const unstored: Unstored = new Map()
+    const parcel = parcelOf([...this.#recent], unstored)
+    if (unstored.size > 0) this.#unstored.set(parcel, unstored)
     this.#parcels.push(parcel)
     this.#parcelSize += parcel.size
     this.#recent = new Fifo()
@@ -146,13 +163,13 @@ const commitsAfter = (batch: Waiting, position: Index): number =>
   Math.max(0, Math.min(batch.count, lastIndexOf(batch) - position)) -
   batch.skipped.filter((index) => index > position).length
 
-function parcelOf(batches: readonly Waiting[]): Parcel {
-  const bytes = encodeWaiting(batches)
+function parcelOf(batches: readonly Waiting[], unstored?: Unstored): Parcel {
+  const bytes = encodeWaiting(batches, unstored)
   const sum = (of: (batch: Waiting) => number) => batches.reduce((all, one) => all + of(one), 0)
   return {
     last: lastIndexOf(batches.at(-1)!),
     commits: sum((batch) => commitsAfter(batch, 0)),
-    size: Math.max(bytes.length, sum(sizeOf)),
+    size: Math.max(bytes.length, sum(sizeOf)) + UNSTORED_BYTES * (unstored?.size ?? 0),
     bytes,
   }
 }

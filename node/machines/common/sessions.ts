@@ -6,6 +6,7 @@ import type {
 import type { Index, Term } from '../../../lib/protocol/types.ts'
 import { structuredCodec } from '../../../lib/codec.ts'
 import { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
+import { isStorable, resultAgain, UNKEPT } from '../../../lib/results/kept.ts'
 
 /** The result of a command, with the index and term of the entry that was applied. */
 export type CommandResult = { readonly index: Index; readonly term: Term } & (
@@ -63,7 +64,9 @@ export class Sessions {
     if (record === undefined) return 'expired'
     dropResultsBelow(record, Math.min(lowest, sequence))
     if (sequence < record.lowest) return 'expired'
-    return record.results.has(sequence) ? (record.results.get(sequence) ?? 'expired') : 'first'
+    return record.results.has(sequence)
+      ? (forRetry(record.results.get(sequence)) ?? 'expired')
+      : 'first'
   }
 
   /** Stores the result of a request. If the session has too many, the one with the lowest number goes. */
@@ -86,7 +89,7 @@ export class Sessions {
     sequence,
   }: Pick<RequestHeader, 'session' | 'sequence'>): CommandResult | undefined {
     const record = this.#find(session.index)
-    return record?.term === session.term ? record.results.get(sequence) : undefined
+    return record?.term === session.term ? forRetry(record.results.get(sequence)) : undefined
   }
 
   /** Whether the session is open, or may have been removed to make space for others. */
@@ -128,6 +131,12 @@ export class Sessions {
     else if (record === this.#latest) this.#latest = undefined
     return isOver ? undefined : record
   }
+}
+
+function forRetry(known: CommandResult | undefined): CommandResult | undefined {
+  if (known?.ok !== true) return known
+  const result = resultAgain(known.result)
+  return result === UNKEPT ? undefined : { ...known, result }
 }
 
 function dropResultsBelow(record: SessionRecord, lowest: number): void {
@@ -172,10 +181,10 @@ function toPiece(sequence: number, result: CommandResult | undefined): ResultPie
 
 const UNKNOWN_RESULT = { index: 0, term: 0, ok: false, value: undefined }
 
-/** Returns `undefined` for a result that cannot be encoded: machines may return anything. */
+/** Returns `undefined` for a result that cannot be stored: machines may return anything. */
 function encodeResult(value: unknown): Uint8Array | undefined {
   try {
-    return codec.encode(value)
+    return isStorable(value) ? codec.encode(value) : undefined
   } catch {
     return undefined
   }

@@ -3,6 +3,7 @@ import type { Stamp } from '../../../lib/protocol/entries/stamps.ts'
 import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
 import { structuredCodec } from '../../../lib/codec.ts'
+import { isStorable, shareResult } from '../../../lib/results/kept.ts'
 import type { CommandResult } from './sessions.ts'
 
 /** A batch that waits for consumers, with what `apply` had and returned. It is stored: do not rename the fields. */
@@ -14,7 +15,7 @@ export interface Waiting extends Batch {
   readonly failed: readonly Index[]
   /** One for each entry. */
   readonly results: readonly unknown[]
-  /** Entries whose result could not be encoded. */
+  /** Entries whose result could not be stored. */
   readonly lost?: readonly Index[]
 }
 
@@ -32,6 +33,8 @@ export function waitingIn(
     const isApplied = one?.index === index + i
     if (isApplied) next++
     else skipped.push(index + i)
+    // The sessions have done that for requests.
+    if (isApplied && kind === 'command') shareResult(one)
     results.push(isApplied && one.ok ? one.result : undefined)
   }
   return { index, term, kind, count, bytes, version, stamp, skipped, failed, results }
@@ -39,7 +42,12 @@ export function waitingIn(
 
 const codec = structuredCodec()
 
-export function encodeWaiting(batches: readonly Waiting[]): Uint8Array {
+/** Results that are not stored, by the indexes of their entries. */
+export type Unstored = Map<Index, unknown>
+
+/** Adds the results that are too large for the bytes to `unstored`. */
+export function encodeWaiting(given: readonly Waiting[], unstored?: Unstored): Uint8Array {
+  const batches = given.map((batch) => withStorableResults(batch, unstored))
   try {
     return codec.encode(batches)
   } catch {
@@ -47,12 +55,32 @@ export function encodeWaiting(batches: readonly Waiting[]): Uint8Array {
   }
 }
 
+function withStorableResults(batch: Waiting, unstored: Unstored | undefined): Waiting {
+  const lost: Index[] = []
+  const results = batch.results.map((result, i) => {
+    if (isStorable(result)) return result
+    unstored?.set(batch.index + i, result)
+    return void lost.push(batch.index + i)
+  })
+  return lost.length === 0 ? batch : withLost(batch, results, lost)
+}
+
+/** Puts the results back that `encodeWaiting` has left out. */
+export const withUnstored = (batch: Waiting, unstored: Unstored): Waiting =>
+  batch.lost === undefined
+    ? batch
+    : {
+        ...batch,
+        results: batch.results.map((result, i) => unstored.get(batch.index + i) ?? result),
+        lost: batch.lost.filter((index) => !unstored.has(index)),
+      }
+
 export const decodeWaiting = (bytes: Uint8Array): readonly Waiting[] =>
   codec.decode(bytes) as Waiting[]
 
 /** Machines may return anything. */
 function withEncodableResults(batch: Waiting): Waiting {
-  const lost = [...(batch.lost ?? [])]
+  const lost: Index[] = []
   const results = batch.results.map((result, i) => {
     try {
       return codec.decode(codec.encode(result))
@@ -60,5 +88,12 @@ function withEncodableResults(batch: Waiting): Waiting {
       return void lost.push(batch.index + i)
     }
   })
-  return { ...batch, results, lost }
+  return withLost(batch, results, lost)
 }
+
+/** Release 0.4 expects the indexes in order. */
+const withLost = (batch: Waiting, results: readonly unknown[], lost: Index[]): Waiting => ({
+  ...batch,
+  results,
+  lost: lost.concat(batch.lost ?? []).sort((a, b) => a - b),
+})

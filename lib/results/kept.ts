@@ -1,0 +1,48 @@
+// The rules for results that a node keeps for retries and consumers.
+import { isTable } from '../protocol/support/tableMark.ts'
+import { isReplay, isSingleUse, rewound, withReplays } from './iterators.ts'
+import { contains, hasIterator, isObject, partsOf, showsIterator } from './search.ts'
+
+/** Each result has its own version of a table, so a snapshot would have the rows once for each command. */
+const MAX_STORED_ROWS = 1000
+
+/** Makes the iterators of a new result readable more than once. Call it before the caller gets the result. */
+export function shareResult(applied: { readonly ok: boolean; result?: unknown }): void {
+  if (!applied.ok || !showsIterator(applied.result)) return
+  try {
+    applied.result = withReplays(applied.result)
+  } catch {
+    // A getter of the result has thrown, and the command has taken effect all the same.
+  }
+}
+
+/** Stands for a result that its first reader may have used up. */
+export const UNKEPT = Symbol('unkept')
+
+/** Returns a result for one more reader, or `UNKEPT`. */
+export function resultAgain(result: unknown): unknown {
+  if (!hasIterator(result)) return result
+  try {
+    return contains(result, isSingleUse) ? UNKEPT : rewound(result)
+  } catch {
+    return UNKEPT
+  }
+}
+
+/** Whether a snapshot, a backup or a database may have this result. It counts items of iterators as rows. */
+export function isStorable(result: unknown): boolean {
+  if (!isObject(result)) return true
+  let left = MAX_STORED_ROWS
+  const isUnfit = (part: object): boolean => {
+    if (isTable(part)) left -= part.size
+    else if (isReplay(part)) left -= part.itemsUpTo(left)?.length ?? Infinity
+    return left < 0 || isSingleUse(part)
+  }
+  const withRows = (part: object): Iterable<unknown> =>
+    isTable(part) ? part.values() : isReplay(part) ? part.toJSON() : partsOf(part)
+  try {
+    return !contains(result, isUnfit, withRows)
+  } catch {
+    return false
+  }
+}
