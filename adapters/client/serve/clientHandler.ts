@@ -28,6 +28,7 @@ import {
 import { commitsOf } from './commitsOf.ts'
 import { ByteReader } from '../protocol/byteReader.ts'
 import { InvalidRequest, ResultLost } from '../protocol/errors.ts'
+import { encodeAnswer } from './encodeAnswer.ts'
 import { encodeError, isRetryableForClient } from '../protocol/errorCodec.ts'
 import type { BatchPerTurn } from './turnBatcher.ts'
 import { ProposalCallback, type ResponseSink } from './reply.ts'
@@ -324,7 +325,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   #answer(id: number, answer: A): void {
     let encoded: Uint8Array
     try {
-      encoded = this.#codec.encode(answer)
+      encoded = encodeAnswer(this.#codec, answer)
     } catch (error) {
       return this.#fail(id, error)
     }

@@ -1,6 +1,7 @@
 import { existsSync, promises as fs } from 'node:fs'
 import { dirname } from 'node:path'
 import { ConfigError, RaftError, StorageError } from '../../../lib/protocol/errors.ts'
+import { withItems } from '../../../lib/results/iterators.ts'
 import type { Ruled } from '../../../lib/support/commandRules.ts'
 import type {
   DurableContext,
@@ -80,6 +81,8 @@ export function localMachine<C, R, Q, A>(
   }
   const read = <T>(use: (db: ReadonlyDatabase) => T) =>
     exchange === undefined ? current().read(use) : exchange.then(() => current().read(use))
+  // A generator can use the database only during its query.
+  const query = (asked: Q) => read((db) => withItems(options.query!(db, asked)) as A)
   // An error of a query fails that query, but one of a fingerprint would stop the node.
   const fingerprint = () => waits.now(() => read((db) => options.fingerprint!(db)))
 
@@ -105,7 +108,7 @@ export function localMachine<C, R, Q, A>(
     rehearse: (from, to) => current().write((writer) => writer.rehearse(from, to)),
     commit: (rows) => current().commit(rows),
     sync: () => current().sync(),
-    ...(options.query && { query: (query: Q) => read((db) => options.query!(db, query)) }),
+    ...(options.query && { query }),
     ...(options.fingerprint && { fingerprint }),
     hash: () => current().hash(),
     snapshot: () => current().snapshot(),
