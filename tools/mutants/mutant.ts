@@ -44,6 +44,8 @@ export interface Setting {
   readonly indexes?: boolean
   /** Runs this spec instead, for a rule about edits of the application's code. */
   readonly spec?: string
+  /** Runs the cases of `tools/sim/values` with these words in their names instead. */
+  readonly values?: string
   /** Virtual seconds of faults. */
   readonly seconds?: number
   /** Founders that are witnesses. */

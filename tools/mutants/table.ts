@@ -19,6 +19,7 @@ import { replication } from './replication.ts'
 import { shortcuts } from './shortcuts.ts'
 import { snapshots } from './snapshots.ts'
 import { streams } from './streams.ts'
+import { tableValues } from './tableValues.ts'
 import { timeouts } from './timeouts.ts'
 import { witnesses } from './witnesses.ts'
 
@@ -42,6 +43,7 @@ export const mutants: readonly Mutant[] = [
   ...indexes,
   ...durableMachines,
   ...streams,
+  ...tableValues,
   ...applications,
   ...replays,
   ...facts,
