@@ -6,6 +6,8 @@ import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import type { Index, Position, Term } from '../../../lib/protocol/types.ts'
 import { LATEST_LEVEL } from '../../../lib/protocol/levels.ts'
 import { structuredCodec } from '../../../lib/codec.ts'
+import { isSingleUse } from '../../../lib/results/iterators.ts'
+import { contains } from '../../../lib/results/search.ts'
 import type { DurableRow, DurableWrite } from '../../../lib/types/durableMachine.ts'
 import { applyRequests, type AppliedRequests } from '../common/deduplication.ts'
 import { noFacts, record, type Facts } from '../common/facts.ts'
@@ -280,7 +282,8 @@ function tryEncode(
 ): Uint8Array | undefined {
   const row: TransactionRow = [index, term, requests, failed, consumers, stamp, changeSum, others]
   try {
-    return codec.encode(row)
+    // The codec would write such an iterator as an empty object.
+    return contains(requests, isSingleUse) ? undefined : codec.encode(row)
   } catch {
     return undefined
   }
