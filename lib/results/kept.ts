@@ -7,8 +7,11 @@ import { contains, hasIterator, isObject, partsOf, showsIterator } from './searc
 const MAX_STORED_ROWS = 1000
 
 /** Makes the iterators of a new result readable more than once. Call it before the caller gets the result. */
-export function shareResult(applied: { readonly ok: boolean; result?: unknown }): void {
-  if (!applied.ok || !showsIterator(applied.result)) return
+export function shareResult(
+  applied: { readonly ok: boolean; result?: unknown },
+  search = showsIterator,
+): void {
+  if (!applied.ok || !search(applied.result)) return
   try {
     applied.result = withReplays(applied.result)
   } catch {

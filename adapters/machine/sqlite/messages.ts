@@ -5,6 +5,7 @@ import { structuredCodec } from '../../../lib/codec.ts'
 import type { DurableEntry, DurableResult } from '../../../lib/types/durableMachine.ts'
 import type { NestedCommit } from '../../../lib/types/machine.ts'
 import { shareResult } from '../../../lib/results/kept.ts'
+import { hasIterator } from '../../../lib/results/search.ts'
 import { Unsupported } from '../../runtime.ts'
 import { ConstraintViolated, DatabaseDamaged, DatabaseInUse, SqlError } from './errors.ts'
 
@@ -47,7 +48,7 @@ export function pack(result: DurableResult<unknown>): Packed {
 
 /** A result without a copy, such as a symbol, becomes `undefined`. Throwing would stop every server at its entry. */
 export function encodeResults(results: readonly DurableResult<unknown>[]): Uint8Array {
-  results.forEach(shareResult)
+  for (const result of results) shareResult(result, hasIterator)
   const packed = results.map(pack)
   return (
     tryEncode(packed) ??

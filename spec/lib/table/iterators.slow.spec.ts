@@ -43,4 +43,6 @@ it('the generator of a SQLite query reads the database, and its items pass betwe
 
 it('the iterator of a SQLite command passes between threads', () => {
   expect(decode(encodeResults([{ ok: true, result: table.keys() }]))).toEqual([[['1A']]])
+  const late = { ok: true, result: [...padding, table.keys()] } as const
+  expect(decode(encodeResults([late]))).toEqual([[[...padding, ['1A']]]])
 })
