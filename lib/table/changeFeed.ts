@@ -40,7 +40,9 @@ export class ChangeFeed {
       isComplete = true
       if (!shared.isBusy) subscriber.complete()
     }
-    subscriber.add(tables$.subscribe({ next, complete, error: (error) => subscriber.error(error) }))
+    subscriber.add(
+      tables$.subscribe({ next, complete, error: (error: unknown) => subscriber.error(error) }),
+    )
   }
 
   /** A newcomer compares by itself, until it and the shared comparison rest at the same table. */

@@ -29,6 +29,8 @@ export const withoutPlaceholder = (tables$: Observable<AnyRows>): Observable<Any
       release()
       subscriber.complete()
     }
-    subscriber.add(tables$.subscribe({ next, complete, error: (error) => subscriber.error(error) }))
+    subscriber.add(
+      tables$.subscribe({ next, complete, error: (error: unknown) => subscriber.error(error) }),
+    )
     release()
   })

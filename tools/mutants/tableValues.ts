@@ -201,6 +201,15 @@ export const tableValues: readonly Mutant[] = [
     setting: { values: 'in no snapshot' },
   },
   {
+    name: 'missed-iterator-is-journalled',
+    known: [],
+    defect: 'A database has an empty object in place of an iterator.',
+    file: 'node/machines/durable/journal.ts',
+    find: 'contains(requests, isSingleUse) ? undefined : ',
+    replace: '',
+    setting: { values: 'row of a journal' },
+  },
+  {
     name: 'request-iterator-is-single-use',
     known: [],
     defect: 'The iterator of a request is lost to its retry.',

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { Journal } from '../../../node/machines/durable/journal.ts'
 import { combine } from '../../../node/main.ts'
 import { collect, eachOf, numbered, Server, type Cases, type Numbered } from './support.ts'
 
@@ -170,6 +171,19 @@ export const iteratorCases: Cases = {
     assert.deepEqual(
       [codeOf(send()), handled.map(codeOf)],
       ['session-expired', ['consumer-behind']],
+    )
+  },
+
+  'a hidden iterator is in no row of a journal'() {
+    const journal = new Journal([], Infinity)
+    journal.finish({ index: 1, term: 1 })
+    const batch = { index: 2, term: 1, kind: 'request', count: 0, bytes: new Uint8Array() } as const
+    const result = HIDDEN[0](numbered(1))
+    const results = [{ index: 2, term: 1, command: null, ok: true, result } as const]
+    journal.add({ batch, results, entryResults: results })
+    assert.deepEqual(
+      journal.finish(batch).map(([key]) => key),
+      ['checkpoint'],
     )
   },
 

@@ -44,7 +44,7 @@ export function collect<T>(values$: Observable<T>): (T | Error)[] {
   const seen: (T | Error)[] = []
   values$.subscribe({
     next: (value) => seen.push(value),
-    error: (error: Error) => seen.push(error),
+    error: (error: unknown) => seen.push(error as Error),
   })
   return seen
 }
