@@ -15,6 +15,8 @@ export class ChangeFeed {
   constructor(
     tables$: Observable<AnyRows>,
     private readonly scheduler: SchedulerLike,
+    /** A source that does not replay may have given its present table only to the subscribers of rows. */
+    private readonly rows: { readonly latest: AnyRows | undefined },
   ) {
     this.changes$ = new Observable<Change>((all) => this.#connect(tables$, all)).pipe(share())
   }
@@ -56,7 +58,8 @@ export class ChangeFeed {
     }
     let own: Comparison | undefined = new Comparison(subscriber, this.scheduler, onIdle, NO_ROWS)
     const follow = (): void => {
-      if (!isComplete && this.#shared?.latest !== undefined) own?.advance(this.#shared.latest)
+      const latest = this.#shared?.latest ?? this.rows.latest
+      if (!isComplete && latest !== undefined) own?.advance(latest)
     }
     const moves = this.#moved$.subscribe(follow)
     subscriber.add(moves)

@@ -49,7 +49,7 @@ export function rowsOf<K extends Key, V>(
 ): Rows<K, V> {
   const tables$ = source$.pipe(map(toRows))
   const watched = new WatchedRows(withoutPlaceholder(tables$))
-  const feed = new ChangeFeed(tables$, scheduler)
+  const feed = new ChangeFeed(tables$, scheduler, watched)
   // A source with `startWith(undefined)` asks for the present rows, also for a late subscriber.
   const changes$ = defer(() =>
     feed.hasBegunWithoutRows && beginsWithoutRows(tables$) ? feed.all$ : feed.changes$,
@@ -95,6 +95,10 @@ class WatchedRows {
       ignoreElements(),
       share(),
     )
+  }
+
+  get latest(): AnyRows | undefined {
+    return this.#latest
   }
 
   row(key: Key): Observable<unknown> {

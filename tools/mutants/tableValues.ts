@@ -30,6 +30,15 @@ export const tableValues: readonly Mutant[] = [
     setting: { values: 'all$ gives all' },
   },
   {
+    name: 'newcomer-waits-for-a-table',
+    known: [],
+    defect: 'all$ waits for the next table, although a row has the present one.',
+    file: 'lib/table/changeFeed.ts',
+    find: ' ?? this.rows.latest',
+    replace: '',
+    setting: { values: 'only a row has seen' },
+  },
+  {
     name: 'newcomer-never-joins',
     known: [],
     defect: 'Each subscriber of all$ compares the tables by itself.',

@@ -111,6 +111,17 @@ export const rowCases: Cases = {
     assert.deepEqual(collect(rowsOf(tables$).row(0)), expected),
   ),
 
+  'all$ begins with the table that only a row has seen'() {
+    const tables$ = new Subject<Numbered>()
+    const rows = rowsOf(tables$)
+    rows.row(0).subscribe()
+    tables$.next(one)
+    const { rows: copy, misfits } = mirror(rows.all$)
+    assert.equal(copy.size, 1)
+    for (const size of [2, 3]) tables$.next(numbered(size))
+    assert.deepEqual([copy.size, misfits], [3, []])
+  },
+
   'all$ gives many present rows in slices'() {
     const seen = collect(rowsOf(of(numbered(LARGE)), new VirtualTimeScheduler()).all$)
     assert.equal(seen.length, 4096)
