@@ -25,8 +25,8 @@ import type {
   Term,
 } from './types.ts'
 import type { WantedUpgrade } from './entries/upgrades.ts'
-import type { Component, Digest } from './state/digest.ts'
-import type { DigestAt, Doubt } from './state/replay.ts'
+import type { Component, Manifest } from './state/manifest.ts'
+import type { ManifestAt, Doubt } from './state/replay.ts'
 
 /** All events of a server, each with the time at which it came. */
 export type Event =
@@ -117,7 +117,7 @@ export type Event =
       readonly type: 'replayHashed'
       readonly at: Millis
       readonly value: string
-      readonly digest?: Digest | undefined
+      readonly manifest?: Manifest | undefined
     }
   /** A database has these failures on disk. The storage gets them too, in case the database is lost. */
   | { readonly type: 'failuresStored'; readonly at: Millis; readonly failed: readonly Index[] }
@@ -128,8 +128,8 @@ export type Event =
   | { readonly type: 'changesHashed'; readonly at: Millis; readonly changes: Changes }
   /** The state machine has hashed its state at a barrier. */
   | { readonly type: 'hashed'; readonly at: Millis; readonly hash: StateHash }
-  /** It has taken a digest at a check. */
-  | Stamped<{ readonly type: 'digested' } & DigestAt>
+  /** It has taken a manifest at a check. */
+  | Stamped<{ readonly type: 'checked' } & ManifestAt>
   | Stamped<ComparisonEvent>
 
 /** The state machine has applied all entries up to `index`. */

@@ -5,7 +5,7 @@ import { peerOf, type Fingerprints } from './state.ts'
 import { send, update, updatePeer, type Turn } from './turn.ts'
 import { allows } from './levels.ts'
 import type { Finding, Peer } from './state/comparison.ts'
-import { firstOther } from './state/digest.ts'
+import { firstOther } from './state/manifest.ts'
 import type { Millis, NodeId } from './types.ts'
 
 /**

@@ -9,8 +9,8 @@ import type { Outcomes } from './state/outcomes.ts'
 import type { StateHash } from './state/comparison.ts'
 import type { WantedUpgrade } from './entries/upgrades.ts'
 import { isLevel } from './levels.ts'
-import { areComponents, isDigest } from './state/digest.ts'
-import type { DigestAt, Past } from './state/replay.ts'
+import { areComponents, isManifest } from './state/manifest.ts'
+import type { ManifestAt, Past } from './state/replay.ts'
 
 /**
  * What servers tell each other outside the protocol. A note travels as a `forward` of term 0, which has no leader:
@@ -129,7 +129,7 @@ export interface Question {
   readonly fingerprinted?: Index | undefined
   /** The highest level of the sender's release. Default: 1. */
   readonly seal?: number
-  /** Asks for the digest at this entry. */
+  /** Asks for the manifest at this entry. */
   readonly checked?: Index | undefined
 }
 
@@ -149,9 +149,9 @@ export interface Report {
   /** During the sender's replay: how far `outcomes` go, and what its bookmark says. */
   readonly replay?: { readonly lastRun: Index; readonly past: Past | undefined } | undefined
   readonly seal?: number
-  /** The sender has caught up, and can take a digest. Default: it has no `replay`. */
+  /** The sender has caught up, and can take a manifest. Default: it has no `replay`. */
   readonly isServing?: boolean
-  readonly digest?: DigestAt | undefined
+  readonly manifest?: ManifestAt | undefined
 }
 
 /** Asks the leader to append a check, unless its log has one after this entry. */
@@ -260,7 +260,7 @@ function isValid(note: Note): boolean {
         (note.changes === undefined || areChanges(note.changes)) &&
         (note.replay === undefined || isReplay(note.replay)) &&
         note.hashes.every(isValueAtIndex) &&
-        [...note.hashes, note.digest].every((it) => !it?.digest || isDigest(it.digest)) &&
+        [...note.hashes, note.manifest].every((it) => !it?.manifest || isManifest(it.manifest)) &&
         areComponents(note.fingerprint?.components ?? []) &&
         (note.fingerprint === undefined || isValueAtIndex(note.fingerprint))
       )

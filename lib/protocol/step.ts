@@ -69,7 +69,7 @@ import { requestControl } from './controls.ts'
 import type { NodeId } from './types.ts'
 import { isValidMessage } from './validate.ts'
 import { loadBookmark } from './comparison/bookmark.ts'
-import { addDigest, awaitCheck } from './comparison/startCheck.ts'
+import { addManifest, awaitCheck } from './comparison/startCheck.ts'
 import { addDoubts, compareHash } from './comparison/replay.ts'
 
 /**
@@ -167,8 +167,8 @@ function handle(turn: Turn, event: Event): Turn {
       return update(turn, { comparison: { changes: event.changes } })
     case 'hashed':
       return comparison.addHash(turn, event.hash)
-    case 'digested':
-      return addDigest(turn, event)
+    case 'checked':
+      return addManifest(turn, event)
     case 'captured':
       return snapshots.writeCaptured(turn, event)
     case 'captureRefused':

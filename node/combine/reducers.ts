@@ -1,7 +1,7 @@
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import { fnv1a } from '../../lib/protocol/support/fnv1a.ts'
 import { copyState } from '../../lib/support/copyState.ts'
-import { derived } from '../machines/digests/components.ts'
+import { derived } from '../machines/manifests/components.ts'
 import { reducerOf, type Reduced, type Reducer } from '../machines/reducer/reducer.ts'
 import { machineAt, shapeOf, type Shape } from '../machines/reducer/shapes.ts'
 import type { ApplyContext, Machine } from '../../lib/types/machine.ts'

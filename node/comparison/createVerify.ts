@@ -1,7 +1,7 @@
 import { defer, filter, map, merge, subscribeOn, take } from 'rxjs'
 import { fullMembers } from '../../lib/protocol/members.ts'
 import { UNHASHED, type StateHash } from '../../lib/protocol/state/comparison.ts'
-import { findMismatch, isHashed, type Digest } from '../../lib/protocol/state/digest.ts'
+import { findMismatch, isHashed, type Manifest } from '../../lib/protocol/state/manifest.ts'
 import { NoState, Timeout } from '../../lib/protocol/errors.ts'
 import { isStateless } from '../../lib/protocol/witnesses.ts'
 import { leaderOf, peerOf, type State } from '../../lib/protocol/state.ts'
@@ -92,11 +92,13 @@ function summarize(
   return { index, isEqual: groups.length === 1 && missing.length === 0, groups, missing }
 }
 
-/** Servers with other code can have the same data, and other values. Only a digest without gaps shows that. */
+/** Servers with other code can have the same data, and other values. Only a manifest without gaps shows that. */
 const isSame = (a: StateHash, b: StateHash): boolean =>
   a.value === b.value ||
-  (isComplete(a.digest) && isComplete(b.digest) && findMismatch(a.digest, b.digest) === undefined)
+  (isComplete(a.manifest) &&
+    isComplete(b.manifest) &&
+    findMismatch(a.manifest, b.manifest) === undefined)
 
-const isComplete = (digest: Digest | undefined): digest is Digest =>
-  digest?.parts.every(({ pieces, fields }) => pieces !== undefined || fields.every(isHashed)) ===
+const isComplete = (manifest: Manifest | undefined): manifest is Manifest =>
+  manifest?.parts.every(({ pieces, fields }) => pieces !== undefined || fields.every(isHashed)) ===
   true

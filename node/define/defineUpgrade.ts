@@ -1,5 +1,5 @@
 import { ConfigError } from '../../lib/protocol/errors.ts'
-import { derived } from '../machines/digests/components.ts'
+import { derived } from '../machines/manifests/components.ts'
 import { machineAt, shapeOf, type Shape } from '../machines/reducer/shapes.ts'
 import { checkNames } from '../../lib/options/names.ts'
 import { rulesOf, type CommandRule } from '../../lib/support/commandRules.ts'

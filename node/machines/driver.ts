@@ -44,10 +44,10 @@ import { findDoubts } from './replay/doubts.ts'
 import type { Range } from '../../lib/protocol/state/replay.ts'
 import type { State } from '../../lib/protocol/state.ts'
 import { uses } from '../../lib/protocol/behaviours.ts'
-import { needsDigest } from '../../lib/protocol/comparison/startCheck.ts'
-import type { Digest } from '../../lib/protocol/state/digest.ts'
+import { needsManifest } from '../../lib/protocol/comparison/startCheck.ts'
+import type { Manifest } from '../../lib/protocol/state/manifest.ts'
 import { inSlices } from '../../lib/support/inSlices.ts'
-import { digestForStart, digestForStop, digestForVerify } from './digests/digests.ts'
+import { manifestForStart, manifestForStop, manifestForVerify } from './manifests/manifests.ts'
 import { emitEach } from '../../lib/support/emitEach.ts'
 
 /** The state, or the result of a query, after exactly the entry at `index`. */
@@ -63,8 +63,8 @@ interface ReplayOfReducer {
   unsaved(): readonly Range[]
   /** The last entry in the state, and its hash as release 0.4 takes it. Subscribe at once. */
   hash(): { readonly index: Index; readonly value$: Observable<string> }
-  /** The digest of the same state. Subscribe at once. */
-  readonly digest$: Observable<Digest | undefined>
+  /** The manifest of the same state. Subscribe at once. */
+  readonly manifest$: Observable<Manifest | undefined>
 }
 
 /** Connects a node with its state machine, which is a reducer or a durable machine. */
@@ -185,15 +185,15 @@ const replayOf = (
     index: application.view.index,
     value$: hashPieces(application.pieces, scheduler),
   }),
-  digest$: digestWith(digestForStop, application, scheduler),
+  manifest$: manifestWith(manifestForStop, application, scheduler),
 })
 
-/** Takes a digest of the state at the subscription. An error of the machine leaves the state without one. */
-const digestWith = (
-  take: typeof digestForStop,
+/** Takes a manifest of the state at the subscription. An error of the machine leaves the state without one. */
+const manifestWith = (
+  take: typeof manifestForStop,
   application: Pick<Application<never, unknown>, 'view' | 'current'>,
   scheduler: SchedulerLike,
-): Observable<Digest | undefined> =>
+): Observable<Manifest | undefined> =>
   inSlices(() => take(application.current, application.view.state), scheduler).pipe(
     catchError(() => of(undefined)),
   )
@@ -252,14 +252,14 @@ const applyAndReport =
     const hashAt = (barrier: Barrier): Observable<Event> =>
       forkJoin({
         value: hashPieces(pieces, scheduler),
-        digest: digestWith(digestForVerify, application, scheduler),
+        manifest: manifestWith(manifestForVerify, application, scheduler),
       }).pipe(
         map((hash) => ({ type: 'hashed', at: scheduler.now(), hash: { ...barrier, ...hash } })),
       )
-    const digestAt = (index: Index): Observable<Event> =>
-      digestWith(digestForStart, application, scheduler).pipe(
-        filter((digest) => digest !== undefined),
-        map((digest) => ({ type: 'digested', at: scheduler.now(), index, digest })),
+    const manifestAt = (index: Index): Observable<Event> =>
+      manifestWith(manifestForStart, application, scheduler).pipe(
+        filter((manifest) => manifest !== undefined),
+        map((manifest) => ({ type: 'checked', at: scheduler.now(), index, manifest })),
       )
     const applyBatch = (batch: Batch) => {
       // Nobody waits for a barrier in a replay, and a snapshot may have passed it.
@@ -268,7 +268,7 @@ const applyAndReport =
         batch.index > Math.max(application.view.index, failures.lastReplayed(batch.term))
       const barrier = isNew ? findBarrier(batch) : undefined
       if (barrier !== undefined) barriers$.next(barrier)
-      if (batch.index > application.view.index && needsDigest(latest(), batch))
+      if (batch.index > application.view.index && needsManifest(latest(), batch))
         checks$.next(batch.index)
       return applyChecked(batch)
     }
@@ -282,7 +282,7 @@ const applyAndReport =
     })
     return merge(
       barriers$.pipe(mergeMap(hashAt)),
-      checks$.pipe(mergeMap(digestAt)),
+      checks$.pipe(mergeMap(manifestAt)),
       steps.pipe(apply(applyBatch, scheduler), withFailures),
     )
   }

@@ -104,7 +104,7 @@ export function report(turn: Turn, to: NodeId, question: Question): Turn {
     seal: LATEST_LEVEL,
     replay: isUnchecked(comparison.replay) ? { lastRun, past: past && shortened(past) } : undefined,
     isServing: isServing(turn.state),
-    digest: comparison.digests.find(({ index }) => index === question.checked),
+    manifest: comparison.manifests.find(({ index }) => index === question.checked),
   })
 }
 

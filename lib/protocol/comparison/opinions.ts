@@ -3,7 +3,7 @@ import type { Report } from '../notes.ts'
 import { isCaughtUp } from '../reads.ts'
 import { lacksSpace, leaderOf, peerOf, type State } from '../state.ts'
 import { conflictWith, type Difference, type Peer, type Topic } from '../state/comparison.ts'
-import { findMismatch, firstOther, pathOf, type Digest } from '../state/digest.ts'
+import { findMismatch, firstOther, pathOf, type Manifest } from '../state/manifest.ts'
 import type { Opinion, StartCheck } from '../state/replay.ts'
 import { update, type Turn } from '../turn.ts'
 import type { NodeId } from '../types.ts'
@@ -26,7 +26,7 @@ export function noteOpinion(
   const opinion: Opinion = {
     isServing: report.isServing ?? report.replay === undefined,
     conflict: conflict && SUBJECTS[conflict.kind],
-    digest: report.digest?.index === start.own?.index ? report.digest?.digest : undefined,
+    manifest: report.manifest?.index === start.own?.index ? report.manifest?.manifest : undefined,
   }
   const opinions = new Map(start.opinions).set(from, opinion)
   return update(turn, { comparison: { replay: { ...replay, start: { ...start, opinions } } } })
@@ -48,16 +48,16 @@ export type Vote =
       /** Running servers would find it too, and refuse their callers. */
       readonly isFatal: boolean
       /** Absent if the hooks may explain the difference. */
-      readonly digest?: Digest | undefined
+      readonly manifest?: Manifest | undefined
     }
 
 export function voteOf(state: State, { opinions, own }: StartCheck, id: NodeId): Vote {
   const opinion = opinions.get(id)
   if (opinion === undefined) return { type: 'silent' }
-  const { isServing, conflict, digest } = opinion
+  const { isServing, conflict, manifest } = opinion
   if (!isServing) return { type: 'abstains' }
   if (conflict !== undefined) return { type: 'contradicts', where: conflict, isFatal: true }
-  if (own && digest) return compareDigests(own.digest, digest)
+  if (own && manifest) return compareManifests(own.manifest, manifest)
   const knowsChecks = (peer: NodeId | undefined): boolean =>
     peer === undefined ||
     !opinions.has(peer) ||
@@ -65,21 +65,22 @@ export function voteOf(state: State, { opinions, own }: StartCheck, id: NodeId):
   return { type: knowsChecks(id) && knowsChecks(leaderOf(state)) ? 'awaited' : 'abstains' }
 }
 
-function compareDigests(own: Digest, digest: Digest): Vote {
-  const mismatch = findMismatch(own, digest)
-  const [component] = firstOther(own.components, digest.components) ?? []
-  const fatal = findUnreadable(own, digest) ?? (component && (mismatch?.where ?? nameOf(component)))
+function compareManifests(own: Manifest, manifest: Manifest): Vote {
+  const mismatch = findMismatch(own, manifest)
+  const [component] = firstOther(own.components, manifest.components) ?? []
+  const fatal =
+    findUnreadable(own, manifest) ?? (component && (mismatch?.where ?? nameOf(component)))
   if (fatal !== undefined) return { type: 'contradicts', where: fatal, isFatal: true }
   if (mismatch === undefined) return { type: 'agrees' }
   const { where, isCertain } = mismatch
-  return { type: 'contradicts', where, isFatal: false, digest: isCertain ? digest : undefined }
+  return { type: 'contradicts', where, isFatal: false, manifest: isCertain ? manifest : undefined }
 }
 
 const nameOf = (component: string): string =>
   SUBJECTS[component.startsWith('changes') ? 'changes' : 'fingerprint']
 
 /** A server without `restore` could not take a snapshot from such a peer. */
-function findUnreadable(own: Digest, other: Digest): string | undefined {
+function findUnreadable(own: Manifest, other: Manifest): string | undefined {
   const part = other.parts.find(
     ({ name, hasPieces }) =>
       hasPieces === true && own.parts.some((it) => it.name === name && it.hooks === undefined),

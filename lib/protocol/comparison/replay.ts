@@ -5,7 +5,7 @@ import { fullMembers } from '../members.ts'
 import { releaseChecked, setOutcomes } from '../results.ts'
 import { leaderOf, type State } from '../state.ts'
 import { UNHASHED } from '../state/comparison.ts'
-import { findMismatch } from '../state/digest.ts'
+import { findMismatch } from '../state/manifest.ts'
 import { isReplayUnchecked, type Doubt, type HashAt, type Replay } from '../state/replay.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Index, NodeId, Position } from '../types.ts'
@@ -60,12 +60,12 @@ function acceptLoss(turn: Turn, accepted: readonly Doubt[]): Turn {
 }
 
 /** The machine has hashed its state at the entry of the last orderly stop. */
-export function compareHash(turn: Turn, { value, digest }: Omit<HashAt, keyof Position>): Turn {
+export function compareHash(turn: Turn, { value, manifest }: Omit<HashAt, keyof Position>): Turn {
   const { config, comparison } = turn.state
   const { hash, directory } = comparison.replay
   const compared = setReplay(turn, { hash: undefined })
   if (hash === undefined) return compared
-  const mismatch = digest && hash.digest && findMismatch(digest, hash.digest)
+  const mismatch = manifest && hash.manifest && findMismatch(manifest, hash.manifest)
   if (mismatch === undefined && (value === hash.value || value === UNHASHED)) return compared
   const error = new ReplayDiffers(hash.index, directory, mismatch)
   const missedHash = hash.index > (config.lastAcceptedLoss ?? 0) ? hash : undefined

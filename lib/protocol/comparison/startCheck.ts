@@ -7,8 +7,8 @@ import { read } from '../log.ts'
 import { fullVoters } from '../members.ts'
 import { reachedGoal } from '../reads.ts'
 import { lacksSpace, type State } from '../state.ts'
-import { findMismatch } from '../state/digest.ts'
-import { isReplayUnchecked, type DigestAt, type StartCheck } from '../state/replay.ts'
+import { findMismatch } from '../state/manifest.ts'
+import { isReplayUnchecked, type ManifestAt, type StartCheck } from '../state/replay.ts'
 import { update, type Turn } from '../turn.ts'
 import type { NodeId } from '../types.ts'
 import { isStateless } from '../witnesses.ts'
@@ -21,11 +21,11 @@ import { ANSWER_MS, ASK_AGAIN_MS, hasContact, lastKnown, setReplay } from './rep
  * broken release ends at its first server. docs/internals/replay.md explains the rules.
  */
 
-/** The time for a check to be committed, and for the voters to take their digests. */
-const DIGEST_MS = 10_000
+/** The time for a check to be committed, and for the voters to take their manifests. */
+const MANIFEST_MS = 10_000
 
 /** Servers that can start at the same time. */
-const MAX_DIGESTS = 4
+const MAX_MANIFESTS = 4
 
 const NOT_BEGUN: StartCheck = { askedAt: -Infinity, opinions: new Map() }
 
@@ -36,15 +36,17 @@ export function awaitCheck(turn: Turn): Turn {
   return isDue ? setReplay(turn, { start: NOT_BEGUN }) : turn
 }
 
-/** Whether the machine takes a digest after this batch. Nobody waits for a check in a replay. */
-export const needsDigest = ({ catchUp, comparison }: State, batch: Batch): boolean =>
+/** Whether the machine takes a manifest after this batch. Nobody waits for a check in a replay. */
+export const needsManifest = ({ catchUp, comparison }: State, batch: Batch): boolean =>
   isCheck(batch) &&
   (catchUp === 'done' || batch.index > (comparison.replay.start?.after ?? Infinity))
 
-export function addDigest(before: Turn, { index, digest }: DigestAt): Turn {
-  const { digests, replay } = before.state.comparison
-  const own = { index, digest }
-  const turn = update(before, { comparison: { digests: [...digests, own].slice(-MAX_DIGESTS) } })
+export function addManifest(before: Turn, { index, manifest }: ManifestAt): Turn {
+  const { manifests, replay } = before.state.comparison
+  const own = { index, manifest }
+  const turn = update(before, {
+    comparison: { manifests: [...manifests, own].slice(-MAX_MANIFESTS) },
+  })
   if (replay.start === undefined || replay.start.own !== undefined) return turn
   return setReplay(turn, { start: { ...replay.start, own, askedAt: -Infinity } })
 }
@@ -82,13 +84,13 @@ function countVotes(turn: Turn, start: StartCheck, waited: number): Turn {
   if (objections.some((one) => isMajority(objections.filter(supports(one)).length)))
     return outvoted(turn, objections)
   const silent = waited < ANSWER_MS ? having('silent') : []
-  const awaited = waited < DIGEST_MS && !lacksSpace(state) ? having('awaited') : []
+  const awaited = waited < MANIFEST_MS && !lacksSpace(state) ? having('awaited') : []
   const open = [...silent, ...awaited].map(({ id }) => id)
   if (open.length > 0 && isMajority(objections.length + open.length))
     return askVoters(turn, start, open, awaited.length > 0)
   if (objections.length > 0) return goOn(turn, objections)
-  const isUnconfirmed = waited >= DIGEST_MS && having('agrees').length === 0
-  const message = `the voters have not compared their states with this server's within ${DIGEST_MS / 1000} s. It goes on: call node.promises.verify()`
+  const isUnconfirmed = waited >= MANIFEST_MS && having('agrees').length === 0
+  const message = `the voters have not compared their states with this server's within ${MANIFEST_MS / 1000} s. It goes on: call node.promises.verify()`
   const warning = isUnconfirmed && { warning: { code: 'replay-unconfirmed', message } }
   return setReplay(turn, { start: undefined, ...warning })
 }
@@ -98,9 +100,9 @@ const supports =
   (one: Objection) =>
   (other: Objection): boolean =>
     other.isFatal ||
-    (one.digest !== undefined &&
-      other.digest !== undefined &&
-      findMismatch(one.digest, other.digest) === undefined)
+    (one.manifest !== undefined &&
+      other.manifest !== undefined &&
+      findMismatch(one.manifest, other.manifest) === undefined)
 
 function askVoters(
   turn: Turn,

@@ -2,7 +2,7 @@ import type { Batch } from '../batch.ts'
 import { controlIn } from './control.ts'
 
 /**
- * A check is an empty entry at which the servers take a digest of their states, for one that starts. Unlike a barrier it
+ * A check is an empty entry at which the servers take a manifest of their states, for one that starts. Unlike a barrier it
  * reads no rows, and earlier releases ignore it.
  */
 

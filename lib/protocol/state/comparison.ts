@@ -9,8 +9,8 @@ import type {
 } from '../types.ts'
 import type { Changes } from './changes.ts'
 import { NO_OUTCOMES, type Outcomes } from './outcomes.ts'
-import type { Digest } from './digest.ts'
-import { NO_REPLAY, type DigestAt, type Replay } from './replay.ts'
+import type { Manifest } from './manifest.ts'
+import { NO_REPLAY, type ManifestAt, type Replay } from './replay.ts'
 
 /** What a server knows about its own state machine and those of its peers. */
 export interface Comparison {
@@ -20,7 +20,7 @@ export interface Comparison {
   /** Hashes of the state at the latest barriers, newest last. */
   readonly hashes: readonly StateHash[]
   /** The same for checks. */
-  readonly digests: readonly DigestAt[]
+  readonly manifests: readonly ManifestAt[]
   readonly peers: ReadonlyMap<NodeId, Peer>
   /** When this server last asked its peers. */
   readonly askedAt: Millis
@@ -138,7 +138,7 @@ export interface StateHash {
   readonly index: Index
   readonly value: string
   /** Of a reducer, from level 4 on. Equal data in another shape has another `value`. */
-  readonly digest?: Digest | undefined
+  readonly manifest?: Manifest | undefined
 }
 
 /** The value of a state that the machine cannot hash. */
@@ -182,7 +182,7 @@ const NO_PEERS: Comparison['peers'] = new Map()
 export const NO_COMPARISON: Comparison = {
   outcomes: NO_OUTCOMES,
   hashes: [],
-  digests: [],
+  manifests: [],
   peers: NO_PEERS,
   askedAt: -Infinity,
   isAlert: false,

@@ -1,5 +1,5 @@
 import type { Index, Millis, NodeId, Position, Term } from '../types.ts'
-import type { Digest } from './digest.ts'
+import type { Manifest } from './manifest.ts'
 
 /** What a server knows while it checks its replay (`comparison/replay.ts`). */
 export interface Replay {
@@ -33,9 +33,9 @@ export interface StartCheck {
   /** When it had caught up. */
   readonly begunAt?: Millis
   readonly askedAt: Millis
-  /** The machine takes a digest at a check after this entry. */
+  /** The machine takes a manifest at a check after this entry. */
   readonly after?: Index
-  readonly own?: DigestAt
+  readonly own?: ManifestAt
   readonly opinions: ReadonlyMap<NodeId, Opinion>
 }
 
@@ -45,12 +45,12 @@ export interface Opinion {
   readonly isServing: boolean
   /** What the comparison of running servers would find. */
   readonly conflict: string | undefined
-  readonly digest: Digest | undefined
+  readonly manifest: Manifest | undefined
 }
 
-export interface DigestAt {
+export interface ManifestAt {
   readonly index: Index
-  readonly digest: Digest
+  readonly manifest: Manifest
 }
 
 /** A command that has failed in a replay, and of which this server has no saved failure. */
@@ -83,7 +83,7 @@ export interface Word {
 export interface HashAt extends Position {
   /** Release 0.4 has only this. */
   readonly value: string
-  readonly digest?: Digest | undefined
+  readonly manifest?: Manifest | undefined
 }
 
 /** How far a server has reported results. Its storage keeps this as JSON: do not rename the fields. */
@@ -96,7 +96,7 @@ export interface Bookmark extends Position {
   readonly unsaved: readonly Range[]
   /** From an orderly stop of release 0.4. */
   readonly hash?: HashAt | undefined
-  /** The same with a digest, in a field that 0.4 ignores. */
+  /** The same with a manifest, in a field that 0.4 ignores. */
   readonly stopped?: HashAt | undefined
 }
 

@@ -10,7 +10,7 @@ import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import { read, type Log } from '../../../lib/protocol/log.ts'
 import { isStateless } from '../../../lib/protocol/witnesses.ts'
 import { showCluster } from '../../../lib/protocol/entries/naming.ts'
-import type { Digest } from '../../../lib/protocol/state/digest.ts'
+import type { Manifest } from '../../../lib/protocol/state/manifest.ts'
 import type { State } from '../../../lib/protocol/state.ts'
 import type { SnapshotChunk } from '../../../lib/protocol/turn.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
@@ -91,7 +91,7 @@ export class Database<C> {
   }
 
   /** The sum of the changes, if the machine has one after the last entry. Only sums with the same beginning are equal. */
-  digest(): Digest {
+  manifest(): Manifest {
     const { since, latest } = this.journal.facts.changes
     const [index, sum] = latest.at(-1) ?? []
     const components = index === this.index ? [[`changes:${since}`, String(sum)] as const] : []

@@ -15,7 +15,7 @@ import {
 } from 'rxjs'
 import { lastIndexOf } from '../../../lib/protocol/batch.ts'
 import { barriersAfter } from '../../../lib/protocol/entries/barriers.ts'
-import { needsDigest } from '../../../lib/protocol/comparison/startCheck.ts'
+import { needsManifest } from '../../../lib/protocol/comparison/startCheck.ts'
 import { evidenceOf } from '../../../lib/protocol/comparison/evidence.ts'
 import {
   DatabaseBehind,
@@ -378,8 +378,8 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     this.#replay.copyFailures(failed, batches[0]!.batch.index, index)
     const at = scheduler.now()
     this.#events.next({ type: 'applied', at, index, batches, outcomes, took: at - begun })
-    if (batch.index === this.#database.index && needsDigest(this.#step.state, batch))
-      this.#events.next({ type: 'digested', at, index, digest: this.#database.digest() })
+    if (batch.index === this.#database.index && needsManifest(this.#step.state, batch))
+      this.#events.next({ type: 'checked', at, index, manifest: this.#database.manifest() })
     const barrier = batch.index === this.#database.index ? this.#findBarrier(batch) : undefined
     if (barrier !== undefined) yield* this.#hash(barrier)
     const hasMore = this.#database.backlog.first !== undefined && !this.#events.closed

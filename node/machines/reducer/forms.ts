@@ -3,19 +3,19 @@ import {
   firstOtherField,
   isHashed,
   pathOf,
-} from '../../../lib/protocol/state/digest.ts'
-import type { Digest, PartDigest } from '../../../lib/protocol/state/digest.ts'
+} from '../../../lib/protocol/state/manifest.ts'
+import type { Manifest, PartManifest } from '../../../lib/protocol/state/manifest.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
-import { digestForSnapshot } from '../digests/digests.ts'
-import { hasSameData } from '../digests/hashData.ts'
-import { fieldsOf, isRecord, partsIn, type Fields, type Leaf } from '../digests/leaves.ts'
+import { manifestForSnapshot } from '../manifests/manifests.ts'
+import { hasSameData } from '../manifests/hashData.ts'
+import { fieldsOf, isRecord, partsIn, type Fields, type Leaf } from '../manifests/leaves.ts'
 import { alignIndexes, declaredIndexes, type DeclaredIndexes } from './indexes.ts'
 import type { Origins } from './origins.ts'
 
 // Other code may restore a snapshot than has taken it. It must get the state that its own replay of the log would give.
 
 /** What a snapshot or a backup says about its state, and about the code that had it: do not rename the fields. */
-export interface Form extends Digest {
+export interface Form extends Manifest {
   readonly declared: readonly Declared[]
 }
 
@@ -30,24 +30,24 @@ interface Declared {
 type Whole = Omit<Leaf, 'name'>
 
 export function formOf({ machine, state }: Whole, origins: Origins): Form {
-  const digest = digestForSnapshot(machine, state)
-  const declared = digest.parts.map(({ name }) => ({
+  const manifest = manifestForSnapshot(machine, state)
+  const declared = manifest.parts.map(({ name }) => ({
     name,
     fields: declaredFields(origins.first(name)),
     indexes: declaredIndexes(origins.withTables(name, state)),
   }))
-  return { ...digest, declared }
+  return { ...manifest, declared }
 }
 
 const declaredFields = (initial: unknown): readonly string[] =>
   fieldsOf(initial).flatMap(([name]) => name || [])
 
-export const partIn = (form: Form | undefined, name: string): PartDigest | undefined =>
+export const partIn = (form: Form | undefined, name: string): PartManifest | undefined =>
   form?.parts.find((part) => part.name === name)
 
 /** Returns where the restored state differs from the one that the snapshot was taken of. */
 function findLoss({ machine, state }: Whole, form: Form): string | undefined {
-  const restored = digestForSnapshot(machine, state)
+  const restored = manifestForSnapshot(machine, state)
   const [found] = restored.parts.flatMap(({ name, fields }) => {
     const written = partIn(form, name)
     if (written === undefined) return []

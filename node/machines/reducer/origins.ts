@@ -1,7 +1,7 @@
 import type { ApplyContext } from '../../../lib/types/machine.ts'
 import { sumsIn } from '../../../lib/table/fingerprint.ts'
 import { usesTables } from '../../../lib/table/tree.ts'
-import { leavesOf, nameOfPart, type Composed } from '../digests/leaves.ts'
+import { leavesOf, nameOfPart, type Composed } from '../manifests/leaves.ts'
 import { withStamp } from './clock.ts'
 import { separateCopy } from './upgrades.ts'
 

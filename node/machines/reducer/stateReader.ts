@@ -1,6 +1,6 @@
-import { pathOf } from '../../../lib/protocol/state/digest.ts'
+import { pathOf } from '../../../lib/protocol/state/manifest.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
-import { nameOfPart, type Composed } from '../digests/leaves.ts'
+import { nameOfPart, type Composed } from '../manifests/leaves.ts'
 import { partIn, type Form } from './forms.ts'
 import { isDropped, isNamed, lacksPart, TAG } from './namedPieces.ts'
 import { piecesOfWhole } from './wholeStates.ts'

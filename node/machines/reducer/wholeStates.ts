@@ -1,8 +1,8 @@
 import { isInstance } from '../../../lib/protocol/support/values.ts'
 import { isTable } from '../../../lib/protocol/support/tableMark.ts'
 import { copyState, isOfClass } from '../../../lib/support/copyState.ts'
-import { hasSameData } from '../digests/hashData.ts'
-import { fieldsOf, isRecord, type Composed } from '../digests/leaves.ts'
+import { hasSameData } from '../manifests/hashData.ts'
+import { fieldsOf, isRecord, type Composed } from '../manifests/leaves.ts'
 import { findObject } from './findObject.ts'
 
 // Code without `snapshot` writes its whole state as one piece. A later `restore` may know that, or take it for one of its own.

@@ -90,12 +90,12 @@ export class Bookmarks {
   }
 
   /** Hashes the state in the way of the release that has stopped. */
-  #hashLike(stopped: HashAt): Observable<Pick<HashAt, 'value' | 'digest'>> {
+  #hashLike(stopped: HashAt): Observable<Pick<HashAt, 'value' | 'manifest'>> {
     const { replay } = this.driver
     if (replay === undefined) return of({ value: UNHASHED })
-    return stopped.digest === undefined
+    return stopped.manifest === undefined
       ? replay.hash().value$.pipe(map((value) => ({ value })))
-      : replay.digest$.pipe(map((digest) => ({ value: UNHASHED, digest })))
+      : replay.manifest$.pipe(map((manifest) => ({ value: UNHASHED, manifest })))
   }
 
   #onState(state: State): void {
@@ -121,7 +121,7 @@ export class Bookmarks {
       lastFailed: failed.findLast((it) => it <= index && !replay?.isUnsaved(it)) ?? base,
       // A database of version 0.2 does not say which of its entries have failed.
       unsaved: replay?.unsaved() ?? [[0, Math.min(index, this.driver.facts().failed.base)]],
-      ...(hash?.digest === undefined ? { hash } : { stopped: hash }),
+      ...(hash?.manifest === undefined ? { hash } : { stopped: hash }),
     }
     const text = JSON.stringify(bookmark)
     this.#index = index
@@ -154,10 +154,10 @@ export class Bookmarks {
     const term = termAt(log, index)
     // A replay that corrects a difference is welcome, and a snapshot leaves nothing to replay.
     if (comparison.difference || !term || index <= (snapshots.latest?.index ?? 0)) return EMPTY
-    return replay.digest$.pipe(
-      filter((digest) => digest !== undefined),
-      tap((digest) => {
-        this.#hash = { index, term, value: UNHASHED, digest }
+    return replay.manifest$.pipe(
+      filter((manifest) => manifest !== undefined),
+      tap((manifest) => {
+        this.#hash = { index, term, value: UNHASHED, manifest }
         this.#write(this.#state!)
       }),
       takeUntil(timer(HASH_MS, this.settings.scheduler)),

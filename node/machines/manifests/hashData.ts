@@ -2,7 +2,7 @@
 import { hashInSteps, type Reading } from '../../../lib/protocol/comparison/hashValue.ts'
 import { isPlainObject } from '../../../lib/protocol/support/values.ts'
 
-/** How much work a digest may take. A step is 1,024 values, or about half a millisecond. */
+/** How much work a manifest may take. A step is 1,024 values, or about half a millisecond. */
 export interface Budget {
   steps: number
   /** Hashes each row of a table anew, in place of the sum that it keeps. */

@@ -1,5 +1,5 @@
-// Servers of different releases compare these digests, so they are a format.
-import type { Digest, FieldDigest, PartDigest } from '../../../lib/protocol/state/digest.ts'
+// Servers of different releases compare these manifests, so they are a format.
+import type { Manifest, FieldManifest, PartManifest } from '../../../lib/protocol/state/manifest.ts'
 import { fnv1a } from '../../../lib/protocol/support/fnv1a.ts'
 import { isTable } from '../../../lib/protocol/support/tableMark.ts'
 import { isInstance } from '../../../lib/protocol/support/values.ts'
@@ -7,30 +7,32 @@ import { componentsOf, hasOwnFingerprint } from './components.ts'
 import { atOnce, hashData, hasSameData, type Budget } from './hashData.ts'
 import { fieldsOf, isRecord, leavesOf, type Composed, type Leaf } from './leaves.ts'
 
-/** About a million values. Of a larger field, a digest has only the size. */
+/** About a million values. Of a larger field, a manifest has only the size. */
 const STEPS_OF_START = 1024
 
-/** A snapshot takes its digest without a pause, because a machine may change its state in place. */
+/** A snapshot takes its manifest without a pause, because a machine may change its state in place. */
 const STEPS_OF_SNAPSHOT = 32
 
 /** For a server that starts. A part with `fingerprint` and `restore` has said what counts of its state. */
-export function digestForStart(machine: Composed, state: unknown): Generator<void, Digest> {
+export function manifestForStart(machine: Composed, state: unknown): Generator<void, Manifest> {
   const leaves = leavesOf(machine, state).map((leaf) => {
     const isSummed = hasOwnFingerprint(leaf.machine) && leaf.machine.restore !== undefined
     return isSummed ? { ...leaf, isSummed } : withPieces(leaf)
   })
-  return digestOf(componentsOf(machine, state), leaves, { steps: STEPS_OF_START })
+  return manifestOf(componentsOf(machine, state), leaves, { steps: STEPS_OF_START })
 }
 
-export const digestForStop = (machine: Composed, state: unknown): Generator<void, Digest> =>
-  digestOf([], leavesOf(machine, state).map(withPieces), { steps: STEPS_OF_START })
+export const manifestForStop = (machine: Composed, state: unknown): Generator<void, Manifest> =>
+  manifestOf([], leavesOf(machine, state).map(withPieces), { steps: STEPS_OF_START })
 
-export const digestForVerify = (machine: Composed, state: unknown): Generator<void, Digest> =>
-  digestOf([], leavesOf(machine, state).map(withPieces), { steps: Infinity, readsRows: true })
+export const manifestForVerify = (machine: Composed, state: unknown): Generator<void, Manifest> =>
+  manifestOf([], leavesOf(machine, state).map(withPieces), { steps: Infinity, readsRows: true })
 
-export const digestForSnapshot = (machine: Composed, state: unknown): Digest =>
+export const manifestForSnapshot = (machine: Composed, state: unknown): Manifest =>
   atOnce(
-    digestOf(componentsOf(machine, state), leavesOf(machine, state), { steps: STEPS_OF_SNAPSHOT }),
+    manifestOf(componentsOf(machine, state), leavesOf(machine, state), {
+      steps: STEPS_OF_SNAPSHOT,
+    }),
   )
 
 interface Source extends Leaf {
@@ -44,21 +46,21 @@ function withPieces(leaf: Leaf): Source {
   return pieces !== undefined && Symbol.iterator in pieces ? { ...leaf, pieces } : leaf
 }
 
-function* digestOf(
-  components: Digest['components'],
+function* manifestOf(
+  components: Manifest['components'],
   sources: readonly Source[],
   budget: Budget,
-): Generator<void, Digest> {
-  const parts: PartDigest[] = []
-  for (const source of sources) parts.push(yield* digestOfPart(source, { ...budget }))
+): Generator<void, Manifest> {
+  const parts: PartManifest[] = []
+  for (const source of sources) parts.push(yield* manifestOfPart(source, { ...budget }))
   return { components, parts }
 }
 
-function* digestOfPart(source: Source, budget: Budget): Generator<void, PartDigest> {
+function* manifestOfPart(source: Source, budget: Budget): Generator<void, PartManifest> {
   const { name, machine, state, isSummed } = source
   const initial = new Map(fieldsOf(machine.initial))
   const pieces = source.pieces && (yield* hashPieces(source.pieces, { ...budget }))
-  const fields: FieldDigest[] = []
+  const fields: FieldManifest[] = []
   for (const [field, value] of fieldsOf(state)) {
     const isDeclared = initial.has(field)
     const isUntouched = isEmpty(value) || (isDeclared && isInitial(value, initial.get(field)))
@@ -88,7 +90,7 @@ function* hashPieces(
 /** A piece of fewer than 1,024 values takes no step by itself. */
 const PIECES_PER_STEP = 16
 
-function hooksOf({ snapshot, restore }: Hooks): Partial<PartDigest> {
+function hooksOf({ snapshot, restore }: Hooks): Partial<PartManifest> {
   if ((snapshot ?? restore) === undefined) return {}
   const hooks = String(fnv1a([snapshot, restore].map(String).join()))
   return { hooks, hasPieces: snapshot !== undefined && restore !== undefined }

@@ -4,14 +4,14 @@
 export type Component = readonly [name: string, value: string]
 
 /** The hashes of a whole state, by name. So code with another part, field or hook can compare the rest. */
-export interface Digest {
+export interface Manifest {
   /** What running servers compare too. */
   readonly components: readonly Component[]
-  readonly parts: readonly PartDigest[]
+  readonly parts: readonly PartManifest[]
 }
 
 /** A machine without `combine` is one part. */
-export interface PartDigest {
+export interface PartManifest {
   /** Empty for the main part, which is the same with and without `combine`. */
   readonly name: string
   /** With `restore`: a hash of the text of its hooks, because other hooks may keep the same data in another shape. */
@@ -20,11 +20,11 @@ export interface PartDigest {
   readonly hasPieces?: boolean | undefined
   /** The hash of the pieces. */
   readonly pieces?: string | undefined
-  readonly fields: readonly FieldDigest[]
+  readonly fields: readonly FieldManifest[]
 }
 
 /** A field of a state. Any state but a small object is one field without a name. */
-export interface FieldDigest {
+export interface FieldManifest {
   readonly name: string
   /** The number of its items. */
   readonly size: number
@@ -55,12 +55,12 @@ export function firstOther(
 }
 
 /** Compares the data of two states, and prefers a certain mismatch. */
-export function findMismatch(own: Digest, other: Digest): Mismatch | undefined {
+export function findMismatch(own: Manifest, other: Manifest): Mismatch | undefined {
   const found = pairsOf(own.parts, other.parts).flatMap(([a, b]) => mismatchOf(a, b) ?? [])
   return found.find(({ isCertain }) => isCertain) ?? found[0]
 }
 
-function mismatchOf(own?: PartDigest, other?: PartDigest): Mismatch | undefined {
+function mismatchOf(own?: PartManifest, other?: PartManifest): Mismatch | undefined {
   const part = (own ?? other)!
   const inFields = firstOtherField(own?.fields ?? [], other?.fields ?? [])
   const where = pathOf(part.name, inFields)
@@ -73,20 +73,20 @@ function mismatchOf(own?: PartDigest, other?: PartDigest): Mismatch | undefined 
 }
 
 export const firstOtherField = (
-  own: readonly FieldDigest[],
-  other: readonly FieldDigest[],
-): FieldDigest | undefined =>
+  own: readonly FieldManifest[],
+  other: readonly FieldManifest[],
+): FieldManifest | undefined =>
   pairsOf(own, other)
     .filter(([a, b]) => (a && b ? !isEqual(a, b) : (a ?? b)!.isUntouched !== true))
     .map(([a, b]) => (a ?? b)!)[0]
 
-const isEqual = (a: FieldDigest, b: FieldDigest): boolean =>
+const isEqual = (a: FieldManifest, b: FieldManifest): boolean =>
   a.size === b.size && (a.hash === b.hash || !isHashed(a) || !isHashed(b))
 
-export const isHashed = ({ hash }: FieldDigest): boolean => hash !== undefined
+export const isHashed = ({ hash }: FieldManifest): boolean => hash !== undefined
 
 /** Names a part or one of its fields, as the application's code does. */
-export const pathOf = (part: string, field?: Pick<FieldDigest, 'name' | 'isDeclared'>): string =>
+export const pathOf = (part: string, field?: Pick<FieldManifest, 'name' | 'isDeclared'>): string =>
   ['state', part, field?.isDeclared === true ? field.name : ''].filter(Boolean).join('.')
 
 /** Pairs the items that have the same name. */
@@ -103,6 +103,6 @@ export const areComponents = (components: readonly Component[]): boolean =>
   components.every(([name, value]) => typeof name === 'string' && typeof value === 'string')
 
 /** Throws if a list is missing. */
-export const isDigest = ({ components, parts }: Digest): boolean =>
+export const isManifest = ({ components, parts }: Manifest): boolean =>
   areComponents(components) &&
   parts.every((part) => [part, ...part.fields].every(({ name }) => typeof name === 'string'))
