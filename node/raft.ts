@@ -59,6 +59,7 @@ import {
 } from './calls/views.ts'
 import { checkNames } from '../lib/options/names.ts'
 import { createTools } from './calls/tools.ts'
+import { withUsedCommands } from './machines/usedCommands.ts'
 import { Bookmarks } from './machines/replay/bookmarks.ts'
 
 /**
@@ -111,7 +112,7 @@ function assemble<S, C, R, Q, A>(
     protocol.machine?.hasClock !== true || allows(driver.facts().seal, 'stamps')
 
   const effects = [
-    driver.apply,
+    withUsedCommands(driver.apply),
     bookmarks.effect,
     snapshotsAfterConsumers(driver, settings),
     ...(settings.autoUpgrade ? [upgradeWhenReady(upgrade, driver, scheduler)] : []),

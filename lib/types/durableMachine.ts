@@ -152,6 +152,8 @@ export interface DurableMachine<C, R, Q = never, A = never> {
   query?(query: Q): Awaitable<A>
   /** Like `Machine.fingerprint`. The node calls it between transactions, after the same entries on every server. */
   fingerprint?(): Awaitable<number | string>
+  /** Lets the node call `fingerprint` in an open transaction too, whose rows it then includes. Default: `false`. */
+  readonly fingerprintSeesOpenRows?: boolean
   /**
    * Hashes all data but the node's rows, for `node.verify()`. The node calls it between transactions. Equal data must
    * have equal hashes. Without it, `verify` lists this server as missing.

@@ -1,6 +1,6 @@
 import type { SnapshotPieces } from '../machines/reducer/chunks.ts'
 import { copyState } from '../../lib/support/copyState.ts'
-import { isNamed, lacksPart, markTaken, TAG } from '../machines/reducer/namedPieces.ts'
+import { isNamed, lacksPart, markTaken, partsError, TAG } from '../machines/reducer/namedPieces.ts'
 import type { NamedPiece } from '../machines/reducer/namedPieces.ts'
 import type { Part, Parts, States } from './types.ts'
 
@@ -45,7 +45,7 @@ export function restorePiece(
 ): States {
   if (isNamed(piece)) return restoreNamed(parts, states, piece)
   if (main === undefined) {
-    throw new TypeError(
+    throw partsError(
       'the snapshot was taken without combine(), or with a main part: name the part that it belongs to in the option `main`',
     )
   }

@@ -13,7 +13,7 @@ export type Code = (path: string) => AnyMachine
 export type Release = Partial<Record<Kind, Code>>
 
 /** What a deploy does. `law.ts` has the meaning of each. */
-export type Outcome = 'works' | 'stops' | 'warns' | 'unnoticed' | 'diverges' | 'refuses'
+export type Outcome = 'works' | 'stops' | 'warns' | 'unnoticed' | 'diverges'
 
 export interface Outcomes {
   readonly usually: Outcome
@@ -51,7 +51,7 @@ export interface Edit {
   readonly cluster: Outcome | Outcomes
   readonly lone: Outcome | Outcomes
   /** For a database in a cluster, if its start replays no command. Default: as in `cluster`. */
-  readonly withoutReplay?: 'diverges' | 'refuses'
+  readonly withoutReplay?: 'diverges'
   /** The codes of the errors with which the edit may stop a replica. */
   readonly errors?: readonly string[]
   readonly remedy: string

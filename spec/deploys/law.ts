@@ -27,7 +27,6 @@ const CHECKS: Record<Outcome, (deployment: Deployment) => Promise<void>> = {
   warns: (deployment) => startsAlone(deployment, ['a replay-differs']),
   unnoticed: (deployment) => startsAlone(deployment, []),
   diverges,
-  refuses,
 }
 
 export async function expectLaw(deployment: Deployment): Promise<void> {
@@ -103,24 +102,6 @@ export async function diverges(deployment: Deployment): Promise<void> {
   const diverged = deployment.servers.warnings.filter((it) => it.endsWith(' diverged'))
   expect(diverged).toEqual([`${id} diverged`])
   await expectOthersToServe(deployment, id)
-}
-
-/** Without a replay, a replica that lacks a command starts, and the others keep that command out of the log. */
-async function refuses(deployment: Deployment): Promise<void> {
-  const { servers, callers } = deployment
-  const replica = await startFirst(deployment)
-  expectReady(replica)
-  const { id } = replica.node
-  await servers.time.pass(COMPARISON_MS)
-  await expect(callers.send(deployment.othersThan(id))).rejects.toMatchObject({
-    code: 'command-failed',
-    retryable: true,
-  })
-  await servers.stop(id)
-  servers.launch(id, deployment.before)
-  expectReady(await servers.started(id))
-  await servers.time.pass(COMPARISON_MS)
-  await expectHealth(deployment, 1, id)
 }
 
 /** A rollback begins with the leader, and any other rollout ends with it. */

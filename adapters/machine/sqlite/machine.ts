@@ -84,7 +84,10 @@ export function localMachine<C, R, Q, A>(
   // A generator can use the database only during its query.
   const query = (asked: Q) => read((db) => withItems(options.query!(db, asked)) as A)
   // An error of a query fails that query, but one of a fingerprint would stop the node.
-  const fingerprint = () => waits.now(() => read((db) => options.fingerprint!(db)))
+  const fingerprint = () => {
+    const take = (db: ReadonlyDatabase) => options.fingerprint!(db)
+    return waits.now(() => (file?.writer.isInTransaction ? file.writer.read(take) : read(take)))
+  }
 
   return {
     version: migrations.length,
@@ -109,7 +112,7 @@ export function localMachine<C, R, Q, A>(
     commit: (rows) => current().commit(rows),
     sync: () => current().sync(),
     ...(options.query && { query }),
-    ...(options.fingerprint && { fingerprint }),
+    ...(options.fingerprint && { fingerprint, fingerprintSeesOpenRows: true }),
     hash: () => current().hash(),
     snapshot: () => current().snapshot(),
     stage: (chunk, offset) => stage.add(`${path}-staged`, chunk, offset),

@@ -23,7 +23,13 @@ import type { Parsed } from './parse.ts'
 import type { Rules } from './rules.ts'
 import { dropTemporaryObjects, runScript } from './script.ts'
 import { markUnfinished, markFinished, dropUnfinished } from './unfinished.ts'
-import type { Database, Migration, SqliteContext, SqliteOptions } from './types.ts'
+import type {
+  Database,
+  Migration,
+  ReadonlyDatabase,
+  SqliteContext,
+  SqliteOptions,
+} from './types.ts'
 import { fromSql } from './values.ts'
 
 /** Creates the table for the node's rows. Refuses a database with other contents, which other servers would lack. */
@@ -122,6 +128,16 @@ export class Writer<C, R> {
 
   get isInTransaction(): boolean {
     return this.#isInTransaction
+  }
+
+  /** Reads the rows of the open transaction too. */
+  read<T>(use: (db: ReadonlyDatabase) => T): T {
+    this.connection.exec('pragma query_only = on')
+    try {
+      return new Guard(this.connection).lend(use, undefined, undefined)
+    } finally {
+      this.connection.exec('pragma query_only = off')
+    }
   }
 
   rows(): DurableRow[] {

@@ -5,6 +5,7 @@ import { lacksSpace, leaderOf, peerOf, type State } from '../state.ts'
 import { conflictWith, type Difference, type Peer, type Topic } from '../state/comparison.ts'
 import { findMismatch, firstOther, pathOf, type Manifest } from '../state/manifest.ts'
 import type { Opinion, StartCheck } from '../state/replay.ts'
+import { findLack } from '../support/findLack.ts'
 import { update, type Turn } from '../turn.ts'
 import type { NodeId } from '../types.ts'
 
@@ -47,6 +48,8 @@ export type Vote =
       readonly where: string
       /** Running servers would find it too, and refuse their callers. */
       readonly isFatal: boolean
+      /** The states are equal, and only the code differs. */
+      readonly isAboutCode?: boolean
       /** Absent if the hooks may explain the difference. */
       readonly manifest?: Manifest | undefined
     }
@@ -57,7 +60,7 @@ export function voteOf(state: State, { opinions, own }: StartCheck, id: NodeId):
   const { isServing, conflict, manifest } = opinion
   if (!isServing) return { type: 'abstains' }
   if (conflict !== undefined) return { type: 'contradicts', where: conflict, isFatal: true }
-  if (own && manifest) return compareManifests(own.manifest, manifest)
+  if (own && manifest) return compareManifests(state, own.manifest, manifest)
   const knowsChecks = (peer: NodeId | undefined): boolean =>
     peer === undefined ||
     !opinions.has(peer) ||
@@ -65,15 +68,23 @@ export function voteOf(state: State, { opinions, own }: StartCheck, id: NodeId):
   return { type: knowsChecks(id) && knowsChecks(leaderOf(state)) ? 'awaited' : 'abstains' }
 }
 
-function compareManifests(own: Manifest, manifest: Manifest): Vote {
+function compareManifests(state: State, own: Manifest, manifest: Manifest): Vote {
   const mismatch = findMismatch(own, manifest)
   const [component] = firstOther(own.components, manifest.components) ?? []
-  const fatal =
-    findUnreadable(own, manifest) ?? (component && (mismatch?.where ?? nameOf(component)))
-  if (fatal !== undefined) return { type: 'contradicts', where: fatal, isFatal: true }
+  if (component !== undefined)
+    return { type: 'contradicts', where: mismatch?.where ?? nameOf(component), isFatal: true }
+  const lack = findUnreadable(own, manifest) ?? findLackedCommand(state, manifest)
+  if (lack !== undefined)
+    return { type: 'contradicts', where: lack, isFatal: true, isAboutCode: !mismatch }
   if (mismatch === undefined) return { type: 'agrees' }
   const { where, isCertain } = mismatch
   return { type: 'contradicts', where, isFatal: false, manifest: isCertain ? manifest : undefined }
+}
+
+function findLackedCommand({ config }: State, { used = [] }: Manifest): string | undefined {
+  const list = config.machine?.commands
+  const [lack] = used.flatMap((command) => (list && findLack(list, command, Infinity)) ?? [])
+  return lack && `what they do with the ${lack}, which is in the log and which this code lacks`
 }
 
 const nameOf = (component: string): string =>

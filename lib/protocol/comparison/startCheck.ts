@@ -88,7 +88,8 @@ function countVotes(turn: Turn, start: StartCheck, waited: number): Turn {
   const open = [...silent, ...awaited].map(({ id }) => id)
   if (open.length > 0 && isMajority(objections.length + open.length))
     return askVoters(turn, start, open, awaited.length > 0)
-  if (objections.length > 0) return goOn(turn, objections)
+  // During a rollback, some voters still have the new code.
+  if (objections.some(({ isAboutCode }) => !isAboutCode)) return goOn(turn, objections)
   const isUnconfirmed = waited >= MANIFEST_MS && having('agrees').length === 0
   const message = `the voters have not compared their states with this server's within ${MANIFEST_MS / 1000} s. It goes on: call node.promises.verify()`
   const warning = isUnconfirmed && { warning: { code: 'replay-unconfirmed', message } }

@@ -8,6 +8,8 @@ export interface Manifest {
   /** What running servers compare too. */
   readonly components: readonly Component[]
   readonly parts: readonly PartManifest[]
+  /** At a check: the commands that its server has applied lately, without their fields. */
+  readonly used?: readonly unknown[]
 }
 
 /** A machine without `combine` is one part. */
@@ -103,6 +105,7 @@ export const areComponents = (components: readonly Component[]): boolean =>
   components.every(([name, value]) => typeof name === 'string' && typeof value === 'string')
 
 /** Throws if a list is missing. */
-export const isManifest = ({ components, parts }: Manifest): boolean =>
+export const isManifest = ({ components, parts, used = [] }: Manifest): boolean =>
+  Array.isArray(used) &&
   areComponents(components) &&
   parts.every((part) => [part, ...part.fields].every(({ name }) => typeof name === 'string'))

@@ -8,7 +8,7 @@ import type { Millis } from '../../../lib/protocol/types.ts'
 import type { Codec } from '../../../lib/codec.ts'
 import { checkMemory } from '../../../lib/codec/memory.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
-import { findLack } from '../../../lib/support/commandList.ts'
+import { findLack } from '../../../lib/protocol/support/findLack.ts'
 import { findRule, isPending, latePart, PASSAGE } from '../../../lib/support/commandRules.ts'
 import type {
   CommandRule,

@@ -10,7 +10,7 @@ import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import { read, type Log } from '../../../lib/protocol/log.ts'
 import { isStateless } from '../../../lib/protocol/witnesses.ts'
 import { showCluster } from '../../../lib/protocol/entries/naming.ts'
-import type { Manifest } from '../../../lib/protocol/state/manifest.ts'
+import type { Component, Manifest } from '../../../lib/protocol/state/manifest.ts'
 import type { State } from '../../../lib/protocol/state.ts'
 import type { SnapshotChunk } from '../../../lib/protocol/turn.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
@@ -90,12 +90,24 @@ export class Database<C> {
     yield* this.#hasUnsaved ? this.#save() : this.#transactions.commit(this.journal)
   }
 
-  /** The sum of the changes, if the machine has one after the last entry. Only sums with the same beginning are equal. */
-  manifest(): Manifest {
+  /** The fingerprint, and the sum of the changes if the machine has one here. Only sums with the same beginning are equal. */
+  *manifest(): Task<Manifest> {
     const { since, latest } = this.journal.facts.changes
     const [index, sum] = latest.at(-1) ?? []
-    const components = index === this.index ? [[`changes:${since}`, String(sum)] as const] : []
-    return { components, parts: [] }
+    const sums = index === this.index ? [[`changes:${since}`, String(sum)] as const] : []
+    return { components: [...sums, ...(yield* this.#fingerprint())], parts: [] }
+  }
+
+  /** An error leaves the manifest without it: the start of a peer must not stop this server. */
+  *#fingerprint(): Task<readonly Component[]> {
+    const { machine } = this
+    if (this.hasOpenTransaction && machine.fingerprintSeesOpenRows !== true) return []
+    try {
+      const value = yield* wait(machine.fingerprint?.())
+      return value === undefined ? [] : [['fingerprint:', String(value)]]
+    } catch {
+      return []
+    }
   }
 
   *open(): Task {

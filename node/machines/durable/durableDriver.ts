@@ -379,7 +379,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     const at = scheduler.now()
     this.#events.next({ type: 'applied', at, index, batches, outcomes, took: at - begun })
     if (batch.index === this.#database.index && needsManifest(this.#step.state, batch))
-      this.#events.next({ type: 'checked', at, index, manifest: this.#database.manifest() })
+      this.#events.next({ type: 'checked', at, index, manifest: yield* this.#database.manifest() })
     const barrier = batch.index === this.#database.index ? this.#findBarrier(batch) : undefined
     if (barrier !== undefined) yield* this.#hash(barrier)
     const hasMore = this.#database.backlog.first !== undefined && !this.#events.closed

@@ -15,7 +15,15 @@ export const markTaken = (piece: NamedPiece): NamedPiece => Object.assign(piece,
 export const isDropped = (piece: unknown): piece is NamedPiece =>
   isNamed(piece) && !(TAKEN in piece)
 
+const ABOUT_PARTS = /* @__PURE__ */ Symbol.for('rxraft.aboutParts')
+
+/** An error of `combine`, and not of the application's own `restore`. */
+export const partsError = (message: string): TypeError =>
+  Object.defineProperty(new TypeError(message), ABOUT_PARTS, { value: true })
+
+export const isAboutParts = (error: unknown): boolean => ABOUT_PARTS in Object(error)
+
 export const lacksPart = ([, name]: NamedPiece): TypeError =>
-  new TypeError(
+  partsError(
     `the snapshot contains the part "${name}", which this server lacks: start it with a release that has this part`,
   )

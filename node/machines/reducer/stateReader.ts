@@ -1,8 +1,9 @@
 import { pathOf } from '../../../lib/protocol/state/manifest.ts'
+import { messageOf } from '../../../lib/protocol/support/messageOf.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
 import { nameOfPart, type Composed } from '../manifests/leaves.ts'
 import { partIn, type Form } from './forms.ts'
-import { isDropped, isNamed, lacksPart, TAG } from './namedPieces.ts'
+import { isAboutParts, isDropped, isNamed, lacksPart, TAG } from './namedPieces.ts'
 import { piecesOfWhole } from './wholeStates.ts'
 
 /** Restores the pieces of a state, which code with other hooks or parts may have written. */
@@ -22,8 +23,17 @@ export class StateReader {
   add(written: unknown): void {
     const { machine } = this
     for (const piece of this.#readable(machine, written, '')) {
-      this.state = machine.restore === undefined ? piece : machine.restore(this.state, piece)
-      if (isDropped(piece)) throw lacksPart(piece)
+      this.state = machine.restore === undefined ? piece : this.#restore(piece)
+      if (isDropped(piece)) this.refuse(lacksPart(piece).message)
+    }
+  }
+
+  #restore(piece: unknown): unknown {
+    try {
+      return this.machine.restore!(this.state, piece)
+    } catch (cause) {
+      if (!isAboutParts(cause)) throw cause
+      return this.refuse(messageOf(cause))
     }
   }
 

@@ -6,7 +6,7 @@ import type { State } from '../../../lib/protocol/state.ts'
 import type { Outcomes } from '../../../lib/protocol/state/outcomes.ts'
 import type { Doubt } from '../../../lib/protocol/state/replay.ts'
 import type { Index, Millis } from '../../../lib/protocol/types.ts'
-import { findLack } from '../../../lib/support/commandList.ts'
+import { findLack } from '../../../lib/protocol/support/findLack.ts'
 import { typeOf } from '../../../lib/support/commandRules.ts'
 import type { Applied } from '../../../lib/types/node.ts'
 

@@ -10,8 +10,7 @@ export const WORKS = { cluster: 'works', lone: 'works' } satisfies Partial<Edit>
 export const FAILS = {
   cluster: 'stops',
   lone: { usually: 'stops', SQLite: 'unnoticed' },
-  withoutReplay: 'refuses',
-  errors: ['replay-failed'],
+  errors: ['replay-failed', 'replay-differs'],
 } satisfies Partial<Edit>
 
 /** An old command writes other data. */

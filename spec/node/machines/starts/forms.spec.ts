@@ -5,6 +5,7 @@ import { memory } from 'rxraft/storage/memory'
 import { Table } from 'rxraft/table'
 import { VirtualClock } from 'rxraft/testing'
 import { describe, expect, it } from 'vitest'
+import type { Step } from '../../../../lib/protocol/turn.ts'
 import { snapshots } from '../../../../operators/engine/effects/snapshots.ts'
 import { Servers } from './servers.ts'
 
@@ -178,7 +179,10 @@ it('a snapshot loses the index that the code has lost', () => {
 it('the last steps of a restore pause, and the node waits for them', () => {
   const clock = new VirtualClock()
   let [now, left] = [0, 100]
-  const scheduler = { now: () => now, schedule: clock.schedule.bind(clock) }
+  const scheduler = {
+    now: () => now,
+    schedule: clock.schedule.bind(clock) as VirtualClock['schedule'],
+  }
   function* steps(): Generator<void, void> {
     for (; left > 0; left--) yield void now++
   }
@@ -189,7 +193,7 @@ it('the last steps of a restore pause, and the node waits for them', () => {
   }
   const step = { state: { snapshots: {} }, disk: [], restore: { mark: { index: 7 }, isLast: true } }
   const events: unknown[] = []
-  concat(of(step as never), NEVER)
+  concat(of(step as unknown as Step), NEVER)
     .pipe(snapshots(machine, scheduler))
     .subscribe((event) => events.push(event))
   expect([left > 90, events]).toEqual([true, []])
