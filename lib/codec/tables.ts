@@ -16,7 +16,7 @@ export const TABLE_FORM = {
 export type Detach = (table: MarkedTable) => number
 
 /** The tables of earlier pieces, by their numbers. */
-export type Detached = ReadonlyMap<unknown, TableLoader>
+export type Detached = ReadonlyMap<unknown, Pick<TableLoader, 'finish'>>
 
 export function partsOfTable(table: MarkedTable): readonly unknown[] {
   const parts: unknown[] = [table.indexes]

@@ -21,6 +21,7 @@ const LEVELS = {
   parcelsAsPieces: 3,
   // Release 0.5.
   namedComponents: 4,
+  tableChangesInResults: 4,
 } as const
 
 /** The highest level of this release. */

@@ -1,10 +1,9 @@
 // The rules for results that a node keeps for retries and consumers.
-import { isTable } from '../protocol/support/tableMark.ts'
 import { isReplay, isSingleUse, rewound, withReplays } from './iterators.ts'
 import { contains, hasIterator, isObject, partsOf, showsIterator } from './search.ts'
 
-/** Each result has its own version of a table, so a snapshot would have the rows once for each command. */
-const MAX_STORED_ROWS = 1000
+/** An iterator over a table would put its rows into a snapshot once for each command. */
+const MAX_STORED_ITEMS = 1000
 
 /** Makes the iterators of a new result readable more than once. Call it before the caller gets the result. */
 export function shareResult(
@@ -32,19 +31,18 @@ export function resultAgain(result: unknown): unknown {
   }
 }
 
-/** Whether a snapshot, a backup or a database may have this result. It counts items of iterators as rows. */
+/** Whether a snapshot, a backup or a database may have this result. */
 export function isStorable(result: unknown): boolean {
   if (!isObject(result)) return true
-  let left = MAX_STORED_ROWS
+  let left = MAX_STORED_ITEMS
   const isUnfit = (part: object): boolean => {
-    if (isTable(part)) left -= part.size
-    else if (isReplay(part)) left -= part.itemsUpTo(left)?.length ?? Infinity
+    if (isReplay(part)) left -= part.itemsUpTo(left)?.length ?? Infinity
     return left < 0 || isSingleUse(part)
   }
-  const withRows = (part: object): Iterable<unknown> =>
-    isTable(part) ? part.values() : isReplay(part) ? part.toJSON() : partsOf(part)
+  const withItems = (part: object): Iterable<unknown> =>
+    isReplay(part) ? part.toJSON() : partsOf(part)
   try {
-    return !contains(result, isUnfit, withRows)
+    return !contains(result, isUnfit, withItems)
   } catch {
     return false
   }

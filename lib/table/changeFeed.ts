@@ -1,5 +1,6 @@
 import { Observable, share, Subject, type SchedulerLike, type Subscriber } from 'rxjs'
-import { Comparison, NO_ROWS, type AnyRows, type Change } from './changes.ts'
+import { Comparison, NO_ROWS } from './changes.ts'
+import type { AnyRows, Change } from './sideBySide.ts'
 
 /** Gives all subscribers one comparison of the tables. */
 export class ChangeFeed {

@@ -1,6 +1,7 @@
 // A source may have `startWith(undefined)`, to begin `changes$` with all rows. That value says nothing about the rows.
 import { Observable, take } from 'rxjs'
-import { NO_ROWS, type AnyRows } from './changes.ts'
+import { NO_ROWS } from './changes.ts'
+import type { AnyRows } from './sideBySide.ts'
 
 /** Whether a new subscription gets `undefined` at once. A state before its upgrade does that too, but has no rows. */
 export function beginsWithoutRows(tables$: Observable<AnyRows>): boolean {

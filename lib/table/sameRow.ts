@@ -59,12 +59,12 @@ function isSameTable(a: MarkedTable, b: MarkedTable, depth: number): boolean {
 const haveOtherSums = ({ dataSum: a }: TableInternals, { dataSum: b }: TableInternals): boolean =>
   a !== undefined && b !== undefined && a !== b
 
-/** The keys that either table has written since the last one from which both were made. */
-function keysSinceFork(a: Trail, b: Trail): readonly Key[] | undefined {
+/** The keys that either table has written since the last one from which both were made, if at most `limit`. */
+export function keysSinceFork(a: Trail, b: Trail, limit = Infinity): readonly Key[] | undefined {
   const keys: Key[] = []
   while (a !== b) {
     if (a.length < b.length) [a, b] = [b, a]
-    if (a.before === undefined) return undefined
+    if (a.before === undefined || keys.length >= limit) return undefined
     keys.push(a.key!)
     a = a.before
   }

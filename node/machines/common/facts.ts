@@ -74,7 +74,7 @@ export function record(
   consumers.apply(batch)
   if (results.length > 0 && outbox.isWanted(consumers.positions))
     outbox.add(waitingIn(applied, failed, facts.version, stamp))
-  outbox.trim(consumers.positions, lastIndexOf(batch), maxLagBytes)
+  outbox.trim(consumers.positions, lastIndexOf(batch), maxLagBytes, facts.seal)
   return failed
 }
 

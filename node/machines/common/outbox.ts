@@ -36,7 +36,7 @@ const PARCEL_BYTES = 1024 * 1024
 /** The first commands of a cluster can overtake the first position of its consumer. */
 const FIRST_BYTES = 256 * 1024
 
-/** A result that stays in memory counts as this many bytes, about as much as the largest table that is stored. */
+/** A result that stays in memory counts as this many bytes, about as much as the longest iterator that is stored. */
 const UNSTORED_BYTES = 32 * 1024
 
 /** The commits that consumers have yet to handle. The log lacks their results, and does not travel with a state. */
@@ -45,7 +45,7 @@ export class Outbox {
   /** A consumer before this entry was too far behind, and holds back nothing. */
   #givenUp: Index
   readonly #parcels: Fifo<Parcel>
-  /** Their tables share nearly all memory with the state, so this server keeps them for its consumers. */
+  /** Results with long iterators, which this server keeps for its consumers. */
   readonly #unstored = new WeakMap<Parcel, Unstored>()
   #parcelSize: number
   #recent = new Fifo<Waiting>()
@@ -84,10 +84,11 @@ export class Outbox {
   }
 
   /** Drops what all consumers have passed, and gives up those that are too far behind. `last` is the last applied entry. */
-  trim(positions: Positions, last: Index, maxBytes: number): void {
+  trim(positions: Positions, last: Index, maxBytes: number, level: number): void {
     if (positions.size === 0) {
       // Only bytes show how large results are, and no reference must outlive its caller.
-      if (this.#base === 0 && this.size <= FIRST_BYTES && this.#hasReferences) this.#packRecent()
+      if (this.#base === 0 && this.size <= FIRST_BYTES && this.#hasReferences)
+        this.#packRecent(level)
       if (this.#base > 0 || this.size > FIRST_BYTES) this.dropUpTo(last)
       return
     }
@@ -99,7 +100,7 @@ export class Outbox {
       if (this.size <= maxBytes) break
       this.#givenUp = slowest + 1
     }
-    if (this.#recentSize >= PARCEL_BYTES) this.#packRecent()
+    if (this.#recentSize >= PARCEL_BYTES) this.#packRecent(level)
   }
 
   dropUpTo(index: Index): void {
@@ -131,8 +132,8 @@ export class Outbox {
     return count
   }
 
-  piece(): OutboxPiece {
-    const recent = this.#recent.length === 0 ? [] : [parcelOf([...this.#recent])]
+  piece(level: number): OutboxPiece {
+    const recent = this.#recent.length === 0 ? [] : [parcelOf([...this.#recent], level)]
     return { base: this.#base, givenUp: this.#givenUp, parcels: [...this.#parcels, ...recent] }
   }
 
@@ -141,10 +142,10 @@ export class Outbox {
     return unstored ? batches.map((batch) => withUnstored(batch, unstored)) : batches
   }
 
-  #packRecent(): void {
+  #packRecent(level: number): void {
     if (this.#recent.length === 0) return
     const unstored: Unstored = new Map()
-    const parcel = parcelOf([...this.#recent], unstored)
+    const parcel = parcelOf([...this.#recent], level, unstored)
     if (unstored.size > 0) this.#unstored.set(parcel, unstored)
     this.#parcels.push(parcel)
     this.#parcelSize += parcel.size
@@ -163,8 +164,8 @@ const commitsAfter = (batch: Waiting, position: Index): number =>
   Math.max(0, Math.min(batch.count, lastIndexOf(batch) - position)) -
   batch.skipped.filter((index) => index > position).length
 
-function parcelOf(batches: readonly Waiting[], unstored?: Unstored): Parcel {
-  const bytes = encodeWaiting(batches, unstored)
+function parcelOf(batches: readonly Waiting[], level: number, unstored?: Unstored): Parcel {
+  const bytes = encodeWaiting(batches, level, unstored)
   const sum = (of: (batch: Waiting) => number) => batches.reduce((all, one) => all + of(one), 0)
   return {
     last: lastIndexOf(batches.at(-1)!),

@@ -4,9 +4,9 @@ import type {
   SessionLimits,
 } from '../../../lib/protocol/requests/sessions.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
-import { structuredCodec } from '../../../lib/codec.ts'
 import { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
 import { isStorable, resultAgain, UNKEPT } from '../../../lib/results/kept.ts'
+import { ResultReader, ResultWriter, type StoredValue } from '../../../lib/results/stored.ts'
 
 /** The result of a command, with the index and term of the entry that was applied. */
 export type CommandResult = { readonly index: Index; readonly term: Term } & (
@@ -98,12 +98,12 @@ export class Sessions {
   }
 
   /** Returns the present sessions as pieces of a snapshot. Encodes results only when they are read. */
-  pieces(): Iterable<unknown> {
+  pieces(level: number): Iterable<unknown> {
     const rows = [...this.#records.values()].map(({ results, ...record }) => ({
       session: { ...record, count: results.size },
       results: [...results],
     }))
-    return toPieces(rows)
+    return toPieces(rows, new ResultWriter(level))
   }
 
   /** Adds a session of a snapshot. Call it in the order of `pieces`. */
@@ -148,7 +148,7 @@ function dropResultsBelow(record: SessionRecord, lowest: number): void {
 /** A session in a snapshot. `count` results follow it. */
 type SessionPiece = Omit<SessionRecord, 'results'> & { readonly count: number }
 
-interface ResultPiece {
+interface ResultPiece extends Pick<StoredValue, 'tables'> {
   readonly sequence: number
   readonly index: Index
   readonly term: Term
@@ -162,43 +162,48 @@ interface SessionWithResults {
   readonly results: readonly (readonly [number, CommandResult | undefined])[]
 }
 
-const codec = structuredCodec()
-
 /** Yields the number of sessions, then each session with its results. */
-function* toPieces(rows: readonly SessionWithResults[]): Generator<unknown> {
+function* toPieces(rows: readonly SessionWithResults[], writer: ResultWriter): Generator<unknown> {
   yield rows.length
   for (const { session, results } of rows) {
     yield session
-    for (const [sequence, result] of results) yield toPiece(sequence, result)
+    for (const [sequence, result] of results) yield toPiece(sequence, result, writer)
   }
 }
 
-function toPiece(sequence: number, result: CommandResult | undefined): ResultPiece {
+function toPiece(
+  sequence: number,
+  result: CommandResult | undefined,
+  writer: ResultWriter,
+): ResultPiece {
   if (result === undefined) return { ...UNKNOWN_RESULT, sequence }
   const { index, term, ok } = result
-  return { sequence, index, term, ok, value: encodeResult(ok ? result.result : result.error) }
+  const stored = encodeResult(ok ? result.result : result.error, writer)
+  return { sequence, index, term, ok, value: undefined, ...stored }
 }
 
 const UNKNOWN_RESULT = { index: 0, term: 0, ok: false, value: undefined }
 
 /** Returns `undefined` for a result that cannot be stored: machines may return anything. */
-function encodeResult(value: unknown): Uint8Array | undefined {
+function encodeResult(value: unknown, writer: ResultWriter): StoredValue | undefined {
   try {
-    return isStorable(value) ? codec.encode(value) : undefined
+    return isStorable(value) ? writer.encode(value) : undefined
   } catch {
     return undefined
   }
 }
 
-function fromPiece({ index, term, ok, value }: ResultPiece): CommandResult | undefined {
+function fromPiece(piece: ResultPiece, reader: ResultReader): CommandResult | undefined {
+  const { index, term, ok, value } = piece
   if (value === undefined) return undefined
-  const found = codec.decode(value)
+  const found = reader.decode({ ...piece, value })
   return ok ? { index, term, ok, result: found } : { index, term, ok, error: found }
 }
 
 /** Restores sessions from their pieces. */
 export class SessionReader {
   readonly sessions = new Sessions()
+  readonly #reader = new ResultReader()
   #sessionsLeft: number | undefined
   #resultsLeft = 0
   #results: Results = new SequenceMap()
@@ -223,6 +228,6 @@ export class SessionReader {
 
   #addResult(piece: ResultPiece): void {
     this.#resultsLeft--
-    this.#results.set(piece.sequence, fromPiece(piece))
+    this.#results.set(piece.sequence, fromPiece(piece, this.#reader))
   }
 }

@@ -41,7 +41,7 @@ export const needsCheckpoint = (facts: Facts, saved: Facts): boolean =>
 /** Returns the present facts as the first pieces of a snapshot. */
 export function piecesOf(facts: Facts, extra: object = {}): Iterable<unknown> {
   const first = withParcelsApart({ ...saveFacts(facts), ...extra })
-  const sessions = facts.sessions.pieces()
+  const sessions = facts.sessions.pieces(facts.seal)
   return (function* () {
     yield* first
     yield* sessions

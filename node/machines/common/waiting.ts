@@ -4,6 +4,7 @@ import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
 import { structuredCodec } from '../../../lib/codec.ts'
 import { isStorable, shareResult } from '../../../lib/results/kept.ts'
+import { ResultReader, ResultWriter, type StoredValue } from '../../../lib/results/stored.ts'
 import type { CommandResult } from './sessions.ts'
 
 /** A batch that waits for consumers, with what `apply` had and returned. It is stored: do not rename the fields. */
@@ -46,13 +47,28 @@ const codec = structuredCodec()
 export type Unstored = Map<Index, unknown>
 
 /** Adds the results that are too large for the bytes to `unstored`. */
-export function encodeWaiting(given: readonly Waiting[], unstored?: Unstored): Uint8Array {
+export function encodeWaiting(
+  given: readonly Waiting[],
+  level: number,
+  unstored?: Unstored,
+): Uint8Array {
   const batches = given.map((batch) => withStorableResults(batch, unstored))
   try {
-    return codec.encode(batches)
+    return encodeBatches(batches, level)
   } catch {
-    return codec.encode(batches.map(withEncodableResults))
+    const [writer, reader] = [new ResultWriter(level), new ResultReader()]
+    const copy = (result: unknown): unknown => reader.decode(writer.encode(result))
+    return encodeBatches(
+      batches.map((batch) => withEncodableResults(batch, copy)),
+      level,
+    )
   }
+}
+
+/** Batches without records of tables are a bare list, which release 0.4 reads. */
+function encodeBatches(batches: readonly Waiting[], level: number): Uint8Array {
+  const stored = new ResultWriter(level).encode(batches)
+  return stored.tables === undefined ? stored.value : codec.encode(stored)
 }
 
 function withStorableResults(batch: Waiting, unstored: Unstored | undefined): Waiting {
@@ -75,15 +91,17 @@ export const withUnstored = (batch: Waiting, unstored: Unstored): Waiting =>
         lost: batch.lost.filter((index) => !unstored.has(index)),
       }
 
-export const decodeWaiting = (bytes: Uint8Array): readonly Waiting[] =>
-  codec.decode(bytes) as Waiting[]
+export function decodeWaiting(bytes: Uint8Array): readonly Waiting[] {
+  const found = codec.decode(bytes) as Waiting[] | StoredValue
+  return Array.isArray(found) ? found : (new ResultReader().decode(found) as Waiting[])
+}
 
 /** Machines may return anything. */
-function withEncodableResults(batch: Waiting): Waiting {
+function withEncodableResults(batch: Waiting, copy: (result: unknown) => unknown): Waiting {
   const lost: Index[] = []
   const results = batch.results.map((result, i) => {
     try {
-      return codec.decode(codec.encode(result))
+      return copy(result)
     } catch {
       return void lost.push(batch.index + i)
     }

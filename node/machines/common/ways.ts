@@ -138,11 +138,12 @@ export const WAYS: { readonly [Name in keyof Facts]: Ways<Facts[Name]> } = {
     restore: (consumers, origin, index) => consumers.restored(origin, index),
   },
   outbox: {
-    save: ({ outbox, consumers }) => (hasAny(consumers) ? { outbox: outbox.piece() } : {}),
+    save: ({ outbox, consumers, seal }) =>
+      hasAny(consumers) ? { outbox: outbox.piece(seal) } : {},
     load: (saved, index) => new Outbox(saved.outbox ?? { base: index }),
     row: {
-      write: ({ outbox, consumers }) =>
-        hasAny(consumers) ? { waiting: encodeWaiting(outbox.added ?? []) } : {},
+      write: ({ outbox, consumers, seal }) =>
+        hasAny(consumers) ? { waiting: encodeWaiting(outbox.added ?? [], seal) } : {},
       replay: (outbox, { waiting }, { last }) => {
         if (waiting === undefined) outbox.dropUpTo(last)
         else for (const batch of decodeWaiting(waiting)) outbox.add(batch)

@@ -254,7 +254,7 @@ export class Journal {
     for (const batch of requests) this.#replayRequests(batch)
     const span = { first: this.position.index + 1, last: index }
     this.facts = replayRow(this.facts, { ...others, failed, consumers, stamp, changeSum }, span)
-    this.facts.outbox.trim(this.facts.consumers.positions, index, this.maxLagBytes)
+    this.facts.outbox.trim(this.facts.consumers.positions, index, this.maxLagBytes, this.facts.seal)
     this.position = { index, term }
     this.#rows++
     this.#bytes += ROW_BYTES + row.length

@@ -28,7 +28,7 @@ function outboxAfter(
       failed: [],
       results: [result],
     })
-    outbox.trim(positions, batch.index, Infinity)
+    outbox.trim(positions, batch.index, Infinity, 0)
   })
   return outbox
 }

@@ -18,7 +18,10 @@ export const backups: Target = {
     const header = (machine: string) =>
       JSON.stringify({ ...HEADER, machine, machineVersion: 1, consumers: [['mailer', 5]] })
     const { consumers, outbox, ...facts } = noFacts()
-    const saved = { ...saveFacts({ consumers, outbox, ...facts }), outbox: outbox.piece() }
+    const saved = {
+      ...saveFacts({ consumers, outbox, ...facts }),
+      outbox: outbox.piece(facts.seal),
+    }
     return [
       joinParts(['\0', JSON.stringify(HEADER), msgpack().encode([['key', 'value', 3]])]),
       joinParts(['\x01', header('reducer'), encode(SAMPLE_STATE.rows)]),
