@@ -3,9 +3,16 @@ import { comparisonCases } from './comparisonCases.ts'
 import { iteratorCases } from './iteratorCases.ts'
 import { resultCases } from './resultCases.ts'
 import { rowCases } from './rowCases.ts'
+import { storedCases } from './storedCases.ts'
 import type { Cases } from './support.ts'
 
-export const cases: Cases = { ...rowCases, ...comparisonCases, ...iteratorCases, ...resultCases }
+export const cases: Cases = {
+  ...rowCases,
+  ...comparisonCases,
+  ...iteratorCases,
+  ...resultCases,
+  ...storedCases,
+}
 
 /** Returns the first failure among the cases with these words in their names. */
 export async function failingCase(words: string) {
