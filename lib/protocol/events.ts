@@ -128,7 +128,9 @@ export type Event =
   | { readonly type: 'changesHashed'; readonly at: Millis; readonly changes: Changes }
   /** The state machine has hashed its state at a barrier. */
   | { readonly type: 'hashed'; readonly at: Millis; readonly hash: StateHash }
-  /** It has taken a manifest at a check. */
+  /** It has begun to take a manifest at a check. */
+  | { readonly type: 'checking'; readonly at: Millis; readonly index: Index }
+  /** It has taken that manifest. */
   | Stamped<{ readonly type: 'checked' } & ManifestAt>
   | Stamped<ComparisonEvent>
 

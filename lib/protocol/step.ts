@@ -167,6 +167,8 @@ function handle(turn: Turn, event: Event): Turn {
       return update(turn, { comparison: { changes: event.changes } })
     case 'hashed':
       return comparison.addHash(turn, event.hash)
+    case 'checking':
+      return update(turn, { comparison: { lastCheck: event.index } })
     case 'checked':
       return addManifest(turn, event)
     case 'captured':

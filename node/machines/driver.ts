@@ -282,6 +282,7 @@ const applyAndReport =
     })
     return merge(
       barriers$.pipe(mergeMap(hashAt)),
+      checks$.pipe(map((index): Event => ({ type: 'checking', at: scheduler.now(), index }))),
       checks$.pipe(mergeMap(manifestAt)),
       steps.pipe(apply(applyBatch, scheduler), withFailures),
     )

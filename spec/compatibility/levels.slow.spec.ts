@@ -12,7 +12,7 @@ import type { Release } from '../../tools/rig/released.ts'
 import { levelOf } from '../support/levelOf.ts'
 
 const RELEASES: readonly Release[] = ['0.2', '101af34', '620b42d']
-const REFUSAL = /version 3[\d.]+|format 4.*upgrade rxraft/
+const REFUSAL = new RegExp(`version 3[\\d.]+|format ${LATEST_LEVEL + 1}.*upgrade rxraft`)
 /** Release 0.3 runs it, and each server stores the size of its own file. */
 const DISGUISED = "insert into t (v) select count(*) from 'pragma_page_count'"
 

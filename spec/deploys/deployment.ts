@@ -84,6 +84,11 @@ export class Deployment {
     return this.servers.started(id)
   }
 
+  /** Removes a learner that has stopped. */
+  async drop(id: string): Promise<void> {
+    await this.#change({ remove: [id] })
+  }
+
   /** Gives the vote of `old` to a learner, and stops `old` for good. */
   async replace(old: string, id: string): Promise<void> {
     await this.#change({ voters: [id] })

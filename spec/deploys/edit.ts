@@ -52,6 +52,8 @@ export interface Edit {
   readonly lone: Outcome | Outcomes
   /** For a database in a cluster, if its start replays no command. Default: as in `cluster`. */
   readonly withoutReplay?: 'diverges'
+  /** A new database commits the first migrations before it can ask anybody. So the way back needs another one. */
+  readonly spoilsNewDisk?: boolean
   /** The codes of the errors with which the edit may stop a replica. */
   readonly errors?: readonly string[]
   readonly remedy: string

@@ -81,7 +81,11 @@ async function stops(deployment: Deployment): Promise<void> {
   for (const part of MESSAGES[code]!) expect(message).toMatch(part)
   await expectOthersToServe(deployment, node.id)
   expect(servers.warnings.splice(0).filter((it) => it.endsWith(' diverged'))).toEqual([])
-  await expectWayBack(deployment, node.id)
+  if (cell.rollout !== 'new disks' || !cell.edit.spoilsNewDisk)
+    return expectWayBack(deployment, node.id)
+  await deployment.drop(node.id)
+  expectReady(await deployment.add('another', deployment.before))
+  await expectHealth(deployment, 1, 'another')
 }
 
 /** A lone replica has nobody to ask. */

@@ -138,7 +138,7 @@ describe('a migration', () => {
     await expect(upgrade([a, b, c], { timeout: 300 })).rejects.toBeInstanceOf(UpgradeBlocked)
   })
 
-  it('that was edited stops its server, and makes a new database differ', async () => {
+  it('that was edited stops its server, also with a new database', async () => {
     const [, , c] = await started()
     const edited = { migrations: [TABLE.replace(', v', ', v default 5')] }
     await c.start(edited)
@@ -146,7 +146,7 @@ describe('a migration', () => {
     await c.stop()
     c.removeDatabase()
     await c.start(edited)
-    expect((await c.until(({ difference }) => difference)).difference?.kind).toBe('migration')
+    expect(String(await c.failure)).toMatch(/ReplayDiffers.*in the migrations of its database/)
   })
 })
 

@@ -46,7 +46,7 @@ it('a server of 0.2 applies nothing of a new cluster', async () => {
   expect(await c.select()).toEqual([{ v: 5 }])
 })
 
-it('a database from 0.2 that goes wrong while it catches up differs', async () => {
+it('a database from 0.2 that goes wrong while it catches up stops, and keeps its rows', async () => {
   const servers = threeServers('libsql')
   const [a, b, c] = servers
   await startAll(servers, { ...release, library: await oldLibrary('0.2') })
@@ -59,6 +59,7 @@ it('a database from 0.2 that goes wrong while it catches up differs', async () =
   await c.stop()
   await a.node.apply('')
   await c.start({ ...release, apply: (db) => db.run('insert into t (v) values (-1)') })
-  await c.until(({ difference }) => difference?.kind === 'changes')
-  await expect(c.select()).rejects.toMatchObject({ code: 'diverged' })
+  expect(await c.failure).toMatchObject({ code: 'replay-differs' })
+  await c.start(release)
+  expect(await c.select()).toEqual(await a.select())
 })

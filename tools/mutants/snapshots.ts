@@ -107,8 +107,8 @@ export const snapshots: readonly Mutant[] = [
     known: ['bug 31'],
     defect: 'The pieces of a snapshot are added to the state that was there before.',
     file: application,
-    find: 'state: copyState(machine.initial)',
-    replace: 'state: this.#state',
+    find: 'machineAt(this.machine, factsReader.version),',
+    replace: '{ ...machineAt(this.machine, factsReader.version), initial: this.#state },',
   },
   {
     name: 'half-a-state-is-read',

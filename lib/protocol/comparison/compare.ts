@@ -103,7 +103,7 @@ export function report(turn: Turn, to: NodeId, question: Question): Turn {
     takesUpgrades: true,
     seal: LATEST_LEVEL,
     replay: isUnchecked(comparison.replay) ? { lastRun, past: past && shortened(past) } : undefined,
-    isServing: isServing(turn.state),
+    isServing: isServing(turn.state, question.checked),
     manifest: comparison.manifests.find(({ index }) => index === question.checked),
   })
 }

@@ -7,12 +7,15 @@ import { findMismatch, firstOther, pathOf, type Manifest } from '../state/manife
 import type { Opinion, StartCheck } from '../state/replay.ts'
 import { findLack } from '../support/findLack.ts'
 import { update, type Turn } from '../turn.ts'
-import type { NodeId } from '../types.ts'
+import type { Index, NodeId } from '../types.ts'
 
 /** What the report of a voter says about the state of a starting server (`startCheck.ts`). */
 
-/** A full disk would get no check into its log. */
-export const isServing = (state: State): boolean => isCaughtUp(state) && !lacksSpace(state)
+/** Whether a starting server can get this one's word. A full disk would get no check into its log. */
+export function isServing(state: State, check: Index = Infinity): boolean {
+  const hasMissed = state.appliedIndex >= check && state.comparison.lastCheck < check
+  return isCaughtUp(state) && !lacksSpace(state) && !hasMissed
+}
 
 export function noteOpinion(
   turn: Turn,

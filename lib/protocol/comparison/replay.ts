@@ -24,10 +24,12 @@ export const ASK_AGAIN_MS = 100
 export const setReplay = (turn: Turn, change: Partial<Replay>): Turn =>
   update(turn, { comparison: { replay: { ...turn.state.comparison.replay, ...change } } })
 
-/** Whether an entry may have been committed before this server started. */
+/** Whether an entry may have been committed before this server started, or comes before the check of its start has ended. */
 export function isReplayed(state: State, { index, term }: Position): boolean {
   const { catchUp, role, comparison } = state
   if (catchUp === 'done') return false
+  // Broken code must not save the failure of a new command either.
+  if (comparison.replay.start !== undefined) return true
   if (role.type === 'leader') return term < state.term
   if (catchUp === 'unheard') return true
   return index <= Math.max(catchUp.index, comparison.replay.past?.index ?? 0) || term < catchUp.term

@@ -83,7 +83,8 @@ function countVotes(turn: Turn, start: StartCheck, waited: number): Turn {
   const objections = having('contradicts') as readonly Objection[]
   if (objections.some((one) => isMajority(objections.filter(supports(one)).length)))
     return outvoted(turn, objections)
-  const silent = waited < ANSWER_MS ? having('silent') : []
+  const { absent } = state.comparison.replay
+  const silent = waited < ANSWER_MS ? having('silent').filter(({ id }) => !absent.includes(id)) : []
   const awaited = waited < MANIFEST_MS && !lacksSpace(state) ? having('awaited') : []
   const open = [...silent, ...awaited].map(({ id }) => id)
   if (open.length > 0 && isMajority(objections.length + open.length))

@@ -136,6 +136,8 @@ export class Sessions {
 function forRetry(known: CommandResult | undefined): CommandResult | undefined {
   if (known?.ok !== true) return known
   const result = resultAgain(known.result)
+  // A database fills in the result later, so a repeated request in the same call needs the same object.
+  if (Object.is(result, known.result)) return known
   return result === UNKEPT ? undefined : { ...known, result }
 }
 

@@ -377,8 +377,10 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     const { outcomes, failed } = this.facts()
     this.#replay.copyFailures(failed, batches[0]!.batch.index, index)
     const at = scheduler.now()
+    const isChecked = batch.index === this.#database.index && needsManifest(this.#step.state, batch)
+    if (isChecked) this.#events.next({ type: 'checking', at, index })
     this.#events.next({ type: 'applied', at, index, batches, outcomes, took: at - begun })
-    if (batch.index === this.#database.index && needsManifest(this.#step.state, batch))
+    if (isChecked)
       this.#events.next({ type: 'checked', at, index, manifest: yield* this.#database.manifest() })
     const barrier = batch.index === this.#database.index ? this.#findBarrier(batch) : undefined
     if (barrier !== undefined) yield* this.#hash(barrier)

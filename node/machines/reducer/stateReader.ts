@@ -58,7 +58,10 @@ export class StateReader {
     if (!isFirst && (machine.snapshot ?? machine.restore)) return [piece]
     const written = partIn(this.form, name)
     const path = pathOf(name)
-    if (machine.restore === undefined && (written?.hasPieces === true || !isFirst))
+    if (
+      machine.restore === undefined &&
+      (written === undefined ? !isFirst : written.hasPieces === true)
+    )
       this.refuse(`it has ${path} in the pieces of \`snapshot\`, and this code has no \`restore\``)
     if (!machine.snapshot || !machine.restore || written?.hooks !== undefined) return [piece]
     return (

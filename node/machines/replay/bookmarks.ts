@@ -23,7 +23,12 @@ import type { Event } from '../../../lib/protocol/events.ts'
 import { termAt } from '../../../lib/protocol/log.ts'
 import type { State } from '../../../lib/protocol/state.ts'
 import { UNHASHED } from '../../../lib/protocol/state/comparison.ts'
-import { isUnchecked, type Bookmark, type HashAt } from '../../../lib/protocol/state/replay.ts'
+import {
+  isReplayUnchecked,
+  isUnchecked,
+  type Bookmark,
+  type HashAt,
+} from '../../../lib/protocol/state/replay.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
 import { isStateless } from '../../../lib/protocol/witnesses.ts'
@@ -167,8 +172,9 @@ export class Bookmarks {
 
 const hasBookmark = ({ events }: Step): boolean => events.some(({ type }) => type === 'bookmarked')
 
+/** Only the callers of a machine with a list of commands wait for the check of a start. */
 const hasCheckedState = (state: State): boolean =>
-  !isUnchecked(state.comparison.replay) &&
+  !(state.config.machine?.commands ? isUnchecked : isReplayUnchecked)(state.comparison.replay) &&
   state.snapshots.restoring === undefined &&
   !isStateless(state)
 

@@ -10,7 +10,7 @@ export const WORKS = { cluster: 'works', lone: 'works' } satisfies Partial<Edit>
 export const FAILS = {
   cluster: 'stops',
   lone: { usually: 'stops', SQLite: 'unnoticed' },
-  errors: ['replay-failed', 'replay-differs'],
+  errors: ['replay-failed', 'replay-differs', 'snapshot-unreadable'],
 } satisfies Partial<Edit>
 
 /** An old command writes other data. */

@@ -97,7 +97,6 @@ export const JOB_EDITS: readonly Edit[] = [
     after: FIRST,
     traffic: { bookings: 'plain', hasJobs: true },
     ...FAILS,
-    errors: ['replay-failed', 'snapshot-unreadable'],
     remedy: 'keep it',
   },
 ]

@@ -84,9 +84,9 @@ export const MIGRATION_EDITS: readonly Edit[] = [
     after: database({ migrations: [SCHEMA.replace(/\)$/, ', note text)')] }),
     cluster: 'stops',
     lone: 'stops',
-    // A new disk runs the changed migration, and then differs from the voters.
+    spoilsNewDisk: true,
     errors: ['migration-changed', 'replay-differs'],
-    remedy: 'add a new migration',
+    remedy: 'add a new migration. Delete a new database that has run the changed one',
   },
   {
     label: 'removes an applied migration',

@@ -72,7 +72,6 @@ export const PART_EDITS: readonly Edit[] = [
     traffic: NAMED,
     ...FAILS,
     lone: 'stops',
-    errors: ['replay-failed', 'snapshot-unreadable'],
     remedy: 'keep its name',
   },
   {
@@ -82,7 +81,6 @@ export const PART_EDITS: readonly Edit[] = [
     traffic: NAMED,
     ...FAILS,
     lone: 'stops',
-    errors: ['replay-failed', 'snapshot-unreadable'],
     remedy: 'keep it',
   },
   {

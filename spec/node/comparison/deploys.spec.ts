@@ -86,7 +86,7 @@ describe('a failed command', () => {
       ),
     )
     expect(servers.apply('100')).toMatchObject(failed)
-    servers.start(repaired, 'c')
+    servers.startAnyway(repaired, 'c')
     expect(servers.readAll()).toMatchObject([0, 0, diverged])
   })
 })
@@ -151,7 +151,7 @@ describe('a server that differs', () => {
     for (let i = 0; i < 5_000; i++)
       servers.nodes.a!.submit(String(i), { applied: () => 0, failed: () => 0 })
     servers.advance()
-    servers.start(
+    servers.startAnyway(
       refusing((by) => by !== '7'),
       'c',
     )
@@ -177,7 +177,7 @@ it('verify finds states that differ without a failure, and names servers that ar
   const verify = () => servers.finish(servers.nodes.b!.verify({ timeout: 900 }))
   servers.apply(1)
   expect(verify()).toEqual({ index: 4, isEqual: true, groups: [[...'abc']], missing: [] })
-  servers.start({ ...repaired, initial: 5 }, 'a')
+  servers.startAnyway({ ...repaired, initial: 5 }, 'a')
   expect(verify()).toMatchObject({ isEqual: false, groups: [['b', 'c'], ['a']] })
   servers.repair('a', 'c')
   servers.stop('c')

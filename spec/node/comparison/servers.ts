@@ -58,6 +58,15 @@ export class Servers {
   }
 
   start(machine: Sum, ...ids: string[]): void {
+    this.#launch(machine, ids, {})
+  }
+
+  /** Goes on even if the voters contradict its state. */
+  startAnyway(machine: Sum, id: string): void {
+    this.#launch(machine, [id], { acceptLossUpTo: 1 })
+  }
+
+  #launch(machine: Sum, ids: readonly string[], options: Options): void {
     for (const id of ids) {
       this.nodes[id] = this.#cluster.restart(id, {
         members: [...'abc'],
@@ -69,6 +78,7 @@ export class Servers {
         strict: false,
         log: ({ code }) => this.notices.push(`${id} ${code}`),
         ...this.options,
+        ...options,
       })
     }
     this.advance()

@@ -56,7 +56,8 @@ describe('calls of verify', () => {
     servers.advance(3_000)
     expect(new Set(indexes.slice(0, 40)).size).toBe(1)
     expect(indexes[40]).toBeGreaterThan(index + 1)
-    expect(snapshot.mock.calls.map(([sum]) => sum).slice(2)).toEqual([3, 3])
+    // Two servers each take a hash and a manifest at a barrier.
+    expect(snapshot.mock.calls.map(([sum]) => sum).slice(4)).toEqual([3, 3, 3, 3])
   })
 })
 

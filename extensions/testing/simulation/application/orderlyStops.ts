@@ -4,6 +4,7 @@ import type { Step } from '../../../../lib/protocol/turn.ts'
 import type { Index, NodeId } from '../../../../lib/protocol/types.ts'
 import type { Work } from './application.ts'
 import type { Running, Stage } from './stage.ts'
+import { NO_BUG } from './world.ts'
 
 const TIMEOUT_MS = 120
 
@@ -24,7 +25,9 @@ export class OrderlyStops {
   constructor(private readonly stage: Stage) {
     stage.stopped$.subscribe(({ id, error }) => {
       this.#stopping.delete(id)
-      if (error instanceof ReplayDiffers) this.#onRefusal(id, error)
+      if (!(error instanceof ReplayDiffers)) return
+      if (error.peers.length > 0) this.#onOutvoted(id, error)
+      else this.#onRefusal(id, error)
     })
     stage.step$.subscribe(({ id, step, before }) => {
       if (this.#stops.has(id) && before?.catchUp !== 'done') this.#onReplay(id, step)
@@ -94,6 +97,17 @@ export class OrderlyStops {
     const old = this.#oldCode(id, message)
     stage.act('refusedState', `${id} at entry ${index}`)
     if (old !== undefined && chance.is(0.7)) application.bugs.set(id, old.bug)
+    else acceptedLosses.set(id, Math.max(index, acceptedLosses.get(id) ?? 0))
+    cluster.clock.after(20, () => cluster.server(id)!.start())
+  }
+
+  /** The voters contradict a start. The cause may be a bug of its code, or a fault that its state has kept. */
+  #onOutvoted(id: NodeId, { index, message }: ReplayDiffers): void {
+    const { stage } = this
+    const { application, acceptedLosses, chance, cluster } = stage
+    stage.demand(application.firstSplit <= index, 'no false alarm', () => `${id} says: ${message}`)
+    stage.act('outvotedStart', `${id} at entry ${index}`)
+    if (application.workOf(id).bug !== NO_BUG && chance.is(0.7)) application.bugs.set(id, NO_BUG)
     else acceptedLosses.set(id, Math.max(index, acceptedLosses.get(id) ?? 0))
     cluster.clock.after(20, () => cluster.server(id)!.start())
   }

@@ -55,7 +55,10 @@ export class Replays {
   #onStep(id: NodeId, step: Step): void {
     const reported = this.#reported.get(id) ?? []
     const isReplaced = step.events.some((it) => it.type === 'pieceRestored' && !it.isKept)
-    for (const { results } of step.applied)
+    // Until the check of its start ends, the gate of such a machine lets no caller pass.
+    const { config, comparison } = step.state
+    const hasCallers = comparison.replay.start === undefined || !config.machine?.commands
+    for (const { results } of hasCallers ? step.applied : [])
       for (const { ok, index } of results as readonly Result[]) if (ok) reported.push(index)
     this.#reported.set(id, isReplaced ? [] : reported)
     const start = this.#starts.get(id)
@@ -64,8 +67,13 @@ export class Replays {
     const { catchUp, snapshots, appliedIndex } = step.state
     const hasSnapshot = (index: Index): boolean => index <= (snapshots.writing?.meta?.index ?? 0)
     const isSaved = (index: Index): boolean => step.save?.failed?.includes(index) === true
+    const accepted = this.stage.acceptedLosses.get(id) ?? 0
     const lost = start.failed.filter(
-      (index) => start.succeeded.has(index) && !start.saved.includes(index) && this.#isKnown(index),
+      (index) =>
+        index > accepted &&
+        start.succeeded.has(index) &&
+        !start.saved.includes(index) &&
+        this.#isKnown(index),
     )
     const final = lost.find((index) => catchUp === 'done' || hasSnapshot(index) || isSaved(index))
     this.stage.demand(

@@ -238,10 +238,12 @@ describe('servers with durable machines', () => {
     expect(a.database.data.version).toBe(2)
   })
 
-  it("refuse reads if their fingerprint differs from the leader's", async () => {
+  it("do not start if their fingerprint differs from the leader's", async () => {
     const { b } = await withLearner({ version: 2 }, { version: 2, fingerprint: () => 'other' })
     await servers.advance(1_000)
-    await expect(last(b.node.query('k'))).rejects.toMatchObject({ code: 'diverged', index: 4 })
+    await expect(last(b.node.query('k'))).rejects.toMatchObject({
+      cause: { code: 'replay-differs', peers: ['a'] },
+    })
   })
 
   it('send a new server the database once, while commits go on and the log is short', async () => {

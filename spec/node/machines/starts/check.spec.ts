@@ -1,3 +1,4 @@
+import { filter, take } from 'rxjs'
 import { combine, defineMachine, defineUpgrade, type ReplayDiffers } from 'rxraft'
 import { Table } from 'rxraft/table'
 import { describe, expect, it } from 'vitest'
@@ -17,6 +18,12 @@ const inMap = (valueOf: (key: string) => unknown, more: object = {}) => ({
 })
 const first = inMap(() => 'ada')
 const changed = inMap(() => 'ADA')
+
+const withHooks = {
+  ...first,
+  snapshot: (state: object) => [state],
+  restore: (_: object, piece: object) => piece,
+}
 
 const inTable = (rowOf: () => object, more: object = {}) => ({
   initial: Table.empty(),
@@ -63,6 +70,22 @@ describe('a start with another state than the voters have', () => {
     servers.start(changed, 'c', {}, 0)
     for (let i = 0; i < 100; i++) servers.finish(servers.cluster.node('a').propose(`seat ${i}`))
     expect(servers.outcome('c')).toBe('replay-differs')
+  })
+
+  it('saves no failure of a command that arrives during the check', () => {
+    const servers = used()
+    const apply = (state: never, key: string) => {
+      if (key === 'new') throw new Error('a bug')
+      return changed.apply(state, key)
+    }
+    // The check waits for the second voter.
+    servers.cluster.crash('b')
+    servers.start({ ...changed, apply }, 'c', {}, 500)
+    servers.apply('new')
+    servers.start(first, 'b')
+    expect(servers.outcome('c')).toBe('replay-failed')
+    servers.start(first, 'c')
+    expect([servers.outcome('c'), servers.state('c')]).toEqual(['ready', servers.state('a')])
   })
 
   it.each(['ab', 'abcde'])('stops among the voters %s', (members) => {
@@ -118,13 +141,21 @@ describe('a start with another state than the voters have', () => {
   })
 
   it('stops without `restore`, if the voters write pieces', () => {
-    const servers = used({
-      ...first,
-      snapshot: (state: object) => [state],
-      restore: (_: object, piece: object) => piece,
-    })
+    const servers = used(withHooks)
     servers.start(first, 'c')
     expect(servers.errors.c?.message).toContain('need `restore`')
+  })
+
+  it.each([
+    ['that is in the log, behind its snapshot', {}, 'replay-differs'],
+    ['that no log has any more', { snapshotTailBytes: 0 }, 'ready'],
+  ])('without a command %s: %j, %s', (_, options, outcome) => {
+    const add = (n: number) => [n + 1, n] as const
+    const servers = new Servers(defineMachine({ initial: 0, commands: { add } }), 'abc', options)
+    servers.apply({ type: 'add' })
+    for (const id of 'abc') servers.snapshot(id)
+    servers.start(defineMachine({ initial: 0, commands: { plus: add } }), 'c')
+    expect(servers.outcome('c')).toBe(outcome)
   })
 
   it('shows no key of the data', () => {
@@ -202,6 +233,31 @@ describe('a start with the same data', () => {
     servers.cluster.crash('b')
     servers.start(first, 'c')
     expect(servers.readyAfter.c).toBeLessThan(100)
+  })
+
+  it('does not wait for voters that have restarted since its check', () => {
+    const servers = used()
+    const { cluster } = servers
+    servers.start(first, 'c', {}, 0)
+    const steps$ = cluster
+      .node('c')
+      .trace$.pipe(
+        filter((it) => it.type === 'step' && it.step.events.some(({ type }) => type === 'checked')),
+      )
+    servers.finish(steps$.pipe(take(1)))
+    cluster.partition([['a', 'b'], ['c']])
+    servers.start(first, 'ab')
+    cluster.partition(undefined)
+    cluster.pass(1_000)
+    expect(servers.outcome('c')).toBe('ready')
+  })
+
+  it('does not warn during a rollback of new hooks', () => {
+    const servers = used()
+    servers.start(withHooks, 'b')
+    servers.cluster.crash('a')
+    servers.start(first, 'c', {}, 6_000)
+    expect([servers.outcome('c'), servers.warnings]).toEqual(['ready', []])
   })
 
   it.each([
