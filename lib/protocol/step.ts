@@ -69,7 +69,7 @@ import { requestControl } from './controls.ts'
 import type { NodeId } from './types.ts'
 import { isValidMessage } from './validate.ts'
 import { loadBookmark } from './comparison/bookmark.ts'
-import { addManifest, awaitCheck } from './comparison/startCheck.ts'
+import { addManifest, awaitCheck, noteCheck } from './comparison/startCheck.ts'
 import { addDoubts, compareHash } from './comparison/replay.ts'
 
 /**
@@ -168,7 +168,7 @@ function handle(turn: Turn, event: Event): Turn {
     case 'hashed':
       return comparison.addHash(turn, event.hash)
     case 'checking':
-      return update(turn, { comparison: { lastCheck: event.index } })
+      return noteCheck(turn, event.index)
     case 'checked':
       return addManifest(turn, event)
     case 'captured':

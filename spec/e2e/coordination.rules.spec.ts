@@ -40,9 +40,9 @@ it.each([1, 2, 3])(
 )
 
 it.each([
-  ['log', /version 3000000000000002/],
+  ['log', /version 3000000000000003/],
   ['snapshot', /version 3000000000000000/],
-  ['database', /format 4.*upgrade rxraft/],
+  ['database', /format 5.*upgrade rxraft/],
 ])('after the switch, version 0.2 stops at the %s, and harms nothing', async (kind, refusal) => {
   const directory = mkdtempSync(join(tmpdir(), 'rxraft-seal-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))

@@ -13,7 +13,7 @@ import type { Index, NodeId } from '../types.ts'
 
 /** Whether a starting server can get this one's word. A full disk would get no check into its log. */
 export function isServing(state: State, check: Index = Infinity): boolean {
-  const hasMissed = state.appliedIndex >= check && state.comparison.lastCheck < check
+  const hasMissed = state.appliedIndex >= check && !state.comparison.checks.includes(check)
   return isCaughtUp(state) && !lacksSpace(state) && !hasMissed
 }
 

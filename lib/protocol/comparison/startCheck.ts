@@ -10,7 +10,7 @@ import { lacksSpace, type State } from '../state.ts'
 import { findMismatch } from '../state/manifest.ts'
 import { isReplayUnchecked, type ManifestAt, type StartCheck } from '../state/replay.ts'
 import { update, type Turn } from '../turn.ts'
-import type { NodeId } from '../types.ts'
+import type { Index, NodeId } from '../types.ts'
 import { isStateless } from '../witnesses.ts'
 import { ask } from './compare.ts'
 import { voteOf, type Vote } from './opinions.ts'
@@ -25,7 +25,7 @@ import { ANSWER_MS, ASK_AGAIN_MS, hasContact, lastKnown, setReplay } from './rep
 const MANIFEST_MS = 10_000
 
 /** Servers that can start at the same time. */
-const MAX_MANIFESTS = 4
+const MAX_MANIFESTS = 8
 
 const NOT_BEGUN: StartCheck = { askedAt: -Infinity, opinions: new Map() }
 
@@ -40,6 +40,11 @@ export function awaitCheck(turn: Turn): Turn {
 export const needsManifest = ({ catchUp, comparison }: State, batch: Batch): boolean =>
   isCheck(batch) &&
   (catchUp === 'done' || batch.index > (comparison.replay.start?.after ?? Infinity))
+
+export const noteCheck = (turn: Turn, index: Index): Turn =>
+  update(turn, {
+    comparison: { checks: [...turn.state.comparison.checks, index].slice(-MAX_MANIFESTS) },
+  })
 
 export function addManifest(before: Turn, { index, manifest }: ManifestAt): Turn {
   const { manifests, replay } = before.state.comparison

@@ -21,8 +21,8 @@ export interface Comparison {
   readonly hashes: readonly StateHash[]
   /** The same for checks. */
   readonly manifests: readonly ManifestAt[]
-  /** The last check at which the machine has begun one. */
-  readonly lastCheck: Index
+  /** The latest checks at which the machine has begun one. */
+  readonly checks: readonly Index[]
   readonly peers: ReadonlyMap<NodeId, Peer>
   /** When this server last asked its peers. */
   readonly askedAt: Millis
@@ -185,7 +185,7 @@ export const NO_COMPARISON: Comparison = {
   outcomes: NO_OUTCOMES,
   hashes: [],
   manifests: [],
-  lastCheck: 0,
+  checks: [],
   peers: NO_PEERS,
   askedAt: -Infinity,
   isAlert: false,

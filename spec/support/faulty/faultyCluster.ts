@@ -38,7 +38,8 @@ export function faultyCluster<S, C, R, Q = never, A = never>(
     pipe(
       filter(() => clock.now() >= faultyMs || random() > 0.05),
       duplicate(0.05, random),
-      latency(() => 1 + below(4), clock),
+      // Messages that overtake each other are a fault too: a forwarded command can then end as `Unanswered`.
+      latency(() => (clock.now() >= faultyMs ? 2 : 1 + below(4)), clock),
       pauseEvery === undefined ? pipe() : delayWhen(() => timer(0, clocks.get(to))),
     ) as ReturnType<typeof latency>
   const servers: VirtualCluster<S, C, R, Q, A> = new VirtualCluster({ link, reportsCrashes })
