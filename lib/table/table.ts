@@ -222,7 +222,7 @@ function* newIndex(rows: Tree, name: string, path: string): Generator<void, Tree
     return yield* buildIndexInSteps(rows, fieldsOf(name))
   } catch (cause) {
     throw new TypeError(
-      `the table at ${path} cannot get the index ${quoteIndex(name)}, because ${(cause as Error).message}. Run the code without this index, correct such rows with a command, and take a snapshot. Then add the index`,
+      `the table at ${path} cannot get the index ${quoteIndex(name)}, because ${(cause as Error).message}. Run the code without this index, correct such rows with a command, and take a snapshot on every server. Then add the index`,
       { cause },
     )
   }

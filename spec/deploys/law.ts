@@ -24,8 +24,8 @@ const MESSAGES: Readonly<Record<string, readonly [cause: RegExp, remedy: RegExp]
 const CHECKS: Record<Outcome, (deployment: Deployment) => Promise<void>> = {
   works,
   stops,
-  warns: (deployment) => startsAlone(deployment, ['a replay-differs']),
-  unnoticed: (deployment) => startsAlone(deployment, []),
+  warns: (deployment) => startsAlone(deployment, true),
+  unnoticed: (deployment) => startsAlone(deployment, false),
   diverges,
 }
 
@@ -89,10 +89,12 @@ async function stops(deployment: Deployment): Promise<void> {
 }
 
 /** A lone replica has nobody to ask. */
-async function startsAlone(deployment: Deployment, warnings: readonly string[]): Promise<void> {
+async function startsAlone(deployment: Deployment, warns: boolean): Promise<void> {
   expectReady(await startFirst(deployment))
   await deployment.servers.time.pass(COMPARISON_MS)
-  expect(deployment.servers.warnings.splice(0)).toEqual(warnings)
+  const warnings = deployment.servers.warnings.splice(0)
+  expect(warnings.length > 0, 'it warns').toBe(warns)
+  for (const warning of warnings) expect(warning).toMatch(/^a (replay|restore)-differs$/)
   await expectWayBack(deployment, 'a')
 }
 

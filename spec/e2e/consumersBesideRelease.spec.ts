@@ -82,7 +82,8 @@ describe.each([false, true])('beside servers of 0.2 (durable: %s)', (isDurable) 
     collect(c.snapshot())
     pass()
     const upgraded = start('c', raft)
-    // Servers of 0.2 let the time for the check of its start pass.
+    // Servers of 0.2 let the 2 s for the check of its start pass.
+    pass()
     pass()
     const seen = collect(upgraded.follow({ after: 0, query: 'list' }), brief)
     write(a, 'y')

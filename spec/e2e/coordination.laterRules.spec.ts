@@ -132,7 +132,7 @@ async function rulesOf(node: Node): Promise<unknown> {
 it.each([
   ['log', /version 300000000000000[12]/],
   ['snapshot', /version 3000000000000001/],
-  ['database', /format 5.*upgrade rxraft/],
+  ['database', /format 4.*upgrade rxraft/],
 ])('after the second switch, 101af34 stops at the %s, and harms nothing', async (kind, refusal) => {
   const path = temporaryPath()
   const on = (release: typeof NEW) => start(release, path, kind === 'database', {})

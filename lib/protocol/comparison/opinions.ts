@@ -3,7 +3,13 @@ import type { Report } from '../notes.ts'
 import { isCaughtUp } from '../reads.ts'
 import { lacksSpace, leaderOf, peerOf, type State } from '../state.ts'
 import { conflictWith, type Difference, type Peer, type Topic } from '../state/comparison.ts'
-import { findMismatch, firstOther, pathOf, type Manifest } from '../state/manifest.ts'
+import {
+  findMismatch,
+  findOtherInitial,
+  firstOther,
+  pathOf,
+  type Manifest,
+} from '../state/manifest.ts'
 import type { Opinion, StartCheck } from '../state/replay.ts'
 import { findLack } from '../support/findLack.ts'
 import { update, type Turn } from '../turn.ts'
@@ -79,6 +85,15 @@ function compareManifests(state: State, own: Manifest, manifest: Manifest): Vote
   const lack = findUnreadable(own, manifest) ?? findLackedCommand(state, manifest)
   if (lack !== undefined)
     return { type: 'contradicts', where: lack, isFatal: true, isAboutCode: !mismatch }
+  const inInitial = findOtherInitial(own, manifest)
+  if (inInitial !== undefined)
+    return {
+      type: 'contradicts',
+      where: `the \`initial\` of ${inInitial}`,
+      isFatal: false,
+      isAboutCode: !mismatch,
+      manifest,
+    }
   if (mismatch === undefined) return { type: 'agrees' }
   const { where, isCertain } = mismatch
   return { type: 'contradicts', where, isFatal: false, manifest: isCertain ? manifest : undefined }

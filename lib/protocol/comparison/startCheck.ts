@@ -7,7 +7,7 @@ import { read } from '../log.ts'
 import { fullVoters } from '../members.ts'
 import { reachedGoal } from '../reads.ts'
 import { lacksSpace, type State } from '../state.ts'
-import { findMismatch } from '../state/manifest.ts'
+import { findMismatch, findOtherInitial } from '../state/manifest.ts'
 import { isReplayUnchecked, type ManifestAt, type StartCheck } from '../state/replay.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Index, NodeId } from '../types.ts'
@@ -27,13 +27,12 @@ const MANIFEST_MS = 10_000
 /** Servers that can start at the same time. */
 const MAX_MANIFESTS = 8
 
-const NOT_BEGUN: StartCheck = { askedAt: -Infinity, opinions: new Map() }
-
 /** Runs after `loadEvidence`. A server that knows of a difference must start, for its repair. */
 export function awaitCheck(turn: Turn): Turn {
-  const { config, comparison } = turn.state
+  const { config, comparison, log } = turn.state
   const isDue = uses(config, 'startCheck') && config.compares === true && !comparison.difference
-  return isDue ? setReplay(turn, { start: NOT_BEGUN }) : turn
+  const start = { isNew: log.lastIndex === 0, askedAt: -Infinity, opinions: new Map() }
+  return isDue ? setReplay(turn, { start }) : turn
 }
 
 /** Whether the machine takes a manifest after this batch. Nobody waits for a check in a replay. */
@@ -65,14 +64,20 @@ export function checkStart(turn: Turn): Turn {
   if (isStateless(state) || state.disk.isFull) return setReplay(turn, { start: undefined })
   if (isReplayUnchecked(replay)) return turn
   if (replay.start.begunAt === undefined && reachedGoal(state) === undefined) return turn
-  if (replay.start.begunAt === undefined && !hasCommands(state))
+  if (
+    replay.start.begunAt === undefined &&
+    (isInitialStart(state, replay.start) || !hasCommands(state))
+  )
     return setReplay(turn, { start: undefined })
   // Silence says nothing about the voters while this server is cut off.
   const begunAt = hasContact(turn) ? (replay.start.begunAt ?? at) : at
   return countVotes(turn, { ...replay.start, begunAt }, at - begunAt)
 }
 
-/** The servers of a new cluster have nothing to compare, and its log gets no further entry. */
+/** The first start of an initial member is no deploy. So the log of a new cluster gets no further entry. */
+const isInitialStart = ({ cluster, config }: State, { isNew }: StartCheck): boolean =>
+  isNew && cluster.initialMembers.voters.includes(config.id)
+
 const hasCommands = ({ snapshots, log, appliedIndex }: State): boolean =>
   snapshots.latest !== undefined ||
   read(log, 1, appliedIndex).some(({ kind }) => kind === 'command' || kind === 'request')
@@ -109,6 +114,7 @@ const supports =
     other.isFatal ||
     (one.manifest !== undefined &&
       other.manifest !== undefined &&
+      findOtherInitial(one.manifest, other.manifest) === undefined &&
       findMismatch(one.manifest, other.manifest) === undefined)
 
 function askVoters(

@@ -78,7 +78,7 @@ export class ReplayDiffers extends RaftError {
 const GOES_ON =
   'This server goes on, because the voters do not settle who is right: call node.promises.verify()'
 const STOPS =
-  'This server stops, and the data of the cluster stays as it was. If the old code stops too, give this server an empty disk, or accept the loss on it and call node.promises.repair()'
+  'This server stops, and the data of the cluster stays as it was. If the old code stops too, accept the loss on this server alone, and call node.promises.repair() on it'
 
 /** This code cannot restore a snapshot that other code has taken. The node stops, and its data stays as it was. */
 export class SnapshotUnreadable extends RaftError {

@@ -20,6 +20,8 @@ export interface PartManifest {
   readonly hooks?: string | undefined
   /** It has `snapshot` and `restore`. */
   readonly hasPieces?: boolean | undefined
+  /** It has `upgrade`, so its `initial` may be that of an earlier version. */
+  readonly hasUpgrade?: boolean | undefined
   /** The hash of the pieces. */
   readonly pieces?: string | undefined
   readonly fields: readonly FieldManifest[]
@@ -36,6 +38,8 @@ export interface FieldManifest {
   readonly isUntouched?: boolean | undefined
   /** `initial` has it. Any other name may be data of users, which no message shows. */
   readonly isDeclared?: boolean | undefined
+  /** The hash of its value in `initial`. */
+  readonly initial?: string | undefined
 }
 
 /** Where two states differ. */
@@ -61,6 +65,15 @@ export function findMismatch(own: Manifest, other: Manifest): Mismatch | undefin
   const found = pairsOf(own.parts, other.parts).flatMap(([a, b]) => mismatchOf(a, b) ?? [])
   return found.find(({ isCertain }) => isCertain) ?? found[0]
 }
+
+/** Names a field that both sides have in `initial`, with other values. A snapshot hides that until a server replays the whole log. */
+export const findOtherInitial = (own: Manifest, other: Manifest): string | undefined =>
+  pairsOf(own.parts, other.parts).flatMap(([a, b]) => {
+    if (!a || !b || a.hasUpgrade !== b.hasUpgrade || a.hooks !== b.hooks) return []
+    return pairsOf(a.fields, b.fields)
+      .filter(([x, y]) => x?.initial && y?.initial && x.initial !== y.initial)
+      .map(([field]) => pathOf(a.name, field))
+  })[0]
 
 function mismatchOf(own?: PartManifest, other?: PartManifest): Mismatch | undefined {
   const part = (own ?? other)!

@@ -30,6 +30,8 @@ export interface Replay {
 
 /** What a server knows while it compares its state with those of the voters (`comparison/startCheck.ts`). */
 export interface StartCheck {
+  /** It has started with an empty log. */
+  readonly isNew: boolean
   /** When it had caught up. */
   readonly begunAt?: Millis
   readonly askedAt: Millis

@@ -1,5 +1,6 @@
 // Servers of different releases compare values by these names, so they are a format.
 import { isPlainObject } from '../../../lib/protocol/support/values.ts'
+import type { ApplyContext } from '../../../lib/types/machine.ts'
 import type { SnapshotPieces } from '../reducer/chunks.ts'
 
 /** A reducer, or what `combine` makes of several. */
@@ -8,6 +9,7 @@ export interface Composed {
   fingerprint?(state: unknown): number | string
   snapshot?(state: unknown): SnapshotPieces
   restore?(state: unknown, piece: unknown): unknown
+  upgrade?(state: unknown, version: number, context?: ApplyContext): unknown
   readonly parts?: Readonly<Record<string, Composed>>
   readonly main?: string | undefined
 }

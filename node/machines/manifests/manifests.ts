@@ -19,7 +19,7 @@ export function manifestForStart(machine: Composed, state: unknown): Generator<v
     const isSummed = hasOwnFingerprint(leaf.machine) && leaf.machine.restore !== undefined
     return isSummed ? { ...leaf, isSummed } : withPieces(leaf)
   })
-  return manifestOf(componentsOf(machine, state), leaves, { steps: STEPS_OF_START })
+  return manifestOf(tryComponents(machine, state), leaves, { steps: STEPS_OF_START })
 }
 
 export const manifestForStop = (machine: Composed, state: unknown): Generator<void, Manifest> =>
@@ -30,7 +30,7 @@ export const manifestForVerify = (machine: Composed, state: unknown): Generator<
 
 export const manifestForSnapshot = (machine: Composed, state: unknown): Manifest =>
   atOnce(
-    manifestOf(componentsOf(machine, state), leavesOf(machine, state), {
+    manifestOf(tryComponents(machine, state), leavesOf(machine, state), {
       steps: STEPS_OF_SNAPSHOT,
     }),
   )
@@ -58,16 +58,38 @@ function* manifestOf(
 
 function* manifestOfPart(source: Source, budget: Budget): Generator<void, PartManifest> {
   const { name, machine, state, isSummed } = source
-  const initial = new Map(fieldsOf(machine.initial))
+  const initials = new Map(fieldsOf(machine.initial))
+  const declared = (field: string): Pick<FieldManifest, 'isDeclared' | 'initial'> =>
+    initials.has(field) ? { isDeclared: true, initial: hashOfSmall(initials.get(field)) } : {}
   const pieces = source.pieces && (yield* hashPieces(source.pieces, { ...budget }))
   const fields: FieldManifest[] = []
   for (const [field, value] of fieldsOf(state)) {
-    const isDeclared = initial.has(field)
-    const isUntouched = isEmpty(value) || (isDeclared && isInitial(value, initial.get(field)))
+    const isUntouched =
+      isEmpty(value) || (initials.has(field) && isInitial(value, initials.get(field)))
     const hash = isSummed ? undefined : yield* hashData(value, budget)
-    fields.push({ name: field, size: isSummed ? 0 : sizeOf(value), hash, isUntouched, isDeclared })
+    const size = isSummed ? 0 : sizeOf(value)
+    fields.push({ name: field, size, hash, isUntouched, ...declared(field) })
   }
-  return { name, ...hooksOf(machine), pieces, fields }
+  // A server that has dropped a field of `initial` differs from one that has kept it.
+  const absent = [...initials.keys()]
+    .filter((field) => !isSummed && fields.every((it) => it.name !== field))
+    .map((field) => ({ name: field, size: 0, hash: ABSENT, isUntouched: true, ...declared(field) }))
+  const hasUpgrade = machine.upgrade !== undefined
+  return { name, ...hooksOf(machine), hasUpgrade, pieces, fields: [...fields, ...absent] }
+}
+
+const ABSENT = 'absent'
+
+const hashOfSmall = (value: unknown): string | undefined =>
+  atOnce(hashData(value, { steps: STEPS_OF_SNAPSHOT }))
+
+/** An error of `fingerprint` must not stop a server that has never been asked for one in this state. */
+function tryComponents(machine: Composed, state: unknown): Manifest['components'] {
+  try {
+    return componentsOf(machine, state)
+  } catch {
+    return []
+  }
 }
 
 /** The pieces count in any order. */

@@ -1,4 +1,5 @@
 import {
+  findOtherInitial,
   firstOther,
   firstOtherField,
   isHashed,
@@ -46,8 +47,7 @@ export const partIn = (form: Form | undefined, name: string): PartManifest | und
   form?.parts.find((part) => part.name === name)
 
 /** Returns where the restored state differs from the one that the snapshot was taken of. */
-function findLoss({ machine, state }: Whole, form: Form): string | undefined {
-  const restored = manifestForSnapshot(machine, state)
+function findLoss(restored: Manifest, form: Form): string | undefined {
   const [found] = restored.parts.flatMap(({ name, fields }) => {
     const written = partIn(form, name)
     if (written === undefined) return []
@@ -77,7 +77,14 @@ export function checkRestored(
   { machine, state }: Whole,
   fitting: Omit<Fitting, 'whole'>,
 ): Generator<void, unknown> {
-  const loss = fitting.form && findLoss({ machine, state }, fitting.form)
+  const { form } = fitting
+  const restored = form && manifestForSnapshot(machine, state)
+  const loss = restored && findLoss(restored, form)
+  const changed = restored && findOtherInitial(restored, form)
+  if (changed !== undefined)
+    fitting.warn(
+      `the snapshot was taken with another \`initial\` for ${changed}, and keeps its own value, so a server without a snapshot would differ: keep the old \`initial\`, and change the value with a command or defineUpgrade`,
+    )
   // `restore` may rightly build another shape, so the node goes on.
   if (loss !== undefined)
     fitting.warn(

@@ -1,13 +1,8 @@
-import type { ApplyContext } from '../../../lib/types/machine.ts'
 import { sumsIn } from '../../../lib/table/fingerprint.ts'
 import { usesTables } from '../../../lib/table/tree.ts'
 import { leavesOf, nameOfPart, type Composed } from '../manifests/leaves.ts'
 import { withStamp } from './clock.ts'
 import { separateCopy } from './upgrades.ts'
-
-interface Versioned extends Composed {
-  upgrade?(state: unknown, version: number, context?: ApplyContext): unknown
-}
 
 /** What the code alone says about the state of each part, at one version. */
 export class Origins {
@@ -15,7 +10,7 @@ export class Origins {
   #upgraded: ReadonlyMap<string, unknown> | undefined
 
   constructor(
-    private readonly machine: Versioned,
+    private readonly machine: Composed,
     readonly version: number,
   ) {
     this.#first = new Map(initialsOf(machine, ''))

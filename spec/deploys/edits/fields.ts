@@ -103,10 +103,21 @@ export const FIELD_EDITS: readonly Edit[] = [
   {
     label: 'changes a value in `initial`',
     after: reducers((empty) => ({ initial: { ...initialOf(empty), sold: 100 } })),
-    cluster: { usually: 'stops', withSnapshot: 'works' },
-    lone: { usually: 'warns', withSnapshot: 'works' },
+    cluster: 'stops',
+    lone: 'warns',
     errors: ['replay-differs'],
     remedy: 'keep the value, and change it with a command',
+  },
+  {
+    label: 'adds a field inside a field of `initial`',
+    before: reducers((empty) => ({ initial: { ...initialOf(empty), limits: { seats: 5 } } })),
+    after: reducers((empty) => ({
+      initial: { ...initialOf(empty), limits: { seats: 5, days: 7 } },
+    })),
+    cluster: 'stops',
+    lone: 'warns',
+    errors: ['replay-differs'],
+    remedy: 'add it at the top of the state, or use `defineUpgrade`',
   },
   {
     label: 'changes the state with `defineUpgrade`',

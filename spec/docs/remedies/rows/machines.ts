@@ -170,6 +170,68 @@ export const machines: Remedy[] = [
     },
   },
   {
+    title: 'a snapshot in pieces is read by the code that took it',
+    advice: { 'error snapshot-unreadable': 'Start the code that took the snapshot' },
+    async follow() {
+      const inPieces = {
+        ...sum,
+        snapshot: (total: number) => [total, 0],
+        restore: (total: number, by: number) => total + by,
+      }
+      const s = await running('a', { machine: inPieces })
+      await s.done(s.node('a').snapshot())
+      s.start('a', { machine: sum })
+      await s.stopsWith('a', 'snapshot-unreadable')
+      s.start('a', { machine: inPieces })
+      await s.have(1)
+    },
+  },
+  {
+    title: 'a `restore` that drops a cache is right with a `fingerprint`',
+    advice: {
+      'notice restore-differs': 'give the machine a `fingerprint` of the data that counts',
+    },
+    async follow() {
+      type Cached = { total: number; last?: number }
+      const cached = {
+        initial: { total: 0 },
+        apply: ({ total }: Cached, by: number) => [{ total: total + by, last: by }, total + by],
+        query: ({ total }: Cached) => total,
+        restore: (_: Cached, { total }: Cached) => ({ total }),
+      }
+      const s = await running('a', { machine: cached })
+      const restartWith = async (machine: object) => {
+        await s.apply('a')
+        await s.done(s.node('a').snapshot())
+        s.start('a', { machine })
+        await s.leader()
+      }
+      const summed = { ...cached, fingerprint: ({ total }: Cached) => total }
+      await restartWith(summed)
+      await s.logs('a', 'restore-differs')
+      await restartWith(summed)
+      await s.have(3)
+      expect(s.notices('a', 'restore-differs')).toEqual([])
+    },
+  },
+  {
+    title: 'a start that the voters contradict even with the old code is accepted, and repaired',
+    advice: {
+      'error replay-differs':
+        'accept the loss on this server alone, and call node.promises.repair() on it',
+    },
+    async follow() {
+      const doubling = { ...sum, apply: (total: number, by: number) => sum.apply(total, 2 * by) }
+      const s = await running('abc', (id) => ({ machine: id === 'c' ? doubling : sum }))
+      await s.pass(200)
+      await s.done(s.node('c').snapshot())
+      s.start('c', { machine: sum })
+      s.start('c', lossOf(await s.stopsWith('c', 'replay-differs')))
+      await s.done(s.node('c').repair({ from: 'a' }))
+      await s.have(1)
+    },
+  },
+  {
     title: 'a reducer that changes its state passes once it returns a new one',
     advice: {
       'error impure-reducer': 'return a new state',

@@ -158,6 +158,34 @@ describe('a start with another state than the voters have', () => {
     expect(servers.outcome('c')).toBe(outcome)
   })
 
+  it('stops for another value in `initial`, also behind a snapshot', () => {
+    const withLimit = (limit: object) => ({ ...first, initial: { ...first.initial, limit } })
+    const servers = used(withLimit({ seats: 5 }))
+    servers.snapshot('c')
+    servers.start(withLimit({ seats: 5, days: 7 }), 'c')
+    expect(servers.errors.c?.message).toContain('in the `initial` of state.limit')
+  })
+
+  it('goes on if each server has another `initial`, as with Date.now() there', () => {
+    const startedAt = (at: number) => ({ ...first, initial: { ...first.initial, at } })
+    const servers = new Servers(first)
+    for (const [i, id] of [...'abc'].entries()) servers.start(startedAt(i), id)
+    servers.apply('1A')
+    servers.start(startedAt(3), 'c')
+    expect(servers.outcome('c')).toBe('ready')
+  })
+
+  it('is found if a handler drops a new field of `initial`, which a snapshot gains', () => {
+    const sum = {
+      initial: { sum: 0 },
+      apply: ({ sum }: { sum: number }) => [{ sum: sum + 1 }, 'ok'],
+    }
+    const servers = used(sum)
+    servers.snapshot('c')
+    for (const id of 'cab') servers.start({ ...sum, initial: { sum: 0, limit: 5 } }, id)
+    expect(servers.verify()).toMatchObject({ isEqual: false })
+  })
+
   it('shows no key of the data', () => {
     const sessions = (value: number) => ({
       initial: {},

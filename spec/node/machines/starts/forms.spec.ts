@@ -228,6 +228,11 @@ describe('a `restore` that gives another state', () => {
     expect(deployed(cached, cached).warnings).toEqual([])
   })
 
+  it('is not looked for with a `fingerprint` that throws', () => {
+    const fingerprint = () => expect.unreachable('the state has no last row yet')
+    expect(deployed({ ...plain, fingerprint }, { ...plain, fingerprint }).state()).toEqual(BOOKED)
+  })
+
   it('stops the server if it misreads a whole state, and no pieces can replace that', () => {
     const later = {
       ...inEntries,
@@ -284,6 +289,14 @@ describe('the fields of `initial`', () => {
   it('stay in a snapshot if they hold data', () => {
     const both = withFields({ seats: '', last: '' }, 'last')
     expect(deployed(both, first).state()).toEqual({ seats: '', last: '2B' })
+  })
+
+  it('keep the value of the snapshot, and the node says so', () => {
+    const servers = deployed(withLimit, withFields({ seats: '', limit: 9 }))
+    expect([servers.state(), servers.codes()]).toEqual([
+      { seats: '2B', limit: 5 },
+      ['a restore-differs'],
+    ])
   })
 
   it('cannot be renamed', () => {
