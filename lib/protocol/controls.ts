@@ -27,13 +27,15 @@ export function appendControl(turn: Turn, control: Control): Turn {
   const { role, term } = turn.state
   if (role.type !== 'leader') return turn
   if (isBootstrapping(turn.state)) return deferNewConsumer(turn, control)
-  const append = (before: Turn, payload: Uint8Array): Turn =>
-    appendProposal(before, role, { kind: 'noop', count: 1, bytes: pack([payload]) })[0]
+  const append = (before: Turn, payload: Uint8Array, leader = role): Turn =>
+    appendProposal(before, leader, { kind: 'noop', count: 1, bytes: pack([payload]) })[0]
   switch (control.type) {
     case 'barrier':
       return append(turn, encodeBarrier(control.ticket))
     case 'check':
-      return batchesSince(turn, control.after).some(isCheck) ? turn : append(turn, encodeCheck())
+      if (batchesSince(turn, control.after).some(isCheck)) return turn
+      // The leader's own proposals may wait for this entry, so they do not count as its load.
+      return append(turn, encodeCheck(), { ...role, earlyProposals: [] })
     case 'mark':
       return append(turn, encodeMark(control.mark))
     case 'seal': {

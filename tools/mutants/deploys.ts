@@ -152,6 +152,15 @@ export const deploys: readonly Mutant[] = [
     setting: CHECK,
   },
   {
+    name: 'check-behind-waiting-commands',
+    known: [],
+    defect: 'The commands that wait for a check keep it out of the log.',
+    file: 'lib/protocol/controls.ts',
+    find: '{ ...role, earlyProposals: [] }',
+    replace: 'role',
+    setting: CHECK,
+  },
+  {
     name: 'loss-never-accepted',
     known: [],
     defect: '`acceptLossUpTo` does not let an outvoted server start.',

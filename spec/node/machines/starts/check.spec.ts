@@ -1,4 +1,4 @@
-import { filter, take } from 'rxjs'
+import { filter, pipe, take } from 'rxjs'
 import { combine, defineMachine, defineUpgrade, type ReplayDiffers } from 'rxraft'
 import { Table } from 'rxraft/table'
 import { describe, expect, it } from 'vitest'
@@ -278,6 +278,30 @@ describe('a start with the same data', () => {
     cluster.partition(undefined)
     cluster.pass(1_000)
     expect(servers.outcome('c')).toBe('ready')
+  })
+
+  it('does not wait for the commands that wait for it, if it leads', () => {
+    const servers = used(first, 'ab')
+    const { cluster } = servers
+    // Without the answers of the voter, the server leads before it asks for a check.
+    let isHeard = false
+    const isNote = (it: object) => 'message' in it && (it.message as { term: number }).term === 0
+    const transport = pipe(
+      cluster.join('a'),
+      filter((it) => isHeard || !isNote(it)),
+    )
+    servers.start(first, 'a', { transport, maxUncommittedBytes: 1024 }, 1_000)
+    for (const key of 'wxyz') {
+      cluster
+        .node('a')
+        .propose(key.repeat(600))
+        .subscribe({ error: () => undefined })
+      cluster.pass(1)
+    }
+    expect(servers.outcome('a')).toBe('waits')
+    isHeard = true
+    cluster.pass(500)
+    expect(servers.outcome('a')).toBe('ready')
   })
 
   it('does not warn during a rollback of new hooks', () => {

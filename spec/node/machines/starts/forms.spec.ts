@@ -159,7 +159,7 @@ describe.each(FORMS)('a snapshot %s', (_, options) => {
     const large = { ...indexed([]), initial: Table.from(rows) }
     const servers = new Servers(large, 'abc', { ...options, snapshotTailBytes: 0 })
     servers.cluster.partition([['a', 'b'], ['c']])
-    servers.start(indexed(['owner']), 'c', {}, 0)
+    servers.start({ ...large, initial: Table.from(rows, { indexes: ['owner'] }) }, 'c', {}, 0)
     servers.apply(...bookings(2))
     servers.snapshot()
     const restores: number[] = []
