@@ -104,20 +104,8 @@ export function reducerDriver<S, C, R, Q, A>(
   settings: Settings<S, C, R, Q, A> & Reporting,
   keepsSnapshots: boolean,
 ): MachineDriver<Q, A> {
-  const { machine, codec, fingerprintEntries, storage, scheduler } = settings
-  const application = createApplication(
-    machine,
-    codec,
-    fingerprintEntries,
-    createPurityCheck(settings),
-    vetoOf(settings),
-    settings.maxConsumerLagBytes,
-    {
-      onStateAlone: reportStateAlone(settings),
-      recordsForms: uses(settings.protocol, 'snapshotForms'),
-      report: (code, message) => settings.notices.report(code, message),
-    },
-  )
+  const { machine, storage, scheduler } = settings
+  const application = applicationFor(settings)
   const { failures } = application
   const findObstacle = () =>
     keepsSnapshots ? findUnrestorable(application.current, application.view.state) : undefined
@@ -174,6 +162,21 @@ export function reducerDriver<S, C, R, Q, A>(
     rehearse: rehearsalOf(application, machine.clock === true, settings),
   }
 }
+
+const applicationFor = <S, C, R, Q, A>(settings: Settings<S, C, R, Q, A> & Reporting) =>
+  createApplication(
+    settings.machine,
+    settings.codec,
+    settings.fingerprintEntries,
+    createPurityCheck(settings),
+    vetoOf(settings),
+    settings.maxConsumerLagBytes,
+    {
+      onStateAlone: reportStateAlone(settings),
+      recordsForms: uses(settings.protocol, 'snapshotForms'),
+      report: (code, message) => settings.notices.report(code, message),
+    },
+  )
 
 const replayOf = (
   application: Pick<Application<never, unknown>, 'view' | 'failures' | 'pieces' | 'current'>,

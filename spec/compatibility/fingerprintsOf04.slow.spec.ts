@@ -42,7 +42,7 @@ async function running() {
     const server = { node, running: node.connect(), status: {} as Status, error: {} as unknown }
     node.status$.subscribe({
       next: (it) => (server.status = it),
-      error: (it) => (server.error = it),
+      error: (it: unknown) => (server.error = it),
     })
     onTestFinished(() => server.running.unsubscribe())
     return server

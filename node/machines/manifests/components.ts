@@ -12,8 +12,8 @@ const DERIVED = /* @__PURE__ */ Symbol.for('rxraft.derivedFingerprint')
 export const derived = <F extends object>(fingerprint: F): F =>
   Object.assign(fingerprint, { [DERIVED]: true })
 
-export const hasOwnFingerprint = (machine: Composed): boolean =>
-  machine.fingerprint !== undefined && !(DERIVED in machine.fingerprint)
+export const hasOwnFingerprint = ({ fingerprint }: { readonly fingerprint?: object }): boolean =>
+  fingerprint !== undefined && !(DERIVED in fingerprint)
 
 /** The fingerprint of each part, and the hash of the tables in each of its fields. It reads no rows. */
 export function componentsOf(machine: Composed, state: unknown, name = ''): readonly Component[] {

@@ -88,7 +88,7 @@ export class Servers {
 
   /** `ready`, `waits`, or the code of the error that has stopped the server before it was ready. */
   outcome(id: string): string {
-    const error = this.errors[id] as { readonly code?: string } | undefined
+    const error = this.errors[id] as (Error & { readonly code?: string }) | undefined
     if (this.readyAfter[id] !== undefined) return error ? 'ready, then stopped' : 'ready'
     return error?.code ?? (error ? String(error) : 'waits')
   }
