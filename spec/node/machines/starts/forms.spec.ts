@@ -179,10 +179,8 @@ it('a snapshot loses the index that the code has lost', () => {
 it('the last steps of a restore pause, and the node waits for them', () => {
   const clock = new VirtualClock()
   let [now, left] = [0, 100]
-  const scheduler = {
-    now: () => now,
-    schedule: clock.schedule.bind(clock) as VirtualClock['schedule'],
-  }
+  const schedule: VirtualClock['schedule'] = (...args) => clock.schedule(...args)
+  const scheduler = { now: () => now, schedule }
   function* steps(): Generator<void, void> {
     for (; left > 0; left--) yield void now++
   }
