@@ -237,7 +237,7 @@ export const deploys: readonly Mutant[] = [
     known: [],
     defect: 'The fingerprint of `combine` is compared as a whole.',
     file: 'node/machines/manifests/components.ts',
-    find: ' && !(DERIVED in machine.fingerprint)',
+    find: ' && !(DERIVED in fingerprint)',
     replace: '',
     setting: CHECK,
   },

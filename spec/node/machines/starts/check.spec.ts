@@ -291,6 +291,11 @@ describe('a start with the same data', () => {
       filter((it) => isHeard || !isNote(it)),
     )
     servers.start(first, 'a', { transport, maxUncommittedBytes: 1024 }, 1_000)
+    servers.finish(cluster.node('b').transfer('a'))
+    cluster.pass(50)
+    let role: unknown
+    cluster.node('a').role$.subscribe((it) => (role = it.role))
+    expect(role).toBe('leader')
     for (const key of 'wxyz') {
       cluster
         .node('a')
