@@ -385,6 +385,8 @@ export const databases: Remedy[] = [
             ),
         }
       })
+      // Before that, its start would stop instead.
+      await s.done(s.node('c').ready())
       await s.apply('a', 1)
       await s.logs('c', 'diverged')
       await deploy('c')

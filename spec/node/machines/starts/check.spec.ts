@@ -1,4 +1,4 @@
-import { filter, pipe, take } from 'rxjs'
+import { filter, noop, pipe, take } from 'rxjs'
 import { combine, defineMachine, defineUpgrade, type ReplayDiffers } from 'rxraft'
 import { Table } from 'rxraft/table'
 import { describe, expect, it } from 'vitest'
@@ -297,10 +297,7 @@ describe('a start with the same data', () => {
     cluster.node('a').role$.subscribe((it) => (role = it.role))
     expect(role).toBe('leader')
     for (const key of 'wxyz') {
-      cluster
-        .node('a')
-        .propose(key.repeat(600))
-        .subscribe({ error: () => undefined })
+      cluster.node('a').submit(key.repeat(600), { applied: noop, failed: noop })
       cluster.pass(1)
     }
     expect(servers.outcome('a')).toBe('waits')
