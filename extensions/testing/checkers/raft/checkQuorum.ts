@@ -1,4 +1,5 @@
 import type { Millis, NodeId, Term } from '../../../../lib/protocol/types.ts'
+import { electionBackoff } from '../../../../operators/engine/effects/backoff.ts'
 import { PerIncarnation } from '../support/perIncarnation.ts'
 import { reachedByMost } from '../support/majority.ts'
 import type { CheckerFactory } from '../observation.ts'
@@ -15,11 +16,13 @@ interface Leadership {
 
 /**
  * A leader steps down if no majority responds (thesis §6.2), after twice the longest election timeout at the
- * latest. A pause or a clock jump counts for no more than the interval between two heartbeats.
+ * latest. Failed elections lengthen that by the backoff of its timers.
+ * A pause or a clock jump counts for no more than the interval between two heartbeats.
  */
 export const checkQuorum: CheckerFactory = (violate) => {
-  const memories = new PerIncarnation<{ leadership: Leadership | undefined }>(() => ({
-    leadership: undefined,
+  const memories = new PerIncarnation(() => ({
+    leadership: undefined as Leadership | undefined,
+    backoff: electionBackoff(),
   }))
   return {
     name: 'check quorum',
@@ -28,6 +31,7 @@ export const checkQuorum: CheckerFactory = (violate) => {
       const { id, step } = seen
       const { role, term, config, members } = step.state
       const memory = memories.of(id, seen.life)
+      const backoff = memory.backoff(step.state)
       if (role.type !== 'leader' || !config.checkQuorum) {
         memory.leadership = undefined
         return
@@ -49,7 +53,7 @@ export const checkQuorum: CheckerFactory = (violate) => {
       }
       const elapsed =
         awake - reachedByMost(members, (voter) => (voter === id ? awake : since(voter)))
-      if (elapsed <= 2 * config.electionTimeoutMax + (config.grace ?? 0)) return
+      if (elapsed <= (1 + backoff) * config.electionTimeoutMax + (config.grace ?? 0)) return
       violate(
         `${id} still leads term ${term}, ${Math.round(elapsed)} ms after a majority responded`,
       )
