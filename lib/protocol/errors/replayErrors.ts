@@ -63,13 +63,14 @@ export class ReplayDiffers extends RaftError {
     { where, peers = [], goesOn = false }: Finding = {},
   ) {
     const place = where === undefined ? '' : `, in ${where}`
+    const lastResort = peers.length === 0 || goesOn ? '' : `. ${LAST_RESORT}`
     const finding =
       peers.length === 0
         ? `this server had at its stop${place}: this code treats old commands differently, or keeps the same data in another shape`
         : `on ${peers.join(', ')}${place}: this code treats old commands differently or has another \`initial\` or hook, or a handler is not deterministic. ` +
           (goesOn ? GOES_ON : STOPS)
     super(
-      `the replay up to entry ${index} gives another state than ${finding}. ${waysOn(index, directory)}`,
+      `the replay up to entry ${index} gives another state than ${finding}. ${waysOn(index, directory)}${lastResort}`,
     )
     this.peers = peers
   }
@@ -77,8 +78,9 @@ export class ReplayDiffers extends RaftError {
 
 const GOES_ON =
   'This server goes on, because the voters do not settle who is right: call node.promises.verify()'
-const STOPS =
-  'This server stops, and the data of the cluster stays as it was. If the old code stops too, accept the loss on this server alone, and call node.promises.repair() on it'
+const STOPS = 'This server stops, and the data of the cluster stays as it was'
+const LAST_RESORT =
+  'If the old code stops too, accept the loss on this server alone, and call node.promises.repair() on it'
 
 /** This code cannot restore a snapshot that other code has taken. The node stops, and its data stays as it was. */
 export class SnapshotUnreadable extends RaftError {

@@ -52,7 +52,9 @@ describe('a start with another state than the voters have', () => {
     servers.start(changed, 'c', { snapshotEntries: 1 })
     expect(servers.outcome('c')).toBe('replay-differs')
     expect(servers.errors.c).toMatchObject({ peers: ['a', 'b'] })
-    expect(servers.errors.c!.message).toMatch(/on a, b, in state\.names.*Start the old code again/)
+    expect(servers.errors.c!.message).toMatch(
+      /on a, b, in state\.names.*Start the old code again.*If the old code stops too/,
+    )
     servers.start(first, 'c')
     expect([servers.outcome('c'), servers.warnings]).toEqual(['ready', []])
     expect(servers.state('c')).toEqual(servers.state('a'))
