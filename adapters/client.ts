@@ -2,7 +2,8 @@ import type { WithTypes } from '../lib/types/calls.ts'
 import type { ClientFor } from './client/connect/typedClient.ts'
 import { createClient, type Client, type ConnectOptions } from './client/connect/connect.ts'
 import { tcpConnector } from './client/connect/tcpConnector.ts'
-import { webSocketConnector } from './client/connect/webSocketConnector.ts'
+import { nodeWebSocketConnector } from './client/connect/nodeWebSockets.ts'
+import { KnownNames } from './net/knownNames.ts'
 
 export * from './client/exports.ts'
 
@@ -22,7 +23,9 @@ export function connect<S, C, R, Q, A, T = unknown>(
 ): ClientFor<T, C, R, Q, A>
 export function connect<S, C, R, Q, A>(options: ConnectOptions<S, C, R, Q, A>): Client<C, R, Q, A> {
   return createClient(options, (config) => {
-    const [web, tcp] = [webSocketConnector(config, options.WebSocket), tcpConnector(config)]
+    const names = new KnownNames(config.scheduler)
+    const web = nodeWebSocketConnector(config, options.WebSocket, names)
+    const tcp = tcpConnector(config, names)
     return (address) => web(address) ?? tcp(address)
   })
 }

@@ -2,6 +2,7 @@ import type { WithTypes } from '../../lib/types/calls.ts'
 import type { ClientFor } from './connect/typedClient.ts'
 import { createClient, type Client, type ConnectOptions } from './connect/connect.ts'
 import { webSocketConnector } from './connect/webSocketConnector.ts'
+import { createHmacAuth } from './protocol/hmacAuth.ts'
 
 export * from './exports.ts'
 
@@ -10,5 +11,7 @@ export function connect<S, C, R, Q, A, T = unknown>(
   options: ConnectOptions<S, C, R, Q, A> & Partial<WithTypes<T>>,
 ): ClientFor<T, C, R, Q, A>
 export function connect<S, C, R, Q, A>(options: ConnectOptions<S, C, R, Q, A>): Client<C, R, Q, A> {
-  return createClient(options, (config) => webSocketConnector(config, options.WebSocket))
+  return createClient(options, (config) =>
+    webSocketConnector(config, createHmacAuth, options.WebSocket),
+  )
 }

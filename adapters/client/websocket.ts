@@ -7,7 +7,7 @@ import { isLoopback, parseAddress } from '../net/address.ts'
 import { checkSecret } from '../net/limits.ts'
 import type { Report } from '../net/notices.ts'
 import type { ClientHandlerOptions } from './serve/handlerOptions.ts'
-import { createHmacAuth } from './protocol/hmacAuth.ts'
+import { createNodeHmacAuth } from './protocol/nodeHmacAuth.ts'
 import type { ServeClientsOptions } from './server.ts'
 import { descriptorCheck, resolveListenerConfig } from './serve/listenerConfig.ts'
 import { serveConnections } from './serve/serveConnections.ts'
@@ -130,7 +130,7 @@ function resolveListenerOptions<C, Q, R>(
     WebSocketServer,
     path,
     origins,
-    auth: secret === undefined ? undefined : createHmacAuth(checkSecret(secret)),
+    auth: secret === undefined ? undefined : createNodeHmacAuth(checkSecret(secret)),
     needsSecret: options.needsSecret ?? (() => true),
     checkRequest: checkRequest ?? (() => undefined),
     isGuarded: secret !== undefined || checkRequest !== undefined,

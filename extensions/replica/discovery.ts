@@ -25,6 +25,8 @@ const PAUSE_MS = 500
 /** Longer than the system's resolver tries, so that its calls do not pile up in the thread pool. */
 const TIMEOUT_MS = 30_000
 
+const NO_RESULT = `no result within ${TIMEOUT_MS} ms: the system's resolver also waits while Node's thread pool is full`
+
 const EXPECTED =
   "a DNS name with a port such as 'app-peers:7001', an SRV name such as '_peers._tcp.app.example', " +
   'or HOST:PORT of each replica: an array, an Observable of arrays, or a function that returns one'
@@ -50,7 +52,7 @@ export function discovery(
   })
   const polled = (find: () => unknown): Observable<unknown> =>
     defer(() => Promise.resolve(find())).pipe(
-      timeout({ first: TIMEOUT_MS, scheduler }),
+      timeout({ first: TIMEOUT_MS, scheduler, with: () => throwError(() => new Error(NO_RESULT)) }),
       repeat({ delay: () => timer(PAUSE_MS, scheduler) }),
     )
   if (isObservable(discover)) return changing(discover)

@@ -1,6 +1,7 @@
 import { concatMap, defer, map } from 'rxjs'
 import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { parseAddress, showAddress } from '../../net/address.ts'
+import type { KnownNames } from '../../net/knownNames.ts'
 import { certificates } from '../../net/security/certificates.ts'
 import type { Certificates } from '../../net/security/credentials.ts'
 import { openSocket } from '../../transport/tcp/dialer.ts'
@@ -20,7 +21,7 @@ import type { ClientConfig } from './clientConfig.ts'
 import { clientHello, runClientHandshake, type ParseEndpoint } from './endpoint.ts'
 
 /** Connects to addresses of the form `HOST:PORT`. Throws `ConfigError`. */
-export function tcpConnector(config: ClientConfig): ParseEndpoint {
+export function tcpConnector(config: ClientConfig, names: KnownNames): ParseEndpoint {
   const { cluster, tls, token } = config
   const id =
     tls === undefined
@@ -36,7 +37,7 @@ export function tcpConnector(config: ClientConfig): ParseEndpoint {
       ),
   )
   const checkReach = requireEncryptionBeyondLoopback(config)
-  const dialOptions = { ...config, security, id }
+  const dialOptions = { ...config, security, id, names }
   return (text) => {
     if (token !== undefined) {
       throw new ConfigError(
@@ -48,6 +49,7 @@ export function tcpConnector(config: ClientConfig): ParseEndpoint {
     const address = parseAddress('servers', text, 1)
     if (config.secret !== undefined) checkPreSharedKeys(USE_WEB_SOCKETS)
     checkReach('servers', text, [address])
+    names.expect(address.host)
     const connect = () =>
       openSocket({ id: SERVER_ALIAS }, address, dialOptions).pipe(
         concatMap((socket) =>

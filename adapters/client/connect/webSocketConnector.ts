@@ -6,7 +6,7 @@ import { ConnectionFailure } from '../../net/failure.ts'
 import type { Frame } from '../../net/frame.ts'
 import { readHello, refusal, sendAndReceive } from '../../net/handshake.ts'
 import { randomId, type ClientConfig } from './clientConfig.ts'
-import { CHALLENGE_BYTES, toHex, createHmacAuth, type HmacAuth } from '../protocol/hmacAuth.ts'
+import { CHALLENGE_BYTES, toHex, type Signer } from '../protocol/hmacAuth.ts'
 import {
   clientHello,
   runClientHandshake,
@@ -27,9 +27,12 @@ export type WebSocketConstructor = new (url: string, protocols: string[]) => Web
 /** Connects to addresses of the form `ws://HOST:PORT/PATH` and `wss://…`. Throws `ConfigError`. */
 export function webSocketConnector(
   config: ClientConfig,
+  createAuth: (secret: Uint8Array<ArrayBuffer>) => Signer,
   Socket = (globalThis as { WebSocket?: WebSocketConstructor }).WebSocket,
+  /** Further arguments for the class. */
+  more: readonly object[] = [],
 ): ParseEndpoint {
-  const auth = config.secret === undefined ? undefined : createHmacAuth(checkSecret(config.secret))
+  const auth = config.secret === undefined ? undefined : createAuth(checkSecret(config.secret))
   return (text) => {
     if (typeof text !== 'string' || !/^wss?:/i.test(text)) return undefined
     const { href, protocol } = checkUrl(text, config)
@@ -38,7 +41,7 @@ export function webSocketConnector(
       throw new ConfigError('WebSocket', shown, 'a class, such as that of the package ws')
     }
     const connect = () =>
-      openWebSocket(href, Socket, config).pipe(
+      openWebSocket(href, Socket, more, config).pipe(
         concatMap((stream) =>
           runClientHandshake(stream, config, (connection) =>
             clientHandshake(connection, config, auth),
@@ -80,12 +83,14 @@ const isLoopback = (host: string): boolean =>
 function openWebSocket(
   url: string,
   Socket: WebSocketConstructor,
+  more: readonly object[],
   { connectTimeout, scheduler, token }: ClientConfig,
 ): Observable<WebSocketStream> {
   return new Observable<WebSocketStream>((subscriber) => {
     const socket = new Socket(
       url,
       token === undefined ? [SUBPROTOCOL] : [SUBPROTOCOL, `${TOKEN}${token}`],
+      ...(more as []),
     )
     let isKept = false
     socket.binaryType = 'arraybuffer'
@@ -118,7 +123,7 @@ const unreachable = (message: string): ConnectionFailure =>
 function clientHandshake(
   connection: Connection,
   config: ClientConfig,
-  auth: HmacAuth | undefined,
+  auth: Signer | undefined,
 ): Observable<ConnectedServer> {
   return defer(() => {
     const incarnation = auth === undefined ? '1' : randomId()
@@ -142,7 +147,7 @@ function answerChallenge(
   connection: Connection,
   answer: Frame,
   hello: Uint8Array,
-  auth: HmacAuth | undefined,
+  auth: Signer | undefined,
 ): Observable<{ readonly answer: Frame; readonly expected: string }> {
   if (answer.type !== 'challenge') {
     // With a secret, a server that sends no challenge cannot give the proof that is expected here.

@@ -11,6 +11,9 @@ export interface HmacAuth {
   ) => Promise<boolean>
 }
 
+/** A client only signs: it knows which proof the server has to give. */
+export type Signer = Pick<HmacAuth, 'sign'>
+
 export const CHALLENGE_BYTES = 32
 
 /** Random bytes that the client has to sign. The server signs those in the client's hello. */
@@ -21,25 +24,17 @@ export const createChallenge = (): Uint8Array =>
  * HMAC-SHA256 with the secret as key, over the role, the challenge and the whole hello. The secret itself is
  * never sent.
  */
-export function createHmacAuth(secret: Uint8Array<ArrayBuffer>): HmacAuth {
+export function createHmacAuth(secret: Uint8Array<ArrayBuffer>): Signer {
   const hmac = { name: 'HMAC', hash: 'SHA-256' }
   let key: ReturnType<typeof crypto.subtle.importKey> | undefined
-  const importedKey = () =>
-    (key ??= crypto.subtle.importKey('raw', secret, hmac, false, ['sign', 'verify']))
+  const importedKey = () => (key ??= crypto.subtle.importKey('raw', secret, hmac, false, ['sign']))
   return {
     sign: async (...what) =>
       new Uint8Array(await crypto.subtle.sign('HMAC', await importedKey(), signedPayload(...what))),
-    verify: async (proof, ...what) =>
-      crypto.subtle.verify(
-        'HMAC',
-        await importedKey(),
-        Uint8Array.from(proof),
-        signedPayload(...what),
-      ),
   }
 }
 
-function signedPayload(
+export function signedPayload(
   role: Role,
   hello: Uint8Array,
   challenge: Uint8Array,

@@ -35,12 +35,11 @@ export function certificates(
     },
     authFailureHint: 'a certificate or its authority differs',
     acceptEvent: 'secureConnection',
-    dials: ({ host, port }, to) => [
+    dials: (target, to) => [
       () =>
         connect({
           ...contextOf(current().tls),
-          host,
-          port,
+          ...target,
           checkServerIdentity: (_host, certificate) => {
             const id = certifiedId(certificate, expected.cluster)
             if (expected.isAny || to === ANONYMOUS)

@@ -1,10 +1,15 @@
-import type { Server, Socket } from 'node:net'
+import type { LookupFunction, Server, Socket } from 'node:net'
 import { constants } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import { messageOf } from '../../../lib/protocol/errors.ts'
 import type { Address } from '../address.ts'
 import { ConnectionFailure } from '../failure.ts'
 import type { CurrentCertificates } from './credentials.ts'
+
+/** Where to connect, and how to find the addresses of a host name. */
+export interface Target extends Address {
+  readonly lookup: LookupFunction
+}
 
 /** How two ends authenticate each other and encrypt their connection. */
 export interface Security {
@@ -17,7 +22,7 @@ export interface Security {
   /** The server's event for a connection that is ready. */
   readonly acceptEvent: 'connection' | 'secureConnection'
   /** Functions that begin to connect to the server `id`. If the TLS handshake of one fails, the next may work. */
-  readonly dials: (address: Address, id: string) => readonly (() => Socket)[]
+  readonly dials: (target: Target, id: string) => readonly (() => Socket)[]
   /** The socket's event for a connection that is ready. */
   readonly connectEvent: 'connect' | 'secureConnect'
   /**

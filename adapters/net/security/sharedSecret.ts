@@ -8,10 +8,10 @@ import {
   type SecureContext,
   type TLSSocket,
 } from 'node:tls'
-import { showAddress, type Address } from '../address.ts'
+import { showAddress } from '../address.ts'
 import { ConnectionFailure } from '../failure.ts'
 import { ANONYMOUS, parseIdentityUri, identityUri } from './identity.ts'
-import { checkProtocol, TLS_OPTIONS, type Security } from './security.ts'
+import { checkProtocol, TLS_OPTIONS, type Security, type Target } from './security.ts'
 
 /**
  * The only suite that OpenSSL allows for TLS 1.3 with a shared key. The keys still come from an X25519
@@ -100,11 +100,10 @@ function offersOf(secrets: readonly Uint8Array[], client: string, server: string
   return secrets.length === 1 ? [...plain, ...named] : [...named, ...plain]
 }
 
-const dial = ({ host, port }: Address, offer: Offer, secureContext: SecureContext): TLSSocket =>
+const dial = (target: Target, offer: Offer, secureContext: SecureContext): TLSSocket =>
   connect({
     ...TLS_OPTIONS,
-    host,
-    port,
+    ...target,
     secureContext,
     checkServerIdentity: refuseCertificate,
     pskCallback: () => offer,

@@ -22,7 +22,7 @@ const plaintext: Security = {
   createServer: () => createServer({ noDelay: true }),
   authFailureHint: 'the other end expects TLS',
   acceptEvent: 'connection',
-  dials: ({ host, port }) => [() => connect({ host, port })],
+  dials: (target) => [() => connect(target)],
   connectEvent: 'connect',
   authenticatedId: () => undefined,
 }

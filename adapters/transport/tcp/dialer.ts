@@ -24,11 +24,13 @@ import { messageOf } from '../../../lib/protocol/errors.ts'
 import type { Address } from '../../net/address.ts'
 import { backoff } from '../../net/backoff.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
+import type { KnownNames } from '../../net/knownNames.ts'
 import { clientHandshake, type LocalIdentity, type PeerConnection } from './handshake.ts'
 import type { Peer } from './peer.ts'
 import { handshakeFailure } from '../../net/security/security.ts'
 
 export interface DialOptions extends LocalIdentity {
+  readonly names: KnownNames
   readonly connectTimeout: number
   readonly backoff: readonly [min: number, max: number]
   readonly random: () => number
@@ -98,7 +100,7 @@ function reconnectDelays(
   }
 }
 
-type SocketOptions = Pick<DialOptions, 'security' | 'connectTimeout' | 'scheduler'>
+type SocketOptions = Pick<DialOptions, 'security' | 'names' | 'connectTimeout' | 'scheduler'>
 
 /** Emits a socket to the peer that is ready, after the TLS handshake if there is one. */
 export const openSocket = (
@@ -108,7 +110,7 @@ export const openSocket = (
 ): Observable<Socket> =>
   defer(() =>
     options.security
-      .dials(address, peer.id)
+      .dials({ ...address, lookup: options.names.lookup }, peer.id)
       .map((dial) => socketOf(dial, options))
       .reduceRight((next$, socket$) => socket$.pipe(ifRefused(next$))),
   )

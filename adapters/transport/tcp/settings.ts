@@ -12,6 +12,7 @@ import { isText } from '../../net/hello.ts'
 import { identityUri, isValidServerId, URI_BYTES } from '../../net/security/identity.ts'
 import { checkPreSharedKeys, useSharedCertificate } from '../../net/security/preSharedKeys.ts'
 import { trackCertificates } from '../../net/security/renewal.ts'
+import { KnownNames } from '../../net/knownNames.ts'
 import type { Security } from '../../net/security/security.ts'
 import { sharedSecret } from '../../net/security/sharedSecret.ts'
 import {
@@ -123,6 +124,7 @@ export interface Settings extends ConnectionLimits {
   /** Reads an address out of a message. Throws `ConfigError` for one that must not be dialled. */
   readonly locate: (text: string) => Address
   readonly security: Security
+  readonly names: KnownNames
   readonly maxQueueBytes: number
   readonly slabBytes: number
   readonly newIncarnation: () => string
@@ -164,6 +166,7 @@ export function resolveSettings(options: TcpOptions): Settings {
           { cluster, who: 'a server of this cluster' },
         ),
     ),
+    names: new KnownNames(limits.scheduler),
     maxQueueBytes: checkBytes('maxQueueBytes', maxQueueBytes),
     slabBytes: checkBytes(
       'slabBytes',

@@ -9,6 +9,7 @@ import { connect as connectInBrowser } from '../../../adapters/client/browser.ts
 import { AuthenticationFailed } from '../../../adapters/client/protocol/errors.ts'
 import { isOriginAllowed } from '../../../adapters/client/serve/webSocketListener.ts'
 import { webSocketConnector } from '../../../adapters/client/connect/webSocketConnector.ts'
+import { createHmacAuth } from '../../../adapters/client/protocol/hmacAuth.ts'
 import { resolveClientConfig } from '../../../adapters/client/connect/clientConfig.ts'
 import { resolveEndpoints } from '../../../adapters/client/connect/endpoint.ts'
 import { SUBPROTOCOL } from '../../../adapters/client/protocol/webSocketStream.ts'
@@ -190,7 +191,11 @@ describe('an address', () => {
   })
 
   it("a client does not follow a server's hint from a protected connection to an unprotected one", () => {
-    const find = webSocketConnector(resolveClientConfig({ cluster: 'shop' }), WebSocket)
+    const find = webSocketConnector(
+      resolveClientConfig({ cluster: 'shop' }),
+      createHmacAuth,
+      WebSocket,
+    )
     const { locate } = resolveEndpoints(find, ['wss://a.example/clients'])
     expect(locate('wss://b.example/clients').name).toBe('wss://b.example/clients')
     expect(() => locate('ws://127.0.0.1:8001/clients')).toThrow('one of the kind wss')
