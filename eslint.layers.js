@@ -17,6 +17,7 @@ const ADAPTER_VALUES = [
   './lib/protocol/levels.ts',
   ...[
     './lib/protocol/errors.ts',
+    './lib/protocol/errors/lackOf.ts',
     './lib/protocol/batch.ts',
     './lib/protocol/support/arena.ts',
     './lib/protocol/members.ts',
@@ -81,8 +82,10 @@ export const EXCEPTIONS = {
   'adapters/storage/file/livenessFile.ts': ['setTimeout', 'setInterval'],
   // Looks for a real file in real time.
   'adapters/storage/missingLog.ts': ['performance'],
-  // Syncs a real file in real time.
-  'adapters/storage/bookmarkFile.ts': ['setTimeout'],
+  // These files wait for real disks and threads, also in worker threads, which do not load RxJS.
+  'adapters/disk/noteFile.ts': ['performance', 'setTimeout'],
+  'adapters/disk/thread.ts': ['performance', 'setTimeout'],
+  'adapters/disk/untilAvailable.ts': ['performance', 'setTimeout'],
   // Laws wait for real disks and sockets.
   'extensions/testing/laws/eventually.ts': ['performance', 'setTimeout'],
   'extensions/testing/laws/storage/storageLaws.ts': ['performance'],

@@ -35,7 +35,7 @@ import { acceptClient, type AuthenticatedClient } from './serve/clientHandshake.
 import { checkNames } from '../../lib/options/names.ts'
 import type { StrictOption } from '../../lib/options/optionCheck.ts'
 
-export { clientDescriptors, type DescriptorOptions } from '../descriptors.ts'
+export { clientDescriptors, type DescriptorOptions } from '../disk/descriptors.ts'
 export { ResponseBudget, type Recipient } from './serve/responseBudget.ts'
 export type { Happened, Read, Source } from './deprecated.ts'
 export type { LogEvent, EventPage, WatchSource } from './serve/logTailer.ts'

@@ -1,8 +1,14 @@
-import { defer } from 'rxjs'
+import { using } from 'rxjs'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { Storage } from '../../lib/types/adapterTypes.ts'
 import { checkNode } from '../runtime.ts'
-import { nodeFileSystem, withoutSync } from './file/filesystem.ts'
+import {
+  backgroundFileSystem,
+  nodeFileSystem,
+  withoutSync,
+  type FileSystem,
+} from '../disk/fileSystem.ts'
+import { logThread } from '../disk/thread.ts'
 import {
   recoverCluster,
   type RecoverClusterOptions,
@@ -10,11 +16,12 @@ import {
 } from './file/recoverCluster.ts'
 import { isClusterName } from './file/log/segment.ts'
 import { fileStorage } from './file/storage.ts'
+import { withBookmarkFile } from './bookmarkFile.ts'
 import { pinDirectory } from './pinDirectory.ts'
 import { checkNames } from '../../lib/options/names.ts'
 import type { StrictOption } from '../../lib/options/optionCheck.ts'
 
-export { diskSpace, type Space } from './file/freeSpace.ts'
+export { diskSpace, type Space } from '../disk/freeSpace.ts'
 export { inspect, verify } from './file/inspection.ts'
 export type {
   InspectedSegment,
@@ -23,7 +30,6 @@ export type {
   Problem,
   Verification,
 } from './file/inspection.ts'
-import { bookmarkFile } from './bookmarkFile.ts'
 export { lockDirectory, type LockOwner } from './file/lockDirectory.ts'
 export { readEntries, type StoredBatch } from './file/readEntries.ts'
 export { waitForDirectory } from './file/waitForDirectory.ts'
@@ -122,16 +128,17 @@ export function file(directory: string, options: FileOptions = {}): Storage {
   if (server !== undefined && (typeof server !== 'string' || server === '')) {
     throw new ConfigError('server', server, "the server's id, such as 'a'")
   }
-  const files = unsafeNoFsync ? withoutSync(nodeFileSystem) : nodeFileSystem
+  const synced = (files: FileSystem) => (unsafeNoFsync ? withoutSync(files) : files)
+  const settings = { cluster, server, keepSegments, background: synced(backgroundFileSystem) }
   const path = pinDirectory(directory)
   const storage: Storage = (request$) =>
-    defer(() =>
-      fileStorage(files, path(), segmentSize, { cluster, server, keepSegments })(request$),
+    using(
+      () => ({ unsubscribe: logThread.hold() }),
+      () => fileStorage(synced(nodeFileSystem), path(), segmentSize, settings)(request$),
     )
   return Object.assign(
-    storage,
-    { describe: () => ({ directory: path() }) },
-    bookmarkFile(path, { syncs: !unsafeNoFsync }),
+    withBookmarkFile(storage, path, { syncer: unsafeNoFsync ? undefined : logThread }),
+    { describe: () => ({ directory: path(), usesThreadPool: logThread.usesPool }) },
   )
 }
 

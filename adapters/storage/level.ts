@@ -4,7 +4,8 @@ import type { Storage } from '../../lib/types/adapterTypes.ts'
 import type { KeyValueStore, StoredPair, StoreWrite } from './custom/keyValueStore.ts'
 import { storageOn } from './custom/storageOn.ts'
 import { guardDirectory } from './level/guardDirectory.ts'
-import { bookmarkFile } from './bookmarkFile.ts'
+import { pool } from '../disk/calls.ts'
+import { withBookmarkFile } from './bookmarkFile.ts'
 
 /** What the storage uses of an `abstract-level` database or sublevel. */
 export interface LevelDatabase {
@@ -60,10 +61,7 @@ function createStorage(database: LevelDatabase): Storage {
     if (location === undefined) return storage
     // LevelDB leaves other files in its directory alone.
     const suffix = encodeURIComponent(database.prefix ?? '')
-    return Object.assign(
-      storage,
-      bookmarkFile(() => location, { suffix }),
-    )
+    return withBookmarkFile(storage, () => location, { suffix, syncer: pool })
   } catch (error) {
     // A new database opens itself in a microtask, unless it is closed before.
     if (root.status === 'opening') root.close?.().catch(() => undefined)

@@ -1,4 +1,3 @@
-import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type * as Lmdb from 'lmdb'
 import { Observable, type Subscriber } from 'rxjs'
@@ -8,13 +7,15 @@ import type { Storage } from '../../lib/types/adapterTypes.ts'
 import { checkNode } from '../runtime.ts'
 import type { KeyValueStore, StoreWrite } from './custom/keyValueStore.ts'
 import { storageOn } from './custom/storageOn.ts'
-import { nodeFileSystem, syncDirectory } from './file/filesystem.ts'
+import { poolFileSystem } from '../disk/fileSystem.ts'
+import { syncDirectory } from '../disk/publish.ts'
 import { lockDirectory } from './file/lockDirectory.ts'
 import { lookForLog } from './missingLog.ts'
 import { checkFile } from './lmdb/checkFile.ts'
 import { waitForFirstSpace, waitForSpace } from './lmdb/waitForSpace.ts'
 import { isSegment, refuseOtherLog } from './otherLogs.ts'
-import { bookmarkFile } from './bookmarkFile.ts'
+import { pool } from '../disk/calls.ts'
+import { withBookmarkFile } from './bookmarkFile.ts'
 import { pinDirectory } from './pinDirectory.ts'
 
 type Database = Lmdb.RootDatabase<Uint8Array, string>
@@ -40,7 +41,7 @@ export function lmdb(directory: string): Storage {
     new Observable<DiskEvent>((subscriber) =>
       storageOn(() => open(library, path(), subscriber))(request$).subscribe(subscriber),
     )
-  return Object.assign(storage, bookmarkFile(path))
+  return withBookmarkFile(storage, path, { syncer: pool })
 }
 
 function loadLibrary(): typeof Lmdb {
@@ -66,7 +67,7 @@ async function open(
     await Promise.resolve(database?.close()).finally(unlock)
   }
   try {
-    const names = await readdir(directory)
+    const names = await poolFileSystem.list(directory)
     if (!names.includes('data.mdb') || names.some(isSegment))
       refuseOtherLog('lmdb', directory, names)
     checkFile(directory)
@@ -81,9 +82,9 @@ async function open(
       // A batch for each turn has a promise of its own, whose rejection on a full disk would end the process.
       eventTurnBatching: false,
     }))
-    await syncDirectory(nodeFileSystem, directory)
+    await syncDirectory(poolFileSystem, directory)
     const commit = waitForSpace(directory, owner, (changes) => write(opened, changes))
-    const look = lookForLog(nodeFileSystem)
+    const look = lookForLog(poolFileSystem)
     return {
       read: (start, end) =>
         opened.getRange({ start, end, inclusiveEnd: true }).map(({ key, value }) => [key, value]),

@@ -6,7 +6,7 @@ const LOOK_INTERVAL_MS = 100
 /** Rejects with `StorageError` if the file is gone. Returns `undefined` if no look is due. */
 type Look = (path: () => string) => Promise<void> | undefined
 
-/** A write to a deleted file succeeds, but the next start would not find it. So a storage looks after its writes. */
+/** A write to a deleted file succeeds, but the next start would not find it. So a storage looks beside its writes. */
 export function lookForLog(files: { isMissing?(path: string): Promise<boolean> }): Look {
   let lookedAt = -Infinity
   return (path) => {

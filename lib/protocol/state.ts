@@ -1,3 +1,4 @@
+import type { Resource } from './errors/lackOf.ts'
 import { NO_COMPARISON, UNKNOWN_PEER, type Comparison, type Peer } from './state/comparison.ts'
 import type { AppliedEvent, Fingerprint, ProposeEvent } from './events.ts'
 import { emptyLog, type Log } from './log.ts'
@@ -69,8 +70,7 @@ export interface State extends Ballot {
   readonly lastLed: LastLeadership
 }
 
-/** What a server can run out of for a while. */
-export type Resource = 'space' | 'descriptors'
+export type { Resource }
 
 /** What this server knows about its own disk. */
 export interface DiskState {

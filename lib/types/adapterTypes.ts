@@ -36,6 +36,8 @@ export type Transport = OperatorFunction<Envelope, Envelope | Notice>
 export interface AdapterFacts {
   /** Where the log is. */
   readonly directory?: string
+  /** With `false`, the warning about a stalled storage does not name the thread pool of Node.js. */
+  readonly usesThreadPool?: boolean
   /** Name of the cluster. */
   readonly cluster?: string
   /** The certificates in use, and when each expires, in ms since 1970. */

@@ -1,6 +1,7 @@
 import type { SchedulerLike, Subscription } from 'rxjs'
 import type { State } from '../../lib/protocol/state.ts'
 import type { Millis } from '../../lib/protocol/types.ts'
+import type { Described } from '../../lib/types/adapterTypes.ts'
 
 /** Something that the node waits for. `progress` changes while it advances, and is `undefined` while nothing waits. */
 interface Wait {
@@ -41,6 +42,10 @@ const WAITS: readonly Wait[] = [
   },
 ]
 
+const POOL =
+  '. This storage has no thread of its own, so it may also wait for the thread pool of Node.js, which the application can fill ' +
+  'with password hashes or compression: raise UV_THREADPOOL_SIZE, or use file() and allow worker threads'
+
 /** Writes a notice when the storage or the machine has not advanced between two looks. */
 export class HangWatch {
   #state: State | undefined
@@ -51,6 +56,7 @@ export class HangWatch {
     private readonly notice: (code: string, message: string) => void,
     private readonly interval: Millis,
     private readonly scheduler: SchedulerLike,
+    private readonly storage?: Described,
   ) {}
 
   onState(state: State): void {
@@ -80,6 +86,10 @@ export class HangWatch {
     for (const wait of hung) this.#noticed.set(wait, wait.progress(state)!)
     this.#timer = undefined
     this.onState(state)
-    for (const { code, what } of hung) this.notice(code, `for ${this.interval / 1000} s ${what}`)
+    for (const { code, what } of hung) {
+      const mayBePool =
+        code === 'storage-stalled' && this.storage?.describe?.().usesThreadPool !== false
+      this.notice(code, `for ${this.interval / 1000} s ${what}${mayBePool ? POOL : ''}`)
+    }
   }
 }

@@ -2,6 +2,7 @@ import { Observable, type OperatorFunction, type SchedulerLike } from 'rxjs'
 import type { Notice } from '../../lib/protocol/storage.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 import type { NodeId } from '../../lib/protocol/types.ts'
+import type { Described, Storage } from '../../lib/types/adapterTypes.ts'
 import type { Peer } from '../../lib/types/toolTypes.ts'
 import { failureWatch } from './failureWatch.ts'
 import { HangWatch } from './hangWatch.ts'
@@ -17,6 +18,7 @@ export interface WatchOptions {
   readonly electionTimeout: readonly [min: number, max: number]
   readonly scheduler: SchedulerLike
   readonly peer: (id: NodeId) => Peer
+  readonly storage?: (Storage & Described) | undefined
 }
 
 export const engineNotice = (code: string, message: string, cause?: unknown): Notice => ({
@@ -29,14 +31,19 @@ export const engineNotice = (code: string, message: string, cause?: unknown): No
 
 /** Emits the notices among the events, and adds those that no event brings: about failures, stalls and silence. */
 export const watchSteps =
-  ({ electionTimeout, scheduler, peer }: WatchOptions): OperatorFunction<WatchedStep, Notice> =>
+  ({
+    electionTimeout,
+    scheduler,
+    peer,
+    storage,
+  }: WatchOptions): OperatorFunction<WatchedStep, Notice> =>
   (steps) =>
     new Observable((subscriber) => {
       const report = (code: string, message: string, cause?: unknown): void =>
         subscriber.next(engineNotice(code, message, cause))
       const timeout = Math.max(MIN_LEADERLESS_MS, 10 * electionTimeout[1])
       const leaders = new LeaderWatch(report, peer, timeout, scheduler)
-      const hangs = new HangWatch(report, timeout, scheduler)
+      const hangs = new HangWatch(report, timeout, scheduler, storage)
       const watchStalls = stallWatch((message) => report('event-loop-stalled', message))
       const watchFailures = failureWatch((...args) => report('command-failed', ...args))
       let isRemoved = false

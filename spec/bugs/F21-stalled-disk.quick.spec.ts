@@ -1,6 +1,6 @@
 import { filter, firstValueFrom, map, type Observable } from 'rxjs'
 import { describe, expect, it } from 'vitest'
-import { nodeFileSystem, type FileSystem } from '../../adapters/storage/file/filesystem.ts'
+import { nodeFileSystem, type FileSystem } from '../../adapters/disk/fileSystem.ts'
 import { fileStorage } from '../../adapters/storage/file/storage.ts'
 import type { NodeId } from '../../lib/protocol/types.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { crc32 } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
-import { nodeFileSystem, type FileSystem } from '../../adapters/storage/file/filesystem.ts'
+import { nodeFileSystem, type FileSystem } from '../../adapters/disk/fileSystem.ts'
 import { readRecord } from '../../adapters/storage/file/log/record.ts'
 import { readLog } from '../../adapters/storage/file/log/readLog.ts'
 import { fileStorage } from '../../adapters/storage/file/storage.ts'

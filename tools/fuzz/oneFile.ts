@@ -1,4 +1,4 @@
-import { nodeFileSystem, type FileSystem } from '../../adapters/storage/file/filesystem.ts'
+import { nodeFileSystem, type FileSystem } from '../../adapters/disk/fileSystem.ts'
 
 /** A directory with one file, in memory: a disk would cost most of the fuzzer's time. */
 export const oneFile = (name: string, bytes: Buffer): FileSystem => ({

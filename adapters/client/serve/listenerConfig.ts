@@ -1,5 +1,5 @@
 import { ConfigError } from '../../../lib/protocol/errors.ts'
-import { clientDescriptors, descriptorLimit } from '../../descriptors.ts'
+import { clientDescriptors, descriptorLimit } from '../../disk/descriptors.ts'
 import { resolveLimits, type ConnectionLimits } from '../../net/limits.ts'
 import type { Report } from '../../net/notices.ts'
 import { checkCluster } from '../connect/clientConfig.ts'

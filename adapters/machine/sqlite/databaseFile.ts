@@ -6,7 +6,8 @@ import type {
   DurableSnapshot,
   DurableWrite,
 } from '../../../lib/types/durableMachine.ts'
-import { nodeFileSystem, syncDirectory } from '../../storage/file/filesystem.ts'
+import { nodeFileSystem } from '../../disk/fileSystem.ts'
+import { syncDirectory } from '../../disk/publish.ts'
 import { Checkpointer } from './checkpointer.ts'
 import { completeRestore, snapshotOf } from './copies.ts'
 import type { Connection, Driver } from './drivers.ts'

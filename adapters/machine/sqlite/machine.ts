@@ -11,7 +11,8 @@ import type {
   DurableRow,
   DurableUpgrade,
 } from '../../../lib/types/durableMachine.ts'
-import { nodeFileSystem, syncDirectory } from '../../storage/file/filesystem.ts'
+import { nodeFileSystem } from '../../disk/fileSystem.ts'
+import { syncDirectory } from '../../disk/publish.ts'
 import { sealStaged } from './copies.ts'
 import { DatabaseFile } from './databaseFile.ts'
 import { buildOf } from './drivers.ts'

@@ -3,8 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { closeSync, openSync, rmSync, writeFileSync } from 'node:fs'
 import { devNull } from 'node:os'
 import type { Resource } from '../../../lib/protocol/state.ts'
-import { isOutOfDescriptors } from '../../descriptors.ts'
-import { isFull } from '../../storage/file/filesystem.ts'
+import { isFull, lackOf } from '../../../lib/protocol/errors/lackOf.ts'
 import { messageOf } from './errors.ts'
 
 /** No step of the machine opens more files than this. */
@@ -12,8 +11,6 @@ const ENOUGH_DESCRIPTORS = 16
 /** More than SQLite adds to a file at once. */
 const ENOUGH_BYTES = 256 << 10
 
-/** Codes differ between drivers, and get lost between threads. */
-const FULL = /database or disk is full/
 /** SQLite does not say why it cannot open a file, and opens it for reading if only its second try succeeds. */
 const CANNOT_OPEN = /unable to open (database|connection)|readonly database|cannot start a thread/i
 /** SQLite also says this for a quota, and if the index of its WAL cannot grow. */
@@ -21,12 +18,12 @@ const CANNOT_WRITE = /disk I\/O error/
 
 /** Whether a lack of descriptors can explain the error. */
 export const mayLackDescriptors = (error: unknown): boolean =>
-  isOutOfDescriptors(error ?? {}) || CANNOT_OPEN.test(messageOf(error))
+  lackOf(error) === 'descriptors' || CANNOT_OPEN.test(messageOf(error))
 
 /** Returns what the database at `path` lacks, if that explains the error. Call it before anything frees space. */
 export function lackBehind(error: unknown, path: string): Resource | undefined {
   const message = messageOf(error)
-  if (isFull(error ?? {}) || FULL.test(message)) return 'space'
+  if (isFull(error)) return 'space'
   if (mayLackDescriptors(error) && !hasDescriptors()) return 'descriptors'
   const isVague = CANNOT_OPEN.test(message) || CANNOT_WRITE.test(message)
   return isVague && !hasSpace(`${path}-probe`) ? 'space' : undefined
@@ -38,7 +35,7 @@ function hasDescriptors(): boolean {
     while (opened.length < ENOUGH_DESCRIPTORS) opened.push(openSync(devNull, 'r'))
     return true
   } catch (error) {
-    return !isOutOfDescriptors(error)
+    return lackOf(error) !== 'descriptors'
   } finally {
     for (const descriptor of opened) closeSync(descriptor)
   }

@@ -1,5 +1,6 @@
 import { accessSync, constants, promises as fs } from 'node:fs'
-import { nodeFileSystem, syncFile } from '../../storage/file/filesystem.ts'
+import { nodeFileSystem } from '../../disk/fileSystem.ts'
+import { syncFile } from '../../disk/publish.ts'
 import { readNumber, type Connection, type Statement } from './drivers.ts'
 
 /** A file keeps this many free pages for new rows, or a tenth of its size. */

@@ -1,10 +1,10 @@
-import { constants } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { CorruptLog } from '../../../lib/protocol/errors.ts'
 import type { Index } from '../../../lib/protocol/types.ts'
-import { syncDirectory, type FileSystem } from './filesystem.ts'
-import { appendAll } from './log/append.ts'
+import { appendAll } from '../../disk/append.ts'
+import { O_WRONLY, type FileSystem } from '../../disk/fileSystem.ts'
+import { replaceFile } from '../../disk/publish.ts'
 import { REMEDY } from './log/segment.ts'
 
 export const FAILURES_FILE = 'failures'
@@ -43,29 +43,22 @@ export class FailuresFile {
     const end = this.#end
     this.#end = 0
     if (end > 0 && this.#indexes[0]! > covered) {
-      this.#end = await this.#write(this.#path, 0, added, end)
+      this.#end = await this.#append(added, end)
       for (const index of added) this.#indexes.push(index)
       return
     }
     const kept = this.#indexes.filter((index) => index > covered).concat(added)
-    const draft = `${this.#path}.new`
-    const length = await this.#write(draft, constants.O_CREAT | constants.O_TRUNC, kept, 0)
-    await this.files.rename(draft, this.#path)
-    await syncDirectory(this.files, this.directory)
+    const line = Buffer.from(this.#lineOf(kept))
+    await replaceFile(this.files, this.#path, line)
     this.#indexes = kept
-    this.#end = length
+    this.#end = line.length
   }
 
   /** Returns where the line ends. */
-  async #write(
-    path: string,
-    flags: number,
-    indexes: readonly Index[],
-    at: number,
-  ): Promise<number> {
+  async #append(indexes: readonly Index[], at: number): Promise<number> {
     const { files } = this
     const line = Buffer.from(this.#lineOf(indexes))
-    const fd = await files.open(path, constants.O_WRONLY | files.durableFlag | flags)
+    const fd = await files.open(this.#path, O_WRONLY | files.durableFlag)
     await appendAll(files, fd, line, at).finally(() => files.close(fd))
     return at + line.length
   }

@@ -1,14 +1,12 @@
-import { constants } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { CorruptLog } from '../../../lib/protocol/errors.ts'
 import type { SavedIdentity } from '../../../lib/protocol/types.ts'
-import { appendAll } from './log/append.ts'
-import { syncDirectory, type FileSystem } from './filesystem.ts'
+import type { FileSystem } from '../../disk/fileSystem.ts'
+import { replaceFile, draftOf } from '../../disk/publish.ts'
 import { REMEDY } from './log/segment.ts'
 
 export const IDENTITY_FILE = 'identity'
-const DRAFT = `${IDENTITY_FILE}.new`
 
 /** The directory's identity in one cluster: one line of the file. */
 export interface IdentityLine extends SavedIdentity {
@@ -17,7 +15,7 @@ export interface IdentityLine extends SavedIdentity {
 }
 
 /** Whether a crash left this file before it could replace the identity file. */
-export const isIdentityDraft = (name: string): boolean => name === DRAFT
+export const isIdentityDraft = (name: string): boolean => name === draftOf(IDENTITY_FILE)
 
 /** Reads the directory's identity in a cluster; `undefined` if the file has none. Rejects with `CorruptLog`. */
 export async function readIdentity(
@@ -45,17 +43,7 @@ export async function writeIdentity(
   )
   // The line in use comes first: a truncated file still has it.
   const text = [line, ...others].map(encodeLine).join('')
-  const draft = join(directory, DRAFT)
-  const { O_WRONLY, O_CREAT, O_TRUNC } = constants
-  const fd = await files.open(draft, O_WRONLY | O_CREAT | O_TRUNC)
-  try {
-    await appendAll(files, fd, Buffer.from(text))
-    await files.sync(fd)
-  } finally {
-    await files.close(fd)
-  }
-  await files.rename(draft, join(directory, IDENTITY_FILE))
-  await syncDirectory(files, directory)
+  await replaceFile(files, join(directory, IDENTITY_FILE), Buffer.from(text))
 }
 
 async function readLines(files: FileSystem, directory: string): Promise<IdentityLine[]> {

@@ -9,7 +9,7 @@ import type {
   SavedIdentity,
   Term,
 } from '../../../lib/protocol/types.ts'
-import { nodeFileSystem, type FileSystem } from './filesystem.ts'
+import { poolFileSystem, type FileSystem } from '../../disk/fileSystem.ts'
 import { isHeld } from './lock.ts'
 import { readLog, type LoadedLog, type Torn } from './log/readLog.ts'
 import { openSnapshot, verifySnapshot } from './snapshots/snapshotReader.ts'
@@ -88,7 +88,7 @@ export interface Verification {
  */
 export const inspect = (directory: string): Promise<Inspection> =>
   retryWhileChanging(directory, async () =>
-    toInspection(directory, await isHeld(directory), await readLog(nodeFileSystem, directory)),
+    toInspection(directory, await isHeld(directory), await readLog(poolFileSystem, directory)),
   )
 
 /**
@@ -102,7 +102,7 @@ export const verify = (directory: string): Promise<Verification> =>
 
 /** Reads again if the list of files has changed: a running node deletes old files. */
 export async function retryWhileChanging<T>(directory: string, read: () => Promise<T>): Promise<T> {
-  const list = async (): Promise<string> => (await nodeFileSystem.list(directory)).sort().join()
+  const list = async (): Promise<string> => (await poolFileSystem.list(directory)).sort().join()
   for (let names = await list(); ;) {
     try {
       return await read()
@@ -115,7 +115,7 @@ export async function retryWhileChanging<T>(directory: string, read: () => Promi
 }
 
 async function verifyDirectory(directory: string): Promise<Verification> {
-  const files = nodeFileSystem
+  const files = poolFileSystem
   const problems: Problem[] = []
   const isLocked = await isHeld(directory)
   const found = await readLog(files, directory).catch((error: unknown) => {

@@ -1,8 +1,13 @@
 import { randomUUID } from 'node:crypto'
-import { promises as fs } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DirectoryLocked } from '../../../lib/protocol/errors.ts'
+import {
+  codeOf,
+  nodeFileSystem as files,
+  readIfThere,
+  removeIfThere,
+} from '../../disk/fileSystem.ts'
 
 /** Releases a lock. */
 export type Release = () => Promise<void>
@@ -60,7 +65,7 @@ export async function awaitDeadHolder(
   await awaitDeadHolder(directory, reach, isLeaving, timing, claim)
   const release = await renewLiveness(directory, reach, () => undefined, timing, claim)
   try {
-    if (!(await isGone())) await fs.rm(path, { force: true })
+    if (!(await isGone())) await removeIfThere(files, path)
   } finally {
     await release()
   }
@@ -85,7 +90,7 @@ export async function renewLiveness(
   const write = (flag: 'wx' | 'r+'): Promise<void> => {
     // Always the same length: the file is overwritten in place, and a reader never finds it empty.
     const liveness: Liveness = { holder, reach, beat: 1e9 + ++beat }
-    return fs.writeFile(path, JSON.stringify(liveness), { flag })
+    return files.writeText(path, JSON.stringify(liveness), flag)
   }
   const renew = async (): Promise<void> => {
     const found = await read(path)
@@ -109,18 +114,11 @@ export async function renewLiveness(
     await renewed
     const found = await read(path).catch(() => undefined)
     if (found !== undefined && parseLiveness(found)?.holder === holder)
-      await fs.unlink(path).catch(() => {})
+      await files.remove(path).catch(() => {})
   }
 }
 
-async function read(path: string): Promise<string | undefined> {
-  try {
-    return await fs.readFile(path, 'utf8')
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return undefined
-    throw error
-  }
-}
+const read = (path: string): Promise<string | undefined> => readIfThere(files, path)
 
 /** Returns `undefined` if the file is incomplete. */
 function parseLiveness(text: string): Liveness | undefined {
@@ -130,6 +128,3 @@ function parseLiveness(text: string): Liveness | undefined {
     return undefined
   }
 }
-
-const codeOf = (error: unknown): string | undefined =>
-  (error as NodeJS.ErrnoException | undefined)?.code

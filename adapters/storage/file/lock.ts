@@ -1,9 +1,17 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { constants, promises as fs } from 'node:fs'
 import { connect, createServer, type Server } from 'node:net'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { DirectoryLocked, StorageError } from '../../../lib/protocol/errors.ts'
+import {
+  codeOf,
+  nodeFileSystem as files,
+  O_CREAT,
+  O_NONBLOCK,
+  O_RDONLY,
+  O_RDWR,
+} from '../../disk/fileSystem.ts'
+import { LOCAL_FILE_SYSTEMS } from '../../disk/freeSpace.ts'
 import { awaitDeadHolder, renewLiveness, LIVENESS_FILE, type Release } from './livenessFile.ts'
 
 /** A subscription of this process that uses a directory. */
@@ -51,8 +59,7 @@ export async function lockDirectory(
   isLeaving: () => boolean,
   lost: () => void = () => {},
 ): Promise<Release> {
-  const { dev, ino } = await fs.stat(directory, { bigint: true })
-  const key = `${dev}:${ino}`
+  const key = await files.identify(directory)
   for (let holder = holders.get(key); holder !== undefined; holder = holders.get(key)) {
     if (!holder.isLeaving()) throw new DirectoryLocked(directory, false, true)
     await holder.released
@@ -92,25 +99,17 @@ async function extendLock(
   }
 }
 
-/** Linux file systems that only one machine can use: ext, XFS, Btrfs, tmpfs, overlay, ZFS, F2FS, bcachefs. */
-export const LOCAL_FILE_SYSTEMS = [
-  0xef53, 0x58465342, 0x9123683e, 0x01021994, 0x794c7630, 0x2fc12fc1, 0xf2f52010, 0xca451a4e,
-]
-
 async function isLocal(directory: string): Promise<boolean> {
   // The real path of a network drive begins with the name of its server.
-  if (process.platform === 'win32') return !(await fs.realpath(directory)).startsWith('\\\\')
-  return (
-    process.platform === 'linux' && LOCAL_FILE_SYSTEMS.includes((await fs.statfs(directory)).type)
-  )
+  if (process.platform === 'win32') return !(await files.realPath(directory)).startsWith('\\\\')
+  return process.platform === 'linux' && LOCAL_FILE_SYSTEMS.includes(await files.typeOf(directory))
 }
 
 /** Whether a node uses the directory, without locking it; `undefined` if that cannot be checked. */
 export async function isHeld(directory: string): Promise<boolean | undefined> {
-  const { dev, ino } = await fs.stat(directory, { bigint: true })
-  const key = `${dev}:${ino}`
+  const key = await files.identify(directory)
   if (holders.has(key) || (await isKernelLocked(directory, socketName(key)))) return true
-  const hasLivenessFile = (await fs.readdir(directory)).includes(LIVENESS_FILE)
+  const hasLivenessFile = (await files.list(directory)).includes(LIVENESS_FILE)
   return hasLivenessFile || !CAN_CHECK.includes(process.platform) ? undefined : false
 }
 
@@ -145,7 +144,7 @@ function abstractAddresses(name: string): { readonly own: string; readonly other
 
 /** Finds an abstract address to which this runtime cannot connect. Without the table, the socket `lock` decides. */
 async function isBound(address: string): Promise<boolean> {
-  const sockets = await fs.readFile('/proc/net/unix', 'latin1').catch(() => '')
+  const sockets = await files.readText('/proc/net/unix').catch(() => '')
   return sockets.includes(` @${address.slice(1)}\n`)
 }
 
@@ -181,14 +180,14 @@ async function lockOnLinux(directory: string, name: string): Promise<KernelLock>
   let release = closeAbstract
   try {
     if (await isBound(other)) throw new DirectoryLocked(directory)
-    const kernel = (await fs.readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim()
+    const kernel = (await files.readText('/proc/sys/kernel/random/boot_id')).trim()
     const closeSocket = await listenLockSocket(directory)
     if (closeSocket !== undefined) release = () => closeSocket().finally(closeAbstract)
     // Earlier releases do not look for Bun's address. One that binds after this check finds the socket `lock`.
     if (IS_BUN && (await isBound(other))) throw new DirectoryLocked(directory)
     if (closeSocket !== undefined) return { release, reach: kernel, isSeenByAll: true }
     // Processes see abstract sockets only of their own network namespace.
-    const network = await fs.readlink('/proc/self/ns/net')
+    const network = await files.readLink('/proc/self/ns/net')
     return { release, reach: `${kernel} ${network}${IS_BUN ? ' bun' : ''}`, isSeenByAll: false }
   } catch (error) {
     await release()
@@ -209,34 +208,34 @@ async function lockSocket(directory: string, path: string): Promise<Release> {
  * socket of a dead process. Resolves with `undefined` if sockets cannot be created there.
  */
 async function listenLockSocket(directory: string): Promise<Release | undefined> {
-  const handle = await fs.open(directory)
+  const fd = await files.open(directory, O_RDONLY)
   // Use the descriptor: a long path does not fit into a socket address.
-  const path = `/proc/self/fd/${handle.fd}/lock`
+  const path = `/proc/self/fd/${fd}/lock`
   try {
     const listener = await findListener(path)
     if (listener !== 'none') throw new DirectoryLocked(directory, listener === 'hidden')
-    await fs.unlink(path).catch(() => {})
+    await files.remove(path).catch(() => {})
     const closeSocket = await listen(path).catch(() => undefined)
     if (closeSocket !== undefined) {
       // A container may run as another user, and has to connect to check the lock.
-      await fs.chmod(path, 0o777).catch(() => {})
-      return () => closeSocket().finally(() => handle.close())
+      await files.changeMode(path, 0o777).catch(() => {})
+      return () => closeSocket().finally(() => files.close(fd))
     }
   } catch (error) {
-    await handle.close()
+    await files.close(fd)
     throw error
   }
-  await handle.close()
+  await files.close(fd)
   return undefined
 }
 
 /** Whether a process listens on the socket in the directory. */
 async function isLockSocketAlive(directory: string): Promise<boolean> {
-  const handle = await fs.open(directory)
+  const fd = await files.open(directory, O_RDONLY)
   try {
-    return (await findListener(`/proc/self/fd/${handle.fd}/lock`)) !== 'none'
+    return (await findListener(`/proc/self/fd/${fd}/lock`)) !== 'none'
   } finally {
-    await handle.close()
+    await files.close(fd)
   }
 }
 
@@ -253,10 +252,9 @@ async function lockOnBsd(directory: string): Promise<KernelLock> {
 const O_EXLOCK = 0x20
 
 async function lockFile(directory: string): Promise<Release> {
-  const { O_RDWR, O_CREAT, O_NONBLOCK } = constants
   try {
-    const handle = await fs.open(join(directory, 'lock'), O_RDWR | O_CREAT | O_NONBLOCK | O_EXLOCK)
-    return () => handle.close()
+    const fd = await files.open(join(directory, 'lock'), O_RDWR | O_CREAT | O_NONBLOCK | O_EXLOCK)
+    return () => files.close(fd)
   } catch (error) {
     throw codeOf(error) === 'EAGAIN' ? new DirectoryLocked(directory) : error
   }
@@ -286,12 +284,9 @@ function findListener(path: string): Promise<'none' | 'some' | 'hidden'> {
     })
     // With any other error, such as that of an overloaded process, assume that the socket is in use.
     socket.once('error', (error) => {
-      const code = codeOf(error) ?? ''
+      const code = codeOf(error)
       if (['ENOENT', 'ECONNREFUSED'].includes(code)) resolve('none')
       else resolve(['EACCES', 'EPERM'].includes(code) ? 'hidden' : 'some')
     })
   })
 }
-
-const codeOf = (error: unknown): string | undefined =>
-  (error as NodeJS.ErrnoException | undefined)?.code

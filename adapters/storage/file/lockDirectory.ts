@@ -1,7 +1,7 @@
 import { ConfigError, DirectoryLocked } from '../../../lib/protocol/errors.ts'
-import { nodeFileSystem } from './filesystem.ts'
+import { nodeFileSystem } from '../../disk/fileSystem.ts'
+import { makeDirectory } from '../../disk/publish.ts'
 import { lockDirectory as acquire } from './lock.ts'
-import { makeDirectory } from './log/open.ts'
 
 /** The subscriber of a storage, as far as its lock needs it. */
 export interface LockOwner {

@@ -2,7 +2,7 @@ import { lastIndexOf, slice, type Batch } from '../../../lib/protocol/batch.ts'
 import { StorageError } from '../../../lib/protocol/errors.ts'
 import { membersIn } from '../../../lib/protocol/members.ts'
 import type { Index, Members } from '../../../lib/protocol/types.ts'
-import { nodeFileSystem } from './filesystem.ts'
+import { poolFileSystem } from '../../disk/fileSystem.ts'
 import { retryWhileChanging } from './inspection.ts'
 import { withKeptSegments } from './log/keptSegments.ts'
 import { readLog } from './log/readLog.ts'
@@ -22,7 +22,7 @@ export interface StoredBatch extends Batch {
 export const readEntries = (directory: string, from: Index = 1): Promise<StoredBatch[]> =>
   retryWhileChanging(directory, async () => {
     const { logId, batches } = await readLog(
-      await withKeptSegments(nodeFileSystem, directory),
+      await withKeptSegments(poolFileSystem, directory),
       directory,
     )
     if (logId === undefined) throw new StorageError(`${directory} holds no log`)

@@ -6,11 +6,13 @@ import { encodeMembers, initialConfiguration } from '../../../lib/protocol/membe
 import type { Save } from '../../../lib/protocol/storage.ts'
 import type { Index, Members, NodeId, Position, Term } from '../../../lib/protocol/types.ts'
 import { applySave, type LogState } from '../log.ts'
-import { nodeFileSystem, syncDirectory, syncFile, type FileSystem } from './filesystem.ts'
+import { poolFileSystem, type FileSystem } from '../../disk/fileSystem.ts'
+import { syncDirectory, syncFile } from '../../disk/publish.ts'
 import { FAILURES_FILE } from './failures.ts'
 import { IDENTITY_FILE, writeIdentity } from './identity.ts'
 import { verifyFile } from './inspection.ts'
 import { lockDirectory } from './lock.ts'
+import { LOG_END_FILE } from './log/logEnd.ts'
 import { rewriteLastSegment } from './log/open.ts'
 import { bodyLength, encodeRecord, recordLength } from './log/record.ts'
 import { readLog, type LoadedLog } from './log/readLog.ts'
@@ -90,7 +92,7 @@ export async function recoverCluster(
   checkOptions(options)
   const release = await lockDirectory(directory, () => false)
   try {
-    return await recoverClusterOn(nodeFileSystem, directory, options)
+    return await recoverClusterOn(poolFileSystem, directory, options)
   } finally {
     await release()
   }
@@ -206,9 +208,10 @@ async function backupFiles(files: FileSystem, directory: string): Promise<string
   return backup
 }
 
-/** Identity, failures, complete segments and snapshots, and backups of torn segments. */
+/** Identity, failures, the log's end, complete segments and snapshots, and backups of torn segments. */
 const isBackedUp = (name: string): boolean =>
-  (name === IDENTITY_FILE || name === FAILURES_FILE || /\.(log|snap|broken)$/.test(name)) &&
+  ([IDENTITY_FILE, FAILURES_FILE, LOG_END_FILE].includes(name) ||
+    /\.(log|snap|broken)$/.test(name)) &&
   !isSegmentDraft(name) &&
   !isSnapshotDraft(name)
 

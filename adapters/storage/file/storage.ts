@@ -1,22 +1,27 @@
-import { from, Observable, type Subscriber } from 'rxjs'
+import { Observable, type Subscriber } from 'rxjs'
 import {
   DirectoryLocked,
   messageOf,
   RaftError,
   StorageError,
 } from '../../../lib/protocol/errors.ts'
-import type { DiskEvent, DiskRequest, Notice, Save } from '../../../lib/protocol/storage.ts'
+import type { DiskEvent, DiskRequest, Save } from '../../../lib/protocol/storage.ts'
 import type { SnapshotMeta } from '../../../lib/protocol/types.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
-import { waitForDescriptors } from './descriptors.ts'
-import { DiskSpace, spaceNotice } from './diskSpace.ts'
-import type { FileSystem } from './filesystem.ts'
+import { waitForDescriptors } from '../../disk/waitForDescriptors.ts'
+import { descriptorNotice, Shortage, spaceNotice } from '../../disk/shortage.ts'
+import type { FileSystem } from '../../disk/fileSystem.ts'
+import { makeDirectory } from '../../disk/publish.ts'
 import { lockDirectory } from './lock.ts'
-import { makeDirectory, openLog, type OpenLog, type Owner } from './log/open.ts'
+import { openLog, type OpenLog, type Owner } from './log/open.ts'
 import { SnapshotStore, type SnapshotStoreObserver } from './snapshots/snapshotStore.ts'
 import { LogWriter, type LogWriterObserver } from './log/logWriter.ts'
 
-type Options = Owner & { readonly keepSegments?: number }
+interface Options extends Owner {
+  readonly keepSegments?: number
+  /** For snapshots and deletions, so that no append waits behind them. Default: the log's file system. */
+  readonly background?: FileSystem
+}
 
 /** The file storage on any file system. */
 export function fileStorage(
@@ -51,6 +56,7 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
   #isFinished = false
   #close = (): void => {}
   readonly #files: FileSystem
+  readonly #background: FileSystem
 
   constructor(
     files: FileSystem,
@@ -59,9 +65,11 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
     private readonly options: Options,
     private readonly subscriber: Subscriber<DiskEvent>,
   ) {
-    this.#files = waitForDescriptors(files, (isWaiting) =>
-      subscriber.next(descriptorNotice(directory, isWaiting)),
+    const descriptors = new Shortage('descriptors', (isShort) =>
+      subscriber.next(descriptorNotice(directory, isShort)),
     )
+    this.#files = waitForDescriptors(files, descriptors)
+    this.#background = waitForDescriptors(options.background ?? files, descriptors)
   }
 
   /** Resolves when all files are closed and the lock is released. */
@@ -90,9 +98,10 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
     const { directory, segmentSize, options, subscriber } = this
     const files = this.#files
     if (subscriber.closed) return undefined
-    const space = new DiskSpace(from(unsubscribed), (isShort) =>
-      subscriber.next(spaceNotice(directory, isShort)),
-    )
+    const closing = new AbortController()
+    void unsubscribed.then(() => closing.abort())
+    const notify = (isShort: boolean): void => subscriber.next(spaceNotice(directory, isShort))
+    const space = new Shortage('space', notify, closing.signal)
     return space.wait(() => openLog(files, directory, segmentSize, options))
   }
 
@@ -141,9 +150,9 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
 
   /** Returns what the caller must close. */
   #start(log: OpenLog): readonly (LogWriter | SnapshotStore)[] {
-    const files = this.#files
-    const writer = new LogWriter(files, this.segmentSize, log, this, this.options.keepSegments)
-    const snapshots = new SnapshotStore(files, log, this)
+    const [files, background, { keepSegments }] = [this.#files, this.#background, this.options]
+    const writer = new LogWriter(files, this.segmentSize, log, this, keepSegments, background)
+    const snapshots = new SnapshotStore(background, log, this)
     this.subscriber.next(log.loaded)
     for (const notice of log.notices) this.subscriber.next(notice)
     if (this.subscriber.closed) return [writer, snapshots]
@@ -159,15 +168,6 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
     if (this.#isFinished && isIdle) this.#close()
   }
 }
-
-const descriptorNotice = (directory: string, isWaiting: boolean): Notice => ({
-  type: 'notice',
-  source: 'storage',
-  code: isWaiting ? 'no-descriptor' : 'descriptor-again',
-  message: isWaiting
-    ? `the log in ${directory} waits for a free file descriptor: raise the limit of the process (ulimit -n) or of the machine`
-    : `the log in ${directory} continues: file descriptors are free again`,
-})
 
 function asRaftError(error: unknown, directory: string): RaftError {
   if (error instanceof RaftError) return error

@@ -1,6 +1,7 @@
-import { existsSync } from 'node:fs'
-import { defer, firstValueFrom, retry, throwError, timer } from 'rxjs'
+import { timer } from 'rxjs'
 import { ConfigError, DirectoryLocked } from '../../../lib/protocol/errors.ts'
+import { nodeFileSystem } from '../../disk/fileSystem.ts'
+import { untilAvailable } from '../../disk/untilAvailable.ts'
 import { lockDirectory } from './lock.ts'
 import { checkNames } from '../../../lib/options/names.ts'
 
@@ -22,12 +23,11 @@ export async function waitForDirectory(
     throw new ConfigError('directory', directory, 'a path')
   }
   if (!(timeout >= 0)) throw new ConfigError('timeout', timeout, '0 or more milliseconds')
-  if (!existsSync(directory)) return
+  if (await nodeFileSystem.isMissing!(directory)) return
   let isLate = false
   const deadline = timer(Math.min(timeout, 2 ** 31 - 1)).subscribe(() => (isLate = true))
-  const delay = (error: unknown) =>
-    error instanceof DirectoryLocked && !isLate ? timer(RETRY_MS) : throwError(() => error)
-  const lock$ = defer(() => lockDirectory(directory, () => false)).pipe(retry({ delay }))
-  const release = await firstValueFrom(lock$).finally(() => deadline.unsubscribe())
+  const release = await untilAvailable(() => lockDirectory(directory, () => false), {
+    pauseAfter: (error) => (error instanceof DirectoryLocked && !isLate ? RETRY_MS : undefined),
+  }).finally(() => deadline.unsubscribe())
   await release()
 }

@@ -1,10 +1,10 @@
 import { constants } from 'node:os'
-import { ReplaySubject, type Subscriber } from 'rxjs'
+import type { Subscriber } from 'rxjs'
 import { messageOf } from '../../../lib/protocol/errors.ts'
 import type { DiskEvent } from '../../../lib/protocol/storage.ts'
 import type { StoreWrite } from '../custom/keyValueStore.ts'
-import { DiskSpace, spaceNotice } from '../file/diskSpace.ts'
-import { diskSpace } from '../file/freeSpace.ts'
+import { Shortage, spaceNotice } from '../../disk/shortage.ts'
+import { diskSpace } from '../../disk/freeSpace.ts'
 
 type Write = (changes: readonly StoreWrite[]) => Promise<void>
 
@@ -47,10 +47,10 @@ export function waitForSpace(directory: string, owner: Subscriber<DiskEvent>, wr
   }
 }
 
-function spaceOf(owner: Subscriber<DiskEvent>, notify: (isShort: boolean) => void): DiskSpace {
-  const close$ = new ReplaySubject<void>(1)
-  owner.add(() => close$.next())
-  return new DiskSpace(close$, notify)
+function spaceOf(owner: Subscriber<DiskEvent>, notify: (isShort: boolean) => void): Shortage {
+  const closing = new AbortController()
+  owner.add(() => closing.abort())
+  return new Shortage('space', notify, closing.signal)
 }
 
 async function lacksRoom(directory: string, changes: readonly StoreWrite[]): Promise<boolean> {

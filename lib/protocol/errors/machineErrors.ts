@@ -1,15 +1,13 @@
 import { isVersionOfSeal } from '../levels.ts'
 import type { Difference } from '../state/comparison.ts'
 import { messageOf } from '../support/messageOf.ts'
+import { isFull } from './lackOf.ts'
 import { RaftError, type Outcome } from './raftError.ts'
 import type { Index, NodeId } from '../types.ts'
 
-/** Codes differ between drivers, and get lost between threads. */
-const FULL_DISK = /disk is full|\b(ENOSPC|EDQUOT)\b/
-
 /** Equal disks fill at the same entry, which is seldom to blame. */
 function remedyFor(reason: string, entry: Index | undefined): string {
-  const [first, condition] = FULL_DISK.test(reason)
+  const [first, condition] = isFull(reason)
     ? ['Free space on its disk', `Only if entry ${entry} alone fills every disk again`]
     : ['Remove the cause', `If entry ${entry} stops every server`]
   const restart = `${first}, and start this server again`

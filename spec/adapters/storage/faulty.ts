@@ -1,4 +1,4 @@
-import { nodeFileSystem, type FileSystem } from '../../../adapters/storage/file/filesystem.ts'
+import { nodeFileSystem, type FileSystem } from '../../../adapters/disk/fileSystem.ts'
 
 /** Calls that change something on disk. */
 export type Change =

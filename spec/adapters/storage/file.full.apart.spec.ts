@@ -1,7 +1,7 @@
 import { fstatSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { nodeFileSystem, type FileSystem } from '../../../adapters/storage/file/filesystem.ts'
+import { nodeFileSystem, type FileSystem } from '../../../adapters/disk/fileSystem.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { tearAt, temporaryDirectories } from './directories.ts'
 import { faulty, type CallOutcome } from './faulty.ts'

@@ -2,7 +2,7 @@ import { constants, mkdirSync, readFileSync } from 'node:fs'
 import { open, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { nodeFileSystem } from '../../../adapters/storage/file/filesystem.ts'
+import { nodeFileSystem } from '../../../adapters/disk/fileSystem.ts'
 import { temporaryDirectories } from './directories.ts'
 
 const directory = temporaryDirectories()

@@ -2,7 +2,7 @@ import { fstatSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { verify } from '../../../adapters/storage/file.ts'
-import { nodeFileSystem, type FileSystem } from '../../../adapters/storage/file/filesystem.ts'
+import { nodeFileSystem, type FileSystem } from '../../../adapters/disk/fileSystem.ts'
 import {
   CHUNK_BYTES,
   CHUNK_PAYLOAD,

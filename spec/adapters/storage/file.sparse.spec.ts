@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { nodeFileSystem, type FileSystem } from '../../../adapters/storage/file/filesystem.ts'
+import { nodeFileSystem, type FileSystem } from '../../../adapters/disk/fileSystem.ts'
 import { prepareSegment } from '../../../adapters/storage/file/log/segment.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import {

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { nodeFileSystem, type FileSystem } from '../../../adapters/storage/file/filesystem.ts'
+import { nodeFileSystem, type FileSystem } from '../../../adapters/disk/fileSystem.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import {
   chunksOf,

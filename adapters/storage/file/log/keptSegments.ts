@@ -1,5 +1,6 @@
 import { join } from 'node:path'
-import { isFull, removeIfThere, type FileSystem } from '../filesystem.ts'
+import { removeIfThere, type FileSystem } from '../../../disk/fileSystem.ts'
+import { isFull } from '../../../../lib/protocol/errors/lackOf.ts'
 import { segmentName, segmentNumbers } from './segment.ts'
 
 /** Subdirectory for segments that a snapshot covers. No start reads them. */

@@ -1,17 +1,18 @@
 import { join } from 'node:path'
-import { ReplaySubject } from 'rxjs'
 import { StorageError } from '../../../../lib/protocol/errors.ts'
 import type { Save } from '../../../../lib/protocol/storage.ts'
 import type { Ballot, Index, SnapshotMeta } from '../../../../lib/protocol/types.ts'
 import { applySave, checkCompaction, type LogState } from '../../log.ts'
-import { append } from './append.ts'
-import { alignDown } from '../alignedBuffer.ts'
+import { append } from '../../../disk/append.ts'
+import { alignDown } from '../../../disk/alignedBuffer.ts'
 import { SegmentCompactor } from './segmentCompactor.ts'
-import { DiskSpace } from '../diskSpace.ts'
+import { Shortage } from '../../../disk/shortage.ts'
 import type { FailuresFile } from '../failures.ts'
-import { isFull, type FileSystem } from '../filesystem.ts'
+import type { FileSystem } from '../../../disk/fileSystem.ts'
+import { isFull } from '../../../../lib/protocol/errors/lackOf.ts'
 import { writeIdentity } from '../identity.ts'
 import { lookForLog } from '../../missingLog.ts'
+import type { LogEnd, LogEndFile } from './logEnd.ts'
 import type { OpenLog } from './open.ts'
 import { PageWriter } from './pageWriter.ts'
 import { bodyLength, encodeRecord, MAX_BODY, recordLength } from './record.ts'
@@ -60,9 +61,9 @@ export class LogWriter {
   #isWriting = false
   #isStopped = false
   #resolveIdle: (() => void) | undefined
-  readonly #closing$ = new ReplaySubject<number>(1)
+  readonly #closing = new AbortController()
   /** Waits for space. Meanwhile the log uses the rest of its preallocated segment. */
-  readonly #space: DiskSpace
+  readonly #space: Shortage
 
   readonly #state: LogState
   readonly #directory: string
@@ -80,6 +81,7 @@ export class LogWriter {
   readonly #lookForLog: ReturnType<typeof lookForLog>
   readonly #compactor: SegmentCompactor
   readonly #failures: FailuresFile
+  readonly #endFile: LogEndFile
 
   constructor(
     private readonly files: FileSystem,
@@ -87,9 +89,11 @@ export class LogWriter {
     log: OpenLog,
     private readonly observer: LogWriterObserver,
     keepSegments = 0,
+    background = files,
   ) {
     this.#state = log.state
     this.#failures = log.failures
+    this.#endFile = log.end
     this.#directory = log.directory
     this.#lookForLog = lookForLog(files)
     this.#sequence = log.sequence
@@ -97,10 +101,14 @@ export class LogWriter {
     this.#fd = log.fd
     this.#end = log.content.length
     this.#buffer = new PageWriter(log.content)
-    this.#space = new DiskSpace(this.#closing$, (isShort) => observer.onSpaceChange(isShort))
+    this.#space = new Shortage(
+      'space',
+      (isShort) => observer.onSpaceChange(isShort),
+      this.#closing.signal,
+    )
     this.#nextSegment = this.#preallocateNext()
     const fail = (error: unknown): void => this.#fail(error)
-    this.#compactor = new SegmentCompactor(files, log, this.#space, fail, keepSegments)
+    this.#compactor = new SegmentCompactor(background, log, this.#space, fail, keepSegments)
   }
 
   /** Whether all saves are durable and the observer knows. */
@@ -139,11 +147,11 @@ export class LogWriter {
   /** Waits for the write in flight and closes the file. Drops saves that are still waiting. */
   async close(): Promise<void> {
     this.#isStopped = true
-    this.#closing$.next(0)
+    this.#closing.abort()
     if (this.#isWriting) await new Promise<void>((done) => (this.#resolveIdle = done))
     await this.#nextSegment.catch(() => undefined)
     await this.#compactor.close()
-    await this.#closeSegment()
+    await this.#closeSegment().finally(() => this.#endFile.close())
     await discardPrepared(this.files, this.#directory, this.#header.number + 1)
   }
 
@@ -208,18 +216,26 @@ export class LogWriter {
       isNewBallot || saves.every((save) => save.batches.length === 0) ? { term, vote } : undefined
     const length = this.#encode(ballot, saves)
     const blocks = this.#buffer.blocks(length)
+    let look: Promise<void> | undefined = undefined
     append(this.files, this.#fd!, blocks, alignDown(this.#end), (error) => {
       if (error !== null) return this.#retryIfFull(saves, error)
       this.#sequence++
       this.#end += length
       this.#savedBallot = { term, vote }
       this.#buffer.advance(length)
-      this.#confirmFile(saves)
+      this.#endFile.note(this.#logEnd)
+      this.#confirmFile(saves, look)
     })
+    // The thread keeps the order. Waiting for the write's answer first would cost a turn of a busy event loop.
+    look = this.#lookForLog(() => join(this.#directory, segmentName(this.#header.number)))
+    look?.catch(() => undefined)
   }
 
-  #confirmFile(saves: readonly Save[]): void {
-    const look = this.#lookForLog(() => join(this.#directory, segmentName(this.#header.number)))
+  get #logEnd(): LogEnd {
+    return { logId: this.#header.logId, segment: this.#header.number, sequence: this.#sequence }
+  }
+
+  #confirmFile(saves: readonly Save[], look: Promise<void> | undefined): void {
     if (look === undefined) return this.#onWritten(saves)
     look.then(
       () => this.#onWritten(saves),
@@ -321,8 +337,9 @@ export class LogWriter {
     this.#end = content.length
     this.#buffer.start(content)
     this.#savedBallot = undefined
-    this.#nextSegment = this.#preallocateNext(this.segmentSize, prepare)
     await this.files.close(previousFd)
+    await this.#endFile.save(this.#logEnd)
+    this.#nextSegment = this.#preallocateNext(this.segmentSize, prepare)
   }
 
   /**

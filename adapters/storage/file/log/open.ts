@@ -1,13 +1,14 @@
 import { randomBytes } from 'node:crypto'
-import { constants } from 'node:fs'
-import { basename, dirname, join, relative, resolve, sep } from 'node:path'
+import { basename, join } from 'node:path'
 import { WrongCluster, WrongServer } from '../../../../lib/protocol/errors.ts'
 import type { Notice, Loaded } from '../../../../lib/protocol/storage.ts'
 import type { NodeId } from '../../../../lib/protocol/types.ts'
 import type { LogState } from '../../log.ts'
-import { syncDirectory, syncFile, type FileSystem } from '../filesystem.ts'
+import { O_RDWR, type FileSystem } from '../../../disk/fileSystem.ts'
+import { syncDirectory, syncFile } from '../../../disk/publish.ts'
 import { FailuresFile } from '../failures.ts'
 import { isIdentityDraft, writeIdentity } from '../identity.ts'
+import { LogEndFile } from './logEnd.ts'
 import { readLog, type LoadedLog, type SegmentSummary, type Torn } from './readLog.ts'
 import {
   createSegment,
@@ -48,18 +49,7 @@ export interface OpenLog {
   readonly segments: readonly SegmentSummary[]
   readonly snapshot: OpenSnapshot | undefined
   readonly failures: FailuresFile
-}
-
-/** Creates the directory and its missing parents, durably. */
-export async function makeDirectory(files: FileSystem, directory: string): Promise<void> {
-  const path = resolve(directory)
-  const first = await files.makeDirectory(path)
-  if (first === undefined) return
-  const parent = dirname(resolve(first))
-  const steps = relative(parent, path).split(sep)
-  for (let i = 0; i < steps.length; i++) {
-    await syncDirectory(files, join(parent, ...steps.slice(0, i)))
-  }
+  readonly end: LogEndFile
 }
 
 /**
@@ -96,17 +86,22 @@ export async function openLog(
   const directFlag = await prepareSegment(files, directory, number, segmentSize)
   // Preallocate first: on a full disk each attempt would otherwise leave one more backup.
   const notices = torn === undefined ? [] : [await backupTornSegment(files, directory, torn)]
-  const fd = await createSegment(files, directory, number, content, directFlag)
-  const snapshot = await removeOldSnapshots(files, found, directFlag).catch(
-    async (error: unknown) => {
-      await files.close(fd)
-      throw error
-    },
-  )
+  const end = await LogEndFile.open(files, directory)
+  let fd: number | undefined
+  let snapshot: OpenSnapshot | undefined
+  try {
+    fd = await createSegment(files, directory, number, content, directFlag)
+    await end.save({ logId, segment: number, sequence })
+    snapshot = await removeOldSnapshots(files, found, directFlag)
+  } catch (error) {
+    await Promise.allSettled([end.close(), fd === undefined || files.close(fd)])
+    throw error
+  }
   return {
     directory,
     loaded: { ...toLoaded(found), ...(failed.length > 0 && { failed }) },
     failures,
+    end,
     notices,
     state,
     logId,
@@ -153,7 +148,7 @@ async function removeOldSnapshots(
 ): Promise<OpenSnapshot | undefined> {
   for (const file of oldSnapshots) await files.remove(file)
   if (snapshot === undefined) return undefined
-  return { ...snapshot, fd: await files.open(snapshot.file, constants.O_RDWR | directFlag) }
+  return { ...snapshot, fd: await files.open(snapshot.file, O_RDWR | directFlag) }
 }
 
 /** Returns the content of the last segment with a changed header. */

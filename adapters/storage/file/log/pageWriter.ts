@@ -1,4 +1,4 @@
-import { alignDown, allocAligned, alignUp } from '../alignedBuffer.ts'
+import { alignDown, allocAligned, alignUp } from '../../../disk/alignedBuffer.ts'
 
 /** Initial size of the buffer: enough for the records of a moderate load. */
 const INITIAL_BYTES = 1 << 20

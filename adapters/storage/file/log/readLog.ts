@@ -6,8 +6,9 @@ import { isInstance } from '../../../../lib/protocol/support/values.ts'
 import { applySave, emptyLogState, truncateAndAppend, type LogState } from '../../log.ts'
 import { refuseOtherLog } from '../../otherLogs.ts'
 import { classifyTail } from './tornWrites.ts'
-import type { FileSystem } from '../filesystem.ts'
+import type { FileSystem } from '../../../disk/fileSystem.ts'
 import { IDENTITY_FILE, readIdentity } from '../identity.ts'
+import { LOG_END_FILE, readLogEnd, type LogEnd } from './logEnd.ts'
 import { decodeBody, readRecord, type Content, type LogRecord } from './record.ts'
 import { snapshotIndexes, snapshotName } from '../snapshots/snapshotFile.ts'
 import { openSnapshot, type SnapshotSummary } from '../snapshots/snapshotReader.ts'
@@ -66,6 +67,8 @@ export interface LoadedLog {
  */
 export async function readLog(files: FileSystem, directory: string): Promise<LoadedLog> {
   const names = await files.list(directory)
+  // This comes first, because a running node moves it.
+  const end = names.includes(LOG_END_FILE) ? await readLogEnd(files, directory) : undefined
   const snapshots = snapshotIndexes(names).map((index) => join(directory, snapshotName(index)))
   const newest = snapshots.pop()
   const snapshot = newest === undefined ? undefined : await readSummary(files, newest)
@@ -83,8 +86,23 @@ export async function readLog(files: FileSystem, directory: string): Promise<Loa
     reader.readSegment(path, number, await files.readFile(path), i === numbers.length - 1)
   }
   reader.finish(join(directory, segmentName(Math.max(1, first - 1))))
+  if (end !== undefined) checkEnd(directory, reader, end)
   reader.state.identity = await readIdentity(files, directory, reader.cluster)
   return reader
+}
+
+/** The end of another log says nothing: a restore has replaced that log. */
+function checkEnd(directory: string, log: LoadedLog, end: LogEnd): void {
+  const last = log.segments.at(-1)
+  if (last === undefined ? end.sequence === 0 : end.logId !== log.logId) return
+  const remedy = `${REMEDY}, or delete ${join(directory, LOG_END_FILE)} to go on without the lost writes`
+  if (last === undefined || last.number < end.segment) {
+    const path = join(directory, segmentName(last === undefined ? end.segment : last.number + 1))
+    throw new CorruptLog(path, 0, 'the file is missing', remedy)
+  }
+  if (log.sequence >= end.sequence) return
+  const lost = `the log ends with record ${log.sequence}, but has acknowledged record ${end.sequence}`
+  throw new CorruptLog(last.file, last.used, lost, remedy)
 }
 
 async function readSummary(files: FileSystem, path: string): Promise<SnapshotSummary> {

@@ -1,10 +1,10 @@
-import { constants } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { CorruptLog, UnknownFormat } from '../../../../lib/protocol/errors.ts'
-import { appendAll } from './append.ts'
-import { BLOCK, alignUp, allocAligned } from '../alignedBuffer.ts'
-import { syncDirectory, type FileSystem } from '../filesystem.ts'
+import { BLOCK, alignUp, allocAligned } from '../../../disk/alignedBuffer.ts'
+import { appendAll } from '../../../disk/append.ts'
+import { O_RDWR, type FileSystem } from '../../../disk/fileSystem.ts'
+import { replaceFile, draftOf } from '../../../disk/publish.ts'
 import { readU64, writeU64 } from '../../../../lib/protocol/support/integers.ts'
 
 /**
@@ -124,7 +124,7 @@ function decodeCluster(bytes: Buffer): string | undefined {
  * system.
  */
 const draftPath = (directory: string, number: number): string =>
-  `${join(directory, segmentName(number))}.new`
+  draftOf(join(directory, segmentName(number)))
 
 /**
  * Preallocates a segment, which takes a while. Resolves with the open flag for writing to it: 0 if the file
@@ -166,7 +166,7 @@ export async function prepareSparseSegment(
   const directFlag = hasRoom ? await prepareSegment(files, directory, number, BLOCK) : 0
   // After a crash during a cached write, some file systems show old data in place of a hole.
   if (directFlag === 0) return prepareSegment(files, directory, number, size)
-  const fd = await files.open(draftPath(directory, number), constants.O_RDWR)
+  const fd = await files.open(draftPath(directory, number), O_RDWR)
   await files.truncate(fd, alignUp(size)).finally(() => files.close(fd))
   return directFlag
 }
@@ -190,16 +190,6 @@ export async function createSegment(
   directFlag: number,
 ): Promise<number> {
   const path = join(directory, segmentName(number))
-  const draft = draftPath(directory, number)
-  const { O_RDWR } = constants
-  const fd = await files.open(draft, O_RDWR)
-  try {
-    await appendAll(files, fd, content)
-    await files.sync(fd)
-  } finally {
-    await files.close(fd)
-  }
-  await files.rename(draft, path)
-  await syncDirectory(files, directory)
+  await replaceFile(files, path, content, 0)
   return files.open(path, O_RDWR | files.durableFlag | directFlag)
 }

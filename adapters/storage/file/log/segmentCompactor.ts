@@ -1,8 +1,9 @@
 import { lastIndexOf } from '../../../../lib/protocol/batch.ts'
 import type { Save } from '../../../../lib/protocol/storage.ts'
 import type { Index } from '../../../../lib/protocol/types.ts'
-import type { DiskSpace } from '../diskSpace.ts'
-import { syncDirectory, type FileSystem } from '../filesystem.ts'
+import type { Shortage } from '../../../disk/shortage.ts'
+import type { FileSystem } from '../../../disk/fileSystem.ts'
+import { syncDirectory } from '../../../disk/publish.ts'
 import type { OpenLog } from './open.ts'
 import { retireSegment } from './keptSegments.ts'
 
@@ -29,7 +30,7 @@ export class SegmentCompactor {
   constructor(
     private readonly files: FileSystem,
     log: Pick<OpenLog, 'directory' | 'segments' | 'snapshot'>,
-    private readonly space: DiskSpace,
+    private readonly space: Shortage,
     private readonly onError: (error: unknown) => void,
     private readonly keep = 0,
   ) {

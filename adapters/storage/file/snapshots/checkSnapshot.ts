@@ -1,6 +1,6 @@
 import { dirname } from 'node:path'
 import { RaftError } from '../../../../lib/protocol/errors.ts'
-import type { FileSystem } from '../filesystem.ts'
+import type { FileSystem } from '../../../disk/fileSystem.ts'
 import { openSnapshot } from './snapshotReader.ts'
 
 /**

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { CorruptLog, UnknownFormat } from '../../../../lib/protocol/errors.ts'
 import type { SnapshotMeta } from '../../../../lib/protocol/types.ts'
-import { allocAligned } from '../alignedBuffer.ts'
+import { allocAligned } from '../../../disk/alignedBuffer.ts'
 import { readU64, writeU64 } from '../../../../lib/protocol/support/integers.ts'
 import { REMEDY } from '../log/segment.ts'
 

@@ -1,9 +1,8 @@
-import { constants } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
 import type { SnapshotMeta } from '../../../../lib/protocol/types.ts'
-import { allocAligned, alignUp } from '../alignedBuffer.ts'
-import type { FileSystem } from '../filesystem.ts'
+import { allocAligned, alignUp } from '../../../disk/alignedBuffer.ts'
+import { O_RDONLY, type FileSystem } from '../../../disk/fileSystem.ts'
 import {
   corrupt,
   decodeSnapshotHeader,
@@ -42,7 +41,7 @@ export interface OpenSnapshot extends SnapshotSummary {
  */
 export async function openSnapshot(files: FileSystem, file: string): Promise<OpenSnapshot> {
   const length = await files.size(file)
-  const fd = await files.open(file, constants.O_RDONLY)
+  const fd = await files.open(file, O_RDONLY)
   try {
     const start = await files.read(fd, HEADER_START, 0)
     const header = headerLength(start, file)

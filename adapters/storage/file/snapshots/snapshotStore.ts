@@ -1,5 +1,4 @@
 import { crc32 } from 'node:zlib'
-import { ReplaySubject } from 'rxjs'
 import { CorruptLog, messageOf } from '../../../../lib/protocol/errors.ts'
 import type {
   ChunkRead,
@@ -17,8 +16,9 @@ import {
   isComplete,
   type PartialSnapshot,
 } from '../../chunks.ts'
-import { DiskSpace } from '../diskSpace.ts'
-import { isFull, removeIfThere, type FileSystem } from '../filesystem.ts'
+import { Shortage } from '../../../disk/shortage.ts'
+import { removeIfThere, type FileSystem } from '../../../disk/fileSystem.ts'
+import { isFull } from '../../../../lib/protocol/errors/lackOf.ts'
 import { checkSnapshot } from './checkSnapshot.ts'
 import { truncateGradually } from './truncateGradually.ts'
 import type { OpenLog } from '../log/open.ts'
@@ -46,9 +46,9 @@ export class SnapshotStore {
   #draft: PartialSnapshot | undefined
   #writer: SnapshotWriter | undefined
 
-  readonly #closing$ = new ReplaySubject<number>(1)
+  readonly #closing = new AbortController()
   /** Waits for space without a notice, because the log is not affected. */
-  readonly #space = new DiskSpace(this.#closing$, () => {})
+  readonly #space = new Shortage('space', () => {}, this.#closing.signal)
 
   readonly #location: SnapshotLocation
   readonly #state: OpenLog['state']
@@ -88,7 +88,7 @@ export class SnapshotStore {
   async close(): Promise<void> {
     this.#isStopped = true
     this.#throttle.flush()
-    this.#closing$.next(0)
+    this.#closing.abort()
     await this.#working
     await this.#removed
     await this.#writer?.discard()

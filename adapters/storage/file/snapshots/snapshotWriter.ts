@@ -1,10 +1,10 @@
-import { constants } from 'node:fs'
 import { join } from 'node:path'
 import type { SnapshotMeta } from '../../../../lib/protocol/types.ts'
 import { unobserved } from '../../../unobserved.ts'
-import { writeAll } from '../log/append.ts'
-import { allocAligned, alignUp } from '../alignedBuffer.ts'
-import { promisify, syncDirectory, type FileSystem } from '../filesystem.ts'
+import { writeAll } from '../../../disk/append.ts'
+import { allocAligned, alignUp } from '../../../disk/alignedBuffer.ts'
+import { O_RDWR, O_CREAT, O_TRUNC, promisify, type FileSystem } from '../../../disk/fileSystem.ts'
+import { draftOf, publish } from '../../../disk/publish.ts'
 import type { IoThrottle } from './ioThrottle.ts'
 import {
   encodeSnapshotHeader,
@@ -69,7 +69,6 @@ export class SnapshotWriter {
     throttle?: IoThrottle,
   ): Promise<SnapshotWriter> {
     const { directory, logId, directFlag } = location
-    const { O_RDWR, O_CREAT, O_TRUNC } = constants
     const fd = await files.open(draftPath(directory, meta), O_RDWR | O_CREAT | O_TRUNC | directFlag)
     const header = encodeSnapshotHeader({ logId, meta })
     const writer = new SnapshotWriter(files, location, fd, meta, header.length, throttle)
@@ -111,12 +110,11 @@ export class SnapshotWriter {
   }
 
   /** Gives the finished file its name, durably. `attempt` runs each step, and may repeat it. */
-  async publish(attempt = (step: () => Promise<void>) => step()): Promise<void> {
+  publish(attempt?: (step: () => Promise<void>) => Promise<void>): Promise<void> {
     const { files, meta } = this
     const { directory } = this.location
     const file = join(directory, snapshotName(meta.index))
-    await attempt(() => files.rename(draftPath(directory, meta), file))
-    await attempt(() => syncDirectory(files, directory))
+    return publish(files, draftPath(directory, meta), file, attempt)
   }
 
   /** Deletes the file. Opening the log would delete it, too. */
@@ -159,4 +157,4 @@ export class SnapshotWriter {
 }
 
 const draftPath = (directory: string, { index }: SnapshotMeta): string =>
-  `${join(directory, snapshotName(index))}.new`
+  draftOf(join(directory, snapshotName(index)))

@@ -1,4 +1,4 @@
-import type { FileSystem } from '../filesystem.ts'
+import type { FileSystem } from '../../../disk/fileSystem.ts'
 import type { IoThrottle } from './ioThrottle.ts'
 import { fileLength } from './snapshotFile.ts'
 import type { OpenSnapshot } from './snapshotReader.ts'

@@ -1,8 +1,9 @@
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import { devNull } from 'node:os'
 import { asyncScheduler, type SchedulerLike } from 'rxjs'
-import { ConfigError } from '../lib/protocol/errors.ts'
-import { checkNames } from '../lib/options/names.ts'
+import { ConfigError } from '../../lib/protocol/errors.ts'
+import { lackOf } from '../../lib/protocol/errors/lackOf.ts'
+import { checkNames } from '../../lib/options/names.ts'
 
 /** The assumed limit where the system does not tell it. macOS usually allows more. */
 const DEFAULT_LIMIT = 4_096
@@ -89,10 +90,6 @@ function lowestFree(): number {
     closeSync(descriptor)
     return descriptor
   } catch (error) {
-    return isOutOfDescriptors(error) ? Infinity : 0
+    return lackOf(error) === 'descriptors' ? Infinity : 0
   }
 }
-
-/** Whether the process or the whole machine has run out of file descriptors. */
-export const isOutOfDescriptors = (error: unknown): boolean =>
-  ['EMFILE', 'ENFILE'].includes(String((error as NodeJS.ErrnoException).code))

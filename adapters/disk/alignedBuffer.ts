@@ -10,7 +10,9 @@ const WASM_PAGE = 64 * 1024
 
 /** The part of the API in use: TypeScript declares it for browsers only. */
 declare const WebAssembly: {
-  readonly Memory: new (size: { initial: number }) => { readonly buffer: ArrayBuffer }
+  readonly Memory: new (size: { initial: number; maximum?: number; shared?: true }) => {
+    readonly buffer: ArrayBuffer
+  }
 }
 
 /**
@@ -25,5 +27,17 @@ export function allocAligned(length: number): Buffer {
     return Buffer.from(buffer)
   } catch {
     return Buffer.alloc(alignUp(length))
+  }
+}
+
+/** Like {@link allocAligned}, for several threads. */
+export function allocShared(length: number): Uint8Array {
+  const pages = Math.ceil(length / WASM_PAGE)
+  try {
+    return new Uint8Array(
+      new WebAssembly.Memory({ initial: pages, maximum: pages, shared: true }).buffer,
+    )
+  } catch {
+    return new Uint8Array(new SharedArrayBuffer(length))
   }
 }

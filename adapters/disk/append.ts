@@ -1,5 +1,5 @@
-import { alignDown } from '../alignedBuffer.ts'
-import type { FileSystem } from '../filesystem.ts'
+import { alignDown } from './alignedBuffer.ts'
+import type { FileSystem } from './fileSystem.ts'
 
 type Done = (error: Error | null) => void
 

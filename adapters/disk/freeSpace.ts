@@ -1,8 +1,12 @@
 import { promises as fs } from 'node:fs'
-import { LOCAL_FILE_SYSTEMS } from './lock.ts'
+
+/** Linux file systems that only one machine can use: ext, XFS, Btrfs, tmpfs, overlay, ZFS, F2FS, bcachefs. */
+export const LOCAL_FILE_SYSTEMS = [
+  0xef53, 0x58465342, 0x9123683e, 0x01021994, 0x794c7630, 0x2fc12fc1, 0xf2f52010, 0xca451a4e,
+]
 
 /** What `statfs` returns. Node.js 20 and 22 leave out `frsize`. */
-interface Blocks {
+export interface Blocks {
   readonly type: number
   readonly bsize: number
   readonly frsize?: number
@@ -24,7 +28,10 @@ const PAGE = 4096
  * cannot tell. Node.js 20, 22 and Deno cannot on FUSE, which includes the bind mounts of Docker Desktop.
  */
 export async function diskSpace(path: string): Promise<Space | undefined> {
-  const stats: Blocks = await fs.statfs(path)
+  return spaceOf(await fs.statfs(path))
+}
+
+export function spaceOf(stats: Blocks): Space | undefined {
   const unit = unitOf(stats)
   return unit === undefined ? undefined : { free: stats.bavail * unit, size: stats.blocks * unit }
 }

@@ -1,0 +1,245 @@
+import { constants } from 'node:fs'
+import { dirname } from 'node:path'
+import { alignDown, BLOCK, allocAligned, alignUp } from './alignedBuffer.ts'
+import { ask, pool, type Caller } from './calls.ts'
+import { spaceOf, type Blocks } from './freeSpace.ts'
+import { backgroundThread, logThread } from './thread.ts'
+import { untilAvailable } from './untilAvailable.ts'
+
+export const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_TRUNC, O_NONBLOCK } = constants
+
+/**
+ * Operations of the file system that the storage uses. Promises reject with the system's error.
+ *
+ * `write` and `datasync` are on the hot path. They take callbacks, because a promise costs more than a small
+ * write.
+ */
+export interface FileSystem {
+  /** Open flag that makes each write durable before it returns; 0 if a write needs a `datasync` after it. */
+  readonly durableFlag: number
+  /** Open flag for writes that bypass the page cache; 0 if the system has none. */
+  readonly directFlag: number
+  /** May write fewer than `length` bytes. */
+  write(
+    fd: number,
+    bytes: Uint8Array,
+    offset: number,
+    length: number,
+    position: number,
+    done: (error: Error | null, written: number) => void,
+  ): void
+  datasync(fd: number, done: (error: Error | null) => void): void
+  /** Overwrites the beginning of a file before any later call runs. It does not sync, and reports no error. */
+  overwrite(fd: number, text: string): void
+
+  /** Creates `path` and its missing parents. Resolves with the first directory that was missing. */
+  makeDirectory(path: string): Promise<string | undefined>
+  list(directory: string): Promise<string[]>
+  readFile(path: string): Promise<Buffer>
+  /** Also reads files that have no size, such as those in `/proc`. */
+  readText(path: string): Promise<string>
+  /** Does not sync. `flag` is one of Node.js, such as `wx`. */
+  writeText(path: string, text: string, flag: string): Promise<void>
+  /** Reads up to `length` bytes from `position` on into a new buffer; fewer at the end of the file. */
+  read(fd: number, length: number, position: number): Promise<Buffer>
+  /** Fills `bytes` from `position` on. Resolves with the number of bytes read: fewer at the end of the file. */
+  readFull(fd: number, bytes: Uint8Array, position: number): Promise<number>
+  size(path: string): Promise<number>
+  /** Whether the system says that there is no such file. Never rejects. */
+  isMissing?(path: string): Promise<boolean>
+  /** Bytes that the file system of `path` has left; 0 if that is unknown. */
+  freeSpace(path: string): Promise<number>
+  /** The number by which Linux knows the file system of `path`. */
+  typeOf(path: string): Promise<number>
+  /** Device and inode: equal for all paths of one file. */
+  identify(path: string): Promise<string>
+  realPath(path: string): Promise<string>
+  readLink(path: string): Promise<string>
+  changeMode(path: string, mode: number): Promise<void>
+  open(path: string, flags: number): Promise<number>
+  /** Creates or replaces a file with at least `size` zeros, durably. Writes use `directFlag`. */
+  preallocate(path: string, size: number, directFlag: number): Promise<void>
+  sync(fd: number): Promise<void>
+  truncate(fd: number, length: number): Promise<void>
+  close(fd: number): Promise<void>
+  rename(from: string, to: string): Promise<void>
+  copy(from: string, to: string): Promise<void>
+  remove(path: string): Promise<void>
+}
+
+interface Stats<T = number> {
+  readonly dev: T
+  readonly ino: T
+  readonly mode: T
+  readonly size: T
+}
+
+export const fileSystemOn = (caller: Caller): FileSystem => ({
+  // Windows lacks the flag, and macOS leaves the data in the drive's cache. `datasync` works on both.
+  durableFlag: process.platform === 'linux' ? constants.O_DSYNC : 0,
+  // The log is read only at the next start. Caching its pages would cost memory and copies for nothing.
+  directFlag: process.platform === 'linux' ? constants.O_DIRECT : 0,
+  write: (fd, bytes, offset, length, position, done) =>
+    caller.call('write', [fd, bytes, offset, length, position], done),
+  datasync: (fd, done) => caller.call('fdatasync', [fd], done),
+  overwrite: (fd, text) => caller.tell('write', [fd, text, 0]),
+  makeDirectory: (path) => makeDirectory(caller, path),
+  list: (directory) => ask(caller, 'readdir', directory),
+  readFile: (path) => readFile(caller, path),
+  readText: (path) => ask(caller, 'readFile', path, 'utf8'),
+  writeText: (path, text, flag) => ask(caller, 'writeFile', path, text, { flag }),
+  read: (fd, length, position) => read(caller, fd, length, position),
+  readFull: (fd, bytes, position) => readFull(caller, fd, bytes, position),
+  size: async (path) => (await ask<Stats>(caller, 'stat', path)).size,
+  isMissing: (path) => ask(caller, 'stat', path).then(() => false, isNoSuchFile),
+  freeSpace: async (path) => spaceOf(await ask(caller, 'statfs', path))?.free ?? 0,
+  typeOf: async (path) => (await ask<Blocks>(caller, 'statfs', path)).type,
+  identify: (path) =>
+    ask<Stats<bigint>>(caller, 'stat', path, { bigint: true }).then(
+      ({ dev, ino }) => `${dev}:${ino}`,
+    ),
+  realPath: (path) => ask(caller, 'realpath', path),
+  readLink: (path) => ask(caller, 'readlink', path),
+  changeMode: (path, mode) => ask(caller, 'chmod', path, mode),
+  open: (path, flags) => ask(caller, 'open', path, flags),
+  preallocate: (path, size, directFlag) => preallocate(caller, path, size, directFlag),
+  sync: (fd) => ask(caller, 'fsync', fd),
+  truncate: (fd, length) => ask(caller, 'ftruncate', fd, length),
+  close: (fd) => ask(caller, 'close', fd),
+  rename: (from, to) =>
+    untilAvailable(() => ask(caller, 'rename', from, to), { pauseAfter: whileOpenElsewhere }),
+  copy: (from, to) => ask(caller, 'copyFile', from, to),
+  remove: (path) => ask(caller, 'unlink', path),
+})
+
+/** For short calls that a commit, a vote or a start waits for. A long one would delay every log of the process. */
+export const nodeFileSystem = fileSystemOn(logThread)
+
+/** For long calls, such as those of a snapshot. */
+export const backgroundFileSystem = fileSystemOn(backgroundThread)
+
+/** For tools that no node waits for. */
+export const poolFileSystem = fileSystemOn(pool)
+
+/** Skips all waiting for the disk: a power loss may lose what was written. */
+export const withoutSync = (files: FileSystem): FileSystem => ({
+  ...files,
+  durableFlag: 0,
+  directFlag: 0,
+  datasync: (_fd, done) => done(null),
+  sync: () => Promise.resolve(),
+})
+
+export const codeOf = (error: unknown): string =>
+  String((error as NodeJS.ErrnoException | undefined)?.code)
+
+export const isNoSuchFile = (error: unknown): boolean => codeOf(error) === 'ENOENT'
+
+/** Removes a file. A missing file is no error: an earlier attempt may have removed it and still failed. */
+export async function removeIfThere(files: FileSystem, path: string): Promise<void> {
+  await files.remove(path).catch((error: unknown) => {
+    if (!isNoSuchFile(error)) throw error
+  })
+}
+
+/** Resolves with `undefined` for a missing file. */
+export const readIfThere = (files: FileSystem, path: string): Promise<string | undefined> =>
+  files.readText(path).catch((error: unknown) => {
+    if (!isNoSuchFile(error)) throw error
+    return undefined
+  })
+
+/** Turns a call with a callback into a promise. */
+export function promisify(call: (done: (error: Error | null) => void) => void): Promise<void> {
+  return new Promise((resolve, reject) =>
+    call((error) => (error === null ? resolve() : reject(error))),
+  )
+}
+
+/** Windows refuses a rename while a virus scanner or `rxraft inspect` reads the target, so it waits up to 5 s for them. */
+const whileOpenElsewhere = (error: unknown, failures: number): number | undefined =>
+  process.platform === 'win32' &&
+  ['EPERM', 'EACCES', 'EBUSY'].includes(codeOf(error)) &&
+  failures <= 100
+    ? 50
+    : undefined
+
+/** Write zeros in small steps: appends pass between them. */
+const ZEROS_BYTES = 1 << 20
+let zeros: Buffer | undefined
+
+async function preallocate(
+  caller: Caller,
+  path: string,
+  size: number,
+  directFlag: number,
+): Promise<void> {
+  const fd = await ask<number>(caller, 'open', path, O_WRONLY | O_CREAT | O_TRUNC | directFlag)
+  zeros ??= allocAligned(ZEROS_BYTES)
+  try {
+    for (let at = 0; at < size;) {
+      // Begin with a single block, the shortest write of the log. Disks with larger sectors refuse it with
+      // this flag.
+      const length = at === 0 ? BLOCK : Math.min(ZEROS_BYTES, alignUp(size - at))
+      at += alignDown(await ask<number>(caller, 'write', fd, zeros, 0, length, at))
+      // Direct writes leave nothing to flush, and on a slow disk these syncs would take seconds of a first start.
+      if (directFlag === 0) await ask(caller, 'fdatasync', fd)
+    }
+    await ask(caller, 'fsync', fd)
+  } finally {
+    await ask(caller, 'close', fd)
+  }
+}
+
+/** Reads a whole file into a buffer of its own, because the log's batches stay views of it. */
+async function readFile(caller: Caller, path: string): Promise<Buffer> {
+  const fd = await ask<number>(caller, 'open', path, O_RDONLY)
+  try {
+    return await read(caller, fd, (await ask<Stats>(caller, 'fstat', fd)).size, 0)
+  } finally {
+    await ask(caller, 'close', fd)
+  }
+}
+
+/** Creates one level at a time: Node's recursive `mkdir` never ends below `/proc` or a deleted directory. */
+async function makeDirectory(caller: Caller, path: string): Promise<string | undefined> {
+  const statOf = (it: string) => ask<Stats>(caller, 'stat', it).catch(() => undefined)
+  const parent = dirname(path)
+  const hasParent = parent === path || (await statOf(parent)) !== undefined
+  const first = hasParent ? undefined : await makeDirectory(caller, parent)
+  try {
+    await ask(caller, 'mkdir', path)
+    return first ?? path
+  } catch (error) {
+    const { mode = 0 } = (await statOf(path)) ?? {}
+    if ((mode & constants.S_IFMT) === constants.S_IFDIR) return first
+    throw error
+  }
+}
+
+async function read(caller: Caller, fd: number, length: number, position: number): Promise<Buffer> {
+  const bytes = Buffer.allocUnsafeSlow(length)
+  return bytes.subarray(0, await readFull(caller, fd, bytes, position))
+}
+
+/** Bytes per read call. The system's limit is 2 GiB. */
+const MAX_READ_BYTES = 1 << 28
+
+/**
+ * After a short read, direct I/O has to continue at a block border. Two reads that end at the same byte mean
+ * the end of the file.
+ */
+async function readFull(
+  caller: Caller,
+  fd: number,
+  bytes: Uint8Array,
+  position: number,
+): Promise<number> {
+  for (let filled = 0; ;) {
+    const from = alignDown(filled)
+    const length = Math.min(MAX_READ_BYTES, bytes.length - from)
+    const end = from + (await ask<number>(caller, 'read', fd, bytes, from, length, position + from))
+    if (end === bytes.length || end <= filled) return end
+    filled = end
+  }
+}
