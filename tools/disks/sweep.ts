@@ -1,0 +1,155 @@
+import { randomInt } from 'node:crypto'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { atExit } from '../rig/atExit.ts'
+import { freePort } from '../rig/ports.ts'
+import {
+  fileCells,
+  historyOf,
+  recordingOf,
+  type Cell,
+  type FileCell,
+  type OfChapter,
+  type Place,
+} from './cells.ts'
+import { CHAPTERS, type Chapter, type ChapterName } from './chapters.ts'
+import { buildShim } from './disk.ts'
+import { readJournal } from './journal.ts'
+import { Lane } from './lane.ts'
+import type { MachineName } from './machines.ts'
+import type { Outcome } from './outcome.ts'
+import type { Result } from './report.ts'
+import {
+  callCells,
+  checkJournal,
+  problemsOfReach,
+  crashCells,
+  sitesOf,
+  type Site,
+} from './sites.ts'
+
+const MACHINES: readonly MachineName[] = ['table', 'sqlite']
+
+export interface Plan {
+  readonly cells: readonly Cell[]
+  /** The calls that the sweep does not find in a worker thread, although they belong there. */
+  readonly problems: readonly string[]
+}
+
+/** Has the folders and the processes of one sweep. */
+export class Sweep {
+  readonly #root = scratch(hasRoom('/dev/shm') ? '/dev/shm' : tmpdir())
+  // A file system in memory may forbid libraries.
+  readonly #env = buildShim(scratch(tmpdir()))
+  readonly #port = freePort()
+  readonly #histories = new Map<string, Promise<void>>()
+  readonly #lanes: Lane[]
+  #places = randomInt(1 << 20)
+
+  constructor(lanes: number) {
+    this.#lanes = Array.from({ length: lanes }, () => new Lane(this.#env))
+  }
+
+  /** Records each chapter, to find its sites. */
+  async discover(chapters = Object.keys(CHAPTERS) as ChapterName[]): Promise<Plan> {
+    await Promise.all(MACHINES.map((machine) => this.#record(machine, chapters)))
+    const cells: Cell[] = []
+    const allSites: Site[] = []
+    const seen = new Set<string>()
+    for (const machine of MACHINES) {
+      for (const chapter of chapters) {
+        const of = { machine, chapter }
+        const recording = recordingOf(this.#root, of)
+        const journal = readJournal(`${recording}/journal`)
+        checkJournal(recording, journal)
+        const sites = sitesOf(journal)
+        const fresh = sites.filter((site) => !seen.has(keyOf(of, site)))
+        for (const site of sites) seen.add(keyOf(of, site))
+        allSites.push(...sites)
+        cells.push(
+          ...fresh.flatMap((site) => callCells(of, site)),
+          ...crashCells(of, recording, journal),
+        )
+      }
+      cells.push(...fileCells(machine))
+    }
+    return { cells, problems: problemsOfReach(allSites) }
+  }
+
+  /** Runs each cell once. */
+  async run(
+    cells: readonly Cell[],
+    onResult: (result: Result, log: string) => void,
+  ): Promise<void> {
+    const queue = cells.values()
+    const work = async (lane: Lane): Promise<void> => {
+      for (const cell of queue) {
+        if (cell.kind === 'file') await this.#history(lane, cell)
+        const [place, begun] = [await this.#place(), Date.now()]
+        const { violations, notes, missed, log } = await lane.call('run', cell, place)
+        rmSync(place.home, { recursive: true, maxRetries: 3 })
+        onResult({ name: cell.name, ms: Date.now() - begun, violations, notes, missed }, log)
+      }
+    }
+    await Promise.all(this.#lanes.map(work))
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#lanes.map((lane) => lane.close()))
+  }
+
+  async #record(machine: MachineName, chapters: readonly ChapterName[]): Promise<void> {
+    const lane = this.#lanes[MACHINES.indexOf(machine)] ?? new Lane(this.#env)
+    for (const chapter of chapters) {
+      const home = recordingOf(this.#root, { machine, chapter })
+      expectSound(home, await lane.call('record', { machine, chapter }, await this.#place(home)))
+    }
+    if (!this.#lanes.includes(lane)) await lane.close()
+  }
+
+  #history(lane: Lane, cell: FileCell): Promise<void> {
+    const home = historyOf(this.#root, cell)
+    const make = async () =>
+      expectSound(home, await lane.call('makeHistory', cell, await this.#place(home)))
+    if (!this.#histories.has(home)) this.#histories.set(home, make())
+    return this.#histories.get(home)!
+  }
+
+  /** Linux gives all of 127.0.0.0/8 to the loopback interface. */
+  async #place(home = `${this.#root}/${this.#places}`): Promise<Place> {
+    const n = this.#places++
+    mkdirSync(home)
+    const host = (i: number) => `127.${1 + (n >> 13)}.${(n >> 5) & 255}.${(n & 31) * 4 + i + 1}`
+    const port = await this.#port
+    return { root: this.#root, home, addresses: [0, 1, 2, 3].map((i) => `${host(i)}:${port}`) }
+  }
+}
+
+/**
+ * A site counts once for all that are alike. A start differs in each chapter, and snapshots and databases with each
+ * machine.
+ */
+function keyOf({ machine, chapter }: OfChapter, { name, step, call }: Site): string {
+  const { disks, isDamaged }: Chapter = CHAPTERS[chapter]
+  const isOfMachine = /\.snap|\.db/.test(call.path)
+  const isInOwnOrder = step === 'start' && !call.site.includes(' sqlite-')
+  const begins = isInOwnOrder ? [disks?.own, disks?.peer, isDamaged].join() : chapter === 'first'
+  return `${isOfMachine ? machine : ''} ${isInOwnOrder || call.name === 'read' ? begins : ''} ${name}`
+}
+
+function expectSound(what: string, { violations, log }: Outcome & { log: string }): void {
+  if (Object.keys(violations).length > 0)
+    throw new Error(`${what} fails without a fault: ${JSON.stringify(violations)}\n${log}`)
+}
+
+function hasRoom(folder: string): boolean {
+  if (!existsSync(folder)) return false
+  const { bavail, bsize } = statfsSync(folder)
+  return bavail * bsize > 1e9
+}
+
+function scratch(parent: string): string {
+  const folder = mkdtempSync(`${parent}/rxraft-disks-`)
+  atExit(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }))
+  return folder
+}
