@@ -109,6 +109,7 @@ export function failCall(cell: CallCell, place: Place): Promise<Outcome> {
   const outcome = experiment.run(async () => {
     let broken: Step | undefined
     for (const step of chapter.steps) if (!broken && !(await survives(step))) broken = step
+    if (cell.step === 'stop') await experiment.closeFiles()
     disk.end()
     if (disk.failedCalls().length === 0) return void (experiment.missed = 'the call did not come')
     experiment.notes.add(broken ? 'stopped' : 'ran on')

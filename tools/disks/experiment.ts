@@ -80,7 +80,7 @@ export class Experiment {
     this.#isOver = true
     await this.stop(...this.#running).catch(failed)
     const violations = this.#violations
-    const hasLeftovers = this.#starting > 0 || 'hang' in violations
+    const hasLeftovers = this.#starting + this.#running.size > 0 || 'hang' in violations
     return { violations, notes: [...this.notes], missed: this.missed, hasLeftovers }
   }
 
@@ -106,7 +106,7 @@ export class Experiment {
     const server: Server = { node }
     node.role$.subscribe({
       next: ({ role }) => (server.isLeader = role === 'leader'),
-      error: (error: Error) => Object.assign(server, { failure: error, isLeader: false }),
+      error: (error: unknown) => Object.assign(server, { failure: error, isLeader: false }),
     })
     this.#running.add(server)
     return server

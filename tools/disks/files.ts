@@ -89,9 +89,12 @@ class Situation {
       (await this.#refusalOf(async () => {
         await experiment.check(n === third ? cluster.at(n) : await cluster.start(n))
       })) === undefined
-    const all = [victim, other, third].map((n) => Promise.race([serves(n), sleep(WATCH_MS, false)]))
-    const count = (await Promise.all(all)).filter(Boolean).length
+    // Without damage, all must serve.
+    const watch = (n: number) =>
+      Promise.race([serves(n), ...(cell.file ? [sleep(WATCH_MS, false)] : [])])
+    const count = (await Promise.all([victim, other, third].map(watch))).filter(Boolean).length
     experiment.notes.add(`${count} of 3 serve`)
+    if (count < 3 && !cell.file) experiment.violate('stays-down', 'a sound replica refuses')
   }
 
   /** One damaged replica must serve again, unless it is alone. */

@@ -52,7 +52,7 @@ export class Sweep {
 
   /** Records each chapter, to find its sites. */
   async discover(chapters = Object.keys(CHAPTERS) as ChapterName[]): Promise<Plan> {
-    await Promise.all(MACHINES.map((machine) => this.#record(machine, chapters)))
+    await this.#inLanes(MACHINES, (machine, lane) => this.#record(lane, machine, chapters))
     const cells: Cell[] = []
     const allSites: Site[] = []
     const seen = new Set<string>()
@@ -77,34 +77,33 @@ export class Sweep {
   }
 
   /** Runs each cell once. */
-  async run(
-    cells: readonly Cell[],
-    onResult: (result: Result, log: string) => void,
-  ): Promise<void> {
-    const queue = cells.values()
-    const work = async (lane: Lane): Promise<void> => {
-      for (const cell of queue) {
-        if (cell.kind === 'file') await this.#history(lane, cell)
-        const [place, begun] = [await this.#place(), Date.now()]
-        const { violations, notes, missed, log } = await lane.call('run', cell, place)
-        rmSync(place.home, { recursive: true, maxRetries: 3 })
-        onResult({ name: cell.name, ms: Date.now() - begun, violations, notes, missed }, log)
-      }
-    }
-    await Promise.all(this.#lanes.map(work))
+  run(cells: readonly Cell[], onResult: (result: Result, log: string) => void): Promise<void> {
+    return this.#inLanes(cells, async (cell, lane) => {
+      if (cell.kind === 'file') await this.#history(lane, cell)
+      const [place, begun] = [await this.#place(), Date.now()]
+      const { violations, notes, missed, log } = await lane.call('run', cell, place)
+      rmSync(place.home, { recursive: true, maxRetries: 3 })
+      onResult({ name: cell.name, ms: Date.now() - begun, violations, notes, missed }, log)
+    })
   }
 
   async close(): Promise<void> {
     await Promise.all(this.#lanes.map((lane) => lane.close()))
   }
 
-  async #record(machine: MachineName, chapters: readonly ChapterName[]): Promise<void> {
-    const lane = this.#lanes[MACHINES.indexOf(machine)] ?? new Lane(this.#env)
+  async #inLanes<T>(tasks: readonly T[], work: (task: T, lane: Lane) => Promise<void>) {
+    const queue = [...tasks]
+    const drain = async (lane: Lane): Promise<void> => {
+      while (queue.length > 0) await work(queue.shift()!, lane)
+    }
+    await Promise.all(this.#lanes.map(drain)).finally(() => queue.splice(0))
+  }
+
+  async #record(lane: Lane, machine: MachineName, chapters: readonly ChapterName[]): Promise<void> {
     for (const chapter of chapters) {
       const home = recordingOf(this.#root, { machine, chapter })
       expectSound(home, await lane.call('record', { machine, chapter }, await this.#place(home)))
     }
-    if (!this.#lanes.includes(lane)) await lane.close()
   }
 
   #history(lane: Lane, cell: FileCell): Promise<void> {
