@@ -1,13 +1,15 @@
-/** Processes of an application, which the suites `application` and `table` drive. */
+/** Processes of an application, which the suites `application`, `container` and `table` drive. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { RowRange } from '../subjects/application/actions.ts'
 import type { Settings } from '../subjects/application/settings.ts'
 import { launch, type Environment, type Server } from './server.ts'
 
 /** A call must answer within two minutes. */
 const ROWS_PER_FILL = 100_000
+const POLL_MS = 250
 
 export function launchAll(
-  name: 'rxraft' | 'etcd',
+  name: 'rxraft' | 'thread' | 'etcd',
   ports: readonly number[],
   settings: Settings,
   place: Environment,
@@ -44,4 +46,22 @@ export async function underLoad(
   await actAll(servers, 'beginLoad', callers / servers.length)
   await during()
   return (await actAll<number>(servers, 'endLoad')).reduce((sum, one) => sum + one)
+}
+
+export async function using<T>(
+  servers: Server[],
+  work: (servers: Server[]) => Promise<T>,
+): Promise<T> {
+  try {
+    return await work(servers)
+  } finally {
+    await Promise.all(servers.map((server) => server.stop()))
+  }
+}
+
+/** Resolves when each server has written another snapshot, by the default rules. */
+export async function nextSnapshots(servers: readonly Server[]): Promise<void> {
+  const indexes = () => actAll<number>(servers, 'snapshotIndex')
+  const before = await indexes()
+  while ((await indexes()).some((index, i) => index === before[i])) await sleep(POLL_MS)
 }

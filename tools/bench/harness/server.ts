@@ -18,6 +18,8 @@ export interface Environment {
   readonly directory: string
   /** Directory for the CPU profiles of all processes. Default: no profiles. */
   readonly profiles?: string | undefined
+  /** Further options of Node.js for all processes. */
+  readonly nodeFlags?: readonly string[]
 }
 
 /** A process of a cluster. */
@@ -31,7 +33,7 @@ export interface Server extends Pick<Caller<Worker>, 'call'> {
 const SUBJECTS = fileURLToPath(new URL('../subjects', import.meta.url))
 
 export function launch(subject: Subject, config: WorkerConfig, environment: Environment): Server {
-  const { profiles } = environment
+  const { profiles, nodeFlags = [] } = environment
   const script = resolve(SUBJECTS, subject.script)
   // Measure the published package, not the sources.
   const program = script.endsWith('.ts') ? compile(script, { rxraft: 'dist' }) : script
@@ -39,7 +41,7 @@ export function launch(subject: Subject, config: WorkerConfig, environment: Envi
   const folder = profiles === undefined ? undefined : join(profiles, `${subject.name}-${config.id}`)
   const profiling = folder === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${folder}`]
   const child = startNode(
-    ['--expose-gc', ...profiling, program, JSON.stringify(config)],
+    ['--expose-gc', ...nodeFlags, ...profiling, program, JSON.stringify(config)],
     WITH_CHANNEL,
   )
   const caller = new Caller<Worker>(child.process)

@@ -1,13 +1,16 @@
 import type { Result } from './report.ts'
 
 /** Formats results, one a line. */
-export const formatResults = (results: readonly Result[]): string => results.map(line).join('\n')
+export function formatResults(results: readonly Result[]): string {
+  const width = Math.max(14, ...results.map(({ metric }) => metric.length))
+  return results.map((result) => line(result, width)).join('\n')
+}
 
-function line(result: Result): string {
+function line(result: Result, width: number): string {
   const { case: name, metric, unit, median, min, max, runs } = result
   const range = runs === 1 ? '' : ` (${formatNumber(min)}–${formatNumber(max)})`
   const value = `${formatNumber(median)}${range} ${unit}`
-  return `${name.padEnd(26)}  ${metric.padEnd(14)}  ${value.padStart(34)}${beside(result)}${aim(result)}`
+  return `${name.padEnd(26)}  ${metric.padEnd(width)}  ${value.padStart(34)}${beside(result)}${aim(result)}`
 }
 
 function beside({ ratioTo, ratio, ratioMin, ratioMax, runs }: Result): string {

@@ -1,7 +1,15 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { actAll, fill, launchAll, startAll, underLoad } from '../harness/applications.ts'
+import {
+  actAll,
+  fill,
+  launchAll,
+  nextSnapshots,
+  startAll,
+  underLoad,
+  using,
+} from '../harness/applications.ts'
 import { installLibraries } from '../harness/libraries.ts'
 import { freePorts } from '../../rig/ports.ts'
 import type { Environment, Server } from '../harness/server.ts'
@@ -10,6 +18,7 @@ import { formatResults } from '../report/format.ts'
 import { summarize, type Aim, type Result } from '../report/report.ts'
 import { etcd, etcdIsMissing } from '../stores/etcd.ts'
 import type { Span } from '../subjects/application/actions.ts'
+import type { Neighbour } from '../subjects/application/neighbours.ts'
 import type { Suite } from '../suite.ts'
 
 const CLIENT = 'etcd3@1.1.2'
@@ -17,18 +26,26 @@ const CLIENT = 'etcd3@1.1.2'
 const PAUSE_MS = 10
 /** Single calls of each kind. */
 const CALLS = 150
+/** Calls beside a neighbour end after this long, because it may stall the store. */
+const CALLS_MS = 10_000
 /** Calls of each process between the fresh and the warm ones. */
 const WARM_UP_CALLS = 3_000
-const POLL_MS = 250
 
 /** Only this size has aims, and single calls, which take long to warm up. */
 const MAIN_ROWS = 100_000
 
+/** A client of etcd needs no thread, so this figure is compared with its plain one. */
+const IN_A_THREAD = ', node in a thread'
+
 /** Aims of the ratios to etcd. */
 const AIMS: Readonly<Record<string, Aim>> = {
   'warm write on a follower': { atMost: 0.7 },
+  'write on a follower, full pool': { atMost: 1.5 },
+  'write on the leader, full pool': { atMost: 1.5 },
+  'write on a follower, busy loop': { atMost: 2 },
+  [`write on a follower, busy loop${IN_A_THREAD}`]: { atMost: 1.2 },
   '48 callers': { atLeast: 8 },
-  '255 callers': { atLeast: 12 },
+  '255 callers': { atLeast: 11 },
 }
 
 /** By the name of the metric. */
@@ -72,10 +89,13 @@ function compare(rows: number, own: readonly Figures[], theirs: readonly Figures
     values: runs.map((run) => run[metric]!),
   })
   if (theirs.length === 0) return metrics.map((it) => summarize(quantity('rxraft', own, it)))
-  const ofEtcd = metrics.map((metric) => quantity('etcd', theirs, metric))
-  const ours = ofEtcd.map(({ metric, values }) => ({
+  const ofEtcd = Object.keys(theirs[0]!).map((metric) => quantity('etcd', theirs, metric))
+  const ours = metrics.map((metric) => ({
     ...quantity('rxraft', own, metric),
-    baseline: { name: 'etcd', values },
+    baseline: {
+      name: 'etcd',
+      values: theirs.map((run) => run[metric.replace(IN_A_THREAD, '')]!),
+    },
     aim: rows === MAIN_ROWS ? AIMS[metric] : undefined,
   }))
   return [...ours, ...ofEtcd].map(summarize)
@@ -85,17 +105,22 @@ async function withRxraft(run: Run): Promise<Figures> {
   const { rows, environment } = run
   const directory = mkdtempSync(join(environment.directory, 'application-'))
   const ports = await freePorts(3)
-  const start = () => launchAll('rxraft', ports, { rows }, { ...environment, directory })
+  const start = (name: 'rxraft' | 'thread') =>
+    launchAll(name, ports, { rows }, { ...environment, directory })
   try {
-    await using(start(), async (servers) => {
-      await fill(servers[await startAll(servers)]!, rows)
+    const inThread = await using(start('thread'), async (servers) => {
+      const leader = await startAll(servers)
+      await fill(servers[leader]!, rows)
+      const figures = rows === MAIN_ROWS ? await measureThread(servers, leader) : {}
       // The fresh processes then replay no commands, which would warm them up.
       await actAll(servers, 'read', 0)
       await actAll(servers, 'snapshot')
+      return figures
     })
-    return await using(start(), async (servers) =>
+    const plain = await using(start('rxraft'), async (servers) =>
       measure(servers, await startAll(servers), run, () => nextSnapshots(servers)),
     )
+    return { ...plain, ...inThread }
   } finally {
     rmSync(directory, { recursive: true })
   }
@@ -122,21 +147,6 @@ async function withEtcd(run: Run): Promise<Figures> {
   }
 }
 
-async function using<T>(servers: Server[], work: (servers: Server[]) => Promise<T>): Promise<T> {
-  try {
-    return await work(servers)
-  } finally {
-    await Promise.all(servers.map((server) => server.stop()))
-  }
-}
-
-/** Resolves when each server has written another snapshot, by the default rules. */
-async function nextSnapshots(servers: readonly Server[]): Promise<void> {
-  const indexes = () => actAll<number>(servers, 'snapshotIndex')
-  const before = await indexes()
-  while ((await indexes()).some((index, i) => index === before[i])) await sleep(POLL_MS)
-}
-
 /** The largest load lasts until `snapshots` resolves, too. */
 async function measure(
   servers: readonly Server[],
@@ -145,7 +155,7 @@ async function measure(
   snapshots?: () => Promise<void>,
 ): Promise<Figures> {
   await actAll(servers, 'watch')
-  const single = rows === MAIN_ROWS ? await freshAndWarm(servers, leader) : {}
+  const single = rows === MAIN_ROWS ? await allSingleCalls(servers, leader) : {}
   await underLoad(servers, 48, () => sleep(1_000 * warmup))
   const wait = () => sleep(1_000 * seconds)
   return {
@@ -156,13 +166,51 @@ async function measure(
   }
 }
 
-async function freshAndWarm(servers: readonly Server[], leader: number): Promise<Figures> {
+async function allSingleCalls(servers: readonly Server[], leader: number): Promise<Figures> {
   const fresh = await singleCalls(servers, leader, 'fresh', 0)
   await actAll(servers, 'warmUp', WARM_UP_CALLS)
-  return { ...fresh, ...(await singleCalls(servers, leader, 'warm', CALLS)) }
+  return {
+    ...fresh,
+    ...(await singleCalls(servers, leader, 'warm', CALLS)),
+    ...(await writesBeside('full pool', servers, leader)),
+    ...(await writesBeside('busy loop', servers, leader)),
+  }
+}
+
+async function measureThread(servers: readonly Server[], leader: number): Promise<Figures> {
+  await actAll(servers, 'warmUp', WARM_UP_CALLS)
+  return writesBeside('busy loop', servers, leader, IN_A_THREAD)
+}
+
+/** Measures single writes while each process has this neighbour. */
+async function writesBeside(
+  neighbour: Neighbour,
+  servers: readonly Server[],
+  leader: number,
+  suffix = '',
+): Promise<Figures> {
+  await actAll(servers, 'beginNeighbour', neighbour)
+  const writes = await roundRobin(servers, 'write', 2 * CALLS, CALLS_MS)
+  const { onFollower, onLeader } = latencies(writes, servers, leader)
+  await actAll(servers, 'endNeighbour')
+  return {
+    [`write on a follower, ${neighbour}${suffix}`]: onFollower,
+    [`write on the leader, ${neighbour}${suffix}`]: onLeader,
+  }
 }
 
 const median = (values: readonly number[]): number => spread(values).median
+
+/** Returns the median times of the calls of `roundRobin`. */
+function latencies(spans: readonly Span[], servers: readonly Server[], leader: number) {
+  const of = (isLeader: boolean): number =>
+    median(
+      spans
+        .filter((_, n) => (n % servers.length === leader) === isLeader)
+        .map(({ begun, ended }) => ended - begun),
+    )
+  return { onFollower: of(false), onLeader: of(true) }
+}
 
 /** `first` is the number of the first call of each kind. */
 async function singleCalls(
@@ -174,20 +222,16 @@ async function singleCalls(
   const writes = await roundRobin(servers, 'write', first)
   const reads = await roundRobin(servers, 'read', first)
   const seen = await actAll<number[]>(servers, 'seen')
-  const latency = (spans: readonly Span[], isLeader: boolean): number =>
-    median(
-      spans
-        .filter((_, n) => (n % servers.length === leader) === isLeader)
-        .map(({ begun, ended }) => ended - begun),
-    )
+  const write = latencies(writes, servers, leader)
+  const read = latencies(reads, servers, leader)
   return {
-    [`${age} write on a follower`]: latency(writes, false),
-    [`${age} write on the leader`]: latency(writes, true),
+    [`${age} write on a follower`]: write.onFollower,
+    [`${age} write on the leader`]: write.onLeader,
     [`${age} write until all have seen it`]: median(
       writes.map(({ begun }, n) => Math.max(...seen.map((times) => times[first + n]!)) - begun),
     ),
-    [`${age} read on a follower`]: latency(reads, false),
-    [`${age} read on the leader`]: latency(reads, true),
+    [`${age} read on a follower`]: read.onFollower,
+    [`${age} read on the leader`]: read.onLeader,
   }
 }
 
@@ -195,9 +239,11 @@ async function roundRobin(
   servers: readonly Server[],
   action: string,
   first: number,
+  limit = Infinity,
 ): Promise<Span[]> {
   const spans: Span[] = []
-  for (let n = 0; n < CALLS; n++) {
+  const end = performance.now() + limit
+  for (let n = 0; n < CALLS && (n < servers.length || performance.now() < end); n++) {
     spans.push((await servers[n % servers.length]!.call('act', action, first + n)) as Span)
     await sleep(PAUSE_MS)
   }

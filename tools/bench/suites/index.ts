@@ -3,6 +3,7 @@ import { backlog } from './backlog.ts'
 import { churn } from './churn.ts'
 import { client } from './client.ts'
 import { codec } from './codec.ts'
+import { container } from './container.ts'
 import { counts } from './counts.ts'
 import { dates } from './dates.ts'
 import { engineSuite } from './compareEngines.ts'
@@ -32,6 +33,7 @@ const floor = { name: 'floor', script: 'floor.ts', mode: '' }
 
 export const suites: readonly Suite[] = [
   application,
+  container,
   table,
   tableRestart,
   counts,

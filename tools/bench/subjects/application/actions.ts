@@ -1,5 +1,6 @@
 /** What a process of an application does with its store, and how long that takes. */
 import type { RunningSubject } from '../../harness/worker.ts'
+import { NEIGHBOURS, type Neighbour } from './neighbours.ts'
 
 export type Row = readonly [key: string, value: string]
 
@@ -10,7 +11,7 @@ export interface Store {
   /** A linearizable read. */
   read(key: string): Promise<unknown>
   /** Calls back with the value of each `write`, from any process. */
-  watch(onValue: (value: string) => void): Promise<unknown>
+  watch?(onValue: (value: string) => void): Promise<unknown>
 }
 
 /** Milliseconds on a clock that all processes of a machine share. */
@@ -63,10 +64,11 @@ export function actionsOf(
   let next = (place + 1) * 2 ** 28
   const writeNext = () => store.write(randomKey(next), valueOf(next++, 'x'))
   let endLoad: () => Promise<number>
+  let endNeighbour: () => Promise<number>
   return {
     fill: (range) => fill(store, range as RowRange),
     watch: async () => {
-      await store.watch((value) => {
+      await store.watch!((value) => {
         if (value.startsWith('0')) seen[Number(value)] = now()
       })
     },
@@ -79,6 +81,11 @@ export function actionsOf(
     },
     beginLoad: (callers) => void (endLoad = load(callers as number, writeNext)),
     endLoad: () => endLoad(),
+    beginNeighbour: (name) => {
+      const { loops, task } = NEIGHBOURS[name as Neighbour]
+      endNeighbour = load(loops, task)
+    },
+    endNeighbour: () => endNeighbour(),
   }
 }
 

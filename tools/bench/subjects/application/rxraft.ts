@@ -1,26 +1,14 @@
 /** An application with a node in its own process, and its rows in a table. */
 import { deserialize, serialize } from 'node:v8'
 import { firstValueFrom } from 'rxjs'
-import { defineMachine, raft } from 'rxraft'
-import { Table } from 'rxraft/table'
+import { raft } from 'rxraft'
 import { fail } from '../../harness/load.ts'
 import { runWorker } from '../../harness/worker.ts'
 import { leads, serverOptionsOf } from '../../node.ts'
-import { actionsOf, type Row, type Store } from './actions.ts'
+import { actionsOf, type Store } from './actions.ts'
+import { machine } from './machine.ts'
 import { placeOf, settingsOf } from './settings.ts'
 import { watchSteps } from './steps.ts'
-
-const machine = defineMachine({
-  initial: Table.empty<string, string>(),
-  commands: {
-    put: (table, { key, value }: { key: string; value: string }) => [table.with(key, value), null],
-    putAll: (table, { rows }: { rows: readonly Row[] }) => [
-      rows.reduce((next, [key, value]) => next.with(key, value), table),
-      null,
-    ],
-  },
-  queries: { get: (table, { key }: { key: string }) => table.get(key) },
-})
 
 /** Returns the bytes that the same rows take in a `Map`. */
 function bytesAsMap(table: ReadonlyMap<string, string>): number {
@@ -34,7 +22,8 @@ function bytesAsMap(table: ReadonlyMap<string, string>): number {
 }
 
 runWorker(async (config) => {
-  const { rows, isImpatient } = settingsOf(config)
+  const { rows, isImpatient, containerBytes } = settingsOf(config)
+  if (containerBytes !== undefined) process.constrainedMemory = () => containerBytes
   const { electionTimeout, ...options } = serverOptionsOf(config)
   const timeouts = isImpatient === true ? {} : { electionTimeout }
   const node = raft({ ...options, ...timeouts, machine, strict: false })
@@ -59,6 +48,7 @@ runWorker(async (config) => {
     term: async () => (await firstValueFrom(node.status$)).term,
     snapshotIndex: async () => (await firstValueFrom(node.status$)).snapshotIndex,
     snapshot: () => node.promises.snapshot(),
+    peakBytes: () => 1024 * process.resourceUsage().maxRSS,
     verify: () => node.promises.verify({ timeout: 100_000 }),
     bytesAsMap: async () => bytesAsMap(await firstValueFrom(node.state$)),
     /** Returns the longest pause since the start, or since the last call. */
