@@ -5,9 +5,10 @@ import sortedBtreeDiff from 'sorted-btree/extended/diffAgainst.js'
 import sortedBtreeUnion from 'sorted-btree/extended/union.js'
 import { isTable, TABLE } from '../protocol/support/tableMark.ts'
 import { compareKeys, type TreeKey } from './keys.ts'
+import { overwrite } from './overwrite.ts'
 import type { TableInternals } from './table.ts'
 import { keysBetween } from './trail.ts'
-import type { Tree, Trees } from './tree.ts'
+import { getAndSet, type Tree, type Trees } from './tree.ts'
 import type { RowChange } from './types.ts'
 
 // The package is CommonJS: Node.js gives its exports as the default, and bundlers give the value.
@@ -27,6 +28,13 @@ export const btrees: Trees = {
       bulkLoad(keys, values, NODE_SIZE, compareKeys),
       (_, __, row) => row,
     ),
+  swap<V>(tree: Tree<V>, key: TreeKey, value: V) {
+    // A sorted list, or another version of the library, has other nodes.
+    if (!(tree instanceof BTree)) return getAndSet(tree, key, value)
+    const before = overwrite(tree, key, value)
+    if (before === undefined) tree.set(key, value)
+    return before
+  },
 }
 
 type Change = RowChange<TreeKey, unknown>

@@ -1,6 +1,6 @@
 import type { Fields } from './indexNames.ts'
 import { compareKeys, toKey, type TreeKey } from './keys.ts'
-import { currentTrees, type Tree } from './tree.ts'
+import { currentTrees, swap, type Tree } from './tree.ts'
 import type { Key } from './types.ts'
 
 // An index is a tree from the pair `[value, key]` to the row. In a compound index, the value is a list of keys.
@@ -32,7 +32,9 @@ export function moveInIndex(
   after: unknown,
 ): void {
   const [from, to] = [pairOf(fields, key, before), pairOf(fields, key, after)]
-  if (from !== undefined && (to === undefined || compareKeys(from, to) !== 0)) index.delete(from)
+  if (from !== undefined && to !== undefined && compareKeys(from, to) === 0)
+    return void swap(index, to, after)
+  if (from !== undefined) index.delete(from)
   if (to !== undefined) index.set(to, after)
 }
 

@@ -18,7 +18,7 @@ import { moveInLateIndexes, withLateIndex, type LateIndex } from './lateIndexes.
 import { addSums, admitRow, NO_SUMS } from './rows.ts'
 import { scanKeys, scanValue, scanValues } from './scans.ts'
 import { extendTrail, newTrail, type Trail } from './trail.ts'
-import { currentTrees, type Tree } from './tree.ts'
+import { currentTrees, swap, type Tree } from './tree.ts'
 import type { Key, KeyRange } from './types.ts'
 
 type Entries = IterableIterator<[TreeKey, unknown]>
@@ -92,16 +92,18 @@ class Table {
   with(given: unknown, row: unknown): Table {
     const key = toKey(given)
     const sums = admitRow(key, row)
-    const before = this.#rows.get(key)
-    return Object.is(before, row) ? this : this.#cloneFor(key).#change(key, before, row, sums)
+    const rows = this.#rows.clone()
+    const before = swap(rows, key, row)
+    return Object.is(before, row) ? this : this.#cloneFor(key, rows).#change(key, before, row, sums)
   }
 
   without(given: unknown): Table {
     const key = toKey(given)
     const before = this.#rows.get(key)
-    return before === undefined
-      ? this
-      : this.#cloneFor(key).#change(key, before, undefined, NO_SUMS)
+    if (before === undefined) return this
+    const rows = this.#rows.clone()
+    rows.delete(key)
+    return this.#cloneFor(key, rows).#change(key, before, undefined, NO_SUMS)
   }
 
   range(range: KeyRange<Key> = {}): Entries {
@@ -195,22 +197,20 @@ class Table {
     return new Table(layout, this.#rows, this.#sums, trees, this.#trail)
   }
 
-  #cloneFor(key: Key): Table {
+  #cloneFor(key: Key, rows: Tree): Table {
     const trail = extendTrail(this.#trail, key)
     const trees = this.#builtIndexes().map((index) => index.clone())
-    const clone = new Table(this.#layout, this.#rows.clone(), this.#sums, trees, trail)
+    const clone = new Table(this.#layout, rows, this.#sums, trees, trail)
     clone.#late = this.#late
     return clone
   }
 
-  /** Changes a clone in place. If it throws, no one has seen that clone. */
+  /** Brings the indexes and sums of a clone up to its rows. If it throws, no one has seen that clone. */
   #change(key: Key, before: unknown, after: unknown, sums: Sums): this {
     const { fields } = this.#layout
     for (let i = 0; i < fields.length; i++)
       moveInIndex(this.#indexTrees![i]!, fields[i]!, key, before, after)
     this.#late &&= moveInLateIndexes(this.#late, key, before, after)
-    if (after === undefined) this.#rows.delete(key)
-    else this.#rows.set(key, after)
     const added = addSums(this.#sums, sums)
     this.#sums = before === undefined ? added : addSums(added, admitRow(key, before), -1)
     return this

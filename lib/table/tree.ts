@@ -18,6 +18,8 @@ export interface Trees {
   create<V>(): Tree<V>
   /** Adds rows in order, whose keys come after all keys of `tree`. It may change `tree`, and keep the lists. */
   append<V>(tree: Tree<V>, keys: TreeKey[], values: V[]): Tree<V>
+  /** A faster `swap`. An older copy of the package lacks it. */
+  readonly swap?: typeof getAndSet
 }
 
 const LISTS: Trees = {
@@ -42,3 +44,13 @@ export const usesTables = (): boolean => registry[TREES] !== undefined
 
 /** Keep the result for the life of a tree: a program may load `rxraft/table` meanwhile. */
 export const currentTrees = (): Trees => registry[TREES] ?? LISTS
+
+/** Sets a key, and returns the value that it had. */
+export const swap = <V>(tree: Tree<V>, key: TreeKey, value: V): V | undefined =>
+  (currentTrees().swap ?? getAndSet)(tree, key, value)
+
+export function getAndSet<V>(tree: Tree<V>, key: TreeKey, value: V): V | undefined {
+  const before = tree.get(key)
+  tree.set(key, value)
+  return before
+}
