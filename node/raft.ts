@@ -7,6 +7,7 @@ import { createBackup } from './backup/createBackup.ts'
 import { restoreBefore } from './backup/newPosition.ts'
 import { isDurable } from '../lib/options/checks.ts'
 import { closableStorage } from './calls/closableStorage.ts'
+import { compareDaily } from './comparison/compareDaily.ts'
 import { createRepair } from './comparison/createRepair.ts'
 import { createSeal, sealWhenReady } from './versions/createSeal.ts'
 import { createVerify } from './comparison/createVerify.ts'
@@ -116,7 +117,7 @@ function assemble<S, C, R, Q, A>(
     bookmarks.effect,
     snapshotsAfterConsumers(driver, settings),
     ...(settings.autoUpgrade ? [upgradeWhenReady(upgrade, driver, scheduler)] : []),
-    ...(isDurable(options.machine) ? [] : [markFailedUpgrades(scheduler)]),
+    ...(isDurable(options.machine) ? [compareDaily(settings)] : [markFailedUpgrades(scheduler)]),
     sealWhenReady(needsNoSeal, scheduler),
     secondCluster(scheduler),
   ]

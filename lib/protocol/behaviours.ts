@@ -35,6 +35,8 @@ const BEHAVIOURS = {
   commandLists: 'isInRealTime',
   /** A server compares its state with those of the voters before it is ready. */
   startCheck: 'isInRealTime',
+  /** Databases are compared after each copy, and once a day. */
+  audits: 'isInRealTime',
   /** A snapshot has the form and the hashes of its state. They make it longer. */
   snapshotForms: 'isInRealTime',
   /** A leader's own commands wait until its replay is checked. */

@@ -1,3 +1,4 @@
+import { continueAudit } from './comparison/audit.ts'
 import { exchangeLists } from './comparison/commandLists.ts'
 import { compareIfDue } from './comparison/compare.ts'
 import { keepEvidence } from './comparison/evidence.ts'
@@ -29,6 +30,7 @@ export function endTurn(turn: Turn): Turn {
   let ended = continueRepair(findSource(turn))
   // A leader's own proposals wait for this check.
   ended = checkStart(checkReplay(ended))
+  ended = continueAudit(ended)
   ended = endLeaderTurn(ended)
   ended = commitWithLeader(ended)
   ended = readNextChunk(ended)

@@ -133,6 +133,22 @@ export type Event =
   /** It has taken that manifest. */
   | Stamped<{ readonly type: 'checked' } & ManifestAt>
   | Stamped<ComparisonEvent>
+  | Stamped<AuditEvent>
+
+/** `time` is that of the wall clock. */
+export type AuditEvent =
+  /** The database has begun to hash its rows at a barrier, beside its commands. */
+  | {
+      readonly type: 'scanning'
+      readonly ticket: number
+      readonly index: Index
+      readonly time: Millis
+    }
+  | { readonly type: 'scanned'; readonly hash: StateHash }
+  /** A server without a daily comparison so far counts its first day from here. */
+  | { readonly type: 'dayBegun'; readonly time: Millis }
+  /** The check of a copy has found damage in this server's database. */
+  | { readonly type: 'damageFound'; readonly reason: string }
 
 /** The state machine has applied all entries up to `index`. */
 export interface AppliedEvent {

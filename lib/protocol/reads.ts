@@ -9,6 +9,7 @@ import type { LeaderRead, LeaderState, State } from './state.ts'
 import { isLeftBehind, isNobodyAhead } from './stuckDisk.ts'
 import { answer, reply, send, update, type Answer, type Turn } from './turn.ts'
 import type { Index, NodeId, Position } from './types.ts'
+import { isInDoubt } from './state/audit.ts'
 import { isUnchecked } from './state/replay.ts'
 import { isStateless } from './witnesses.ts'
 
@@ -180,8 +181,13 @@ export function reachedGoal(state: State): Position | undefined {
  * Whether a server may show its state: it has applied and checked what was committed before its start, and knows of no
  * difference.
  */
-export const isCaughtUp = ({ catchUp, snapshots, comparison }: State): boolean =>
-  catchUp === 'done' && snapshots.restoring === undefined && comparison.difference === undefined
+export const isCaughtUp = (state: State): boolean =>
+  answersStaleReads(state) &&
+  state.snapshots.restoring === undefined &&
+  state.comparison.difference === undefined
+
+export const answersStaleReads = ({ catchUp, comparison }: State): boolean =>
+  catchUp === 'done' && !isInDoubt(comparison.audit)
 
 /** Whether calls work on this server. `node.ready()`, `status.isReady`, `isReady$` and `/readyz` all follow from it. */
 export const isReady = (state: State): boolean =>
@@ -194,6 +200,7 @@ export const isReady = (state: State): boolean =>
 export function answerReads(turn: Turn): Turn {
   const { confirmedReads, appliedIndex, comparison } = turn.state
   if (confirmedReads.length === 0 || comparison.replay.start !== undefined) return turn
+  if (isInDoubt(comparison.audit)) return turn
   const waiting = confirmedReads.filter(({ index }) => index > appliedIndex)
   if (waiting.length === confirmedReads.length) return turn
   const answers = confirmedReads

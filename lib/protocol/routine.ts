@@ -17,6 +17,7 @@ export function isRoutine(before: State, { state, restore, events }: Step): bool
     state.comparison.difference === before.comparison.difference &&
     state.comparison.peers === before.comparison.peers &&
     state.comparison.repair === before.comparison.repair &&
+    state.comparison.audit.saved === before.comparison.audit.saved &&
     restore === undefined &&
     !events.some(isCovering)
   )

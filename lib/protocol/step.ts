@@ -24,6 +24,7 @@ import * as comparison from './comparison/compare.ts'
 import { loadEvidence } from './comparison/evidence.ts'
 import { loseState } from './comparison/lostState.ts'
 import { isNote, readNote, sendNote } from './notes.ts'
+import { handleAudit } from './comparison/audit.ts'
 import * as repairs from './comparison/repair.ts'
 import { leaderAppended } from './earlyCommits.ts'
 import * as election from './election.ts'
@@ -167,6 +168,11 @@ function handle(turn: Turn, event: Event): Turn {
       return update(turn, { comparison: { changes: event.changes } })
     case 'hashed':
       return comparison.addHash(turn, event.hash)
+    case 'scanning':
+    case 'scanned':
+    case 'dayBegun':
+    case 'damageFound':
+      return handleAudit(turn, event)
     case 'checking':
       return noteCheck(turn, event.index)
     case 'checked':

@@ -117,6 +117,8 @@ export interface MachineTraits {
   readonly versionHashes?: readonly string[] | undefined
   readonly build?: string | undefined
   readonly commands?: CommandList | undefined
+  /** Its database takes part in audits. */
+  readonly canScan?: true
 }
 
 /** The names of a machine's commands and parts, with the versions that bring them. Notes contain these fields: do not rename them. */

@@ -50,6 +50,11 @@ export interface DurableSnapshot {
   readonly size: number
   /** Returns exactly `length` bytes, which the node keeps. It reads within `size`, and some ranges twice. */
   read(offset: number, length: number): Awaitable<Uint8Array>
+  /**
+   * Looks for damage in these bytes, and returns what it has found. The node calls it once, and gives out the last byte
+   * only after it. Transactions and `close` do not wait for it.
+   */
+  check?(): Awaitable<string | undefined>
   close(): Awaitable<void>
 }
 
@@ -76,8 +81,8 @@ export interface DurableHost {
  * A transaction is any number of calls of `apply` and `upgrade`, and then one of `commit`. After a crash the database
  * must be as some `commit` left it, and no older than the last `sync`.
  *
- * The node waits for each call before it makes the next. Only `query`, a pending `sync`, and the methods of a snapshot
- * overlap with transactions. An error of any method but `query`, `hash` and `rehearse` stops the node with
+ * The node waits for each call before it makes the next. Only `query`, a pending `sync` or `scan`, and the methods of a snapshot
+ * overlap with transactions. An error of any method but `query`, `hash`, `scan` and `rehearse` stops the node with
  * `MachineFailed`.
  */
 export interface DurableMachine<C, R, Q = never, A = never> {
@@ -159,6 +164,12 @@ export interface DurableMachine<C, R, Q = never, A = never> {
    * have equal hashes. Without it, `verify` lists this server as missing.
    */
   hash?(): Awaitable<number | string>
+  /**
+   * Like `hash`, for the comparisons that the node makes by itself: after each copy of a database, and once a day. It
+   * hashes the data as it is at the call, while transactions continue, and works for about `share` of the time, such as
+   * 0.1. `restore` and `close` must end it. Read after `open`.
+   */
+  scan?(share: number): Awaitable<number | string>
   /**
    * Tries the upgrades after version `from` up to `to` between two transactions, and rolls them back. If it throws,
    * `node.upgrade()` fails and proposes nothing. A machine with `versionHashes` needs no trial, and gets none.

@@ -10,6 +10,7 @@ import {
   TransferFailed,
 } from '../../lib/protocol/errors.ts'
 import type { ComparisonEvent, Event } from '../../lib/protocol/events.ts'
+import { answersStaleReads } from '../../lib/protocol/reads.ts'
 import { isRoutine } from '../../lib/protocol/routine.ts'
 import type { Session } from '../../lib/protocol/requests/sessions.ts'
 import { initialState, leaderOf, type State } from '../../lib/protocol/state.ts'
@@ -245,7 +246,7 @@ export class Core<C, R> {
     this.#appliedIndex = step.state.appliedIndex
     // Reads come first: `readable` is an answer about the state that the machine has in this step.
     for (const answer of step.answers) this.#onAnswer(answer)
-    if (step.state.catchUp === 'done') this.indexReads.onApplied(step.state.appliedIndex)
+    if (answersStaleReads(step.state)) this.indexReads.onApplied(step.state.appliedIndex)
     if (step.restore?.offset === 0) {
       this.proposals.logged.onSnapshotRestored(step.restore.mark.index)
     }

@@ -93,6 +93,9 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'database-discarded': quoting(INCIDENT, 'this server replaces its damaged database'),
   'database-lost': INCIDENT,
   'database-fetched': INCIDENT,
+  'database-unconfirmed': INFO,
+  'database-unsound': FAILURE,
+  'databases-differ': FAILURE,
 
   // The comparison of servers
   'build-differs': WARNING,

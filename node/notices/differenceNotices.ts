@@ -74,15 +74,17 @@ function* aboutBuilds(before: Seen, now: Seen): Generator<Content> {
 function* aboutLoss(before: Seen, now: Seen): Generator<Content> {
   const [was, is] = [before, now].map(({ comparison }) => comparison.repair?.loss)
   if (is && !was) {
-    const reason =
-      is.error instanceof DatabaseBehind
+    const { damage } = now.comparison.audit.saved
+    const reason = damage
+      ? `the database is damaged (${damage.reason})`
+      : is.error instanceof DatabaseBehind
         ? 'the database is lost, or older than the log'
         : 'the log has a migration that this code lacks'
     yield {
       code: 'database-lost',
       message: `${reason}: this server fetches the database of another one`,
     }
-  } else if (was && !is) {
+  } else if (was && !is && now.comparison.audit.finding === before.comparison.audit.finding) {
     yield {
       code: 'database-fetched',
       message: 'this server has the database of another one, and continues',

@@ -2,7 +2,8 @@ import { Worker } from 'node:worker_threads'
 import { Calls } from './calls.ts'
 import type { Driver } from './drivers.ts'
 import { messageOf } from './errors.ts'
-import { mayLackDescriptors } from './shortages.ts'
+import { findingIn, INTEGRITY_CHECK, PLAIN_INDEXES } from './integrity.ts'
+import type { Proofreader } from './proofreader.ts'
 import type { Waits } from './waits.ts'
 
 /** The frames of the WAL, and how many of them the main file has. Both are -1 while another checkpoint runs. */
@@ -12,32 +13,50 @@ export interface Frames {
 }
 
 type Mode = 'passive' | 'truncate'
-type Thread = Calls<Mode | 'start' | 'close', Frames | string>
+type Row = Readonly<Record<string, unknown>>
+/** Answers with rows, or with the message of an error. */
+type Thread = Calls<
+  readonly [action: 'start' | 'close' | 'all' | 'read' | 'end', sql?: string],
+  Row[] | string
+>
 
-/** A text instead of a file, so that the bundle of an application contains it. */
+/** A text instead of a file, so that the bundle of an application contains it. `read` and `end` use a second connection. */
 const PROGRAM = `
 const { parentPort, workerData } = require('node:worker_threads')
 const library = require(workerData.module)
-const database = new (library.DatabaseSync ?? library)(workerData.path)
+const connect = () => new (library.DatabaseSync ?? library)(workerData.path)
+const database = connect()
+let reader
 database.exec('pragma busy_timeout = 20; pragma synchronous = normal; pragma checkpoint_fullfsync = on')
-parentPort.on('message', ([ticket, mode]) => {
-  if (mode === 'start') return parentPort.postMessage([ticket])
+const actions = {
+  start() {},
+  close: () => void (reader?.close(), database.close()),
+  all: (sql) => database.prepare(sql).all(),
+  read(sql) {
+    reader ??= connect()
+    if (sql) return reader.prepare(sql).all()
+    reader.exec('pragma busy_timeout = 1000; pragma ignore_check_constraints = on; begin; select 1 from sqlite_schema limit 0')
+  },
+  end: () => void reader.exec('rollback'),
+}
+parentPort.on('message', ([ticket, [action, sql]]) => {
   try {
-    const reply = mode === 'close' ? void database.close() : database.prepare('pragma wal_checkpoint(' + mode + ')').all()[0]
-    parentPort.postMessage([ticket, reply])
+    parentPort.postMessage([ticket, actions[action](sql) ?? []])
   } catch (error) {
-    parentPort.postMessage([ticket, 'cannot checkpoint ' + workerData.path + ': ' + error.message])
+    parentPort.postMessage([ticket, String(error.message)])
   }
 })`
 
 /** Copies the WAL into the main file in a thread, because a checkpoint waits for the disk twice. */
 export class Checkpointer {
   #thread: Thread | undefined
+  #checking: Promise<unknown> = Promise.resolve()
 
   constructor(
     private readonly driver: Driver,
     private readonly path: string,
     private readonly waits: Waits,
+    private readonly proofreader?: Proofreader,
   ) {}
 
   /** Waits during a shortage, unless `signal` ends that. */
@@ -46,10 +65,40 @@ export class Checkpointer {
   }
 
   async #checkpoint(mode: Mode): Promise<Frames> {
-    const reply = await (this.#thread ??= await this.#start()).call(mode)
+    const checkpoint = async (how: Mode) =>
+      (await this.#call('all', `pragma wal_checkpoint(${how})`))[0] as unknown as Frames
+    if (this.proofreader === undefined) return checkpoint(mode)
+    // While a reader is open, no writer starts the WAL anew.
+    await this.#call('read')
+    const frames = await checkpoint('passive')
+    await this.proofreader.check(frames).finally(() => this.#call('end'))
+    return mode === 'truncate' && frames.log === frames.checkpointed ? checkpoint(mode) : frames
+  }
+
+  /**
+   * Resolves once a check of the present database has begun. It takes the thread with it, so that no checkpoint waits for
+   * it. Checks run one after the other.
+   */
+  async beginCheck(): Promise<{ readonly finding: Promise<string | undefined> }> {
+    await this.waits.run(() => this.#call('read'))
+    const thread = this.#thread!
+    this.#thread = undefined
+    const select = (sql: string) => thread.call(['read', sql])
+    const finding = this.#checking
+      .then(async () => findingIn(await select(INTEGRITY_CHECK), () => select(PLAIN_INDEXES)))
+      .finally(() => closeThread(thread))
+    this.#checking = finding.catch(() => {})
+    return { finding }
+  }
+
+  /** After any error the connection may be of no use, as one that SQLite has opened for reading only. */
+  async #call(...request: Parameters<Thread['call']>[0]): Promise<Row[]> {
+    const thread = (this.#thread ??= await this.#start())
+    const reply = await thread.call(request).catch(messageOf)
     if (typeof reply !== 'string') return reply
-    if (mayLackDescriptors(reply)) await this.close()
-    throw new Error(reply)
+    this.#thread = undefined
+    await closeThread(thread)
+    throw new Error(`cannot checkpoint ${this.path}: ${reply}`)
   }
 
   /** Without descriptors, Node.js and the drivers fail with many errors, such as that of a missing module. */
@@ -60,7 +109,7 @@ export class Checkpointer {
       thread = new Calls(
         new Worker(PROGRAM, { eval: true, workerData, execArgv: ['--no-warnings'] }),
       )
-      await thread.call('start')
+      await thread.call(['start'])
       return thread
     } catch (cause) {
       await thread?.close()
@@ -70,10 +119,16 @@ export class Checkpointer {
     }
   }
 
+  /** Waits for a check, because no driver can interrupt one. */
   async close(): Promise<void> {
     const thread = this.#thread
     this.#thread = undefined
-    if (thread?.hasFailed === false) await thread.call('close')
-    await thread?.close()
+    await this.#checking
+    if (thread !== undefined) await closeThread(thread)
   }
+}
+
+async function closeThread(thread: Thread): Promise<void> {
+  if (!thread.hasFailed) await thread.call(['close']).catch(() => {})
+  await thread.close()
 }

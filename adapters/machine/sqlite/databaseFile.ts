@@ -8,7 +8,8 @@ import type {
 } from '../../../lib/types/durableMachine.ts'
 import { nodeFileSystem } from '../../disk/fileSystem.ts'
 import { syncDirectory } from '../../disk/publish.ts'
-import { Checkpointer } from './checkpointer.ts'
+import { sizeOf } from '../../disk/blocking.ts'
+import { Checkpointer, type Frames } from './checkpointer.ts'
 import { completeRestore, snapshotOf } from './copies.ts'
 import type { Connection, Driver } from './drivers.ts'
 import { messageOf } from './errors.ts'
@@ -24,7 +25,9 @@ import {
 } from './localFiles.ts'
 import { OpenFiles } from './openFiles.ts'
 import { checkNeedsNoClock } from './parse.ts'
+import { Proofreader } from './proofreader.ts'
 import { Redo } from './redo.ts'
+import { Scans } from './scans.ts'
 import { copyIfSparse, Shrinker, tempStore } from './space.ts'
 import type { ReadonlyDatabase, SqliteOptions } from './types.ts'
 import type { Waits } from './waits.ts'
@@ -46,9 +49,10 @@ export class DatabaseFile<C, R> {
   readonly #files: OpenFiles
   readonly #shrinker: Shrinker
   readonly #redo: Redo
+  readonly #scans: Scans
+  readonly #checkpointer: Checkpointer
+  readonly #proofreader: Proofreader | undefined
   readonly #closing = new AbortController()
-  /** Stays open as long as the connections: closing any descriptor of a file drops the process's locks on it. */
-  #mainFile: fs.FileHandle | undefined
   #schemaWrites = 0
 
   static async open<C, R>(
@@ -82,12 +86,14 @@ export class DatabaseFile<C, R> {
       writing.exec('begin immediate; rollback')
       const reading = connect()
       reading.exec('pragma query_only = on')
+      const mainFile = await fs.open(path, 'r+')
+      opened.unshift(mainFile)
       const walFile = await fs.open(`${path}-wal`, 'r+')
       opened.push(walFile)
       // The last process may have ended in a transaction that filled the disk.
       trimWal(walFile.fd, writing)
       await syncDirectory(nodeFileSystem, dirname(path))
-      return new DatabaseFile(path, driver, writing, reading, walFile, options, waits)
+      return new DatabaseFile(path, driver, writing, reading, mainFile, walFile, options, waits)
     } catch (error) {
       for (const resource of opened.reverse()) await resource.close()
       throw error
@@ -99,6 +105,8 @@ export class DatabaseFile<C, R> {
     private readonly driver: Driver,
     private readonly writing: Connection,
     private readonly reading: Connection,
+    /** Stays open as long as the connections: closing any descriptor of a file drops the process's locks on it. */
+    private readonly mainFile: fs.FileHandle,
     private readonly walFile: fs.FileHandle,
     options: SqliteOptions<C, R, never, unknown>,
     private readonly waits: Waits,
@@ -108,7 +116,13 @@ export class DatabaseFile<C, R> {
     this.#files = new OpenFiles(path)
     this.#shrinker = new Shrinker(writing)
     this.#redo = new Redo(this.writer, waits, () => this.#rollBack())
-    const checkpointer = new Checkpointer(driver, path, waits)
+    this.#scans = new Scans(
+      () => this.#beginRead(),
+      () => sizeOf(walFile.fd),
+    )
+    if (driver.needsProofreading) this.#proofreader = new Proofreader(path, mainFile.fd, walFile.fd)
+    const checkpointer = new Checkpointer(driver, path, waits, this.#proofreader)
+    this.#checkpointer = checkpointer
     this.#wal = new Wal(
       {
         run: (mode) => this.#files.shorten(() => checkpointer.run(mode, this.#closing.signal)),
@@ -208,6 +222,10 @@ export class DatabaseFile<C, R> {
     return hashDatabase(this.reading)
   }
 
+  scan(share: number): Promise<number | string> {
+    return this.#scans.start(share)
+  }
+
   /** The WAL is enough: SQLite syncs the main file before it overwrites a frame. */
   async sync(): Promise<void> {
     this.writer.checkSoleWriter()
@@ -219,16 +237,18 @@ export class DatabaseFile<C, R> {
   async snapshot(): Promise<DurableSnapshot> {
     try {
       const { log, checkpointed } = await this.#wal.freeze()
-      const file = (this.#mainFile ??= await this.waits.run(() => fs.open(this.path)))
+      const file = this.mainFile
       const { size } = await file.stat()
       const frameBytes = frameBytesOf(this.writing)
       // A reader of another program keeps newer frames out of the main file.
       const walSize = log === checkpointed ? 0 : WAL_HEADER_BYTES + log * frameBytes
+      const { finding } = await this.#checkpointer.beginCheck()
       const frozen = await this.waits.run(() => this.#beginRead())
-      return snapshotOf({ file, size }, { file: this.walFile, size: walSize }, () => {
+      const snapshot = snapshotOf({ file, size }, { file: this.walFile, size: walSize }, () => {
         frozen.close()
         this.#wal.thaw()
       })
+      return { ...snapshot, check: () => finding }
     } catch (error) {
       this.#wal.thaw()
       throw error
@@ -246,14 +266,22 @@ export class DatabaseFile<C, R> {
     }
   }
 
+  #checkpointHere(): Frames {
+    const [, log, checkpointed] = this.writing
+      .prepare('pragma wal_checkpoint(passive)')
+      .rows([])[0]!
+    return { log: Number(log), checkpointed: Number(checkpointed) }
+  }
+
   async close(): Promise<void> {
     this.#closing.abort()
+    await this.#scans.close()
     await this.#wal.close()
-    await this.walFile.close()
     let rows: DurableRow[] | undefined
     try {
       this.writer.rollback()
       this.writer.checkSoleWriter()
+      await this.#proofreader?.check(this.#checkpointHere())
       // libsql closes a connection, and empties the WAL, only when its statements are garbage collected.
       this.writing.exec('pragma busy_timeout = 0; pragma wal_checkpoint(truncate)')
       rows = this.writer.rows()
@@ -263,7 +291,8 @@ export class DatabaseFile<C, R> {
     this.reading.close()
     this.writing.close()
     this.writer.close()
-    await this.#mainFile?.close()
+    await this.walFile.close()
+    await this.mainFile.close()
     // Without the record, the next start is like one after a crash.
     if (rows !== undefined) await recordClose(this.path, rows).catch(() => {})
   }

@@ -11,6 +11,8 @@ export interface Driver {
   readonly module: string
   /** Whether its connections can `define` the functions for time and chance. */
   readonly hasClock: boolean
+  /** Whether its checkpoints can write wrong pages without an error. */
+  readonly needsProofreading?: boolean
   connect(path: string): Connection
 }
 
@@ -186,7 +188,13 @@ function packageDriver(name: DriverName): Driver {
       },
     }
   }
-  return { name, module: load.resolve(name), hasClock, connect }
+  return {
+    name,
+    module: load.resolve(name),
+    hasClock,
+    needsProofreading: name === 'libsql',
+    connect,
+  }
 }
 
 const RESULT_CODES: Readonly<Record<number, string>> = {

@@ -1,6 +1,8 @@
 import { setImmediate } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
 import { hashUnordered, hashValue } from '../../../lib/protocol/comparison/hashValue.ts'
 import type { Connection } from './drivers.ts'
+import { DatabaseDamaged } from './errors.ts'
 import { prepareSafely } from './safeText.ts'
 import { quote } from './tokens.ts'
 import type { SqlValue } from './types.ts'
@@ -15,12 +17,15 @@ const TABLES = `
   where schema = 'main' and type in ('table', 'virtual') and name <> '_rxraft' and name not glob 'sqlite_*'`
 
 /** Hashes the rows of all tables. The bytes of equal databases differ, and so do the tables behind a full-text index. */
-export async function hashDatabase(connection: Connection): Promise<number> {
+export async function hashDatabase(
+  connection: Connection,
+  pause: () => Promise<void> = setImmediate,
+): Promise<number> {
   const tables: unknown[] = []
   for (const [name, isWithoutRowid] of connection.prepare(TABLES).rows([])) {
     const primary = connection.prepare('select name from pragma_table_info(?) where pk order by pk')
     const keys = isWithoutRowid ? primary.rows([name!]).flat().map(quote) : ['_rowid_']
-    tables.push([name, await hashTable(connection, quote(name), keys)])
+    tables.push([name, await hashTable(connection, quote(name), keys, pause)])
   }
   return hashUnordered(tables)
 }
@@ -29,17 +34,24 @@ async function hashTable(
   connection: Connection,
   table: string,
   keys: readonly string[],
+  pause: () => Promise<void>,
 ): Promise<number> {
   const key = keys.join()
   const page = (where: string) =>
     prepareSafely(connection, `select ${key}, * from ${table} ${where} order by ${key} limit ?`)
   const next = page(`where (${key}) > (${keys.map(() => '?').join()})`)
   let sum = 0
-  for (let read = page('').rows([1]); read.length > 0;) {
+  let earlier: readonly SqlValue[] = []
+  for (let turn = 1, read = page('').rows([1]); read.length > 0; turn++) {
     const { rows, nextLimit } = oneTurnOf(read)
     for (const row of rows) sum = (sum + hashValue(row.slice(keys.length))) >>> 0
-    await setImmediate()
-    read = next.rows([...rows.at(-1)!.slice(0, keys.length), nextLimit])
+    await pause()
+    const last = rows.at(-1)!.slice(0, keys.length)
+    // A damaged key can lead back to rows before it, again and again.
+    if (isDeepStrictEqual(last, earlier))
+      throw new DatabaseDamaged(`the rows of ${table} are out of order`)
+    if ((turn & (turn - 1)) === 0) earlier = last
+    read = next.rows([...last, nextLimit])
   }
   return sum
 }

@@ -115,6 +115,7 @@ export function localMachine<C, R, Q, A>(
     ...(options.query && { query }),
     ...(options.fingerprint && { fingerprint, fingerprintSeesOpenRows: true }),
     hash: () => current().hash(),
+    scan: (share) => current().scan(share),
     snapshot: () => current().snapshot(),
     stage: (chunk, offset) => stage.add(`${path}-staged`, chunk, offset),
     restore: async () => {

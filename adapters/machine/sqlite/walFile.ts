@@ -1,11 +1,11 @@
 // The layout of SQLite's WAL: a header, and then frames of one page each.
-import { fstatSync, ftruncateSync, readSync } from 'node:fs'
+import { cutTo, fillFrom, sizeOf } from '../../disk/blocking.ts'
 import { readNumber, type Connection } from './drivers.ts'
 
 export const WAL_HEADER_BYTES = 32
-const FRAME_HEADER_BYTES = 24
-/** Four bytes of a frame's header, which are 0 unless the frame ends a commit. */
-const COMMIT_MARK_OFFSET = 4
+export const FRAME_HEADER_BYTES = 24
+/** Four bytes of a frame's header, which are 0 unless the frame ends a commit. Then they are the pages of the database. */
+export const COMMIT_MARK_OFFSET = 4
 
 export const frameBytesOf = (connection: Connection): number =>
   FRAME_HEADER_BYTES + readNumber(connection.prepare('pragma page_size'))
@@ -15,15 +15,15 @@ export const frameBytesOf = (connection: Connection): number =>
  * only after a checkpoint, which may need the very space that they fill.
  */
 export function trimWal(descriptor: number, connection: Connection): number {
-  const { size } = fstatSync(descriptor)
+  const size = sizeOf(descriptor)
   if (size <= WAL_HEADER_BYTES) return size
   const frameBytes = frameBytesOf(connection)
   const mark = Buffer.alloc(4)
   let end = size - ((size - WAL_HEADER_BYTES) % frameBytes)
   for (; end > WAL_HEADER_BYTES; end -= frameBytes) {
-    const count = readSync(descriptor, mark, 0, mark.length, end - frameBytes + COMMIT_MARK_OFFSET)
-    if (count < mark.length || mark.readUInt32BE() !== 0) break
+    const isWhole = fillFrom(descriptor, mark, end - frameBytes + COMMIT_MARK_OFFSET)
+    if (!isWhole || mark.readUInt32BE() !== 0) break
   }
-  if (end < size) ftruncateSync(descriptor, end)
+  if (end < size) cutTo(descriptor, end)
   return end
 }

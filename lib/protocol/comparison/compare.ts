@@ -114,7 +114,8 @@ export function handleReport(before: Turn, from: NodeId, report: Report): Turn {
   const peer = peerOf(state, from)
   // Reports can overtake each other, or answer an earlier incarnation.
   if (askedAt < Math.max(peer.askedAt, state.disk.loadedAt) || askedAt > at) return before
-  const turn = updatePeer(before, from, { version, machine, seal, hashes })
+  const isServing = report.isServing ?? (report.replay === undefined && report.applied > 0)
+  const turn = updatePeer(before, from, { version, machine, seal, hashes, isServing })
   const found = compareWith(turn, from, report)
   if (isUnchecked(state.comparison.replay))
     return noteOpinion(noteWord(turn, from, report), from, report, found)

@@ -1,6 +1,7 @@
 import type { LoadedEvent } from '../events.ts'
 import { patchTurn, update, updatePeer, type Turn } from '../turn.ts'
 import type { NodeId } from '../types.ts'
+import type { SavedAudit } from '../state/audit.ts'
 import {
   TOPICS,
   type Comparison,
@@ -24,15 +25,18 @@ export function evidenceOf(
 interface Findings extends Partial<Evidence> {
   readonly repairedAt?: number
   readonly bookmark?: string
+  readonly audit?: SavedAudit
 }
 
-/** Without a difference, only the distances between digests, the last repair and the bookmark matter. */
+/** Without a difference, only the distances between digests, the last repair, the bookmark and the audit matter. */
 function findingsOf(server: NodeId, comparison: Comparison): Findings {
   const repairedAt = Math.max(comparison.repairedAt, comparison.repairedBefore)
   const findings = [...comparison.peers]
     .filter(([, peer]) => TOPICS.some((topic) => hasDistance(peer[topic])))
     .map(([id, peer]) => [id, eachFinding(peer, distanceOnly)] as const)
+  const audit = comparison.audit.saved
   return {
+    ...(Object.values(audit).some((value) => value !== undefined) && { audit }),
     ...(evidenceOf(server, comparison) ?? (findings.length > 0 && { findings })),
     ...(repairedAt > 0 && { repairedAt }),
     ...(comparison.bookmark !== undefined && { bookmark: comparison.bookmark }),
@@ -62,14 +66,15 @@ export function keepEvidence(turn: Turn): Turn {
   const { comparison, config } = turn.state
   const { peers, difference, repairedAt, bookmark, saved } = comparison
   const isSame = peers === saved.peers && difference === saved.difference
-  const hasMoved = bookmark !== saved.bookmark
+  const audit = comparison.audit.saved
+  const hasMoved = bookmark !== saved.bookmark || audit !== saved.audit
   if (isSame && repairedAt === saved.repairedAt && !hasMoved) return turn
   // The findings of a difference move with each entry, and the first ones do.
   const isKnown = difference !== undefined && difference === saved.difference && !hasMoved
   const found = isKnown ? undefined : JSON.stringify(findingsOf(config.id, comparison))
   const text = isKnown ? saved.text : found === '{}' ? undefined : found
   const noted = update(turn, {
-    comparison: { saved: { peers, difference, repairedAt, bookmark, text } },
+    comparison: { saved: { peers, difference, repairedAt, bookmark, audit, text } },
   })
   return text === saved.text ? noted : patchTurn(noted, { hasNewIdentity: true })
 }
@@ -81,6 +86,7 @@ export function loadEvidence(turn: Turn, loaded: LoadedEvent): Turn {
   const saved = JSON.parse(text ?? '{}') as Findings
   const { difference, findings = [] } =
     loaded.evidence?.server === config.id ? loaded.evidence : saved
+  const { audit = comparison.audit.saved } = saved
   return findings.reduce(
     (next, [id, found]) => updatePeer(next, id, found),
     update(turn, {
@@ -90,7 +96,8 @@ export function loadEvidence(turn: Turn, loaded: LoadedEvent): Turn {
         isAlert: comparison.isAlert || difference !== undefined,
         repairedBefore: saved.repairedAt ?? 0,
         bookmark: saved.bookmark,
-        saved: { ...comparison.saved, bookmark: saved.bookmark, text },
+        audit: { ...comparison.audit, saved: audit },
+        saved: { ...comparison.saved, bookmark: saved.bookmark, audit, text },
       },
     }),
   )

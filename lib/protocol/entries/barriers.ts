@@ -2,6 +2,7 @@ import type { Batch } from '../batch.ts'
 import { textIn } from './control.ts'
 import { read } from '../log.ts'
 import type { State } from '../state.ts'
+import { fnv1a } from '../support/fnv1a.ts'
 import type { Index } from '../types.ts'
 
 /**
@@ -10,6 +11,15 @@ import type { Index } from '../types.ts'
 
 /** The ticket of a barrier that only makes the log longer. */
 export const NO_HASH = 0
+
+/** The tickets of `verify` are lower. At these barriers, databases hash beside their commands. */
+const FIRST_TICKETS = { copy: 2 ** 49, daily: 2 ** 50 }
+
+export const auditTicket = (kind: keyof typeof FIRST_TICKETS, name: string): number =>
+  FIRST_TICKETS[kind] + (fnv1a(name) >>> 0)
+
+export const isAudit = (ticket: number): boolean => ticket >= FIRST_TICKETS.copy
+export const isDaily = (ticket: number): boolean => ticket >= FIRST_TICKETS.daily
 
 const PATTERN = /^\{"barrier":([1-9]\d*)\}$/
 

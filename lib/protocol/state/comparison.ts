@@ -7,6 +7,7 @@ import type {
   SnapshotMeta,
   Term,
 } from '../types.ts'
+import { NO_AUDIT, type Audit, type SavedAudit } from './audit.ts'
 import type { Changes } from './changes.ts'
 import { NO_OUTCOMES, type Outcomes } from './outcomes.ts'
 import type { Manifest } from './manifest.ts'
@@ -37,6 +38,7 @@ export interface Comparison {
   readonly repairedBefore: Index
   readonly replay: Replay
   readonly lists: CommandLists
+  readonly audit: Audit
   /** For a storage that has no place of its own for it. */
   readonly bookmark?: string | undefined
   /** The findings on disk, and what they were made of. */
@@ -45,6 +47,7 @@ export interface Comparison {
     readonly difference: Difference | undefined
     readonly repairedAt: Index
     readonly bookmark?: string | undefined
+    readonly audit?: SavedAudit
     readonly text?: string | undefined
   }
   /** When each server under repair last asked this one for a chunk. */
@@ -87,6 +90,8 @@ export interface Peer {
   readonly seal?: number | undefined
   /** It waits for the state of another server. */
   readonly isLost?: boolean
+  /** Its last report came from a state that it shows to readers. */
+  readonly isServing?: boolean
   readonly hashes: readonly StateHash[]
 }
 
@@ -141,6 +146,8 @@ export interface StateHash {
   readonly value: string
   /** Of a reducer, from level 4 on. Equal data in another shape has another `value`. */
   readonly manifest?: Manifest | undefined
+  /** In an audit: the database is an unconfirmed copy of this server's. */
+  readonly source?: NodeId | undefined
 }
 
 /** The value of a state that the machine cannot hash. */
@@ -195,7 +202,8 @@ export const NO_COMPARISON: Comparison = {
   repairedBefore: 0,
   replay: NO_REPLAY,
   lists: { askedAt: -Infinity, areKnown: false, answered: [], others: [] },
-  saved: { peers: NO_PEERS, difference: undefined, repairedAt: 0 },
+  audit: NO_AUDIT,
+  saved: { peers: NO_PEERS, difference: undefined, repairedAt: 0, audit: NO_AUDIT.saved },
   readers: new Map(),
 }
 

@@ -8,8 +8,9 @@ import {
   type RaftError,
 } from '../../../lib/protocol/errors.ts'
 import { isStateless } from '../../../lib/protocol/witnesses.ts'
-import { NotCaughtUp } from '../../../lib/protocol/reads.ts'
+import { answersStaleReads, NotCaughtUp } from '../../../lib/protocol/reads.ts'
 import { leaderOf } from '../../../lib/protocol/state.ts'
+import { isInDoubt } from '../../../lib/protocol/state/audit.ts'
 import type { Index, Millis } from '../../../lib/protocol/types.ts'
 import type { Deadlines } from '../../../lib/support/deadlines.ts'
 import type { StartState } from '../failUnlessStarted.ts'
@@ -93,10 +94,10 @@ function isFreshEnough(
   const index = requiredIndex(consistency)
   if (index !== undefined) {
     // A node that is not started answers from its initial state.
-    return (state.catchUp === 'done' || !isStarted) && state.appliedIndex >= index
+    return (answersStaleReads(state) || !isStarted) && state.appliedIndex >= index
   }
   return typeof consistency === 'object' && 'within' in consistency
-    ? quorumReads.isConfirmedWithin(consistency.within)
+    ? !isInDoubt(state.comparison.audit) && quorumReads.isConfirmedWithin(consistency.within)
     : false
 }
 
@@ -126,7 +127,7 @@ function timeoutError(
 ): RaftError {
   if (!isStarted) return new NotLeader(undefined, new NotConnected(state.config.id).message)
   const leader = leaderOf(state)
-  if (requiredIndex(consistency) !== undefined && state.catchUp !== 'done') {
+  if (requiredIndex(consistency) !== undefined && !answersStaleReads(state)) {
     return new NotCaughtUp(state.appliedIndex, state.log.lastIndex, leader)
   }
   return leader === undefined ? new NotLeader(undefined) : new Timeout(timeout, 'none')

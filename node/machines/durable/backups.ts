@@ -11,6 +11,7 @@ import { callMachine, type Task } from './tasks.ts'
 const CHUNK_BYTES = 1024 * 1024
 /** How often a backup looks whether an older snapshot has been closed. */
 const POLL_MS = 50
+const CHECK_POLL_MS = 5
 /** A frozen database keeps all later writes beside it, so a reader must not hold it for ever. */
 const STALL_MS = 60_000
 
@@ -28,12 +29,14 @@ export const freezeDatabase = (context: BackupContext): Observable<FrozenState> 
 
 class DatabaseBackup {
   #timer: Subscription | undefined
+  #resume: (() => void) | undefined
 
   constructor(
     private readonly context: BackupContext,
     private readonly subscriber: Subscriber<FrozenState>,
   ) {
     subscriber.add(() => this.#timer?.unsubscribe())
+    subscriber.add(() => this.#resume?.())
   }
 
   start(): void {
@@ -61,10 +64,25 @@ class DatabaseBackup {
   async *#chunks(frozen: FrozenDatabase): AsyncGenerator<Uint8Array> {
     for (let offset = 0; offset < frozen.snapshot.size; offset += CHUNK_BYTES) {
       this.#timer?.unsubscribe()
+      if (offset + CHUNK_BYTES >= frozen.snapshot.size) await this.#awaitCheck(frozen)
       const chunk = await this.#run(this.#read(frozen, offset))
       this.#awaitReader()
       yield chunk
     }
+  }
+
+  /** A backup without its last chunk is invalid. */
+  async #awaitCheck(frozen: FrozenDatabase): Promise<void> {
+    while (frozen.checked === undefined && !this.subscriber.closed) {
+      await new Promise<void>((resolve) => {
+        this.#resume = resolve
+        this.#after(CHECK_POLL_MS, resolve)
+      })
+    }
+    const { checked = {} } = frozen
+    if ('error' in checked) throw checked.error
+    if (checked.finding !== undefined)
+      throw new BackupInterrupted(`the database is damaged (${checked.finding})`)
   }
 
   *#read(frozen: FrozenDatabase, offset: number): Task<Uint8Array> {

@@ -30,7 +30,7 @@ import { Backlog } from './backlog.ts'
 import { findingIn, isDamage } from './damage.ts'
 import { areWhole, Journal } from './journal.ts'
 import { rowsOfNewCluster } from './backups.ts'
-import { SnapshotSource } from './snapshotSource.ts'
+import { SnapshotSource, type Checks } from './snapshotSource.ts'
 import { callMachine, wait, type Task } from './tasks.ts'
 import { Transactions } from './transactions.ts'
 import { findOtherCode, hashesBeside, type Obstacle } from './upgrades.ts'
@@ -66,10 +66,11 @@ export class Database<C> {
     private readonly settings: EngineSettings & Reporting & { readonly codec: Codec<C> },
     replay: Pick<ReplayCheck, 'check' | 'isStarting'>,
     private readonly host: DurableHost,
+    checks: Checks,
   ) {
     this.#transactions = new Transactions(machine, settings, this.backlog, replay)
     const { maxAppendBytes, snapshotChunkBytes = Math.min(CHUNK_BYTES, maxAppendBytes) } = settings
-    this.source = new SnapshotSource(machine, snapshotChunkBytes)
+    this.source = new SnapshotSource(machine, snapshotChunkBytes, checks)
   }
 
   /** The last entry in the database. */
@@ -229,9 +230,9 @@ export class Database<C> {
   }
 
   /** An error of the machine leaves the state without a hash. */
-  *hash(): Task<string> {
+  *hash(take = () => this.machine.hash?.()): Task<string> {
     try {
-      return String((yield* wait(this.machine.hash?.())) ?? UNHASHED)
+      return String((yield* wait(take())) ?? UNHASHED)
     } catch {
       return UNHASHED
     }

@@ -14,7 +14,13 @@ import {
   type Subscription,
 } from 'rxjs'
 import { lastIndexOf } from '../../../lib/protocol/batch.ts'
-import { barriersAfter } from '../../../lib/protocol/entries/barriers.ts'
+import { uses } from '../../../lib/protocol/behaviours.ts'
+import {
+  barriersAfter,
+  isAudit,
+  isDaily,
+  ticketIn,
+} from '../../../lib/protocol/entries/barriers.ts'
 import { needsManifest } from '../../../lib/protocol/comparison/startCheck.ts'
 import { evidenceOf } from '../../../lib/protocol/comparison/evidence.ts'
 import {
@@ -28,12 +34,13 @@ import { messageOf } from '../../../lib/protocol/support/messageOf.ts'
 import type { RequestHeader } from '../../../lib/protocol/requests/sessions.ts'
 import { isWanted } from '../../../lib/protocol/snapshots/take.ts'
 import type { DiskEvent, DiskRequest, Loaded, ReadChunk } from '../../../lib/protocol/storage.ts'
+import { UNHASHED } from '../../../lib/protocol/state/comparison.ts'
 import type { SnapshotChunk, Step } from '../../../lib/protocol/turn.ts'
 import type { Index, Millis, Position } from '../../../lib/protocol/types.ts'
 import { hashesIn } from '../../../lib/protocol/entries/upgrades.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import type { Codec } from '../../../lib/codec.ts'
-import type { DurableMachine } from '../../../lib/types/durableMachine.ts'
+import type { DurableHost, DurableMachine } from '../../../lib/types/durableMachine.ts'
 import { commandListOf } from '../../../lib/support/commandList.ts'
 import { Fifo } from '../../../lib/protocol/support/fifo.ts'
 import type { FrozenState } from '../frozenState.ts'
@@ -59,6 +66,9 @@ import { ReplayCheck } from './replayCheck.ts'
 
 /** Transactions of an asynchronous machine follow each other without a pause for this long. */
 const MAX_BUSY_MS = 20
+
+/** The shares of the time in which a database reads for an audit. A new server waits for the first. */
+const [COPY_SHARE, DAILY_SHARE] = [0.5, 0.1]
 
 /** Machines that a stopped node has yet to close. The next node of `raft$` opens the same one. */
 const closing = new WeakMap<object, Promise<void>>()
@@ -87,6 +97,8 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   readonly #tasks = new Fifo<Task>()
   /** Chunks to restore, after the backlog. */
   readonly #chunks = new Fifo<SnapshotChunk>()
+  /** Requests for chunks that await the check of the snapshot, by reader. */
+  readonly #withheld = new Map<string, ReadChunk>()
   #events!: Subscriber<Event>
   #step!: Step
   /** The last entry that was reported as applied. The database can be ahead of it. */
@@ -115,9 +127,17 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     const onShortage = watchShortages(settings, (lacks) =>
       this.#events.next({ type: 'machineShort', at: settings.scheduler.now(), lacks }),
     )
-    this.#database = new Database(machine, settings, this.#replay, {
+    const host: DurableHost = {
       signal,
       onShortage: (shortage) => void (signal.aborted || onShortage(shortage)),
+    }
+    this.#database = new Database(machine, settings, this.#replay, host, {
+      now: () => settings.scheduler.now(),
+      isKept: (reason) => {
+        const { finding } = this.#step.state.comparison.audit
+        return finding?.reason === reason && finding.isKept
+      },
+      onChecked: (reason) => this.#onChecked(reason),
     })
     this.#queries = new Queries(machine, new NotConnected(settings.id))
     this.snapshots = snapshots(
@@ -238,12 +258,17 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     return request.type === 'readChunk' && request.reader !== this.settings.id
   }
 
+  get #canScan(): boolean {
+    return this.machine.scan !== undefined && uses(this.settings.protocol, 'audits')
+  }
+
   #onDiskEvent(event: DiskEvent): DiskEvent | Omit<LoadedEvent, 'at'> {
     if (event.type === 'restored') {
       this.#replay.saved = new Set(event.failed)
       const { version: machineVersion, clock, versionHashes, build } = this.machine
       const commands = commandListOf(this.machine)
-      const machine = { hasClock: clock === true, versionHashes, build, commands }
+      const audits = this.#canScan && { canScan: true as const }
+      const machine = { hasClock: clock === true, versionHashes, build, commands, ...audits }
       // A crash can leave a backup's database with the rows of the old cluster.
       const isOld = event.snapshot?.origin && this.#database.index < event.snapshot.index
       if (isOld) return { ...event, machineVersion, machine }
@@ -383,7 +408,8 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     if (isChecked)
       this.#events.next({ type: 'checked', at, index, manifest: yield* this.#database.manifest() })
     const barrier = batch.index === this.#database.index ? this.#findBarrier(batch) : undefined
-    if (barrier !== undefined) yield* this.#hash(barrier)
+    if (barrier && isAudit(barrier.ticket)) this.#scan(barrier)
+    else if (barrier) yield* this.#hash(barrier)
     const hasMore = this.#database.backlog.first !== undefined && !this.#events.closed
     // Steps during a transaction suggest a machine that does not block. But they can be microtasks, so it pauses too.
     if (hasMore && step !== this.#step && scheduler.now() - busySince < MAX_BUSY_MS) return
@@ -393,12 +419,36 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
 
   /** Commands wait for a hash, so it also serves the barriers that follow without a change between them. */
   *#hash(first: Barrier): Task {
-    const later = barriersAfter(this.#step.state, first.index).map(this.#findBarrier)
+    const later = barriersAfter(this.#step.state, first.index)
+      .filter((batch) => !isAudit(ticketIn(batch)!))
+      .map(this.#findBarrier)
     const value = yield* this.#database.hash()
     const at = this.settings.scheduler.now()
     for (const barrier of [first, ...later]) {
       if (barrier) this.#events.next({ type: 'hashed', at, hash: { ...barrier, value } })
     }
+  }
+
+  /** Nobody waits for the barriers of a replay, and an open transaction would hide rows. */
+  #scan(barrier: Barrier): void {
+    const { scheduler, now } = this.settings
+    const report = (value: string): void =>
+      this.#events.next({ type: 'scanned', at: scheduler.now(), hash: { ...barrier, value } })
+    const { hasOpenTransaction, isWitness } = this.#database
+    if (!this.#canScan || this.#step.state.catchUp !== 'done' || hasOpenTransaction || isWitness)
+      return report(UNHASHED)
+    this.#events.next({ type: 'scanning', at: scheduler.now(), ...barrier, time: now() })
+    const share = isDaily(barrier.ticket) ? DAILY_SHARE : COPY_SHARE
+    const scanning = this.#database.hash(() => this.machine.scan!(share))
+    runTask(scanning, report, (error) => this.#fail(error))
+  }
+
+  #onChecked(reason: string | undefined): void {
+    if (reason !== undefined)
+      this.#events.next({ type: 'damageFound', at: this.settings.scheduler.now(), reason })
+    const requests = [...this.#withheld.values()]
+    this.#withheld.clear()
+    for (const request of requests) this.#enqueue(this.#readChunk(request))
   }
 
   *#restore(chunk: SnapshotChunk): Task {
@@ -438,7 +488,10 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     const database = this.#database
     // A new leader may still restore this snapshot itself. It asks again, as for a lost chunk.
     if (this.#stopped !== undefined || database.index < request.index) return
+    if (this.#step.state.comparison.audit.saved.damage !== undefined) return
+    this.#withheld.delete(request.reader)
     const chunk = yield* database.source.read(request, database.index)
+    if (chunk === undefined) return void this.#withheld.set(request.reader, request)
     const at = this.settings.scheduler.now()
     this.#receivers.onChunk(request.reader, request.offset, at)
     this.#events.next({ ...request, ...chunk, type: 'chunkRead', at })

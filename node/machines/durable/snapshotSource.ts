@@ -1,9 +1,9 @@
 import type { ChunkRead, ReadChunk } from '../../../lib/protocol/storage.ts'
-import type { Index } from '../../../lib/protocol/types.ts'
+import type { Index, Millis } from '../../../lib/protocol/types.ts'
 import { crc32 } from '../../../lib/support/crc32.ts'
 import type { DurableMachine, DurableSnapshot } from '../../../lib/types/durableMachine.ts'
 import { MARKER } from '../common/marker.ts'
-import { callMachine, type Task } from './tasks.ts'
+import { callMachine, runTask, type Task } from './tasks.ts'
 
 export interface FrozenDatabase {
   readonly snapshot: DurableSnapshot
@@ -14,7 +14,22 @@ export interface FrozenDatabase {
   checksum: number
   /** Backups that read it. */
   backups: number
+  /** Absent while the machine checks the snapshot. */
+  checked?: { readonly finding?: string | undefined; readonly error?: unknown }
+  /** When a reader last got a byte of the reserve. */
+  drippedAt: Millis
 }
+
+export interface Checks {
+  now(): Millis
+  /** Whether this server keeps its database in spite of this damage. */
+  isKept(finding: string): boolean
+  onChecked(finding: string | undefined): void
+}
+
+/** While a check runs, the last bytes leave one at a time, so that no reader takes this server for dead. */
+const RESERVE_BYTES = 4096
+const DRIP_MS = 2_000
 
 type Chunk = Pick<ChunkRead, 'bytes' | 'isLast' | 'checksum'>
 
@@ -31,6 +46,7 @@ export class SnapshotSource {
   constructor(
     private readonly machine: Pick<DurableMachine<never, unknown>, 'snapshot'>,
     private readonly chunkBytes: number,
+    private readonly checks: Checks,
   ) {}
 
   /** Whether a snapshot is open that no backup reads. */
@@ -56,8 +72,8 @@ export class SnapshotSource {
     if (this.has(frozen) && this.isClosable && frozen.end === MARKER.length) yield* this.close()
   }
 
-  /** Call it between transactions. `present` is the last entry in the database. */
-  *read({ index, offset }: ReadChunk, present: Index): Task<Chunk> {
+  /** Call it between transactions. `present` is the last entry in the database. Returns nothing while the chunk awaits the check. */
+  *read({ index, offset }: ReadChunk, present: Index): Task<Chunk | undefined> {
     // The marker travels alone, so that a follower that is down freezes nothing.
     if (offset === 0) return { bytes: MARKER, isLast: false, checksum: undefined }
     if (this.#frozen !== undefined && this.#frozen.index < index) yield* this.close()
@@ -66,23 +82,48 @@ export class SnapshotSource {
     if (offset > frozen.end) return START_AGAIN
     const { snapshot } = frozen
     const start = offset - MARKER.length
-    const length = Math.min(this.chunkBytes, snapshot.size - start)
+    const length = Math.min(this.chunkBytes, this.#freeBytes(frozen, start))
+    if (length === 0 && start < snapshot.size) return undefined
     const bytes = yield* callMachine('read its snapshot', present + 1, () =>
       snapshot.read(start, length),
     )
-    if (offset === frozen.end) {
-      frozen.checksum = crc32(bytes, frozen.checksum)
-      frozen.end += bytes.length
-    }
+    const unseen = bytes.subarray(frozen.end - offset)
+    frozen.checksum = crc32(unseen, frozen.checksum)
+    frozen.end += unseen.length
     const isLast = start + bytes.length === snapshot.size
     return { bytes, isLast, checksum: isLast ? frozen.checksum : undefined }
+  }
+
+  /** How many bytes from `start` on may leave. */
+  #freeBytes(frozen: FrozenDatabase, start: number): number {
+    const { checked, snapshot } = frozen
+    const rest = snapshot.size - start
+    if (checked !== undefined) {
+      if ('error' in checked) throw checked.error
+      return checked.finding === undefined || this.checks.isKept(checked.finding) ? rest : 0
+    }
+    if (rest > RESERVE_BYTES) return rest - RESERVE_BYTES
+    if (rest <= 1 || this.checks.now() - frozen.drippedAt < DRIP_MS) return 0
+    frozen.drippedAt = this.checks.now()
+    return 1
   }
 
   *#freeze(index: Index): Task<FrozenDatabase> {
     const snapshot = yield* callMachine(`take a snapshot after entry ${index}`, index + 1, () =>
       this.machine.snapshot(),
     )
-    return { snapshot, index, end: MARKER.length, checksum: crc32(MARKER), backups: 0 }
+    const read = { end: MARKER.length, checksum: crc32(MARKER), drippedAt: this.checks.now() }
+    const frozen: FrozenDatabase = { snapshot, index, ...read, backups: 0 }
+    const onChecked = (checked: NonNullable<FrozenDatabase['checked']>): void => {
+      frozen.checked = checked
+      this.checks.onChecked(checked.finding)
+    }
+    runTask(
+      callMachine('check its snapshot', index + 1, () => snapshot.check?.()),
+      (finding) => onChecked({ finding }),
+      (error) => onChecked({ error }),
+    )
+    return frozen
   }
 
   *close(): Task {

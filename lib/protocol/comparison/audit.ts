@@ -1,0 +1,164 @@
+import { requestControl } from '../controls.ts'
+import { auditTicket, isDaily } from '../entries/barriers.ts'
+import type { AuditEvent } from '../events.ts'
+import { peerOf, type State } from '../state.ts'
+import type { AuditRequest, AuditRun } from '../state/audit.ts'
+import { ASK_MS, UNHASHED, type StateHash } from '../state/comparison.ts'
+import type { Turn } from '../turn.ts'
+import type { NodeId } from '../types.ts'
+import { isStateless } from '../witnesses.ts'
+import { addHash, ask } from './compare.ts'
+import { condemn, handleFinding, replaceIfDamaged, saveAudit, setAudit, warn } from './damage.ts'
+import { otherFullMembers } from './lostState.ts'
+import { ASK_AGAIN_MS, hasContact } from './replay.ts'
+import { verdictOn, type Testimony } from './verdict.ts'
+
+/**
+ * Servers compare all rows of their databases after one has installed a copy, and once a day. docs/internals/comparison.md
+ * explains the rules.
+ */
+
+/** A peer that answers no question for so long counts as down. */
+const SILENT_MS = 5_000
+/** The time for a barrier to arrive, and for a slower peer to finish. */
+const PATIENCE_MS = 10_000
+/** A peer may also take this many times as long as this server. */
+const SLOWER = 5
+
+/** Runs at the end of every turn. */
+export function continueAudit(before: Turn): Turn {
+  const turn = noteCopy(before)
+  const { state } = turn
+  const { saved, runs } = state.comparison.audit
+  if (saved.isNew !== true && saved.damage === undefined && runs.length === 0) return turn
+  const { receiving, restoring } = state.snapshots
+  if (state.catchUp !== 'done' || restoring !== undefined || receiving?.isWhole) return turn
+  const canScan = state.config.machine?.canScan === true && !isStateless(state)
+  if (!canScan || otherFullMembers(state).length === 0)
+    return setAudit(saveAudit(turn, TRUSTED), { runs: [] })
+  if (saved.damage !== undefined) return replaceIfDamaged(turn, saved.damage)
+  // Peers take a question as a sign of a whole state.
+  if (state.comparison.repair !== undefined) return turn
+  return askPeers(runs.reduce(continueRun, saved.isNew ? requestBarrier(turn) : turn))
+}
+
+const TRUSTED = { source: undefined, isNew: undefined, damage: undefined }
+
+/** The mark goes to the disk with the last chunk, so a restart forgets no copy. */
+function noteCopy(turn: Turn): Turn {
+  const { receiving } = turn.state.snapshots
+  if (receiving?.isWhole !== true || turn.state.config.machine?.canScan !== true) return turn
+  const marked = saveAudit(turn, { source: receiving.from, isNew: true, damage: undefined })
+  return setAudit(marked, { request: undefined, runs: [], replacingSince: undefined })
+}
+
+/** Earlier releases apply no command while they hash. */
+export const canAllScan = (state: State): boolean =>
+  otherFullMembers(state).every((id) => {
+    const { seal, version, machine } = peerOf(state, id)
+    return (seal ?? version) === undefined || machine?.canScan === true
+  })
+
+function requestBarrier(turn: Turn): Turn {
+  const { state, at } = turn
+  const { runs, request: last = newRequest(turn) } = state.comparison.audit
+  if (runs.some(({ ticket }) => ticket === last.ticket)) return turn
+  const isStuck = last.applied === state.appliedIndex && hasContact(turn)
+  const request = isStuck ? last : { ...last, since: at, applied: state.appliedIndex }
+  if (at - request.since >= PATIENCE_MS) return goOn(turn, 'the leader appends no entry')
+  const hasAnswered = (id: NodeId) => peerOf(state, id).askedAt >= request.begunAt
+  const areKnown = at - request.begunAt >= ASK_MS || otherFullMembers(state).every(hasAnswered)
+  if (!areKnown || at - request.sentAt < ASK_MS) return setAudit(turn, { request })
+  if (!canAllScan(state)) return goOn(turn, 'a member runs an earlier release')
+  const noted = setAudit(turn, { request: { ...request, sentAt: at } })
+  return requestControl(noted, { type: 'barrier', ticket: request.ticket })
+}
+
+function newRequest({ state, at }: Turn): AuditRequest {
+  const { config, appliedIndex: applied } = state
+  const ticket = auditTicket('copy', `${config.id} ${applied} ${at}`)
+  return { ticket, since: at, applied, begunAt: at, sentAt: -Infinity }
+}
+
+function goOn(turn: Turn, reason: string): Turn {
+  const { source } = turn.state.comparison.audit.saved
+  const message = `this server serves a copy of the database of ${source!} that no other server has confirmed: ${reason}`
+  return warn(saveAudit(turn, { isNew: undefined }), 'database-unconfirmed', message)
+}
+
+function askPeers(turn: Turn): Turn {
+  const { state, at } = turn
+  const { saved, runs, askedAt } = state.comparison.audit
+  const isWaiting = saved.isNew === true || runs.some(({ hashedAt }) => hashedAt !== undefined)
+  if (!isWaiting || saved.damage !== undefined || at - askedAt < ASK_AGAIN_MS) return turn
+  return ask(setAudit(turn, { askedAt: at }), otherFullMembers(state))
+}
+
+function continueRun(turn: Turn, run: AuditRun): Turn {
+  const { state } = turn
+  const { saved, request, runs } = state.comparison.audit
+  if (run.hashedAt === undefined || saved.damage !== undefined) return turn
+  const members = otherFullMembers(state)
+  const [own] = testimonyOf(state, run, state.config.id)
+  const peers = members.flatMap((id) => testimonyOf(state, run, id))
+  const verdict = own && verdictOn(own, peers)
+  const isUnanimous = peers.length === members.length && verdict?.others.length === 0
+  const judged = verdict?.isConfirmed || isUnanimous ? saveAudit(turn, TRUSTED) : turn
+  if (own && members.some((id) => isAwaited(turn, run, id))) return judged
+  const ended = setAudit(judged, { runs: runs.filter((other) => other !== run) })
+  const isOwn = run.ticket === request?.ticket && ended.state.comparison.audit.saved.isNew
+  if (verdict !== undefined && verdict.others.length > 0) {
+    const reason = `after entry ${run.index}, its rows differ from those on ${verdict.others.join(', ')}`
+    if (verdict.isOutvoted && !hasRunOtherCode(state))
+      return condemn(ended, { reason, isOutvoted: true })
+    const message = `this server keeps its database, although ${reason}: find the sound one with node.promises.verify() and your own queries, and call node.promises.repair() on the others`
+    return warn(isOwn ? saveAudit(ended, { isNew: undefined }) : ended, 'databases-differ', message)
+  }
+  return isOwn ? goOn(ended, 'the others are down, or have copies of the same') : ended
+}
+
+/** Only an operator decides between servers whose commands have had different effects. */
+const hasRunOtherCode = ({ comparison }: State): boolean => comparison.difference !== undefined
+
+function hashOf(state: State, run: AuditRun, id: NodeId): StateHash | undefined {
+  const { hashes } = id === state.config.id ? state.comparison : peerOf(state, id)
+  return hashes.findLast(({ ticket }) => ticket === run.ticket)
+}
+
+function testimonyOf(state: State, run: AuditRun, id: NodeId): readonly Testimony[] {
+  const hash = hashOf(state, run, id)
+  return hash?.index === run.index && hash.value !== UNHASHED ? [{ ...hash, id }] : []
+}
+
+function isAwaited({ state, at }: Turn, run: AuditRun, id: NodeId): boolean {
+  const { askedAt, isLost } = peerOf(state, id)
+  if (hashOf(state, run, id) !== undefined || isLost === true) return false
+  const [begun, hashed] = [run.begunAt, run.hashedAt!]
+  const isSilent = at - Math.max(askedAt, hashed) >= SILENT_MS
+  return !isSilent && at - hashed < PATIENCE_MS + SLOWER * (hashed - begun)
+}
+
+/** The rule for each event of an audit. */
+export function handleAudit(turn: Turn, event: AuditEvent): Turn {
+  const { runs, saved } = turn.state.comparison.audit
+  const { at } = turn
+  switch (event.type) {
+    case 'damageFound':
+      return handleFinding(turn, event.reason)
+    case 'dayBegun':
+      return saveAudit(turn, { dailyAt: event.time })
+    case 'scanning': {
+      const { ticket, index, time } = event
+      const begun = setAudit(turn, { runs: [...runs, { ticket, index, begunAt: at }] })
+      return isDaily(ticket) ? saveAudit(begun, { dailyAt: time }) : begun
+    }
+    case 'scanned': {
+      const { ticket } = event.hash
+      // Without its run, the hash may be that of a database which a copy has replaced.
+      const value = runs.some((run) => run.ticket === ticket) ? event.hash.value : UNHASHED
+      const ended = runs.map((run) => (run.ticket === ticket ? { ...run, hashedAt: at } : run))
+      const noted = setAudit(turn, { runs: ended, askedAt: -Infinity })
+      return addHash(noted, { ...event.hash, value, source: saved.source })
+    }
+  }
+}
