@@ -98,8 +98,8 @@ export const EXCEPTIONS = {
   'extensions/coordination/client/schedule.ts': ['Date'],
   'extensions/coordination/client/timetable.ts': ['Date'],
   // Waits for a real file, also in worker threads, which do not load RxJS.
-  'adapters/machine/sqlite/lock.ts': ['setTimeout'],
-  'adapters/machine/sqlite/waits.ts': ['performance', 'setTimeout'],
+  'adapters/machine/sqlite/scans.ts': ['performance', 'setTimeout'],
+  'adapters/machine/sqlite/waits.ts': ['performance'],
   // These files copy, compare and encode dates, and read no clock.
   'extensions/testing/laws/assertions.ts': ['Date'],
   'lib/support/copyState.ts': ['Date'],

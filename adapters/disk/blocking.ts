@@ -1,7 +1,8 @@
 // The calls that block their thread. They stand beside SQLite's own, which block too, or run while a machine is defined.
 import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
-import { devNull } from 'node:os'
+import { devNull, tmpdir } from 'node:os'
+import { join } from 'node:path'
 
 export interface FileFacts {
   readonly ino: bigint
@@ -15,7 +16,12 @@ export interface FileFacts {
 export const factsOf = (path: string): FileFacts | undefined =>
   fs.statSync(path, { bigint: true, throwIfNoEntry: false })
 
-export const isThere = (path: string): boolean => fs.existsSync(path)
+/** Unlike `existsSync`, it does not take a failed call for a missing file. */
+export function isThere(path: string): boolean {
+  const error = errorOf(() => fs.statSync(path)) as NodeJS.ErrnoException | undefined
+  if (error !== undefined && error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw error
+  return error === undefined
+}
 
 export const namesIn = (directory: string): string[] => fs.readdirSync(directory)
 
@@ -40,6 +46,11 @@ export function overwriteDurably(fd: number, bytes: Uint8Array, position: number
     at += fs.writeSync(fd, bytes, at, bytes.length - at, position + at)
   fs.fdatasyncSync(fd)
 }
+
+export const makeTemporaryFolder = (): string => fs.mkdtempSync(join(tmpdir(), 'rxraft-'))
+
+export const removeFolder = (path: string): void =>
+  fs.rmSync(path, { recursive: true, force: true, maxRetries: 5 })
 
 export const canCreateIn = (folder: string): boolean =>
   errorOf(() => fs.accessSync(folder, fs.constants.W_OK | fs.constants.X_OK)) === undefined

@@ -1,20 +1,23 @@
 // A snapshot is the main file, then the WAL if the main file lacks a part of it, then the sizes of both.
-import { createReadStream, createWriteStream, existsSync, promises as fs } from 'node:fs'
 import { dirname } from 'node:path'
-import { pipeline } from 'node:stream/promises'
+import { buffer } from 'node:stream/consumers'
 import { StorageError } from '../../../lib/protocol/errors.ts'
 import type { DurableSnapshot } from '../../../lib/types/durableMachine.ts'
-import { nodeFileSystem } from '../../disk/fileSystem.ts'
-import { syncDirectory, syncFile } from '../../disk/publish.ts'
+import { isThere } from '../../disk/blocking.ts'
+import { backgroundFileSystem as files, O_RDWR, removeIfThere } from '../../disk/fileSystem.ts'
+import { publish, syncDirectory } from '../../disk/publish.ts'
 import { unobserved } from '../../unobserved.ts'
 import { Checkpointer } from './checkpointer.ts'
 import type { Driver } from './drivers.ts'
+import { fileChunks } from './fileChunks.ts'
+import { Proofreader } from './proofreader.ts'
 import { releaseFiles } from './releaseFiles.ts'
+import { Stage } from './stage.ts'
 import type { Waits } from './waits.ts'
 
 /** The first bytes of a file. */
 interface Prefix {
-  readonly file: fs.FileHandle
+  readonly fd: number
   readonly size: number
 }
 
@@ -36,9 +39,10 @@ export function snapshotOf(main: Prefix, wal: Prefix, close: () => void): Durabl
     const bytes = new Uint8Array(length)
     let at = offset
     while (at < Math.min(end, offset + length)) {
-      const [{ file, size }, position] = at < main.size ? [main, at] : [wal, at - main.size]
+      const [{ fd, size }, position] = at < main.size ? [main, at] : [wal, at - main.size]
       const count = Math.min(size - position, offset + length - at)
-      const { bytesRead } = await file.read(bytes, at - offset, count, position)
+      const part = bytes.subarray(at - offset, at - offset + count)
+      const bytesRead = await files.readFull(fd, part, position)
       if (bytesRead === 0)
         throw new StorageError(`a file of the database ends at ${position} of ${size} bytes`)
       at += bytesRead
@@ -69,53 +73,64 @@ function readingAhead(size: number, read: Read): Read {
 export async function sealStaged(path: string, driver: Driver, waits: Waits): Promise<void> {
   const staged = `${path}-staged`
   const [mainSize, walSize] = await waits.run(() => sizesIn(staged))
-  if (walSize > 0) {
-    const range = { start: mainSize, end: mainSize + walSize - 1 }
-    await waits.run(() =>
-      pipeline(createReadStream(staged, range), createWriteStream(`${staged}-wal`)),
-    )
+  if (walSize > 0) await waits.run(() => splitOffWal(staged, mainSize, walSize, waits))
+  const fd = await waits.run(() => files.open(staged, O_RDWR))
+  try {
+    await waits.run(() => files.truncate(fd, mainSize))
+    if (walSize > 0) await mergeWal(staged, fd, driver, waits)
+    await waits.run(() => files.sync(fd))
+  } finally {
+    await files.close(fd)
   }
-  await waits.run(() => fs.truncate(staged, mainSize))
-  if (walSize > 0) {
-    const checkpointer = new Checkpointer(driver, staged, waits)
-    await checkpointer.run('truncate').finally(() => checkpointer.close())
-  }
-  await waits.run(() => syncFile(nodeFileSystem, staged))
-  await waits.run(() => nodeFileSystem.rename(staged, `${path}-restored`))
+  await publish(files, staged, `${path}-restored`, (step) => waits.run(step))
 }
 
 async function sizesIn(staged: string): Promise<[main: number, wal: number]> {
-  const file = await fs.open(staged)
-  try {
-    const end = (await file.stat()).size - TRAILER_BYTES
-    const { buffer } = await file.read(
-      Buffer.alloc(TRAILER_BYTES),
-      0,
-      TRAILER_BYTES,
-      Math.max(0, end),
-    )
-    const [main, wal] = [Number(buffer.readBigUInt64BE(0)), Number(buffer.readBigUInt64BE(8))]
+  const end = (await files.size(staged)) - TRAILER_BYTES
+  if (end > 0) {
+    const trailer = await buffer(fileChunks(staged, end))
+    const [main, wal] = [Number(trailer.readBigUInt64BE(0)), Number(trailer.readBigUInt64BE(8))]
     if (main > 0 && main + wal === end) return [main, wal]
-    throw new StorageError(
-      `${staged} is no whole snapshot of SQLite: run the same machine on all servers`,
-    )
-  } finally {
-    await file.close()
   }
+  throw new StorageError(
+    `${staged} is no whole snapshot of SQLite: run the same machine on all servers`,
+  )
+}
+
+async function splitOffWal(staged: string, start: number, size: number, waits: Waits) {
+  const stage = new Stage(waits)
+  let offset = 0
+  try {
+    for await (const chunk of fileChunks(staged, start, start + size)) {
+      await stage.add(`${staged}-wal`, chunk, offset)
+      offset += chunk.length
+    }
+  } finally {
+    await stage.finish()
+  }
+}
+
+async function mergeWal(staged: string, fd: number, driver: Driver, waits: Waits): Promise<void> {
+  const wal = await waits.run(() => files.open(`${staged}-wal`, O_RDWR))
+  const proofreader = driver.needsProofreading ? new Proofreader(staged, fd, wal) : undefined
+  const checkpointer = new Checkpointer(driver, staged, waits, proofreader)
+  await checkpointer
+    .run('truncate')
+    .finally(() => files.close(wal).finally(() => checkpointer.close()))
 }
 
 /** Puts a sealed database in place, and drops an unsealed one. The database must be closed. */
 export async function completeRestore(path: string, driver: Driver): Promise<void> {
-  const remove = (...endings: string[]) =>
-    Promise.all(endings.map((ending) => fs.rm(path + ending, { force: true })))
+  const remove = async (...endings: string[]): Promise<void> => {
+    for (const file of endings.map((ending) => path + ending).filter(isThere))
+      await removeIfThere(files, file)
+  }
   await remove('-staged', '-staged-wal', '-staged-shm')
-  if (!existsSync(`${path}-restored`)) return
-  if (existsSync(path)) await releaseFiles(driver.name)
-  const syncNames = () => syncDirectory(nodeFileSystem, dirname(path))
-  await syncNames()
+  if (!isThere(`${path}-restored`)) return
+  if (isThere(path)) await releaseFiles(driver.name)
+  await syncDirectory(files, dirname(path))
   // SQLite would apply the old WAL to the new file.
   await remove('-wal', '-shm')
-  await syncNames()
-  await nodeFileSystem.rename(`${path}-restored`, path)
-  await syncNames()
+  await syncDirectory(files, dirname(path))
+  await publish(files, `${path}-restored`, path)
 }

@@ -1,4 +1,3 @@
-import { fstatSync, promises as fs } from 'node:fs'
 import { dirname } from 'node:path'
 import type {
   Awaitable,
@@ -6,9 +5,9 @@ import type {
   DurableSnapshot,
   DurableWrite,
 } from '../../../lib/types/durableMachine.ts'
-import { nodeFileSystem } from '../../disk/fileSystem.ts'
-import { syncDirectory } from '../../disk/publish.ts'
 import { sizeOf } from '../../disk/blocking.ts'
+import { backgroundFileSystem, nodeFileSystem, O_RDWR, promisify } from '../../disk/fileSystem.ts'
+import { syncDirectory } from '../../disk/publish.ts'
 import { Checkpointer, type Frames } from './checkpointer.ts'
 import { completeRestore, snapshotOf } from './copies.ts'
 import type { Connection, Driver } from './drivers.ts'
@@ -71,6 +70,11 @@ export class DatabaseFile<C, R> {
       connection.exec(`${SETTINGS}; pragma temp_store = ${tempStore()}`)
       return connection
     }
+    const openFile = async (file: string): Promise<number> => {
+      const fd = await nodeFileSystem.open(file, O_RDWR)
+      opened.unshift({ close: () => nodeFileSystem.close(fd) })
+      return fd
+    }
     try {
       const writing = connect()
       claim(writing, path)
@@ -86,12 +90,10 @@ export class DatabaseFile<C, R> {
       writing.exec('begin immediate; rollback')
       const reading = connect()
       reading.exec('pragma query_only = on')
-      const mainFile = await fs.open(path, 'r+')
-      opened.unshift(mainFile)
-      const walFile = await fs.open(`${path}-wal`, 'r+')
-      opened.push(walFile)
+      const mainFile = await openFile(path)
+      const walFile = await openFile(`${path}-wal`)
       // The last process may have ended in a transaction that filled the disk.
-      trimWal(walFile.fd, writing)
+      trimWal(walFile, writing)
       await syncDirectory(nodeFileSystem, dirname(path))
       return new DatabaseFile(path, driver, writing, reading, mainFile, walFile, options, waits)
     } catch (error) {
@@ -106,8 +108,8 @@ export class DatabaseFile<C, R> {
     private readonly writing: Connection,
     private readonly reading: Connection,
     /** Stays open as long as the connections: closing any descriptor of a file drops the process's locks on it. */
-    private readonly mainFile: fs.FileHandle,
-    private readonly walFile: fs.FileHandle,
+    private readonly mainFile: number,
+    private readonly walFile: number,
     options: SqliteOptions<C, R, never, unknown>,
     private readonly waits: Waits,
   ) {
@@ -118,9 +120,9 @@ export class DatabaseFile<C, R> {
     this.#redo = new Redo(this.writer, waits, () => this.#rollBack())
     this.#scans = new Scans(
       () => this.#beginRead(),
-      () => sizeOf(walFile.fd),
+      () => sizeOf(walFile),
     )
-    if (driver.needsProofreading) this.#proofreader = new Proofreader(path, mainFile.fd, walFile.fd)
+    if (driver.needsProofreading) this.#proofreader = new Proofreader(path, mainFile, walFile)
     const checkpointer = new Checkpointer(driver, path, waits, this.#proofreader)
     this.#checkpointer = checkpointer
     this.#wal = new Wal(
@@ -151,7 +153,7 @@ export class DatabaseFile<C, R> {
   #rollBack(): void {
     this.writer.rollbackAfterFault()
     this.#files.check()
-    this.#files.setWalSize(trimWal(this.walFile.fd, this.writing))
+    this.#files.setWalSize(trimWal(this.walFile, this.writing))
   }
 
   #write<T>(work: (writer: Writer<C, R>) => T): T {
@@ -189,7 +191,7 @@ export class DatabaseFile<C, R> {
       writer.commit(rows)
       const hasShrunk = this.#shrink()
       if (writer.schemaWrites !== this.#schemaWrites) this.#reloadSchema()
-      const { size } = fstatSync(this.walFile.fd)
+      const size = sizeOf(this.walFile)
       this.#files.setWalSize(size)
       this.#wal.afterCommit(size, hasShrunk)
     })
@@ -229,7 +231,7 @@ export class DatabaseFile<C, R> {
   /** The WAL is enough: SQLite syncs the main file before it overwrites a frame. */
   async sync(): Promise<void> {
     this.writer.checkSoleWriter()
-    await this.walFile.datasync()
+    await promisify((done) => backgroundFileSystem.datasync(this.walFile, done))
     this.#files.check()
   }
 
@@ -237,14 +239,13 @@ export class DatabaseFile<C, R> {
   async snapshot(): Promise<DurableSnapshot> {
     try {
       const { log, checkpointed } = await this.#wal.freeze()
-      const file = this.mainFile
-      const { size } = await file.stat()
+      const main = { fd: this.mainFile, size: sizeOf(this.mainFile) }
       const frameBytes = frameBytesOf(this.writing)
       // A reader of another program keeps newer frames out of the main file.
       const walSize = log === checkpointed ? 0 : WAL_HEADER_BYTES + log * frameBytes
       const { finding } = await this.#checkpointer.beginCheck()
       const frozen = await this.waits.run(() => this.#beginRead())
-      const snapshot = snapshotOf({ file, size }, { file: this.walFile, size: walSize }, () => {
+      const snapshot = snapshotOf(main, { fd: this.walFile, size: walSize }, () => {
         frozen.close()
         this.#wal.thaw()
       })
@@ -291,8 +292,7 @@ export class DatabaseFile<C, R> {
     this.reading.close()
     this.writing.close()
     this.writer.close()
-    await this.walFile.close()
-    await this.mainFile.close()
+    await Promise.all([this.walFile, this.mainFile].map((fd) => nodeFileSystem.close(fd)))
     // Without the record, the next start is like one after a crash.
     if (rows !== undefined) await recordClose(this.path, rows).catch(() => {})
   }

@@ -1,9 +1,9 @@
-import { createReadStream } from 'node:fs'
-import { pipeline, type Readable } from 'node:stream'
+import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import type { Connection } from './drivers.ts'
 import { errorOfPrepare, errorOfUse, withSingleQuotes } from './doubleQuotes.ts'
 import { messageOf } from './errors.ts'
+import { fileChunks } from './fileChunks.ts'
 import { hasAt, hasOneAt, lineEndsIn, statementsOf, type Token } from './tokens.ts'
 
 const NO_SQL = 'expected a SQLite file, or SQL in UTF-8 or UTF-16'
@@ -51,8 +51,8 @@ function runStatement(connection: Connection, sql: string, tokens: readonly Toke
 
 const isOpenQuote = ({ kind, text }: Token): boolean => kind === 'symbol' && `'"\`[`.includes(text)
 
-function bytesOf(path: string, start: Buffer): Readable {
-  const file = createReadStream(path)
+function bytesOf(path: string, start: Buffer): AsyncIterable<Buffer> {
+  const file = fileChunks(path)
   // The last stream reports the errors of both.
   return start.toString('hex', 0, 2) === '1f8b' ? pipeline(file, createGunzip(), () => {}) : file
 }

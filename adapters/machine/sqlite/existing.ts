@@ -1,14 +1,14 @@
-import { createReadStream, promises as fs } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { ConfigError } from '../../../lib/protocol/errors.ts'
 import type { ExistingDatabase } from '../../../node/backup/types.ts'
 import { checkNames } from '../../../lib/options/names.ts'
+import { factsOf, makeTemporaryFolder, removeFolder } from '../../disk/blocking.ts'
 import { trailerOf } from './copies.ts'
 import { loadDriver, readNumber, type Connection, type Driver } from './drivers.ts'
 import { runDump } from './dump.ts'
 import { messageOf, SqlError } from './errors.ts'
+import { fileChunks } from './fileChunks.ts'
 import { checkNeedsNoClock, checkSchema } from './parse.ts'
 import { releaseFiles } from './releaseFiles.ts'
 import type { DriverName } from './types.ts'
@@ -47,23 +47,23 @@ async function* chunksOf(
   version: number,
   driver: Driver,
 ): AsyncGenerator<Uint8Array> {
-  const directory = await fs.mkdtemp(join(tmpdir(), 'rxraft-'))
+  const directory = makeTemporaryFolder()
   const copy = join(directory, 'copy.db')
   try {
     await copyData(path, copy, driver)
     await withConnection(driver, copy, (connection) => adopt(connection, version, driver))
-    yield* createReadStream(copy)
-    yield trailerOf((await fs.stat(copy)).size, 0)
+    yield* fileChunks(copy)
+    yield trailerOf(Number(factsOf(copy)!.size), 0)
   } catch (cause) {
     throw new SqlError(`cannot begin a cluster with ${path}: ${messageOf(cause)}`, { cause })
   } finally {
     await releaseFiles(driver.name)
-    await fs.rm(directory, { recursive: true, force: true, maxRetries: 5 })
+    removeFolder(directory)
   }
 }
 
 async function copyData(path: string, copy: string, driver: Driver): Promise<void> {
-  const start = await buffer(createReadStream(path, { end: MAGIC.length - 1 }))
+  const start = await buffer(fileChunks(path, 0, MAGIC.length))
   if (start.toString('latin1') === MAGIC) {
     return withConnection(driver, path, (connection) => {
       connection.exec('pragma busy_timeout = 5000')

@@ -1,22 +1,29 @@
 // What one server remembers about its own file. It lies beside the database, because other servers get copies of that.
 import { createHash } from 'node:crypto'
-import { existsSync, promises as fs, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { StorageError } from '../../../lib/protocol/errors.ts'
 import type { DurableRow } from '../../../lib/types/durableMachine.ts'
-import { Unsupported } from '../../runtime.ts'
-import { nodeFileSystem } from '../../disk/fileSystem.ts'
+import { factsOf, isThere, textIn, writeDurably } from '../../disk/blocking.ts'
+import { nodeFileSystem as files, readIfThere, removeIfThere } from '../../disk/fileSystem.ts'
 import { syncDirectory } from '../../disk/publish.ts'
+import { Unsupported } from '../../runtime.ts'
 import { DRIVER_NAMES, loadDriver, type Driver } from './drivers.ts'
 import { DatabaseDamaged, messageOf } from './errors.ts'
 import type { DriverName } from './types.ts'
 
-const read = (path: string): string | undefined =>
-  existsSync(path) ? readFileSync(path, 'utf8') : undefined
+function lastDriverOf(path: string): DriverName | undefined {
+  try {
+    const recorded = textIn(`${path}-driver`)
+    return DRIVER_NAMES.find((name) => name === recorded)
+  } catch (cause) {
+    throw new StorageError(`cannot read which driver ${path} has: ${messageOf(cause)}`, { cause })
+  }
+}
 
 /** Without the option, a database keeps the driver that it last had. */
 export function driverFor(path: string, wanted: DriverName | undefined): Driver {
-  const last = DRIVER_NAMES.find((name) => name === read(`${path}-driver`))
-  if (wanted !== undefined || last === undefined) return loadDriver(wanted)
+  const last = wanted === undefined ? lastDriverOf(path) : undefined
+  if (last === undefined) return loadDriver(wanted)
   try {
     return loadDriver(last)
   } catch (error) {
@@ -27,12 +34,13 @@ export function driverFor(path: string, wanted: DriverName | undefined): Driver 
 }
 
 export async function recordDriver(path: string, { name }: Driver): Promise<void> {
-  if (read(`${path}-driver`) !== name) await fs.writeFile(`${path}-driver`, name)
+  const file = `${path}-driver`
+  if ((await readIfThere(files, file)) !== name) await files.writeText(file, name, 'w')
 }
 
 /** Differs for a file that was put in the place of another. */
 function identityOf(path: string): string {
-  const stats = statSync(path, { bigint: true, throwIfNoEntry: false })
+  const stats = factsOf(path)
   return `${stats?.ino ?? 0}:${stats?.birthtimeNs ?? 0}`
 }
 
@@ -46,20 +54,19 @@ function damaged(path: string, reason: string): DatabaseDamaged {
 
 /** Makes later starts refuse the file. */
 export function recordDamage(path: string, reason: string): DatabaseDamaged {
-  writeFileSync(`${path}-damaged`, `${identityOf(path)}\n${reason}`, { flush: true })
+  writeDurably(`${path}-damaged`, `${identityOf(path)}\n${reason}`)
   return damaged(path, reason)
 }
 
 export async function checkNoDamage(path: string): Promise<void> {
-  const [identity, reason] = read(`${path}-damaged`)?.split('\n') ?? []
+  const [identity, reason] = (await readIfThere(files, `${path}-damaged`))?.split('\n') ?? []
   if (identity === identityOf(path)) throw damaged(path, reason!)
-  await fs.rm(`${path}-damaged`, { force: true })
+  if (identity !== undefined) await removeIfThere(files, `${path}-damaged`)
 }
 
 /** Changes with each write to a closed database. */
 export function lastWriteOf(path: string): string {
-  const stats = (ending: string) => statSync(path + ending, { bigint: true, throwIfNoEntry: false })
-  return `${stats('')?.mtimeNs ?? 0}:${stats('-wal')?.size ?? 0}`
+  return `${factsOf(path)?.mtimeNs ?? 0}:${factsOf(`${path}-wal`)?.size ?? 0}`
 }
 
 function positionOf(path: string, rows: readonly DurableRow[]): string {
@@ -72,7 +79,7 @@ export async function recordClose(path: string, rows: readonly DurableRow[]): Pr
   const lastWrite = lastWriteOf(path)
   // Any reader may copy the rest of a WAL into the file.
   if (lastWrite.endsWith(':0'))
-    await fs.writeFile(`${path}-closed`, `${positionOf(path, rows)}\n${lastWrite}`)
+    await files.writeText(`${path}-closed`, `${positionOf(path, rows)}\n${lastWrite}`, 'w')
 }
 
 /** Finds a write to the same file that did not move the node's rows, as each write of a node does. */
@@ -81,24 +88,24 @@ export async function checkUntouched(
   rows: readonly DurableRow[],
   lastWrite: string,
 ): Promise<void> {
-  const [position, recorded] = read(`${path}-closed`)?.split('\n') ?? []
+  const [position, recorded] = (await readIfThere(files, `${path}-closed`))?.split('\n') ?? []
   if (position === undefined) return
   const isTouched = rows.length > 0 && position === positionOf(path, rows) && recorded !== lastWrite
   const error =
     isTouched && recordDamage(path, 'another program wrote to it while the node was stopped')
-  await fs.rm(`${path}-closed`)
-  await syncDirectory(nodeFileSystem, dirname(path))
+  await files.remove(`${path}-closed`)
+  await syncDirectory(files, dirname(path))
   if (error) throw error
 }
 
 /** Moves a closed database aside, and returns its new path. */
 export async function discard(path: string): Promise<string> {
   let number = 1
-  while (existsSync(`${path}.damaged-${number}`)) number++
+  while (isThere(`${path}.damaged-${number}`)) number++
   const aside = `${path}.damaged-${number}`
   for (const ending of ['', '-wal', '-shm']) {
-    if (existsSync(path + ending)) await nodeFileSystem.rename(path + ending, aside + ending)
+    if (isThere(path + ending)) await files.rename(path + ending, aside + ending)
   }
-  await syncDirectory(nodeFileSystem, dirname(path))
+  await syncDirectory(files, dirname(path))
   return aside
 }

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import { untilAvailable } from '../../disk/untilAvailable.ts'
 import { resultCodeOf, type Driver } from './drivers.ts'
 import { DatabaseInUse } from './errors.ts'
 
@@ -11,7 +11,7 @@ const RETRY_MS = 20
  * file beside the database: it outlasts a restore, lets other programs read, and ends with the process.
  */
 export async function lock(path: string, driver: Driver): Promise<() => void> {
-  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+  const attempt = (): (() => void) => {
     const connection = driver.connect(`${path}-lock`)
     try {
       connection.exec('pragma busy_timeout = 0; pragma journal_mode = memory; begin exclusive')
@@ -19,10 +19,12 @@ export async function lock(path: string, driver: Driver): Promise<() => void> {
     } catch (error) {
       connection.close()
       if (resultCodeOf(error) !== 'BUSY') throw error
+      throw new DatabaseInUse(
+        `another node has ${path} open: stop it, or give each node a file of its own`,
+      )
     }
-    await sleep(RETRY_MS)
   }
-  throw new DatabaseInUse(
-    `another node has ${path} open: stop it, or give each node a file of its own`,
-  )
+  const pauseAfter = (error: unknown, failures: number) =>
+    error instanceof DatabaseInUse && failures < ATTEMPTS ? RETRY_MS : undefined
+  return untilAvailable(attempt, { pauseAfter })
 }

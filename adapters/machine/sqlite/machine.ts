@@ -1,4 +1,3 @@
-import { existsSync, promises as fs } from 'node:fs'
 import { dirname } from 'node:path'
 import { ConfigError, RaftError, StorageError } from '../../../lib/protocol/errors.ts'
 import { withItems } from '../../../lib/results/iterators.ts'
@@ -11,8 +10,9 @@ import type {
   DurableRow,
   DurableUpgrade,
 } from '../../../lib/types/durableMachine.ts'
+import { isThere } from '../../disk/blocking.ts'
 import { nodeFileSystem } from '../../disk/fileSystem.ts'
-import { syncDirectory } from '../../disk/publish.ts'
+import { makeDirectory } from '../../disk/publish.ts'
 import { sealStaged } from './copies.ts'
 import { DatabaseFile } from './databaseFile.ts'
 import { buildOf } from './drivers.ts'
@@ -158,15 +158,8 @@ function openingError(path: string, cause: unknown): Error {
 
 /** Creates missing directories durably, and follows links, as SQLite does for its WAL. */
 async function preparePath(path: string): Promise<string> {
-  const first = await fs.mkdir(dirname(path), { recursive: true })
-  for (
-    let made = dirname(path);
-    first !== undefined && made.length >= first.length;
-    made = dirname(made)
-  ) {
-    await syncDirectory(nodeFileSystem, dirname(made))
-  }
-  return existsSync(path) ? fs.realpath(path) : path
+  await makeDirectory(nodeFileSystem, dirname(path))
+  return isThere(path) ? nodeFileSystem.realPath(path) : path
 }
 
 function checkOptions(options: unknown): void {

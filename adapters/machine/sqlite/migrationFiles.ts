@@ -1,7 +1,7 @@
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ConfigError } from '../../../lib/protocol/errors.ts'
+import { bytesIn, factsOf, isThere, namesIn } from '../../disk/blocking.ts'
 import { messageOf } from './errors.ts'
 import { headingsIn, markersIn } from './downParts.ts'
 import {
@@ -72,12 +72,12 @@ const doubtAt = (line: number | undefined): string | undefined =>
     : `line ${line} may begin a down part: if it does, write "-- Down" there. If not, reword that comment`
 
 const isOfPrisma = (folder: string, names: readonly string[]): boolean =>
-  existsSync(join(folder, 'migration_lock.toml')) &&
+  isThere(join(folder, 'migration_lock.toml')) &&
   names.every((name) => name.endsWith('/migration.sql'))
 
 function namesInJournal(folder: string): string[] | undefined {
   const path = join(folder, 'meta', '_journal.json')
-  if (!existsSync(path)) return undefined
+  if (!isThere(path)) return undefined
   try {
     const { entries } = JSON.parse(readText(path)) as { entries: { tag: string }[] }
     return entries.map(({ tag }) => `${tag}.sql`)
@@ -94,11 +94,11 @@ const NESTED_SQL = /\/V\d[\d._]*__.*\.sql$|^[Vv]?\d.*\/.*\.sql$/
 
 /** `names` are the files of SQL, as release 0.3 ordered them. `programs` are the migrations that only their tool runs. */
 function listFolder(folder: string): { names: string[]; programs: string[] } {
-  const all = readdirSync(folder)
+  const all = namesIn(folder)
   const [names, programs]: [string[], string[]] = [[], []]
   for (const name of all.filter((one) => !one.startsWith('.') && !isUndo(one, all)).sort(byName)) {
     const nested = [`${name}/migration.sql`, `${name}/up.sql`]
-    const found = nested.find((path) => existsSync(join(folder, path)))
+    const found = nested.find((path) => isThere(join(folder, path)))
     if (found !== undefined || /\.sql$/i.test(name)) names.push(found ?? name)
     else if (PROGRAM.test(name)) programs.push(name)
     else programs.push(...hiddenIn(folder, name))
@@ -109,8 +109,8 @@ function listFolder(folder: string): { names: string[]; programs: string[] } {
 /** The migrations in a subfolder that has neither `migration.sql` nor `up.sql`. */
 function hiddenIn(folder: string, name: string): string[] {
   const path = join(folder, name)
-  if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) return []
-  return readdirSync(path)
+  if (!factsOf(path)?.isDirectory()) return []
+  return namesIn(path)
     .map((file) => `${name}/${file}`)
     .filter((file) => PROGRAM.test(file) || NESTED_SQL.test(file))
     .sort(byName)
@@ -137,7 +137,7 @@ function readSql(path: string): string {
 const ENCODINGS: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' }
 
 function readText(path: string): string {
-  const bytes = readFileSync(path)
+  const bytes = bytesIn(path)
   try {
     return new TextDecoder(ENCODINGS[bytes.toString('hex', 0, 2)], { fatal: true }).decode(bytes)
   } catch (cause) {

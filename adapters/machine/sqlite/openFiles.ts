@@ -1,7 +1,5 @@
-import { statSync } from 'node:fs'
+import { factsOf } from '../../disk/blocking.ts'
 import { DatabaseInUse } from './errors.ts'
-
-const statsOf = (path: string) => statSync(path, { bigint: true, throwIfNoEntry: false })
 
 /** Checks that the files which SQLite has open are those that the next start will open. */
 export class OpenFiles {
@@ -10,13 +8,13 @@ export class OpenFiles {
 
   constructor(database: string) {
     const paths = [database, `${database}-wal`]
-    this.#files = paths.map((path) => ({ path, inode: statsOf(path)?.ino, size: 0n }))
+    this.#files = paths.map((path) => ({ path, inode: factsOf(path)?.ino, size: 0n }))
     this.check()
   }
 
   check(): void {
     for (const file of this.#files) {
-      const stats = statsOf(file.path)
+      const stats = factsOf(file.path)
       if (stats === undefined || stats.ino !== file.inode || stats.size < file.size) {
         throw new DatabaseInUse(
           `another program deleted, replaced or cut ${file.path}: start the node again with its log`,

@@ -1,9 +1,7 @@
 // Tells a passing shortage of this server from its other faults.
-import { randomBytes } from 'node:crypto'
-import { closeSync, openSync, rmSync, writeFileSync } from 'node:fs'
-import { devNull } from 'node:os'
 import type { Resource } from '../../../lib/protocol/state.ts'
 import { isFull, lackOf } from '../../../lib/protocol/errors/lackOf.ts'
+import { probeDescriptors, probeSpace } from '../../disk/blocking.ts'
 import { messageOf } from './errors.ts'
 
 /** No step of the machine opens more files than this. */
@@ -24,33 +22,8 @@ export const mayLackDescriptors = (error: unknown): boolean =>
 export function lackBehind(error: unknown, path: string): Resource | undefined {
   const message = messageOf(error)
   if (isFull(error)) return 'space'
-  if (mayLackDescriptors(error) && !hasDescriptors()) return 'descriptors'
+  if (mayLackDescriptors(error) && lackOf(probeDescriptors(ENOUGH_DESCRIPTORS)) !== undefined)
+    return 'descriptors'
   const isVague = CANNOT_OPEN.test(message) || CANNOT_WRITE.test(message)
-  return isVague && !hasSpace(`${path}-probe`) ? 'space' : undefined
-}
-
-function hasDescriptors(): boolean {
-  const opened: number[] = []
-  try {
-    while (opened.length < ENOUGH_DESCRIPTORS) opened.push(openSync(devNull, 'r'))
-    return true
-  } catch (error) {
-    return lackOf(error) !== 'descriptors'
-  } finally {
-    for (const descriptor of opened) closeSync(descriptor)
-  }
-}
-
-/** Only a write meets a quota. Its bytes are random, because a file system may compress them. */
-function hasSpace(probe: string): boolean {
-  try {
-    try {
-      writeFileSync(probe, randomBytes(ENOUGH_BYTES))
-    } finally {
-      rmSync(probe, { force: true })
-    }
-    return true
-  } catch (error) {
-    return !isFull(error)
-  }
+  return isVague && isFull(probeSpace(`${path}-probe`, ENOUGH_BYTES)) ? 'space' : undefined
 }

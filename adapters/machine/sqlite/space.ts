@@ -1,6 +1,6 @@
-import { accessSync, constants, promises as fs } from 'node:fs'
-import { nodeFileSystem } from '../../disk/fileSystem.ts'
-import { syncFile } from '../../disk/publish.ts'
+import { canCreateIn } from '../../disk/blocking.ts'
+import { backgroundFileSystem as files, removeIfThere } from '../../disk/fileSystem.ts'
+import { publish, syncFile } from '../../disk/publish.ts'
 import { readNumber, type Connection, type Statement } from './drivers.ts'
 
 /** A file keeps this many free pages for new rows, or a tenth of its size. */
@@ -43,29 +43,20 @@ export async function copyIfSparse(connection: Connection, path: string): Promis
     connection.exec(
       `pragma auto_vacuum = incremental; vacuum into '${staged.replaceAll("'", "''")}'`,
     )
-    await syncFile(nodeFileSystem, staged)
+    await syncFile(files, staged)
   } catch {
     // Without space for the copy, the large file still serves.
-    await fs.rm(staged, { force: true })
+    await removeIfThere(files, staged)
     return false
   }
-  await nodeFileSystem.rename(staged, `${path}-restored`)
+  await publish(files, staged, `${path}-restored`)
   return true
-}
-
-function isWritable(folder: string | undefined): boolean {
-  try {
-    accessSync(folder ?? '', constants.W_OK | constants.X_OK)
-    return true
-  } catch {
-    return false
-  }
 }
 
 /** Large sorts and undo data go to files, if one of SQLite's folders for them is writable. */
 export function tempStore(): 'file' | 'memory' {
-  const { SQLITE_TMPDIR, TMPDIR } = process.env
-  return [SQLITE_TMPDIR, TMPDIR, '/var/tmp', '/usr/tmp', '/tmp', '.'].some(isWritable)
+  const { SQLITE_TMPDIR = '', TMPDIR = '' } = process.env
+  return [SQLITE_TMPDIR, TMPDIR, '/var/tmp', '/usr/tmp', '/tmp', '.'].some(canCreateIn)
     ? 'file'
     : 'memory'
 }

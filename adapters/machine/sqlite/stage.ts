@@ -1,4 +1,11 @@
-import { promises as fs } from 'node:fs'
+import { writeAll } from '../../disk/append.ts'
+import {
+  backgroundFileSystem as files,
+  O_CREAT,
+  O_TRUNC,
+  O_WRONLY,
+  promisify,
+} from '../../disk/fileSystem.ts'
 import { unobserved } from '../../unobserved.ts'
 import type { Waits } from './waits.ts'
 
@@ -10,7 +17,7 @@ const SYNC_BYTES = 2 << 20
  * fills. So a later call reports the error of a write.
  */
 export class Stage {
-  #file: fs.FileHandle | undefined
+  #file: number | undefined
   /** New memory for each chunk would make the garbage collector run in full several times a second. */
   #buffers: readonly [filling: Uint8Array, other: Uint8Array] | undefined
   /** The part of the file that is in the first buffer. */
@@ -24,7 +31,8 @@ export class Stage {
   /** The chunk at offset 0 begins the file anew. */
   async add(path: string, chunk: Uint8Array, offset: number): Promise<void> {
     if (offset === 0) await this.drop()
-    this.#file ??= await this.waits.run(() => fs.open(path, offset === 0 ? 'w' : 'r+'))
+    const flags = offset === 0 ? O_WRONLY | O_CREAT | O_TRUNC : O_WRONLY
+    this.#file ??= await this.waits.run(() => files.open(path, flags))
     this.#buffers ??= [new Uint8Array(SYNC_BYTES), new Uint8Array(SYNC_BYTES)]
     if (offset !== this.#end) await this.#startWrite(offset)
     for (let at = 0; at < chunk.length;) {
@@ -56,7 +64,7 @@ export class Stage {
       const file = this.#file
       this.#file = this.#writing = this.#buffers = undefined
       this.#start = this.#end = 0
-      await file?.close()
+      if (file !== undefined) await files.close(file)
     }
   }
 
@@ -68,9 +76,7 @@ export class Stage {
   }
 }
 
-async function write(file: fs.FileHandle, bytes: Uint8Array, offset: number): Promise<void> {
-  for (let at = 0; at < bytes.length;) {
-    at += (await file.write(bytes, at, bytes.length - at, offset + at)).bytesWritten
-  }
-  await file.datasync()
+async function write(fd: number, bytes: Uint8Array, offset: number): Promise<void> {
+  if (bytes.length > 0) await promisify((done) => writeAll(files, fd, bytes, offset, done))
+  await promisify((done) => files.datasync(fd, done))
 }

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { DurableHost, DurableShortage } from '../../../lib/types/durableMachine.ts'
+import { untilAvailable } from '../../disk/untilAvailable.ts'
 import { messageOf } from './errors.ts'
 import { lackBehind, mayLackDescriptors } from './shortages.ts'
 
@@ -52,36 +52,32 @@ export class Waits {
   }
 
   async #repeat<T>(
-    error: unknown,
+    first: unknown,
     work: () => T | PromiseLike<T>,
     repetition: Repetition,
   ): Promise<T> {
     const signals = [repetition.signal, this.host?.signal]
     const signal = AbortSignal.any(signals.filter((it) => it !== undefined))
     const [key, begun] = [{}, performance.now()]
-    let [tried, unexplained] = [begun, 0]
-    try {
-      for (let delay = FIRST_DELAY_MS; ; delay = Math.min(2 * delay, MAX_DELAY_MS)) {
-        const lacks = lackBehind(error, this.path)
-        unexplained = lacks === undefined ? unexplained + 1 : 0
-        if ((lacks === undefined && !mayLackDescriptors(error)) || unexplained > MAX_UNEXPLAINED)
-          throw error
-        repetition.undo?.(error)
-        const now = performance.now()
-        if (lacks !== undefined && now - begun >= SILENT_MS) {
-          const { entry } = error as Pick<DurableShortage, 'entry'>
-          this.#report(key, { lacks, reason: messageOf(error), entry })
-        }
-        await sleep(delay + PAUSE_PER_TRY * (now - tried), undefined, { signal }).catch(() => {
-          throw error
-        })
-        tried = performance.now()
-        try {
-          return await work()
-        } catch (next) {
-          error = next
-        }
+    let [attempts, unexplained] = [0, 0]
+    const attempt = () => {
+      if (attempts++ === 0) throw first
+      return work()
+    }
+    const pauseAfter = (error: unknown, failures: number, took: number): number | undefined => {
+      const lacks = lackBehind(error, this.path)
+      unexplained = lacks === undefined ? unexplained + 1 : 0
+      if ((lacks === undefined && !mayLackDescriptors(error)) || unexplained > MAX_UNEXPLAINED)
+        return undefined
+      repetition.undo?.(error)
+      if (lacks !== undefined && performance.now() - begun >= SILENT_MS) {
+        const { entry } = error as Pick<DurableShortage, 'entry'>
+        this.#report(key, { lacks, reason: messageOf(error), entry })
       }
+      return Math.min(FIRST_DELAY_MS * 2 ** (failures - 1), MAX_DELAY_MS) + PAUSE_PER_TRY * took
+    }
+    try {
+      return await untilAvailable(attempt, { pauseAfter, signal })
     } finally {
       if (this.#shortages.has(key)) this.#report(key, undefined)
     }
