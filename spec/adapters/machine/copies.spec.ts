@@ -56,7 +56,10 @@ describe.each(drivers)('a database of %s', (driver) => {
     const connection = loadDriver(driver).connect(server.path)
     connection.exec('pragma wal_checkpoint(truncate)')
     connection.close()
-    writeFileSync(server.path, readFileSync(server.path).fill(7, (rootpage - 1) * 4096, rootpage * 4096))
+    writeFileSync(
+      server.path,
+      readFileSync(server.path).fill(7, (rootpage - 1) * 4096, rootpage * 4096),
+    )
     await server.start()
     await expect(buffer(server.node.backup())).rejects.toThrow('the database is damaged')
     await server.notice('database-unsound')

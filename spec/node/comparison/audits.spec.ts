@@ -22,7 +22,8 @@ async function cluster(ids: string, late = '') {
   const later = <T>(value: T, ms: number) =>
     delayed(
       () => value,
-      (run) => void clock.schedule(run, ms),
+      // It waits before the effect, and after it.
+      (run) => void clock.schedule(run, ms / 2),
     )
   const all = new Map(
     [...ids].map((id) => {
@@ -58,7 +59,10 @@ async function cluster(ids: string, late = '') {
     }),
     snapshot: () => {
       const finding = listOf(id)?.includes('#') ? 'a page is lost' : undefined
-      return { ...(whole.snapshot() as object), check: () => later(finding, world.checkMs) } as never
+      return {
+        ...(whole.snapshot() as object),
+        check: () => later(finding, world.checkMs),
+      } as never
     },
   })
   const start = (id: string) => all.get(id)!.start(machineOf(id))
@@ -67,7 +71,10 @@ async function cluster(ids: string, late = '') {
   pass(3_000)
   const roleOf = (id: string) => {
     let role
-    all.get(id)!.node.role$.subscribe((it) => (role = it.role)).unsubscribe()
+    all
+      .get(id)!
+      .node.role$.subscribe((it) => (role = it.role))
+      .unsubscribe()
     return role
   }
   const leader = running.find((id) => roleOf(id) === 'leader')!
