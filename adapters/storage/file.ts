@@ -15,7 +15,10 @@ import {
   type RecoverClusterResult,
 } from './file/recoverCluster.ts'
 import { isClusterName } from './file/log/segment.ts'
-import { fileStorage } from './file/storage.ts'
+import { Claim } from './file/claim.ts'
+import type { Examination } from './file/findings.ts'
+import { asRaftError, fileStorage, type Handover } from './file/storage.ts'
+import { waitForDirectory } from './file/waitForDirectory.ts'
 import { withBookmarkFile } from './bookmarkFile.ts'
 import { pinDirectory } from './pinDirectory.ts'
 import { checkNames } from '../../lib/options/names.ts'
@@ -32,7 +35,7 @@ export type {
 } from './file/inspection.ts'
 export { lockDirectory, type LockOwner } from './file/lockDirectory.ts'
 export { readEntries, type StoredBatch } from './file/readEntries.ts'
-export { waitForDirectory } from './file/waitForDirectory.ts'
+export { waitForDirectory }
 export { recoverCluster, type RecoverClusterOptions, type RecoverClusterResult }
 
 /** Options of {@link file}. */
@@ -102,6 +105,41 @@ const MAX_SEGMENT = 1 << 30
 export function file(directory: string, options: FileOptions = {}): Storage {
   checkNode()
   checkNames('file', options, options.strict)
+  return storageIn(directory, options)
+}
+
+/** A directory that is locked and read, for the one node that `storage` is given to. */
+export interface ClaimedDirectory<T> extends Omit<Claim<T>, keyof Handover> {
+  storage(server: string): Storage
+}
+
+/**
+ * Locks and reads the directory of a replica before its id is known, and waits `timeout` ms for the lock. For rxraft's own
+ * entry points: it may change in any release.
+ */
+export async function claimDirectory<T>(
+  directory: string,
+  options: FileOptions,
+  { timeout, ...examination }: Examination<T> & { readonly timeout: number },
+): Promise<ClaimedDirectory<T>> {
+  // Wrong options create no directory.
+  file(directory, options)
+  if (timeout > 0)
+    await waitForDirectory(directory, { timeout }).catch((error: unknown) => {
+      throw asRaftError(error, directory)
+    })
+  const files = options.unsafeNoFsync ? withoutSync(nodeFileSystem) : nodeFileSystem
+  const claim = await Claim.of(files, directory, examination)
+  const storage = (server: string): Storage => {
+    const made = storageIn(directory, { ...options, server }, claim)
+    const { describe } = made
+    const damagedFolders = claim.findings.reports.length
+    return Object.assign(made, { describe: () => ({ ...describe(), damagedFolders }) })
+  }
+  return Object.assign(claim, { storage })
+}
+
+function storageIn(directory: string, options: FileOptions, handover?: Handover) {
   const {
     segmentSize = 16 << 20,
     keepSegments = 0,
@@ -129,7 +167,13 @@ export function file(directory: string, options: FileOptions = {}): Storage {
     throw new ConfigError('server', server, "the server's id, such as 'a'")
   }
   const synced = (files: FileSystem) => (unsafeNoFsync ? withoutSync(files) : files)
-  const settings = { cluster, server, keepSegments, background: synced(backgroundFileSystem) }
+  const settings = {
+    cluster,
+    server,
+    keepSegments,
+    handover,
+    background: synced(backgroundFileSystem),
+  }
   const path = pinDirectory(directory)
   const storage: Storage = (request$) =>
     using(

@@ -18,6 +18,7 @@ import {
 import {
   boundaryOf,
   defaultLog,
+  DiskLost,
   raft,
   type Envelope,
   type Notice,
@@ -81,6 +82,11 @@ export function createReplica<S, C, R, Q, A>(
         transport,
       ),
     )
+  const onNotice = (notice: Notice): void => {
+    const { code, cause } = notice
+    if (code === 'node-failed' && cause instanceof DiskLost) world.noteLoss(cause)
+    if (log && !isMisleading(notice)) log(notice)
+  }
   const node: RaftNode<C, R, Q, A, S> = raft({
     ...options,
     id,
@@ -93,7 +99,7 @@ export function createReplica<S, C, R, Q, A>(
     ),
     // Tools ask the transport for the cluster's name and its certificates.
     transport: Object.assign(withRules, transport),
-    log: typeof log === 'function' ? (notice) => isMisleading(notice) || log(notice) : log,
+    log: typeof log === 'function' || log === false ? onNotice : log,
   })
   // What the rules see of a failure has not reached the application.
   const inner = boundaryOf(node)!.innerOf(node)

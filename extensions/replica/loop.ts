@@ -22,7 +22,7 @@ import {
   withLatestFrom,
   type Observable,
 } from 'rxjs'
-import { messageOf, type Notice, type RaftNode } from 'rxraft'
+import { messageOf, type DiskLost, type Notice, type RaftNode } from 'rxraft'
 import { changeNotices } from './notices.ts'
 import { persist, type Save } from './persist.ts'
 import type { Profile, Saved } from './rules/profile.ts'
@@ -44,6 +44,8 @@ export interface World {
   readonly settings: Settings
   readonly saved: Saved
   readonly save: Save
+  /** Runs before the application learns of the error. */
+  readonly noteLoss: (error: DiskLost) => void
   readonly lookups$: Observable<ReplicaEvent>
   readonly probe: (address: string, own: Profile) => Observable<Reply>
 }

@@ -1,58 +1,53 @@
-import { concatMap, defer, type Observable, type OperatorFunction } from 'rxjs'
+import {
+  concat,
+  defer,
+  EMPTY,
+  mergeMap,
+  observeOn,
+  of,
+  queueScheduler,
+  type Observable,
+  type OperatorFunction,
+} from 'rxjs'
 import type { Notice } from 'rxraft'
 import type { Saved } from './rules/profile.ts'
 import type { ReplicaState } from './rules/state.ts'
 
-/** What a write lacks. It can succeed later. */
-export type Shortage = 'space' | 'descriptor'
+/** Completes when the value is on disk. Emits the notices of a wait for that. */
+export type Save = (saved: Saved) => Observable<Notice>
 
-/** Returns when the value is on disk, or with what is lacking for that. */
-export type Save = (saved: Saved) => Shortage | undefined
-
-const TEXTS = {
-  space: ['the disk is full: this replica waits until there is space', 'the disk has space again'],
-  descriptor: [
-    'the process has no free file descriptor: this replica waits until it has one',
-    'the process has free file descriptors again',
-  ],
-} as const
-
-/**
- * Emits each state once it is saved. During a shortage it leaves states out, and tries again with the next one,
- * which a tick brings.
- */
+/** Emits each state once it is saved. Of the states during a save, only the last one follows. */
 export const persist =
   (save: Save): OperatorFunction<ReplicaState, ReplicaState | Notice> =>
   (states$): Observable<ReplicaState | Notice> =>
     defer(() => {
       let onDisk: Saved | undefined
-      let shortage: Shortage | undefined
-      // The rules count these probes as open, and would never plan them again.
-      let unsent: readonly string[] = []
+      let held: ReplicaState | undefined
+      const release = (saved: Saved | undefined): Observable<ReplicaState | Notice> => {
+        const state = held!
+        onDisk = saved
+        if (state.saved === onDisk) {
+          held = undefined
+          return of(state)
+        }
+        // In the queue, the result of an effect waits until all have seen the state.
+        const saving$ = save(state.saved).pipe(observeOn(queueScheduler))
+        return concat(
+          saving$,
+          defer(() => release(state.saved)),
+        )
+      }
       return states$.pipe(
-        concatMap((state) => {
-          const before = shortage
-          shortage = state.saved === onDisk ? undefined : save(state.saved)
-          const notices = shortageNotices(before, shortage)
-          const next = unsent.length === 0 ? state : withProbes(state, unsent)
-          unsent = shortage ? next.due : []
-          if (shortage) return notices
-          onDisk = state.saved
-          return [...notices, next]
+        mergeMap((state) => {
+          const before = held
+          held = before === undefined ? state : withProbes(state, before.due)
+          return before === undefined ? release(onDisk) : EMPTY
         }),
       )
     })
 
+/** The rules count the probes of a skipped state as open, and would never plan them again. */
 const withProbes = (state: ReplicaState, addresses: readonly string[]): ReplicaState => ({
   ...state,
   due: [...new Set([...addresses, ...state.due])],
 })
-
-function shortageNotices(before: Shortage | undefined, now: Shortage | undefined): Notice[] {
-  if (before === now) return []
-  const source = { type: 'notice', source: 'storage' } as const
-  return [
-    ...(before ? [{ ...source, code: `${before}-again`, message: TEXTS[before][1] }] : []),
-    ...(now ? [{ ...source, code: `no-${now}`, message: TEXTS[now][0] }] : []),
-  ]
-}

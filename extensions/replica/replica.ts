@@ -1,16 +1,40 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
-import { combineLatest, filter, firstValueFrom, of, throwIfEmpty } from 'rxjs'
-import { ConfigError, Stopped, type Transport, type WithTypes } from 'rxraft'
-import { file } from 'rxraft/storage/file'
+import {
+  asyncScheduler,
+  combineLatest,
+  EMPTY,
+  endWith,
+  filter,
+  firstValueFrom,
+  ignoreElements,
+  of,
+  Subject,
+  takeUntil,
+  tap,
+  throwIfEmpty,
+} from 'rxjs'
+import {
+  ConfigError,
+  defaultLog,
+  Stopped,
+  type NodeId,
+  type Notice,
+  type Storage,
+  type Transport,
+  type WithTypes,
+} from 'rxraft'
+import { file, type FileOptions } from 'rxraft/storage/file'
 import { checkCount, checkNames, MAX_VOTERS, PASSED_ON } from './checks.ts'
 import { createReplica } from './createReplica.ts'
-import { awaitDirectory, readDirectory, writeSaved, type Found } from './directory.ts'
+import { heal, isDamage } from './damage.ts'
+import { claim, firstSavedIn, savedIn, type Directory } from './directory.ts'
+import type { World } from './loop.ts'
 import { createNetwork, DEFAULT_CLUSTER } from './network.ts'
 import type { ReplicaFor, ReplicaNode } from './node.ts'
 import type { DurableReplicaOptions, ReplicaOptions } from './options.ts'
-import { firstSaved, newId } from './rules/profile.ts'
+import { firstSaved, newId, type Saved } from './rules/profile.ts'
 import { MAX_ADDRESSES } from './rules/survey.ts'
 
 const CLUSTER_OPTIONS = ['secret', 'tls', 'bootstrap'] as const
@@ -25,6 +49,7 @@ const CLUSTER_OPTIONS = ['secret', 'tls', 'bootstrap'] as const
  *
  * Resolves once directory and port are open, before a cluster exists. Rejects with the errors of the transport `tcp`
  * and of the storage `file`, such as `ConfigError` and `ListenError`. If another process has the directory, it waits up to 60 s for it.
+ * If its files are damaged, it waits up to 10 s for a leader that can do without it, sets them aside, and takes a new id.
  */
 export function replica<S, C, R, Q = never, A = never, T = unknown>(
   options: ReplicaOptions<S, C, R, Q, A> & WithTypes<T>,
@@ -38,25 +63,91 @@ export async function replica<S, C, R, Q, A>(
 ): Promise<ReplicaNode<C, R, Q, A, S>> {
   const options = given as ReplicaOptions<S, C, R, Q, A>
   checkOwnOptions(options)
-  const directory = absolute(options.directory)
-  await awaitDirectory(directory, options.log)
-  const found = await readDirectory(directory, options.id)
-  if (options.discover !== undefined) checkFound(options, found)
-  const node = assemble(options, directory, found)
-  const listening$ = node.trace$.pipe(
-    filter((it) => it.type === 'notice' && it.code === 'listening'),
-  )
-  const open$ = combineLatest([node.role$, options.discover === undefined ? of(true) : listening$])
+  const open = () => claimFor(options)
+  let directory = await open()
+  let damage: Error | undefined = directory.findings.damage
+  if (damage === undefined) {
+    try {
+      return await start(options, directory)
+    } catch (error) {
+      if (!isDamage(error) || !mayHeal(options)) throw error
+      damage = error
+      directory = await open()
+    }
+  }
+  await healFor(options, directory, damage).finally(() => directory.release())
+  return start(options, await open())
+}
+
+/** Resolves once the port is open and the record is saved. Frees the directory after an error. */
+async function start<S, C, R, Q, A>(
+  options: ReplicaOptions<S, C, R, Q, A>,
+  directory: Directory,
+): Promise<ReplicaNode<C, R, Q, A, S>> {
+  let node: ReplicaNode<C, R, Q, A, S> | undefined
   try {
+    const saved$ = new Subject<true>()
+    const { findings } = directory
+    if (findings.damage !== undefined) throw findings.damage
+    const found = savedIn(directory, options.id)
+    if (options.discover !== undefined) checkFound(options, found, findings.cluster)
+    const saved = found ?? firstSavedIn(findings, idFor(options))
+    node = assemble(options, directory.storage(saved.id), {
+      saved,
+      save: (next) => directory.save(next).pipe(tap({ complete: () => saved$.next(true) })),
+      noteLoss: (error) => mayHeal(options) && directory.noteLoss(error),
+    })
+    const listening$ = node.trace$.pipe(
+      filter((it) => it.type === 'notice' && it.code === 'listening'),
+    )
+    const open$ = combineLatest([
+      node.role$,
+      saved$.pipe(takeUntil(node.role$.pipe(ignoreElements(), endWith(true)))),
+      options.discover === undefined ? of(true) : listening$,
+    ])
     options.beforeStart?.(node)
     const opened = firstValueFrom(open$.pipe(throwIfEmpty(() => new Stopped('none'))))
     node.connect()
     await opened
     return node
   } catch (error) {
-    await node.stop()
+    await node?.stop()
+    await directory.release()
     throw error
   }
+}
+
+type AnyOptions = Omit<ReplicaOptions<never, never, never>, 'machine' | 'codec' | 'beforeStart'>
+
+const mayHeal = ({ discover, id }: AnyOptions): boolean =>
+  discover !== undefined && id === undefined
+
+const idFor = ({ id, name = hostname() }: AnyOptions): NodeId => id ?? newId(name, randomHex())
+
+/** For the notices before a node exists. The node refuses a value that is no function. */
+const logOf = ({ log = defaultLog('replica') }: AnyOptions): ((notice: Notice) => void) =>
+  typeof log === 'function' ? log : () => {}
+
+const fileOptionsOf = ({ strict = false, file, cluster }: AnyOptions): FileOptions => ({
+  strict,
+  ...file,
+  ...(cluster !== undefined && { cluster }),
+})
+
+const claimFor = (options: AnyOptions): Promise<Directory> =>
+  claim(absolute(options.directory), fileOptionsOf(options), mayHeal(options), logOf(options))
+
+async function healFor<S, C, R, Q, A>(
+  options: ReplicaOptions<S, C, R, Q, A>,
+  directory: Directory,
+  damage: Error,
+): Promise<void> {
+  // No file moves for a start that would fail anyway.
+  checkReplicaOptions(options)
+  const { machine, scheduler = asyncScheduler } = options
+  const network = createNetwork(options, idFor(options))
+  const context = { options, machine, scheduler, incarnation: randomHex(), log: logOf(options) }
+  await heal(directory, damage, { ...network, ...context })
 }
 
 /** Throws `ConfigError` for options that `replica()` would refuse with any directory. Opens nothing. */
@@ -65,7 +156,9 @@ export function checkReplicaOptions<S, C, R, Q = never, A = never>(
 ): void {
   const options = given as ReplicaOptions<S, C, R, Q, A>
   checkOwnOptions(options)
-  assemble(options, options.directory, {})
+  const saved = firstSaved(idFor(options), false)
+  const storage = file(options.directory, { ...fileOptionsOf(options), server: saved.id })
+  assemble(options, storage, { saved, save: () => EMPTY, noteLoss: () => {} })
 }
 
 function checkOwnOptions<S, C, R, Q, A>(options: ReplicaOptions<S, C, R, Q, A>): void {
@@ -80,9 +173,12 @@ function checkOwnOptions<S, C, R, Q, A>(options: ReplicaOptions<S, C, R, Q, A>):
 const absolute = (directory: string): string =>
   typeof directory === 'string' && directory !== '' ? resolve(directory) : directory
 
-function checkFound<S, C, R, Q, A>(options: ReplicaOptions<S, C, R, Q, A>, found: Found): void {
+function checkFound(
+  options: AnyOptions,
+  saved: Saved | undefined,
+  cluster = DEFAULT_CLUSTER,
+): void {
   const { id, bootstrap, directory } = options
-  const { saved, cluster = DEFAULT_CLUSTER } = found
   if (options.cluster === undefined && cluster !== DEFAULT_CLUSTER)
     throw new ConfigError(
       'cluster',
@@ -99,19 +195,12 @@ function checkFound<S, C, R, Q, A>(options: ReplicaOptions<S, C, R, Q, A>, found
 
 function assemble<S, C, R, Q, A>(
   options: ReplicaOptions<S, C, R, Q, A>,
-  directory: string,
-  found: Found,
+  storage: Storage,
+  disk: Pick<World, 'saved' | 'save' | 'noteLoss'>,
 ): ReplicaNode<C, R, Q, A, S> {
-  const { cluster, advertise, machine, voters = 3, bootstrap = voters, strict = false } = options
-  const { name = hostname(), wrapTransport = (transport) => transport } = options
-  const { saved = firstSaved(options.id ?? newId(name, randomHex()), false) } = found
-  const { address, lookups$, probe, createTransport } = createNetwork(options, saved.id)
-  const storage = file(directory, {
-    strict,
-    ...options.file,
-    server: saved.id,
-    ...(cluster !== undefined && { cluster }),
-  })
+  const { advertise, machine, voters = 3, bootstrap = voters } = options
+  const { wrapTransport = (transport) => transport } = options
+  const { address, lookups$, probe, createTransport } = createNetwork(options, disk.saved.id)
   const settings = {
     incarnation: randomHex(),
     voters,
@@ -124,7 +213,7 @@ function assemble<S, C, R, Q, A>(
   const passed = Object.entries(options).filter(([option]) => PASSED_ON.includes(option))
   return createReplica(
     { ...Object.fromEntries(passed), machine, storage },
-    { settings, saved, save: (next) => writeSaved(directory, next), lookups$, probe },
+    { settings, ...disk, lookups$, probe },
     (answer) => {
       const inner = createTransport(answer)
       const wrapped = wrapTransport(inner)

@@ -15,7 +15,7 @@ import {
   take,
   tap,
 } from 'rxjs'
-import { ConfigError, type NodeId, type Transport } from 'rxraft'
+import { ConfigError, type NodeId, type Notice, type Transport } from 'rxraft'
 import { checkReplicaOptions, replica, type ReplicaNode, type Waiting } from 'rxraft/replica'
 import { waitForDirectory } from 'rxraft/storage/file'
 import {
@@ -73,8 +73,14 @@ const launch =
   (options: ServeOptions, settings: ReplicaSettings, id: NodeId | undefined): Launch =>
   (parts, beforeStart) =>
     new Observable((subscriber) => {
+      let isAttached = false
+      // Later notices come from the node.
+      const log = (notice: Notice): void => {
+        if (!isAttached) subscriber.next(logLine(notice.code, inFlags(notice.message)))
+      }
       const attach = (node: StoreReplica): void => {
         if (subscriber.closed) throw new Error('the server was stopped before its start')
+        isAttached = true
         const isStopping$ = new BehaviorSubject(false)
         beforeStart({
           ...node,
@@ -97,7 +103,7 @@ const launch =
       // A server does not wait for its directory: it could not react to a signal meanwhile.
       waitForDirectory(options.data, { timeout: 0 })
         .then(() =>
-          replica({ ...toReplicaOptions(options, settings, parts), id, beforeStart: attach }),
+          replica({ ...toReplicaOptions(options, settings, parts), id, log, beforeStart: attach }),
         )
         .then(
           (node) => subscriber.add(node.connect()),

@@ -38,6 +38,8 @@ export interface AdapterFacts {
   readonly directory?: string
   /** With `false`, the warning about a stalled storage does not name the thread pool of Node.js. */
   readonly usesThreadPool?: boolean
+  /** Folders `damaged-N` that the directory of a replica had at its start. */
+  readonly damagedFolders?: number
   /** Name of the cluster. */
   readonly cluster?: string
   /** The certificates in use, and when each expires, in ms since 1970. */

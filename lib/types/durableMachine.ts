@@ -125,7 +125,8 @@ export interface DurableMachine<C, R, Q = never, A = never> {
   open(host?: DurableHost): Awaitable<readonly DurableRow[]>
   /**
    * Moves the database aside after `open` has failed with the code `database-damaged`, and returns where it is. The node
-   * then opens an empty one, and fills it from the log or from another server.
+   * then opens an empty one, and fills it from the log or from another server. A replica that sets its damaged log aside
+   * also calls it, after `open` and `close`.
    */
   discard?(): Awaitable<string>
   /**

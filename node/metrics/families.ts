@@ -45,6 +45,7 @@ const gauges = ({ id, role, leader, ...now }: Metrics): Family[] => [
   gauge('snapshot_index', 'The last entry that the snapshot covers.', now.snapshotIndex),
   gauge('sessions', 'Sessions whose results this server remembers.', now.sessions),
   gauge('disk_full', 'Whether the disk refuses writes.', Number(now.isDiskFull)),
+  gauge('damaged_folders', 'Times that this replica has set files aside.', now.damagedFolders),
 ]
 
 const counters = ({

@@ -29,7 +29,7 @@ const TIMER_PERIOD = 50
  */
 export function metrics(
   node: Pick<RaftNode<never, unknown>, 'status$' | 'trace$' | 'callCounts'> &
-    Partial<Pick<RaftNode<never, unknown>, 'consumerStatus'>>,
+    Partial<Pick<RaftNode<never, unknown>, 'consumerStatus' | 'tools'>>,
   options: MetricsOptions = {},
 ): Observable<Metrics> {
   checkNames('metrics', options)
@@ -39,6 +39,8 @@ export function metrics(
   return new Observable((subscriber) => {
     const meter = new Meter()
     const earlierCalls = node.callCounts()
+    const { damagedFolders } = node.tools?.describe() ?? {}
+    const healing = damagedFolders !== undefined && { damagedFolders }
     const clock = scheduler ?? monotonicScheduler
     const emit = (): void => {
       const status = latestStatus(node)
@@ -48,7 +50,7 @@ export function metrics(
       // A witness sees no commands, so each consumer would seem to make progress there.
       const isWitness = status.members.witnesses?.includes(status.id) === true
       const consumers = isWitness ? [] : node.consumerStatus?.()
-      subscriber.next({ ...measured, ...(consumers && { consumers }) })
+      subscriber.next({ ...measured, ...healing, ...(consumers && { consumers }) })
     }
     subscriber.add(
       node.trace$.subscribe({

@@ -45,6 +45,8 @@ export interface Metrics {
   /** Sessions whose results this server remembers. */
   readonly sessions: number
   readonly isDiskFull: boolean
+  /** Only of a replica: folders with damaged files that it has set aside, counted at its start. */
+  readonly damagedFolders?: number
   /** How far each consumer is. Empty at a witness. Missing if the object that `metrics` got has no `consumerStatus`. */
   readonly consumers?: readonly ConsumerStatus[]
   /** How late the event loop runs its timers. */

@@ -124,6 +124,8 @@ export const CODES: Readonly<Record<string, Rule>> = {
   // Replicas
   'members-healed': INFO,
   'replica-waiting': INCIDENT,
+  'replica-damaged': INCIDENT,
+  'replica-healed': INCIDENT,
   'many-replicas': INCIDENT,
   'discover-missing': INCIDENT,
   'left-as-voter': INCIDENT,

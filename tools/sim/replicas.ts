@@ -8,10 +8,17 @@ import { parseOptions } from './options.ts'
 
 const args = process.argv.slice(2)
 const { seeds } = parseOptions(args.filter((arg) => arg !== '--scenarios'))
-const totals = { seeds: seeds.length, failures: 0, writes: 0, movedVotes: 0, virtualSeconds: 0 }
+const totals = {
+  seeds: seeds.length,
+  failures: 0,
+  writes: 0,
+  movedVotes: 0,
+  healed: 0,
+  virtualSeconds: 0,
+}
 
 async function counted(fleet: Fleet): Promise<void> {
-  await randomRun(fleet)
+  totals.healed += await randomRun(fleet)
   const notices = fleet.hosts.flatMap((host) => host.notices)
   totals.movedVotes += notices.filter(
     ({ code, message }) => code === 'members-healed' && message.includes(' votes'),

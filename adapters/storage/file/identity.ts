@@ -46,7 +46,7 @@ export async function writeIdentity(
   await replaceFile(files, join(directory, IDENTITY_FILE), Buffer.from(text))
 }
 
-async function readLines(files: FileSystem, directory: string): Promise<IdentityLine[]> {
+export async function readLines(files: FileSystem, directory: string): Promise<IdentityLine[]> {
   if (!(await files.list(directory)).includes(IDENTITY_FILE)) return []
   const path = join(directory, IDENTITY_FILE)
   const bytes = await files.readFile(path)

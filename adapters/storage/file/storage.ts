@@ -14,6 +14,7 @@ import type { FileSystem } from '../../disk/fileSystem.ts'
 import { makeDirectory } from '../../disk/publish.ts'
 import { lockDirectory } from './lock.ts'
 import { openLog, type OpenLog, type Owner } from './log/open.ts'
+import type { LoadedLog } from './log/readLog.ts'
 import { SnapshotStore, type SnapshotStoreObserver } from './snapshots/snapshotStore.ts'
 import { LogWriter, type LogWriterObserver } from './log/logWriter.ts'
 
@@ -21,6 +22,13 @@ interface Options extends Owner {
   readonly keepSegments?: number
   /** For snapshots and deletions, so that no append waits behind them. Default: the log's file system. */
   readonly background?: FileSystem
+  readonly handover?: Handover | undefined
+}
+
+/** The lock and the log of a directory that was read before its node existed. Each can be taken once. */
+export interface Handover {
+  takeLock(isLeaving: () => boolean, lost: () => void): (() => Promise<void>) | undefined
+  takeLog(): Promise<LoadedLog | undefined>
 }
 
 /** The file storage on any file system. */
@@ -77,12 +85,11 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
     const { directory, subscriber } = this
     const files = this.#files
     const unsubscribed = new Promise<void>((resolve) => subscriber.add((this.#close = resolve)))
-    await makeDirectory(files, directory)
-    const release = await lockDirectory(
-      directory,
-      () => subscriber.closed || (this.#isFinished && this.#writer !== undefined),
-      () => this.onError(new DirectoryLocked(directory)),
-    )
+    const isLeaving = () => subscriber.closed || (this.#isFinished && this.#writer !== undefined)
+    const lost = () => this.onError(new DirectoryLocked(directory))
+    const taken = this.options.handover?.takeLock(isLeaving, lost)
+    if (taken === undefined) await makeDirectory(files, directory)
+    const release = taken ?? (await lockDirectory(directory, isLeaving, lost))
     try {
       // A variable for the open log would keep all its bytes in memory until the end.
       const parts = await this.#open(unsubscribed).then((log) => (log ? this.#start(log) : []))
@@ -102,7 +109,9 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
     void unsubscribed.then(() => closing.abort())
     const notify = (isShort: boolean): void => subscriber.next(spaceNotice(directory, isShort))
     const space = new Shortage('space', notify, closing.signal)
-    return space.wait(() => openLog(files, directory, segmentSize, options))
+    return space.wait(async () =>
+      openLog(files, directory, segmentSize, options, await options.handover?.takeLog()),
+    )
   }
 
   handle(request: DiskRequest): void {
@@ -169,7 +178,7 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
   }
 }
 
-function asRaftError(error: unknown, directory: string): RaftError {
+export function asRaftError(error: unknown, directory: string): RaftError {
   if (error instanceof RaftError) return error
   return new StorageError(`the log in ${directory} failed: ${messageOf(error)}`, { cause: error })
 }

@@ -27,6 +27,12 @@ export function clusterToJoin(state: ReplicaState): string | undefined {
     .flatMap((address) => state.probes.get(address)?.found?.identity ?? [])[0]
 }
 
+/** Rule 18: the record keeps a second copy of the identity. */
+export function noteIdentity(state: ReplicaState): ReplicaState {
+  const { identity = state.saved.belongsTo } = state.view
+  return identity === state.saved.belongsTo ? state : save(state, { belongsTo: identity })
+}
+
 export const latestLead = (state: ReplicaState): Lead | undefined =>
   leadOf(state) ?? state.peers.get(state.view.leader ?? '')?.profile.lead
 

@@ -17,6 +17,8 @@ export interface Saved {
   readonly initialMembers?: InitialMembers | undefined
   /** It has joined or will join a running cluster, and was never ready. */
   readonly isNewcomer: boolean
+  /** The confirmed identity of its cluster: a second copy, in case the file `identity` is damaged. */
+  readonly belongsTo?: string | undefined
 }
 
 /** What only the leader knows. */
@@ -80,6 +82,7 @@ const SAVED: Record<keyof Saved, Check> = {
     shape({ voters: texts, addresses: (all) => isObject(all) && texts(Object.values(all)) }),
   ),
   isNewcomer: flag,
+  belongsTo: optional(text),
 }
 
 const PROFILE: Record<keyof Profile, Check> = {

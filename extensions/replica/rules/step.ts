@@ -2,7 +2,7 @@ import type { Millis } from 'rxraft'
 import { advanceBootstrap, describeSettings, hear } from './bootstrap.ts'
 import { isInside } from './boundary.ts'
 import { heal, isLeaving, leadOf } from './healing.ts'
-import { advanceNewcomer, clusterToJoin, isReady } from './lifecycle.ts'
+import { advanceNewcomer, clusterToJoin, isReady, noteIdentity } from './lifecycle.ts'
 import type { Profile } from './profile.ts'
 import { advertised, type ReplicaEvent, type ReplicaState } from './state.ts'
 import {
@@ -27,7 +27,7 @@ export function reduce(
 ): ReplicaState {
   const leaderlessSince = view.leader === undefined ? (before.leaderlessSince ?? now) : undefined
   const handled = handle({ ...before, view, now, leaderlessSince, due: [] }, event)
-  const state = heal(advanceNewcomer(advanceBootstrap(handled)))
+  const state = heal(advanceNewcomer(advanceBootstrap(noteIdentity(handled))))
   const news = newsOf(state)
   if (news === state.news && event.type !== 'tick' && state.lookup?.grownAt !== now) return state
   return planProbes({ ...state, news }, !isReady(state) || state.resize !== undefined)
@@ -69,9 +69,9 @@ const receive = (state: ReplicaState, profile: Profile): ReplicaState =>
 /** Changes with each part of the profile for which another replica may be waiting. */
 function newsOf(state: ReplicaState): string {
   const { saved, view, leaving, resize, address } = state
-  const isInitiating = saved.reservation?.initiator === saved.id
   return [
-    isInitiating,
+    // A reply leaves before the save of a reservation, so the initiator learns of it by a probe.
+    saved.reservation?.initiator,
     !saved.initialMembers,
     clusterToJoin(state),
     view.isCaughtUp,

@@ -15,7 +15,7 @@ const FORGET_MS = 60_000
 export const MAX_ADDRESSES = 512
 
 /** Time between two probes of one address: at most 4 probes a second in all, or 33 while this replica waits. */
-const periodFor = (addresses: number, isWaiting: boolean): Millis =>
+export const periodFor = (addresses: number, isWaiting: boolean): Millis =>
   isWaiting ? Math.max(500, 30 * addresses) : Math.max(3_000, 250 * addresses)
 
 /** Each probe costs both ends a TLS handshake, so on a starved host frequent ones make each other time out. */

@@ -38,7 +38,7 @@ export class DiskLost extends StorageError {
     super(
       `the disk of ${id} has lost data: ${id} acknowledged entry ${index}, and its log ends at ${lastIndex}. ` +
         `The disk was emptied, restored from an old copy, or has lost writes. Remove ${id} from the members, and add a ` +
-        'server with another id and an empty directory',
+        'server with another id and an empty directory. A replica without a fixed id does that at its next start',
     )
   }
 }

@@ -1,32 +1,9 @@
-import fs from 'node:fs'
-import { syncBuiltinESMExports } from 'node:module'
-import { expect, it, onTestFinished, vi } from 'vitest'
-import { writeSaved } from '../../../extensions/replica/directory.ts'
-import { firstSaved, type Saved } from '../../../extensions/replica/rules/profile.ts'
-import { temporaryDirectories } from '../../adapters/storage/directories.ts'
+import { expect, it } from 'vitest'
+import type { Saved } from '../../../extensions/replica/rules/profile.ts'
 import { Fleet, formed, isReady, type Host } from '../../../tools/sim/replicas/fleet.ts'
-
-const directory = temporaryDirectories()
 
 const spaceCodes = ({ notices }: Host): string[] =>
   notices.map(({ code }) => code).filter((code) => code.includes('space'))
-
-it.each([
-  ['ENOSPC', 'space'],
-  ['EDQUOT', 'space'],
-  ['EMFILE', 'descriptor'],
-  ['ENFILE', 'descriptor'],
-])('the file of a replica reports %s as a shortage', (code, shortage) => {
-  const write = vi.spyOn(fs, 'writeFileSync').mockImplementation(() => {
-    throw Object.assign(new Error(code), { code })
-  })
-  syncBuiltinESMExports()
-  onTestFinished(() => {
-    write.mockRestore()
-    syncBuiltinESMExports()
-  })
-  expect(writeSaved(directory(), firstSaved('a', false))).toBe(shortage)
-})
 
 it.each<[string, (saved: Saved) => boolean]>([
   ['its id', () => true],

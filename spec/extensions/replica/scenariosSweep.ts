@@ -12,7 +12,7 @@ export function describeScenarios(part: Part): void {
 
     it.each(casesOf(part, [1, 2, 3, 4, 5, 6, 7, 8]))(
       'survive the random faults of seed %i',
-      (seed) => randomRun(new Fleet(seed)),
+      async (seed) => void (await randomRun(new Fleet(seed))),
     )
 
     if (part === 'slow')

@@ -125,7 +125,10 @@ export const bootstrapScenarios: Scenarios = {
 
   async 'an attempt without answers is cancelled and repeated'(fleet) {
     const [initiator] = await midAttempt(fleet)
-    await fleet.until('it tries again', () => initiator.saved?.attempts === 2, 6_000)
+    await fleet.until('it cancels', () => initiator.saved?.reservation?.number !== 1, 5_100)
+    // The replies to that still have the saved agreement, so they are lost too, and the next id may be first.
+    const attempts = () => fleet.hosts.reduce((sum, { saved }) => sum + saved!.attempts, 0)
+    await fleet.until('a replica tries again', () => attempts() === 2, 3_500)
     mend(fleet)
     await formsOne(fleet)
   },

@@ -189,7 +189,7 @@ export async function randomDraining(fleet: Fleet): Promise<void> {
       host.node?.onStop(() => timer(random() * 8_000, clock))
       beginLeaving(host, options)
     }
-    return randomRun(fleet)
+    return void (await randomRun(fleet))
   }
   await formed(fleet, 3 + Math.floor(random() * 2))
   const slowest = 2 + random() * 60

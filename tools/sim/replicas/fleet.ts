@@ -1,8 +1,21 @@
 import assert from 'node:assert/strict'
 import { setImmediate } from 'node:timers/promises'
-import { map, Subject, take, timer, type Observable } from 'rxjs'
+import {
+  concat,
+  defer,
+  first,
+  ignoreElements,
+  interval,
+  map,
+  of,
+  Subject,
+  take,
+  timer,
+  type Observable,
+} from 'rxjs'
 import type { Members, Notice } from 'rxraft'
 import { memory, memoryDisk, type MemoryDisk } from 'rxraft/storage/memory'
+import { spaceNotice } from '../../../adapters/disk/shortage.ts'
 import { createReplica } from '../../../extensions/replica/createReplica.ts'
 import type {
   LeaveOptions,
@@ -37,6 +50,9 @@ const ENGINE = {
 } as const
 
 const STEP_MS = 100
+
+/** A full disk is tried again after so long. */
+const SPACE_MS = 1_000
 
 /** A machine with an address and a disk. */
 export interface Host {
@@ -153,7 +169,7 @@ export class Fleet {
 
   start(host: Host, options: StartOptions = {}): Host {
     const { clock, random, network } = this
-    const world = this.#worldOf(host, options)
+    const world = this.worldOf(host, options)
     const log = (notice: Notice) => host.notices.push(notice)
     const node = createReplica(
       {
@@ -183,7 +199,7 @@ export class Fleet {
     return host
   }
 
-  #worldOf(host: Host, { voters = 3, bootstrap = voters, isAlone = false }: StartOptions): World {
+  worldOf(host: Host, { voters = 3, bootstrap = voters, isAlone = false }: StartOptions): World {
     const hex = (): string => Math.floor(this.random() * 2 ** 32).toString(16)
     const lookUp = (): ReplicaEvent => {
       const addresses = this.lookup(host)?.map(({ address }) => address)
@@ -203,15 +219,24 @@ export class Fleet {
         advertise: (address) => address,
       },
       saved: host.saved ?? firstSaved(newId(host.name, hex()), false),
-      save: (saved) => {
-        if (host.refuses?.(saved)) return 'space'
-        host.saved = saved
-        if (saved.initialMembers) this.clusters.add(saved.initialMembers.voters.join())
-        return undefined
-      },
+      save: (saved) => this.#save(host, saved),
+      noteLoss: (error) => this.#violations.push(error),
       lookups$: timer(1 + this.random() * 50, 500, this.clock).pipe(map(lookUp)),
       probe: (to, own) => this.network.probe(host.address, to, own),
     }
+  }
+
+  /** The value is on disk at once, but the replica learns that in a later turn. */
+  #save(host: Host, saved: Saved): Observable<Notice> {
+    const write$ = defer(() => {
+      host.saved = saved
+      if (saved.initialMembers) this.clusters.add(saved.initialMembers.voters.join())
+      return timer(0, this.clock).pipe(ignoreElements())
+    })
+    if (!host.refuses?.(saved)) return write$
+    const space$ = interval(SPACE_MS, this.clock).pipe(first(() => !host.refuses?.(saved)))
+    const notice = (isShort: boolean): Notice => spaceNotice(host.name, isShort)
+    return concat(of(notice(true)), space$.pipe(map(() => notice(false))), write$)
   }
 
   kill(...hosts: Host[]): void {

@@ -1,13 +1,14 @@
 import { checkAdvice } from './checkers.ts'
+import { Damages } from './damage.ts'
 import { idOf, statusOf, type Fleet, type Host } from './fleet.ts'
 
 const FAULTS = 18
 
 /**
- * Starts, stops, moves and partitions replicas and loses their disks, within the promise. Then the faults end, and there
- * must be one whole cluster with every acknowledged write.
+ * Starts, stops, moves and partitions replicas and loses or damages their disks, within the promise. Then the faults end, and there
+ * must be one whole cluster with every acknowledged write. Resolves with the number of replicas that have healed.
  */
-export async function randomRun(fleet: Fleet): Promise<void> {
+export async function randomRun(fleet: Fleet): Promise<number> {
   const { random, network } = fleet
   // Either each lookup lists all hosts, or at most five disks can ever bootstrap.
   const isLookupWhole = random() < 0.3
@@ -15,31 +16,41 @@ export async function randomRun(fleet: Fleet): Promise<void> {
     fleet.create(),
   )
   const lost: Loss[] = []
+  const damages = new Damages(fleet)
   const late = new Set<Host>()
   const start = (host: Host | undefined): unknown =>
-    host && !host.node && fleet.start(host, { bootstrap: late.has(host) ? false : 3 })
+    host && !host.node && damages.start(host, { bootstrap: late.has(host) ? false : 3 })
   const stopped = (): Host[] => hosts.filter(({ node }) => node === undefined)
   const loseDisk = (host: Host): void => {
     const isLate = !isLookupWhole && hosts.length + lost.length >= 5
-    if (!mayLoseDisk(fleet, host, lost) || (isLate && fleet.clusters.size === 0)) return
+    // An operator who empties a second disk while one heals is beyond the promise.
+    if (damages.isAsking || damages.has(host)) return
+    const gone = [...lost, ...damages.healings]
+    if (!mayLoseDisk(fleet, host, gone) || (isLate && fleet.clusters.size === 0)) return
     if (isLate) late.add(host)
     lost.push({ id: idOf(host), at: fleet.clock.now() })
     fleet.loseDisk(host)
   }
   const restart = (host: Host): void => {
-    fleet.kill(host)
+    damages.kill(host)
     if (!isLookupWhole && random() < 0.5) fleet.move(host)
     start(host)
+  }
+  const damage = (...some: Host[]): void => {
+    damages.add(...some)
+    some.forEach(start)
   }
   const faults: readonly ((host: Host) => unknown)[] = [
     () => stopped().map(start),
     () => stopped().map(start),
     () => start(fleet.pick(stopped())),
-    (host) => fleet.kill(host),
+    (host) => damages.kill(host),
     (host) => fleet.beginLeaving(host, { waitForSuccessor: random() < 0.3, timeout: 5_000 }),
     restart,
     loseDisk,
     loseDisk,
+    damage,
+    (host) => (random() < 0.5 ? damage(host, fleet.pick(hosts)!) : damages.repair(host)),
     () => (network.apart = hosts.filter(() => random() < 0.3).map(({ address }) => address)),
     () => (network.apart = []),
     () => (network.apart = []),
@@ -61,8 +72,12 @@ export async function randomRun(fleet: Fleet): Promise<void> {
   fleet.lookup = () => hosts
   await fleet.until('all have left', () => fleet.running.every(({ isLeaving }) => !isLeaving))
   stopped().forEach(start)
+  await fleet.until('each damaged replica has healed or refused', () => !damages.isAsking)
+  for (const host of hosts) damages.repair(host)
+  stopped().forEach(start)
   await fleet.whole()
   await fleet.verify()
+  return damages.healings.length
 }
 
 /** Some replicas never see some others, and each lookup may fail, lack more, or list dead ones. */

@@ -1,6 +1,7 @@
 import { adviceScenarios } from './adviceScenarios.ts'
 import { bootstrapScenarios } from './bootstrapScenarios.ts'
 import { boundaryScenarios } from './boundaryScenarios.ts'
+import { damageScenarios } from './damageScenarios.ts'
 import { drainingScenarios } from './draining.ts'
 import { Fleet, type Scenarios } from './fleet.ts'
 import { healingScenarios } from './healingScenarios.ts'
@@ -11,6 +12,7 @@ export const scenarios: Scenarios = {
   ...boundaryScenarios,
   ...adviceScenarios,
   ...drainingScenarios,
+  ...damageScenarios,
 }
 
 /** Runs scenarios with one seed, and yields those that fail. */

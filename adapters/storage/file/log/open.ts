@@ -65,8 +65,9 @@ export async function openLog(
   directory: string,
   segmentSize: number,
   owner: Owner,
+  loaded?: LoadedLog,
 ): Promise<OpenLog> {
-  const found = await readLog(files, directory)
+  const found = loaded ?? (await readLog(files, directory))
   checkOwner(directory, found, owner)
   const cluster = found.cluster ?? owner.cluster
   const { state, segments, sequence, torn } = found

@@ -1,11 +1,12 @@
-import { cpSync } from 'node:fs'
+import { cpSync, renameSync, rmSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { sqlite } from 'rxraft/machine/sqlite'
 import { replica } from 'rxraft/replica'
 import { expect } from 'vitest'
+import { fileIn, flip, trio } from '../../../extensions/replica/damaged.ts'
 import { kept, newDirectory, places, withVoters } from '../../../extensions/replica/support.ts'
-import type { Remedy } from '../remedy.ts'
+import { copy, gotNotice, type Remedy } from '../remedy.ts'
 import { typed } from '../stores.ts'
 
 /** A sum in SQLite, whose file is in the replica's directory. */
@@ -63,6 +64,28 @@ export const replicaRecovery: Remedy[] = [
       const [, joined] = await start(renewed, { cluster: 'shop-2', bootstrap: false })
       await withVoters(joined!, 3)
       expect(await joined!.read({ type: 'sum' }, { timeout: 45_000 })).toEqual({ n: 1 })
+    },
+  },
+  {
+    title: 'a replica that has given up heals again when its old folders are gone',
+    advice: {
+      'notice replica-healed': 'delete them',
+      'notice replica-damaged': 'move its folders damaged-N elsewhere',
+    },
+    async follow() {
+      const { nodes, directories, notices, start, whole } = await trio()
+      const directory = directories[1]!
+      const logged = (code: string) => gotNotice(notices.findLast((it) => it.code === code)!)
+      const damage = () => nodes[1]!.stop().then(() => flip(fileIn(directory, /^\d+\.log$/), 20))
+      for (let i = 0; i < 2; i++) await damage().then(() => start(1).then(whole))
+      await damage()
+      await expect(start(1)).rejects.toThrow('healed 2 times')
+      logged('replica-damaged')
+      for (const name of ['damaged-1', 'damaged-2'])
+        renameSync(join(directory, name), join(newDirectory(), name))
+      await start(1).then(whole)
+      rmSync(copy(/old files in (\S+)\. /, logged('replica-healed')), { recursive: true })
+      expect(await nodes[1]!.read(null)).toBe(5)
     },
   },
 ]
