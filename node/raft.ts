@@ -1,5 +1,6 @@
 import { defer, merge, Observable, pipe, takeUntil } from 'rxjs'
 import type { Boundary } from '../lib/boundary/boundary.ts'
+import { forNewCommands } from '../lib/codec/heap.ts'
 import { allows } from '../lib/protocol/levels.ts'
 import type { RequestHeader, Session } from '../lib/protocol/requests/sessions.ts'
 import type { DurableMachine } from '../lib/types/durableMachine.ts'
@@ -174,7 +175,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
   const find = (request: RequestHeader) => reportable(driver.find(request), core)
   const requestIds = new RequestIds(limits, (...args) => proposals.openSession(...args))
   const request = proposals.request.bind(proposals)
-  const proposalContext = { requestIds, request, find, codec }
+  const proposalContext = { requestIds, request, find, codec: forNewCommands(codec) }
   const reads = { linearizable: 0, within: 0, atLeast: 0, stale: 0 }
   const retryDelay = settings.heartbeat
   const proposeSettings = { timeout: proposeTimeout, retryDelay, deadlines, scheduler }

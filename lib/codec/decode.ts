@@ -1,6 +1,6 @@
 import { EXT, FIRST_RECORD, FORM, RECORDS, WHOLE_DEPTH, type Purpose } from './format.ts'
 import { Heads, KIND } from './heads.ts'
-import { isDigit, memoryOf } from './memory.ts'
+import { COST, isDigit, memoryOf } from './memory.ts'
 import { SMALL_BYTES, unpack, unpackSmall } from './msgpackr.ts'
 import { Reader } from './reader.ts'
 import type { Detached } from './tables.ts'
@@ -17,6 +17,11 @@ const request = ((globalThis as Record<symbol, unknown>)[Symbol.for('rxraft.requ
   name: '',
   id: 0,
 }) as { meter: Meter | undefined; name: string; id: number }
+
+/** Grows by about the memory of each decoded value, without its texts and bytes. */
+export const decoded = ((globalThis as Record<symbol, unknown>)[Symbol.for('rxraft.decoded')] ??= {
+  memory: 0,
+}) as { memory: number }
 
 /**
  * Decodes bytes from another process, within the limits of `memoryOf`. Entries of a log have no limits. The meter is no
@@ -55,12 +60,15 @@ export function decode(
   const { meter } = request
   if (meter !== undefined && (!isWhole || heads.hasIndexes || size > UNMEASURED_BYTES))
     meter.reserve(request.id, request.name, memoryOf(bytes, start, end, request.name))
+  if (isWhole) decoded.memory += heads.memory
   if (isWhole && size <= SMALL_BYTES && !heads.hasBinary)
     return unpackSmall(bytes, start, end, purpose)
   const view = new Uint8Array(bytes.buffer, bytes.byteOffset + start, size)
-  return isWhole
-    ? unpack(view, 0, size, purpose)
-    : new Reader(new Heads(view, 0, size), purpose, detached).read()
+  if (isWhole) return unpack(view, 0, size, purpose)
+  const parts = new Heads(view, 0, size)
+  const value = new Reader(parts, purpose, detached).read()
+  decoded.memory += parts.memory
+  return value
 }
 
 /** Skips `count` values, and returns whether msgpackr can unpack them whole. Only a state has `records`: their sizes. */
@@ -76,8 +84,10 @@ function skip(
   for (let i = 0; i < count; i++) {
     const kind = heads.next()
     const { bytes, form, size, at } = heads
-    if (isMap && i % 2 === 0 && (kind !== KIND.text || isDigit(bytes[at - size]!)))
+    if (isMap && i % 2 === 0 && (kind !== KIND.text || isDigit(bytes[at - size]!))) {
       heads.hasIndexes = true
+      if (kind !== KIND.text || size <= 4) heads.memory += COST.indexes
+    }
     let parts = 0
     if (kind === KIND.text) {
       if (!isOrdinaryText(bytes, at - size, at, purpose !== 'command')) return false

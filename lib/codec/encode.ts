@@ -2,7 +2,7 @@ import { isInstance, isPlainObject } from '../protocol/support/values.ts'
 import { WHOLE_DEPTH, type Purpose } from './format.ts'
 import { BEFORE_MAP } from './heads.ts'
 import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'
-import { COST, isDigit, MAX_MEMORY, memoryOf, ownMemory } from './memory.ts'
+import { COST, isDigit, limit, memoryOf, ownMemory } from './memory.ts'
 import { pack, Raw } from './msgpackr.ts'
 import type { Detach } from './tables.ts'
 import { hasLoneSurrogate } from './utf8.ts'
@@ -10,7 +10,7 @@ import { Writer } from './writer.ts'
 
 /**
  * Returns bytes that are valid until the next call. Errors call the value `name`. A request must fit into
- * `MAX_MEMORY` once decoded.
+ * `limit` once decoded.
  */
 export function encode(
   value: unknown,
@@ -19,21 +19,22 @@ export function encode(
   detach?: Detach,
   isRequest = false,
 ): Uint8Array {
-  const copier = new Copier(purpose, isRequest ? WHOLE_MEMORY : undefined)
+  const copier = new Copier(purpose, isRequest ? limit.memory / WHOLE_SHARE : undefined)
   const copy = copier.copy(value, 0)
   if (copy !== UNFIT) return pack(copy, purpose, copier.hasRepeats)
   const writer = new Writer(purpose, name, copier.hasRepeats, detach, isRequest)
   const bytes = writer.write(value)
-  if (isRequest && bytes.length > UNMEASURED_BYTES) memoryOf(bytes, 0, bytes.length, name)
+  if (isRequest && bytes.length * MOST_PER_BYTE > limit.memory)
+    memoryOf(bytes, 0, bytes.length, name)
   // Pointers cost msgpackr time for every object, so it writes them only where they prove necessary.
   return writer.lacksPointers ? new Writer(purpose, name, true, detach).write(value) : bytes
 }
 
-/** A larger request is written part by part, which needs no copy, and is measured. */
-const WHOLE_MEMORY = MAX_MEMORY / 8
+/** A request above this share of the limit is written part by part, which needs no copy, and is measured. */
+const WHOLE_SHARE = 8
 
-/** So few bytes cannot take `MAX_MEMORY`. */
-const UNMEASURED_BYTES = 4096
+/** No byte of a request takes more memory than this. */
+const MOST_PER_BYTE = 65_536
 
 /** For a record, msgpackr creates an object per field. That is slow for an object that serves as a table. */
 const WHOLE_FIELDS = 256

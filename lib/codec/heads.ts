@@ -27,6 +27,9 @@ define(WIDTHS, FORM.text8, KIND.text, [1, 2, 4])
 define(WIDTHS, FORM.list16, KIND.list, [2, 4])
 define(WIDTHS, FORM.map16, KIND.map, [2, 4])
 
+/** By kind: about the most bytes of memory for a value, without its data and its parts. */
+const MEMORY = [16, 200, 24, 200, 72, 72]
+
 /** Steps from value to value without decoding any. */
 export class Heads {
   form = 0
@@ -39,6 +42,8 @@ export class Heads {
   hasBinary = false
   /** Whether any key so far may be a whole number. */
   hasIndexes = false
+  /** A rough measure of the values so far, which costs no pass of its own. */
+  memory = 0
 
   constructor(
     readonly bytes: Uint8Array,
@@ -53,6 +58,7 @@ export class Heads {
     const width = WIDTHS[form]!
     let size = (this.size = width === 0 ? SIZES[form]! : readUnsigned(this.bytes, this.at, width))
     this.at += width
+    this.memory += MEMORY[kind]!
     if (kind === KIND.extension) {
       this.type = this.bytes[this.at++]!
       // Earlier versions read four bytes for these two, whatever the head says.

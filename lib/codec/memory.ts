@@ -5,11 +5,17 @@ import { NotReplicable } from './errors.ts'
 import { EXT, MAP_IN_MESSAGE, MAX_DEPTH } from './format.ts'
 import { Heads, KIND } from './heads.ts'
 
-/** The memory that a command or another request may take once it is decoded. */
+/** The memory that a command or another request may take once it is decoded, with any heap. */
 export const MAX_MEMORY = 256 * 1024 * 1024
 
+/** The limit in force, which a server lowers for new requests. The codec may come from another copy of this package. */
+export const limit = ((globalThis as Record<symbol, unknown>)[Symbol.for('rxraft.limit')] ??= {
+  memory: MAX_MEMORY,
+  remedy: '',
+}) as { memory: number; remedy: string }
+
 /** Bytes in V8, roughly. Each value takes a `slot`, and texts and binary values also their length. */
-export const COST = { slot: 8, object: 56, indexes: 12_000 } as const
+export const COST = { slot: 8, object: 56, indexes: 12_000, error: 1024, pattern: 1024 } as const
 
 /** By type of extension: bytes for each value, and for each byte of its data. */
 const EXTENSIONS = new Map<number, readonly [number, number]>([
@@ -20,18 +26,18 @@ const EXTENSIONS = new Map<number, readonly [number, number]>([
   [EXT.map, [128, 0]],
   [EXT.target, [128, 0]],
   [EXT.regexp, [128, 0]],
-  [EXT.error, [1024, 0]],
+  [EXT.error, [COST.error, 0]],
   [EXT.table, [1024, 0]],
 ])
 
 /** An array or a map comes after these, and is the same value. */
 const PREFIXES: readonly number[] = [EXT.set, EXT.map, EXT.target, EXT.regexp, EXT.error, EXT.table]
 
-export const tooLarge = (name: string, memory: number, limit = MAX_MEMORY): CommandTooLarge =>
+export const tooLarge = (name: string, memory: number, most = limit.memory): CommandTooLarge =>
   new CommandTooLarge(
     memory,
-    limit,
-    `the ${name} takes over ${limit} bytes of memory once decoded: split it into smaller ones`,
+    most,
+    `the ${name} takes over ${most} bytes of memory once decoded: split it into smaller ones${limit.remedy}`,
   )
 
 /** A container whose parts come next. */
@@ -46,7 +52,7 @@ interface Open {
 
 /**
  * Estimates the memory that a command or a message takes once decoded, without decoding it. Throws `CommandTooLarge`
- * above `MAX_MEMORY`, and other errors for bytes that no encoder writes.
+ * above `limit`, and other errors for bytes that no encoder writes.
  */
 export function memoryOf(bytes: Uint8Array, start: number, end: number, name: string): number {
   const heads = new Heads(bytes, start, end)
@@ -60,7 +66,7 @@ export function memoryOf(bytes: Uint8Array, start: number, end: number, name: st
     let kind = heads.next()
     const type = kind === KIND.extension ? heads.type : undefined
     memory += COST.slot + costOf(heads, kind, name) + costInside(open, heads, kind)
-    if (memory > MAX_MEMORY) throw tooLarge(name, memory)
+    if (memory > limit.memory) throw tooLarge(name, memory)
     if (type !== undefined && PREFIXES.includes(type)) {
       kind = heads.next()
       if (kind < KIND.list) throw new TypeError(`unexpected first byte ${heads.form} of a value`)
@@ -91,14 +97,13 @@ function costOf({ size, type, tag }: Heads, kind: number, name: string): number 
 function costInside(open: Open, heads: Heads, kind: number): number {
   if (open.slots !== undefined) return open.left % 2 === 1 ? addSlots(open, heads, kind) : 0
   // V8 expands a class of characters, such as `\p{L}`, as it reads the source.
-  if (open.type === EXT.regexp) return 1024 * heads.size
+  if (open.type === EXT.regexp) return COST.pattern * heads.size
   if (open.type === EXT.set || open.type === EXT.map || open.type === EXT.target) return 16
   // The stack of an error repeats its name and message as text.
   const isNested = kind >= KIND.list || (kind === KIND.extension && heads.type === EXT.error)
   return open.type === EXT.error && open.left > 0 && isNested ? 8 * (heads.end - heads.at) : 0
 }
 
-/** V8 gives `{ 1000: x }` an array of 1,516 slots. It takes a hash table after a wider gap, or for a larger key. */
 function addSlots(open: Open, { bytes, at, size }: Heads, kind: number): number {
   const slots = open.slots!
   if (kind === KIND.text && (size > 4 || !isDigit(bytes[at - size]!))) return 0
@@ -106,9 +111,22 @@ function addSlots(open: Open, { bytes, at, size }: Heads, kind: number): number 
     kind === KIND.text
       ? Number(String.fromCharCode(...bytes.subarray(at - size, at)))
       : Math.min(slots + 1023, 5000)
-  if (!(index >= slots && index < slots + 1024 && index <= 5000)) return 0
-  open.slots = Math.floor(1.5 * index) + 17
+  open.slots = slotsWith(slots, index)
   return COST.slot * (open.slots - slots)
+}
+
+/** V8 gives `{ 1000: x }` an array of 1,516 slots. It takes a hash table after a wider gap, or for a larger key. */
+const slotsWith = (slots: number, index: number): number =>
+  index >= slots && index < slots + 1024 && index <= 5000 ? Math.floor(1.5 * index) + 17 : slots
+
+/** Keys that are whole numbers come first. */
+function slotsOf(value: object): number {
+  let slots = 0
+  for (const key in value) {
+    if (!isDigit(key.charCodeAt(0))) break
+    slots = slotsWith(slots, Number(key))
+  }
+  return slots
 }
 
 export const isDigit = (code: number): boolean => code >= 0x30 && code <= 0x39
@@ -122,11 +140,17 @@ export function ownMemory(value: unknown): number {
   return COST.slot + COST.object + (isBinary ? value.byteLength : 0)
 }
 
-/**
- * Throws `CommandTooLarge` for a value that is sure to exceed `MAX_MEMORY`. An object in two places counts twice, as
- * for the encoder and for a schema, but a large one is visited once. So forty levels of `[x, x]` fail at once.
- */
+/** Throws `CommandTooLarge` for a value that is sure to exceed `limit`. */
 export function checkMemory(root: unknown, name: string): void {
+  const memory = memoryOfValue(root)
+  if (memory > limit.memory) throw tooLarge(name, memory)
+}
+
+/**
+ * The least that a copy of the value takes, counted until it exceeds `limit`. An object in two places counts twice, as
+ * for the encoder and for a schema, but a large one is visited once. So forty levels of `[x, x]` end at once.
+ */
+export function memoryOfValue(root: unknown): number {
   let known: Map<object, number> | undefined
   /** `NaN` leaves a value that contains itself, or is very deep, to the encoder. */
   const visit = (value: unknown, depth: number): number => {
@@ -135,16 +159,16 @@ export function checkMemory(root: unknown, name: string): void {
     const found = depth > 1000 ? NaN : known?.get(value)
     if (found !== undefined) return found
     if (depth > 8) (known ??= new Map()).set(value, NaN)
+    if (isPlainObject(value)) memory += COST.slot * slotsOf(value)
     for (const part of partsOf(value)) {
       memory += visit(part, depth + 1)
-      if (!(memory <= MAX_MEMORY)) return memory
+      if (!(memory <= limit.memory)) return memory
     }
     if (memory > 4096) (known ??= new Map()).set(value, memory)
     else known?.delete(value)
     return memory
   }
-  const memory = visit(root, 0)
-  if (memory > MAX_MEMORY) throw tooLarge(name, memory)
+  return visit(root, 0)
 }
 
 /** An object of a class has none here, because its `toJSON` may leave them out. */

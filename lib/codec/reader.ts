@@ -12,6 +12,7 @@ import {
 import { EXT, FORM, MAP_IN_MESSAGE, MAX_DEPTH, type Purpose } from './format.ts'
 import { KIND, type Heads } from './heads.ts'
 import { LEAF_DECODERS } from './leaves.ts'
+import { COST, isDigit } from './memory.ts'
 import { SMALL_BYTES, unpack, unpackSmall } from './msgpackr.ts'
 import { readShortName } from './names.ts'
 import { TableBuilder, type Detached } from './tables.ts'
@@ -115,11 +116,14 @@ export class Reader {
         return this.#begin(new SetBuilder(this.#open, this.#depth(), this.#sizeOfList()))
       case EXT.error: {
         if (this.#sizeOfList() !== 3) throw new TypeError('an error has three parts')
+        this.heads.memory += COST.error
         return this.#begin(new ErrorBuilder(this.#open, this.#depth(), 3))
       }
       case EXT.regexp: {
         if (this.#sizeOfList() !== 2) throw new TypeError('a regular expression has two parts')
-        return new RegExp(this.#string(), this.#string())
+        const source = this.#string()
+        this.heads.memory += COST.pattern * source.length
+        return new RegExp(source, this.#string())
       }
       case EXT.map:
         return this.#map(this.heads.expect(KIND.map))
@@ -179,7 +183,9 @@ export class Reader {
     if (this.#open !== open || (typeof name === 'object' && name !== null)) {
       throw new TypeError('the name of a field is not a text')
     }
-    return name === '__proto__' ? '__proto_' : String(name)
+    const text = name === '__proto__' ? '__proto_' : String(name)
+    if (text.length <= 4 && isDigit(text.charCodeAt(0))) this.heads.memory += COST.indexes
+    return text
   }
 
   #string(): string {

@@ -3,7 +3,7 @@ import { isInstance, isPlainObject } from '../protocol/support/values.ts'
 import { EXT, MAX_DEPTH, MAX_HOLES, type Purpose } from './format.ts'
 import { BEFORE_MAP, listHead, mapHead, tag } from './heads.ts'
 import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'
-import { checkMemory, MAX_MEMORY, ownMemory, tooLarge } from './memory.ts'
+import { checkMemory, limit, ownMemory, tooLarge } from './memory.ts'
 import { pack, Raw, type Append } from './msgpackr.ts'
 import { notReplicable, tooDeep, type OpenContainer } from './openContainer.ts'
 import { Records } from './records.ts'
@@ -91,7 +91,7 @@ export class Writer {
   #count(value: unknown): void {
     const wasSmall = this.#memory <= SMALL_MEMORY
     this.#memory += ownMemory(value)
-    if (this.#memory > MAX_MEMORY) throw tooLarge(this.name, this.#memory)
+    if (this.#memory > limit.memory) throw tooLarge(this.name, this.#memory)
     if (wasSmall && this.#memory > SMALL_MEMORY) checkMemory(this.#root, this.name)
   }
 

@@ -33,6 +33,8 @@ export interface Passage<C> {
   readonly schemaTimeout: number | undefined
   /** The size of the encoded command, once it is known. */
   bytes: number | undefined
+  /** The memory of its copy, if it waits as one. */
+  memory?: number
   /** What the schema has answered. */
   valid?: Awaitable<C> | undefined
   invalid?: Error

@@ -17,6 +17,7 @@ import { initialState, leaderOf, type State } from '../../lib/protocol/state.ts'
 import type { Answer, Step } from '../../lib/protocol/turn.ts'
 import type { Index, MembershipChange, NodeId } from '../../lib/protocol/types.ts'
 import type { Codec } from '../../lib/codec.ts'
+import { forNewCommands } from '../../lib/codec/heap.ts'
 import { AdminCalls } from './adminCalls.ts'
 import { Broadcast } from '../../lib/support/broadcast.ts'
 import { captureContext, type InContext } from '../../lib/support/asyncContext.ts'
@@ -95,7 +96,7 @@ export class Core<C, R> {
     this.#state = initialState(protocol)
     this.deadlines = new Deadlines(scheduler, this.inContext)
     this.proposals = new Proposals(
-      codec,
+      forNewCommands(codec),
       settings,
       (event) => {
         this.#proposing$.next()

@@ -5,7 +5,8 @@ import { leaderOf, type State } from '../../lib/protocol/state.ts'
 import type { Index } from '../../lib/protocol/types.ts'
 import { isStateless } from '../../lib/protocol/witnesses.ts'
 import type { Codec } from '../../lib/codec.ts'
-import { commandsIn } from '../machines/commandsIn.ts'
+import { commitsIn } from '../machines/commandsIn.ts'
+import { DecodedCommands } from '../machines/decodedCommands.ts'
 import type { Commit } from '../../lib/types/node.ts'
 import type { Facts } from '../machines/common/facts.ts'
 import { SkippedEntries } from '../machines/common/skippedEntries.ts'
@@ -27,11 +28,12 @@ export function history<C>(
   const first = firstReadable(log, Math.max(repeats.base, state.comparison.repairedAt), from)
   if (first > from) throw new Compacted(from, first)
   const commits: Commit<C>[] = []
+  const commands = new DecodedCommands(codec)
   for (let next = afterSkipped(log, from); next <= appliedIndex && commits.length < limit;) {
     const to = Math.min(appliedIndex, next + limit - commits.length - 1)
     for (const batch of read(log, next, to)) {
       next = lastIndexOf(batch) + 1
-      commits.push(...commandsIn(batch, codec).filter(({ index }) => !repeats.has(index)))
+      commits.push(...commitsIn(batch, commands).filter(({ index }) => !repeats.has(index)))
     }
     next = afterSkipped(log, next)
   }

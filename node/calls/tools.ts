@@ -1,6 +1,7 @@
 import { take, takeUntil } from 'rxjs'
 import { isNote, readNote } from '../../lib/protocol/notes.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
+import { withinHeap } from '../../lib/codec/heap.ts'
 import { memoryOf } from '../../lib/codec/memory.ts'
 import type { Described, Storage, Transport } from '../../lib/types/adapterTypes.ts'
 import type { Core } from './core.ts'
@@ -30,7 +31,7 @@ export const createTools = (
   report,
   restoredAt,
   maxCommandBytes,
-  memoryOf: (bytes) => memoryOf(bytes, 0, bytes.length, 'value'),
+  memoryOf: (bytes) => withinHeap(() => memoryOf(bytes, 0, bytes.length, 'value'), undefined),
   steps$: core.steps$,
   send: (to, bytes) => void core.request({ type: 'datagramWanted', to, bytes }),
   received$: core.steps$.pipe(datagrams, takeUntil(core.ending$)),

@@ -119,6 +119,7 @@ export function reducerDriver<S, C, R, Q, A>(
       ownSnapshot = event.snapshot?.index
     }
     failures.log = step.state.log
+    application.commands.release(step.state.appliedIndex)
     if (step.committed.length > 0) application.isWitness ||= outgrowsWitness(step, machine)
   }
   const withFacts = (event: Event): Event => {

@@ -2,7 +2,8 @@ import { lastIndexOf, slice, type Batch } from '../../lib/protocol/batch.ts'
 import { afterSkipped, read } from '../../lib/protocol/log.ts'
 import type { Index } from '../../lib/protocol/types.ts'
 import { versionIn } from '../../lib/protocol/entries/upgrades.ts'
-import { commandsIn } from '../machines/commandsIn.ts'
+import { commitsIn } from '../machines/commandsIn.ts'
+import { DecodedCommands } from '../machines/decodedCommands.ts'
 import { resultAgain, UNKEPT } from '../../lib/results/kept.ts'
 import { firstReadable } from '../calls/history.ts'
 import { LogContext, type BatchContext } from './contexts.ts'
@@ -46,10 +47,11 @@ export class LogPages<C> {
     const context = this.#contextAt(position)
     const batches = read(log, position + 1, Math.min(last, position + PAGE_ENTRIES), PAGE_BYTES)
     const commits: FollowedCommit<C>[] = []
+    const commands = new DecodedCommands(source.settings.codec)
     let lacksContext = false
     for (const batch of batches) {
       const known = context.pass(batch, facts)
-      const own = commitsOf(source, batch, known, facts, this.includeFailed)
+      const own = commitsOf(source, commands, batch, known, facts, this.includeFailed)
       lacksContext ||= own.length > 0 && known.isIncomplete === true
       commits.push(...own)
     }
@@ -87,6 +89,7 @@ export function readOutbox<C>(
   reads: (command: C) => boolean,
 ): Omit<Page<C>, 'needsReset'> {
   const commits: FollowedCommit<C>[] = []
+  const commands = new DecodedCommands(source.settings.codec)
   let [entries, bytes, end] = [0, 0, position]
   for (const waiting of source.driver.facts().outbox.after(position)) {
     if (waiting.index > last) break
@@ -97,7 +100,7 @@ export function readOutbox<C>(
     const lost = new Set(waiting.lost)
     const batch = slice(waiting, first, end)
     const marks = { skipped: new Set(waiting.skipped), failed: new Set(waiting.failed) }
-    for (const commit of commitsOf(source, batch, waiting, marks, includeFailed)) {
+    for (const commit of commitsOf(source, commands, batch, waiting, marks, includeFailed)) {
       if (results && reads(commit.command)) {
         const { index } = commit
         const result = lost.has(index)
@@ -119,6 +122,7 @@ type Marks = Readonly<Record<'skipped' | 'failed', { has(index: Index): boolean 
 
 function commitsOf<C>(
   { core, settings }: Source<C>,
+  commands: DecodedCommands<C>,
   batch: Batch,
   { version, stamp }: BatchContext,
   { skipped, failed }: Marks,
@@ -127,11 +131,15 @@ function commitsOf<C>(
   const hasVersion = version !== undefined && settings.machine.version !== undefined
   const context = { ...(hasVersion && { version }), ...stamp }
   const commits: FollowedCommit<C>[] = []
-  for (const { index, term, command, error } of commandsIn(batch, settings.codec)) {
+  for (const found of commitsIn(batch, commands)) {
+    const { index, term, error } = found
     const ok = !failed.has(index)
     if (skipped.has(index) || !(ok || includeFailed)) continue
     const isReplay = index <= core.state.lastReplayed
+    const onDemand = commands.onDemandOf(found)
+    const command = onDemand ? (undefined as C) : found.command
     const commit = { type: 'commit', index, term, command, ok, isReplay, ...context } as const
+    if (onDemand) Object.defineProperty(commit, 'command', onDemand)
     commits.push(error === undefined ? commit : { ...commit, error })
   }
   return commits

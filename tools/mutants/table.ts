@@ -7,6 +7,7 @@ import { facts } from './facts.ts'
 import { fingerprints } from './fingerprints.ts'
 import { forwarding } from './forwarding.ts'
 import { growth } from './growth.ts'
+import { neighbours } from './neighbours.ts'
 import { identity } from './identity.ts'
 import { indexes } from './indexes.ts'
 import type { Mutant } from './mutant.ts'
@@ -34,6 +35,7 @@ export const mutants: readonly Mutant[] = [
   ...proposals,
   ...snapshots,
   ...growth,
+  ...neighbours,
   ...members,
   ...forwarding,
   ...witnesses,

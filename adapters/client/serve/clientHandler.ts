@@ -11,7 +11,6 @@ import {
 } from '../../../lib/protocol/errors.ts'
 import type { Index, Members, Term } from '../../../lib/protocol/types.ts'
 import { message, type Codec } from '../../../lib/codec.ts'
-import { decodeRequest } from '../../../lib/codec/decode.ts'
 import type { Consistency, Leader, RaftNode } from '../../../lib/types/node.ts'
 import { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
 import type { Connection } from '../../net/connection.ts'
@@ -238,7 +237,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
       if (encoded.length > tools?.maxCommandBytes)
         throw new CommandTooLarge(encoded.length, tools.maxCommandBytes)
       // A command that cannot be decoded must never reach the log.
-      command = decodeRequest(codec, encoded, 'command', this.memory, id)
+      command = this.memory.decode(codec, encoded, 'command', id)
       const fault = this.options.checkCommand?.(command, this.from)
       if (fault instanceof RaftError) return void this.failed(id, fault)
       if (fault !== undefined) throw new InvalidRequest(fault)
@@ -304,7 +303,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     if (!this.#startRequest(id)) return
     let question: Q
     try {
-      question = decodeRequest(this.#codec, bytes, 'question', this.memory, id) as Q
+      question = this.memory.decode(this.#codec, bytes, 'question', id) as Q
     } catch (error) {
       return this.#fail(id, refusalOf(error, 'query'))
     }
@@ -355,7 +354,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     const { watch } = this.options
     try {
       if (watch === undefined) throw new InvalidRequest('this server has no topics to watch')
-      const source = watch(decodeRequest(this.#codec, what, 'topic', this.memory, id), this.from)
+      const source = watch(this.memory.decode(this.#codec, what, 'topic', id), this.from)
       const first = from === 0 ? source.from : from
       if (from === 0) this.#sendProgress(id, first)
       this.#tailLog(id, source, first, (item) => this.#codec.encode(item))

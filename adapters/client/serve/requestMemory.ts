@@ -1,5 +1,8 @@
 import { Overloaded } from '../../../lib/protocol/errors.ts'
-import { MAX_MEMORY, tooLarge } from '../../../lib/codec/memory.ts'
+import type { Codec } from '../../../lib/codec.ts'
+import { decodeRequest } from '../../../lib/codec/decode.ts'
+import { commandMemory, withinHeap } from '../../../lib/codec/heap.ts'
+import { tooLarge } from '../../../lib/codec/memory.ts'
 
 /** A smaller request is not counted, and never waits for large ones. */
 const SMALL_MEMORY = 4096
@@ -11,8 +14,8 @@ interface Pool {
 
 /** What all clients of a listener share. Queries and watches cannot take the memory of commands. */
 export function createPools(): Readonly<Record<string, Pool>> {
-  const reads = { limit: MAX_MEMORY / 4, used: 0 }
-  return { command: { limit: MAX_MEMORY, used: 0 }, question: reads, topic: reads }
+  const reads = { limit: Math.floor(commandMemory() / 4), used: 0 }
+  return { command: { limit: commandMemory(), used: 0 }, question: reads, topic: reads }
 }
 
 /** Counts the memory that the requests of one client take once decoded, until they have their responses. */
@@ -20,6 +23,11 @@ export class RequestMemory {
   readonly #byId = new Map<number, readonly [Pool, number]>()
 
   constructor(private readonly pools: ReturnType<typeof createPools>) {}
+
+  /** Decodes a request if it fits. Throws as `reserve` and the codec do. */
+  decode<T>(codec: Codec<T>, bytes: Uint8Array, name: string, id: number): T {
+    return withinHeap((own) => decodeRequest(codec, own, name, this, id), bytes)
+  }
 
   /** Throws `CommandTooLarge` or `Overloaded`. */
   reserve(id: number, name: string, memory: number): void {

@@ -136,12 +136,12 @@ export class DatabaseFile<C, R> {
 
   /** Writes at once, or after the end of a checkpoint. A repeated transaction calls `again`. */
   write<T>(work: (writer: Writer<C, R>) => T, again = work): Awaitable<T> {
-    return this.#afterPause(() =>
-      this.#redo.run(
-        () => this.#write(work),
-        () => this.#write(again),
-      ),
-    )
+    return this.#afterPause(() => this.#redo.run(this.#callOf(work), this.#callOf(again)))
+  }
+
+  /** A closure of its own: `again` stays until the commit, and must not keep `work` with its commands. */
+  #callOf<T>(work: (writer: Writer<C, R>) => T): () => T {
+    return () => this.#write(work)
   }
 
   #afterPause<T>(run: () => T | Promise<T>): Awaitable<T> {

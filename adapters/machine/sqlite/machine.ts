@@ -105,7 +105,7 @@ export function localMachine<C, R, Q, A>(
     apply: (entries, context) =>
       current().write(
         (writer) => writer.apply(entries, context),
-        (writer) => writer.apply(decodedAgain(entries, context), context),
+        context && againOf(entries, context),
       ),
     upgrade: (version, entry) => current().write((writer) => tryUpgrade(writer, version, entry)),
     changes: () => current().write((writer) => writer.changes()),
@@ -132,9 +132,15 @@ function refuseClosed(path: string): never {
   throw new StorageError(`${path} is not open`)
 }
 
-/** A run may have changed its commands. */
-const decodedAgain = <C>(entries: readonly DurableEntry<C>[], context?: DurableContext<C>) =>
-  context ? entries.map((entry, i) => ({ ...entry, command: context.decode(i) })) : entries
+/** Decodes the commands anew: a run may have changed them, and a whole transaction of them may not fit into the heap. */
+function againOf<C>(entries: readonly DurableEntry<C>[], context: DurableContext<C>) {
+  const bare = entries.map((entry) => ({ ...entry, command: undefined }))
+  return <R>(writer: Writer<C, R>) =>
+    writer.apply(
+      bare.map((entry, i) => ({ ...entry, command: context.decode(i) })),
+      context,
+    )
+}
 
 function tryUpgrade(
   writer: Pick<Writer<never, unknown>, 'upgrade'>,

@@ -1,3 +1,4 @@
+import { getHeapStatistics } from 'node:v8'
 import { firstValueFrom } from 'rxjs'
 import { ConfigError, isRaftError, msgpack } from 'rxraft'
 import { coordinate } from 'rxraft/coordination'
@@ -142,11 +143,11 @@ function nameIn(params: URLSearchParams, parameter: string): string {
 const codec = msgpack<unknown>()
 
 /** The memory for the decoded values of one list. */
-const LIST_MEMORY = 64 * 1024 * 1024
+const listMemory = (): number => Math.min(64 * 2 ** 20, getHeapStatistics().heap_size_limit / 16)
 
 /** Shows bytes that are malformed or take too much memory as they are, so that an operator can remove their job. */
 function decodeJobs({ tools }: AnyNode, jobs: CoordinationQueryResult<'jobs'>): JobInfo[] {
-  let left = LIST_MEMORY
+  let left = listMemory()
   const decode = (bytes: Uint8Array | undefined): unknown => {
     if (bytes === undefined || bytes.length === 0) return undefined
     try {

@@ -6,7 +6,8 @@ import { codeOf } from '../../../lib/protocol/errors/raftError.ts'
 import { leaderOf, type State } from '../../../lib/protocol/state.ts'
 import type { Millis } from '../../../lib/protocol/types.ts'
 import type { Codec } from '../../../lib/codec.ts'
-import { checkMemory } from '../../../lib/codec/memory.ts'
+import { forNewCommands, withinHeap } from '../../../lib/codec/heap.ts'
+import { checkMemory, memoryOfValue } from '../../../lib/codec/memory.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
 import { findLack } from '../../../lib/protocol/support/findLack.ts'
 import { findRule, isPending, latePart, PASSAGE } from '../../../lib/support/commandRules.ts'
@@ -74,7 +75,7 @@ export class Admission<C> {
       const checked = this.#checkPeers(this.#check(command, passage), passage, awaitsLeader)
       if (waiting.isEmpty && !(checked instanceof Delayed)) return checked
       const held$ = checked instanceof Delayed ? checked.command$ : of(this.#copy(checked, passage))
-      return new Delayed(waiting.inTurn(held$, passage.bytes ?? 0))
+      return new Delayed(waiting.inTurn(held$, passage.bytes ?? 0, passage.memory || 0))
     } catch (error) {
       return new Delayed(throwError(() => error))
     }
@@ -135,7 +136,7 @@ export class Admission<C> {
 
   #validate(rule: CommandRule, command: C, passage: Passage<C>): Awaitable<C> {
     // A schema visits a shared object once for each place.
-    checkMemory(command, 'command')
+    withinHeap(checkCommand, command)
     const isPrompt = this.#isPrompt.get(rule)
     try {
       // A slow schema reads the command after the call has returned. The codec may know only the schema's output.
@@ -145,6 +146,7 @@ export class Admission<C> {
         return valid
       }
       this.#isPrompt.set(rule, false)
+      passage.memory = memoryOfValue(command)
       const answer = Promise.resolve(valid)
       // A caller that has aborted never subscribes.
       answer.catch(() => undefined)
@@ -186,10 +188,11 @@ export class Admission<C> {
 
   /** The caller may change its command once the call has returned. */
   #copy(command: C, passage: Passage<C>): C {
-    const { codec } = this.context.settings
+    const codec = forNewCommands(this.context.settings.codec)
     const bytes = new Uint8Array(codec.encode(command))
     const copy = codec.decode(bytes)
     passage.bytes = bytes.length
+    passage.memory = memoryOfValue(copy)
     if (passage.valid === command) passage.valid = copy
     return copy
   }
@@ -198,6 +201,8 @@ export class Admission<C> {
 /** A call that waits for no leader gets its `NotLeader` at once. */
 const mustWait = (state: State, awaitsLeader: boolean): boolean =>
   awaitsLists(state) && (awaitsLeader || leaderOf(state) !== undefined)
+
+const checkCommand = (command: unknown): void => checkMemory(command, 'command')
 
 const refusal = (cause: unknown): CommandFailed => new CommandFailed(0, cause)
 

@@ -1,4 +1,5 @@
 import { first, Observable, Subject } from 'rxjs'
+import { commandMemory } from '../../../lib/codec/heap.ts'
 import { Overloaded, Stopped } from '../../../lib/protocol/errors.ts'
 import { Fifo } from '../../../lib/protocol/support/fifo.ts'
 
@@ -9,6 +10,8 @@ export interface WaitingLimits {
 
 interface Place {
   readonly bytes: number
+  /** Of the decoded command. */
+  readonly memory: number
   readonly fail: (error: unknown) => void
   /** Set when the check has ended, or the caller has cancelled. */
   release: (() => void) | undefined
@@ -23,6 +26,7 @@ export class WaitingCommands {
   readonly drain$: Observable<void> = this.#drain$
   readonly #places = new Fifo<Place>()
   #bytes = 0
+  #memory = 0
   #hasRefused = false
   #isReleasing = false
   #isStopped = false
@@ -37,17 +41,19 @@ export class WaitingCommands {
   checkRoom(): void {
     const { maxOpenProposals, maxUncommittedBytes } = this.limits
     this.#hasRefused ||=
-      this.#places.length >= maxOpenProposals || this.#bytes > maxUncommittedBytes
+      this.#places.length >= maxOpenProposals ||
+      this.#bytes > maxUncommittedBytes ||
+      this.#memory > commandMemory()
     if (this.#hasRefused)
       throw new Overloaded('too many commands wait for their schema or version: try again later')
   }
 
   /** Emits or errors as `check$` does, but after all earlier commands. */
-  inTurn<C>(check$: Observable<C>, bytes: number): Observable<C> {
+  inTurn<C>(check$: Observable<C>, bytes: number, memory: number): Observable<C> {
     return new Observable((subscriber) => {
       const fail = (error: unknown): void => subscriber.error(error)
       if (this.#isStopped) return fail(new Stopped('none'))
-      const place: Place = { bytes, fail, release: undefined }
+      const place: Place = { bytes, memory, fail, release: undefined }
       let isReleased = false
       const settle = (release: () => void): void => {
         if (isReleased) return
@@ -56,6 +62,7 @@ export class WaitingCommands {
       }
       this.#places.push(place)
       this.#bytes += bytes
+      this.#memory += memory
       subscriber.add(() => settle(nothing))
       return check$.subscribe({
         next: (command) => settle(() => (subscriber.next(command), subscriber.complete())),
@@ -87,7 +94,9 @@ export class WaitingCommands {
     for (let place = this.#places.first; place?.release; place = this.#places.first) {
       const { release } = place
       release()
-      if (place.release === release) this.#bytes -= this.#places.shift()!.bytes
+      if (place.release !== release) continue
+      this.#bytes -= this.#places.shift()!.bytes
+      this.#memory -= place.memory
     }
     this.#isReleasing = false
     if (!this.#hasRefused || !this.isEmpty) return

@@ -1,9 +1,9 @@
 import { mapPayloads, type Batch } from '../../../lib/protocol/batch.ts'
 import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import type { Stamp } from '../../../lib/protocol/entries/stamps.ts'
-import type { Codec } from '../../../lib/codec.ts'
 import type { DurableEntry, DurableResult } from '../../../lib/types/durableMachine.ts'
 import { undecodable } from '../commandsIn.ts'
+import type { DecodedCommands } from '../decodedCommands.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
 import { applyRequests, type AppliedRequests, type Apply } from '../common/deduplication.ts'
 import type { Veto } from '../common/failEntries.ts'
@@ -12,7 +12,9 @@ import type { Journal } from './journal.ts'
 const NO_BYTES = new Uint8Array()
 
 /** A result that is filled in later. */
-interface Placeholder {
+interface Placeholder<C> {
+  readonly index: number
+  readonly command: C
   ok: boolean
   result?: unknown
   error?: unknown
@@ -25,24 +27,31 @@ interface Placeholder {
  */
 export class PendingCommands<C> {
   readonly entries: DurableEntry<C>[] = []
-  readonly #placeholders: Placeholder[] = []
+  /** What the commands of `entries` take, roughly. */
+  memory = 0
+  readonly #placeholders: Placeholder<C>[] = []
   readonly #batches: AppliedBatch[] = []
   readonly #stamps: (Stamp | undefined)[] = []
   /** Where the log has each of `entries`. */
-  readonly #sources: (readonly [bytes: Uint8Array, start: number, end: number])[] = []
+  readonly #sources: (readonly [bytes: Uint8Array, start: number, end: number, memory: number])[] =
+    []
   /** Binary values are views, so commands come from a copy of their batch: `apply` must not reach the log. */
   #copy = NO_BYTES
   #stamp: Stamp | undefined
 
   constructor(
     private readonly journal: Journal,
-    private readonly decode: Required<Codec<C>>['decodeWithin'],
+    private readonly commands: DecodedCommands<C>,
     private readonly veto: Veto | undefined,
   ) {}
 
-  readonly decodeAgain = (i: number): C => {
-    const [bytes, start, end] = this.#sources[i]!
-    return this.decode(new Uint8Array(bytes.subarray(start, end)), 0, end - start)
+  /** A machine may keep it until its commit, so it refers to no decoded command. */
+  get decodeAgain(): (i: number) => C {
+    const [sources, commands] = [this.#sources, this.commands]
+    return (i) => {
+      const [bytes, start, end] = sources[i]!
+      return commands.decode(new Uint8Array(bytes.subarray(start, end)), 0, end - start)
+    }
   }
 
   /** Adds commands, or a stamp or a mark between them. */
@@ -64,16 +73,25 @@ export class PendingCommands<C> {
   readonly #addOne: Apply<C, unknown> = (bytes, start, end, index, term) => {
     let command: C
     try {
-      command = this.decode(this.#copy, start, end)
+      command = this.commands.decode(this.#copy, start, end)
     } catch (cause) {
       return { ...undecodable<C>(bytes.subarray(start, end), index, term, cause), ok: false }
     }
+    const { memory } = this.commands
     const error = this.veto?.(index)
-    if (error !== undefined) return { index, term, command, ok: false, error }
+    if (error !== undefined)
+      return this.commands.bound(
+        { index, term, command, ok: false, error },
+        memory,
+        bytes,
+        start,
+        end,
+      )
+    this.memory += memory
     const stamp = this.#stamp
     const placeholder = { index, term, command, ok: true as const, result: undefined }
     this.entries.push(stamp ? { index, term, command, stamp } : { index, term, command })
-    this.#sources.push([bytes, start, end])
+    this.#sources.push([bytes, start, end, memory])
     this.#placeholders.push(placeholder)
     return placeholder
   }
@@ -82,6 +100,8 @@ export class PendingCommands<C> {
   finish(results: readonly DurableResult<unknown>[]): readonly AppliedBatch[] {
     this.#placeholders.forEach((placeholder, i) => {
       const result = results[i]!
+      const [bytes, start, end, memory] = this.#sources[i]!
+      this.commands.bound(placeholder, memory, bytes, start, end)
       fill(placeholder, result)
       if (result.ok && result.nested) placeholder.nested = result.nested
     })
@@ -97,7 +117,10 @@ export class PendingCommands<C> {
   }
 }
 
-function fill(placeholder: Placeholder, result: DurableResult<unknown>): void {
+function fill(
+  placeholder: Omit<Placeholder<unknown>, 'command'>,
+  result: DurableResult<unknown>,
+): void {
   if (result.ok) {
     placeholder.result = result.result
     return

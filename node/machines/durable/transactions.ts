@@ -7,8 +7,9 @@ import { ticketIn } from '../../../lib/protocol/entries/barriers.ts'
 import { markIn } from '../../../lib/protocol/entries/marks.ts'
 import type { Index, Millis, Position } from '../../../lib/protocol/types.ts'
 import { sealIn, versionIn } from '../../../lib/protocol/entries/upgrades.ts'
-import { rangeDecoder, type Codec } from '../../../lib/codec.ts'
+import type { Codec } from '../../../lib/codec.ts'
 import type { DurableMachine, DurableResult } from '../../../lib/types/durableMachine.ts'
+import { DecodedCommands } from '../decodedCommands.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
 import { addFingerprint, type Facts } from '../common/facts.ts'
 import { advanceClock } from '../common/logClock.ts'
@@ -30,6 +31,8 @@ const MAX_MS = 6
 const MAX_BYTES = 1024 * 1024
 /** The same while the start is checked. */
 const MAX_HELD_BYTES = 64 * 1024 * 1024
+/** The most that a byte of a command takes once decoded, roughly. Only decoding tells when a call has enough. */
+const MEMORY_PER_BYTE = 2048
 
 /**
  * Entries in one call of `apply`, and the time that it should take. Synchronous calls are short, because cheap commands
@@ -48,7 +51,7 @@ interface OpenTransaction {
 
 /** Applies committed entries to a durable machine, in transactions that fit their time and bytes. */
 export class Transactions<C> {
-  readonly #decode: Required<Codec<C>>['decodeWithin']
+  readonly #commands: DecodedCommands<C>
   readonly #veto: Veto | undefined
   #entriesPerCall = 4
   #open: OpenTransaction | undefined
@@ -61,7 +64,7 @@ export class Transactions<C> {
     private readonly backlog: Backlog,
     private readonly replay: Pick<ReplayCheck, 'check' | 'isStarting'>,
   ) {
-    this.#decode = rangeDecoder(settings.codec)
+    this.#commands = new DecodedCommands(settings.codec)
     this.#veto = vetoOf(settings)
   }
 
@@ -145,17 +148,20 @@ export class Transactions<C> {
     const { scheduler } = this.settings
     const interval = this.machine.changes ? this.settings.fingerprintEntries : Infinity
     const deadline = this.#deadline()
+    const { budget } = this.#commands
+    this.#commands.release(Infinity)
     const applied: AppliedBatch[] = []
     const hasMore = (to: Index): boolean =>
       open.bytes < maxBytes && hasCommands(backlog.first) && backlog.first!.index <= to
     do {
-      const pending = new PendingCommands(journal, this.#decode, this.#veto)
+      const pending = new PendingCommands(journal, this.#commands, this.#veto)
       const count = this.settings.failEntries === 'find' ? 1 : this.#entriesPerCall
       const hashAt = fingerprintIndexAfter(backlog.first!.index - 1, interval)
       const limit = Math.min(lastIndex, hashAt)
       let to = Math.min(limit, backlog.first!.index + count - 1)
-      while (hasMore(to)) {
-        const batch = backlog.shift(to - backlog.first!.index + 1, maxBytes - open.bytes)
+      while (hasMore(to) && pending.memory < budget) {
+        const bytes = Math.min(maxBytes - open.bytes, budget / MEMORY_PER_BYTE)
+        const batch = backlog.shift(to - backlog.first!.index + 1, bytes)
         open.bytes += batch.bytes.length
         pending.add(batch, advanceClock(journal.facts, batch))
         // A stamp or a mark is no work for the machine.

@@ -2,7 +2,7 @@ import { lastIndexOf, mapPayloads, slice, type Batch } from '../../../lib/protoc
 import { type Fingerprint, type AppliedBatch } from '../../../lib/protocol/events.ts'
 import type { Stamp } from '../../../lib/protocol/entries/stamps.ts'
 import type { SnapshotChunk } from '../../../lib/protocol/turn.ts'
-import type { Index, Position } from '../../../lib/protocol/types.ts'
+import type { Index, Position, Term } from '../../../lib/protocol/types.ts'
 import {
   ImpureReducer,
   MachineFailed,
@@ -10,14 +10,16 @@ import {
   WrongDatabase,
 } from '../../../lib/protocol/errors.ts'
 import { versionIn } from '../../../lib/protocol/entries/upgrades.ts'
-import { rangeDecoder, type Codec } from '../../../lib/codec.ts'
+import type { Codec } from '../../../lib/codec.ts'
 import { fingerprintOf, mayHaveFingerprints } from '../../../lib/table/fingerprint.ts'
 import type { Machine } from '../../../lib/types/machine.ts'
+import type { Applied } from '../../../lib/types/node.ts'
 import { applyRequests, type AppliedRequests, type Apply } from '../common/deduplication.ts'
 import { addFingerprint, compact, noFacts, record, type Facts } from '../common/facts.ts'
 import { advanceClock } from '../common/logClock.ts'
 import { FactsReader, piecesOf } from '../common/travel.ts'
 import { undecodable } from '../commandsIn.ts'
+import { DecodedCommands } from '../decodedCommands.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
 import { componentsOf } from '../manifests/components.ts'
@@ -54,6 +56,7 @@ export interface Application<Q, A> extends Required<Snapshots> {
   readonly current: Machine<unknown, never, unknown, Q, A>
   isWitness: boolean
   readonly failures: SavedFailures
+  readonly commands: Pick<DecodedCommands<unknown>, 'release'>
   /** The pieces of the present state. */
   readonly pieces: () => SnapshotPieces
   /** What a snapshot or a backup says about them. */
@@ -101,7 +104,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   #stamp: Stamp | undefined
   #shaped: { readonly version: number; readonly machine: Machine<S, C, R, Q, A> } | undefined
   readonly #hasVersions: boolean
-  readonly #decode: Required<Codec<C>>['decodeWithin']
+  readonly commands: DecodedCommands<C>
   /** The entry after which the next fingerprint is taken. */
   #nextFingerprintAt: Index
 
@@ -116,7 +119,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     private readonly options: ApplicationOptions,
   ) {
     this.#hasVersions = machine.version !== undefined
-    this.#decode = rangeDecoder(codec)
+    this.commands = new DecodedCommands(codec)
     this.#nextFingerprintAt = fingerprintInterval
     this.#state = copyState(machine.initial)
   }
@@ -240,10 +243,15 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   readonly #applyOne: Apply<C, R> = (bytes, start, end, index, term) => {
     let command: C
     try {
-      command = this.#decode(bytes, start, end)
+      command = this.commands.decode(bytes, start, end)
     } catch (cause) {
       return { ...undecodable<C>(bytes.subarray(start, end), index, term, cause), ok: false }
     }
+    const { memory } = this.commands
+    return this.commands.bound(this.#applyCommand(command, index, term), memory, bytes, start, end)
+  }
+
+  #applyCommand(command: C, index: Index, term: Term): Applied<C, R> {
     const error = this.veto?.(index)
     if (error !== undefined) return { index, term, command, ok: false, error }
     const hasFailed = this.failures.hasFailedBefore(index)

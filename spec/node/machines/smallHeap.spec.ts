@@ -1,0 +1,54 @@
+import { mkdtempSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { compile } from '../../../tools/rig/bundle.ts'
+import { startNode } from '../../../tools/rig/child.ts'
+import { freePort } from '../../../tools/rig/ports.ts'
+import { forTest } from '../../support/forTest.ts'
+import { removeDirectory } from '../../support/removeDirectory.ts'
+
+async function outcomesOf(argumentsFor: (program: string, values: string[]) => string[]) {
+  const directory = mkdtempSync(join(tmpdir(), 'rxraft-heap-'))
+  onTestFinished(() => removeDirectory(directory))
+  const program = compile('spec/node/machines/smallHeapProcess.ts', { rxraft: 'dist' })
+  const child = forTest(startNode(argumentsFor(program, [directory, String(await freePort())])))
+  for (let i = 0; (await child.line(i)) !== 'end';) i++
+  return child.lines().slice(0, -1)
+}
+
+it('a server with a small heap refuses one large command, and lives through many', async () => {
+  expect(
+    await outcomesOf((program, values) => ['--max-old-space-size=40', program, ...values]),
+  ).toEqual([
+    'apply: refused above 5 MiB',
+    'propose: refused above 5 MiB',
+    'submit: refused above 5 MiB',
+    'a schema: refused above 5 MiB',
+    'a client: refused above 5 MiB',
+    'a question: refused above 1.25 MiB',
+    'many callers: 12',
+    'history: 12',
+    'commitsFrom: 12',
+    'follow: 12',
+    "a client's commits: 12",
+    'a consumer: 12',
+    'many calls of a client: 12',
+    'a slow schema: overloaded',
+    'an entry of a larger server: 1500',
+    'a replay: true',
+    'a database: 12',
+  ])
+})
+
+it('a worker thread has the limit of its own heap', async () => {
+  const outcomes = await outcomesOf((program, values) => {
+    const resourceLimits = { maxOldGenerationSizeMb: 40 }
+    const options = { execArgv: [], workerData: [...values, 'apply'], resourceLimits }
+    return [
+      '-e',
+      `new worker_threads.Worker(${JSON.stringify(program)}, ${JSON.stringify(options)})`,
+    ]
+  })
+  expect(outcomes).toEqual(['apply: refused above 5 MiB'])
+})
