@@ -156,6 +156,8 @@ export class DiskThread implements Caller {
 }
 
 function createWorker(signal: Int32Array): Worker {
+  if (process.versions.deno !== undefined)
+    throw new Error('the threads of Deno share no descriptors')
   const threads = process.getBuiltinModule('node:worker_threads')
   return new threads.Worker(PROGRAM, {
     eval: true,

@@ -1,5 +1,6 @@
 import { applications } from './applications.ts'
 import { deploys } from './deploys.ts'
+import { disks } from './disks.ts'
 import { durability } from './durability.ts'
 import { durableMachines } from './durableMachines.ts'
 import { elections } from './elections.ts'
@@ -30,6 +31,7 @@ export const mutants: readonly Mutant[] = [
   ...timeouts,
   ...replication,
   ...durability,
+  ...disks,
   ...reads,
   ...shortcuts,
   ...proposals,

@@ -208,9 +208,9 @@ async function backupFiles(files: FileSystem, directory: string): Promise<string
   return backup
 }
 
-/** Identity, failures, the log's end, complete segments and snapshots, and backups of torn segments. */
+/** Identity, failures, the log's end, the bookmark, complete segments and snapshots, and backups of torn segments. */
 const isBackedUp = (name: string): boolean =>
-  ([IDENTITY_FILE, FAILURES_FILE, LOG_END_FILE].includes(name) ||
+  ([IDENTITY_FILE, FAILURES_FILE, LOG_END_FILE, 'bookmark'].includes(name) ||
     /\.(log|snap|broken)$/.test(name)) &&
   !isSegmentDraft(name) &&
   !isSnapshotDraft(name)

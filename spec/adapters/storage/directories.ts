@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
-import { mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { afterAll, expect } from 'vitest'
 import { lockDirectory } from '../../../adapters/storage/file/lock.ts'
 import { removeDirectory } from '../../support/removeDirectory.ts'
@@ -23,9 +23,11 @@ export async function released(directory: string): Promise<void> {
   await release()
 }
 
-/** Leaves a segment as a crash during a write does: with its preallocated zeros from `at` on. */
-export const tearAt = (segment: string, at: number): void =>
+/** Leaves a log as a crash during a write does: with its preallocated zeros from `at` on, and no note of that write. */
+export function tearAt(segment: string, at: number): void {
   writeFileSync(segment, readFileSync(segment).fill(0, at))
+  rmSync(join(dirname(segment), 'log-end'))
+}
 
 /** All regular files of a directory with their bytes, except preallocated segments. */
 export function contentOf(directory: string): Record<string, Buffer> {

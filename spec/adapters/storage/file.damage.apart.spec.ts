@@ -11,7 +11,13 @@ import {
 } from '../../../adapters/storage/file/log/segment.ts'
 import { CorruptLog, UnknownFormat } from '../../../lib/protocol/errors.ts'
 import type { Ballot } from '../../../lib/protocol/types.ts'
-import { contentOf, expectUnchanged, temporaryDirectories } from './directories.ts'
+import {
+  contentOf,
+  expectUnchanged,
+  released,
+  tearAt,
+  temporaryDirectories,
+} from './directories.ts'
 import {
   batch,
   entriesOf,
@@ -121,9 +127,9 @@ beforeAll(async () => {
 describe('a torn tail is cut off', () => {
   it('a torn tail is cut off wherever a file of unknown size ends within the last record [F14]', async () => {
     const [start, end] = offsets.slice(-2) as [number, number]
-    const released = Buffer.from(whole)
-    encodeHeader({ ...decodeHeader(whole, FIRST), size: 0 }).copy(released)
-    for (let at = start + 1; at < end; at++) await expectCut(released.subarray(0, at))
+    const old = Buffer.from(whole)
+    encodeHeader({ ...decodeHeader(whole, FIRST), size: 0 }).copy(old)
+    for (let at = start + 1; at < end; at++) await expectCut(old.subarray(0, at))
   })
 
   it('a torn tail is cut off wherever the preallocated zeros begin within the last record [F14]', async () => {
@@ -168,9 +174,14 @@ describe('a torn tail is cut off', () => {
   it('each torn tail leaves a backup of its own', async () => {
     const path = directoryWith({ [FIRST]: Buffer.from(whole).fill(0, offsets[4]! - 1) })
     await reopen(open(path))
-    writeFileSync(join(path, FIRST), Buffer.from(whole).fill(0, offsets[3]! - 1))
+    await released(path)
+    tearAt(join(path, FIRST), offsets[3]! - 1)
     await reopen(open(path))
-    expect(Object.keys(contentOf(path))).toEqual([FIRST, `${FIRST}.2.broken`, `${FIRST}.broken`])
+    expect(Object.keys(contentOf(path)).filter((name) => name.startsWith(FIRST))).toEqual([
+      FIRST,
+      `${FIRST}.2.broken`,
+      `${FIRST}.broken`,
+    ])
   })
 
   it('a segment that lacks only its preallocated end counts as intact', async () => {

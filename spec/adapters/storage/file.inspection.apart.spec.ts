@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { inspect, verify } from '../../../adapters/storage/file.ts'
 import { mark } from '../../../extensions/testing/laws/storage/chunks.ts'
-import { expectUnchanged } from './directories.ts'
+import { expectUnchanged, tearAt } from './directories.ts'
 import { reopen, run } from '../../../extensions/testing/laws/storage/run.ts'
 import {
   BYTES,
@@ -56,14 +56,13 @@ describe('inspect and verify', () => {
   it('inspect and verify report a torn tail without cutting it off', async () => {
     const last = Object.keys(made.rest).filter(isSegment).at(-1)!
     const { used } = (await inspect(directoryWith(made.rest))).segments.at(-1)!
-    const path = directoryWith({
-      ...made.rest,
-      [last]: Buffer.from(made.rest[last]!).fill(0, used - 9),
-    })
+    const path = directoryWith(made.rest)
+    tearAt(join(path, last), used - 9)
+    const names = readdirSync(path)
     const { torn } = await inspect(path)
     expect(torn).toMatchObject({ file: join(path, last) })
     expect((await verify(path)).problems).toEqual([])
-    expect(readdirSync(path)).toHaveLength(Object.keys(made.rest).length)
+    expect(readdirSync(path)).toEqual(names)
   })
 
   it('inspect and verify report what is wrong with a segment', async () => {
@@ -76,8 +75,8 @@ describe('inspect and verify', () => {
   it('inspect and verify read again if a node compacts the log meanwhile', async () => {
     for (const tell of [inspect, async (at: string) => (await verify(at)).inspection!]) {
       const path = directoryWith(made.whole)
-      const { open } = fs.promises
-      vi.spyOn(fs.promises, 'open').mockImplementation((name, ...rest) => {
+      const { open } = fs
+      vi.spyOn(fs, 'open').mockImplementation((name, ...rest) => {
         if (name === join(path, FIRST)) rmSync(join(path, FIRST), { force: true })
         return open(name, ...rest)
       })
@@ -91,7 +90,9 @@ describe('inspect and verify', () => {
   it('inspect and verify reject if a file cannot be read', async () => {
     const path = directoryWith(made.rest)
     const error = Object.assign(new Error('ENOENT: planted'), { code: 'ENOENT' })
-    vi.spyOn(fs.promises, 'open').mockRejectedValue(error)
+    vi.spyOn(fs, 'open').mockImplementation(() => {
+      throw error
+    })
     await expect(inspect(path)).rejects.toBe(error)
     await expect(verify(path)).rejects.toBe(error)
   })

@@ -162,7 +162,7 @@ describe('a process', () => {
     const { code, signal } = await child.exited
     expect([code, signal]).toEqual([0, null])
     expect(child.lines()).toEqual(['open', '1'])
-    expect(readdirSync(path)).toEqual(['00000001.log'])
+    expect(readdirSync(path)).toEqual(['00000001.log', 'bookmark', 'log-end'])
   })
 
   it('a process that is killed while it saves loses nothing that was acknowledged [F7]', async () => {

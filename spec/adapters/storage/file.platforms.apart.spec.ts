@@ -2,7 +2,8 @@ import fs, { constants, fstatSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { diskSpace, file } from '../../../adapters/storage/file.ts'
-import { nodeFileSystem, type FileSystem } from '../../../adapters/disk/fileSystem.ts'
+import { pool } from '../../../adapters/disk/calls.ts'
+import { fileSystemOn, nodeFileSystem, type FileSystem } from '../../../adapters/disk/fileSystem.ts'
 import { LIVENESS_FILE } from '../../../adapters/storage/file/livenessFile.ts'
 import { lockDirectory } from '../../../adapters/storage/file/lock.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
@@ -14,20 +15,21 @@ const directory = temporaryDirectories()
 
 describe('a disk with sectors of 16 KiB', () => {
   it('a disk with sectors of 16 KiB is written through the page cache', async () => {
-    const { open } = fs.promises
-    vi.spyOn(fs.promises, 'open').mockImplementation(async (path, flags, mode) => {
-      const handle = await open(path, flags, mode)
-      const isDirect = typeof flags === 'number' && (flags & nodeFileSystem.directFlag) !== 0
-      const write = handle.write.bind(handle) as (...args: unknown[]) => Promise<never>
-      handle.write = ((bytes: Uint8Array, offset: number, length: number, position: number) =>
-        isDirect && (length % 16_384 !== 0 || position % 16_384 !== 0)
-          ? Promise.reject(systemError('EINVAL'))
-          : write(bytes, offset, length, position)) as never
-      return handle
+    let isDirect = false
+    const disk = fileSystemOn({
+      ...pool,
+      call(name, args, done) {
+        const [, flags, , length, position] = args as number[]
+        if (name === 'open') isDirect = (flags! & nodeFileSystem.directFlag) !== 0
+        if (name === 'write' && isDirect && (length! % 16_384 !== 0 || position! % 16_384 !== 0))
+          done(systemError('EINVAL'), undefined as never)
+        else pool.call(name, args, done)
+      },
     })
     const flags = new Set<number>()
     const files: FileSystem = {
       ...nodeFileSystem,
+      preallocate: disk.preallocate,
       open: (path, flag) => {
         flags.add(flag & nodeFileSystem.directFlag)
         return nodeFileSystem.open(path, flag)
@@ -35,7 +37,6 @@ describe('a disk with sectors of 16 KiB', () => {
     }
     const path = directory()
     await saveAll(fileStorage(files, path, 1 << 20), [save(1, 1, 'a', batch(1, 1, ['x']))])
-    vi.restoreAllMocks()
     expect([...flags]).toEqual([0])
     expect((await reopen(file(path))).batches).toHaveLength(1)
   })
@@ -53,7 +54,8 @@ describe('Windows, which syncs only files that are open for writing', () => {
       open: async (name, flags) => {
         const fd = await nodeFileSystem.open(name, flags)
         // This system cannot sync directories, so nothing may ask for it.
-        if ((flags & constants.O_RDWR) !== 0 || name === path) writable.add(fd)
+        if ((flags & (constants.O_RDWR | constants.O_WRONLY)) !== 0 || name === path)
+          writable.add(fd)
         else writable.delete(fd)
         return fd
       },
@@ -99,7 +101,11 @@ it.runIf(process.platform === 'linux').each([
     .mockResolvedValue({ ...stats, blocks: 10, bavail: 3 } as never)
   onTestFinished(() => statfs.mockRestore())
   expect(await diskSpace('.')).toEqual(unit && { free: 3 * unit, size: 10 * unit })
-  expect(await nodeFileSystem.freeSpace('.')).toBe(3 * (unit ?? 0))
+  const files = fileSystemOn({
+    ...pool,
+    call: (_, __, done) => done(null, { ...stats, blocks: 10, bavail: 3 } as never),
+  })
+  expect(await files.freeSpace('.')).toBe(3 * (unit ?? 0))
 })
 
 it.runIf(process.platform === 'linux')(
@@ -144,10 +150,12 @@ it.each([
     onTestFinished(() => void vi.useRealTimers().restoreAllMocks())
     vi.spyOn(process, 'platform', 'get').mockReturnValue(platform)
     let calls = 0
-    vi.spyOn(fs.promises, 'rename').mockImplementation(() =>
-      ++calls > refusals ? Promise.resolve() : Promise.reject(systemError(code)),
-    )
-    const renamed = nodeFileSystem.rename('a', 'b').catch(({ code }: NodeJS.ErrnoException) => code)
+    const files = fileSystemOn({
+      ...pool,
+      call: (_, __, done) =>
+        done(++calls > refusals ? null : systemError(code), undefined as never),
+    })
+    const renamed = files.rename('a', 'b').catch(({ code }: NodeJS.ErrnoException) => code)
     await vi.runAllTimersAsync()
     expect([await renamed, calls]).toEqual([result, attempts])
   },

@@ -1,8 +1,8 @@
 import { constants, mkdirSync, readFileSync } from 'node:fs'
-import { open, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, it, onTestFinished, vi } from 'vitest'
-import { nodeFileSystem } from '../../../adapters/disk/fileSystem.ts'
+import { expect, it, vi } from 'vitest'
+import { pool, type Caller } from '../../../adapters/disk/calls.ts'
+import { fileSystemOn } from '../../../adapters/disk/fileSystem.ts'
 import { temporaryDirectories } from './directories.ts'
 
 const directory = temporaryDirectories()
@@ -12,16 +12,15 @@ it('only cached writes of zeros are synced step by step', async () => {
   const folder = directory()
   mkdirSync(folder, { recursive: true })
   const path = join(folder, 'draft')
-  const handle = await open(path, 'w')
-  const datasync = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'datasync')
-  onTestFinished(() => datasync.mockRestore())
-  await handle.close()
+  const call = vi.fn(pool.call)
+  const files = fileSystemOn({ ...pool, call: call as Caller['call'] })
+  const datasyncs = () => call.mock.calls.filter(([name]) => name === 'fdatasync').length
 
   // The flag stands in for O_DIRECT, which some file systems refuse.
-  await nodeFileSystem.preallocate(path, SIZE, constants.O_TRUNC)
-  expect(datasync).not.toHaveBeenCalled()
+  await files.preallocate(path, SIZE, constants.O_TRUNC)
+  expect(datasyncs()).toBe(0)
   expect(readFileSync(path).equals(Buffer.alloc(SIZE))).toBe(true)
 
-  await nodeFileSystem.preallocate(path, SIZE, 0)
-  expect(datasync).toHaveBeenCalledTimes(5)
+  await files.preallocate(path, SIZE, 0)
+  expect(datasyncs()).toBe(5)
 })

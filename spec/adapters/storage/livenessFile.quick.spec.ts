@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync, promises } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import {
@@ -6,6 +6,7 @@ import {
   renewLiveness,
   LIVENESS_FILE,
 } from '../../../adapters/storage/file/livenessFile.ts'
+import { nodeFileSystem } from '../../../adapters/disk/fileSystem.ts'
 import { DirectoryLocked } from '../../../lib/protocol/errors.ts'
 import { temporaryDirectories } from './directories.ts'
 
@@ -75,7 +76,7 @@ describe('a directory that several machines share', () => {
     await left(path, there)
     const file = join(path, LIVENESS_FILE)
     const winAfterLastLook = (): boolean => (writeFileSync(file, '{"holder":"winner"}'), false)
-    const spies = (['rename', 'rm', 'unlink'] as const).map((name) => vi.spyOn(promises, name))
+    const spies = (['rename', 'remove'] as const).map((name) => vi.spyOn(nodeFileSystem, name))
     onTestFinished(() => void vi.restoreAllMocks())
     const second = awaitDeadHolder(path, here, winAfterLastLook, { interval: 20, timeout: 5 })
     await expect(second).rejects.toBeInstanceOf(DirectoryLocked)

@@ -3,6 +3,7 @@ import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { argv } from 'node:process'
 import { setTimeout } from 'node:timers'
+import threads from 'node:worker_threads'
 
 const data = argv[argv.indexOf('--data') + 1]
 const { write } = fs
@@ -13,6 +14,8 @@ fs.write = (...args) => {
   } else if (fs.existsSync(`${data}.stalled`)) setTimeout(fs.write, 50, ...args)
   else write(...args)
 }
+// Without threads, the storage writes through this function.
+threads.Worker = undefined
 syncBuiltinESMExports()
 
 await import(import.meta.resolve('../../../dist/kv/cli.js'))

@@ -54,6 +54,23 @@ const impure = {
   apply: (state: State, name: string) => (state.names.push(name), [state, state] as const),
 }
 
+it.each([
+  [undefined, true],
+  [true, true],
+  [false, false],
+])('with usesThreadPool: %s, a stalled storage names the pool: %s', (usesThreadPool, isNamed) => {
+  const scheduler = new VirtualTimeScheduler(undefined, 10_000)
+  const messages: string[] = []
+  const storage = Object.assign(() => NEVER, {
+    describe: () => ({ ...(usesThreadPool !== undefined && { usesThreadPool }) }),
+  })
+  const log = ({ message }: Notice): void => void messages.push(message)
+  const running = raft({ id: 'a', machine, storage, scheduler, log }).connect()
+  scheduler.flush()
+  running.unsubscribe()
+  expect(messages.map((text) => text.includes('UV_THREADPOOL_SIZE'))).toEqual([isNamed])
+})
+
 describe.each<[code: string, level: string, options: () => Options, act?: Act]>([
   ['storage-stalled', 'warn', () => ({ storage: () => NEVER })],
   [

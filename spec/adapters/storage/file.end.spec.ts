@@ -1,0 +1,125 @@
+import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { nodeFileSystem, type FileSystem } from '../../../adapters/disk/fileSystem.ts'
+import { file, inspect, verify } from '../../../adapters/storage/file.ts'
+import { fileStorage } from '../../../adapters/storage/file/storage.ts'
+import { batch, reopen, run, save, saveAll } from '../../../extensions/testing/laws/storage/run.ts'
+import { contentOf, expectUnchanged, released, temporaryDirectories } from './directories.ts'
+
+const directory = temporaryDirectories()
+const SEGMENT = 16 << 10
+const NEWEST = '00000002.log'
+const storageIn = (path: string) => file(path, { segmentSize: SEGMENT })
+const entry = (index: number) => save(index, 1, 'a', batch(index, 1, ['x'.repeat(3_000)]))
+
+/** Returns the directory as a crash after these saves would leave it. */
+async function imageAfter(path: string, saves: Parameters<typeof saveAll>[1]): Promise<string> {
+  const node = run(storageIn(path))
+  for (const [i, next] of saves.entries()) {
+    node.save$.next(next)
+    await node.acknowledged(i + 1)
+  }
+  // The thread runs its calls in order.
+  await nodeFileSystem.size(path)
+  const image = directory()
+  cpSync(path, image, { recursive: true, filter: (name) => !/(lock|\.new)$/.test(name) })
+  node.stop()
+  await released(path)
+  return image
+}
+
+const path = directory()
+const five = await imageAfter(path, [1, 2, 3, 4, 5].map(entry))
+const six = await imageAfter(path, [entry(6)])
+const voted = await imageAfter(path, [save(1, 2, 'b')])
+
+function copyOf(image: string): string {
+  const copy = directory()
+  cpSync(image, copy, { recursive: true })
+  return copy
+}
+
+const older = (image: string) => (at: string) => cpSync(join(image, NEWEST), join(at, NEWEST))
+
+function removeAll(at: string): void {
+  for (const name of readdirSync(at)) if (name.endsWith('.log')) rmSync(join(at, name))
+}
+
+function zeroLastSector(at: string): void {
+  const bytes = readFileSync(join(at, NEWEST))
+  const last = bytes.findLastIndex((byte) => byte !== 0)
+  writeFileSync(join(at, NEWEST), bytes.fill(0, last - (last % 512)))
+}
+
+describe.each([
+  ['its newest segment', six, (at: string) => rmSync(join(at, NEWEST)), 'the file is missing'],
+  ['all segments', six, removeAll, 'the file is missing'],
+  ['its last entry', six, older(five), 'ends with record'],
+  ['its last vote', voted, older(six), 'ends with record'],
+  ['the last sector of its last record', six, zeroLastSector, 'ends with record'],
+])('a log without %s', (_, image, damage, reason) => {
+  it('is refused, and nothing is changed', async () => {
+    const at = copyOf(image)
+    damage(at)
+    const before = contentOf(at)
+    const problem = {
+      code: 'corrupt-log',
+      file: join(at, NEWEST),
+      reason: expect.stringContaining(reason) as string,
+    }
+    await expect(reopen(storageIn(at))).rejects.toMatchObject(problem)
+    expect((await verify(at)).problems).toMatchObject([problem])
+    expectUnchanged(at, before)
+  })
+
+  it('opens after the file that the error names is deleted', async () => {
+    const at = copyOf(image)
+    damage(at)
+    const end = join(at, 'log-end')
+    await expect(inspect(at)).rejects.toThrow(`delete ${end}`)
+    rmSync(end)
+    expect((await reopen(storageIn(at))).type).toBe('restored')
+  })
+})
+
+it.each([
+  ['missing, as in 0.4', (end: string) => rmSync(end)],
+  ['empty', (end: string) => truncateSync(end)],
+  ['cut short', (end: string) => truncateSync(end, 20)],
+  ['changed', (end: string) => writeFileSync(end, readFileSync(end, 'utf8').replace(' 2 ', ' 3 '))],
+  ['older', (end: string) => cpSync(join(five, 'log-end'), end)],
+])('a whole log opens if its end is %s, and knows its end again', async (_, damage) => {
+  const at = copyOf(six)
+  damage(join(at, 'log-end'))
+  expect((await reopen(storageIn(at))).batches).toHaveLength(6)
+  await released(at)
+  older(five)(at)
+  await expect(inspect(at)).rejects.toMatchObject({ code: 'corrupt-log' })
+})
+
+it('the end of another log says nothing', async () => {
+  const at = directory()
+  await saveAll(storageIn(at), [entry(1)])
+  await released(at)
+  cpSync(join(six, 'log-end'), join(at, 'log-end'))
+  expect((await reopen(storageIn(at))).batches).toHaveLength(1)
+})
+
+it('the end is durable before a new segment acknowledges its first record', async () => {
+  const written = new Map<number, string>()
+  let durable = ''
+  const files: FileSystem = {
+    ...nodeFileSystem,
+    overwrite: (fd, text) => void written.set(fd, text),
+    datasync: (fd, done) => ((durable = written.get(fd) ?? durable), done(null)),
+  }
+  const at = directory()
+  const node = run(fileStorage(files, at, SEGMENT))
+  for (let index = 1; index <= 8; index++) {
+    node.save$.next(entry(index))
+    await node.acknowledged(index)
+    expect(Number(durable.split(' ')[2])).toBe((await inspect(at)).segments.length)
+  }
+  node.stop()
+})
