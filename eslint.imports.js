@@ -47,6 +47,11 @@ export const restrictedImports = {
       'ImportDeclaration, ExportNamedDeclaration, ExportAllDeclaration': (node) =>
         check(node.source, isTypeOnly(node)),
       ImportExpression: (node) => check(node.source, false),
+      'CallExpression[callee.property.name="getBuiltinModule"]': (node) => {
+        const [{ value: from }] = node.arguments
+        if (matches(refuse, String(from)))
+          context.report({ node, messageId: 'refused', data: { kind: 'values', from } })
+      },
       TSImportType: (node) => check(node.source ?? node.argument.literal, true),
     }
   },

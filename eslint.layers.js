@@ -122,7 +122,11 @@ const imports = (paths, allow, more = {}) => ({
   rules: { 'layers/restricted-imports': ['error', { allow, ...more }] },
 })
 
-const adapters = (paths, values) => imports(paths, [...ADAPTERS, ...values], { allowTypes: BASE })
+/** Only `adapters/disk/` touches files. */
+const FILES = ['node:fs*', 'fs', 'fs/*']
+
+const adapters = (paths, values, refuse = FILES) =>
+  imports(paths, [...ADAPTERS, ...values], { allowTypes: BASE, refuse })
 
 /** What marble tests leave out stands in one record. */
 const SWITCHES = {
@@ -182,9 +186,11 @@ export const layers = [
   imports(['lib/boundary/selfWaits.ts'], [...RX, './lib/*'], { allowTypes: ['node:async_hooks'] }),
   imports(['lib/table/btree.ts'], ['./lib/*', 'sorted-btree*']),
   adapters(['adapters/'], ADAPTER_VALUES),
+  adapters(['adapters/disk/'], ADAPTER_VALUES, []),
   adapters(['adapters/client.ts', 'adapters/client/'], CLIENT_VALUES),
   imports(['adapters/storage/lmdb.ts'], [...ADAPTERS, ...ADAPTER_VALUES], {
     allowTypes: [...BASE, 'lmdb'],
+    refuse: FILES,
   }),
   // This entry joins the reducer with the codec of the transports.
   adapters(['adapters/core.ts'], BASE),
@@ -207,9 +213,10 @@ export const layers = [
       './adapters/transport/memory.ts',
     ],
   ),
-  ...['extensions/coordination/', 'extensions/replica/', 'examples/'].map((path) =>
-    imports([path], ['*', `./${path}*`]),
+  ...['extensions/coordination/', 'extensions/replica/'].map((path) =>
+    imports([path], ['*', `./${path}*`], { refuse: FILES }),
   ),
+  imports(['examples/'], ['*', './examples/*']),
   imports(
     ['extensions/opentelemetry/'],
     ['rxjs', 'rxraft*', '@opentelemetry/api', './extensions/opentelemetry/*'],
@@ -229,6 +236,7 @@ export const layers = [
   },
   imports(['tools/playground/build.ts'], ['*', './tools/build/*']),
   imports(['kv/cli/'], ['*', './kv/*', './extensions/admin/*']),
+  imports(['kv/cli/directory/'], ['*', './kv/*', './extensions/admin/*', './adapters/disk/*']),
 
   without(
     [

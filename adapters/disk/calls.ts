@@ -39,6 +39,25 @@ export const ask = <T = void>(caller: Caller, name: CallName, ...args: unknown[]
     caller.call<T>(name, args, (error, result) => (error ? reject(error) : resolve(result))),
   )
 
+/** Browsers have none. */
+export const hasFiles = (): boolean =>
+  (globalThis as { process?: Partial<NodeJS.Process> }).process?.getBuiltinModule !== undefined
+
+/** Opens a file for writes in place, and creates it if it is missing. */
+export function openInPlace(caller: Caller, path: string): Promise<number> {
+  const { O_WRONLY, O_CREAT } = process.getBuiltinModule('node:fs').constants
+  return ask(caller, 'open', path, O_WRONLY | O_CREAT)
+}
+
+export const codeOf = (error: unknown): string =>
+  String((error as NodeJS.ErrnoException | undefined)?.code)
+
+export const isNoSuchFile = (error: unknown): boolean => codeOf(error) === 'ENOENT'
+
+/** Whether the system says that there is no such file. Never rejects. */
+export const isMissing = (caller: Caller, path: string): Promise<boolean> =>
+  ask(caller, 'stat', path).then(() => false, isNoSuchFile)
+
 type Call = ((...args: unknown[]) => unknown) & { readonly native?: Call }
 
 /** Only the native `realpath` resolves the network drives of Windows. */
@@ -47,10 +66,14 @@ function functionOf(name: string): Call {
   return found.native ?? found
 }
 
-/** Blocks this thread. Returns `undefined` after an error. */
+/** Blocks this thread. For code that browsers load too, and that cannot wait. */
+export const askHere = <T = void>(name: CallName, ...args: unknown[]): T =>
+  functionOf(`${name}Sync`)(...args) as T
+
+/** The same, but returns `undefined` after an error. */
 export function callHere(name: CallName, args: readonly unknown[]): unknown {
   try {
-    return functionOf(`${name}Sync`)(...args)
+    return askHere(name, ...args)
   } catch {
     return undefined
   }

@@ -1,11 +1,12 @@
 import { constants } from 'node:fs'
 import { dirname } from 'node:path'
 import { alignDown, BLOCK, allocAligned, alignUp } from './alignedBuffer.ts'
-import { ask, pool, type Caller } from './calls.ts'
+import { ask, codeOf, isMissing, isNoSuchFile, pool, type Caller } from './calls.ts'
 import { spaceOf, type Blocks } from './freeSpace.ts'
 import { backgroundThread, logThread } from './thread.ts'
 import { untilAvailable } from './untilAvailable.ts'
 
+export { codeOf, isNoSuchFile }
 export const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_TRUNC, O_NONBLOCK } = constants
 
 /**
@@ -91,7 +92,7 @@ export const fileSystemOn = (caller: Caller): FileSystem => ({
   read: (fd, length, position) => read(caller, fd, length, position),
   readFull: (fd, bytes, position) => readFull(caller, fd, bytes, position),
   size: async (path) => (await ask<Stats>(caller, 'stat', path)).size,
-  isMissing: (path) => ask(caller, 'stat', path).then(() => false, isNoSuchFile),
+  isMissing: (path) => isMissing(caller, path),
   freeSpace: async (path) => spaceOf(await ask(caller, 'statfs', path))?.free ?? 0,
   typeOf: async (path) => (await ask<Blocks>(caller, 'statfs', path)).type,
   identify: (path) =>
@@ -129,11 +130,6 @@ export const withoutSync = (files: FileSystem): FileSystem => ({
   datasync: (_fd, done) => done(null),
   sync: () => Promise.resolve(),
 })
-
-export const codeOf = (error: unknown): string =>
-  String((error as NodeJS.ErrnoException | undefined)?.code)
-
-export const isNoSuchFile = (error: unknown): boolean => codeOf(error) === 'ENOENT'
 
 /** Removes a file. A missing file is no error: an earlier attempt may have removed it and still failed. */
 export async function removeIfThere(files: FileSystem, path: string): Promise<void> {

@@ -1,4 +1,4 @@
-import { ask, type Caller } from './calls.ts'
+import { ask, openInPlace, type Caller } from './calls.ts'
 import { noteThread } from './thread.ts'
 
 /** The main thread waits for a write this long at most. A sound disk needs a few µs. */
@@ -51,9 +51,8 @@ export class NoteFile {
 
   /** Only the latest line waits, however long the disk hangs. */
   async #catchUp(): Promise<void> {
-    const { O_WRONLY, O_CREAT } = process.getBuiltinModule('node:fs').constants
     try {
-      this.#fd ??= await ask<number>(noteThread, 'open', this.path, O_WRONLY | O_CREAT)
+      this.#fd ??= await openInPlace(noteThread, this.path)
       for (let written = ''; written !== this.#line;)
         await ask(noteThread, 'write', this.#fd, (written = this.#line), 0)
     } catch {

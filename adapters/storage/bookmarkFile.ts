@@ -1,7 +1,7 @@
 import { concatMap, defer, finalize, of } from 'rxjs'
 import { crc32 } from '../../lib/support/crc32.ts'
 import type { Bookmarked, BookmarkPlace, Storage } from '../../lib/types/adapterTypes.ts'
-import type { Caller } from '../disk/calls.ts'
+import { hasFiles, type Caller } from '../disk/calls.ts'
 import { NoteFile } from '../disk/noteFile.ts'
 
 interface Options {
@@ -20,8 +20,7 @@ export function withBookmarkFile(
   { suffix = '', syncer }: Options,
 ): Storage & Bookmarked {
   // `level()` also runs in browsers.
-  if ((globalThis as { process?: Partial<NodeJS.Process> }).process?.getBuiltinModule === undefined)
-    return storage
+  if (!hasFiles()) return storage
   let place: BookmarkPlace | undefined
   const withFile: Storage = (request$) =>
     defer(() => {

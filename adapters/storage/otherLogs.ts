@@ -1,4 +1,5 @@
 import { StorageError } from '../../lib/protocol/errors.ts'
+import { askHere, callHere } from '../disk/calls.ts'
 
 // `level()` also runs in browsers, so this file imports nothing of Node.js.
 
@@ -48,18 +49,17 @@ const READ_BYTES = 1 << 20
 
 /** This blocks, but only a storage without a log of its own searches. */
 function contains(path: string, text: string): boolean {
-  const fs = process.getBuiltinModule('node:fs')
   // An open database deletes files at any time.
-  if (!fs.existsSync(path)) return false
+  if (callHere('stat', [path]) === undefined) return false
   const bytes = Buffer.alloc(READ_BYTES + Buffer.byteLength(text))
-  const fd = fs.openSync(path, 'r')
+  const fd = askHere<number>('open', path, 'r')
   try {
     for (let at = 0; ; at += READ_BYTES) {
-      const length = fs.readSync(fd, bytes, 0, bytes.length, at)
+      const length = askHere<number>('read', fd, bytes, 0, bytes.length, at)
       if (bytes.subarray(0, length).includes(text)) return true
       if (length < bytes.length) return false
     }
   } finally {
-    fs.closeSync(fd)
+    askHere('close', fd)
   }
 }

@@ -95,6 +95,10 @@ describe('each block of rules', async () => {
 
 /** Path, source text, and part of the message. */
 const refused = [
+  ['adapters/storage/x.ts', "import { open } from 'node:fs/promises'", 'must not import'],
+  ['adapters/machine/sqlite/x.ts', "import { openSync } from 'node:fs'", 'must not import'],
+  ['adapters/storage/x.ts', "process.getBuiltinModule('node:fs')", 'must not import'],
+  ['extensions/replica/x.ts', "import { openSync } from 'fs'", 'must not import'],
   ['lib/protocol/a.ts', `import { map } from 'rxjs'`, 'values from rxjs'],
   ['lib/protocol/a.ts', `import type { Observable } from 'rxjs'`, 'types from rxjs'],
   ['lib/protocol/a.ts', `import { readFile } from 'node:fs'`, 'values from node:fs'],

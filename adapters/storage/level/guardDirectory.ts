@@ -1,3 +1,4 @@
+import { ask, askHere, hasFiles, isMissing, openInPlace, pool } from '../../disk/calls.ts'
 import type { KeyValueStore } from '../custom/keyValueStore.ts'
 import { damaged, readJson, readRecord, sealJson } from '../custom/records.ts'
 import { STATE } from '../custom/storedLog.ts'
@@ -18,17 +19,19 @@ type Guard = (store: KeyValueStore) => Promise<KeyValueStore>
  * or for a database without files, the guard does nothing.
  */
 export function guardDirectory(directory: string | undefined, prefix: string): Guard {
-  const fs = (globalThis as Partial<typeof globalThis>).process?.getBuiltinModule?.('node:fs')
-  if (fs === undefined || directory === undefined) return (store) => Promise.resolve(store)
+  if (!hasFiles() || directory === undefined) return (store) => Promise.resolve(store)
   const list = (): string[] =>
-    fs.statSync(directory, { throwIfNoEntry: false })?.isDirectory()
-      ? fs.readdirSync(directory)
+    askHere<{ isDirectory(): boolean } | undefined>('stat', directory, {
+      throwIfNoEntry: false,
+    })?.isDirectory()
+      ? askHere('readdir', directory)
       : []
   const path = `${directory}/rxraft${Buffer.from(prefix).toString('hex')}.writes`
   const before = list()
   refuseOtherLog('level', directory, before.filter(isSegment))
   // `destroy()` of LevelDB deletes only its own files.
-  if (!before.some((name) => name === 'LOCK' || isOfLevel(name))) fs.rmSync(path, { force: true })
+  if (!before.some((name) => name === 'LOCK' || isOfLevel(name)))
+    askHere('rm', path, { force: true })
 
   return async (store) => {
     const names = list()
@@ -36,7 +39,9 @@ export function guardDirectory(directory: string | undefined, prefix: string): G
     const isEmpty = (await readRecord(store, STATE)) === undefined
     if (isEmpty) refuseOtherLog('level', directory, names)
     let { writes } = (await readJson<{ writes: number }>(store, WRITES)) ?? { writes: 0 }
-    const noted = fs.existsSync(path) ? Number(fs.readFileSync(path, 'latin1')) : 0
+    const noted = (await isMissing(pool, path))
+      ? 0
+      : Number(await ask(pool, 'readFile', path, 'latin1'))
     // After `clear()`, the files still have the deletions.
     const isCleared = () =>
       isEmpty && writes === 0 && levelMentions(directory, names, `${prefix}raft/`)
@@ -46,18 +51,18 @@ export function guardDirectory(directory: string | undefined, prefix: string): G
           'Delete that count only if you have cleared the database on purpose',
       )
     }
-    const current = `${fs.realpathSync(directory)}/CURRENT`
-    const look = lookForLog({ isMissing: (file) => Promise.resolve(!fs.existsSync(file)) })
-    const fd = fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_CREAT)
+    const current = `${await ask<string>(pool, 'realpath', directory)}/CURRENT`
+    const look = lookForLog({ isMissing: (file) => isMissing(pool, file) })
+    const fd = await openInPlace(pool, path)
     return {
       ...store,
       async write(changes) {
         await store.write([...changes, [WRITES, sealJson({ writes: ++writes })]])
-        fs.writeSync(fd, String(writes).padStart(DIGITS, '0'), 0)
+        await ask(pool, 'write', fd, String(writes).padStart(DIGITS, '0'), 0)
         await look(() => current)
       },
-      close() {
-        fs.closeSync(fd)
+      async close() {
+        await ask(pool, 'close', fd)
         return store.close?.()
       },
     }

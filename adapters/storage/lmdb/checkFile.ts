@@ -1,5 +1,6 @@
-import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
 import { join } from 'node:path'
+import { fillFrom, isThere, sizeOf } from '../../disk/blocking.ts'
+import { askHere } from '../../disk/calls.ts'
 import { damaged } from '../custom/records.ts'
 import { numberAt, parsePage } from './parsePage.ts'
 
@@ -17,19 +18,19 @@ type Read = (position: number, into: Buffer) => Buffer
  */
 export function checkFile(directory: string): void {
   const path = join(directory, 'data.mdb')
-  if (!existsSync(path)) {
-    if (existsSync(join(directory, 'lock.mdb'))) throw damaged(`${path} is missing`)
+  if (!isThere(path)) {
+    if (isThere(join(directory, 'lock.mdb'))) throw damaged(`${path} is missing`)
     return
   }
-  const fd = openSync(path, 'r')
+  const fd = askHere<number>('open', path, 'r')
   try {
-    const problem = problemOf(fstatSync(fd).size, (position, into) => {
-      readSync(fd, into, 0, into.length, position)
+    const problem = problemOf(sizeOf(fd), (position, into) => {
+      fillFrom(fd, into, position)
       return into
     })
     if (problem !== undefined) throw damaged(`${path} ${problem}`)
   } finally {
-    closeSync(fd)
+    askHere('close', fd)
   }
 }
 

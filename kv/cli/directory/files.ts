@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, rmSync, statSync } from 'node:fs'
-import { lchown, mkdir, open, realpath, rename, rm } from 'node:fs/promises'
-import { dirname, resolve } from 'node:path'
+import { lchown, open, realpath, rm } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import { take } from 'rxjs'
+import { poolFileSystem } from '../../../adapters/disk/fileSystem.ts'
+import { publish } from '../../../adapters/disk/publish.ts'
 import { stopSignal$ } from '../signals.ts'
 
 export type Write = (bytes: string | Uint8Array) => Promise<void>
@@ -23,8 +25,7 @@ export async function replaceFile<T>(path: string, fill: (write: Write) => Promi
   try {
     const result = await writeFile(draft, fill)
     if (found !== undefined && process.geteuid?.() === 0) await lchown(draft, found.uid, found.gid)
-    await rename(draft, target)
-    await syncDirectory(dirname(target))
+    await publish(poolFileSystem, draft, target)
     return result
   } finally {
     interrupted.unsubscribe()
@@ -42,21 +43,4 @@ async function writeFile<T>(path: string, fill: (write: Write) => Promise<T>): P
   } finally {
     await file.close()
   }
-}
-
-/** Creates a directory and its missing parents, durably. */
-export async function makeDirectory(path: string): Promise<void> {
-  const whole = resolve(path)
-  if (existsSync(whole) || dirname(whole) === whole) return
-  await makeDirectory(dirname(whole))
-  // The restore of another server may create the same parent meanwhile.
-  await mkdir(whole, { recursive: true })
-  await syncDirectory(dirname(whole))
-}
-
-/** Makes the names in a directory durable. Windows has no call for that. */
-export async function syncDirectory(path: string): Promise<void> {
-  if (process.platform === 'win32') return
-  const directory = await open(path, 'r')
-  await directory.sync().finally(() => directory.close())
 }

@@ -1,21 +1,20 @@
-import { mkdtemp, readdir, rename, rm } from 'node:fs/promises'
+import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { makeDirectory, syncDirectory } from './files.ts'
+import { poolFileSystem } from '../../../adapters/disk/fileSystem.ts'
+import { makeDirectory, publish } from '../../../adapters/disk/publish.ts'
 import { keepingOwner } from './owner.ts'
 
 /** Makes the directory of a new server. It gets the files that `fill` writes to a draft only if all went well. */
 export const fillDirectory = <T>(data: string, fill: (draft: string) => Promise<T>): Promise<T> =>
   keepingOwner(data, async () => {
-    await makeDirectory(data)
+    await makeDirectory(poolFileSystem, data)
     await requireUnused(data)
     const draft = await mkdtemp(join(data, 'restoring-'))
     try {
       const result = await fill(draft)
       await requireUnused(data)
-      for (const name of await serverFiles(draft)) {
-        await rename(join(draft, name), join(data, name))
-        await syncDirectory(data)
-      }
+      for (const name of await serverFiles(draft))
+        await publish(poolFileSystem, join(draft, name), join(data, name))
       return result
     } finally {
       await rm(draft, { recursive: true, force: true, maxRetries: 5 })

@@ -192,7 +192,7 @@ describe('a log of version 1', () => {
   async function versionOne(): Promise<Record<string, Buffer>> {
     const { crc32 } = await import('node:zlib')
     return Object.fromEntries(
-      Object.entries(without(made.whole, SNAPSHOT)).map(([name, bytes]) => {
+      Object.entries(without(made.whole, SNAPSHOT, 'bookmark', 'log-end')).map(([name, bytes]) => {
         const old = Buffer.from(bytes)
         old.writeUInt32LE(1, 12)
         old.writeUInt32LE(crc32(old.subarray(12, 4096)), 8)
