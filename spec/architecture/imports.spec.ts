@@ -212,7 +212,7 @@ const allowed = [
   ['adapters/storage/a.ts', `import type { Save } from '../../lib/protocol/storage.ts'`],
   ['adapters/storage/a.ts', `import { type Save } from '../../lib/protocol/storage.ts'`],
   ['adapters/storage/a.ts', `import { StorageError } from '../../lib/protocol/errors.ts'`],
-  ['adapters/storage/a.ts', `import { open } from 'node:fs'; import { crc } from './crc.ts'`],
+  ['adapters/disk/a.ts', `import { open } from 'node:fs'; import { crc } from './crc.ts'`],
   ['extensions/testing/a.ts', `import { memory } from '../../adapters/storage/memory.ts'`],
   ['kv/a.ts', `import { raft } from 'rxraft'; import { file } from 'rxraft/storage/file'`],
   ['kv/a.ts', `import { Hono } from 'hono'; import { store } from './store.ts'`],
