@@ -1,4 +1,5 @@
 import { applications } from './applications.ts'
+import { audits } from './audits.ts'
 import { deploys } from './deploys.ts'
 import { disks } from './disks.ts'
 import { durability } from './durability.ts'
@@ -46,6 +47,7 @@ export const mutants: readonly Mutant[] = [
   ...identity,
   ...indexes,
   ...durableMachines,
+  ...audits,
   ...streams,
   ...tableValues,
   ...applications,

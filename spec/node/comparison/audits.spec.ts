@@ -174,7 +174,9 @@ describe('damage that the check of a copy finds', () => {
     await c.write(c.leader, '#')
     c.world.checkMs = 8_000
     c.start('c')
-    expect(c.readsDuring('c', 30_000)).toEqual(['1'])
+    c.pass(7_000)
+    expect(c.listOf('c')).toBeUndefined()
+    expect(c.readsDuring('c', 20_000)).toEqual(['1'])
     expect(c.listOf(c.leader)).toBe('1')
   })
 

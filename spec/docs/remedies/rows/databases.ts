@@ -1,4 +1,4 @@
-import { existsSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import type { SchedulerAction } from 'rxjs'
 import { restoreCluster, verifyBackup, type DurableMachine, type MachineFailed } from 'rxraft'
 import { sqlite, type Migration } from 'rxraft/machine/sqlite'
@@ -146,6 +146,49 @@ export const databases: Remedy[] = [
       await s.logs('c', 'database-lost')
       await s.logs('c', 'database-fetched')
       await s.have(1)
+    },
+  },
+  {
+    title: 'servers whose databases differ without a majority are repaired from the sound one',
+    advice: { 'notice databases-differ': 'call node.promises.repair() on the others' },
+    async follow() {
+      const { s, paths, deploy } = await withDatabases('abc')
+      for (const id of 'abc') await compact(s, id)
+      await s.stop('bc')
+      writeFromOutside(paths['b']!)
+      rmSync(`${paths['b']!}-closed`, { force: true })
+      await deploy('b')
+      await s.have(7, 'b')
+      removeDatabase(paths['c']!)
+      await deploy('c')
+      await s.logs('c', 'databases-differ')
+      expect((await s.done(s.node('a').verify())).groups).toHaveLength(2)
+      for (const id of 'bc') await s.done(s.node(id).repair({ from: 'a' }))
+      await s.have(1)
+    },
+  },
+  {
+    title: 'a single server whose database fails its check goes on with a backup',
+    advice: { 'notice database-unsound': 'Restore a backup' },
+    async follow() {
+      const { s, path, deploy } = await withDatabases()
+      const backup = await backupOf(s)
+      await s.apply('a', "create table u as select 'a value' as v")
+      await s.apply('a', 'create index i on u (v)')
+      await s.stop('a')
+      const bytes = readFileSync(path)
+      bytes.write('b', bytes.lastIndexOf('a value'))
+      writeFileSync(path, bytes)
+      rmSync(`${path}-closed`, { force: true })
+      await deploy('a')
+      await s.have(1)
+      await expect(backupOf(s)).rejects.toThrow('the database is damaged')
+      await s.logs('a', 'database-unsound')
+      const storage = memory()
+      await restoreCluster(storage, { backup })
+      await deploy('a', () => database(temporaryPath()), { storage })
+      await s.have(1)
+      await backupOf(s)
     },
   },
   {
