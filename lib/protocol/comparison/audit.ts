@@ -42,6 +42,7 @@ export function continueAudit(before: Turn): Turn {
   return askPeers(runs.reduce(continueRun, saved.isNew ? requestBarrier(turn) : turn))
 }
 
+const NO_HASH = 'its machine gave no hash'
 const TRUSTED = { source: undefined, isNew: undefined, damage: undefined }
 
 /** The mark goes to the disk with the last chunk, so a restart forgets no copy. */
@@ -63,6 +64,8 @@ function requestBarrier(turn: Turn): Turn {
   const { state, at } = turn
   const { runs, request: last = newRequest(turn) } = state.comparison.audit
   if (runs.some(({ ticket }) => ticket === last.ticket)) return turn
+  if (state.comparison.hashes.some(({ ticket }) => ticket === last.ticket))
+    return goOn(turn, NO_HASH)
   const isStuck = last.applied === state.appliedIndex && hasContact(turn)
   const request = isStuck ? last : { ...last, since: at, applied: state.appliedIndex }
   if (at - request.since >= PATIENCE_MS) return goOn(turn, 'the leader appends no entry')
@@ -98,6 +101,9 @@ function continueRun(turn: Turn, run: AuditRun): Turn {
   const { state } = turn
   const { saved, request, runs } = state.comparison.audit
   if (run.hashedAt === undefined || saved.damage !== undefined) return turn
+  const rest = runs.filter((other) => other !== run)
+  // Another run may have read the database that the copy has replaced.
+  if (saved.isNew && run.ticket !== request?.ticket) return setAudit(turn, { runs: rest })
   const members = otherFullMembers(state)
   const [own] = testimonyOf(state, run, state.config.id)
   const peers = members.flatMap((id) => testimonyOf(state, run, id))
@@ -105,16 +111,17 @@ function continueRun(turn: Turn, run: AuditRun): Turn {
   const isUnanimous = peers.length === members.length && verdict?.others.length === 0
   const judged = verdict?.isConfirmed || isUnanimous ? saveAudit(turn, TRUSTED) : turn
   if (own && members.some((id) => isAwaited(turn, run, id))) return judged
-  const ended = setAudit(judged, { runs: runs.filter((other) => other !== run) })
-  const isOwn = run.ticket === request?.ticket && ended.state.comparison.audit.saved.isNew
+  const ended = setAudit(judged, { runs: rest })
+  const { isNew } = ended.state.comparison.audit.saved
   if (verdict !== undefined && verdict.others.length > 0) {
     const reason = `after entry ${run.index}, its rows differ from those on ${verdict.others.join(', ')}`
     if (verdict.isOutvoted && !hasRunOtherCode(state))
       return condemn(ended, { reason, isOutvoted: true })
     const message = `this server keeps its database, although ${reason}: find the sound one with node.promises.verify() and your own queries, and call node.promises.repair() on the others`
-    return warn(isOwn ? saveAudit(ended, { isNew: undefined }) : ended, 'databases-differ', message)
+    return warn(saveAudit(ended, { isNew: undefined }), 'databases-differ', message)
   }
-  return isOwn ? goOn(ended, 'the others are down, or have copies of the same') : ended
+  const reason = own ? 'the others are down, or have copies of the same' : NO_HASH
+  return isNew ? goOn(ended, reason) : ended
 }
 
 /** Only an operator decides between servers whose commands have had different effects. */

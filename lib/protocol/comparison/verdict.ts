@@ -11,7 +11,7 @@ export interface Verdict {
   readonly isConfirmed: boolean
   /** This server stands alone against two witnesses that agree. */
   readonly isOutvoted: boolean
-  /** The servers with other data. */
+  /** The servers with other data, without those that are outvoted and repair themselves. */
   readonly others: readonly NodeId[]
 }
 
@@ -23,7 +23,7 @@ export function verdictOn(own: Testimony, peers: readonly Testimony[]): Verdict 
   return {
     isConfirmed,
     isOutvoted: !isConfirmed && others.some((other) => support(other) > 1),
-    others: others.map(({ id }) => id),
+    others: others.filter((other) => !isConfirmed || support(other) > 1).map(({ id }) => id),
   }
 }
 

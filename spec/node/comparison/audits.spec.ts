@@ -117,6 +117,7 @@ describe('a new copy of a database', () => {
     expect(c.readsDuring('d', 10_000)).toEqual(['1'])
     expect([...'abcd'].map(c.listOf).join('')).toBe('1111')
     expect(c.codes).toContain(`${c.leader} database-lost`)
+    expect(c.codes.join()).not.toContain('databases-differ')
   })
 
   it('stays in doubt after a restart', async () => {
