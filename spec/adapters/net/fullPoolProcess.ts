@@ -9,7 +9,7 @@ import { serveWebSockets } from 'rxraft/client/websocket'
 import { prober, tcp, type TcpOptions } from 'rxraft/transport/tcp'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { authority } from '../transport/certificates.ts'
-import { heartbeat, roundsFrom, start } from '../transport/testPeer.ts'
+import { heartbeat, roundsFrom, start, type TestPeer } from '../transport/testPeer.ts'
 
 type Protection = 'nothing' | 'a secret' | 'certificates'
 
@@ -41,10 +41,12 @@ const peer =
   async () => {
     const [own, port] = ports.splice(0, 2) as [number, number]
     const a = start('a', tcp({ ...optionsOf(kind, 'a', own), peers: { b: `${NAME}:${port}` } }))
+    let earlier: TestPeer | undefined
     const meet = async () => {
+      earlier?.stop()
       const b = start('b', tcp(optionsOf(kind, 'b', port)))
       await eventually(() => (a.send('b', heartbeat(1)), roundsFrom(b, 'a').length > 0), 'b')
-      b.stop()
+      earlier = b
     }
     await meet()
     return meet
