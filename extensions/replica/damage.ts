@@ -1,4 +1,4 @@
-import { lastValueFrom, tap } from 'rxjs'
+import { asyncScheduler, lastValueFrom, tap } from 'rxjs'
 import { messageOf, StorageError, type DurableMachine, type Notice } from 'rxraft'
 import type { Directory } from './directory.ts'
 import { inquire, INQUIRY_MS } from './inquiry.ts'
@@ -40,7 +40,7 @@ export async function heal(
   const isAlone = options.discover === undefined
   const healedAt = reports.map(({ at }) => at)
   const hasFixedId = options.id !== undefined
-  const refusal = refusalOf({ isAlone, hasFixedId, identity, healedAt }, Date.now())
+  const refusal = refusalOf({ isAlone, hasFixedId, identity, healedAt }, asyncScheduler.now())
   if (refusal === 'alone') throw damage
   const reason = findingOf(damage)
   const what = `the replica in ${path} is damaged (${reason})`
@@ -61,7 +61,7 @@ export async function heal(
     throw damage
   }
   const database = await discardDatabase(context.machine)
-  const folder = await directory.setAside({ at: Date.now(), server, identity, reason })
+  const folder = await directory.setAside({ at: asyncScheduler.now(), server, identity, reason })
   const places = database === undefined ? folder : `${folder} and ${database}`
   report(
     'replica-healed',

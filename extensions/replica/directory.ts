@@ -1,4 +1,12 @@
-import { ConfigError, DirectoryLocked, WrongServer, type NodeId, type Notice } from 'rxraft'
+import { join } from 'node:path'
+import {
+  ConfigError,
+  CorruptLog,
+  DirectoryLocked,
+  WrongServer,
+  type NodeId,
+  type Notice,
+} from 'rxraft'
 import { claimDirectory, type ClaimedDirectory, type FileOptions } from 'rxraft/storage/file'
 import { healedSaved } from './rules/damage.ts'
 import { firstSaved, parseSaved, type Saved } from './rules/profile.ts'
@@ -26,6 +34,14 @@ export async function claim(
     log({ type: 'notice', source: 'storage', code: 'replica-waiting', level: 'warn', message })
     return within(WAIT_MS)
   }
+}
+
+/** Without its identity, a node would count as one of another cluster. Only the record shows that it had one. */
+export function lostIdentity({ directory, findings }: Directory): CorruptLog | undefined {
+  const { identity, isCompacted, record } = findings
+  if (identity !== undefined || !isCompacted || record?.belongsTo === undefined) return undefined
+  const remedy = 'Nothing was changed. Put this file back, or start the other replicas'
+  return new CorruptLog(join(directory, 'identity'), 0, 'the file is missing or outdated', remedy)
 }
 
 /** Whose directory this is; `undefined` for an empty one. It may come from `raft()`, a restore or a recovery. */

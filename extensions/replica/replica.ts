@@ -29,7 +29,7 @@ import { file, type FileOptions } from 'rxraft/storage/file'
 import { checkCount, checkNames, MAX_VOTERS, PASSED_ON } from './checks.ts'
 import { createReplica } from './createReplica.ts'
 import { heal, isDamage } from './damage.ts'
-import { claim, firstSavedIn, savedIn, type Directory } from './directory.ts'
+import { claim, firstSavedIn, lostIdentity, savedIn, type Directory } from './directory.ts'
 import type { World } from './loop.ts'
 import { createNetwork, DEFAULT_CLUSTER } from './network.ts'
 import type { ReplicaFor, ReplicaNode } from './node.ts'
@@ -66,6 +66,7 @@ export async function replica<S, C, R, Q, A>(
   const open = () => claimFor(options)
   let directory = await open()
   let damage: Error | undefined = directory.findings.damage
+  if (mayHeal(options)) damage ??= lostIdentity(directory)
   if (damage === undefined) {
     try {
       return await start(options, directory)

@@ -22,6 +22,8 @@ export interface Loss {
 /** What the directory of a replica has. With damage, it is what the sound files say. */
 export interface Findings<T> {
   readonly hasLog: boolean
+  /** The log no longer has its first entry, which names the cluster. */
+  readonly isCompacted: boolean
   readonly term: Term
   readonly cluster: string | undefined
   readonly server: NodeId | undefined
@@ -63,6 +65,7 @@ export async function examine<T>(
   damage ??= record.damage ?? (await readLoss(files, directory, owner?.server, identity))
   const findings = {
     hasLog,
+    isCompacted: log?.snapshot !== undefined && log.batches[0]?.index !== 1,
     term: log?.state.term ?? 0,
     cluster: log?.cluster,
     server: owner?.server,
