@@ -1,13 +1,5 @@
 /** An application with its node in a worker thread, which it calls as docs/guide/threads.md shows. */
-import { once } from 'node:events'
-import {
-  isMainThread,
-  MessageChannel,
-  parentPort,
-  Worker,
-  workerData,
-  type MessagePort,
-} from 'node:worker_threads'
+import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { raft } from 'rxraft'
 import { fail } from '../../harness/load.ts'
 import { runWorker, type RunningSubject, type WorkerConfig } from '../../harness/worker.ts'
@@ -17,9 +9,14 @@ import { machine } from './machine.ts'
 import { placeOf, settingsOf } from './settings.ts'
 
 interface Call {
+  readonly id: number
   readonly method: 'leads' | 'apply' | 'read' | 'snapshot'
   readonly argument: never
-  readonly reply: MessagePort
+}
+
+interface Reply {
+  readonly id: number
+  readonly result: unknown
 }
 
 function serveCalls(config: WorkerConfig): void {
@@ -32,19 +29,22 @@ function serveCalls(config: WorkerConfig): void {
     read: (query) => node.read(query),
     snapshot: () => node.promises.snapshot(),
   }
-  parentPort!.on('message', ({ method, argument, reply }: Call) => {
-    methods[method](argument).then((result) => reply.postMessage({ result }), fail)
+  parentPort!.on('message', ({ id, method, argument }: Call) => {
+    methods[method](argument).then((result) => parentPort!.postMessage({ id, result }), fail)
   })
 }
 
 async function startThread(config: WorkerConfig): Promise<RunningSubject> {
   const thread = new Worker(process.argv[1]!, { workerData: config })
   thread.on('exit', (code) => fail(new Error(`the node's thread exited with ${code}`)))
+  const waiting = new Map<number, (reply: Reply) => void>()
+  let nextId = 0
+  thread.on('message', (reply: Reply) => waiting.get(reply.id)!(reply))
   async function call(method: Call['method'], argument?: unknown): Promise<unknown> {
-    const { port1, port2: reply } = new MessageChannel()
-    thread.postMessage({ method, argument, reply }, [reply])
-    const [{ result }] = (await once(port1, 'message')) as [{ readonly result: unknown }]
-    port1.close()
+    const id = nextId++
+    thread.postMessage({ id, method, argument })
+    const { result } = await new Promise<Reply>((resolve) => waiting.set(id, resolve))
+    waiting.delete(id)
     return result
   }
   const store: Store = {
