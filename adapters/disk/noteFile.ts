@@ -19,7 +19,6 @@ export class NoteFile {
   #syncing: Promise<unknown> | undefined
   #timer: ReturnType<typeof setTimeout> | undefined
   #isClosed = false
-  readonly #release = noteThread.hold()
 
   constructor(
     private readonly path: string,
@@ -78,6 +77,5 @@ export class NoteFile {
     await Promise.all([this.#catchingUp, this.#syncing])
     // The descriptor is gone after an error too.
     if (this.#fd !== undefined) await ask(noteThread, 'close', this.#fd).catch(() => undefined)
-    this.#release()
   }
 }

@@ -25,7 +25,7 @@ parentPort.postMessage('started')`
 
 type Answer = 'started' | readonly [error: { message: string } | undefined, result: unknown]
 
-/** A thread that nobody holds ends after so much idle time, which frees about 10 MB. */
+/** A thread without open files ends after so much idle time, which frees about 10 MB. */
 const IDLE_MS = 3_000
 
 /** A start can fail for a passing reason, such as a lack of descriptors. */
@@ -45,7 +45,14 @@ interface Running {
   readonly slots: SharedSlots
   readonly pending: Pending[]
   hasStarted: boolean
+  hasDied?: true
 }
+
+/**
+ * The thread that has opened each descriptor. That one closes it too, and does not end before: at a thread's end,
+ * Node.js closes whatever it has opened and not closed itself. Within a worker thread, no option prevents that.
+ */
+const openers = new Map<unknown, { readonly thread: DiskThread; readonly running: Running }>()
 
 /**
  * Runs calls in a thread of its own, in order. It starts with the first call, and keeps the process alive only
@@ -54,7 +61,6 @@ interface Running {
 export class DiskThread implements Caller {
   #running: Running | undefined
   #failedAt = -Infinity
-  #holders = 0
   #ticket = 0
   #idle: ReturnType<typeof setTimeout> | undefined
 
@@ -63,6 +69,15 @@ export class DiskThread implements Caller {
   }
 
   call<T>(name: CallName, args: readonly unknown[], done: Done<T>): void {
+    const opener = openers.get(args[0])
+    if (name === 'close') openers.delete(args[0])
+    if (opener?.running.hasDied) return queueMicrotask(() => done(diedError(name), undefined as T))
+    const thread = name === 'close' ? opener?.thread : this
+    if (thread === undefined) pool.call(name, args, done)
+    else thread.#post(name, args, done)
+  }
+
+  #post<T>(name: CallName, args: readonly unknown[], done: Done<T>): void {
     const running = (this.#running ??= this.#start())
     if (running === undefined) return pool.call(name, args, done)
     const [shared, finish] = running.slots.share(name, args, done as Done<unknown>)
@@ -72,12 +87,14 @@ export class DiskThread implements Caller {
   }
 
   tell(name: CallName, args: readonly unknown[]): void {
+    if (isLost(args[0])) return
     if (this.#running?.hasStarted) this.#running.worker.postMessage([name, args])
     else pool.tell(name, args)
   }
 
   /** Blocks for `limit` ms at most. Returns whether the call has ended by then, with this result. */
   callAndWait(name: CallName, args: readonly unknown[], result: number, limit: number): boolean {
+    if (isLost(args[0])) return false
     if (!this.#running?.hasStarted) return callHere(name, args) === result
     const { worker, signal } = this.#running
     const ticket = (this.#ticket = (this.#ticket + 1) | 0)
@@ -87,15 +104,6 @@ export class DiskThread implements Caller {
       if (Atomics.wait(signal, 0, seen, deadline - performance.now()) === 'timed-out') return false
     }
     return Atomics.load(signal, 1) === result
-  }
-
-  /** Keeps an idle thread from ending, until the returned function is called. */
-  hold(): () => void {
-    this.#holders++
-    return () => {
-      this.#holders--
-      this.#endLater()
-    }
   }
 
   #start(): Running | undefined {
@@ -122,6 +130,7 @@ export class DiskThread implements Caller {
     }
     const [error, result] = answer
     const call = running.pending.shift()
+    if (call?.name === 'open' && !error) openers.set(result, { thread: this, running })
     if (running.pending.length === 0) {
       running.worker.unref()
       this.#endLater()
@@ -133,27 +142,34 @@ export class DiskThread implements Caller {
   #onEnd(running: Running, cause: unknown): void {
     if (this.#running !== running) return
     this.#running = undefined
-    if (!running.hasStarted) this.#failedAt = performance.now()
+    if (running.hasStarted) running.hasDied = true
+    else this.#failedAt = performance.now()
     for (const { name, args, done } of running.pending.splice(0)) {
       if (!running.hasStarted) pool.call(name, args, done)
-      else done(new Error(`the thread for the disk has ended during ${name}`, { cause }), undefined)
+      else done(diedError(name, cause), undefined)
     }
   }
 
   #endLater(): void {
-    if (this.#holders > 0 || this.#running === undefined) return
-    clearTimeout(this.#idle)
+    if (this.#idle !== undefined) return void this.#idle.refresh()
     // The timers of the module work after a test has faked or removed the global ones.
-    this.#idle = process
-      .getBuiltinModule('node:timers')
-      .setTimeout(() => {
-        if (this.#holders > 0 || this.#running?.pending.length !== 0) return
-        void this.#running.worker.terminate()
-        this.#running = undefined
-      }, IDLE_MS)
-      .unref()
+    const timers = process.getBuiltinModule('node:timers')
+    this.#idle = timers.setTimeout(() => this.#endIfIdle(), IDLE_MS).unref()
+  }
+
+  #endIfIdle(): void {
+    const running = this.#running
+    if (running?.pending.length !== 0) return
+    if ([...openers.values()].some((opener) => opener.running === running)) return
+    this.#running = undefined
+    void running.worker.terminate()
   }
 }
+
+const diedError = (name: CallName, cause?: unknown): Error =>
+  new Error(`the thread for the disk has ended before the result of ${name}`, { cause })
+
+const isLost = (fd: unknown): boolean => openers.get(fd)?.running.hasDied === true
 
 function createWorker(signal: Int32Array): Worker {
   if (process.versions.deno !== undefined)
@@ -165,8 +181,6 @@ function createWorker(signal: Int32Array): Worker {
     // The application's loaders and agents would run again in the thread.
     execArgv: [],
     env: {},
-    // Files outlive the thread that has opened them.
-    trackUnmanagedFds: false,
     resourceLimits: { maxYoungGenerationSizeMb: 1 },
   })
 }

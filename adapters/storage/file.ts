@@ -1,4 +1,4 @@
-import { using } from 'rxjs'
+import { defer } from 'rxjs'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { Storage } from '../../lib/types/adapterTypes.ts'
 import { checkNode } from '../runtime.ts'
@@ -176,10 +176,7 @@ function storageIn(directory: string, options: FileOptions, handover?: Handover)
   }
   const path = pinDirectory(directory)
   const storage: Storage = (request$) =>
-    using(
-      () => ({ unsubscribe: logThread.hold() }),
-      () => fileStorage(synced(nodeFileSystem), path(), segmentSize, settings)(request$),
-    )
+    defer(() => fileStorage(synced(nodeFileSystem), path(), segmentSize, settings)(request$))
   return Object.assign(
     withBookmarkFile(storage, path, { syncer: unsafeNoFsync ? undefined : logThread }),
     { describe: () => ({ directory: path(), usesThreadPool: logThread.usesPool }) },

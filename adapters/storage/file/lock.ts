@@ -10,7 +10,6 @@ import {
   O_NONBLOCK,
   O_RDONLY,
   O_RDWR,
-  poolFileSystem,
 } from '../../disk/fileSystem.ts'
 import { LOCAL_FILE_SYSTEMS } from '../../disk/freeSpace.ts'
 import { awaitDeadHolder, renewLiveness, LIVENESS_FILE, type Release } from './livenessFile.ts'
@@ -254,12 +253,8 @@ const O_EXLOCK = 0x20
 
 async function lockFile(directory: string): Promise<Release> {
   try {
-    // The pool's descriptors close with a worker thread that is terminated, and so does this lock.
-    const fd = await poolFileSystem.open(
-      join(directory, 'lock'),
-      O_RDWR | O_CREAT | O_NONBLOCK | O_EXLOCK,
-    )
-    return () => poolFileSystem.close(fd)
+    const fd = await files.open(join(directory, 'lock'), O_RDWR | O_CREAT | O_NONBLOCK | O_EXLOCK)
+    return () => files.close(fd)
   } catch (error) {
     throw codeOf(error) === 'EAGAIN' ? new DirectoryLocked(directory) : error
   }

@@ -51,25 +51,34 @@ describe.each([
   })
 })
 
-it('an idle thread ends, and its files stay open', async () => {
-  const files = fileSystemOn(new DiskThread())
+it('an idle thread ends only after its last file is closed, whoever closes that', async () => {
+  const [keeping, ending] = [new DiskThread(), new DiskThread()]
   const path = `${directory()}/file`
-  const started = once(process, 'worker')
-  const fd = await files.open(path, O_RDWR | O_CREAT)
-  const [worker] = (await started) as [Worker]
+  const openOn = async (thread: DiskThread): Promise<[Worker, number]> => {
+    const started = once(process, 'worker') as Promise<[Worker]>
+    const fd = await ask<number>(thread, 'open', path, O_RDWR | O_CREAT)
+    return [(await started)[0], fd]
+  }
+  const [, kept] = await openOn(keeping)
+  const [worker, closed] = await openOn(ending)
+  const posted = vi.spyOn(worker, 'postMessage')
+  await ask(keeping, 'close', closed)
+  expect(posted).toHaveBeenCalledWith(['close', [closed], 'message'])
   await expect.poll(() => worker.threadId).toBe(-1)
-  await promisify((done) => writeAll(files, fd, Buffer.from('later'), 0, done))
-  await files.close(fd)
+  await ask(ending, 'write', kept, 'later', 0)
+  await ask(ending, 'close', kept)
   expect(readFileSync(path, 'utf8')).toBe('later')
 })
 
-it('a call fails if its thread dies, and the next one works', async () => {
+it('after a thread has died, calls on its files fail, and others work', async () => {
   const thread = new DiskThread()
   const started = once(process, 'worker')
-  await ask(thread, 'stat', '.')
+  const fd = await ask<number>(thread, 'open', '.', O_RDONLY)
   const [worker] = (await started) as [Worker]
   void worker.terminate()
-  await expect(ask(thread, 'stat', '.')).rejects.toThrow('the thread for the disk has ended')
+  const died = 'the thread for the disk has ended'
+  await expect(ask(thread, 'stat', '.')).rejects.toThrow(died)
+  await expect(ask(thread, 'close', fd)).rejects.toThrow(died)
   expect(await ask(thread, 'readdir', directory())).toEqual([])
   expect(thread.usesPool).toBe(false)
 })
@@ -101,7 +110,7 @@ describe('a note', () => {
       const blocked = ask<number>(noteThread, 'open', `${path}.fifo`, O_RDONLY)
       expect(['a', 'b', 'c'].map((line) => file.write(line))).toEqual([false, false, false])
       closeSync(openSync(`${path}.fifo`, 'w'))
-      closeSync(await blocked)
+      await ask(noteThread, 'close', await blocked)
       await file.close()
       expect(read()).toBe('c')
     },

@@ -26,7 +26,7 @@ describe('the mutants', () => {
   })
 
   test.each(mutants)('$name is made from the engine as it is, and compiles', async (mutant) => {
-    expect(mutant.file).toMatch(/^(lib|operators|node|adapters\/net|extensions\/replica)\//)
+    expect(mutant.file).toMatch(/^(lib|operators|node|adapters|extensions\/replica)\//)
     const source = readFileSync(mutant.file, 'utf8')
     expect(await compiled(plant(mutant, source))).not.toBe(await compiled(source))
   })
