@@ -48,9 +48,9 @@ export async function record(task: OfChapter, place: Place): Promise<Outcome> {
       disk.mark({ type: 'step', name: step })
       await life[step]()
     }
+    await experiment.closeFiles()
+    disk.end()
   })
-  await experiment.closeFiles()
-  disk.end()
   const left = new DiskModel(home)
   writeImage(`${home}/after`, [...left.image('own', 'kill'), ...left.image('peer', 'kill')])
   if (life.saved) writeFileSync(`${home}/backup`, life.saved.bytes)

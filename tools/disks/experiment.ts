@@ -2,6 +2,7 @@ import { readdirSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RaftError, type AwaitableCalls, type Notice } from 'rxraft'
 import { replica, type ReplicaNode, type ReplicaOptions } from 'rxraft/replica'
+import { waitForDirectory } from 'rxraft/storage/file'
 import type { Keys, Mark } from './journal.ts'
 import { MACHINES, REFUSAL, valueOf, type MachineName, type Put, type Row } from './machines.ts'
 import type { Outcome, Violation } from './outcome.ts'
@@ -15,6 +16,7 @@ export type MoreOptions = Pick<Options, 'discover' | 'listen' | 'bootstrap'>
 export interface Server {
   readonly node: ReplicaNode<Command, string, Query, Row[]> &
     AwaitableCalls<Command, string, Query, Row[]>
+  readonly directory: string
   isLeader?: boolean
   /** The error that has stopped the node. */
   failure?: Error
@@ -103,7 +105,7 @@ export class Experiment {
       'replica()',
       started.finally(() => this.#starting--),
     )
-    const server: Server = { node }
+    const server: Server = { node, directory }
     node.role$.subscribe({
       next: ({ role }) => (server.isLeader = role === 'leader'),
       error: (error: unknown) => Object.assign(server, { failure: error, isLeader: false }),
@@ -112,10 +114,15 @@ export class Experiment {
     return server
   }
 
+  /** The last of several waits in vain for a successor, so its stop is cut short, and its files close later. */
   async stop(...servers: Server[]): Promise<void> {
+    const timeout = servers.length > 1 ? 100 : 5_000
+    const stopOne = async ({ node, directory }: Server): Promise<void> => {
+      await node.stop({ timeout })
+      await waitForDirectory(directory, { timeout: 2 * HANG_MS })
+    }
     const running = servers.filter((server) => this.#running.delete(server))
-    const timeout = servers.length > 1 ? 100 : 1_000
-    await within('stop()', Promise.all(running.map(({ node }) => node.stop({ timeout }))))
+    await within('stop()', Promise.all(running.map(stopOne)))
   }
 
   /** libsql closes its files only in a garbage collection. The end of a process would close them. */

@@ -66,7 +66,7 @@ export class Life implements Record<Step, () => Promise<unknown>> {
   async stop(): Promise<void> {
     const { own } = this
     this.own = undefined
-    if (own) await within('leave()', own.node.leave()).finally(() => this.experiment.stop(own))
+    if (own) await within('leave()', own.node.leave()).finally(() => own.node.stop())
   }
 
   /** Starts again, as a supervisor does. A restore that has not ended begins anew, as its documentation says. */

@@ -82,7 +82,7 @@ export class Sweep {
       if (cell.kind === 'file') await this.#history(lane, cell)
       const [place, begun] = [await this.#place(), Date.now()]
       const { violations, notes, missed, log } = await lane.call('run', cell, place)
-      rmSync(place.home, { recursive: true, maxRetries: 3 })
+      rmSync(place.home, { recursive: true })
       onResult({ name: cell.name, ms: Date.now() - begun, violations, notes, missed }, log)
     })
   }
@@ -94,9 +94,16 @@ export class Sweep {
   async #inLanes<T>(tasks: readonly T[], work: (task: T, lane: Lane) => Promise<void>) {
     const queue = [...tasks]
     const drain = async (lane: Lane): Promise<void> => {
-      while (queue.length > 0) await work(queue.shift()!, lane)
+      try {
+        while (queue.length > 0) await work(queue.shift()!, lane)
+      } finally {
+        queue.length = 0
+      }
     }
-    await Promise.all(this.#lanes.map(drain)).finally(() => queue.splice(0))
+    // After an error the other lanes finish their cells, which would otherwise count as crashes.
+    const drained = this.#lanes.map(drain)
+    await Promise.allSettled(drained)
+    await Promise.all(drained)
   }
 
   async #record(lane: Lane, machine: MachineName, chapters: readonly ChapterName[]): Promise<void> {
