@@ -17,6 +17,12 @@ export const CHAPTERS = {
   restore: { after: 'first', steps: ['restore', 'start', 'write', 'stop'] },
   join: { after: 'restore', disks: { peer: 'own' }, steps: ['peer', 'start', 'write', 'stop'] },
   send: { after: 'restore', disks: { own: 'own' }, steps: ['start', 'peer', 'write', 'stop'] },
+  heal: {
+    after: 'join',
+    disks: { own: 'own', peer: 'peer' },
+    isDamaged: true,
+    steps: ['peer', 'start', 'write', 'stop'],
+  },
 } as const satisfies Record<string, Chapter>
 
 export type ChapterName = keyof typeof CHAPTERS

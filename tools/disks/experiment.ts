@@ -174,7 +174,8 @@ export class Experiment {
       ({ key, value, times }) => !this.sent.includes(key) || value !== valueOf(key) || times !== 1,
     )
     const lost = expected.filter((key) => !rows.some((row) => row.key === key))
-    if (wrong) this.violate(as ?? 'wrong', `a read returns ${JSON.stringify(wrong)}`)
+    if (wrong)
+      this.violate(as ?? 'wrong', `a read returns ${JSON.stringify(wrong).replace(/v{9,}/, '…')}`)
     else if (lost.length > 0)
       this.violate(as ?? 'lost', `a read lacks ${lost.length} of ${expected.length} rows`)
   }

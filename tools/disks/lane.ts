@@ -19,6 +19,7 @@ export class Lane {
     const from = child.stdout.length
     const outcome = await (caller.call(name, ...args) as Promise<Outcome>).catch(
       async (error: Error): Promise<Outcome> => {
+        if (this.#running === undefined) throw error
         await child.end()
         const crash = `${error.message} ${child.stderr}`
         return { violations: { crash }, notes: [], hasLeftovers: true }
@@ -29,8 +30,9 @@ export class Lane {
   }
 
   async close(): Promise<void> {
-    await this.#running?.child.end()
+    const running = this.#running
     this.#running = undefined
+    await running?.child.end()
   }
 
   #start() {

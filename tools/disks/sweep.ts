@@ -38,16 +38,18 @@ export interface Plan {
 
 /** Has the folders and the processes of one sweep. */
 export class Sweep {
-  readonly #root = scratch(hasRoom('/dev/shm') ? '/dev/shm' : tmpdir())
+  readonly #root = mkdtempSync(`${hasRoom('/dev/shm') ? '/dev/shm' : tmpdir()}/rxraft-disks-`)
   // A file system in memory may forbid libraries.
-  readonly #env = buildShim(scratch(tmpdir()))
+  readonly #forShim = mkdtempSync(`${tmpdir()}/rxraft-disks-`)
   readonly #port = freePort()
   readonly #histories = new Map<string, Promise<void>>()
-  readonly #lanes: Lane[]
+  readonly #lanes: Lane[] = []
+  readonly #cancel = atExit(() => void this.close())
   #places = randomInt(1 << 20)
 
   constructor(lanes: number) {
-    this.#lanes = Array.from({ length: lanes }, () => new Lane(this.#env))
+    const env = buildShim(this.#forShim)
+    while (this.#lanes.length < lanes) this.#lanes.push(new Lane(env))
   }
 
   /** Records each chapter, to find its sites. */
@@ -87,8 +89,13 @@ export class Sweep {
     })
   }
 
+  /** Does all its work at once, because an exit waits for nothing. */
   async close(): Promise<void> {
-    await Promise.all(this.#lanes.map((lane) => lane.close()))
+    const closed = this.#lanes.map((lane) => lane.close())
+    for (const folder of [this.#root, this.#forShim])
+      rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
+    await Promise.all(closed)
+    this.#cancel()
   }
 
   async #inLanes<T>(tasks: readonly T[], work: (task: T, lane: Lane) => Promise<void>) {
@@ -152,10 +159,4 @@ function hasRoom(folder: string): boolean {
   if (!existsSync(folder)) return false
   const { bavail, bsize } = statfsSync(folder)
   return bavail * bsize > 1e9
-}
-
-function scratch(parent: string): string {
-  const folder = mkdtempSync(`${parent}/rxraft-disks-`)
-  atExit(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }))
-  return folder
 }
