@@ -58,7 +58,8 @@ try {
       chosen.filter(({ name }) => !done.has(name)),
       (result, log) => {
         results.push(result)
-        if (values.results) appendFileSync(values.results, `${JSON.stringify(result)}\n`)
+        const line = JSON.stringify({ ...result, ...(verdictOf(result) === 'fails' && { log }) })
+        if (values.results) appendFileSync(values.results, `${line}\n`)
         if (values.verbose) process.stdout.write(log)
         show(result)
       },

@@ -81,8 +81,16 @@ export function callCells(of: OfChapter, { name, call, step, nth }: Site): CallC
     }))
 }
 
-/** A crash before each change, and at the end. Of those that leave the same files, the last has the most to lose. */
-export function crashCells(of: OfChapter, recording: string, journal: Journal): CrashCell[] {
+/**
+ * A crash before each change, and at the end. Of those that leave the same files, the last has the most to lose. Only
+ * `power-cut` is repeated at the sites that are not `fresh`.
+ */
+export function crashCells(
+  of: OfChapter,
+  recording: string,
+  journal: Journal,
+  fresh: readonly Site[],
+): CrashCell[] {
   const changes: readonly CallName[] = CHANGES
   const sites = sitesOf(journal).filter(({ call }) => changes.includes(call.name) || call.truncates)
   const model = new DiskModel(`${recording}/before`)
@@ -90,7 +98,8 @@ export function crashCells(of: OfChapter, recording: string, journal: Journal): 
   let replayed = 0
   for (const { name, line } of [...sites, { name: 'end', line: journal.length }]) {
     model.replay(journal.slice(replayed, (replayed = line)))
-    for (const crash of Object.keys(CRASHES) as Crash[]) {
+    const isFresh = name === 'end' || fresh.some((site) => site.name === name)
+    for (const crash of isFresh ? (Object.keys(CRASHES) as Crash[]) : (['power-cut'] as const)) {
       const cell = { ...of, name: `${of.machine} ${of.chapter} ${crash} ${name}`, crash, line }
       cells.set(`${crash} ${hashOf(model.image('own', crash))}`, { ...cell, kind: 'crash' })
     }

@@ -70,7 +70,7 @@ export class Sweep {
         allSites.push(...sites)
         cells.push(
           ...fresh.flatMap((site) => callCells(of, site)),
-          ...crashCells(of, recording, journal),
+          ...crashCells(of, recording, journal, fresh),
         )
       }
       cells.push(...fileCells(machine))
