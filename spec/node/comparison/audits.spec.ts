@@ -11,7 +11,7 @@ import { Servers } from '../machines/durable/support.ts'
 const HOUR = 3_600_000
 
 /** The value 9 is a flipped 1. With `#`, the check of a copy finds damage. */
-async function cluster(ids: string, late = '') {
+function cluster(ids: string, late = '') {
   const servers = new Servers()
   const { clock } = servers
   const { pass } = servers.cluster
@@ -111,7 +111,7 @@ async function cluster(ids: string, late = '') {
 
 describe('a new copy of a database', () => {
   it('serves no flipped value, and its source is repaired', async () => {
-    const c = await cluster('abcd', 'd')
+    const c = cluster('abcd', 'd')
     await c.write(c.leader)
     c.start('d')
     expect(c.readsDuring('d', 10_000)).toEqual(['1'])
@@ -121,7 +121,7 @@ describe('a new copy of a database', () => {
   })
 
   it('stays in doubt after a restart', async () => {
-    const c = await cluster('abcd', 'd')
+    const c = cluster('abcd', 'd')
     await c.write(c.leader)
     c.start('d')
     while (c.listOf('d') === undefined) c.pass(1)
@@ -130,7 +130,7 @@ describe('a new copy of a database', () => {
   })
 
   it('is one witness with its source and another copy', async () => {
-    const c = await cluster('abcde', 'de')
+    const c = cluster('abcde', 'de')
     await c.write(c.leader)
     for (const id of 'de') c.start(id)
     expect(c.readsDuring('e', 15_000)).toEqual(['1'])
@@ -138,7 +138,7 @@ describe('a new copy of a database', () => {
   })
 
   it('waits for a scan that takes long, while commands continue', async () => {
-    const c = await cluster('abcd', 'd')
+    const c = cluster('abcd', 'd')
     await c.write('')
     c.world.scanMs = 20_000
     c.start('d')
@@ -153,7 +153,7 @@ describe('a new copy of a database', () => {
     ['its only other witness is down', 'database-unconfirmed', '1'],
     ['a member cannot scan', 'database-unconfirmed', '1'],
   ])('serves with a notice if %s', async (reason, code, value) => {
-    const c = await cluster('abc', 'c')
+    const c = cluster('abc', 'c')
     await c.write(value === '9' ? c.leader : '')
     if (reason.endsWith('scan')) {
       c.world.old = c.follower
@@ -171,7 +171,7 @@ describe('a new copy of a database', () => {
 
 describe('damage that the check of a copy finds', () => {
   it('reaches no newcomer, however long the check takes', async () => {
-    const c = await cluster('abc', 'c')
+    const c = cluster('abc', 'c')
     await c.write(c.leader, '#')
     c.world.checkMs = 8_000
     c.start('c')
@@ -182,7 +182,7 @@ describe('damage that the check of a copy finds', () => {
   })
 
   it('leaves the cluster running if all servers have it', async () => {
-    const c = await cluster('abc', 'c')
+    const c = cluster('abc', 'c')
     await c.write('ab', '#')
     c.start('c')
     expect(c.readsDuring('c', 20_000)).toEqual(['#'])
@@ -193,7 +193,7 @@ describe('damage that the check of a copy finds', () => {
 
 describe('the daily comparison', () => {
   it('repairs a server that stands alone', async () => {
-    const c = await cluster('abc')
+    const c = cluster('abc')
     await c.write(c.follower)
     c.skip(23)
     expect(c.shares).toEqual([])
@@ -203,7 +203,7 @@ describe('the daily comparison', () => {
   })
 
   it('happens once, whatever restarts come between', async () => {
-    const c = await cluster('abc')
+    const c = cluster('abc')
     await c.write('')
     for (let hours = 0; hours < 42; hours += 6) {
       for (const id of 'abc') c.start(id)
@@ -214,7 +214,7 @@ describe('the daily comparison', () => {
   })
 
   it('changes no server of two', async () => {
-    const c = await cluster('ab')
+    const c = cluster('ab')
     await c.write('a')
     c.skip(24)
     expect([...'ab'].map(c.listOf)).toEqual(['9', '1'])
