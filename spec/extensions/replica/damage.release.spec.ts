@@ -10,6 +10,13 @@ import { kept, newDirectory, places, withVoters } from './support.ts'
 
 const breakLog = (directory: string): void => flip(fileIn(directory, /^\d+\.log$/), 20)
 
+const sumIn = (path: string) =>
+  sqlite<number, unknown, null, unknown>(path, {
+    migrations: ['create table sum (n integer); insert into sum values (0)'],
+    apply: (db, by) => void db.run('update sum set n = n + ?', by),
+    query: (db) => db.get('select n from sum'),
+  })
+
 it('two damaged replicas of three refuse, and one heals once the other is repaired', async () => {
   const { nodes, directories, notices, start, whole } = await trio()
   await Promise.all([nodes[1]!.stop(), nodes[2]!.stop()])
@@ -29,11 +36,7 @@ it('a replica heals a log and a database that are both damaged, inside or outsid
   const outside = newDirectory()
   const pathOf = (n: number, directory: string) => join(n === 1 ? directory : outside, `${n}.db`)
   const { nodes, directories, start, whole } = await trio((n, directory) => ({
-    machine: sqlite<number, unknown, null, unknown>(pathOf(n, directory), {
-      migrations: ['create table sum (n integer); insert into sum values (0)'],
-      apply: (db, by) => void db.run('update sum set n = n + ?', by),
-      query: (db) => db.get('select n from sum'),
-    }),
+    machine: sumIn(pathOf(n, directory)),
   }))
   for (const n of [1, 2]) {
     const path = pathOf(n, directories[n]!)
@@ -45,6 +48,25 @@ it('a replica heals a log and a database that are both damaged, inside or outsid
     expect(await nodes[n]!.read(null)).toEqual({ n: 5 })
     expect(readdirSync(join(path, '..'))).toContain(`${n}.db.damaged-1`)
   }
+})
+
+it('a replica heals when its database is damaged again after its own repair', async () => {
+  let damages = 0
+  const { nodes, start, whole } = await trio((_, directory) => {
+    const path = join(directory, 'sum.db')
+    const sum = sumIn(path)
+    const open: typeof sum.open = (host) => {
+      if (damages-- > 0) writeFileSync(path, 'no database'.repeat(1_000))
+      return sum.open(host)
+    }
+    return { machine: { ...sum, open } }
+  })
+  const { id } = nodes[1]!
+  await nodes[1]!.stop()
+  damages = 2
+  expect((await start(1)).id).not.toBe(id)
+  await whole()
+  expect(await nodes[1]!.read(null)).toEqual({ n: 5 })
 })
 
 it('a replica heals under a leader of 0.4, and its record survives a downgrade', async () => {
