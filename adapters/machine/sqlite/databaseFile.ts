@@ -26,6 +26,7 @@ import { OpenFiles } from './openFiles.ts'
 import { checkNeedsNoClock } from './parse.ts'
 import { Proofreader } from './proofreader.ts'
 import { Redo } from './redo.ts'
+import { noteUnlocked, releaseIfUnlocked } from './releaseFiles.ts'
 import { Scans } from './scans.ts'
 import { copyIfSparse, Shrinker, tempStore } from './space.ts'
 import type { ReadonlyDatabase, SqliteOptions } from './types.ts'
@@ -61,6 +62,7 @@ export class DatabaseFile<C, R> {
     waits: Waits,
   ): Promise<DatabaseFile<C, R>> {
     await completeRestore(path, driver)
+    await releaseIfUnlocked(path)
     await checkNoDamage(path)
     const lastWrite = lastWriteOf(path)
     const opened: { close(): unknown }[] = []
@@ -98,6 +100,7 @@ export class DatabaseFile<C, R> {
       return new DatabaseFile(path, driver, writing, reading, mainFile, walFile, options, waits)
     } catch (error) {
       for (const resource of opened.reverse()) await resource.close()
+      noteUnlocked(driver.name, path)
       throw error
     }
   }
@@ -292,6 +295,7 @@ export class DatabaseFile<C, R> {
     this.reading.close()
     this.writing.close()
     this.writer.close()
+    noteUnlocked(this.driver.name, this.path)
     await Promise.all([this.walFile, this.mainFile].map((fd) => nodeFileSystem.close(fd)))
     // Without the record, the next start is like one after a crash.
     if (rows !== undefined) await recordClose(this.path, rows).catch(() => {})

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -42,6 +43,22 @@ describe.each(drivers)('a database of %s', (driver) => {
     await transact('update t set v = 0 where id = 3000')
     expect(await scanned).toBe(before)
     expect(await machine.scan!(1)).not.toBe(before)
+  })
+
+  it('is locked again after a restart within the process', async () => {
+    const { machine, path, transact, ids } = await opened(driver)
+    await transact(TABLE)
+    await machine.close()
+    await machine.open()
+    await transact(insert(1))
+    // The last connection of a file deletes its WAL, unless another process has a lock.
+    const program = `const library = require(process.argv[1])
+      const db = new (library.DatabaseSync ?? library)(process.argv[2])
+      db.exec('select * from t')
+      db.close()`
+    execFileSync(process.execPath, ['-e', program, loadDriver(driver).module, path])
+    await transact(insert(2))
+    expect(await ids()).toEqual([1, 2])
   })
 
   it('gives no backup with a damaged page, and a lone server goes on', async () => {
