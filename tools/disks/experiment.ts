@@ -130,6 +130,8 @@ export class Experiment {
     if (this.machine !== 'sqlite') return
     await sleep(1)
     gc!()
+    // Finalizers run among the immediates, which a timer can overtake.
+    await new Promise(setImmediate)
     await sleep(1)
   }
 
