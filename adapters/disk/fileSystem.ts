@@ -7,7 +7,13 @@ import { backgroundThread, logThread } from './thread.ts'
 import { untilAvailable } from './untilAvailable.ts'
 
 export { codeOf, isNoSuchFile }
-export const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_TRUNC, O_NONBLOCK } = constants
+// The bundler of declarations refuses an export that destructures.
+export const O_RDONLY = constants.O_RDONLY
+export const O_WRONLY = constants.O_WRONLY
+export const O_RDWR = constants.O_RDWR
+export const O_CREAT = constants.O_CREAT
+export const O_TRUNC = constants.O_TRUNC
+export const O_NONBLOCK = constants.O_NONBLOCK
 
 /**
  * Operations of the file system that the storage uses. Promises reject with the system's error.
@@ -87,7 +93,8 @@ export const fileSystemOn = (caller: Caller): FileSystem => ({
   makeDirectory: (path) => makeDirectory(caller, path),
   list: (directory) => ask(caller, 'readdir', directory),
   readFile: (path) => readFile(caller, path),
-  readText: (path) => ask(caller, 'readFile', path, 'utf8'),
+  // With an encoding, Node.js aborts the process if it cannot close the file.
+  readText: async (path) => Buffer.from(await ask<Uint8Array>(caller, 'readFile', path)).toString(),
   writeText: (path, text, flag) => ask(caller, 'writeFile', path, text, { flag }),
   read: (fd, length, position) => read(caller, fd, length, position),
   readFull: (fd, bytes, position) => readFull(caller, fd, bytes, position),
