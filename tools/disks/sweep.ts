@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs'
+import { availableParallelism, tmpdir } from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { atExit } from '../rig/atExit.ts'
 import { freePort } from '../rig/ports.ts'
 import {
@@ -8,7 +9,6 @@ import {
   historyOf,
   recordingOf,
   type Cell,
-  type FileCell,
   type OfChapter,
   type Place,
 } from './cells.ts'
@@ -30,6 +30,13 @@ import {
 
 const MACHINES: readonly MachineName[] = ['table', 'sqlite']
 
+/** The other lanes pause while the processors are busy, because a starved cluster looks like one that hangs. */
+const STEADY_LANES = 2 * availableParallelism()
+
+/** The fourth field begins with the number of threads that want to run, this one included. */
+const isBusy = (): boolean =>
+  parseInt(readFileSync('/proc/loadavg', 'utf8').split(' ')[3]!) > 2 * availableParallelism()
+
 export interface Plan {
   readonly cells: readonly Cell[]
   /** The calls that the sweep does not find in a worker thread, although they belong there. */
@@ -42,7 +49,6 @@ export class Sweep {
   // A file system in memory may forbid libraries.
   readonly #forShim = mkdtempSync(`${tmpdir()}/rxraft-disks-`)
   readonly #port = freePort()
-  readonly #histories = new Map<string, Promise<void>>()
   readonly #lanes: Lane[] = []
   readonly #cancel = atExit(() => void this.close())
   #places = randomInt(1 << 20)
@@ -79,9 +85,17 @@ export class Sweep {
   }
 
   /** Runs each cell once. */
-  run(cells: readonly Cell[], onResult: (result: Result, log: string) => void): Promise<void> {
-    return this.#inLanes(cells, async (cell, lane) => {
-      if (cell.kind === 'file') await this.#history(lane, cell)
+  async run(
+    cells: readonly Cell[],
+    onResult: (result: Result, log: string) => void,
+  ): Promise<void> {
+    const ofFiles = cells.filter((cell) => cell.kind === 'file')
+    const histories = new Map(ofFiles.map((cell) => [historyOf(this.#root, cell), cell]))
+    await this.#inLanes([...histories], async ([home, of], lane) => {
+      if (!existsSync(home))
+        expectSound(home, await lane.call('makeHistory', of, await this.#place(home)))
+    })
+    await this.#inLanes(cells, async (cell, lane) => {
       const [place, begun] = [await this.#place(), Date.now()]
       const { violations, notes, missed, log } = await lane.call('run', cell, place)
       rmSync(place.home, { recursive: true })
@@ -100,9 +114,11 @@ export class Sweep {
 
   async #inLanes<T>(tasks: readonly T[], work: (task: T, lane: Lane) => Promise<void>) {
     const queue = [...tasks]
-    const drain = async (lane: Lane): Promise<void> => {
+    const drain = async (lane: Lane, index: number): Promise<void> => {
       try {
-        while (queue.length > 0) await work(queue.shift()!, lane)
+        while (queue.length > 0)
+          if (index >= STEADY_LANES && isBusy()) await sleep(randomInt(500, 1_500))
+          else await work(queue.shift()!, lane)
       } finally {
         queue.length = 0
       }
@@ -118,14 +134,6 @@ export class Sweep {
       const home = recordingOf(this.#root, { machine, chapter })
       expectSound(home, await lane.call('record', { machine, chapter }, await this.#place(home)))
     }
-  }
-
-  #history(lane: Lane, cell: FileCell): Promise<void> {
-    const home = historyOf(this.#root, cell)
-    const make = async () =>
-      expectSound(home, await lane.call('makeHistory', cell, await this.#place(home)))
-    if (!this.#histories.has(home)) this.#histories.set(home, make())
-    return this.#histories.get(home)!
   }
 
   /** Linux gives all of 127.0.0.0/8 to the loopback interface. */
