@@ -206,15 +206,18 @@ async function readFile(caller: Caller, path: string): Promise<Buffer> {
 
 /** Creates one level at a time: Node's recursive `mkdir` never ends below `/proc` or a deleted directory. */
 async function makeDirectory(caller: Caller, path: string): Promise<string | undefined> {
-  const statOf = (it: string) => ask<Stats>(caller, 'stat', it).catch(() => undefined)
   const parent = dirname(path)
-  const hasParent = parent === path || (await statOf(parent)) !== undefined
+  const hasParent =
+    parent === path || (await ask(caller, 'stat', parent).then(Boolean, () => false))
   const first = hasParent ? undefined : await makeDirectory(caller, parent)
   try {
     await ask(caller, 'mkdir', path)
     return first ?? path
   } catch (error) {
-    const { mode = 0 } = (await statOf(path)) ?? {}
+    const { mode } = await ask<Stats>(caller, 'stat', path).catch((failure: unknown) => {
+      // That the directory exists is no cause of a failure.
+      throw codeOf(error) === 'EEXIST' && !isNoSuchFile(failure) ? failure : error
+    })
     if ((mode & constants.S_IFMT) === constants.S_IFDIR) return first
     throw error
   }
