@@ -8,4 +8,15 @@ export interface Reason {
 }
 
 /** The cells that do not hold, and why. */
-export const REASONS: readonly Reason[] = []
+export const REASONS: readonly Reason[] = [
+  {
+    cells: /^sqlite .* app\.db flip$/,
+    violations: ['wrong'],
+    reason: 'SQLite keeps no checksums: a server returns a flipped value until its next comparison',
+  },
+  {
+    cells: /^sqlite \w+ running app\.db-shm (cut|empty)$/,
+    violations: ['crash'],
+    reason: 'SQLite maps this file into memory, so the system ends the process with SIGBUS',
+  },
+]

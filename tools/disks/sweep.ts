@@ -31,7 +31,7 @@ import {
 const MACHINES: readonly MachineName[] = ['table', 'sqlite']
 
 /** The other lanes pause while the processors are busy, because a starved cluster looks like one that hangs. */
-const STEADY_LANES = 2 * availableParallelism()
+const STEADY_LANES = availableParallelism() + 1
 
 /** The fourth field begins with the number of threads that want to run, this one included. */
 const isBusy = (): boolean =>
