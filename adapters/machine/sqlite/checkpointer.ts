@@ -2,7 +2,7 @@ import { Worker } from 'node:worker_threads'
 import { Calls } from './calls.ts'
 import type { Driver } from './drivers.ts'
 import { messageOf } from './errors.ts'
-import { findingIn, INTEGRITY_CHECK, PLAIN_INDEXES } from './integrity.ts'
+import { findingIn, INDEXES, INTEGRITY_CHECK } from './integrity.ts'
 import type { Proofreader } from './proofreader.ts'
 import type { Waits } from './waits.ts'
 
@@ -85,7 +85,7 @@ export class Checkpointer {
     this.#thread = undefined
     const select = (sql: string) => thread.call(['read', sql])
     const finding = this.#checking
-      .then(async () => findingIn(await select(INTEGRITY_CHECK), () => select(PLAIN_INDEXES)))
+      .then(async () => findingIn(await select(INTEGRITY_CHECK), () => select(INDEXES)))
       .finally(() => closeThread(thread))
     this.#checking = finding.catch(() => {})
     return { finding }

@@ -1,14 +1,34 @@
 // Tells damage from the other findings of SQLite's own check, which a command can cause on all servers.
 import { StorageError } from '../../../lib/protocol/errors.ts'
+import { hasAt, statementsOf, type Token } from './tokens.ts'
 
 export const INTEGRITY_CHECK = 'pragma integrity_check(100)'
 
-/** An index with an expression can disagree with its table after an upgrade of SQLite. */
-export const PLAIN_INDEXES = `
-  select list.name from sqlite_schema t, pragma_index_list(t.name) list
-  where t.type = 'table' and not list.partial and not exists (
-    select 1 from pragma_index_info(list.name) part
-    where part.cid = -2 or part.cid in (select cid from pragma_table_xinfo(t.name) where hidden))`
+/** Each index, its definition, and whether it has or may use a generated column. */
+export const INDEXES = `
+  select list.name, (select sql from sqlite_schema where name = list.name) as sql, exists (
+    select 1 from pragma_index_info(list.name) part, pragma_table_xinfo(t.name) col
+    where col.hidden and (part.cid in (-2, col.cid) or list.partial)) as generated
+  from sqlite_schema t, pragma_index_list(t.name) list where t.type = 'table'`
+
+interface Index {
+  readonly name: string
+  readonly sql: string | null
+  readonly generated: number
+}
+
+/** The functions and keywords before a bracket whose results no version of SQLite has changed. */
+const STABLE = `abs coalesce ifnull length lower ltrim nullif rtrim substr trim upper
+  and in is not or where`.split(/\s+/)
+
+/** Another index can disagree with its table after an upgrade of SQLite, on all servers. */
+function isStable({ sql, generated }: Index): boolean {
+  const [tokens = []] = statementsOf(sql ?? '')
+  const start = tokens.findIndex((_, at) => hasAt(tokens, at, '('))
+  const isFragile = ({ kind, text }: Token, at: number): boolean =>
+    at > start && kind !== 'symbol' && hasAt(tokens, at + 1, '(') && !STABLE.includes(text)
+  return !generated && !tokens.some(isFragile)
+}
 
 const UNREADABLE = /malformed|not a database/
 /** The schema names something that only the machine's own connection has. */
@@ -22,16 +42,17 @@ const textsOf = (rows: readonly object[]): string[] =>
 
 export async function findingIn(
   reply: Reply,
-  plainIndexes: () => Promise<Reply>,
+  listIndexes: () => Promise<Reply>,
 ): Promise<string | undefined> {
   if (typeof reply === 'string') return findingInError(reply)
   const findings = textsOf(reply).filter((text) => text !== 'ok')
   // Findings about pages begin with a line of stars.
   const aboutPages = findings.find((text) => text.startsWith('***'))
   if (aboutPages !== undefined || findings.length === 0) return aboutPages?.split('\n', 2).at(-1)
-  const indexes = await plainIndexes()
+  const indexes = await listIndexes()
   if (typeof indexes === 'string') return findingInError(indexes)
-  return findings.find((text) => textsOf(indexes).some((name) => text.endsWith(` index ${name}`)))
+  const stable = (indexes as readonly Index[]).filter(isStable)
+  return findings.find((text) => stable.some(({ name }) => text.endsWith(` index ${name}`)))
 }
 
 function findingInError(message: string): string | undefined {

@@ -10,7 +10,7 @@ export class BackupInterrupted extends RaftError {
   readonly code = 'backup-interrupted'
   override readonly retryable = true
 
-  constructor(reason: string) {
-    super(`the backup did not finish, because ${reason}: take it again`)
+  constructor(reason: string, remedy = 'take it again') {
+    super(`the backup did not finish, because ${reason}: ${remedy}`)
   }
 }

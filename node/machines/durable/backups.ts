@@ -15,6 +15,8 @@ const CHECK_POLL_MS = 5
 /** A frozen database keeps all later writes beside it, so a reader must not hold it for ever. */
 const STALL_MS = 60_000
 
+const ELSEWHERE = 'take it on another server. A single server needs an earlier backup'
+
 interface BackupContext {
   readonly database: { readonly source: SnapshotSource; readonly journal: Journal }
   readonly scheduler: SchedulerLike
@@ -82,7 +84,7 @@ class DatabaseBackup {
     const { checked = {} } = frozen
     if ('error' in checked) throw checked.error
     if (checked.finding !== undefined)
-      throw new BackupInterrupted(`the database is damaged (${checked.finding})`)
+      throw new BackupInterrupted(`the database is damaged (${checked.finding})`, ELSEWHERE)
   }
 
   *#read(frozen: FrozenDatabase, offset: number): Task<Uint8Array> {

@@ -25,8 +25,13 @@ describe.each(drivers)('a database of %s', (driver) => {
 
   it.each([
     ['create index i on t (v)', 'row 1 missing from index i'],
+    [
+      'create unique index i on t (v) where v is not null and (id > 0)',
+      'row 1 missing from index i',
+    ],
+    ['create index i on t (lower(v))', 'row 1 missing from index i'],
     // Another version of SQLite can compute another value, on all servers.
-    ['create index i on t (lower(v))', undefined],
+    ["create index i on t (printf('%s', v))", undefined],
   ])('is checked with its snapshot, after %s', async (index, finding) => {
     const path = flipped(await closedWith(index), 'pay 1000', 'pay 9')
     const snapshot = await (await opened(driver, path)).machine.snapshot()
@@ -78,7 +83,9 @@ describe.each(drivers)('a database of %s', (driver) => {
       readFileSync(server.path).fill(7, (rootpage - 1) * 4096, rootpage * 4096),
     )
     await server.start()
-    await expect(buffer(server.node.backup())).rejects.toThrow('the database is damaged')
+    await expect(buffer(server.node.backup())).rejects.toThrow(
+      /the database is damaged.*on another server/,
+    )
     await server.notice('database-unsound')
     expect(await server.select()).toEqual([{ v: 1 }])
   })
