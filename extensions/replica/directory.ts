@@ -56,7 +56,7 @@ export function savedIn(
     throw new ConfigError(
       'id',
       id,
-      `given once, because version 0.1 did not write it into ${directory}`,
+      `given once, because no file in ${directory} has it. Version 0.1 did not write it. Otherwise \`identity\` and \`replica.json\` are lost: if other replicas have a leader, start this one on a new directory`,
     )
   if (id === undefined) return undefined
   if (givenId !== undefined && givenId !== id) throw new WrongServer(directory, id, givenId)

@@ -163,6 +163,16 @@ function forObstacle(state: ReplicaState, obstacle: Obstacle): Waiting {
 
 function forLeader(state: ReplicaState): Waiting {
   const isLong = leaderlessFor(state) >= QUORUM_MS
+  const { voters } = state.view.members
+  if (
+    state.settings.isAlone &&
+    (voters.length > 0 ? voters : state.saved.initialMembers?.voters)?.join() === state.saved.id
+  )
+    return waiting(
+      'no-leader',
+      'this replica has not elected itself yet',
+      'If that lasts, check the disk',
+    )
   if (state.settings.isAlone && isLong)
     return waiting(
       'no-leader',

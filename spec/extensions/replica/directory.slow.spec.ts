@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs'
 import { replica } from 'rxraft/replica'
 import { expect, it } from 'vitest'
 import { startNode } from '../../../tools/rig/child.ts'
@@ -23,4 +24,26 @@ it('a replica says that it waits for the process that has its directory, and tak
   const node = await kept(replica({ machine, directory, log }))
   await node.ready()
   expect([node.id, await node.apply(1)]).toEqual([id, 2])
+})
+
+it('a new single replica waits for itself, and for no cluster', async () => {
+  const messages = new Set<string | undefined>()
+  const node = await kept(
+    replica({
+      machine,
+      directory: newDirectory(),
+      beforeStart: ({ waiting$ }) => waiting$.subscribe((it) => messages.add(it?.message)),
+    }),
+  )
+  await node.ready()
+  expect(messages).toContain('this replica has not elected itself yet')
+})
+
+it('a directory without its id names both causes', async () => {
+  const directory = newDirectory()
+  const node = await kept(replica({ machine, directory }))
+  await node.apply(1)
+  await node.stop()
+  for (const name of ['identity', 'replica.json']) rmSync(`${directory}/${name}`)
+  await expect(replica({ machine, directory })).rejects.toThrow(/Version 0.1.*are lost/)
 })
