@@ -6,7 +6,7 @@ import { spaceOf, type Blocks } from './freeSpace.ts'
 import { backgroundThread, logThread } from './thread.ts'
 import { untilAvailable } from './untilAvailable.ts'
 
-export { codeOf, isNoSuchFile }
+export { codeOf }
 // The bundler of declarations refuses an export that destructures.
 export const O_RDONLY = constants.O_RDONLY
 export const O_WRONLY = constants.O_WRONLY
