@@ -140,8 +140,8 @@ class Situation {
 
   async #use(): Promise<void> {
     const server = this.cluster.at(this.victim)
-    await this.experiment.check(server)
-    await this.experiment.write(server, 2)
+    // A query that meets a broken page only fails. The next command stops the node.
+    await this.experiment.check(server).finally(() => this.experiment.write(server, 2))
     await this.experiment.check(server)
   }
 
