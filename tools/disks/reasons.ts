@@ -19,4 +19,9 @@ export const REASONS: readonly Reason[] = [
     violations: ['crash'],
     reason: 'SQLite maps this file into memory, so the system ends the process with SIGBUS',
   },
+  {
+    cells: /^sqlite \w+ EIO \w+ read app\.db-wal sqlite-/,
+    violations: ['misnamed'],
+    reason: 'libsql 0.5.29 ignores a failed read of its WAL, and then finds a broken page',
+  },
 ]
