@@ -5,12 +5,7 @@ import { messageOf } from './errors.ts'
 import { findingIn, INDEXES, INTEGRITY_CHECK } from './integrity.ts'
 import type { Proofreader } from './proofreader.ts'
 import type { Waits } from './waits.ts'
-
-/** The frames of the WAL, and how many of them the main file has. Both are -1 while another checkpoint runs. */
-export interface Frames {
-  readonly log: number
-  readonly checkpointed: number
-}
+import type { Frames } from './walFile.ts'
 
 type Mode = 'passive' | 'truncate'
 type Row = Readonly<Record<string, unknown>>

@@ -8,7 +8,7 @@ import type {
 import { sizeOf } from '../../disk/blocking.ts'
 import { backgroundFileSystem, nodeFileSystem, O_RDWR, promisify } from '../../disk/fileSystem.ts'
 import { syncDirectory } from '../../disk/publish.ts'
-import { Checkpointer, type Frames } from './checkpointer.ts'
+import { Checkpointer } from './checkpointer.ts'
 import { completeRestore, snapshotOf } from './copies.ts'
 import type { Connection, Driver } from './drivers.ts'
 import { messageOf } from './errors.ts'
@@ -32,7 +32,7 @@ import { copyIfSparse, Shrinker, tempStore } from './space.ts'
 import type { ReadonlyDatabase, SqliteOptions } from './types.ts'
 import type { Waits } from './waits.ts'
 import { Wal, WAL_BYTES } from './wal.ts'
-import { frameBytesOf, trimWal, WAL_HEADER_BYTES } from './walFile.ts'
+import { frameBytesOf, trimWal, WAL_HEADER_BYTES, type Frames } from './walFile.ts'
 import { claim, rowsOf, Writer } from './writer.ts'
 
 /** The drivers have different defaults. A commit does not wait for the disk, because the log has its commands. */

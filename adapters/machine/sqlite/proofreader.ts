@@ -1,8 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { StorageError } from '../../../lib/protocol/errors.ts'
 import { fillFrom, overwriteDurably } from '../../disk/blocking.ts'
-import type { Frames } from './checkpointer.ts'
-import { COMMIT_MARK_OFFSET, FRAME_HEADER_BYTES, WAL_HEADER_BYTES } from './walFile.ts'
+import { COMMIT_MARK_OFFSET, FRAME_HEADER_BYTES, WAL_HEADER_BYTES, type Frames } from './walFile.ts'
 
 /** Offsets in the header of the WAL. The salt changes whenever SQLite starts the WAL anew. */
 const [PAGE_SIZE_OFFSET, SALT_OFFSET] = [8, 16]

@@ -1,4 +1,5 @@
-import type { Checkpointer, Frames } from './checkpointer.ts'
+import type { Checkpointer } from './checkpointer.ts'
+import type { Frames } from './walFile.ts'
 import type { Writer } from './writer.ts'
 
 /** The size of the WAL at which a checkpoint begins. SQLite cuts the file to it when it starts the WAL anew. */

@@ -27,3 +27,9 @@ export function trimWal(descriptor: number, connection: Connection): number {
   if (end < size) cutTo(descriptor, end)
   return end
 }
+
+/** The frames of the WAL, and how many of them the main file has. Both are -1 while another checkpoint runs. */
+export interface Frames {
+  readonly log: number
+  readonly checkpointed: number
+}
