@@ -27,7 +27,7 @@ export async function operateShop(app: string, kind: string, open: (url: string)
   let acked = 0
   while (acked < 20) await add(acked++)
   if (kind === 'coordination') {
-    await page.getByRole('link', { name: 'Jobs' }).click()
+    await page.getByRole('link', { name: 'Jobs', exact: true }).click()
     await shows(page, 'orders')
   } else expect(await page.locator('nav a').allInnerTexts()).toEqual(['Cluster'])
   await page.goto('about:blank')

@@ -1,4 +1,4 @@
-/** `npm run disks -- [pattern] [--sample N] [--seed S] [--results FILE] [--lanes 16] [--list] [--verbose]`: see docs/internals/disks.md. */
+/** `npm run disks -- [pattern] [--sample N] [--seed S] [--results FILE] [--lanes 16] [--list] [--verbose]`: see docs/internals/disk-sweep.md. */
 import { createHash } from 'node:crypto'
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'

@@ -127,9 +127,9 @@ describe('segments', () => {
       await node.acknowledged(i)
     }
     node.stop()
-    const segments = Object.values(contentOf(path))
+    const segments = Object.entries(contentOf(path)).filter(([name]) => name.endsWith('.log'))
     expect(segments.length).toBeGreaterThan(2)
-    for (const bytes of segments) {
+    for (const [, bytes] of segments) {
       const { ballot } = decodeBody(readRecord(bytes, SEGMENT_HEADER)!.body)
       expect(ballot).toEqual({ term: 9, vote: 'b' })
     }
@@ -236,7 +236,8 @@ describe('closing', () => {
     expect(calls.slice(before)).toEqual(['written'])
     finish()
     expect(entriesOf((await next).batches)).toEqual(logAfter(long(1, 10)))
-    expect(calls.slice(before)).toEqual(['written', 'closed'])
+    // The segment, and `log-end`.
+    expect(calls.slice(before)).toEqual(['written', 'closed', 'closed'])
   })
 
   it('the storage waits for the write in flight when a contradicting save stops it', async () => {

@@ -39,7 +39,7 @@ const saves = [
   save(4, 3, 'c', batch(5, 3, ['four'.repeat(5), 'five'])),
 ]
 
-/** Files of a log with one record per save. */
+/** Segments of a log with one record per save. */
 async function logOf(all = saves): Promise<Record<string, Buffer>> {
   const path = directory()
   const node = run(open(path))
@@ -49,7 +49,9 @@ async function logOf(all = saves): Promise<Record<string, Buffer>> {
   }
   node.stop()
   await reopen(open(path))
-  return contentOf(path)
+  return Object.fromEntries(
+    Object.entries(contentOf(path)).filter(([name]) => name.endsWith('.log')),
+  )
 }
 
 function directoryWith(files: Record<string, Buffer>): string {

@@ -15,7 +15,9 @@ const saves = [
 ]
 
 const versions = (path: string): number[] =>
-  Object.values(contentOf(path)).map((bytes) => bytes.readUInt32LE(12))
+  Object.entries(contentOf(path)).flatMap(([name, bytes]) =>
+    name.endsWith('.log') ? bytes.readUInt32LE(12) : [],
+  )
 
 describe('skipped indexes', () => {
   it.each([

@@ -13,21 +13,25 @@ export function expectIo(value: boolean): void {
   isExpected = value
 }
 
-/** SQLite makes its checkpoints in a thread, which answers each message once. */
+/** The threads of the disk and of SQLite answer each message once. */
 const unanswered = new Map<Worker, number>()
 
 function count(worker: Worker, change: number): void {
   if (!unanswered.has(worker)) {
-    worker.on('message', () => count(worker, -1))
+    worker.on('message', (answer) => answer === 'started' || count(worker, -1))
     worker.on('exit', () => unanswered.delete(worker))
   }
   unanswered.set(worker, (unanswered.get(worker) ?? 0) + change)
 }
 
+/** Only a bookmark and the end of a log get no message back. */
+const isUnanswered = (message: unknown): boolean =>
+  Array.isArray(message) && typeof message[0] === 'string' && message[2] !== 'message'
+
 export function watchThreads(): void {
   const { postMessage, terminate } = Worker.prototype
   Worker.prototype.postMessage = function (...values) {
-    count(this, 1)
+    if (!isUnanswered(values[0])) count(this, 1)
     postMessage.apply(this, values)
   }
   Worker.prototype.terminate = function () {
