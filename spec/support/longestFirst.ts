@@ -5,6 +5,7 @@ const LONGEST = [
   '/release/installFromGit',
   '/release/site',
   '/e2e/install',
+  '/deploys/deploys.',
   '/adapters/storage/file.apart',
   '/docs/readme',
   '/docs/remedies/remedies.release',

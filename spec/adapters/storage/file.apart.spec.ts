@@ -3,7 +3,11 @@ import { join, relative } from 'node:path'
 import { of, Subject } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { file } from '../../../adapters/storage/file.ts'
-import { nodeFileSystem, type FileSystem } from '../../../adapters/disk/fileSystem.ts'
+import {
+  nodeFileSystem,
+  poolFileSystem,
+  type FileSystem,
+} from '../../../adapters/disk/fileSystem.ts'
 import { decodeBody, readRecord } from '../../../adapters/storage/file/log/record.ts'
 import { readLog } from '../../../adapters/storage/file/log/readLog.ts'
 import { SEGMENT_HEADER } from '../../../adapters/storage/file/log/segment.ts'
@@ -34,17 +38,17 @@ describe('file fulfils the contract of a storage', () => {
 describe('file without fsync fulfils the contract of a storage', () => {
   storageLaws(it, () => file(directory(), { unsafeNoFsync: true, segmentSize }))
 })
-// Without these flags, as on Windows and macOS, the next three would repeat the first.
+// Without these flags, as on Windows and macOS, the next three would repeat the first. Two of them use the pool, as Deno does.
 const withFlags = describe.runIf(
   nodeFileSystem.durableFlag !== 0 || nodeFileSystem.directFlag !== 0,
 )
 withFlags('file with a datasync after each write fulfils the contract of a storage', () => {
   storageLaws(it, () =>
-    fileStorage({ ...nodeFileSystem, durableFlag: 0 }, directory(), segmentSize),
+    fileStorage({ ...poolFileSystem, durableFlag: 0 }, directory(), segmentSize),
   )
 })
 withFlags('file through the page cache fulfils the contract of a storage', () => {
-  storageLaws(it, () => fileStorage({ ...nodeFileSystem, directFlag: 0 }, directory(), segmentSize))
+  storageLaws(it, () => fileStorage({ ...poolFileSystem, directFlag: 0 }, directory(), segmentSize))
 })
 withFlags('file on a system that refuses direct writes fulfils the contract of a storage', () => {
   storageLaws(it, () =>
