@@ -63,6 +63,8 @@ export async function replica<S, C, R, Q, A>(
 ): Promise<ReplicaNode<C, R, Q, A, S>> {
   const options = given as ReplicaOptions<S, C, R, Q, A>
   checkOwnOptions(options)
+  // Wrong options for the network create no directory.
+  createNetwork(options, idFor(options))
   const open = () => claimFor(options)
   let directory = await open()
   let damage: Error | undefined = directory.findings.damage

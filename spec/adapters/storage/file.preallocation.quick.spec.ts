@@ -1,7 +1,7 @@
 import { constants, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, vi } from 'vitest'
-import { pool, type Caller } from '../../../adapters/disk/calls.ts'
+import { pool } from '../../../adapters/disk/calls.ts'
 import { fileSystemOn } from '../../../adapters/disk/fileSystem.ts'
 import { temporaryDirectories } from './directories.ts'
 
@@ -13,7 +13,7 @@ it('only cached writes of zeros are synced step by step', async () => {
   mkdirSync(folder, { recursive: true })
   const path = join(folder, 'draft')
   const call = vi.fn(pool.call)
-  const files = fileSystemOn({ ...pool, call: call as Caller['call'] })
+  const files = fileSystemOn({ ...pool, call })
   const datasyncs = () => call.mock.calls.filter(([name]) => name === 'fdatasync').length
 
   // The flag stands in for O_DIRECT, which some file systems refuse.

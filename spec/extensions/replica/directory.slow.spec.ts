@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { replica } from 'rxraft/replica'
 import { expect, it } from 'vitest'
 import { startNode } from '../../../tools/rig/child.ts'
@@ -46,4 +46,11 @@ it('a directory without its id names both causes', async () => {
   await node.stop()
   for (const name of ['identity', 'replica.json']) rmSync(`${directory}/${name}`)
   await expect(replica({ machine, directory })).rejects.toThrow(/Version 0.1.*are lost/)
+})
+
+it('a wrong option for the network creates no directory', async () => {
+  const directory = `${newDirectory()}/data`
+  const options = { machine, directory, discover: '10.0.0.1:7001' }
+  await expect(replica(options)).rejects.toMatchObject({ option: 'secret' })
+  expect(existsSync(directory)).toBe(false)
 })
