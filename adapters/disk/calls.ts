@@ -39,6 +39,10 @@ export const ask = <T = void>(caller: Caller, name: CallName, ...args: unknown[]
     caller.call<T>(name, args, (error, result) => (error ? reject(error) : resolve(result))),
   )
 
+/** Node.js 20 aborts if it reads a file as UTF-8 and cannot close it, so this reads bytes. */
+export const readText = async (caller: Caller, path: string): Promise<string> =>
+  Buffer.from(await ask<Uint8Array>(caller, 'readFile', path)).toString()
+
 /** Browsers have none. */
 export const hasFiles = (): boolean =>
   (globalThis as { process?: Partial<NodeJS.Process> }).process?.getBuiltinModule !== undefined

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs'
 import { dirname } from 'node:path'
 import { alignDown, BLOCK, allocAligned, alignUp } from './alignedBuffer.ts'
-import { ask, codeOf, isMissing, isNoSuchFile, pool, type Caller } from './calls.ts'
+import { ask, codeOf, isMissing, isNoSuchFile, pool, readText, type Caller } from './calls.ts'
 import { spaceOf, type Blocks } from './freeSpace.ts'
 import { backgroundThread, logThread } from './thread.ts'
 import { untilAvailable } from './untilAvailable.ts'
@@ -93,8 +93,7 @@ export const fileSystemOn = (caller: Caller): FileSystem => ({
   makeDirectory: (path) => makeDirectory(caller, path),
   list: (directory) => ask(caller, 'readdir', directory),
   readFile: (path) => readFile(caller, path),
-  // With an encoding, Node.js aborts the process if it cannot close the file.
-  readText: async (path) => Buffer.from(await ask<Uint8Array>(caller, 'readFile', path)).toString(),
+  readText: (path) => readText(caller, path),
   writeText: (path, text, flag) => ask(caller, 'writeFile', path, text, { flag }),
   read: (fd, length, position) => read(caller, fd, length, position),
   readFull: (fd, bytes, position) => readFull(caller, fd, bytes, position),

@@ -1,4 +1,4 @@
-import { ask, openInPlace, type Caller } from './calls.ts'
+import { ask, openInPlace, readText, type Caller } from './calls.ts'
 import { noteThread } from './thread.ts'
 
 /** The main thread waits for a write this long at most. A sound disk needs a few µs. */
@@ -28,7 +28,7 @@ export class NoteFile {
 
   /** Resolves with the text of the file, which is empty if it cannot be read. */
   async open(): Promise<string> {
-    const text = ask<string>(noteThread, 'readFile', this.path, 'utf8').catch(() => '')
+    const text = readText(noteThread, this.path).catch(() => '')
     await (this.#catchingUp = this.#catchUp())
     return text
   }

@@ -15,6 +15,21 @@ export const REASONS: readonly Reason[] = [
     reason: 'SQLite keeps no checksums: a server returns a flipped value until its next comparison',
   },
   {
+    cells: /^sqlite leader stopped app\.db flip-page-6$/,
+    violations: ['lost'],
+    reason: 'the same for a flipped count of rows: only the damaged server lacks a row',
+  },
+  {
+    cells: /^sqlite (first EIO backup|restore EIO write) read app\.db sqlite-/,
+    violations: ['misnamed'],
+    reason: 'SQLite reports a read that fails with EIO as a malformed database',
+  },
+  {
+    cells: /^sqlite send ENOSPC peer rename identity\.new #1$/,
+    violations: ['misnamed'],
+    reason: 'SQLite only says "disk I/O error", and the space can be back before the node looks',
+  },
+  {
     cells: /^sqlite \w+ running app\.db-shm (cut|empty)$/,
     violations: ['crash'],
     reason: 'SQLite maps this file into memory, so the system ends the process with SIGBUS',

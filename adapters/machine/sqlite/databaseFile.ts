@@ -13,6 +13,7 @@ import { completeRestore, snapshotOf } from './copies.ts'
 import type { Connection, Driver } from './drivers.ts'
 import { messageOf } from './errors.ts'
 import { isCorruption } from './faults.ts'
+import { findingOn } from './integrity.ts'
 import { Guard } from './guard.ts'
 import { hashDatabase } from './hash.ts'
 import {
@@ -176,9 +177,7 @@ export class DatabaseFile<C, R> {
 
   #isSound(): boolean {
     try {
-      const [finding] = this.reading.prepare('pragma quick_check(1)').rows([])[0] as [string]
-      // Findings about pages begin with stars. The others are about rows.
-      return !finding.startsWith('***')
+      return findingOn(this.reading) === undefined
     } catch (error) {
       return !isCorruption(error)
     }

@@ -1,5 +1,6 @@
 // Tells damage from the other findings of SQLite's own check, which a command can cause on all servers.
 import { StorageError } from '../../../lib/protocol/errors.ts'
+import type { Connection } from './drivers.ts'
 import { hasAt, statementsOf, type Token } from './tokens.ts'
 
 export const INTEGRITY_CHECK = 'pragma integrity_check(100)'
@@ -46,13 +47,27 @@ export async function findingIn(
 ): Promise<string | undefined> {
   if (typeof reply === 'string') return findingInError(reply)
   const findings = textsOf(reply).filter((text) => text !== 'ok')
-  // Findings about pages begin with a line of stars.
-  const aboutPages = findings.find((text) => text.startsWith('***'))
-  if (aboutPages !== undefined || findings.length === 0) return aboutPages?.split('\n', 2).at(-1)
-  const indexes = await listIndexes()
+  const indexes = findings.length === 0 || findings.some(isAboutPages) ? [] : await listIndexes()
   if (typeof indexes === 'string') return findingInError(indexes)
-  const stable = (indexes as readonly Index[]).filter(isStable)
-  return findings.find((text) => stable.some(({ name }) => text.endsWith(` index ${name}`)))
+  return damageAmong(findings, indexes as readonly Index[])
+}
+
+/** The same on the caller's connection, which it blocks for one read of the file. */
+export function findingOn(connection: Connection): string | undefined {
+  const rowsOf = (sql: string) => connection.prepare(sql).rows([])
+  const findings = rowsOf(INTEGRITY_CHECK).map(([text]) => String(text))
+  const indexes = rowsOf(INDEXES).map(([name, sql, generated]) => ({ name, sql, generated }))
+  return damageAmong(findings, indexes as Index[])
+}
+
+const isAboutPages = (finding: string): boolean => finding.startsWith('***')
+
+function damageAmong(findings: readonly string[], indexes: readonly Index[]): string | undefined {
+  const stable = indexes.filter(isStable)
+  return (
+    findings.find(isAboutPages)?.split('\n', 2).at(-1) ??
+    findings.find((text) => stable.some(({ name }) => text.endsWith(` index ${name}`)))
+  )
 }
 
 function findingInError(message: string): string | undefined {

@@ -39,6 +39,14 @@ describe.each(drivers)('a database of %s', (driver) => {
     await snapshot.close()
   })
 
+  it('is recorded as damaged once a command meets an index that lacks a row', async () => {
+    const path = flipped(await closedWith('create index i on t (v)'), 'pay 1000', 'pay 9')
+    const { transact } = await opened(driver, path)
+    await expect(transact('delete from t where id = 1')).rejects.toMatchObject({
+      code: 'database-damaged',
+    })
+  })
+
   it('is scanned as it was at the call, while transactions continue', async () => {
     const rows = `with recursive n (i) as (select 2 union all select i + 1 from n where i < 3000)
       insert into t select i, i from n`
