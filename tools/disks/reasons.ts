@@ -20,12 +20,12 @@ export const REASONS: readonly Reason[] = [
     reason: 'the same for a flipped count of rows: only the damaged server lacks a row',
   },
   {
-    cells: /^sqlite (first EIO backup|restore EIO write) read app\.db sqlite-/,
+    cells: /^sqlite (first EIO backup|restore EIO write|again EIO grow) read app\.db sqlite-/,
     violations: ['misnamed'],
     reason: 'SQLite reports a read that fails with EIO as a malformed database',
   },
   {
-    cells: /^sqlite send ENOSPC peer rename identity\.new #1$/,
+    cells: /^sqlite (send ENOSPC peer rename identity\.new|first ENOSPC backup write failures) #1$/,
     violations: ['misnamed'],
     reason: 'SQLite only says "disk I/O error", and the space can be back before the node looks',
   },
