@@ -21,8 +21,9 @@ export const REASONS: readonly Reason[] = [
   },
   {
     cells: /^sqlite (first EIO backup|restore EIO write|again EIO grow) read app\.db sqlite-/,
-    violations: ['misnamed'],
-    reason: 'SQLite reports a read that fails with EIO as a malformed database',
+    violations: ['misnamed', 'wrong', 'stays-down'],
+    reason:
+      'after a failed read, libsql 0.5.29 finds a broken page, or at times goes on with another one',
   },
   {
     cells: /^sqlite (send ENOSPC peer rename identity\.new|first ENOSPC backup write failures) #1$/,
