@@ -5,7 +5,7 @@ import type { Files } from './pages.ts'
 /** Folders of `docs` and their pages, in reading order. Others follow in the order of the alphabet. */
 const ORDER: Readonly<Record<string, string>> = {
   guide:
-    'getting-started concepts commands state-machines time-and-random combining snapshots streams live-views projections outbox reads retries playground hosting replicas processes lifecycle scaling deploying migrating-state divergence nest nest-schedule clients browser threads tools hot-reload raft adapters custom-storage custom-transport',
+    'getting-started concepts commands state-machines time-and-random combining snapshots streams live-views projections outbox reads retries playground maturity hosting replicas processes lifecycle scaling deploying migrating-state divergence nest nest-schedule clients browser threads tools hot-reload raft adapters custom-storage custom-transport',
   'guide/coordination':
     'queues workers failures deduplication order states cleanup heavy-jobs schedules locks leaders limits shared semantics migration',
   'guide/tables': 'tables pagination changes expiry',
