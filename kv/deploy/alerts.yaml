@@ -154,8 +154,8 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} is at its {{ $labels.resource }} limit, so the cluster refuses new data.'
-          description: Delete data, or raise the limit. Reads and deletes still work. In an application, the option `full$` is the limit. See docs/operate/limits.md.
+          summary: '{{ $labels.instance }} is at its {{ $labels.resource }} limit.'
+          description: Delete data, or raise the limit. `rxraft serve` refuses new data until then, but reads and deletes still work. In an application, the option `full$` has reported this, and commands still succeed unless its own code refuses them. See docs/operate/limits.md.
 
       - alert: RxraftCertificateExpiring
         expr: rxraft_certificate_expiry_timestamp_seconds - time() < 14 * 86400

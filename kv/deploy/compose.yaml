@@ -24,7 +24,11 @@ x-server: &server
     RXRAFT_CLIENTS: '[::]:9001'
     RXRAFT_SECRET_FILE: /run/secrets/rxraft/cluster.secret
     RXRAFT_CLIENTS_SECRET_FILE: /run/secrets/rxraft/clients.secret
+    # `rxraft serve` admits only the tokens of this file to its HTTP API. It needs no RXRAFT_TOKEN.
     RXRAFT_ACCESS_FILE: /run/secrets/rxraft/access.txt
+    # Your own application needs this line instead, for `admin()`. Without a token, that answers only
+    # health checks: no dashboard, metrics, backups or `rxraft status`. No token guards your own routes.
+    # RXRAFT_TOKEN: ${RXRAFT_TOKEN:?export the admin token first}
     # `up --wait` then waits until the server has caught up. Compose restarts no unhealthy container.
     HEALTH_URL: http://127.0.0.1:8001/readyz
 

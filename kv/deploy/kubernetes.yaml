@@ -83,7 +83,13 @@ spec:
             - { name: RXRAFT_CLIENTS, value: '[::]:9001' }
             - { name: RXRAFT_SECRET_FILE, value: /run/secrets/rxraft/cluster.secret }
             - { name: RXRAFT_CLIENTS_SECRET_FILE, value: /run/secrets/rxraft/clients.secret }
+            # `rxraft serve` admits only the tokens of this file to its HTTP API. It needs no RXRAFT_TOKEN.
             - { name: RXRAFT_ACCESS_FILE, value: /run/secrets/rxraft/access.txt }
+            # Your own application needs these lines instead, for `admin()`. Without a token, that answers only
+            # health checks: no dashboard, metrics, backups or `rxraft status`. No token guards your own routes.
+            # First run: kubectl create secret generic rxraft-admin --from-file secrets/admin.token
+            # - name: RXRAFT_TOKEN
+            #   valueFrom: { secretKeyRef: { name: rxraft-admin, key: admin.token } }
             # The names of the service in other namespaces. Those that end in .local need no entry.
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
