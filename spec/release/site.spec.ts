@@ -25,12 +25,17 @@ describe.skipIf(lacksBrowser)('the site, below a path as on GitHub Pages', () =>
     return () => server.close()
   }, 600_000)
 
-  async function search(words: string, result: RegExp) {
+  async function ask(words: string) {
     const page = await open(url)
     // The button works only once the page has started.
     await page.waitForFunction('document.querySelector("#app").__vue_app__')
     await page.getByRole('button', { name: 'Search' }).click()
     await page.locator('#localsearch-input').fill(words)
+    return page
+  }
+
+  async function search(words: string, result: RegExp) {
+    const page = await ask(words)
     await page.getByRole('listbox').getByRole('link', { name: result }).first().click()
     return page
   }
@@ -39,6 +44,20 @@ describe.skipIf(lacksBrowser)('the site, below a path as on GitHub Pages', () =>
     const page = await search('lost quorum', /Troubleshooting.*A lost quorum$/)
     await page.waitForURL(`${url}docs/operate/troubleshooting.html#a-lost-quorum`)
     await shows(page, 'Stop every server of the old cluster')
+  })
+
+  it.each([
+    ['Is this library stable enough to use in production?', 'guide/maturity.html'],
+    ['my cron job runs twice on Heroku with two dynos', 'guide/hosting.html#cron-jobs-on-heroku'],
+    ['Can I back up by copying the data folder?', 'operate/backups.html#is-a-copy'],
+    ['Why do my data directories keep growing?', 'operate/limits.html#the-log-or-data'],
+    ['How do I encrypt traffic between nodes with TLS?', 'operate/security.html#encrypt'],
+    ['distribted locks', 'guide/coordination/locks.html#distributed-locks'],
+    ['how to debou', 'guide/coordination/deduplication.html'],
+  ])('the first result for "%s" is in %s', async (question, answer) => {
+    const page = await ask(question)
+    const first = page.getByRole('listbox').getByRole('link').first()
+    expect(await first.getAttribute('href')).toContain(`/manual/docs/${answer}`)
   })
 
   it('a search for an export leads to the API reference, and a link leads back', async () => {

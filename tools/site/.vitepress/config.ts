@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { slug } from 'github-slugger'
 import { defineConfig, type DefaultTheme } from 'vitepress'
+import { miniSearch } from '../search.ts'
 
 /** Written by `tools/site/build.ts`. */
 const { base, version, description, sidebar } = JSON.parse(
@@ -44,10 +45,7 @@ export default defineConfig({
     logo: '/icon.svg',
     search: {
       provider: 'local',
-      options: {
-        detailedView: true,
-        miniSearch: { searchOptions: { combineWith: 'AND', fuzzy: false } },
-      },
+      options: { detailedView: true, miniSearch },
     },
     outline: [2, 3],
     sidebar,
