@@ -1,0 +1,3 @@
+import { takeOrders } from './busyReplica.ts'
+
+await takeOrders()
