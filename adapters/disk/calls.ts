@@ -62,6 +62,12 @@ export const isNoSuchFile = (error: unknown): boolean => codeOf(error) === 'ENOE
 export const isMissing = (caller: Caller, path: string): Promise<boolean> =>
   ask(caller, 'stat', path).then(() => false, isNoSuchFile)
 
+/** Device and inode: equal for all paths of one file. */
+export const identify = (caller: Caller, path: string): Promise<string> =>
+  ask<{ dev: bigint; ino: bigint }>(caller, 'stat', path, { bigint: true }).then(
+    ({ dev, ino }) => `${dev}:${ino}`,
+  )
+
 type Call = ((...args: unknown[]) => unknown) & { readonly native?: Call }
 
 /** Only the native `realpath` resolves the network drives of Windows. */

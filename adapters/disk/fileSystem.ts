@@ -1,7 +1,16 @@
 import { constants } from 'node:fs'
 import { dirname } from 'node:path'
 import { alignDown, BLOCK, allocAligned, alignUp } from './alignedBuffer.ts'
-import { ask, codeOf, isMissing, isNoSuchFile, pool, readText, type Caller } from './calls.ts'
+import {
+  ask,
+  codeOf,
+  identify,
+  isMissing,
+  isNoSuchFile,
+  pool,
+  readText,
+  type Caller,
+} from './calls.ts'
 import { spaceOf, type Blocks } from './freeSpace.ts'
 import { backgroundThread, logThread } from './thread.ts'
 import { untilAvailable } from './untilAvailable.ts'
@@ -75,11 +84,9 @@ export interface FileSystem {
   remove(path: string): Promise<void>
 }
 
-interface Stats<T = number> {
-  readonly dev: T
-  readonly ino: T
-  readonly mode: T
-  readonly size: T
+interface Stats {
+  readonly mode: number
+  readonly size: number
 }
 
 export const fileSystemOn = (caller: Caller): FileSystem => ({
@@ -102,10 +109,7 @@ export const fileSystemOn = (caller: Caller): FileSystem => ({
   isMissing: (path) => isMissing(caller, path),
   freeSpace: async (path) => spaceOf(await ask(caller, 'statfs', path))?.free ?? 0,
   typeOf: async (path) => (await ask<Blocks>(caller, 'statfs', path)).type,
-  identify: (path) =>
-    ask<Stats<bigint>>(caller, 'stat', path, { bigint: true }).then(
-      ({ dev, ino }) => `${dev}:${ino}`,
-    ),
+  identify: (path) => identify(caller, path),
   realPath: (path) => ask(caller, 'realpath', path),
   readLink: (path) => ask(caller, 'readlink', path),
   accessOf: (path) => ask(caller, 'stat', path),

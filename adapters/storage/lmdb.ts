@@ -84,11 +84,11 @@ async function open(
     }))
     await syncDirectory(poolFileSystem, directory)
     const commit = waitForSpace(directory, owner, (changes) => write(opened, changes))
-    const look = lookForLog(poolFileSystem)
+    const look = lookForLog((file) => poolFileSystem.identify(file), join(directory, 'data.mdb'))
     return {
       read: (start, end) =>
         opened.getRange({ start, end, inclusiveEnd: true }).map(({ key, value }) => [key, value]),
-      write: (changes) => commit(changes).then(() => look(() => join(directory, 'data.mdb'))),
+      write: (changes) => commit(changes).then(look),
       close,
     }
   } catch (error) {

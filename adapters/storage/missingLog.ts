@@ -1,24 +1,41 @@
 import { StorageError } from '../../lib/protocol/errors.ts'
+import { isNoSuchFile } from '../disk/calls.ts'
 
 /** A storage looks for its file at most this often, so that a busy log pays almost nothing for it. */
 const LOOK_INTERVAL_MS = 100
 
-/** Rejects with `StorageError` if the file is gone. Returns `undefined` if no look is due. */
-type Look = (path: () => string) => Promise<void> | undefined
+/** Rejects with `StorageError` if the file is gone, or is another one. Returns `undefined` if no look is due. */
+export type Look = () => Promise<void> | undefined
 
-/** A write to a deleted file succeeds, but the next start would not find it. So a storage looks beside its writes. */
-export function lookForLog(files: { isMissing?(path: string): Promise<boolean> }): Look {
+/**
+ * A write to a deleted or replaced file succeeds, but the next start would not find it. So a storage looks beside its
+ * writes whether `path` still names the file that it has just opened.
+ */
+export function lookForLog(identify: (path: string) => Promise<string>, path: string): Look {
+  // Any other error says nothing about the file.
+  const current = () =>
+    identify(path).catch((error: unknown) => (isNoSuchFile(error) ? null : undefined))
+  const opened = current()
   let lookedAt = -Infinity
-  return (path) => {
+  return () => {
     const now = performance.now()
     if (now - lookedAt < LOOK_INTERVAL_MS) return undefined
     lookedAt = now
-    return files.isMissing?.(path()).then((isMissing) => {
-      if (!isMissing) return
-      throw new StorageError(
-        `another program deleted or moved the log ${path()}: ` +
-          'move all its files back and start the server again, or replace the server',
-      )
+    return Promise.all([opened, current()]).then(([before, found]) => {
+      if (found === null) throw missing(path)
+      if (found !== undefined && before !== undefined && found !== before) throw replaced(path)
     })
   }
 }
+
+const missing = (path: string): StorageError =>
+  new StorageError(
+    `another program deleted or moved the log ${path}: ` +
+      'move all its files back and start the server again, or replace the server',
+  )
+
+const replaced = (path: string): StorageError =>
+  new StorageError(
+    `another program replaced the log ${path} while the server was running, so the file may lack the latest writes: ` +
+      'move all the original files back and start the server again, or replace the server. Stop a server before you move its files',
+  )

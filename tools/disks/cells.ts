@@ -1,5 +1,12 @@
 import type { ChapterName, Step } from './chapters.ts'
-import { DAMAGES, FILES, PAGE_DAMAGES, type FileName, type FileRow } from './damages.ts'
+import {
+  DAMAGES,
+  DIRECTORY_DAMAGES,
+  FILES,
+  PAGE_DAMAGES,
+  type FileName,
+  type FileRow,
+} from './damages.ts'
 import type { Injection } from './disk.ts'
 import type { Crash } from './image.ts'
 import type { MachineName } from './machines.ts'
@@ -43,7 +50,7 @@ export interface FileCell extends OfHistory {
   readonly name: string
   readonly who: (typeof SITUATIONS)[number][0]
   readonly when: (typeof SITUATIONS)[number][1]
-  /** A cell without a file shows that its situation works without damage. */
+  /** A cell without a file changes the directory, or shows that its situation works without damage. */
   readonly file?: FileName
   readonly damage: string
 }
@@ -82,7 +89,7 @@ const SITUATIONS = [
 export function fileCells(machine: MachineName): FileCell[] {
   return SITUATIONS.flatMap(([who, when]) => {
     const cellOf = (damage: string, file?: FileName): FileCell => {
-      const name = `${machine} ${who} ${when} ${file ?? 'control'} ${damage}`
+      const name = `${machine} ${who} ${when} ${file ?? (damage === 'none' ? 'control' : 'directory')} ${damage}`
       const size = who === 'alone' ? 1 : 3
       return { kind: 'file', name, machine, size, who, when, damage, ...(file && { file }) }
     }
@@ -94,7 +101,8 @@ export function fileCells(machine: MachineName): FileCell[] {
         .filter((damage) => !without.includes(damage))
         .map((damage) => cellOf(damage, file))
     }
-    return [cellOf('none'), ...(Object.keys(FILES) as FileName[]).flatMap(cellsOf)]
+    const wholes = ['none', ...Object.keys(DIRECTORY_DAMAGES)].map((damage) => cellOf(damage))
+    return [...wholes, ...(Object.keys(FILES) as FileName[]).flatMap(cellsOf)]
   })
 }
 

@@ -90,6 +90,16 @@ export const DAMAGES = {
   },
 } as const satisfies Record<string, Damage>
 
+/** What people do to a whole directory. None of it is a reason to refuse or to heal, unless a replica was running. */
+export const DIRECTORY_DAMAGES = {
+  /** A move to another disk. The storage looks every 100 ms, and nobody writes meanwhile. */
+  'replace-by-copy'(directory) {
+    const script = 'cp -a "$0" "$0.copy" && rm -r "$0" && mv "$0.copy" "$0" && sleep 0.1'
+    execFileSync('sh', ['-c', script, directory])
+  },
+  'add-dated-log': (directory) => writeFileSync(`${directory}/20261230.log`, 'listening\n'),
+} as const satisfies Record<string, (directory: string) => void>
+
 const PAGES = 14
 const PAGE_BYTES = 4096
 

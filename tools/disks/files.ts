@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { historyOf, type FileCell, type Place } from './cells.ts'
 import { Cluster, copy } from './cluster.ts'
-import { DAMAGES, FILES, PAGE_DAMAGES, type Damage } from './damages.ts'
+import { DAMAGES, DIRECTORY_DAMAGES, FILES, PAGE_DAMAGES, type Damage } from './damages.ts'
 import { Experiment, Hang, hasHealed, textOf } from './experiment.ts'
 import type { Keys } from './journal.ts'
 import type { Outcome } from './outcome.ts'
@@ -65,8 +65,12 @@ class Situation {
   /** Returns whether it has changed the file. */
   #damage(n: number): boolean {
     const { file, damage } = this.cell
-    if (file === undefined) return true
     const directory = this.cluster.directoryOf(n)
+    if (file === undefined) {
+      const wholes: Partial<Record<string, (directory: string) => void>> = DIRECTORY_DAMAGES
+      wholes[damage]?.(directory)
+      return true
+    }
     const name = FILES[file].find(directory)
     if (name === undefined) return false
     const read = (path: string) => ({ path, bytes: readFileSync(path) })
@@ -111,6 +115,8 @@ class Situation {
     // A node that finds damage while it runs stops, and its supervisor starts it again.
     if (refusal !== undefined) refusal = await this.#refusalOf(restart)
     const served = hasHealed(cluster.directoryOf(victim)) ? 'healed' : 'served again'
+    if (served === 'healed' && !cell.file && cell.when !== 'running')
+      experiment.violate('heals-without-damage', 'its own files were sound')
     if (refusal === undefined) experiment.notes.add(served)
     else if (cell.who === 'alone' && cell.file) experiment.notes.add('refused alone')
     else experiment.violate('stays-down', refusal)

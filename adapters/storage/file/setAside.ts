@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { readIfThere, type FileSystem } from '../../disk/fileSystem.ts'
 import { publish, replaceFile, syncDirectory } from '../../disk/publish.ts'
-import { segmentName, segmentNumbers } from './log/segment.ts'
+import { listWithoutLookalikes, segmentName, segmentNumbers } from './log/segment.ts'
 import { decodeRecord, encodeRecord } from './replicaRecord.ts'
 
 const REPORT_FILE = 'damage.json'
@@ -70,7 +70,7 @@ export async function finishSettingAside(files: FileSystem, directory: string): 
 async function move(files: FileSystem, directory: string, draft: string): Promise<void> {
   const syncBoth = () => syncDirectory(files, draft).then(() => syncDirectory(files, directory))
   await syncBoth()
-  for (const name of inOrderOfMove(await files.list(directory))) {
+  for (const name of inOrderOfMove(await listWithoutLookalikes(files, directory))) {
     await files.rename(join(directory, name), join(draft, name))
     await syncBoth()
   }

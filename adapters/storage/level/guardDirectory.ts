@@ -1,4 +1,4 @@
-import { ask, askHere, hasFiles, isMissing, openInPlace, pool } from '../../disk/calls.ts'
+import { ask, askHere, hasFiles, identify, isMissing, openInPlace, pool } from '../../disk/calls.ts'
 import type { KeyValueStore } from '../custom/keyValueStore.ts'
 import { damaged, readJson, readRecord, sealJson } from '../custom/records.ts'
 import { STATE } from '../custom/storedLog.ts'
@@ -26,11 +26,12 @@ export function guardDirectory(directory: string | undefined, prefix: string): G
     })?.isDirectory()
       ? askHere('readdir', directory)
       : []
-  const path = `${directory}/rxraft${Buffer.from(prefix).toString('hex')}.writes`
+  const name = `rxraft${Buffer.from(prefix).toString('hex')}.writes`
+  const path = `${directory}/${name}`
   const before = list()
   refuseOtherLog('level', directory, before.filter(isSegment))
   // `destroy()` of LevelDB deletes only its own files.
-  if (!before.some((name) => name === 'LOCK' || isOfLevel(name)))
+  if (!before.some((file) => file === 'LOCK' || isOfLevel(file)))
     askHere('rm', path, { force: true })
 
   return async (store) => {
@@ -51,15 +52,20 @@ export function guardDirectory(directory: string | undefined, prefix: string): G
           'Delete that count only if you have cleared the database on purpose',
       )
     }
-    const current = `${await ask<string>(pool, 'realpath', directory)}/CURRENT`
-    const look = lookForLog({ isMissing: (file) => isMissing(pool, file) })
+    const real = await ask<string>(pool, 'realpath', directory)
     const fd = await openInPlace(pool, path)
+    // A database may replace CURRENT itself, so the count stands for its identity.
+    const count = `${real}/${name}`
+    const look = lookForLog(
+      (file) => identify(pool, file).then(() => identify(pool, count)),
+      `${real}/CURRENT`,
+    )
     return {
       ...store,
       async write(changes) {
         await store.write([...changes, [WRITES, sealJson({ writes: ++writes })]])
         await ask(pool, 'write', fd, String(writes).padStart(DIGITS, '0'), 0)
-        await look(() => current)
+        await look()
       },
       async close() {
         await ask(pool, 'close', fd)

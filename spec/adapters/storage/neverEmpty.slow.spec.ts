@@ -1,7 +1,9 @@
 import {
   cpSync,
+  mkdirSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   truncateSync,
@@ -144,24 +146,54 @@ describe.each(NAMES)('the files of %s()', (name) => {
   )
 })
 
-describe.skipIf(process.platform === 'win32')('a directory that is deleted in use', () => {
-  function onLevel(path: string): Storage {
-    const database = new ClassicLevel(path)
-    onTestFinished(() => database.close())
-    return level(database)
-  }
+describe.skipIf(process.platform === 'win32')(
+  'a directory that is deleted or replaced in use',
+  () => {
+    function onLevel(path: string): Storage {
+      const database = new ClassicLevel(path)
+      onTestFinished(() => database.close())
+      return level(database)
+    }
 
-  it.each(NAMES)('stops %s(), which would lose its next save', async (name) => {
-    const path = directory()
-    const node = run({ file, lmdb, level: onLevel }[name](path), [save(1, 1, 'a')])
-    await node.acknowledged(1)
-    // A new segment may still be on its way into the directory.
-    rmSync(path, { recursive: true, maxRetries: 5 })
-    const later = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 1_000)
-    onTestFinished(() => later.mockRestore())
-    node.save$.next(save(2, 2, 'a'))
-    await expect(node.acknowledged(2)).rejects.toThrow('another program deleted or moved the log')
-  })
+    it.each(NAMES)('stops %s(), which would lose its next save', async (name) => {
+      const path = directory()
+      const node = run({ file, lmdb, level: onLevel }[name](path), [save(1, 1, 'a')])
+      await node.acknowledged(1)
+      // A new segment may still be on its way into the directory.
+      rmSync(path, { recursive: true, maxRetries: 5 })
+      const later = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 1_000)
+      onTestFinished(() => later.mockRestore())
+      node.save$.next(save(2, 2, 'a'))
+      await expect(node.acknowledged(2)).rejects.toThrow('another program deleted or moved the log')
+    })
+
+    it.each(NAMES)('stops %s(), which would not write to the copy', async (name) => {
+      const path = directory()
+      const node = run({ file, lmdb, level: onLevel }[name](path), [save(1, 1, 'a')])
+      await node.acknowledged(1)
+      const original = `${path}.original`
+      renameSync(path, original)
+      cpSync(original, path, { recursive: true, filter: (it) => !statSync(it).isSocket() })
+      const later = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 1_000)
+      onTestFinished(() => later.mockRestore())
+      node.save$.next(save(2, 2, 'a'))
+      await expect(node.acknowledged(2)).rejects.toThrow('another program replaced the log')
+    })
+  },
+)
+
+describe('file()', () => {
+  it.each(['20261230.log', '01122026.log', '1798589400000.log'])(
+    "leaves an application's %s alone, at a first start and at a later one",
+    async (name) => {
+      const path = directory()
+      mkdirSync(path, { recursive: true })
+      writeFileSync(join(path, name), 'listening\n')
+      await use('file', path, saves)
+      expect(entriesOf((await use('file', path)).batches)).toHaveLength(saves.length)
+      expect(readFileSync(join(path, name), 'utf8')).toBe('listening\n')
+    },
+  )
 })
 
 describe('lmdb()', () => {

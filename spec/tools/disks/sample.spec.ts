@@ -23,6 +23,8 @@ describe.runIf(process.platform === 'linux')('the sweep of the disk', () => {
     [/^table again power-cut end$/, []],
     [/^sqlite first power-cut write /, []],
     [/^table alone stopped newest\.log delete$/, ['refused alone']],
+    [/^table alone running directory replace-by-copy$/, ['served again']],
+    [/^table alone stopped directory add-dated-log$/, ['served again']],
     [/^table sameHost further running secret flip$/, []],
     [/^table sameHost further stopped replica\.json delete$/, []],
   ])('a cell %s holds', async (pattern, notes) => {

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { removeIfThere, type FileSystem } from '../../../disk/fileSystem.ts'
 import { isFull } from '../../../../lib/protocol/errors/lackOf.ts'
-import { segmentName, segmentNumbers } from './segment.ts'
+import { listWithoutLookalikes, segmentName, segmentNumbers } from './segment.ts'
 
 /** Subdirectory for segments that a snapshot covers. No start reads them. */
 const KEPT = 'kept'
@@ -31,7 +31,7 @@ export async function retireSegment(
 
 /** Shows kept segments as if they were still in the log. It stops at a gap: a missing one may have replaced entries. */
 export async function withKeptSegments(files: FileSystem, directory: string): Promise<FileSystem> {
-  const names = await files.list(directory)
+  const names = await listWithoutLookalikes(files, directory)
   if (!names.includes(KEPT)) return files
   const [first = 0] = segmentNumbers(names)
   const kept = segmentNumbers(await files.list(join(directory, KEPT)))

@@ -11,7 +11,7 @@ import type { FailuresFile } from '../failures.ts'
 import type { FileSystem } from '../../../disk/fileSystem.ts'
 import { isFull } from '../../../../lib/protocol/errors/lackOf.ts'
 import { writeIdentity } from '../identity.ts'
-import { lookForLog } from '../../missingLog.ts'
+import { lookForLog, type Look } from '../../missingLog.ts'
 import type { LogEnd, LogEndFile } from './logEnd.ts'
 import type { OpenLog } from './open.ts'
 import { PageWriter } from './pageWriter.ts'
@@ -78,7 +78,7 @@ export class LogWriter {
   #nextSegment: Promise<number>
   /** Term and vote, as the current segment has them. */
   #savedBallot: Ballot | undefined
-  readonly #lookForLog: ReturnType<typeof lookForLog>
+  #lookForLog: Look
   readonly #compactor: SegmentCompactor
   readonly #failures: FailuresFile
   readonly #endFile: LogEndFile
@@ -95,10 +95,10 @@ export class LogWriter {
     this.#failures = log.failures
     this.#endFile = log.end
     this.#directory = log.directory
-    this.#lookForLog = lookForLog(files)
     this.#sequence = log.sequence
     this.#header = decodeHeader(log.content, log.directory)
     this.#fd = log.fd
+    this.#lookForLog = this.#watchSegment()
     this.#end = log.content.length
     this.#buffer = new PageWriter(log.content)
     this.#space = new Shortage(
@@ -227,8 +227,13 @@ export class LogWriter {
       this.#confirmFile(saves, look)
     })
     // The thread keeps the order. Waiting for the write's answer first would cost a turn of a busy event loop.
-    look = this.#lookForLog(() => join(this.#directory, segmentName(this.#header.number)))
+    look = this.#lookForLog()
     look?.catch(() => undefined)
+  }
+
+  #watchSegment(): Look {
+    const path = join(this.#directory, segmentName(this.#header.number))
+    return lookForLog((file) => this.files.identify(file), path)
   }
 
   get #logEnd(): LogEnd {
@@ -264,6 +269,7 @@ export class LogWriter {
       content,
       Math.max(this.segmentSize, file.length),
     )
+    this.#lookForLog = this.#watchSegment()
     this.#buffer.start(content)
   }
 
@@ -334,6 +340,7 @@ export class LogWriter {
     const previousFd = this.#fd!
     this.#fd = fd
     this.#header = header
+    this.#lookForLog = this.#watchSegment()
     this.#end = content.length
     this.#buffer.start(content)
     this.#savedBallot = undefined

@@ -14,6 +14,7 @@ import { snapshotIndexes, snapshotName } from '../snapshots/snapshotFile.ts'
 import { openSnapshot, type SnapshotSummary } from '../snapshots/snapshotReader.ts'
 import {
   decodeHeader,
+  listWithoutLookalikes,
   REMEDY,
   REMEDY_FOR_START,
   SEGMENT_HEADER,
@@ -66,7 +67,7 @@ export interface LoadedLog {
  * Rejects with `CorruptLog` or `UnknownFormat`.
  */
 export async function readLog(files: FileSystem, directory: string): Promise<LoadedLog> {
-  const names = await files.list(directory)
+  const names = await listWithoutLookalikes(files, directory)
   // This comes first, because a running node moves it.
   const end = names.includes(LOG_END_FILE) ? await readLogEnd(files, directory) : undefined
   const snapshots = snapshotIndexes(names).map((index) => join(directory, snapshotName(index)))

@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib'
 import { CorruptLog, UnknownFormat } from '../../../../lib/protocol/errors.ts'
 import { BLOCK, alignUp, allocAligned } from '../../../disk/alignedBuffer.ts'
 import { appendAll } from '../../../disk/append.ts'
-import { O_RDWR, type FileSystem } from '../../../disk/fileSystem.ts'
+import { O_RDONLY, O_RDWR, type FileSystem } from '../../../disk/fileSystem.ts'
 import { replaceFile, draftOf } from '../../../disk/publish.ts'
 import { readU64, writeU64 } from '../../../../lib/protocol/support/integers.ts'
 
@@ -61,6 +61,26 @@ export function isClusterName(name: unknown): name is string {
 }
 
 export const segmentName = (number: number): string => `${String(number).padStart(8, '0')}.log`
+
+/** Few logs reach such a number, but every date and timestamp has one, as in an application's `20261230.log`. */
+const mayBeDate = (name: string): boolean => /^(?!00)\d{8,}\.log$/.test(name)
+
+/** Lists a directory, without the files of an application that only have the name of a segment. */
+export async function listWithoutLookalikes(
+  files: FileSystem,
+  directory: string,
+): Promise<string[]> {
+  const names: string[] = []
+  for (const name of await files.list(directory))
+    if (!mayBeDate(name) || (await hasMagic(files, join(directory, name)))) names.push(name)
+  return names
+}
+
+async function hasMagic(files: FileSystem, path: string): Promise<boolean> {
+  const fd = await files.open(path, O_RDONLY)
+  const start = await files.read(fd, MAGIC.length, 0).finally(() => files.close(fd))
+  return start.equals(MAGIC)
+}
 
 /** Numbers of the segments among these files, in order. */
 export function segmentNumbers(names: readonly string[]): number[] {
