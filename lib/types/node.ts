@@ -433,7 +433,8 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
    * acknowledged before. Works on any server with a state. `restoreCluster` and `rxraft restore` read it.
    *
    * ```ts
-   * await writeFile('shop.backup', node.backup(), { flush: true })
+   * await writeFile('shop.backup.new', node.backup(), { flush: true })
+   * await rename('shop.backup.new', 'shop.backup') // a failed backup keeps the last good one
    * ```
    *
    * Cold: each iteration is a new backup, at the pace of its reader. Fails as `query` does, and with

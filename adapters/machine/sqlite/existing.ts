@@ -75,7 +75,7 @@ async function copyData(path: string, copy: string, driver: Driver): Promise<voi
       } catch (cause) {
         if (!messageOf(cause).startsWith('no such column')) throw cause
         const remedy =
-          'its schema has a text in double quotes: restore the output of `sqlite3 FILE .dump`'
+          'its schema has a text in double quotes: restore the output of `sqlite3 FILE ".dump --preserve-rowids"`'
         throw new Error(`${remedy} (${messageOf(cause)})`, { cause })
       }
     })

@@ -52,6 +52,14 @@ describe.each(drivers)('a dump with %s', (driver) => {
     expect(await select("select x from words where x match 'tea'")).toEqual([{ x: 'green tea' }])
   })
 
+  it('keeps the rowids of `.dump --preserve-rowids`, on which a full-text index depends', async () => {
+    const { select } = await begunWith(`
+      CREATE TABLE doc(slug text primary key, body);
+      INSERT INTO doc(rowid,slug,body) VALUES(2,'b','bee');
+      INSERT INTO doc(rowid,slug,body) VALUES(3,'c','cat');`)
+    expect(await select('select slug from doc where rowid = 2')).toEqual([{ slug: 'b' }])
+  })
+
   it('can have texts in double quotes, and deferred keys', async () => {
     const { transact, select } = await begunWith(`
       create table t (id integer primary key, "v" check ("v" <> "bad"));
