@@ -39,7 +39,7 @@ function createStream(handler: Handler, server: Server): Observable<unknown> {
       return server.coordinator.queue(name).work(call, handler.options).pipe(logFailures(handler))
     case 'Consumer': {
       const { part, ...options } = handler.options
-      // The node logs the failures. Behind a `pipe`, a consumer that is behind would end the process.
+      // The node logs the failures.
       return sourceOf(server, part).consume(name, call, options)
     }
   }

@@ -8,7 +8,7 @@ import type { Copy } from './copies.ts'
 import { Endings, type Ending } from './endings.ts'
 import type { Row, Rows, RowsOf } from './row.ts'
 import type { Handler, SelfWaits } from './selfWaits.ts'
-import { isUnwatched, pipeUnwatched } from './unwatched.ts'
+import { pipeUnwatched } from './unwatched.ts'
 
 /** The node or client behind a boundary. A client has only the first two. */
 export interface Host {
@@ -243,9 +243,7 @@ export class Boundary {
   }
 
   #observable(source$: Observable<unknown>, ending: Ending): Observable<unknown> {
-    return isUnwatched(source$)
-      ? pipeUnwatched(source$, (inner$) => this.#endings.observable(inner$, ending))
-      : this.#endings.observable(source$, ending)
+    return pipeUnwatched(source$, (inner$) => this.#endings.observable(inner$, ending))
   }
 
   #iterable(source: Partial<AsyncIterable<unknown>>, isCall: boolean): object | undefined {

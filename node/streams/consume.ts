@@ -16,9 +16,9 @@ import { ALL_PARTS, isOfHiddenPart } from '../../lib/support/hiddenParts.ts'
 import type { ConsumeOptions, FollowedCommit } from '../../lib/types/streams.ts'
 import { checkConsume, checkConsumerName } from './checks.ts'
 import { work, type Consumer } from './consumerWork.ts'
+import { orUnwatched } from './orUnwatched.ts'
 import { register } from './register.ts'
 import { isReadable, whileRunning, type Source } from './source.ts'
-import { orUnwatched } from '../../lib/boundary/unwatched.ts'
 
 /** Creates `node.consume`. */
 export function createConsume<C>(source: Source<C>) {
