@@ -68,7 +68,8 @@ export interface Feed<T> extends Observable<T>, AsyncIterable<T> {
 export interface ConsumeOptions {
   /**
    * Gives up the commits up to this index. With `'now'`, a consumer that has no position yet begins at the moment of
-   * subscription. Default: 0, so a new consumer begins with the cluster's first command.
+   * subscription. Default: 0, so a new consumer begins with the cluster's first command, and warns if that is older
+   * than the subscription. Give 0 yourself to avoid the warning.
    */
   readonly after?: Index | 'now'
   /** Also handles commands that failed, with `ok: false`. Default: `false`. */
@@ -172,8 +173,8 @@ export interface MachineStreams<S, C, Q, A, R = unknown> {
    * ```
    *
    * Waits for the promise or Observable that `handle` returns. If that fails, the node logs it and tries the same
-   * commit again. It skips no commit: if this server lacks one, it logs that and waits for `resumeConsumer`. A subscriber
-   * with a callback for errors, or behind a `pipe`, gets `ConsumerBehind` instead. Throws `ConfigError` for an invalid
+   * commit again. It skips no commit: if this server lacks one, it logs that and waits for `resumeConsumer`. A callback
+   * for errors, or an operator such as `catchError`, gets `ConsumerBehind` instead. Throws `ConfigError` for an invalid
    * name or option.
    *
    * @group Everyday

@@ -107,6 +107,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
   // Consumers
   'consumer-failed': quoting(WARNING, 'a consumer has failed, and repeats its entry'),
   'consumer-behind': WARNING,
+  'consumer-history': INCIDENT,
   'consumer-overlaps': INCIDENT,
   'consumer-paused': FAILURE,
   'backup-lacks-commits': INCIDENT,
@@ -115,6 +116,8 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'job-failed': quoting(INCIDENT, 'jobs have failed for good'),
   'job-lost': quoting(INCIDENT, 'jobs have lost their workers'),
   'done-jobs-removed': WARNING,
+  'retention-differs': quoting(INCIDENT, 'the workers of a queue set different retentions'),
+  'nested-wait': quoting(INCIDENT, 'a call waits for the function in which it was made'),
   'clock-outvoted': INCIDENT,
   'schedule-ahead': quoting(
     INCIDENT,

@@ -73,6 +73,8 @@ class TermWork<C> {
   /** The commit in hand. */
   #commit: FollowedCommit<C> | undefined
   #lack: ConsumerBehind | undefined
+  /** The consumer is new, has not said where it begins, and its handler has had no commit. */
+  #beginsByDefault: boolean
   /** Set while the handler runs. */
   handler: RunningHandler | undefined
 
@@ -88,6 +90,7 @@ class TermWork<C> {
     this.#pages = new LogPages(source, includeFailed === true)
     this.#skipped$ = source.core.state$.pipe(filter(() => this.#isSkipped))
     this.#trusted = position.index
+    this.#beginsByDefault = position.isNew && consumer.after === undefined
   }
 
   *live(): Sequence {
@@ -164,6 +167,10 @@ class TermWork<C> {
     const { consumer, attempts } = this
     const { name, handle } = consumer
     const { handlers } = this.#source
+    if (this.#beginsByDefault && consumer.reads(commit.command)) {
+      this.#beginsByDefault = false
+      if (commit.index <= endOfHistory(consumer)) reportHistory(consumer)
+    }
     const handler = (this.handler = handlers.begin(name))
     const call = (): unknown => (attempts.inHand = handle(forAttempt(commit)))
     try {
@@ -230,13 +237,18 @@ function forAttempt<C>(commit: FollowedCommit<C>): FollowedCommit<C> {
 const retryDelayAfter = ({ retryDelay = RETRY_DELAY_MS }: ConsumeOptions, failures: number) =>
   retryDelay * Math.min(2 ** (failures - 1), MAX_RETRY_FACTOR)
 
+/** The last entry that is older than the subscription. */
+const endOfHistory = <C>({ source, subscribedAt }: Consumer<C>): Index =>
+  Math.max(subscribedAt, source.core.state.lastReplayed)
+
 /** The entries up to here need no handling, whatever the position in the log is. */
-function startOf<C>({ source, name, after = 0, subscribedAt }: Consumer<C>): Index {
-  const { appliedIndex, lastReplayed } = source.core.state
+function startOf<C>(consumer: Consumer<C>): Index {
+  const { source, name, after = 0 } = consumer
+  const { appliedIndex } = source.core.state
   if (after === 'now') {
     return (
       source.driver.facts().consumers.positions.get(name) ??
-      resumableAfter(source, Math.max(subscribedAt, lastReplayed))
+      resumableAfter(source, endOfHistory(consumer))
     )
   }
   if (after <= appliedIndex) return after
@@ -284,6 +296,16 @@ function nextPage<C>(
   const page = pages.read(index, Math.min(last, base))
   if (results && page.commits.length > 0) throw behind(consumer, index, base, 'results')
   return page
+}
+
+function reportHistory<C>(consumer: Consumer<C>): void {
+  const { source, name } = consumer
+  const last = endOfHistory(consumer)
+  const message =
+    `the new consumer "${name}" handles all commands from before its first start, up to entry ${last}. ` +
+    `To skip the rest of them, call node.promises.resumeConsumer('${name}', { skip: ${last} }). ` +
+    "Give a new consumer { after: 'now' } to leave out the history, or { after: 0 } to handle it without this warning"
+  source.settings.notices.report('consumer-history', message)
 }
 
 function reportPause<C>({ source, name }: Consumer<C>, index: Index): void {

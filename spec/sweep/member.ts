@@ -36,6 +36,8 @@ export interface MemberRow {
   readonly isAlwaysStrict?: boolean
   /** One call of its handler ends before the next begins. */
   readonly isSerial?: boolean
+  /** A call from inside its handler waits for that handler. */
+  readonly isExclusive?: boolean
   /** A stop waits for its running handler. */
   readonly holdsStop?: boolean
   /** Has no timeout. */

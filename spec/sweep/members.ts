@@ -107,7 +107,14 @@ function submitArgs(): unknown[] {
   return [put(), { applied, failed: (error: Error) => result$.error(error) }]
 }
 
-const HOLD = { ...handler, ...abortable, isSerial: true, holdsStop: true, waits: true }
+const HOLD = {
+  ...handler,
+  ...abortable,
+  isSerial: true,
+  isExclusive: true,
+  holdsStop: true,
+  waits: true,
+}
 
 const ROWS: Record<OwnerName, Rows> = {
   node: {
@@ -278,6 +285,7 @@ const ROWS: Record<OwnerName, Rows> = {
   'lock.promises': { hold: { kind: 'promise', ...HOLD } },
   leader: {
     run: {
+      isExclusive: true,
       kind: 'service',
       ...handler,
       ...abortable,
@@ -303,6 +311,7 @@ const ROWS: Record<OwnerName, Rows> = {
     update: {
       ...promise,
       args: (_, handle) => [async (value: unknown) => (await handle(value), put())],
+      isExclusive: true,
     },
   },
 }

@@ -2,7 +2,7 @@ import type { Subscription } from 'rxjs'
 import { Timeout } from 'rxraft'
 import { ClaimLost, JobFailed, RetryLater } from '../errors.ts'
 import type { Report, TakenJob } from '../protocol.ts'
-import type { Work } from './calls.ts'
+import { isCollection, type Work } from './calls.ts'
 import type { InContext } from './context.ts'
 import { describeError, failureOf, unlessThrows } from './failure.ts'
 import type { Link } from './link.ts'
@@ -148,12 +148,12 @@ export class Attempt<T, R> implements ClaimObserver {
   }
 
   #callHandler(): Work<R> {
-    const { handle } = this.owner
+    const { handle, name } = this.owner
     this.value = decodeValue<T>(this.taken[3])
     const work: unknown = handle(new RunningJob(this))
-    if ((Array.isArray(work) && work.length > 1) || work instanceof Map || work instanceof Set) {
+    if (isCollection(work)) {
       warnOnce(
-        'a handler returned a collection, and only its last item is the result: make the handler async to keep all',
+        `a handler of the queue ${JSON.stringify(name)} returned a collection, and only its last item is the result: make the handler async to keep all, or return from(items) of RxJS if you mean a stream`,
       )
     }
     return work as Work<R>

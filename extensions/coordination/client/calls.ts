@@ -30,6 +30,13 @@ export const isObservableInput = <T>(work: Work<T>): work is ObservableInput<T> 
   !ArrayBuffer.isView(work) &&
   ('then' in work || observable in work || Symbol.asyncIterator in work || Symbol.iterator in work)
 
+/** RxJS takes an array, a `Map` or their iterators for a stream, which their author seldom means. A generator is one. */
+export const isCollection = (work: unknown): boolean =>
+  isObservableInput(work) &&
+  Symbol.iterator in work &&
+  !('then' in work || observable in work) &&
+  Object.prototype.toString.call(work) !== '[object Generator]'
+
 const whenAborted = (signal: AbortSignal): Observable<unknown> =>
   defer(() => (signal.aborted ? of(true) : fromEvent(signal, 'abort')))
 

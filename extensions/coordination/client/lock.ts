@@ -16,7 +16,8 @@ import type { LockInfo, LockKind } from '../protocol.ts'
 import { failOnAbort, untilAborted, type AbortOptions, type Work } from './calls.ts'
 import { captureContext, inSubscriberContext } from './context.ts'
 import type { Link } from './link.ts'
-import { isAsyncGenerator, Run } from './run.ts'
+import { runHolding, warnIfNested } from './nesting.ts'
+import { isAsyncGenerator, Run, type RunObserver } from './run.ts'
 import type { ClaimObserver, Session } from './session.ts'
 
 export interface Held {
@@ -27,7 +28,7 @@ export interface Held {
 }
 
 export interface HoldOptions extends AbortOptions {
-  /** Milliseconds to wait for another holder, before `LockBusy`. With 0, tries once. Default: no limit. */
+  /** Milliseconds to wait for another holder, before `LockBusy`. With 0, tries once. Default: no limit, and a warning for a `hold` inside the same lock. */
   readonly wait?: number
 }
 
@@ -92,9 +93,9 @@ interface LockContext {
 
 export function createLock(context: LockContext): Lock {
   function holdCold<T>(work: (held: Held) => Work<T>, options: HoldOptions = {}): Observable<T> {
-    const { wait = Infinity, signal } = options
+    const { wait, signal } = options
     check.callable(work, 'work')
-    if (wait !== Infinity) check.timerDuration(0)(wait, 'wait')
+    if (wait !== undefined && wait !== Infinity) check.timerDuration(0)(wait, 'wait')
     return hold(context, work, wait).pipe(failOnAbort(signal), inSubscriberContext)
   }
   const promises: LockPromises = {
@@ -118,15 +119,12 @@ export function createLock(context: LockContext): Lock {
 export const createLeadership = (context: LockContext): Leadership => ({
   run(service, options = {}) {
     check.callable(service, 'service')
-    return hold(context, service, Infinity).pipe(
-      context.link.untilStopped(),
-      untilAborted(options.signal),
-    )
+    return hold(context, service).pipe(context.link.untilStopped(), untilAborted(options.signal))
   },
   holder$: holders(context),
 })
 
-const hold = <T>(context: LockContext, work: (held: Held) => Work<T>, wait: number) =>
+const hold = <T>(context: LockContext, work: (held: Held) => Work<T>, wait?: number) =>
   new Observable<T>((subscriber) => new LockClaim(context, work, wait, subscriber).open())
 
 const holders = ({ link, kind, name }: LockContext): Observable<Holder | undefined> =>
@@ -154,7 +152,7 @@ class LockClaim<T> implements ClaimObserver {
   constructor(
     private readonly context: LockContext,
     private readonly work: (held: Held) => Work<T>,
-    private readonly wait: number,
+    private readonly wait: number | undefined,
     private readonly subscriber: Subscriber<T>,
   ) {}
 
@@ -162,7 +160,8 @@ class LockClaim<T> implements ClaimObserver {
     const { link } = this.context
     this.subscriber.add(() => this.#release())
     this.subscriber.add(link.stopped$.subscribe({ next: this.#onStop, error: this.#fail }))
-    if (this.wait !== Infinity) {
+    if (this.wait === undefined) this.#phase.add(warnIfNested(link, this.context))
+    else if (this.wait !== Infinity) {
       // One try needs an answer of the cluster, too.
       const limit = this.wait === 0 ? link.timeout : this.wait
       this.#phase.add(link.scheduler.schedule(() => this.#onBusy(limit), limit))
@@ -198,13 +197,18 @@ class LockClaim<T> implements ClaimObserver {
     const { signal } = (this.#controller = new AbortController())
     const { link, kind, name } = this.context
     const title = `the ${kind === 'lock' ? 'holder of the lock' : 'service of the leader'} ${JSON.stringify(name)}`
-    this.#run = new Run(link.boundary, { title, abort: this.#onStop })
-    this.#run.start(() => this.work({ fence, signal }), {
+    const run = (this.#run = new Run<T>(link.boundary, { title, abort: this.#onStop }))
+    const isHolding = (): boolean => this.#controller?.signal === signal
+    const observer: RunObserver<T> = {
       next: (value) => this.subscriber.next(value),
       error: this.#fail,
       resolve: (value) => this.#finish(fence, [value]),
       complete: () => this.#finish(fence, []),
-    })
+    }
+    // The subscription to an Observable of the work belongs to the holder too.
+    runHolding(this.context, isHolding, () =>
+      run.start(() => this.work({ fence, signal }), observer),
+    )
   }
 
   /** A service has no end of its own, so it ends at once. The work of a lock may use all the time. */

@@ -28,6 +28,7 @@ import {
   type NewJob,
   type ResultOf,
 } from '../protocol.ts'
+import { FIRINGS_KEEP } from '../retention.ts'
 import type { Job } from './attempt.ts'
 import { untilAborted, type AbortOptions, type Work } from './calls.ts'
 import type { Link } from './link.ts'
@@ -104,7 +105,7 @@ export function createSchedule(
     }).pipe(ignoreElements())
     const runJob = (job: Job<Date>) => handle({ ...job, due: job.value })
     const runs$ = work({ ...context, name: queue }, runJob, {
-      keep: 100,
+      keep: FIRINGS_KEEP,
       concurrency,
       ...workOptions,
     }).pipe(

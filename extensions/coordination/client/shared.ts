@@ -3,6 +3,7 @@ import { Timeout } from 'rxraft'
 import * as check from '../checks.ts'
 import type { Versioned } from '../protocol.ts'
 import { toPromise, type AbortOptions } from './calls.ts'
+import { runHolding, warnIfNested } from './nesting.ts'
 import { decodeValue, encodeValue } from './values.ts'
 import type { QueueContext } from './workTypes.ts'
 
@@ -33,6 +34,7 @@ export function createShared<T>(
 ): Shared<T> {
   const encodedInitial = encodeValue(initial)
   const decode = ({ value = encodedInitial }: Versioned): T => decodeValue(value)
+  const resource = { kind: 'shared', name } as const
   const present$ = link.query({ type: 'shared', name })
   const read$ = present$.pipe(
     link.retryTransient(),
@@ -73,7 +75,13 @@ export function createShared<T>(
     delete: (options) =>
       toPromise(link.afterUpgrade(link.send({ type: 'deleteShared', name })), options),
     update(change, options) {
-      const start = () => compareAndSet(change, options)
+      const nested = warnIfNested(link, resource)
+      const start = (): Promise<T> => {
+        nested.unsubscribe()
+        let isRunning = true
+        const run = () => compareAndSet(change, options).finally(() => (isRunning = false))
+        return runHolding(resource, () => isRunning, run)
+      }
       const update = updates.get(name)?.then(start, start) ?? start()
       updates.set(name, update)
       const forget = (): void => void (updates.get(name) === update && updates.delete(name))

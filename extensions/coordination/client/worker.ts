@@ -11,6 +11,7 @@ import {
 import { afterPromises, randomName } from '../ambient.ts'
 import { ClaimLost } from '../errors.ts'
 import type { Command, Report, ResultOf, Retention, TakenJob } from '../protocol.ts'
+import { DEFAULT_KEEP, retentionOf } from '../retention.ts'
 import type { Risk } from '../server/majority.ts'
 import { Admission, type Demand } from './admission.ts'
 import { Attempt, type AttemptOwner, type Job } from './attempt.ts'
@@ -24,16 +25,6 @@ import type { AttemptResult, QueueContext, WorkOptions } from './workTypes.ts'
 
 const DAY = 86_400_000
 const DRAIN_TIMEOUT = 30_000
-
-/** A program that names a count gets that many. */
-function retentionOf(options: WorkOptions): Retention {
-  const retention: Record<string, number> =
-    options.keep === undefined ? { keepBytes: 16 * 2 ** 20, keepFor: 7 * DAY } : {}
-  for (const bound of ['keepBytes', 'keepFor', 'keepFailed', 'keepFailedFor'] as const) {
-    if (options[bound] !== undefined) retention[bound] = options[bound]
-  }
-  return retention
-}
 
 type Ended<T, R> = readonly [Attempt<T, R>, Report]
 
@@ -206,7 +197,7 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
 
   #send(ended: Ended<T, R>[], demand: Demand): void {
     const { link, name } = this
-    const { keep = 10_000, onceFor = DAY, limit } = this.options
+    const { keep = DEFAULT_KEEP, onceFor = DAY, limit } = this.options
     const sentAt = link.scheduler.now()
     const command: Command<'work'> = {
       type: 'work',

@@ -32,6 +32,7 @@ import { compareClocks } from './clocks.ts'
 import { DeathWatch } from './deaths.ts'
 import { risks, type Risk } from './majority.ts'
 import { ignoreError, readLocal, type CoordinationNode } from './node.ts'
+import { RetentionWatch } from './retentions.ts'
 import { removeSurplus } from './surplus.ts'
 import { Timekeeper } from './timekeeper.ts'
 import { describeTroubles } from './troubles.ts'
@@ -79,6 +80,8 @@ class Server {
     ignoreError(
       this.#troubles$.pipe(describeTroubles(node.scheduler), takeUntil(this.stopped$)),
     ).subscribe(([code, message]) => node.tools?.report(code, message))
+    const retentions = new RetentionWatch((text) => node.tools?.report('retention-differs', text))
+    restored$.subscribe(() => retentions.onGap())
     const notices$ = ignoreError(node.trace$).pipe(
       filter((trace) => trace.type === 'notice'),
       share(),
@@ -93,6 +96,8 @@ class Server {
         // An earlier release lets these commands reach the main part before `since`.
         if (!isForPart(command) || !isResult(result)) continue
         this.#onCommit(command[1] as Command, result)
+        // The rules of version 0.2 neither check a retention nor store it.
+        if (result.rules) retentions.onCommand(command[1] as Command, commit.isReplay === true)
         if (commit.isReplay !== true) result.troubles?.forEach((it) => this.#troubles$.next(it))
       }
     })

@@ -1,7 +1,7 @@
 // What the handler of a consumer, a job, a lock, a leader, a schedule or a stop does.
 import { BehaviorSubject, noop, switchMap } from 'rxjs'
 import { OWN_ERROR, type Cell } from '../cell.ts'
-import type { Handler } from '../member.ts'
+import { isCall, type Handler } from '../member.ts'
 import { pass, sleep } from '../world/clock.ts'
 import { callBack, handles, isSteady, isStream, once, type Habit, type Habits } from './habit.ts'
 
@@ -48,6 +48,10 @@ export const handlers: Habits = {
   'handler awaits a call': {
     when: handles,
     begin: (cell) => handleFirst(cell, () => callBack(cell)),
+  },
+  'handler calls its member without waiting': {
+    when: (it) => handles(it) && it.member.isExclusive && isCall(it.member),
+    begin: (cell) => handleFirst(cell, () => sleep(5).then(() => void cell.watch(cell.open()))),
   },
   'handler begins the stop': {
     when: handles,

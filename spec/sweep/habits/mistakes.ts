@@ -3,11 +3,14 @@ import { defer } from 'rxjs'
 import { brief, codeOf, type Cell, type Seen, type Usage } from '../cell.ts'
 import { isMethod, isObservable } from '../member.ts'
 import { ownerNamed } from '../owners.ts'
-import { pass } from '../world/clock.ts'
-import type { Habits, Situation } from './habit.ts'
+import { pass, sleep } from '../world/clock.ts'
+import { once, type Habits, type Situation } from './habit.ts'
 
 /** An async function may return an Observable, so the warning waits 1 s for a subscriber. */
 const WARNING_MS = 1_200
+
+/** A handler may still end without waiting for its nested call, so the warning waits 3 s. */
+const NESTED_MS = 3_200
 
 /** The process warns of each option only once. */
 let unknownOptions = 0
@@ -45,6 +48,25 @@ export const mistakes: Habits = {
       return async () => {
         await pass(Math.max(0, began + WARNING_MS - performance.now()))
         const notices = cluster.notices.filter((code) => code === 'never-subscribed')
+        checkSaidOnce(cell, client ? warnings : notices)
+      }
+    },
+  },
+  'nested call that waits for its handler': {
+    when: (it) => isHealthy(it) && it.member.isExclusive,
+    isMistake: true,
+    begin(cell) {
+      const { warnings, cluster, client } = cell.world
+      let hasEnded = false
+      const handle = once(async () => {
+        callTwice(cell, {})
+        await sleep(NESTED_MS)
+        hasEnded = true
+      })
+      cell.watch(cell.open({ handle }))
+      return async () => {
+        await pass(NESTED_MS, () => hasEnded)
+        const notices = cluster.notices.filter((code) => code === 'nested-wait')
         checkSaidOnce(cell, client ? warnings : notices)
       }
     },

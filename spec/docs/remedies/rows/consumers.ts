@@ -66,6 +66,22 @@ export const consumers: Remedy[] = [
     },
   },
   {
+    title: 'a new consumer leaves the rest of the history after the skip that its notice names',
+    advice: { 'notice consumer-history': "resumeConsumer('mailer', { skip: " },
+    async follow() {
+      const s = await running('a')
+      await s.apply('a', 2)
+      const handled: unknown[] = []
+      duringTest(
+        s.node('a').consume('mailer', ({ command }) => handled.push(command) === 1 && NEVER),
+      )
+      const skip = Number(copy(/skip: (\d+)/, await s.logs('a', 'consumer-history')))
+      await s.done(s.node('a').promises.resumeConsumer('mailer', { skip }))
+      await s.apply('a', 3)
+      await s.until(() => handled.join() === '1,3')
+    },
+  },
+  {
     title: 'a paused consumer handles its commit with a corrected handler, after a resume',
     advice: { 'notice consumer-paused': ['Correct the handler', "resumeConsumer('mailer')"] },
     async follow() {

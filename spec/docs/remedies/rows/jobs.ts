@@ -52,6 +52,37 @@ export const jobs: Remedy[] = [
     },
   },
   {
+    title: 'a queue keeps its results once all workers have the same retention',
+    advice: { 'notice retention-differs': 'give every worker of the queue the same ones' },
+    async follow() {
+      const { s, shop } = await coordinating()
+      const queue = shop.queue<number, number>('mails')
+      const worker = (keep: number) => queue.work(({ value }) => value, { keep })
+      duringTest(worker(3))
+      const odd = worker(1).subscribe()
+      await s.done(queue.add(0))
+      await s.logs('a', 'retention-differs')
+      odd.unsubscribe()
+      duringTest(worker(3))
+      const ids = []
+      for (const value of [1, 2, 3]) ids.push(await s.done(queue.add(value)))
+      await s.pass(2_000)
+      expect(await s.done(queue.result(ids[0]!))).toBe(1)
+    },
+  },
+  {
+    title: 'work under a lock ends without its inner hold',
+    advice: { 'notice nested-wait': 'remove the inner hold' },
+    async follow() {
+      const { s, shop } = await coordinating()
+      const lock = shop.lock('x')
+      const nested = lock.hold(() => lock.hold(() => 'paid')).subscribe()
+      await s.logs('a', 'nested-wait')
+      nested.unsubscribe()
+      expect(await s.done(lock.hold(() => 'paid'))).toBe('paid')
+    },
+  },
+  {
     title: 'a lock that was busy is free later',
     advice: { 'error lock-busy': 'Try again later' },
     async follow() {
