@@ -15,6 +15,9 @@ const NESTED_MS = 3_200
 /** The process warns of each option only once. */
 let unknownOptions = 0
 
+/** All clients of a process together warn once of each nested lock, leader or shared value. */
+const nestedInClients = new Set<string>()
+
 const isHealthy = ({ state }: Situation): boolean =>
   /(leader|strict|in production)$/.test(state.name)
 
@@ -67,7 +70,11 @@ export const mistakes: Habits = {
       return async () => {
         await pass(NESTED_MS, () => hasEnded)
         const notices = cluster.notices.filter((code) => code === 'nested-wait')
-        checkSaidOnce(cell, client ? warnings : notices)
+        if (!client) return checkSaidOnce(cell, notices)
+        const kind = cell.member.owner.replace('.promises', '')
+        if (!nestedInClients.has(kind)) checkSaidOnce(cell, warnings)
+        else if (warnings.length > 0) cell.fault('warns more than once', warnings[0])
+        nestedInClients.add(kind)
       }
     },
   },
