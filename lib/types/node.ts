@@ -402,6 +402,7 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
    * any server but a witness. Default: the `version` of this server's machine. A version never goes back.
    *
    * Waits until all voters have the code of that version. A learner without it stops with `UnknownVersion`.
+   * Without a version, a server that has nothing to upgrade errors with `UpgradeBlocked` if a member has newer code.
    *
    * Cold: each subscription asks once, and asking again is safe. Errors with `ConfigError`, `NotLeader`,
    * `UpgradeBlocked`, `UpgradeRefused`, and otherwise like `session`.

@@ -18,7 +18,7 @@ import {
 import { allows } from '../../lib/protocol/levels.ts'
 import type { CallContext } from '../comparison/calls.ts'
 import { askLeader } from './askLeader.ts'
-import { awaitCode, voters, whyUncommitted, type Awaited } from './versions.ts'
+import { awaitCode, refuseOldCode, voters, whyUncommitted, type Awaited } from './versions.ts'
 import type { Core } from '../calls/core.ts'
 import type { MachineDriver } from '../machines/driver.ts'
 import type { RaftNode } from '../../lib/types/node.ts'
@@ -61,6 +61,9 @@ export const createUpgrade =
       })
       const upgrade$ = defer(() =>
         concat(
+          wanted === undefined && version <= driver.version() && core.isStarted
+            ? refuseOldCode(core, timeout, scheduler)
+            : EMPTY,
           force || version <= driver.version()
             ? EMPTY
             : awaitCode(core, awaited, version, timeout, scheduler),

@@ -1,6 +1,7 @@
 import {
   catchError,
   defer,
+  EMPTY,
   exhaustMap,
   filter,
   first,
@@ -9,6 +10,7 @@ import {
   merge,
   of,
   takeWhile,
+  tap,
   timer,
   concatWith,
   type Observable,
@@ -94,6 +96,35 @@ export const awaitCode = (
     )
     return merge(polling(node, scheduler), late$).pipe(
       first((state) => lacking(state, awaited, version, since).length === 0),
+      ignoreElements(),
+    )
+  })
+
+/**
+ * Errors if a member has newer code than this server, for which a call without a version was surely meant. That member
+ * may have been rolled back since it last answered, so it is asked again.
+ */
+export const refuseOldCode = (
+  node: CallContext,
+  timeout: Millis,
+  scheduler: SchedulerLike,
+): Observable<never> =>
+  defer(() => {
+    const newest = (since?: Millis): number =>
+      Math.max(...Object.values(knownVersions(node.state, since)))
+    const own = node.state.config.machineVersion ?? 0
+    if (newest() === own) return EMPTY
+    const since = scheduler.now()
+    const settled$ = polling(node, scheduler).pipe(
+      filter(() => newest() === own || newest(since) > own),
+    )
+    return merge(settled$, deadline(timeout, scheduler)).pipe(
+      first(),
+      tap(() => {
+        const [version, known] = [newest(), knownVersions(node.state)]
+        const older = Object.keys(known).filter((id) => known[id]! < version)
+        if (version > own) throw new UpgradeBlocked(version, older.sort(), known)
+      }),
       ignoreElements(),
     )
   })

@@ -34,3 +34,18 @@ it('rxraft upgrade works through a follower and a witness, and says why it fails
   expect(await cli(follower, 'upgrade')).toEqual(says('changed nothing: no third', 1))
   expect(await cli(follower, 'upgrade --to 4')).toEqual(says('from 0 to 3', 1))
 })
+
+it('rxraft upgrade without --to fails at a server with the old code', async () => {
+  const [members, net] = [[...'ab'], network()]
+  const storages = members.map(() => memory())
+  const start = (i: number, machine: typeof counter) => {
+    const own = { id: members[i]!, storage: storages[i]!, transport: net.join(members[i]!) }
+    return connected(raft({ ...own, members, ...steadyTime, machine, log: false }))
+  }
+  const [a, b] = [start(0, counter), start(1, counter)]
+  await a.apply(1)
+  await b.stop()
+  await start(1, { ...counter, version: 1 } as typeof counter).ready()
+  const text = containing('the upgrade to version 1 changed nothing, because a has version 0')
+  expect(await cli(await urlOf(a), 'upgrade')).toEqual({ code: 1, text })
+})

@@ -11,6 +11,32 @@ import { repaired, Servers } from './servers.ts'
 
 const next = { ...repaired, version: 1, upgrade: (sum: number) => 100 * sum }
 
+describe.each([...'ab'])('upgrade without a version, at the old code of %s', (id) => {
+  function inDeploy() {
+    const servers = new Servers(repaired)
+    servers.apply(2)
+    servers.start(next, 'c')
+    const upgrade = (version?: number) =>
+      servers.finish(servers.nodes[id]!.upgrade(version, { timeout: 900 }))
+    return { servers, upgrade }
+  }
+
+  it('fails while a member has newer code, running or not', () => {
+    const { servers, upgrade } = inDeploy()
+    const blocked = { code: 'upgrade-blocked', version: 1, lacking: ['a', 'b'] }
+    expect(upgrade()).toMatchObject(blocked)
+    expect(upgrade(0)).toBe(0)
+    servers.stop('c')
+    expect(upgrade()).toMatchObject(blocked)
+  })
+
+  it('succeeds after a rollback', () => {
+    const { servers, upgrade } = inDeploy()
+    servers.start(repaired, 'c')
+    expect(upgrade()).toBe(0)
+  })
+})
+
 describe('upgrade on a follower', () => {
   it('waits for all voters, switches all servers, and can be repeated', () => {
     const servers = new Servers(repaired, { forward: false })
