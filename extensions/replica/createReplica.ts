@@ -32,7 +32,13 @@ import { createCalls } from './calls.ts'
 import { leavingOnSignal } from './leave.ts'
 import { loop, type World } from './loop.ts'
 import type { ReplicaNode } from './node.ts'
-import { aloneNotices, crowdNotices, isMisleading, waitingNotices } from './notices.ts'
+import {
+  aloneNotices,
+  bootstrapNotices,
+  crowdNotices,
+  isMisleading,
+  waitingNotices,
+} from './notices.ts'
 import type { ReplicaOptions } from './options.ts'
 import { withBoundary } from './boundary.ts'
 import { isReady } from './rules/lifecycle.ts'
@@ -66,7 +72,8 @@ export function createReplica<S, C, R, Q, A>(
   const rules$ = defer(() =>
     merge(
       notices$,
-      waitingNotices(waiting$, node.scheduler),
+      waitingNotices(waiting$, state$, node.scheduler),
+      bootstrapNotices(state$, world.saved),
       crowdNotices(state$),
       aloneNotices(state$),
       (world.companion?.(state$, replica) ?? EMPTY).pipe(

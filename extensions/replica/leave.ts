@@ -79,7 +79,7 @@ export async function leave(
   )
   const last = await lastValueFrom(states$, { defaultValue: undefined })
   if (last !== undefined && hasVote(last.view, last.saved.id) && !isAlone && !isLastProcess(last))
-    report(leftAsVoter(last.view.members))
+    report(leftAsVoter(last.view.members, !mayStop(last)))
   await node.stop({ snapshot })
 }
 

@@ -13,6 +13,7 @@ import {
 } from 'rxjs'
 import type { Members, MembershipChange, Notice } from 'rxraft'
 import { listedIds } from './rules/bootstrap.ts'
+import type { Saved } from './rules/profile.ts'
 import type { ReplicaState } from './rules/state.ts'
 import type { Waiting } from './rules/waiting.ts'
 
@@ -32,6 +33,7 @@ export const isMisleading = ({ code }: Notice): boolean =>
 
 export const waitingNotices = (
   waiting$: Observable<Waiting | undefined>,
+  state$: Observable<ReplicaState>,
   scheduler: SchedulerLike,
 ): Observable<Notice> => {
   const texts$ = interval(WAITING_MS, scheduler).pipe(
@@ -43,9 +45,31 @@ export const waitingNotices = (
     map((waiting) => waiting !== undefined),
     distinctUntilChanged(),
     switchMap((isWaiting) => (isWaiting ? texts$ : EMPTY)),
-    map((text) => notice('replica-waiting', text)),
+    withLatestFrom(state$),
+    // Work may take long in a normal shutdown, and the other replicas may have stopped first.
+    map(([text, { leaving }]) => ({
+      ...notice('replica-waiting', text),
+      level: leaving?.needsSuccessor === false ? 'info' : 'warn',
+    })),
   )
 }
+
+/** Empty replicas cannot tell a first start from the loss of all disks, so they warn when they begin a cluster. */
+export const bootstrapNotices = (
+  state$: Observable<ReplicaState>,
+  atStart: Saved,
+): Observable<Notice> =>
+  state$.pipe(
+    takeWhile(({ settings }) => !atStart.knowsCluster && !settings.isAlone && !settings.isSameHost),
+    filter(({ saved }) => saved.initialMembers !== undefined),
+    take(1),
+    map(() =>
+      notice(
+        'new-cluster',
+        'no replica with data answered, so the replicas have begun a new, empty cluster. If you expected existing data, stop them, and check their volumes and `discover`. If this is the first start, give all later starts `bootstrap: false`, so that this cannot happen again',
+      ),
+    ),
+  )
 
 /** Warns once if there are enough replicas for two clusters. */
 export const crowdNotices = (state$: Observable<ReplicaState>): Observable<Notice> =>
@@ -93,11 +117,16 @@ export function changeNotices({
   return parts.length === 0 ? [] : [notice('members-healed', parts.join(', '))]
 }
 
-/** Another replica can take the vote only if the remaining voters are a majority. */
-export const leftAsVoter = ({ voters }: Members): Notice =>
-  notice(
+/**
+ * A replica keeps its vote in each normal restart, so this warns only if it has waited in vain to pass the vote on.
+ * Another replica can take the vote only if the remaining voters are a majority.
+ */
+export const leftAsVoter = ({ voters }: Members, hasTimedOut: boolean): Notice => ({
+  ...notice(
     'left-as-voter',
     voters.length > 2
       ? 'this replica stops and remains a voter, because no standby took its vote. Start it again, or start another replica while the other voters run'
       : 'this replica stops, and the cluster cannot write without its vote. Start it again, with its disk',
-  )
+  ),
+  level: hasTimedOut ? 'warn' : 'info',
+})

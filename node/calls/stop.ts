@@ -18,7 +18,8 @@ import {
   type Observable,
 } from 'rxjs'
 import { messageOf, TransferFailed } from '../../lib/protocol/errors.ts'
-import { otherVoters, type State } from '../../lib/protocol/state.ts'
+import { leaderOf, otherVoters, type State } from '../../lib/protocol/state.ts'
+import type { NoticeLevel } from '../../lib/protocol/storage.ts'
 import type { Millis } from '../../lib/protocol/types.ts'
 import type { ClosableStorage } from './closableStorage.ts'
 import type { Core } from './core.ts'
@@ -114,11 +115,21 @@ function close(
   const begun = scheduler.now()
   const left = (share: number): Millis =>
     Math.max(1, begun + share * options.timeout - scheduler.now())
-  const phase = (task: string, share: number, work: () => Observable<unknown>): Observable<never> =>
+  const phase = (
+    task: string,
+    share: number,
+    work: () => Observable<unknown>,
+    level = (): NoticeLevel => 'warn',
+  ): Observable<never> =>
     defer(() => work().pipe(ignoreElements(), timeout({ first: left(share), scheduler }))).pipe(
       catchError((error: unknown) => {
         const reason = error instanceof TimeoutError ? 'the time was up' : messageOf(error)
-        notices.report('stop-cut-short', `the node stops, but could not ${task}: ${reason}`)
+        notices.report(
+          'stop-cut-short',
+          `the node stops, but could not ${task}: ${reason}`,
+          undefined,
+          level(),
+        )
         return EMPTY
       }),
     )
@@ -126,6 +137,8 @@ function close(
   const isRunning = (): boolean => isStarted && !core.isStopped
   const isBusy = (): boolean =>
     isRunning() && (core.isAwaited || !admission.waiting.isEmpty || driver.hasQueries?.() === true)
+  // When all servers stop, the last one has no quorum even for rxraft's own calls. Each caller gets `Stopped`.
+  const levelForCalls = (): NoticeLevel => (leaderOf(core.state) === undefined ? 'info' : 'warn')
   const close$ = defer(() => {
     const closeStorage$ = storage.detach()
     core.disconnect()
@@ -136,7 +149,12 @@ function close(
     )
   })
   return concat(
-    phase('finish its calls', 0.5, () => timer(0, POLL_MS, scheduler).pipe(takeWhile(isBusy))),
+    phase(
+      'finish its calls',
+      0.5,
+      () => timer(0, POLL_MS, scheduler).pipe(takeWhile(isBusy)),
+      levelForCalls,
+    ),
     phase('transfer the leadership', 0.8, () =>
       mayTransfer(core) ? transfer(node, core.state.config) : EMPTY,
     ),

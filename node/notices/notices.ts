@@ -1,7 +1,7 @@
 import { map, merge, Observable, share, Subject, type Subscription } from 'rxjs'
 import { NotConnected } from '../../lib/protocol/errors.ts'
 import type { State } from '../../lib/protocol/state.ts'
-import type { Notice } from '../../lib/protocol/storage.ts'
+import type { Notice, NoticeLevel } from '../../lib/protocol/storage.ts'
 import { printable } from '../../lib/support/printable.ts'
 import { levelOf, ruleOf } from './codes.ts'
 import { engineNotice, watchSteps, type WatchedStep, type WatchOptions } from './watchSteps.ts'
@@ -41,8 +41,8 @@ export class Notices {
     return this.#reported$.observed
   }
 
-  report(code: string, message: string, cause?: unknown): void {
-    this.#reported$.next(engineNotice(code, message, cause))
+  report(code: string, message: string, cause?: unknown, level?: NoticeLevel): void {
+    this.#reported$.next({ ...engineNotice(code, message, cause), ...(level && { level }) })
   }
 
   /** A caller uses a node that is not started. */

@@ -19,9 +19,9 @@ export function warnings(
   return (notice) => {
     const { code, peer = '', message } = notice
     const { prints, ends } = ruleOf(notice)
-    if (prints === 'each') return write(`rxraft ${id}: ${message}`)
     if (ends !== undefined) lasting.get(ends)?.delete(peer)
-    if (prints === 'never') return
+    if (prints === 'never' || notice.level === 'info') return
+    if (prints === 'each') return write(`rxraft ${id}: ${message}`)
     const now = monotonicScheduler.now()
     const problems = lasting.get(code) ?? new Map<string, Millis>()
     lasting.set(code, problems)

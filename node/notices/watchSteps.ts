@@ -4,6 +4,7 @@ import type { Step } from '../../lib/protocol/turn.ts'
 import type { NodeId } from '../../lib/protocol/types.ts'
 import type { Described, Storage } from '../../lib/types/adapterTypes.ts'
 import type { Peer } from '../../lib/types/toolTypes.ts'
+import { absenceWatch } from './absenceWatch.ts'
 import { failureWatch } from './failureWatch.ts'
 import { HangWatch } from './hangWatch.ts'
 import { LeaderWatch } from './leaderWatch.ts'
@@ -46,6 +47,7 @@ export const watchSteps =
       const hangs = new HangWatch(report, timeout, scheduler, storage)
       const watchStalls = stallWatch((message) => report('event-loop-stalled', message))
       const watchFailures = failureWatch((...args) => report('command-failed', ...args))
+      const watchAbsences = absenceWatch((notice) => subscriber.next(notice), peer)
       let isRemoved = false
       const onStep = (step: WatchedStep): void => {
         const { state } = step
@@ -63,6 +65,7 @@ export const watchSteps =
         }
         watchStalls(step)
         watchFailures(step)
+        if (!isRemoved) watchAbsences(step)
       }
       subscriber.add(() => leaders.stop())
       subscriber.add(() => hangs.stop())

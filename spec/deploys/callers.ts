@@ -42,6 +42,15 @@ export class Callers {
     this.#features.push(feature)
   }
 
+  async expectRefusal(featureOf: (key: string) => Feature, id: string): Promise<void> {
+    const [command] = featureOf(`${FEATURE} too early`).commands
+    const applied = this.servers.at(id).node.apply(this.#ofFeature(command))
+    const refusal = { code: 'command-failed', retryable: true }
+    await expect(this.servers.time.settle(applied, `a refusal at ${id}`)).rejects.toMatchObject(
+      refusal,
+    )
+  }
+
   /** Expects the server to have all that was acknowledged, and no more. */
   async expectAnswers(id: string): Promise<void> {
     const ask = (query: unknown) =>

@@ -48,6 +48,8 @@ export interface Edit {
   readonly traffic?: Traffic
   /** `key` is new for each use. */
   readonly feature?: (key: string) => Feature
+  /** The feature has no version, so its commands must be refused for as long as a replica runs the old code. */
+  readonly isRefusedEarly?: boolean
   readonly cluster: Outcome | Outcomes
   readonly lone: Outcome | Outcomes
   /** For a database in a cluster, if its start replays no command. Default: as in `cluster`. */

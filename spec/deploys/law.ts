@@ -42,11 +42,15 @@ async function works(deployment: Deployment): Promise<void> {
   for (const old of order) {
     const replica = await startNewCode(deployment, old)
     expectReady(replica)
+    if (cell.edit.isRefusedEarly && old !== order.at(-1))
+      await callers.expectRefusal(cell.edit.feature!, replica.node.id)
     if (replica.node.id !== old) await deployment.replace(old, replica.node.id)
     await deployment.pause()
     // Old and new code must compare a fingerprint, too.
     if (cell.rollout === 'same disks' && old === order[0]) await deployment.passFingerprints(1)
   }
+  // The refusals end when the replicas next tell each other their commands.
+  if (cell.edit.isRefusedEarly) await servers.time.pass(COMPARISON_MS)
   const useFeature = async () => {
     for (const id of deployment.ids) if (cell.edit.feature) await callers.use(cell.edit.feature, id)
   }

@@ -53,7 +53,7 @@ it('replicas of the NestJS example share a counter and a cron job, through a kil
   // The text rejects if the process ends before the response does.
   const [events] = await Promise.all([live.text(), closed, replicas[0]!.exited])
   expect(events).toContain('data: 1')
-  expect(replicas[0]!.stdout).toContain('remains a voter')
+  expect(replicas[0]!.stdout).not.toContain('remains a voter')
   expect(await read(1, '/visits', { method: 'POST' })).toBe('2')
   await awaitFirings(1)
   expect(firings()).toEqual([...new Set(firings())])

@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { firstValueFrom } from 'rxjs'
-import { combine, messageOf } from 'rxraft'
+import { combine, defaultLog, messageOf, type Notice } from 'rxraft'
 import { admin } from 'rxraft/admin'
 import { coordinate, coordination, enqueue } from 'rxraft/coordination'
 import { sqlite } from 'rxraft/machine/sqlite'
@@ -36,7 +36,11 @@ const shop = sqlite(`${options.directory}/shop.db`, {
   query: (db, type: string) => db.all('select id from event where type = ? order by id', type),
 })
 const machine = combine({ shop, ...coordination }, { main: 'shop' })
-const node = await replica({ ...options, machine, handleSignals: true })
+const warn = defaultLog(host)
+// The disk of a pod goes with it, so its vote must not stay there.
+const log = (notice: Notice) =>
+  warn(notice.code === 'left-as-voter' ? { ...notice, level: 'warn' } : notice)
+const node = await replica({ log, ...options, machine, handleSignals: true })
 
 coordinate(node)
   .queue<Command>('exports')

@@ -14,6 +14,7 @@ import type { Opinion, StartCheck } from '../state/replay.ts'
 import { findLack } from '../support/findLack.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Index, NodeId } from '../types.ts'
+import { findUnguardedPart } from './newParts.ts'
 
 /** What the report of a voter says about the state of a starting server (`startCheck.ts`). */
 
@@ -39,7 +40,10 @@ export function noteOpinion(
     manifest: report.manifest?.index === start.own?.index ? report.manifest?.manifest : undefined,
   }
   const opinions = new Map(start.opinions).set(from, opinion)
-  return update(turn, { comparison: { replay: { ...replay, start: { ...start, opinions } } } })
+  const { unguardedPart = findUnguardedPart(turn.state, start.own?.manifest, opinion.manifest) } =
+    replay
+  const noted = { ...replay, unguardedPart, start: { ...start, opinions } }
+  return update(turn, { comparison: { replay: noted } })
 }
 
 const SUBJECTS: Readonly<Record<Difference['kind'], string>> = {

@@ -10,6 +10,8 @@ export interface Manifest {
   readonly parts: readonly PartManifest[]
   /** At a check: the commands that its server has applied lately, without their fields. */
   readonly used?: readonly unknown[]
+  /** At a check of a reducer: the parts that commands can name. `parts` lacks those that have had no command. */
+  readonly partNames?: readonly string[]
 }
 
 /** A machine without `combine` is one part. */
@@ -118,7 +120,8 @@ export const areComponents = (components: readonly Component[]): boolean =>
   components.every(([name, value]) => typeof name === 'string' && typeof value === 'string')
 
 /** Throws if a list is missing. */
-export const isManifest = ({ components, parts, used = [] }: Manifest): boolean =>
+export const isManifest = ({ components, parts, used = [], partNames = [] }: Manifest): boolean =>
   Array.isArray(used) &&
+  Array.isArray(partNames) &&
   areComponents(components) &&
   parts.every((part) => [part, ...part.fields].every(({ name }) => typeof name === 'string'))

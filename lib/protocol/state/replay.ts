@@ -24,6 +24,8 @@ export interface Replay {
   readonly absent: readonly NodeId[]
   /** Until the voters have had their word on this server's state. */
   readonly start?: StartCheck | undefined
+  /** A part without `since` that a voter lacked at this start (`comparison/newParts.ts`). */
+  readonly unguardedPart?: string | undefined
   /** The latest thing that the operator should hear. */
   readonly warning?: { readonly code: string; readonly message: string }
 }

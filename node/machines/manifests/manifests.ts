@@ -19,8 +19,19 @@ export function manifestForStart(machine: Composed, state: unknown): Generator<v
     const isSummed = hasOwnFingerprint(leaf.machine) && leaf.machine.restore !== undefined
     return isSummed ? { ...leaf, isSummed } : withPieces(leaf)
   })
-  return manifestOf(tryComponents(machine, state), leaves, { steps: STEPS_OF_START })
+  const steps = manifestOf(tryComponents(machine, state), leaves, { steps: STEPS_OF_START })
+  return withPartNames(steps, partNamesOf(machine))
 }
+
+function* withPartNames(
+  steps: Generator<void, Manifest>,
+  partNames: readonly string[],
+): Generator<void, Manifest> {
+  return { ...(yield* steps), partNames }
+}
+
+const partNamesOf = ({ parts = {}, main }: Composed): readonly string[] =>
+  Object.entries(parts).flatMap(([name, part]) => (name === main ? partNamesOf(part) : name))
 
 export const manifestForStop = (machine: Composed, state: unknown): Generator<void, Manifest> =>
   manifestOf([], leavesOf(machine, state).map(withPieces), { steps: STEPS_OF_START })

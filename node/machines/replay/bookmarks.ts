@@ -104,7 +104,12 @@ export class Bookmarks {
   }
 
   #onState(state: State): void {
-    const { warning } = state.comparison.replay
+    const { warning, unguardedPart: part } = state.comparison.replay
+    if (part !== undefined && part !== this.#state?.comparison.replay.unguardedPart)
+      this.settings.notices.report(
+        'since-missing',
+        `the part "${part}" has no \`since\`, and another server lacks it: a command for it would make their states differ. Stop this server, and give the part the next version, as in combine(parts, { since: { ${part}: ${(state.config.machineVersion ?? 0) + 1} } })`,
+      )
     if (warning !== undefined && warning !== this.#state?.comparison.replay.warning)
       this.settings.notices.report(warning.code, warning.message)
     this.#state = state

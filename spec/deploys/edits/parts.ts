@@ -27,6 +27,8 @@ const ONE_PART = wrapped(reducers(), (app) => combined({ app }))
 const TWO_PARTS = wrapped(reducers(), (app) => combined({ app, flags }))
 const FLAGS_SINCE = wrapped(reducers(), (app) => combined({ app, flags }, { since: { flags: 1 } }))
 
+const WITHOUT_SINCE = 'call it once all replicas have it. Prefer `since`'
+
 export const PART_EDITS: readonly Edit[] = [
   {
     label: 'wraps the machine in `combine`, with `main`',
@@ -53,6 +55,25 @@ export const PART_EDITS: readonly Edit[] = [
     feature: setsFlag('set'),
     ...WORKS,
     remedy: UPGRADE,
+  },
+  {
+    label: 'adds a part without `since`',
+    before: ONE_PART,
+    after: TWO_PARTS,
+    traffic: NAMED,
+    feature: setsFlag('set'),
+    isRefusedEarly: true,
+    ...WORKS,
+    remedy: WITHOUT_SINCE,
+  },
+  {
+    label: 'adds a part beside `main`, without `since`',
+    after: wrapped(reducers(), (app) => combined({ app, flags }, { main: 'app' })),
+    traffic: PLAIN,
+    feature: setsFlag('set'),
+    isRefusedEarly: true,
+    ...WORKS,
+    remedy: WITHOUT_SINCE,
   },
   {
     label: 'raises the version of a part, with `upgrades`',

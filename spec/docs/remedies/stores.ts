@@ -74,6 +74,8 @@ export async function success(request: () => Promise<Reply>): Promise<Reply> {
 /** Servers of `rxraft serve` in this process, with real flags, directories and ports. */
 export class Stores {
   readonly root = newDirectory()
+  /** Gets each line of each server. */
+  onLine: (line: ServerLine) => void = () => {}
   readonly #runs = new Map<string, Run>()
   readonly #flags = new Map<string, string>()
 
@@ -121,7 +123,10 @@ export class Stores {
       const run: Run = { lines: [], data: options.data }
       this.#runs.set(id, run)
       run.subscription = serve({ ...options, ...more }).subscribe({
-        next: (line) => run.lines.push(line),
+        next: (line) => {
+          run.lines.push(line)
+          this.onLine(line)
+        },
         error: (error: unknown) => {
           let text = ''
           const err = (more: string): void => void (text += more)
@@ -145,6 +150,8 @@ export class Stores {
     await this.stop(ids)
     for (const id of ids) rmSync(this.data(id), { recursive: true, force: true })
   }
+
+  hasCompleted = (id: string): boolean => this.#runs.get(id)!.subscription!.closed
 
   hasEnded = (id: string): boolean => this.#runs.get(id)!.end !== undefined
 

@@ -23,7 +23,9 @@ function setUp(storage: (id: string) => Storage = () => memory()) {
   const scheduler = new VirtualTimeScheduler()
   const partitions$ = new Subject<string[][]>()
   const notices: string[] = []
-  const log = ({ code, message }: Notice) => code === 'stop-cut-short' && notices.push(message)
+  const levels: unknown[] = []
+  const log = ({ code, message, level }: Notice) =>
+    code === 'stop-cut-short' && notices.push(message) && levels.push(level)
   const servers = cluster(3, { machine, scheduler, partitions$, storage, log })
   const run = <T>(act: () => T): T => {
     let result!: T
@@ -32,7 +34,7 @@ function setUp(storage: (id: string) => Storage = () => memory()) {
     scheduler.flush()
     return result
   }
-  return { scheduler, servers, partitions$, notices, run }
+  return { scheduler, servers, partitions$, notices, levels, run }
 }
 
 it.each(['a', 'b'])(
@@ -64,7 +66,7 @@ it('a leader that stops transfers its leadership, and takes a snapshot on reques
 
 it('a stop ends by its deadline without a majority, and with a storage that never completes', async () => {
   const closedAt = new Map<string, number>()
-  const { scheduler, servers, partitions$, notices, run } = setUp(
+  const { scheduler, servers, partitions$, notices, levels, run } = setUp(
     (id) => (requests) =>
       requests.pipe(
         memory(),
@@ -88,6 +90,8 @@ it('a stop ends by its deadline without a majority, and with a storage that neve
     'the node stops, but could not finish its calls: the time was up',
     'the node stops, but could not close its storage: the time was up',
   ])
+  // The last server of a cluster that stops has no leader either.
+  expect(levels).toEqual(['info', 'warn'])
 })
 
 it('a node that is stopped before its start never starts', async () => {

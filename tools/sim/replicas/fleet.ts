@@ -355,3 +355,7 @@ export function assertWaits(host: Host, code: string, ...words: string[]): void 
 
 export const hasNoticed = ({ notices }: Host, code: string): boolean =>
   notices.some((it) => it.code === code)
+
+/** The codes of a replica's warnings and errors. */
+export const warningsOf = ({ notices }: Host): string[] =>
+  notices.filter(({ level }) => level === 'warn' || level === 'error').map(({ code }) => code)

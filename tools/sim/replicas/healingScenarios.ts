@@ -3,6 +3,7 @@ import {
   assertWaits,
   formed,
   hasNoticed,
+  warningsOf,
   idOf,
   isReady,
   statusOf,
@@ -168,6 +169,7 @@ export const healingScenarios: Scenarios = {
     }
     assert.deepEqual(fleet.members, members)
     await isClean(fleet)
+    for (const host of hosts) assert.deepEqual(warningsOf(host), ['new-cluster'])
   },
 
   async 'a restarted member is ready while a voter is dead'(fleet) {
@@ -182,6 +184,7 @@ export const healingScenarios: Scenarios = {
     await fleet.leave(hosts)
     for (const host of hosts) fleet.start(host)
     await isClean(fleet)
+    assert.deepEqual(hosts.flatMap(warningsOf), ['new-cluster', 'new-cluster', 'new-cluster'])
   },
 
   async 'rolling deploys with disks that go fail no call'(fleet) {
@@ -241,7 +244,7 @@ export const healingScenarios: Scenarios = {
     await fleet.run(19_000)
     assert.equal(fleet.running.length, 3)
     await fleet.leave([host], 2_000)
-    assert.ok(hasNoticed(host, 'left-as-voter'))
+    assert.ok(warningsOf(host).includes('left-as-voter'))
   },
 
   async '3 scale to 1 after a resize, and back'(fleet) {

@@ -57,6 +57,22 @@ export const machines: Remedy[] = [
     },
   },
   {
+    title: 'a new part beside a plain reducer gets the `since` that the warning names',
+    advice: { 'notice since-missing': 'Stop this server, and give the part the next version' },
+    async follow() {
+      const s = await running()
+      s.start('c', { machine: combine({ sum, other: sum }, { main: 'sum' }) })
+      const other = Number(copy(/since: { other: (\d+) }/, await s.logs('c', 'since-missing')))
+      for (const id of 'cba') {
+        s.start(id, { machine: combine({ sum, other: sum }, { main: 'sum', since: { other } }) })
+        await s.done(s.node(id).ready())
+      }
+      await s.done(s.node('a').upgrade())
+      await s.done(s.node('c').apply(['other', 5]))
+      await s.have(1)
+    },
+  },
+  {
     title: 'an upgrade succeeds when the named voters have the new code',
     advice: { 'error upgrade-blocked': 'Start every voter with the new code, and try again' },
     async follow() {

@@ -2,7 +2,14 @@ import { restoreCluster } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
 import { expect } from 'vitest'
 import { firstSaved } from '../../../../extensions/replica/rules/profile.ts'
-import { Fleet, formed, idOf, waitingOf, type Host } from '../../../../tools/sim/replicas/fleet.ts'
+import {
+  Fleet,
+  formed,
+  idOf,
+  waitingOf,
+  warningsOf,
+  type Host,
+} from '../../../../tools/sim/replicas/fleet.ts'
 import { got, gotNotice, type Remedy } from '../remedy.ts'
 
 type Three = [Host, Host, Host]
@@ -141,6 +148,24 @@ const rows: Row[] = [
       fleet.kill(...old)
       await waits(fleet, fleet.add(3, { bootstrap: false })[0]!, 'no-cluster')
       for (const host of old) fleet.start(host)
+      await recovers(fleet)
+    },
+  },
+  {
+    title: 'replicas without their volumes warn of their new cluster, and find the old one again',
+    advice: {
+      'notice new-cluster': ['check their volumes', 'give all later starts `bootstrap: false`'],
+    },
+    async follow(fleet) {
+      const old = await formed(fleet)
+      fleet.writeEvery = NaN
+      fleet.kill(...old)
+      const empty = await formed(fleet)
+      for (const host of empty) logged(host, 'new-cluster')
+      fleet.kill(...empty)
+      fleet.clusters.delete([...fleet.clusters][1]!)
+      for (const host of old) fleet.start(host, { bootstrap: false })
+      fleet.writeEvery = 500
       await recovers(fleet)
     },
   },
@@ -295,6 +320,7 @@ const rows: Row[] = [
       fleet.beginLeaving(a)
       expect(await waits(fleet, a, 'leaving')).not.toMatch(/standby|another/)
       await fleet.until('it has left', () => a.node === undefined, 5_000)
+      expect(warningsOf(a)).toEqual([])
     },
   },
   {
