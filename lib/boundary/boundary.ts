@@ -107,6 +107,11 @@ export class Boundary {
     return selfWaits === undefined ? call() : selfWaits.run(handler, call)
   }
 
+  /** Whether the calling code descends from the handler with this title. A client cannot tell. */
+  isInHandler(title: string): boolean | undefined {
+    return this.host.selfWaits?.isIn(title)
+  }
+
   /** Runs `work` once the refusals of this turn have reached their callers, if some may be late. */
   afterRefusals(work: () => void): void {
     this.#endings.afterRefusals(work)

@@ -33,6 +33,11 @@ export class SelfWaits {
     return contexts.run([...outer, [this, handler]], call)
   }
 
+  isIn(title: string): boolean {
+    const context = contexts?.getStore() ?? []
+    return context.some(([owner, handler]) => owner === this && handler.title === title)
+  }
+
   /** Returns the promise of a call such as `node.stop()`, as one that notices who awaits it. */
   watch<T>(call: string, stopping: Promise<T>): Promise<T> {
     return WatchedPromise.of(stopping, () => {

@@ -59,7 +59,7 @@ export interface FollowOptions {
 export interface Feed<T> extends Observable<T>, AsyncIterable<T> {
   /**
    * Calls `handle` for one event at a time, and waits for the promise or Observable that it returns. Cold. Emits each
-   * event once it is handled, and errors if `handle` does.
+   * event once it is handled, and errors if `handle` does. A graceful shutdown waits for a running `handle`.
    */
   run(handle: (event: T) => unknown): Observable<T>
 }

@@ -2,7 +2,7 @@ import { noop, ReplaySubject, type Observable } from 'rxjs'
 import type { Handler } from '../../lib/boundary/selfWaits.ts'
 import { isPromise } from '../machines/durable/tasks.ts'
 
-/** One call of a consumer's handler. Unsubscribing ends an Observable, but a promise runs on. */
+/** One call of the handler of a consumer, or of `follow().run`. Unsubscribing ends an Observable, but a promise runs on. */
 export class RunningHandler implements Handler {
   isRunning = true
   /** Whether its subscription or its term has ended, so that its commit will be repeated. */
@@ -12,13 +12,9 @@ export class RunningHandler implements Handler {
   #ended$: ReplaySubject<never> | undefined
 
   constructor(
-    readonly name: string,
+    readonly title: string,
     private readonly onEnd: () => void,
   ) {}
-
-  get title(): string {
-    return `the consumer "${this.name}"`
-  }
 
   /** Completes when the handler has ended. */
   get ended$(): Observable<never> {

@@ -51,12 +51,16 @@ interface BegunTask {
   kind: 'observable' | 'promise' | 'server'
 }
 
-/** Lets a stop wait for the commits that consumers have in hand. */
+/** Lets a stop wait for the commits that consumers and projections have in hand. */
 export interface Handlers {
   /** No handler begins any more. */
   readonly isStopping: boolean
   /** Notes that the handler of a consumer begins. */
   begin(name: string): RunningHandler
+  /** Whether a handler of `follow().run` may begin. In a stop it may while other work remains, which could wait for it. */
+  readonly mayFollow: boolean
+  /** Notes that a handler of `follow().run` begins. */
+  beginFollowing(): RunningHandler
   /** Runs the code of a handler. */
   readonly run: Boundary['runHandler']
   /** The subscription or the term of a handler has ended. */
@@ -76,9 +80,10 @@ export function checkStopTimeout(timeout: Millis): void {
   throw new ConfigError('timeout', timeout, `more than 0 and at most ${MAX_TIMER_MS} ms`)
 }
 
-/** What runs on this node, and may finish before it stops: the handlers of consumers, and the tasks of `onStop`. */
+/** What runs on this node, and may finish before it stops: the handlers of consumers and of `follow().run`, and the tasks of `onStop`. */
 export class Work implements Handlers {
   readonly #running = new Map<string, RunningHandler>()
+  readonly #following = new Set<RunningHandler>()
   readonly storing = new Set<string>()
   #phase: 'working' | 'finishing' | 'over' = 'working'
   readonly #registered = new Map<Subscription, () => void>()
@@ -105,7 +110,12 @@ export class Work implements Handlers {
 
   /** Whether a stop waits for work. */
   get isAwaited(): boolean {
-    return this.#phase === 'finishing' && this.#begun.size + this.#running.size > 0
+    const size = this.#begun.size + this.#running.size + this.#following.size
+    return this.#phase === 'finishing' && size > 0
+  }
+
+  get mayFollow(): boolean {
+    return !this.isStopping || (this.isAwaited && this.#begun.size + this.#running.size > 0)
   }
 
   /** Whether a new leader would repeat a commit of a consumer. */
@@ -128,8 +138,15 @@ export class Work implements Handlers {
   })
 
   begin(name: string): RunningHandler {
-    const handler = new RunningHandler(name, () => this.#running.delete(name))
+    const handler = new RunningHandler(`the consumer "${name}"`, () => this.#running.delete(name))
     this.#running.set(name, handler)
+    return handler
+  }
+
+  beginFollowing(): RunningHandler {
+    const onEnd = (): void => void this.#following.delete(handler)
+    const handler = new RunningHandler('the handler of follow().run', onEnd)
+    this.#following.add(handler)
     return handler
   }
 
@@ -250,6 +267,8 @@ export class Work implements Handlers {
   #onDeadline(): void {
     for (const name of this.#running.keys())
       this.#report(`the commit of the consumer "${name}"`, 'the time was up')
+    const [following] = this.#following
+    if (following !== undefined) this.#report(following.title, 'the time was up')
     this.close()
   }
 

@@ -1,5 +1,5 @@
 import { defer, distinctUntilChanged, filter, map, pipe, type Observable } from 'rxjs'
-import { createFeed } from '../streams/feed.ts'
+import { asReader, createFeed, isReader } from '../streams/feed.ts'
 import { pipeUnwatched } from '../../lib/boundary/unwatched.ts'
 import { ALL_PARTS } from '../../lib/support/hiddenParts.ts'
 import type {
@@ -41,7 +41,9 @@ export function partStreams(node: Streams, lens: Lens): Streams {
         : node.follow(options)
       const own = hasQuery ? { ...lens, stateOf: (result: unknown) => result } : lens
       return createFeed<AnyEvent>((handle) =>
-        narrow(own, handle, (handleAny) => whole$.run(handleAny)),
+        narrow(own, handle, (handleAny) =>
+          whole$.run(isReader(handle) ? asReader(handleAny) : handleAny),
+        ),
       )
     },
     consume: <T extends FollowedCommit<unknown>>(

@@ -121,6 +121,9 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'retention-differs': quoting(INCIDENT, 'the workers of a queue set different retentions'),
   'nested-wait': quoting(INCIDENT, 'a call waits for the function in which it was made'),
   'clock-outvoted': INCIDENT,
+  'job-blocks-itself': quoting(INCIDENT, 'a job has added a duplicate of itself'),
+  'schedule-backlog': quoting(INCIDENT, 'the firings of a schedule pile up behind a slow run'),
+  'schedule-name-shared': quoting(INCIDENT, 'two schedules of this process have the same name'),
   'schedule-ahead': quoting(
     INCIDENT,
     'a wall clock was ahead, and has used up the times of a schedule',

@@ -6,25 +6,38 @@ import type { Applied } from '../../lib/types/node.ts'
 const PAUSE_MS = 60_000
 const LONGEST_TEXT = 200
 
+type Failure = Extract<Applied<unknown, unknown>, { ok: false }>
+
 /** Writes a notice when `apply` throws, at most once a minute. */
-export function failureWatch(
-  notice: (message: string, cause: unknown) => void,
-): (step: Pick<Step, 'applied' | 'at'>) => void {
+export function failureWatch(notice: (message: string, cause: unknown) => void) {
   let noticedAt = -Infinity
   let unnoticed = 0
-  const onFailure = (index: number, error: unknown, at: number): void => {
-    if (at - noticedAt < PAUSE_MS) return void unnoticed++
-    const others = unnoticed === 0 ? '' : `, and ${unnoticed} more times since the last notice`
-    noticedAt = at
+  let held: Failure | undefined
+  const write = ({ index, error }: Failure): void => {
+    const others = unnoticed === 1 ? '' : `, and ${unnoticed - 1} more times since the last notice`
     unnoticed = 0
+    held = undefined
     const text = JSON.stringify(messageOf(error).slice(0, LONGEST_TEXT))
     notice(`\`apply\` threw ${text} at entry ${index}${others}`, error)
   }
-  return ({ applied, at }) => {
-    for (const { results } of applied) {
-      for (const result of results as readonly Applied<unknown, unknown>[]) {
-        if (!result.ok) onFailure(result.index, result.error, at)
+  const onFailure = (failure: Failure, at: number): void => {
+    unnoticed++
+    if (at - noticedAt < PAUSE_MS) return void (held = failure)
+    noticedAt = at
+    write(failure)
+  }
+  return {
+    onStep({ applied, at, state }: Pick<Step, 'applied' | 'at' | 'state'>): void {
+      for (const { results } of applied) {
+        for (const result of results as readonly Applied<unknown, unknown>[]) {
+          // A replayed failure had its notice before the restart.
+          if (!result.ok && result.index > state.lastReplayed) onFailure(result, at)
+        }
       }
-    }
+    },
+    /** Writes what the limit has held back. */
+    onEnd(): void {
+      if (held !== undefined) write(held)
+    },
   }
 }

@@ -46,7 +46,7 @@ export const watchSteps =
       const leaders = new LeaderWatch(report, peer, timeout, scheduler)
       const hangs = new HangWatch(report, timeout, scheduler, storage)
       const watchStalls = stallWatch((message) => report('event-loop-stalled', message))
-      const watchFailures = failureWatch((...args) => report('command-failed', ...args))
+      const failures = failureWatch((...args) => report('command-failed', ...args))
       const watchAbsences = absenceWatch((notice) => subscriber.next(notice), peer)
       let isRemoved = false
       const onStep = (step: WatchedStep): void => {
@@ -64,7 +64,7 @@ export const watchSteps =
           report('removed', 'the cluster has removed this server: stop it')
         }
         watchStalls(step)
-        watchFailures(step)
+        failures.onStep(step)
         if (!isRemoved) watchAbsences(step)
       }
       subscriber.add(() => leaders.stop())
@@ -72,6 +72,9 @@ export const watchSteps =
       return steps.subscribe({
         next: onStep,
         error: (error: unknown) => subscriber.error(error),
-        complete: () => subscriber.complete(),
+        complete() {
+          failures.onEnd()
+          subscriber.complete()
+        },
       })
     })

@@ -1,12 +1,19 @@
 import { Subject, take, type Subscription } from 'rxjs'
 import type { Feed } from '../../lib/types/streams.ts'
 
+const readers = new WeakSet<object>()
+
+/** Marks the handler behind a plain subscription or a `for await`. A stop must not wait for it: a reader may never ask again. */
+export function asReader<F extends object>(handle: F): F {
+  readers.add(handle)
+  return handle
+}
+
+export const isReader = (handle: object): boolean => readers.has(handle)
+
 /** Makes the Observable and the async iterable of a feed from its `run`. */
 export const createFeed = <T>(run: Feed<T>['run']): Feed<T> =>
-  Object.assign(
-    run(() => undefined),
-    { run, [Symbol.asyncIterator]: () => iterate(run) },
-  )
+  Object.assign(run(asReader(() => undefined)), { run, [Symbol.asyncIterator]: () => iterate(run) })
 
 const DONE = { done: true, value: undefined } as const
 
@@ -23,10 +30,11 @@ function iterate<T>(run: Feed<T>['run']): AsyncIterator<T, undefined> {
     running?.unsubscribe()
     for (const resolve of pulls.splice(0)) resolve(how())
   }
-  const events$ = run((value) => {
+  const deliver = (value: T): unknown => {
     pulls.shift()!({ done: false, value })
     return pulls.length === 0 ? nextPull$ : undefined
-  })
+  }
+  const events$ = run(asReader(deliver))
   const error = (cause: Error): void => end(() => Promise.reject(cause))
   return {
     next: () =>

@@ -1,7 +1,19 @@
-import { defer, fromEvent, merge, NEVER, of, takeUntil, type Observable } from 'rxjs'
+import {
+  defer,
+  delayWhen,
+  endWith,
+  finalize,
+  fromEvent,
+  merge,
+  NEVER,
+  of,
+  takeUntil,
+  type Observable,
+} from 'rxjs'
 import type { Index } from '../../lib/protocol/types.ts'
+import type { RunningHandler } from '../calls/runningHandler.ts'
 import { checkFollow } from './checks.ts'
-import { createFeed } from './feed.ts'
+import { createFeed, isReader } from './feed.ts'
 import { readView } from './liveViews.ts'
 import { LogPages, resumableAfter } from './pages.ts'
 import { reaches } from './reaches.ts'
@@ -15,12 +27,19 @@ type Options = FollowOptions & { readonly query?: unknown }
 export function follow<S, C>(source: Source<C>, options: Options = {}): Feed<FollowEvent<S, C>> {
   checkFollow(options)
   return createFeed((handle) =>
-    sequence<FollowEvent<S, C>>((output) =>
-      new LogFollower(source, options, handle, output).run(),
-    ).pipe(
-      whileRunning(source),
-      takeUntil(merge(aborted(options.signal), source.handlers.viewEnd$)),
-    ),
+    defer(() => {
+      let follower: LogFollower<S, C> | undefined
+      const viewEnd$ = source.handlers.viewEnd$.pipe(
+        delayWhen(() => follower?.handler?.ended$.pipe(endWith(true)) ?? of(true)),
+      )
+      return sequence<FollowEvent<S, C>>((output) =>
+        (follower = new LogFollower(source, options, handle, output)).run(),
+      ).pipe(
+        whileRunning(source),
+        takeUntil(merge(aborted(options.signal), viewEnd$)),
+        finalize(() => follower?.handler?.end()),
+      )
+    }),
   )
 }
 
@@ -33,6 +52,8 @@ class LogFollower<S, C> {
   readonly #pages: LogPages<C>
   /** The last entry that the subscriber has. */
   #position: Index
+  /** Set while a stop would wait for the event in hand. */
+  handler: RunningHandler | undefined
 
   constructor(
     private readonly source: Source<C>,
@@ -90,8 +111,22 @@ class LogFollower<S, C> {
 
   *#emit(event: FollowEvent<S, C>): Sequence {
     const { handle } = this
-    yield* settled(() => handle(event))
+    yield* isReader(handle) ? settled(() => handle(event)) : this.#callHandler(event)
     this.#position = event.index
     this.output.next(event)
+    this.handler?.end()
+    this.handler = undefined
+  }
+
+  *#callHandler(event: FollowEvent<S, C>): Sequence {
+    const { handle } = this
+    const { handlers } = this.source
+    if (!handlers.mayFollow) yield* this.#pace.until(() => handlers.mayFollow)
+    const handler = (this.handler = handlers.beginFollowing())
+    yield* settled(
+      () => handle(event),
+      NEVER,
+      (code) => handlers.run(handler, code),
+    )
   }
 }

@@ -26,6 +26,13 @@ export const EXEMPTIONS: readonly Exemption[] = [
       'a service has no end of its own, so a stop aborts it at once, and waits only for its promise',
   },
   {
+    member: /^operators\.whileLeader$/,
+    habit: /^a stop while a handler runs$/,
+    fault: /^the stop ends before the handler$/,
+    reason:
+      'its work gets no signal, so a service that is a promise could never end, and would hold every stop to its timeout',
+  },
+  {
     member: /^rows\.row$/,
     habit: /^(await without subscribe|surplus argument)$/,
     fault: /^says nothing$/,

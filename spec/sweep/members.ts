@@ -56,6 +56,7 @@ const MACHINE = {
     ...abortable,
     options: { after: 0 },
     isAlwaysStrict: true,
+    holdsStop: true,
     use: (feed$: Feed<unknown>, _, handle) => feed$.run(handle),
   },
   consume: {
@@ -161,7 +162,7 @@ const ROWS: Record<OwnerName, Rows> = {
   },
   'node.promises': asPromises({ ...OPERATING, propose: MACHINE.propose }),
   part: MACHINE,
-  feed: { run: { kind: 'service', ...handler } },
+  feed: { run: { kind: 'service', ...handler, holdsStop: true } },
   rows: {
     row: { kind: 'view', args: () => ['key'], isBorrowed: true, needsReducer: true },
     all$: { kind: 'events', isBorrowed: true, needsReducer: true },
@@ -309,6 +310,7 @@ const ROWS: Record<OwnerName, Rows> = {
     set: { ...promise, ...command },
     delete: promise,
     update: {
+      holdsStop: true,
       ...promise,
       args: (_, handle) => [async (value: unknown) => (await handle(value), put())],
       isExclusive: true,

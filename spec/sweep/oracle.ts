@@ -117,7 +117,9 @@ export async function checkHealth(cell: Cell): Promise<void> {
 export function checkSilence(cell: Cell): void {
   const { warnings, cluster } = cell.world
   const notices = cluster.notices.filter((code) =>
-    /never-subscribed|state-changed|nested-wait|retention-differs/.test(code),
+    /never-subscribed|state-changed|nested-wait|retention-differs|schedule-(backlog|name)|blocks-itself/.test(
+      code,
+    ),
   )
   const [first] = [...warnings, ...notices]
   if (first !== undefined) cell.fault('warns without a reason', first)

@@ -41,6 +41,9 @@ export interface AttemptOwner<T, R> {
   onEnd(attempt: Attempt<T, R>, report?: Report): void
 }
 
+export const jobTitle = (queue: string, id: number): string =>
+  `job ${id} of the queue ${JSON.stringify(queue)}`
+
 /** Stands for a result that could not leave its thread. */
 export class UnfitResult extends Error {}
 
@@ -92,7 +95,7 @@ export class Attempt<T, R> implements ClaimObserver {
   }
 
   get title(): string {
-    return `job ${this.id} of the queue ${JSON.stringify(this.owner.name)}`
+    return jobTitle(this.owner.name, this.id)
   }
 
   abort(): void {

@@ -72,6 +72,8 @@ const PENDING_DELAY = 250
 const WINDOW = 128
 /** Topics have no history, and count from here. A client opens watches with an index in bursts that a server can bear. */
 const FIRST_EVENT = 1
+/** A program may repeat a mistake for each of its customers. */
+const MAX_WARNED_NAMES = 10
 
 const monotonicScheduler: SchedulerLike = {
   now: () => performance.now(),
@@ -97,6 +99,8 @@ export class Link {
   readonly alarm: (time: number) => Observable<never>
   readonly clock: CheckedClock
   readonly #topics = new Map<string, OpenTopic>()
+  /** The names that each code has warned of. */
+  readonly #warned = new Map<string, Set<string>>()
   readonly #window = createWindow(WINDOW)
   readonly presence: Presence
   /** Emits when the node stops or the client is closed, but never for a client of servers of version 0.2. */
@@ -296,6 +300,14 @@ export class Link {
     const tools = 'submit' in this.target ? this.target.tools : undefined
     if (tools === undefined) warnOnce(message)
     else tools.report(code, message)
+  }
+
+  /** Warns once for each queue or schedule. */
+  warnOnce(code: string, name: string, message: string): void {
+    const names = this.#warned.get(code) ?? new Set()
+    if (names.has(name) || names.size >= MAX_WARNED_NAMES) return
+    this.#warned.set(code, names.add(name))
+    this.warn(code, message)
   }
 
   #askForTime(): Observable<number> {

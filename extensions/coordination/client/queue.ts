@@ -32,8 +32,9 @@ import {
   type QueueEvent,
   type QueueInfo,
 } from '../protocol.ts'
-import type { Job } from './attempt.ts'
+import { jobTitle, type Job } from './attempt.ts'
 import { toPromise, untilAborted, type AbortOptions, type Work } from './calls.ts'
+import { usingName } from './namesakes.ts'
 import type { Producer } from './producer.ts'
 import { firings, type Firing, type ScheduleOptions } from './schedule.ts'
 import { Timetable } from './timetable.ts'
@@ -127,6 +128,10 @@ export interface Queue<T, R = unknown> {
 
 type Adding<T> = Pick<Queue<T>, 'add' | 'addOnce' | 'addAll' | 'repeat'>
 
+const blocksItself = (job: string): string =>
+  `${job} has added a job with its own \`once\`, which was dropped as a duplicate of itself. ` +
+  "To let a job add its next run, give each run { once, onceUntil: 'start', key: once }. If you want the drop, call addOnce"
+
 function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
   const { link, name, checkNames, tracer } = context
   const add = (jobs: NewJob[], options?: AbortOptions): Promise<number[]> => {
@@ -139,6 +144,12 @@ function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
           )
     return options?.signal === undefined ? added : toPromise(from(added), options)
   }
+  /** For the calls that do not tell of a duplicate, whose id is negative. */
+  const idOf = (id: number): number => {
+    if (id < 0 && link.boundary.isInHandler(jobTitle(name, -id)))
+      link.warnOnce('job-blocks-itself', name, blocksItself(jobTitle(name, -id)))
+    return Math.abs(id)
+  }
   const addOnce: Adding<T>['addOnce'] = async (value, options) => {
     check.name(options?.once, 'once')
     const job = newJob(link, value, options)
@@ -149,7 +160,7 @@ function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
   return {
     async add(value, options) {
       if (options?.onDuplicate === undefined || options.once === undefined)
-        return Math.abs((await add([newJob(link, value, options)], options))[0]!)
+        return idOf((await add([newJob(link, value, options)], options))[0]!)
       const { onDuplicate, once, ...rest } = options
       check.callable(onDuplicate, 'onDuplicate')
       const { id, isNew } = await addOnce(value, { ...rest, once })
@@ -161,15 +172,17 @@ function createAdding<T>(context: QueueContext, producer: Producer): Adding<T> {
       check.array(jobs, 'jobs')
       for (const job of jobs) checkNames('a job of addAll', job)
       const added = jobs.map((job) => newJob(link, job.value, job))
-      return (await add(added, options)).map(Math.abs)
+      return (await add(added, options)).map(idOf)
     },
     repeat(schedule, expression, value, options = {}) {
       check.name(schedule, 'name')
       const job = newJob(link, value, { ...options, runAt: undefined })
       const timetable = new Timetable(expression, options)
       const jobs = { queue: name, jobOf: () => job }
-      return firings(link, `${name}:${schedule}`, timetable, jobs).pipe(
+      const fullName = `${name}:${schedule}`
+      return firings(link, fullName, timetable, jobs).pipe(
         untilAborted(options.signal),
+        takeUntil(usingName(link, fullName, timetable, job.value)),
       )
     },
   }

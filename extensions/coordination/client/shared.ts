@@ -3,6 +3,7 @@ import { Timeout } from 'rxraft'
 import * as check from '../checks.ts'
 import type { Versioned } from '../protocol.ts'
 import { toPromise, type AbortOptions } from './calls.ts'
+import { holdingStop } from './holdingStop.ts'
 import { runHolding, warnIfNested } from './nesting.ts'
 import { decodeValue, encodeValue } from './values.ts'
 import type { QueueContext } from './workTypes.ts'
@@ -45,13 +46,17 @@ export function createShared<T>(
     check.callable(change, 'change')
     const deadline = link.scheduler.now() + link.timeout
     let present = await toPromise(present$, options)
-    do {
+    // Sends the command before it lets a stop go on, which then finishes it like any call under way.
+    const changeAndSend = async () => {
       const next = await change(decode(present))
       const version = present.value === undefined ? 0 : present.version
-      const newer = await toPromise(
-        link.send({ type: 'set', name, value: encodeValue(next), version }),
-        options,
-      )
+      const set$ = link.send({ type: 'set', name, value: encodeValue(next), version })
+      return { next, sent: toPromise(set$, options) }
+    }
+    const title = `an update of the shared value ${JSON.stringify(name)}`
+    do {
+      const { next, sent } = await holdingStop(link, title, changeAndSend, options)
+      const newer = await sent
       if (newer === undefined) return next
       present = newer
     } while (link.scheduler.now() < deadline)

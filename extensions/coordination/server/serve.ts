@@ -77,9 +77,11 @@ class Server {
       .subscribe((clock) => timekeeper.onRead(clock))
     restored$.subscribe(() => this.#observers.notifyAll(null))
     ignoreError(removeSurplus(node).pipe(takeUntil(this.stopped$))).subscribe()
-    ignoreError(
-      this.#troubles$.pipe(describeTroubles(node.scheduler), takeUntil(this.stopped$)),
-    ).subscribe(([code, message]) => node.tools?.report(code, message))
+    // The last lines must come while `trace$` is still open.
+    const end$ = node.tools?.ending$ ?? this.stopped$
+    ignoreError(this.#troubles$.pipe(describeTroubles(node.scheduler, end$))).subscribe(
+      ([code, message]) => node.tools?.report(code, message),
+    )
     const retentions = new RetentionWatch((text) => node.tools?.report('retention-differs', text))
     restored$.subscribe(() => retentions.onGap())
     const notices$ = ignoreError(node.trace$).pipe(

@@ -1,9 +1,15 @@
 import {
+  concat,
+  defer,
+  EMPTY,
   groupBy,
   map,
   mergeMap,
+  of,
+  takeUntil,
   tap,
   throttleTime,
+  type Observable,
   type OperatorFunction,
   type SchedulerLike,
 } from 'rxjs'
@@ -15,19 +21,25 @@ const MAX_NAMED = 3
 
 type Line = readonly [code: string, message: string]
 
-/** Emits the first trouble of a kind at once, and sums up further ones once a minute. */
+/** Emits the first trouble of a kind at once, and sums up further ones once a minute, and at the end. */
 export const describeTroubles =
-  (scheduler: SchedulerLike): OperatorFunction<Trouble, Line> =>
+  (scheduler: SchedulerLike, end$: Observable<unknown>): OperatorFunction<Trouble, Line> =>
   (troubles) =>
     troubles.pipe(
       groupBy(({ kind }) => kind),
       mergeMap((ofKind) => {
         const counts = new Map<string, number>()
-        return ofKind.pipe(
+        let held: Trouble | undefined
+        const limited$ = ofKind.pipe(
           tap(({ queue, count }) => counts.set(queue, (counts.get(queue) ?? 0) + count)),
+          tap((trouble) => (held = trouble)),
           throttleTime(INTERVAL, scheduler, { leading: true, trailing: true }),
+          takeUntil(end$),
+        )
+        const held$ = defer(() => (held === undefined ? EMPTY : of(held)))
+        return concat(limited$, held$).pipe(
           map((latest) => lineOf(latest, counts)),
-          tap(() => counts.clear()),
+          tap(() => ((held = undefined), counts.clear())),
         )
       }),
     )

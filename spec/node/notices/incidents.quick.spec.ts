@@ -100,6 +100,19 @@ it.each<[string, Partial<RaftOptions<number, number, number>>]>([
   expect(logOf(() => options).filter((line) => line.includes(text))).toHaveLength(1)
 })
 
+it('a stop writes the throws of apply that the limit has held back', () => {
+  expect(logOf(() => ({}), { 0: -1, 1000: -1, 2000: -1 })).toEqual([
+    expect.stringMatching(/at entry \d+$/),
+    expect.stringMatching(/, and 1 more times since the last notice$/),
+  ])
+})
+
+it('a restart does not report the throws of apply again', () => {
+  const storage = memory()
+  expect(logOf(() => ({ storage }), { 0: -1, 1000: -1 })).toHaveLength(2)
+  expect(logOf(() => ({ storage }))).toEqual([])
+})
+
 it('a throw of apply gives a notice once a minute, and a metric', () => {
   const meter = new Meter()
   expect(logOf(() => ({}), { 0: -1, 1000: -1, 2000: -1, 3000: 1, 70_000: -1 }, meter)).toEqual([

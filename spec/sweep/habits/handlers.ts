@@ -1,5 +1,5 @@
 // What the handler of a consumer, a job, a lock, a leader, a schedule or a stop does.
-import { BehaviorSubject, noop, switchMap } from 'rxjs'
+import { BehaviorSubject, firstValueFrom, noop, Subject, switchMap } from 'rxjs'
 import { OWN_ERROR, type Cell } from '../cell.ts'
 import { isCall, type Handler } from '../member.ts'
 import { pass, sleep } from '../world/clock.ts'
@@ -61,6 +61,28 @@ export const handlers: Habits = {
   'handler begins the stop with catch and works on': workingOnAfter(
     ({ world }) => void world.stop().catch(noop),
   ),
+  // Asks no column of the member, so a member that does not wait needs an exemption.
+  'a stop while a handler runs': {
+    when: (it) => handles(it) && isSteady(it) && it.state.host !== 'client',
+    workMs: WORK_MS,
+    begin(cell) {
+      const { world } = cell
+      const begun$ = new Subject<void>()
+      let workEnded = Infinity
+      // This continuation is outside the handler's asynchronous context, like that of a signal.
+      void firstValueFrom(begun$).then(() => void world.stop())
+      handleFirst(cell, async () => {
+        begun$.next()
+        await sleep(WORK_MS)
+        workEnded = performance.now()
+      })
+      return async () => {
+        await pass(WORK_MS, () => workEnded < Infinity)
+        if (world.stopBegan === undefined) return cell.fault('never calls its handler')
+        if ((await world.stopEnded) < workEnded) cell.fault('the stop ends before the handler')
+      }
+    },
+  },
   'handler awaits the stop': {
     when: (it) => handles(it) && isSteady(it),
     begin: (cell) =>

@@ -85,6 +85,17 @@ export const subscribers: Habits = {
     when: (it) => emits(it) && isSteady(it) && it.state.host === 'node',
     begin: (cell) => void cell.watch(cell.open(), { next: once(() => cell.world.disconnect()) }),
   },
+  'selector throws': {
+    when: (it) => emits(it) && it.member.key === 'select',
+    begin(cell) {
+      const seen = cell.watch(cell.open({ changeArgs: (args) => args.with(0, raise) }))
+      const checkBystander = bystander(cell)
+      return () => {
+        if (seen.error !== OWN_ERROR) cell.fault('hides the error of the selector')
+        return checkBystander?.()
+      }
+    },
+  },
   'subscriber throws': {
     when: emits,
     throws: true,

@@ -1,6 +1,11 @@
-import { BehaviorSubject, lastValueFrom, NEVER } from 'rxjs'
+import { BehaviorSubject, lastValueFrom, merge, NEVER } from 'rxjs'
 import { combine } from 'rxraft'
-import { coordinate, coordination, type CoordinateOptions } from 'rxraft/coordination'
+import {
+  coordinate,
+  coordination,
+  type AddOptions,
+  type CoordinateOptions,
+} from 'rxraft/coordination'
 import { expect } from 'vitest'
 import { duringTest } from '../../../support/duringTest.ts'
 import { gotError, outcomeOf, type Remedy } from '../remedy.ts'
@@ -32,6 +37,50 @@ export const jobs: Remedy[] = [
       hasRoute = true
       await s.done(mails.retry(id))
       expect(await s.done(mails.result(id))).toBe('sent')
+    },
+  },
+  {
+    title: 'a job that adds its next run goes on with `onceUntil` and `key`',
+    advice: { 'notice job-blocks-itself': "{ once, onceUntil: 'start', key: once }" },
+    async follow() {
+      const { s, shop } = await coordinating()
+      const queue = shop.queue<AddOptions>('polls')
+      const next = (options: AddOptions) => queue.add(options, { ...options, delay: 100 })
+      let runs = 0
+      duringTest(queue.work(({ value }) => (runs++, next(value))))
+      await s.done(next({ once: 'first' }))
+      await s.logs('a', 'job-blocks-itself')
+      await s.done(next({ once: 'second', onceUntil: 'start', key: 'second' }))
+      await s.until(() => runs > 3)
+    },
+  },
+  {
+    title: 'a slow schedule has no backlog once it skips',
+    advice: { 'notice schedule-backlog': "{ overlap: 'skip' }" },
+    async follow() {
+      const { s, shop } = await coordinating()
+      duringTest(shop.schedule('waits', '* * * * * *').run(() => NEVER))
+      duringTest(shop.schedule('skips', '* * * * * *').run(() => NEVER, { overlap: 'skip' }))
+      await s.logs('a', 'schedule-backlog')
+      expect(await s.done(shop.queue('skips:firings').counts())).toMatchObject({ waiting: 0 })
+    },
+  },
+  {
+    title: 'two schedules both get each firing once their names differ',
+    advice: { 'notice schedule-name-shared': 'give each a name of its own' },
+    async follow() {
+      const { s, shop } = await coordinating()
+      const runs = new Map<string, number>()
+      const start = (name: string, handler: string) =>
+        shop
+          .schedule(name, '* * * * * *')
+          .run(() => void runs.set(handler, (runs.get(handler) ?? 0) + 1))
+      const mistaken = merge(start('cleanup', 'logs'), start('cleanup', 'files')).subscribe()
+      await s.logs('a', 'schedule-name-shared')
+      mistaken.unsubscribe()
+      runs.clear()
+      duringTest(merge(start('logs', 'logs'), start('files', 'files')))
+      await s.until(() => runs.get('logs') === 3 && runs.get('files') === 3)
     },
   },
   {
