@@ -8,6 +8,8 @@ export interface Rule {
    * sources that limit their rate, and that no peer can cause. `never` is for faults that Raft gets over by itself.
    */
   readonly prints: 'each' | 'once' | 'never'
+  /** With `once`: the part of a message that tells one problem from another, in place of the peer. */
+  readonly subject?: RegExp
   /** The code of the problem that this notice ends. */
   readonly ends?: string
   /** Stands in for a message that can quote the application's data. */
@@ -21,6 +23,8 @@ const WARNING: Rule = { level: 'warn', prints: 'once' }
 const INCIDENT: Rule = { level: 'warn', prints: 'each' }
 const ERROR: Rule = { level: 'error', prints: 'once' }
 const FAILURE: Rule = { level: 'error', prints: 'each' }
+
+const OF_CONSUMER: Rule = { ...WARNING, subject: /^the consumer ".*?" /s }
 
 const ending = (ends: string): Rule => ({ ...INFO, ends })
 const quoting = (rule: Rule, summary: string): Rule => ({ ...rule, summary })
@@ -69,7 +73,8 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'queue-overflow': MASKED,
   'peer-refused': WARNING,
   'accept-failed': WARNING,
-  certificate: WARNING,
+  // It warns again when a certificate expires sooner than the last warning said.
+  certificate: { ...WARNING, subject: /.*/s },
 
   // The state machine
   'command-failed': quoting(INCIDENT, '`apply` threw an error'),
@@ -107,8 +112,8 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'equal-again': ending('diverged'),
 
   // Consumers
-  'consumer-failed': quoting(WARNING, 'a consumer has failed, and repeats its entry'),
-  'consumer-behind': WARNING,
+  'consumer-failed': quoting(OF_CONSUMER, 'a consumer has failed, and repeats its entry'),
+  'consumer-behind': OF_CONSUMER,
   'consumer-history': INCIDENT,
   'consumer-overlaps': INCIDENT,
   'consumer-paused': FAILURE,

@@ -18,7 +18,7 @@ export function warnings(
   const lasting = new Map<string, Map<string, Millis>>()
   return (notice) => {
     const { code, peer = '', message } = notice
-    const { prints, ends } = ruleOf(notice)
+    const { prints, ends, subject } = ruleOf(notice)
     if (ends !== undefined) lasting.get(ends)?.delete(peer)
     if (prints === 'never' || notice.level === 'info') return
     if (prints === 'each') return write(`rxraft ${id}: ${message}`)
@@ -26,8 +26,7 @@ export function warnings(
     const problems = lasting.get(code) ?? new Map<string, Millis>()
     lasting.set(code, problems)
     for (const [other, at] of problems) if (now - at >= OVER_AFTER_MS) problems.delete(other)
-    // Warn again when a certificate expires sooner than the last warning said.
-    const problem = code === 'certificate' ? message : peer
+    const problem = subject?.exec(message)?.[0] ?? peer
     const isNew = !problems.has(problem)
     if (isNew && problems.size >= MAX_PROBLEMS) return
     problems.set(problem, now)

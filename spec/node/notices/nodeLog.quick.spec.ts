@@ -137,6 +137,30 @@ describe('warnings', () => {
     expect(lines).toEqual(['rxraft a: in 7 days', 'rxraft a: in 23 hours'])
   })
 
+  it.each(['consumer-failed', 'consumer-behind'])(
+    '%s is written once for each consumer',
+    async (code) => {
+      const lines: string[] = []
+      const log = warnings('a', (line) => lines.push(line))
+      const options = { id: 'a', machine, storage: memory() }
+      const earlier = raft(options)
+      earlier.connect()
+      await earlier.apply(1)
+      await earlier.stop({ snapshot: code === 'consumer-behind' })
+      const node = raft({ ...options, log: (it) => it.code === code && log(it) })
+      onTestFinished(() => node.stop())
+      node.connect()
+      const results = code === 'consumer-behind'
+      for (const name of ['mailer', 'webhooks'])
+        node
+          .consume(name, () => Promise.reject(new Error('down')), { after: 0, results })
+          .subscribe()
+      await expect
+        .poll(() => lines.map((line) => /"(\w+)"/.exec(line)?.[1]).sort())
+        .toEqual(['mailer', 'webhooks'])
+    },
+  )
+
   it('warnings go to stderr unless the program sets the option log', () => {
     const written = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
     for (const log of [undefined, false as const, () => undefined]) {
