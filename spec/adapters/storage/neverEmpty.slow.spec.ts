@@ -183,7 +183,7 @@ describe.skipIf(process.platform === 'win32')(
 )
 
 describe('file()', () => {
-  it.each(['20261230.log', '01122026.log', '1798589400000.log'])(
+  it.each(['20261230.log', '01122026.log', '1798589400000.log', '0000000001.log'])(
     "leaves an application's %s alone, at a first start and at a later one",
     async (name) => {
       const path = directory()

@@ -63,7 +63,7 @@ export function isClusterName(name: unknown): name is string {
 export const segmentName = (number: number): string => `${String(number).padStart(8, '0')}.log`
 
 /** Few logs reach such a number, but every date and timestamp has one, as in an application's `20261230.log`. */
-const mayBeDate = (name: string): boolean => /^(?!00)\d{8,}\.log$/.test(name)
+const mayBeDate = (name: string): boolean => /^(?!00\d{6}\.)\d{8,}\.log$/.test(name)
 
 /** Lists a directory, without the files of an application that only have the name of a segment. */
 export async function listWithoutLookalikes(
