@@ -21,11 +21,18 @@ const FIRST = '00000001.log'
 const HEADER = 4096
 
 /** Creates a directory with exactly these files. */
-const holding = (files: Readonly<Record<string, Uint8Array>>): FileSystem => ({
-  ...nodeFileSystem,
-  list: () => Promise.resolve(Object.keys(files)),
-  readFile: (path) => Promise.resolve(Buffer.from(files[path.replace(/^.*\//, '')]!)),
-})
+function holding(files: Readonly<Record<string, Uint8Array>>): FileSystem {
+  const bytesOf = (path: string) => Buffer.from(files[path.replace(/^.*\//, '')]!)
+  const opened: Buffer[] = []
+  return {
+    ...nodeFileSystem,
+    list: () => Promise.resolve(Object.keys(files)),
+    readFile: (path) => Promise.resolve(bytesOf(path)),
+    open: (path) => Promise.resolve(opened.push(bytesOf(path)) - 1),
+    read: (fd, length, at) => Promise.resolve(opened[fd]!.subarray(at, at + length)),
+    close: () => Promise.resolve(),
+  }
+}
 
 const saves = [
   save(1, 1, 'a'),

@@ -1,8 +1,7 @@
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { poolFileSystem } from '../../../adapters/disk/fileSystem.ts'
 import { makeDirectory, publish } from '../../../adapters/disk/publish.ts'
-import { listWithoutLookalikes } from '../../../adapters/storage/file/log/segment.ts'
 import { keepingOwner } from './owner.ts'
 
 /** Makes the directory of a new server. It gets the files that `fill` writes to a draft only if all went well. */
@@ -22,10 +21,13 @@ export const fillDirectory = <T>(data: string, fill: (draft: string) => Promise<
     }
   })
 
-/** The log comes last: no server starts on the other files alone. */
+/**
+ * The log comes last: no server starts on the other files alone. A higher number may be the date of an application's
+ * file, and a real segment with it has a snapshot beside it.
+ */
 async function serverFiles(directory: string): Promise<string[]> {
-  const names = await listWithoutLookalikes(poolFileSystem, directory)
-  return [/^snapshot-\d+\.snap$/, /^identity$/, /^\d{8,}\.log$/].flatMap((kind) =>
+  const names = await readdir(directory)
+  return [/^snapshot-\d+\.snap$/, /^identity$/, /^00\d{6}\.log$/].flatMap((kind) =>
     names.filter((name) => kind.test(name)),
   )
 }
