@@ -7,7 +7,7 @@ import { nodeFileSystem, type FileSystem } from '../../../adapters/disk/fileSyst
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { StorageError } from '../../../lib/protocol/errors.ts'
 import type { Save } from '../../../lib/protocol/storage.ts'
-import { fingerprintOf, temporaryDirectories, tearAt } from './directories.ts'
+import { fingerprintOf, released, temporaryDirectories, tearAt } from './directories.ts'
 import { DIRECTORY_SYNC, faulty, systemError, type Change, type CallOutcome } from './faulty.ts'
 import {
   batch,
@@ -238,6 +238,8 @@ describe('a directory that cannot be used is refused [F22]', () => {
   it('a directory is refused if a torn file cannot be backed up, and nothing is changed', async () => {
     const path = directory()
     await saveAll(file(path), appends(2))
+    // Windows lists a deleted file until the storage has closed it.
+    await released(path)
     tearAt(join(path, '00000001.log'), 4096 + 60)
     const before = fingerprintOf(path)
     const files = faulty((change) => (change === 'copy' ? 'fails' : 'works'), { code: 'EIO' })
