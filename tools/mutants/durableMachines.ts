@@ -1,6 +1,8 @@
 import { databases } from '../sim/durable.ts'
 import type { Mutant } from './mutant.ts'
 
+const RESTORES = { spec: 'spec/node/machines/durable/restores.quick.spec.ts' }
+
 const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'compacts-before-sync',
@@ -110,8 +112,24 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     name: 'restores-over-newer-database',
     defect: 'A stored snapshot replaces a database that is newer.',
     file: 'node/machines/durable/database.ts',
-    find: 'if (this.isWitness || this.index >= mark.index) return',
-    replace: 'if (this.isWitness || offset + bytes.length === MARKER.length) return',
+    find: 'if (this.index < mark.index) yield* this.#unpack(chunk)',
+    replace: 'if (offset + bytes.length !== MARKER.length) yield* this.#unpack(chunk)',
+  },
+  {
+    name: 'backup-replaced-too-early',
+    defect: "The leader's snapshot replaces that of a backup which the machine still restores.",
+    file: 'lib/protocol/snapshots/receive.ts',
+    find: 'if (snapshots.restoring?.meta.origin !== undefined) return following',
+    replace: '',
+    setting: RESTORES,
+  },
+  {
+    name: 'restored-rows-unsynced',
+    defect: "A restored database may lose the new cluster's rows in a power cut.",
+    file: 'node/machines/durable/database.ts',
+    find: 'if (!isLast || mark.origin === undefined) return',
+    replace: 'return',
+    setting: RESTORES,
   },
   {
     name: 'snapshot-at-database-position',

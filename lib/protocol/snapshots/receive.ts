@@ -35,6 +35,8 @@ export function receiveChunk(turn: Turn, from: NodeId, message: InstallSnapshot)
     }
     return sendAfterSave(following, from, { type: 'appended', term, match: index })
   }
+  // Until it is restored, only the snapshot of a backup explains a database with the rows of the old cluster.
+  if (snapshots.restoring?.meta.origin !== undefined) return following
   const before = isSameSnapshot(snapshots.receiving, from, message)
     ? snapshots.receiving
     : undefined

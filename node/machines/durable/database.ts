@@ -266,9 +266,18 @@ export class Database<C> {
   }
 
   /** Stages a chunk, unless the database is as new as the snapshot. The last chunk replaces the database. */
-  *restore({ mark, offset, bytes, isLast }: SnapshotChunk): Task {
+  *restore(chunk: SnapshotChunk): Task {
+    const { mark, offset, bytes, isLast } = chunk
     this.isWitness ||= isLast && offset + bytes.length === 0
-    if (this.isWitness || this.index >= mark.index) return
+    if (this.isWitness) return
+    if (this.index < mark.index) yield* this.#unpack(chunk)
+    if (!isLast || mark.origin === undefined) return
+    // A later snapshot may now replace the backup's, so the new cluster's rows must be on disk, whichever process wrote them.
+    yield* this.awaitSync()
+    yield* this.sync()
+  }
+
+  *#unpack({ mark, offset, bytes, isLast }: SnapshotChunk): Task {
     const action = `restore the snapshot of entry ${mark.index}`
     const data = bytes.subarray(Math.max(0, MARKER.length - offset))
     const start = Math.max(0, offset - MARKER.length)
@@ -279,11 +288,7 @@ export class Database<C> {
     const rows = yield* this.#call(action, () => this.machine.restore())
     const renewed = mark.origin && rowsOfNewCluster(rows, mark, this.#cluster)
     this.#load(renewed?.rows ?? rows)
-    if (renewed) {
-      yield* this.#call(action, () => this.machine.commit(renewed.writes))
-      // Only this snapshot explains the rows of the old cluster, and a later one may replace it.
-      yield* this.sync()
-    }
+    if (renewed) yield* this.#call(action, () => this.machine.commit(renewed.writes))
     if (this.index < mark.index) throw new DatabaseBehind(this.index, mark.index + 1)
   }
 
