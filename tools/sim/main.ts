@@ -32,7 +32,7 @@ async function run(options: Options): Promise<number> {
     totals = add(totals, summary)
     if (summary.violations.length > 0) failing.push(summary.seed)
     if (options.seeds.length === 1) console.log(`seed ${summary.seed}, hash ${summary.hash}`)
-    reportProgress(totals)
+    reportProgress(totals, failing)
   })
   const ms = performance.now() - begun
   failing.sort((a, b) => a - b)
@@ -46,14 +46,15 @@ async function run(options: Options): Promise<number> {
 }
 
 /** Updates one line on a terminal, and otherwise prints a line from time to time. */
-function progressReporter(seeds: number): (totals: Totals) => void {
+function progressReporter(seeds: number): (totals: Totals, failing: readonly number[]) => void {
   const { stderr } = process
   let last = performance.now()
-  return (totals) => {
+  return (totals, failing) => {
     const isLast = totals.seeds === seeds
     const { taken, installed } = totals.snapshots
     const snapshots = `${taken} snapshots taken, ${installed} installed`
-    const line = `${totals.seeds} of ${seeds} seeds, ${snapshots}, ${totals.violations} violations`
+    const latest = failing.length === 0 ? '' : `, the last in seed ${failing.at(-1)}`
+    const line = `${totals.seeds} of ${seeds} seeds, ${snapshots}, ${totals.violations} violations${latest}`
     if (stderr.isTTY) stderr.write(`\r${line}${isLast ? '\n' : ''}`)
     else if (isLast || performance.now() - last > REPORT_INTERVAL_MS) {
       stderr.write(`${line}\n`)
