@@ -152,6 +152,8 @@ export interface Report {
   /** The sender has caught up, and can take a manifest. Default: it has no `replay`. */
   readonly isServing?: boolean
   readonly manifest?: ManifestAt | undefined
+  /** The entry at which the sender last took the state of another server. */
+  readonly repairedAt?: Index | undefined
 }
 
 /** Asks the leader to append a check, unless its log has one after this entry. */
@@ -255,6 +257,7 @@ function isValid(note: Note): boolean {
         Number.isFinite(note.askedAt) &&
         areCounts([note.version, note.applied, since, base, digest, note.seal ?? 1]) &&
         areCounts(failed) &&
+        areCounts([note.repairedAt ?? 0]) &&
         areTexts([note.machine?.build ?? '']) &&
         areTexts(note.machine?.versionHashes ?? []) &&
         (note.changes === undefined || areChanges(note.changes)) &&

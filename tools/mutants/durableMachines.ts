@@ -1,6 +1,7 @@
 import { databases } from '../sim/durable.ts'
 import type { Mutant } from './mutant.ts'
 
+const COPIES = { spec: 'spec/node/machines/durable/copies.quick.spec.ts' }
 const RESTORES = { spec: 'spec/node/machines/durable/restores.quick.spec.ts' }
 
 const defects: readonly Omit<Mutant, 'known'>[] = [
@@ -122,6 +123,22 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     find: 'if (snapshots.restoring?.meta.origin !== undefined) return following',
     replace: '',
     setting: RESTORES,
+  },
+  {
+    name: 'check-behind-the-copy',
+    defect: 'A starting server waits for a check that its copied database has passed.',
+    file: 'lib/protocol/comparison/startCheck.ts',
+    find: 'isTakingManifest ? 0 : state.appliedIndex',
+    replace: '0',
+    setting: COPIES,
+  },
+  {
+    name: 'conflict-outlasts-a-repair',
+    defect: 'A server keeps a conflict with a peer whose state has been replaced.',
+    file: 'lib/protocol/comparison/compare.ts',
+    find: 'return fingerprint.index < index && repairedAt >= index',
+    replace: 'return false',
+    setting: COPIES,
   },
   {
     name: 'restored-rows-unsynced',

@@ -105,6 +105,7 @@ export function report(turn: Turn, to: NodeId, question: Question): Turn {
     replay: isUnchecked(comparison.replay) ? { lastRun, past: past && shortened(past) } : undefined,
     isServing: isServing(turn.state, question.checked),
     manifest: comparison.manifests.find(({ index }) => index === question.checked),
+    repairedAt: Math.max(comparison.repairedAt, comparison.repairedBefore) || undefined,
   })
 }
 
@@ -133,19 +134,31 @@ function compareWith({ state, at }: Turn, from: NodeId, report: Report): Pick<Pe
     last,
     at,
   )
-  // A peer without fingerprints has restored a snapshot, perhaps in a repair. One that starts has not got that far.
-  const isBehind = report.applied < (peer.fingerprints.conflict?.index ?? 0)
-  const renewed = isBehind ? peer.fingerprints : { agreed: peer.fingerprints.agreed }
+  const { agreed, conflict } = peer.fingerprints
+  const known = conflict && isReplaced(report, conflict.index) ? { agreed } : peer.fingerprints
   const fingerprints =
     fingerprint === undefined
-      ? renewed
-      : compareFingerprints(peer, state.fingerprints.taken, fingerprint, at)
+      ? known
+      : compareFingerprints(
+          { ...peer, fingerprints: known },
+          state.fingerprints.taken,
+          fingerprint,
+          at,
+        )
   const own = state.comparison.changes
   const changes =
     own && report.changes
       ? compareChanges(peer.changes, [own, report.changes], last, at)
       : peer.changes
   return { outcomes, fingerprints, changes }
+}
+
+/** Whether a peer has another state than the one that differed at `index`, and no fingerprint that could show it. */
+function isReplaced({ fingerprint, applied, repairedAt = 0 }: Report, index: Index): boolean {
+  // A peer without fingerprints has restored a snapshot, perhaps in a repair. One that starts has not got that far.
+  if (fingerprint === undefined) return applied >= index
+  // A restart also loses the latest fingerprint, but only a repair changes the state.
+  return fingerprint.index < index && repairedAt >= index
 }
 
 /** A state that is not checked yet leads to no finding, so that a rollback has nothing to undo. */

@@ -127,10 +127,16 @@ function askVoters(
   const wantsCheck = needsCheck && start.own === undefined
   const isDue = at - start.askedAt >= ASK_AGAIN_MS || (wantsCheck && start.after === undefined)
   if (!isDue) return setReplay(turn, { start })
-  // A snapshot of the leader may have passed the check.
-  const after = Math.max(start.after ?? state.applyingIndex, state.snapshots.latest?.index ?? 0)
+  const after = lastPassed(state, start)
   const noted = setReplay(turn, { start: { ...start, askedAt: at, ...(wantsCheck && { after }) } })
   return ask(wantsCheck ? requestControl(noted, { type: 'check', after }) : noted, voters)
+}
+
+/** The entry after which this server needs a check. A snapshot, or a database that is ahead of it, may have passed one. */
+function lastPassed(state: State, { after = state.applyingIndex }: StartCheck): Index {
+  const isTakingManifest = state.comparison.checks.some((index) => index > after)
+  const passed = isTakingManifest ? 0 : state.appliedIndex
+  return Math.max(after, passed, state.snapshots.latest?.index ?? 0)
 }
 
 function outvoted(turn: Turn, objections: readonly Objection[]): Turn {
