@@ -20,6 +20,9 @@ const release = specs('**/*.release')
 /** These install other tools, such as Jest, pm2, Deno and Bun. */
 const installs = specs('release/**/*')
 
+/** These start more processes than a small machine has cores, so their calls would time out beside other specs. */
+const alone = specs('release/**/*.alone')
+
 /** Node.js parses these certificates at each start, which triples its cost. Only npm needs them. */
 const certificates = process.env.NODE_EXTRA_CA_CERTS ?? ''
 
@@ -82,7 +85,16 @@ export default defineConfig({
       project({
         name: 'installs',
         include: installs,
+        exclude: alone,
         env: { REGISTRY_CA_CERTS: certificates },
+        testTimeout: 600_000,
+      }),
+      project({
+        name: 'alone',
+        include: alone,
+        env: { REGISTRY_CA_CERTS: certificates },
+        maxWorkers: 1,
+        sequence: { groupOrder: 2 },
         testTimeout: 600_000,
       }),
     ],

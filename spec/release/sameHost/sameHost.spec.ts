@@ -2,8 +2,9 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { eventually } from '../../../tools/rig/eventually.ts'
+import { expectEachEvent } from './events.ts'
 import { Host } from './host.ts'
-import { killAll, nodeCluster, pm2, programOf } from './supervisors.ts'
+import { nodeCluster, pm2, programOf } from './supervisors.ts'
 
 const APP = programOf('app.mjs')
 
@@ -43,30 +44,11 @@ describe.each([
     [1, 'a reducer', APP],
     [2, 'a reducer', APP],
     [3, 'a reducer', APP],
-    [8, 'a reducer', APP],
     [2, 'SQLite', ON_SQLITE],
     [3, 'NestJS', IN_NEST],
   ])('%i processes with %s go through each event', async (count, _, program) => {
     const host = await Host.of(create, program)
-    const { supervisor } = host
-    await host.goesThrough(() => supervisor.start(count), count)
-    await host.goesThrough(() => supervisor.reload(), count)
-    for (const next of [count === 8 ? 2 : count + 3, 1, count].filter((it, at) => at < 2 || it > 1))
-      await host.goesThrough(() => supervisor.scale(next), next)
-    expect(host.refused).toEqual([])
-    await host.goesThrough(() => supervisor.restart(), count)
-    await host.goesThrough(() => supervisor.stop().then(() => supervisor.start(1)), 1)
-    if (count > 1) await host.goesThrough(() => supervisor.scale(count), count)
-    host.expectNoRepeats()
-    expect(supervisor.output()).toMatch(/^report /m)
-    expect(supervisor.output()).not.toMatch(/Error|quorum|remains a voter|without its vote/)
-
-    for (const victims of [1, 3]) {
-      const voters = await host.voters(count)
-      await host.goesThrough(() => killAll(voters.slice(0, victims)), count)
-    }
-    await host.goesThrough(() => supervisor.crash().then(() => supervisor.start(count)), count)
-    await host.expectLaws()
+    await expectEachEvent(host, count)
     expect(existsSync(join(host.folder, 'data/replica-2/app.db'))).toBe(program === ON_SQLITE)
   })
 
