@@ -34,7 +34,7 @@ import type { ReadonlyDatabase, SqliteOptions } from './types.ts'
 import type { Waits } from './waits.ts'
 import { Wal, WAL_BYTES } from './wal.ts'
 import { frameBytesOf, trimWal, WAL_HEADER_BYTES, type Frames } from './walFile.ts'
-import { claim, rowsOf, Writer } from './writer.ts'
+import { checkNoRowLost, claim, rowsOf, Writer } from './writer.ts'
 
 /** The drivers have different defaults. A commit does not wait for the disk, because the log has its commands. */
 const SETTINGS = `
@@ -82,7 +82,9 @@ export class DatabaseFile<C, R> {
       const writing = connect()
       claim(writing, path)
       if (!driver.hasClock) checkNeedsNoClock(writing, path)
-      await checkUntouched(path, rowsOf(writing), lastWrite)
+      const rows = rowsOf(writing)
+      checkNoRowLost(writing, path, rows.length)
+      await checkUntouched(path, rows, lastWrite)
       if (await copyIfSparse(writing, path)) {
         opened.pop()!.close()
         return await DatabaseFile.open(path, driver, options, waits)

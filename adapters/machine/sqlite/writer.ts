@@ -13,7 +13,7 @@ import { Changes } from './changes.ts'
 import { SqlClock } from './clock.ts'
 import { DeferredKeys } from './deferredKeys.ts'
 import { readNumber, type Connection, type Driver } from './drivers.ts'
-import { DatabaseInUse, messageOf, SqlError } from './errors.ts'
+import { DatabaseDamaged, DatabaseInUse, messageOf, SqlError } from './errors.ts'
 import { isRepeatable } from './faults.ts'
 import { unknownFunctions } from './functions.ts'
 import { Guard } from './guard.ts'
@@ -49,6 +49,17 @@ export function claim(connection: Connection, path: string): void {
 export function rowsOf(connection: Connection): DurableRow[] {
   const rows = connection.prepare('select key, value from _rxraft').rows([])
   return rows.map(([key, value]) => [key as string, fromSql(value!) as Uint8Array])
+}
+
+/** Without its last row, a database would get that transaction twice. Only the table's index still knows of the row. */
+export function checkNoRowLost(connection: Connection, path: string, rows: number): void {
+  const indexed = connection.prepare('select key from _rxraft order by key').rows([]).length
+  if (indexed <= rows) return
+  const cause = new Error(`${path} is damaged: it has lost ${indexed - rows} of rxraft's rows`)
+  throw new DatabaseDamaged(
+    `${cause.message}. A start replaces it if the log or another server has the data. Otherwise restore a backup`,
+    { cause },
+  )
 }
 
 const prepareAll = (connection: Connection) => ({

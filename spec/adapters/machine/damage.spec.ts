@@ -85,6 +85,24 @@ describe.each(drivers)('the files of %s', (driver) => {
     expect(await machine.open()).toEqual([])
   })
 
+  it("are refused if they have lost the node's last row, and so its position", async () => {
+    const source = await withRow()
+    await source.machine.commit([['later position', Uint8Array.of(2)]])
+    const [{ rootpage }] = (await source.select(
+      "select rootpage from sqlite_schema where name = '_rxraft'",
+    )) as [{ rootpage: number }]
+    await source.machine.close()
+    const bytes = readFileSync(source.path)
+    const rowsAt = (rootpage - 1) * 4096 + 3
+    bytes.writeUInt16BE(bytes.readUInt16BE(rowsAt) - 1, rowsAt)
+    const path = temporaryPath()
+    writeFileSync(path, bytes)
+    await expect(opened(driver, path)).rejects.toMatchObject({
+      code: 'database-damaged',
+      message: expect.stringContaining("has lost 1 of rxraft's rows") as string,
+    })
+  })
+
   it('shrink while the node runs, and keep temporary data out of memory', async () => {
     const { path, transact, select } = await withRow()
     await transact('update t set v = zeroblob(9e6)')
