@@ -36,6 +36,12 @@ export const REASONS: readonly Reason[] = [
     reason: 'SQLite maps this file into memory, so the system ends the process with SIGBUS',
   },
   {
+    cells: /^sqlite restore EIO write read app\.db-wal sqlite-/,
+    violations: ['misnamed', 'stays-down'],
+    reason:
+      'libsql 0.5.29 reports a failed read of its WAL in a commit as damage, which a lone server cannot heal',
+  },
+  {
     cells: /^sqlite \w+ EIO \w+ read app\.db-wal sqlite-/,
     violations: ['misnamed'],
     reason: 'libsql 0.5.29 ignores a failed read of its WAL, and then finds a broken page',
