@@ -38,7 +38,12 @@ export class Consumers {
     private readonly states: States,
     readonly handled: Handled,
   ) {
-    this.poison = new Poison(stage, 'mailer', (index) => handled.mailer.add(index))
+    this.poison = new Poison(
+      stage,
+      'mailer',
+      (index) => handled.mailer.add(index),
+      (index) => this.#mayHaveFailed(index),
+    )
     stage.started$.subscribe((at) => {
       for (const name of NAMES) keepRunning(stage, at, this.#consume(at, name))
     })
@@ -132,10 +137,14 @@ export class Consumers {
     )
   }
 
-  /** A command that has failed on one server is due, unless that server's state may have become the majority's. */
   #isDue({ index, word }: ModelCommit): boolean {
+    return word !== undefined && !this.#mayHaveFailed(index)
+  }
+
+  /** A command that has failed on one server is due, unless that server's state may have become the majority's. */
+  #mayHaveFailed(index: Index): boolean {
     const { model } = this.stage
     const mayHaveWon = this.#wasAlone || this.states.spread.has(index) || index <= model.base
-    return word !== undefined && !(model.struck.has(index) && mayHaveWon)
+    return model.struck.has(index) && mayHaveWon
   }
 }

@@ -18,12 +18,15 @@ export class Poison {
     private readonly stage: Stage,
     private readonly name: string,
     private readonly giveUp: (index: Index) => void,
+    private readonly mayHaveFailed: (index: Index) => boolean,
   ) {}
 
   missing(): string | undefined {
     const { stage } = this
     // A leader that differs runs no consumer, and without a majority every leader does.
     if (stage.stateOf(stage.leader?.id ?? '')?.comparison.difference) this.#index = undefined
+    // A fault can strike the command in a replay, and a failed command reaches no handler.
+    if (this.#index !== undefined && this.mayHaveFailed(this.#index)) this.#index = undefined
     return this.#index === undefined ? undefined : `nobody reports a pause at entry ${this.#index}`
   }
 
