@@ -61,8 +61,20 @@ const regainDatabases = (stage: Stage): Script =>
     const [from, ...others] = stage.memberIds.filter((id) => comparisonOf(id)?.difference)
     for (const id of lost === undefined ? [] : others)
       nodeOf(stage, id).repair({ from: from!, timeout: 700 }).subscribe({ error: noop })
+    if (lost !== undefined && from !== undefined) chooseLastState(stage, from)
     return (lost ?? lagging) && `${lost ?? lagging} gets no state`
   })
+
+/** If the only state that is left differs, the operator makes its server the only voter, which nobody contradicts. */
+function chooseLastState(stage: Stage, from: NodeId): void {
+  const isLast = stage.memberIds.every(
+    (id) => id === from || stage.stateOf(id)?.comparison.repair?.loss,
+  )
+  if (!isLast) return
+  const learners = stage.voterIds.filter((id) => id !== from)
+  stage.count('chooseLastState')
+  stage.leader?.node.change({ voters: [from], learners }).subscribe({ error: noop })
+}
 
 /** A voter without a disk would block each upgrade. */
 function* removeBroken(stage: Stage): Script {
