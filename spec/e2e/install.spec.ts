@@ -124,10 +124,9 @@ describe('the packed package', { timeout: 240_000 }, () => {
       symlinkSync(resolve('node_modules/express'), join(app, 'node_modules/express'), 'junction')
     })
 
-    it.each(['reducer', 'parts', 'coordination', 'SQLite'])(
-      'shows its dashboard, and returns from a backup after losing all disks: %s',
-      (kind) => operateShop(app, kind, open),
-    )
+    // The other kinds of state are in `install.release.spec.ts`.
+    it('shows its dashboard, and returns from a backup after losing all disks: parts', () =>
+      operateShop(app, 'parts', open))
   })
 
   /** Each bundle runs in a folder from which Node.js finds no rxraft. */
