@@ -58,6 +58,8 @@ async function survivor(): Promise<string> {
     save(2, 3, 'b', batch(3, 3, ['three', 'y'.repeat(12_000)])),
   ])
   await reopen(of(path, 'shop'))
+  // Windows lists a deleted file until the storage has closed it.
+  await released(path)
   return path
 }
 
