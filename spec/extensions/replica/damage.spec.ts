@@ -45,8 +45,11 @@ it('replicas heal each kind of damage, keep their old files, and give up at the 
   flip(fileIn(directories[1]!, /^\d+\.log$/), 20)
   const before = contentOf(directories[1]!)
   await expect(start(1)).rejects.toThrow('healed 2 times within 24 hours')
-  await expect(start(1, { id })).rejects.toMatchObject({ code: 'corrupt-log' })
-  expect(notices.at(-1)?.message).toContain('its id is fixed')
+  // The other two servers go on logging, so this start gets a log of its own.
+  const messages: string[] = []
+  const refused = start(1, { id, log: ({ message }) => messages.push(message) })
+  await expect(refused).rejects.toMatchObject({ code: 'corrupt-log' })
+  expect(messages.at(-1)).toContain('its id is fixed')
   await expect(replica({ machine, directory: directories[1]! })).rejects.toMatchObject({
     code: 'corrupt-log',
   })
