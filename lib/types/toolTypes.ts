@@ -1,4 +1,5 @@
 import type { Observable } from 'rxjs'
+import type { Session } from '../protocol/requests/sessions.ts'
 import type { Step } from '../protocol/turn.ts'
 import type { Millis, NodeId } from '../protocol/types.ts'
 import type { AdapterFacts } from './adapterTypes.ts'
@@ -40,6 +41,10 @@ export interface NodeTools {
   readonly maxCommandBytes: number
   /** Estimates the memory that `msgpack()` takes to decode these bytes. Throws for bytes that no client may send. */
   memoryOf(bytes: Uint8Array): number
+  /** Opens a session as `node.session()` does, for a client. `owner` is a short ASCII text that is no secret. Cold. */
+  openSession(owner: string): Observable<Session>
+  /** The owner of a session. Empty if an earlier release has opened it, and `undefined` if this server does not know it. */
+  ownerOf(session: Session): string | undefined
   /** The steps of `trace$` alone. A subscriber starts none of the timers and checks behind notices. */
   readonly steps$: Observable<Step>
   /** Sends a few kilobytes through the transport, outside the log. They may be lost, late or repeated. */

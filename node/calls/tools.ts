@@ -23,9 +23,18 @@ export const createTools = (
     report,
     restoredAt,
     maxCommandBytes,
+    openSession,
+    ownerOf,
   }: Pick<
     NodeTools,
-    'askMachine' | 'connected' | 'peer' | 'report' | 'restoredAt' | 'maxCommandBytes'
+    | 'askMachine'
+    | 'connected'
+    | 'peer'
+    | 'report'
+    | 'restoredAt'
+    | 'maxCommandBytes'
+    | 'openSession'
+    | 'ownerOf'
   >,
   work: Pick<Work, 'finish' | 'viewEnd$'>,
 ): NodeTools => ({
@@ -36,6 +45,8 @@ export const createTools = (
   report,
   restoredAt,
   maxCommandBytes,
+  openSession,
+  ownerOf,
   memoryOf: (bytes) => withinHeap(() => memoryOf(bytes, 0, bytes.length, 'value'), undefined),
   steps$: core.steps$,
   send: (to, bytes) => void core.request({ type: 'datagramWanted', to, bytes }),

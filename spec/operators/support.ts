@@ -142,7 +142,7 @@ export const commands = (index: number, term: number, ...values: readonly unknow
 export const requests = (
   index: number,
   term: number,
-  ...entries: readonly (readonly [request: RequestHeader, value: unknown] | SessionLimits)[]
+  ...entries: readonly (readonly [request: RequestHeader, value: unknown] | Opening)[]
 ): Batch => ({
   index,
   term,
@@ -151,9 +151,11 @@ export const requests = (
   bytes: pack(entries.map(payloadOf)),
 })
 
-function payloadOf(entry: readonly [RequestHeader, unknown] | SessionLimits): Uint8Array {
+type Opening = SessionLimits & { readonly owner?: string }
+
+function payloadOf(entry: readonly [RequestHeader, unknown] | Opening): Uint8Array {
   const isOpening = 'sessions' in entry
-  const command = isOpening ? new Uint8Array(0) : codec.encode(entry[1])
+  const command = isOpening ? Buffer.from(entry.owner ?? '') : codec.encode(entry[1])
   const bytes = new Uint8Array(SESSION_HEADER_BYTES + command.length)
   if (isOpening) writeSessionLimits(bytes, 0, entry)
   else writeRequest(bytes, 0, entry[0])

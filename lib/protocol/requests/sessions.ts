@@ -31,6 +31,23 @@ export interface SessionLimits {
 /** Bytes before the command: four integers of 8 bytes, little endian. Index 0 opens a session. */
 export const SESSION_HEADER_BYTES = 32
 
+/**
+ * The owner of the sessions that a server opens for itself. An owner is a short ASCII text behind the header that opens
+ * a session. It changes no result, so it needs no level: earlier releases write none, and ignore it.
+ */
+export const SERVER_OWNER = '-'
+
+const MAX_OWNER_BYTES = 64
+
+export const encodeOwner = (owner: string): Uint8Array =>
+  Uint8Array.from(owner, (character) => character.charCodeAt(0))
+
+/** Reads the owner in the payload from `start` to `end` that opens a session. Empty if it has none. */
+export const readOwner = (bytes: Uint8Array, start: number, end: number): string =>
+  String.fromCharCode(
+    ...bytes.subarray(start + SESSION_HEADER_BYTES, end).subarray(0, MAX_OWNER_BYTES),
+  )
+
 /** Writes the header before a command. */
 export function writeRequest(bytes: Uint8Array, at: number, request: RequestHeader): void {
   const { session, sequence, lowest } = request

@@ -1,6 +1,10 @@
 import { Observable, type SchedulerLike } from 'rxjs'
 import { ConfigError, Superseded, Timeout } from '../../../lib/protocol/errors.ts'
-import type { RequestHeader, Session } from '../../../lib/protocol/requests/sessions.ts'
+import type {
+  RequestHeader,
+  Session,
+  SessionLimits,
+} from '../../../lib/protocol/requests/sessions.ts'
 import type { Millis } from '../../../lib/protocol/types.ts'
 import type { Codec } from '../../../lib/codec.ts'
 import { PASSAGE, type Retrying } from '../../../lib/support/commandRules.ts'
@@ -12,6 +16,7 @@ import type {
   SubmitObserver,
 } from '../../../lib/types/node.ts'
 import { Delayed, type Admission } from '../admission/admission.ts'
+import type { Proposals } from './proposals.ts'
 import { RetryableProposal, type ProposalContext } from './retryableProposal.ts'
 
 export interface ProposeSettings {
@@ -88,19 +93,28 @@ export const createPropose =
 
 /** Opens a session for each subscription, and emits it. */
 export const createSession = (
-  openSession: (observer: SubmitObserver<Session>) => void,
-  { timeout, deadlines }: Pick<ProposeSettings, 'timeout' | 'deadlines'>,
+  {
+    proposals,
+    deadlines,
+  }: {
+    readonly proposals: Pick<Proposals<never, never>, 'openSession'>
+    readonly deadlines: Deadlines
+  },
+  limits: SessionLimits,
+  timeout: Millis,
+  owner?: string,
 ): Observable<Session> =>
   new Observable((subscriber) => {
     const onDeadline = (): void => subscriber.error(new Timeout(timeout, 'unknown'))
     subscriber.add(deadlines.set(timeout, { onDeadline }))
-    openSession({
+    const observer: SubmitObserver<Session> = {
       applied: (session) => {
         subscriber.next(session)
         subscriber.complete()
       },
       failed: (error) => subscriber.error(error),
-    })
+    }
+    proposals.openSession(limits, observer, owner)
   })
 
 /** Fills in the default. Throws `ConfigError` for an invalid request id. */

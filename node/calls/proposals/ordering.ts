@@ -14,6 +14,8 @@ import { Fifo } from '../../../lib/protocol/support/fifo.ts'
 import { acceptsProposals } from '../../../lib/protocol/leader.ts'
 import { isStateless } from '../../../lib/protocol/witnesses.ts'
 import {
+  encodeOwner,
+  SERVER_OWNER,
   SESSION_HEADER_BYTES,
   SessionExpired,
   type RequestHeader,
@@ -28,7 +30,7 @@ import type { SubmitObserver } from '../../../lib/types/node.ts'
 import { TurnEnd } from '../../../lib/support/turnEnd.ts'
 import { notifyFailure } from './notifyObservers.ts'
 import { OrderedCommand, type AttemptObserver, type OwnSession } from './orderedCommand.ts'
-import { NO_COMMAND, type EncodedRequest, type Proposals } from './proposals.ts'
+import { type EncodedRequest, type Proposals } from './proposals.ts'
 
 interface OrderingOptions {
   readonly sessionLimits: SessionLimits
@@ -227,7 +229,7 @@ export class Ordering<C, R> implements AttemptObserver<R> {
     let session: OwnSession | undefined
     return {
       request: sessionLimits,
-      payload: NO_COMMAND,
+      payload: encodeOwner(SERVER_OWNER),
       queued: (index, term) => {
         session = { id: { index, term }, window: new SessionWindow(sessionLimits.results) }
         this.#session = session

@@ -11,10 +11,12 @@ import {
 } from '../../../lib/protocol/errors.ts'
 import type { ProposeEvent } from '../../../lib/protocol/events.ts'
 import { acceptsProposals } from '../../../lib/protocol/leader.ts'
-import type {
-  RequestHeader,
-  Session,
-  SessionLimits,
+import {
+  encodeOwner,
+  SERVER_OWNER,
+  type RequestHeader,
+  type Session,
+  type SessionLimits,
 } from '../../../lib/protocol/requests/sessions.ts'
 import type { Answer, Step } from '../../../lib/protocol/turn.ts'
 import type { Codec } from '../../../lib/codec.ts'
@@ -131,10 +133,14 @@ export class Proposals<C, R> {
   /**
    * Opens a session. Its index and term are its id, so `queued` reports the id and `applied` that the session is open.
    */
-  openSession(limits: SessionLimits, observer: SubmitObserver<Session>): void {
+  openSession(
+    limits: SessionLimits,
+    observer: SubmitObserver<Session>,
+    owner = SERVER_OWNER,
+  ): void {
     if (this.#refusal !== undefined) return this.#refuse(observer, this.#refusal)
     if (!this.#prepareBatch('request', 0, observer)) return
-    this.#builder.addRequest(limits, NO_COMMAND)
+    this.#builder.addRequest(limits, encodeOwner(owner))
     this.#addObserver(observer as SubmitObserver<unknown>)
   }
 
@@ -282,5 +288,4 @@ export class Proposals<C, R> {
   }
 }
 
-export const NO_COMMAND = new Uint8Array(0)
 const NO_BATCH: SentBatch<never> = { observers: [], bytes: 0 }

@@ -1,5 +1,9 @@
 import { mapPayloads, type Batch } from '../../../lib/protocol/batch.ts'
-import { SESSION_HEADER_BYTES, RequestReader } from '../../../lib/protocol/requests/sessions.ts'
+import {
+  SESSION_HEADER_BYTES,
+  readOwner,
+  RequestReader,
+} from '../../../lib/protocol/requests/sessions.ts'
 import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
 import type { Applied } from '../../../lib/types/node.ts'
@@ -44,7 +48,7 @@ export function applyRequests<C, R>(
     const request = reader.read(bytes, start, end)
     if (request !== undefined && !('session' in request)) {
       const session = { index, term }
-      sessions.open(session, request)
+      sessions.open(session, request, readOwner(bytes, start, end))
       return { index, term, ok: true, result: session }
     }
     const known = request ? sessions.lookup(request, index) : 'expired'

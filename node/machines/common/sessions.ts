@@ -18,6 +18,8 @@ interface SessionRecord {
   readonly index: Index
   readonly term: Term
   readonly limits: SessionLimits
+  /** Absent if an earlier release has opened the session, or has applied its entry. */
+  readonly owner?: string
   /** The last entry with a request of this session. */
   used: Index
   /** Results below this number are forgotten. */
@@ -46,13 +48,19 @@ export class Sessions {
   }
 
   /** Opens a session. If there are too many, the least recently used one goes. */
-  open({ index, term }: Session, limits: SessionLimits): void {
+  open({ index, term }: Session, limits: SessionLimits, owner = ''): void {
     for (const oldest of this.#records.keys()) {
       if (this.#records.size < limits.sessions) break
       this.#records.delete(oldest)
     }
     const results: Results = new SequenceMap()
-    this.#add({ index, term, limits, used: index, lowest: 0, results })
+    this.#add({ index, term, limits, used: index, lowest: 0, results, ...(owner && { owner }) })
+  }
+
+  /** Empty for a session without an owner, and `undefined` for an unknown one. Does not count as a use. */
+  ownerOf({ index, term }: Session): string | undefined {
+    const record = this.#find(index)
+    return record?.term === term ? (record.owner ?? '') : undefined
   }
 
   /** Returns the known result of a request, `first` if it was not applied before, or `expired` if that is forgotten. */

@@ -1,6 +1,10 @@
 import { LENGTH_BYTES, pack, type Batch } from '../../../lib/protocol/batch.ts'
 import { readU32, readU64, writeU64 } from '../../../lib/protocol/support/integers.ts'
-import { SESSION_HEADER_BYTES } from '../../../lib/protocol/requests/sessions.ts'
+import {
+  encodeOwner,
+  readOwner,
+  SESSION_HEADER_BYTES,
+} from '../../../lib/protocol/requests/sessions.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
 
 /** The headers of `count` entries that differ only in a sequence number that counts up. */
@@ -10,6 +14,8 @@ export type RequestIdRange = [
   sequence: number,
   lowest: number,
   count: number,
+  /** Only for an entry that opens a session, whose header has the limits in place of these numbers. */
+  owner?: string,
 ]
 
 /** The headers of a `request` batch. The commands of a client come many at a time, so there are few ranges. */
@@ -28,7 +34,9 @@ export function rangesOf({ bytes }: Batch): RequestIdRange[] {
     const term = readU64(bytes, start + 8)
     const sequence = readU64(bytes, start + 16)
     const lowest = readU64(bytes, start + 24)
-    if (
+    if (session === 0)
+      ranges.push((last = [0, term, sequence, lowest, 1, readOwner(bytes, start, end)]))
+    else if (
       last?.[0] === session &&
       last[1] === term &&
       last[2] + last[4] === sequence &&
@@ -42,14 +50,17 @@ export function rangesOf({ bytes }: Batch): RequestIdRange[] {
 
 /** A `request` batch with these headers, and without commands. */
 export function batchOf(index: Index, term: Term, ranges: readonly RequestIdRange[]): Batch {
-  const headers = ranges.flatMap(([session, sessionTerm, sequence, lowest, count]) =>
-    Array.from({ length: count }, (_, i) => header([session, sessionTerm, sequence + i, lowest])),
+  const headers = ranges.flatMap(([session, sessionTerm, sequence, lowest, count, owner]) =>
+    Array.from({ length: count }, (_, i) =>
+      header([session, sessionTerm, sequence + i, lowest], owner),
+    ),
   )
   return { index, term, kind: 'request', count: headers.length, bytes: pack(headers) }
 }
 
-function header(fields: readonly number[]): Uint8Array {
-  const bytes = new Uint8Array(SESSION_HEADER_BYTES)
+function header(fields: readonly number[], owner = ''): Uint8Array {
+  const bytes = new Uint8Array(SESSION_HEADER_BYTES + owner.length)
+  if (owner !== '') bytes.set(encodeOwner(owner), SESSION_HEADER_BYTES)
   fields.forEach((field, i) => writeU64(bytes, 8 * i, field))
   return bytes
 }

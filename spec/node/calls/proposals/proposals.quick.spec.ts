@@ -80,7 +80,9 @@ describe('proposals', () => {
       ['request', 2],
       ['command', 1],
     ])
-    expect(proposed[1]!.bytes).toEqual(requests(1, 1, [request, 'y'], limits).bytes)
+    expect(proposed[1]!.bytes).toEqual(
+      requests(1, 1, [request, 'y'], { ...limits, owner: '-' }).bytes,
+    )
   })
 
   it('a request whose session has expired fails with SessionExpired', () => {

@@ -50,6 +50,8 @@ export class Journey {
   readonly #nodes = new Map<string, Node>()
   /** The request of the command `once`, which the log has twice. */
   request!: RequestId
+  /** The session of a client. Earlier releases know no owners. */
+  owned: RequestId['session'] | undefined
   /** The last entry before `once`, and the one at which `throws` has failed. */
   position!: number
   failedAt!: number
@@ -99,6 +101,7 @@ export class Journey {
     a = await this.start('a', { library })
     await a.ready()
     this.request = { session: await firstValueFrom(a.session()), sequence: 0, lowest: 0 }
+    this.owned = a.tools?.openSession && (await firstValueFrom(a.tools.openSession('ann')))
     this.position = a.consumers()['mailer']!
     const once$ = a.propose('once', { request: this.request })
     await Promise.all([lastValueFrom(once$), lastValueFrom(once$)])

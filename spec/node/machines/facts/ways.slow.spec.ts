@@ -37,7 +37,7 @@ async function release(): Promise<Library> {
 const old = await release()
 
 type Way = keyof typeof WAYS
-type Seen = Readonly<Record<keyof Facts, unknown>>
+type Seen = Readonly<Record<keyof Facts | 'owner', unknown>>
 
 const codeOf = (error: unknown) => (error as RaftError).code
 
@@ -64,6 +64,7 @@ async function look(journey: Journey, node: Node): Promise<Seen> {
   )
   return {
     sessions: await lastValueFrom(retry$).then((last) => 'result' in last && last.result, codeOf),
+    owner: journey.owned && node.tools?.ownerOf?.(journey.owned),
     skipped: inLog('once'),
     failed: inLog('throws'),
     version: next.split(' in ')[1],
@@ -89,6 +90,7 @@ const answered = (command: string, version: number) => [
 
 const WHOLE: Seen = {
   sessions: `once at ${NOW} in 1`,
+  owner: 'ann',
   skipped: [true],
   failed: [false],
   version: '2',
@@ -104,11 +106,22 @@ const WHOLE: Seen = {
 
 /** These facts describe entries of the log, and go with them. */
 const NO_LOG = { skipped: 'compacted', failed: 'compacted' }
-const NEW_CLUSTER = { ...NO_LOG, sessions: 'session-expired', outcomes: false, fingerprints: false }
+const NEW_CLUSTER = {
+  ...NO_LOG,
+  sessions: 'session-expired',
+  owner: undefined,
+  outcomes: false,
+  fingerprints: false,
+}
 /** An import and that release have none. */
 const NO_OUTBOX = { outbox: 'consumer-behind' }
 /** A way of that release may bring no fingerprint. The next one comes after `fingerprintEntries`. */
-const OLD = { ...NO_OUTBOX, seal: 1, fingerprints: expect.any(Boolean) as unknown }
+const OLD = {
+  ...NO_OUTBOX,
+  owner: undefined,
+  seal: 1,
+  fingerprints: expect.any(Boolean) as unknown,
+}
 
 /** What each way may lose. */
 const LOST: Record<Way, (kind: Kind) => Partial<Seen>> = {
@@ -160,7 +173,7 @@ describe.each(rows)('%s: %s', (kind, way) => {
     ...(kind === 'reducer' && { changes: undefined }),
     ...LOST[way](kind),
   }
-  it.each(Object.keys(WHOLE) as (keyof Facts)[])('%s', async (fact) => {
+  it.each(Object.keys(WHOLE) as (keyof Seen)[])('%s', async (fact) => {
     expect((await journeys.get(`${kind} ${way}`)!)[fact]).toEqual(expected[fact])
   })
 })
