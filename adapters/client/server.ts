@@ -37,6 +37,7 @@ import type { StrictOption } from '../../lib/options/optionCheck.ts'
 
 export { clientDescriptors, type DescriptorOptions } from '../disk/descriptors.ts'
 export { ResponseBudget, type Recipient } from './serve/responseBudget.ts'
+export type { Allow, Caller, Permission, RequestKind } from './serve/allow.ts'
 export type { Happened, Read, Source } from './deprecated.ts'
 export type { LogEvent, EventPage, WatchSource } from './serve/logTailer.ts'
 
@@ -80,7 +81,7 @@ export interface ServeClientsOptions<C = never, Q = never, R = unknown>
  * error of a node that fails. Completes when the node stops. Throws `ConfigError`.
  *
  * ```ts
- * serveClients(node, { cluster: 'shop', listen: '127.0.0.1:9001' }).subscribe()
+ * serveClients(node, { cluster: 'shop', listen: '127.0.0.1:9001', allow: { query: () => true } }).subscribe()
  * ```
  */
 export function serveClients<C, R, Q = never, A = never>(
@@ -93,7 +94,11 @@ export function serveClients<C, R, Q = never, A = never>(
   const config = resolveListenerConfig(options)
   const security = ownSecurity(options, node.id)
   return serveConnections(node, config, options, (hooks) =>
-    acceptClients(node.id, { ...config, security, listen }, hooks),
+    acceptClients(
+      node.id,
+      { ...config, security, listen, hasCertificates: options.tls !== undefined },
+      hooks,
+    ),
   )
 }
 
@@ -115,7 +120,11 @@ function ownSecurity(
   )
 }
 
-type TcpListenerConfig = ListenerConfig & { readonly security: Security; readonly listen: Address }
+type TcpListenerConfig = ListenerConfig & {
+  readonly security: Security
+  readonly listen: Address
+  readonly hasCertificates: boolean
+}
 
 function acceptClients(
   id: string,
@@ -131,7 +140,12 @@ function acceptClients(
         identify(connection, accepted.socket, security),
       ).pipe(
         tap(accepted.release),
-        map((connection) => ({ connection })),
+        map((client) => ({
+          ...client,
+          // A shared secret proves no name.
+          certificate: config.hasCertificates ? client.name : undefined,
+          address: accepted.socket.remoteAddress,
+        })),
         catchError((cause: unknown) => {
           reportRefusal(report, accepted.host, cause)
           return EMPTY

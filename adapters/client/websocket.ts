@@ -2,6 +2,7 @@ import type { IncomingMessage, Server } from 'node:http'
 import { defer, mergeMap, of, type Observable } from 'rxjs'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { Notice } from '../../lib/protocol/storage.ts'
+import type { Awaitable } from '../../lib/types/durableMachine.ts'
 import type { RaftNode } from '../../lib/types/node.ts'
 import { isLoopback, parseAddress } from '../net/address.ts'
 import { checkSecret } from '../net/limits.ts'
@@ -21,6 +22,7 @@ import { checkNames } from '../../lib/options/names.ts'
 import type { StrictOption } from '../../lib/options/optionCheck.ts'
 
 export { tokenOf } from './protocol/token.ts'
+export type { Allow, Caller, Permission, RequestKind } from './serve/allow.ts'
 export type { Happened, Read, Source } from './deprecated.ts'
 export type { LogEvent, EventPage, WatchSource } from './serve/logTailer.ts'
 export type { HttpsOptions } from './serve/httpUpgrade.ts'
@@ -67,12 +69,12 @@ export interface ServeWebSocketsOptions<C = never, Q = never, R = unknown>
    * Returns false for a client that may connect without `secret`, such as one whose token `checkRequest`
    * accepts. Default: every client needs the secret.
    */
-  readonly needsSecret?: (request: IncomingMessage) => boolean
+  readonly needsSecret?: (request: IncomingMessage) => Awaitable<boolean>
   /**
    * Returns why an upgrade request must be refused, or `undefined` if it may connect. It can look at cookies,
-   * or at the token that `tokenOf` returns. Default: every request may connect.
+   * or at the token that `tokenOf` returns, and may be async. Default: every request may connect.
    */
-  readonly checkRequest?: (request: IncomingMessage) => string | undefined
+  readonly checkRequest?: (request: IncomingMessage) => Awaitable<string | undefined>
   /**
    * Returns the URL of another server, `ws://` or `wss://`, so that clients need not know all servers.
    * Default: clients learn no addresses.
@@ -90,7 +92,7 @@ export interface ServeWebSocketsOptions<C = never, Q = never, R = unknown>
  * `ConfigError`.
  *
  * ```ts
- * serveWebSockets(node, { cluster: 'shop', server, WebSocketServer }).subscribe()
+ * serveWebSockets(node, { cluster: 'shop', server, WebSocketServer, allow: { query: () => true } }).subscribe()
  * ```
  */
 export function serveWebSockets<C, R, Q = never, A = never>(

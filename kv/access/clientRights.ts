@@ -1,14 +1,14 @@
-import type { IncomingMessage } from 'node:http'
 import { messageOf } from 'rxraft'
+import type { Caller } from 'rxraft/client/server'
 import { Refusal } from '../../extensions/admin/http/replies.ts'
 import type { Identify } from '../../extensions/admin/access/guard.ts'
 import { missingRight, type Need } from '../../extensions/admin/access/rights.ts'
 
 /**
  * Says which right a client of `rxraft/kv` lacks for a command or query. `undefined` if it may send
- * it. `from` is the request that opened its WebSocket.
+ * it.
  */
-export type FindMissingRight = (from: IncomingMessage | undefined, need: Need) => string | undefined
+export type FindMissingRight = (caller: Caller, need: Need) => string | undefined
 
 /**
  * Checks the rights for each command, so that revoking a token has an effect at once. TCP clients
@@ -16,8 +16,8 @@ export type FindMissingRight = (from: IncomingMessage | undefined, need: Need) =
  */
 export const missingRightBy =
   (identify: Identify): FindMissingRight =>
-  (from, need) =>
-    from && refusalMessage(() => missingRight(identify(from), need))
+  ({ request }, need) =>
+    request && refusalMessage(() => missingRight(identify(request), need))
 
 /** Runs a check, and returns its result or the message of the error that it throws. */
 export function refusalMessage(check: () => string | undefined | void): string | undefined {

@@ -1,5 +1,5 @@
 import { Compacted, type Members, type NodeId } from 'rxraft'
-import type { ServeClientsOptions, WatchSource } from 'rxraft/client/server'
+import type { Allow, Permission, ServeClientsOptions, WatchSource } from 'rxraft/client/server'
 import type { FindMissingRight } from '../access/clientRights.ts'
 import { memberAddressesOf } from '../../extensions/admin/addresses.ts'
 import { resultCodec } from '../store/codec.ts'
@@ -9,12 +9,11 @@ import { MAX_KEY_BYTES } from '../store/keys.ts'
 import type { Command, Query, Result, StoreNode } from '../store/types.ts'
 import { currentIndex } from '../../extensions/admin/currentStatus.ts'
 
-export type ClientService = Required<
-  Pick<
-    ServeClientsOptions<Command, Query, Result>,
-    'addressOf' | 'checkCommand' | 'checkCommits' | 'checkQuestion' | 'results' | 'watch'
-  >
->
+export interface ClientService extends Required<
+  Pick<ServeClientsOptions<Command, Query, Result>, 'addressOf' | 'results' | 'watch'>
+> {
+  readonly allow: Required<Allow<Command, Query>>
+}
 
 /** Maximum number of changes to read at once. The changes of one entry are never split. */
 const PAGE = 256
@@ -34,26 +33,37 @@ export const clientService = (
   limits?: Pick<Limits, 'refusal'>,
 ): ClientService => ({
   addressOf: (id: NodeId, members: Members) => memberAddressesOf(members, id)?.clients,
-  checkCommand: (command, from) =>
-    findCommandFault(command, maxValueBytes) ??
-    lackOf(from, { role: 'write', keys: command[1] as string }) ??
-    (command[0] === 'put' ? limits?.refusal() : undefined),
-  checkQuestion: (query, from) =>
-    checkQuestion(query) ?? lackOf(from, { role: 'read', keys: keysOf(query) }),
-  checkCommits: (from) => lackOf(from, { role: 'read', keys: '' }),
-  results: resultCodec(),
-  watch: (prefix, from) => {
-    if (typeof prefix !== 'string') throw new TypeError('a prefix should be a string')
-    const lack = lackOf(from, { role: 'read', keys: prefix })
-    if (lack !== undefined) throw new Error(lack)
-    return {
-      ...watchSource(changes, prefix),
-      get from() {
-        return currentIndex(node) + 1
-      },
-    }
+  allow: {
+    command: (command, caller) =>
+      findCommandFault(command, maxValueBytes) ??
+      lackOf(caller, { role: 'write', keys: command[1] as string }) ??
+      (command[0] === 'put' ? limits?.refusal() : undefined) ??
+      true,
+    query: (query, caller) =>
+      checkQuestion(query) ?? lackOf(caller, { role: 'read', keys: keysOf(query) }) ?? true,
+    commits: (caller) => lackOf(caller, { role: 'read', keys: '' }) ?? true,
+    watch: (prefix, caller) =>
+      typeof prefix === 'string'
+        ? watchPermission(lackOf(caller, { role: 'read', keys: prefix }))
+        : watchPermission('a prefix should be a string'),
+    // Its session is an entry in the log, which a reader must not write.
+    oldClient: (kind, caller) => kind !== 'command' || (lackOf(caller, { role: 'write' }) ?? true),
+    // It may be the session of a client with another prefix.
+    oldSession: (caller) => lackOf(caller, { role: 'write', keys: '' }) ?? true,
   },
+  results: resultCodec(),
+  watch: (prefix) => ({
+    ...watchSource(changes, prefix as string),
+    get from() {
+      return currentIndex(node) + 1
+    },
+  }),
 })
+
+/** Released programs know a refused watch as `ServerError` of the kind `error`. */
+export const watchPermission = (fault: string | undefined): Permission =>
+  fault === undefined ||
+  Object.assign(new Error(fault), { code: 'error', outcome: 'none', retryable: false } as const)
 
 /**
  * Says what is wrong with a command. Clients may send `put` and `delete`, without an idempotency

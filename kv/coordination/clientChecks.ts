@@ -1,4 +1,4 @@
-import type { IncomingMessage } from 'node:http'
+import type { Caller } from 'rxraft/client/server'
 import {
   checkCommand,
   checkQuery,
@@ -8,7 +8,7 @@ import {
 } from 'rxraft/coordination'
 import { refusalMessage, type FindMissingRight } from '../access/clientRights.ts'
 import type { Role } from '../../extensions/admin/access/rights.ts'
-import type { ClientService } from '../clients/clientService.ts'
+import { watchPermission, type ClientService } from '../clients/clientService.ts'
 import type { Limits } from '../limits/limits.ts'
 import { isForCoordination } from '../store/coordination.ts'
 import type { StoreNode } from '../store/types.ts'
@@ -27,10 +27,10 @@ export function withCoordination(
   keys: ClientService,
   { node, gate, lackOf, limits }: Parts,
 ): ClientService {
-  const lackFor = (from: IncomingMessage | undefined, role: Role, names: readonly string[]) =>
+  const lackFor = (caller: Caller, role: Role, names: readonly string[]) =>
     names.length === 0
-      ? lackOf(from, { role })
-      : names.map((name) => lackOf(from, { role, keys: name })).find(Boolean)
+      ? lackOf(caller, { role })
+      : names.map((name) => lackOf(caller, { role, keys: name })).find(Boolean)
   const reserve = createReserve()
   const spaceRefusal = (command: CoordinationCommand) => {
     const refusal = limits?.refusal()
@@ -38,38 +38,46 @@ export function withCoordination(
     const grows = readNow(node, { type: 'grows', command }) ?? STORING.includes(command.type)
     return grows && !reserve.covers(command) ? refusal : undefined
   }
-  return {
-    ...keys,
-    checkCommand(sent, from) {
-      if (!isForCoordination(sent)) return keys.checkCommand(sent, from)
+  const allow: ClientService['allow'] = {
+    ...keys.allow,
+    command(sent, caller) {
+      if (!isForCoordination(sent)) return keys.allow.command(sent, caller)
       const [, command] = sent
       return (
         refusalMessage(() => checkCommand(command)) ??
         FOR_SERVERS[command.type] ??
-        lackFor(from, 'write', namesIn(command)) ??
+        lackFor(caller, 'write', namesIn(command)) ??
         gate.refusal(node) ??
-        spaceRefusal(command)
+        spaceRefusal(command) ??
+        true
       )
     },
-    checkQuestion(sent, from) {
-      if (!isForCoordination(sent)) return keys.checkQuestion(sent, from)
+    query(sent, caller) {
+      if (!isForCoordination(sent)) return keys.allow.query(sent, caller)
       const [, query] = sent
       return (
         refusalMessage(() => checkQuery(query)) ??
         FOR_SERVERS[query.type] ??
-        lackFor(from, 'read', namesIn(query))
+        lackFor(caller, 'read', namesIn(query)) ??
+        true
       )
     },
-    watch(topic, from) {
-      if (!isForCoordination(topic)) return keys.watch(topic, from)
-      // This call checks the form of the topic, and subscribes to nothing yet.
-      const source = serveCoordination(node).watch(topic)
-      const { type, name } = topic[1] as { readonly type: string; readonly name: string }
-      // The name of a process is a random one that only it knows, and the time has none.
-      const lack = lackFor(from, 'read', type === 'process' || type === 'time' ? [] : [name])
-      if (lack !== undefined) throw new Error(lack)
-      return source
+    watch(topic, caller) {
+      if (!isForCoordination(topic)) return keys.allow.watch(topic, caller)
+      // The option `watch` checks the form of the topic.
+      const { type, name } = Object(topic[1]) as Record<string, unknown>
+      // The name of a process is a random one. The end of its watch reports its death, which is a write.
+      if (type === 'process') return watchPermission(lackFor(caller, 'write', []))
+      return watchPermission(
+        lackFor(caller, 'read', type === 'time' ? [] : [typeof name === 'string' ? name : '']),
+      )
     },
+  }
+  return {
+    ...keys,
+    allow,
+    watch: (topic) =>
+      isForCoordination(topic) ? serveCoordination(node).watch(topic) : keys.watch(topic),
   }
 }
 

@@ -17,7 +17,7 @@ const CONNECTION =
 
 const DIALING = 'tls connectTimeout backoff random'
 
-const SERVING = `listen maxClients maxDescriptors maxRequests addressOf results watch checkCommand
+const SERVING = `listen maxClients maxDescriptors maxRequests addressOf results watch allow checkCommand
   checkQuestion checkCommits`
 
 const NETWORK = 'link partitions$ cuts$ reportsCrashes'

@@ -76,6 +76,13 @@ export const CODES: Readonly<Record<string, Rule>> = {
   // It warns again when a certificate expires sooner than the last warning said.
   certificate: { ...WARNING, subject: /.*/s },
 
+  // Clients
+  'check-failed': quoting(
+    { ...WARNING, subject: /^\S+ \S+/ },
+    'a check of clients has failed, and refused a request',
+  ),
+  'commits-open': WARNING,
+
   // The state machine
   'command-failed': quoting(INCIDENT, '`apply` threw an error'),
   'impure-reducer': quoting(WARNING, '`apply` changes its state or its command in place'),

@@ -13,6 +13,7 @@ const COMMITS = {
   '101af34': '101af34',
   '620b42d': '620b42d',
   '0.4': '59fc775',
+  '0.5': '2ad06f1',
 } as const
 
 export type Release = keyof typeof COMMITS

@@ -12,6 +12,8 @@ export interface ClientConfig
   readonly secret?: string | Uint8Array
   /** A random name, one for each client. */
   readonly id: string
+  /** Shows every server that a session belongs to this client. */
+  readonly sessionSecret: Uint8Array
   readonly cluster: string
   /** The token that it shows when it opens a WebSocket. */
   readonly token?: string
@@ -30,6 +32,7 @@ export function resolveClientConfig(options: ClientConfigOptions): ClientConfig 
   return {
     ...resolveLimits(options),
     id: `client-${randomId()}`,
+    sessionSecret: crypto.getRandomValues(new Uint8Array(32)),
     cluster,
     ...(token !== undefined && { token: checkToken(token) }),
     ...(secret !== undefined && { secret }),

@@ -15,6 +15,7 @@ import {
 import type { Announcement } from './announcements.ts'
 import { ConnectionWaiters, type ConnectionWaiter } from './connectionWaiters.ts'
 import type { ClientConfig } from './clientConfig.ts'
+import { describeServers } from './describeServers.ts'
 import {
   PendingProposal,
   PendingQuery,
@@ -116,7 +117,9 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
       return new Timeout(ms, 'unknown')
     }
     if (refusal !== undefined) return refusal
-    return isInFlight ? new Timeout(ms, 'none') : new Unreachable(ms, this.#describeServers())
+    return isInFlight
+      ? new Timeout(ms, 'none')
+      : new Unreachable(ms, describeServers(this.#servers.values()))
   }
 
   /** Gives the waiter a connection, once. The returned function cancels that. */
@@ -198,8 +201,7 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
 
   refused(request: PendingRequest): void {
     this.#inFlight--
-    if (request instanceof PendingProposal && request.session === undefined)
-      this.#session = undefined
+    if (this.#session?.hasExpired === true) this.#session = undefined
     if (request instanceof PendingProposal && this.options.ordered) this.#isPaused = true
     if (request.hasObservers) this.#scheduleRetry(request)
     else request.abandon()
@@ -243,20 +245,36 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
   }
 
   #openSession(server: ServerConnection): void {
+    const first = this.#awaitingSession[0]!
+    const { knowsOwners } = server
     this.#isOpeningSession = true
     server.send({
-      write: (writer, id) => writer.item(REQUEST.session, id, 0),
+      write: (writer, id) =>
+        knowsOwners ? first.writeSessionRequest(writer, id) : writer.item(REQUEST.session, id, 0),
       opened: (index, term) => {
         this.#isOpeningSession = false
         this.#session = new ClientSession(index, term)
         this.#requeue(this.#awaitingSession.splice(0))
         this.#pump()
       },
-      failed: () => {
+      failed: (error) => {
+        if (knowsOwners && !error.retryable && error.outcome === 'none')
+          return this.#refuseFirst(error, server)
         this.#isOpeningSession = false
+        if (error.outcome === 'none') first.refusal = error
+        // Later commands must not ask for the session before these.
+        this.#isPaused = this.options.ordered
         for (const proposal of this.#awaitingSession.splice(0)) this.#scheduleRetry(proposal)
       },
     })
+  }
+
+  /** The next command that waits for a session may be allowed. */
+  #refuseFirst(error: RaftError, server: ServerConnection): void {
+    // Its observers may submit further commands, which line up behind the others.
+    this.#awaitingSession.shift()?.refuse(error)
+    this.#isOpeningSession = false
+    if (this.#awaitingSession.length > 0) this.#openSession(server)
   }
 
   /** Requests of a lost connection go first on the next one, in their order. */
@@ -313,7 +331,7 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
 
   /** Servers refuse all commands behind a refused one. Take them back, so that they follow it again. */
   #recallLater(): void {
-    const first = Math.min(...this.#backoffQueue.map(({ ordinal }) => ordinal))
+    const first = this.#backoffQueue.reduce((min, { ordinal }) => Math.min(min, ordinal), Infinity)
     const isLater = (handler: RequestHandler): boolean =>
       handler instanceof PendingProposal && handler.ordinal > first
     const later = this.#leader?.recall(isLater) ?? []
@@ -372,20 +390,7 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
     this.#servers.set(endpoint.name, server)
     return server
   }
-
-  #describeServers(): string {
-    const servers = [...this.#servers.values()]
-    const reasons = servers.map((server) => `${server.endpoint.name}: ${describeServer(server)}`)
-    return reasons.join('; ')
-  }
 }
-
-const describeServer = ({ failure, isOpen, leaderInfo }: ServerConnection): string =>
-  isOpen
-    ? leaderInfo?.id
-      ? `says that ${leaderInfo.id} leads`
-      : 'knows no leader'
-    : (failure?.message ?? 'not connected yet')
 
 const isPendingRequest = (handlers: RequestHandler): handlers is PendingRequest =>
   handlers instanceof PendingProposal || handlers instanceof PendingQuery

@@ -11,7 +11,7 @@ import type { Index, Term } from '../../../lib/protocol/types.ts'
 import type { Deadlines, DeadlineObserver } from '../../../lib/support/deadlines.ts'
 import type { Consistency } from '../../../lib/types/node.ts'
 import { CONSISTENCY, REQUEST } from '../protocol/codes.ts'
-import { ResultLost, ServerError } from '../protocol/errors.ts'
+import { InvalidRequest, ResultLost, ServerError } from '../protocol/errors.ts'
 import type { FrameWriter } from '../protocol/frameWriter.ts'
 import type { RequestHandler } from './serverConnection.ts'
 import type { ClientSession } from './session.ts'
@@ -128,6 +128,18 @@ export class PendingProposal<R> implements PendingRequest {
     writer.writeBytes(this.bytes)
   }
 
+  /** Asks for a session. The server opens it only if it allows this command. */
+  writeSessionRequest(writer: FrameWriter, id: number): void {
+    writer.item(REQUEST.sessionFor, id, 0)
+    writer.writeBytes(this.bytes)
+  }
+
+  /** The server refuses the command for good, before it has a session. */
+  refuse(error: RaftError): void {
+    this.isQueued = false
+    this.#finish(error)
+  }
+
   /** Nobody waits for the result, and the command is not sent again. */
   abandon(): void {
     if (!this.#isInDoubt) this.#release()
@@ -167,11 +179,7 @@ export class PendingProposal<R> implements PendingRequest {
     if (error.outcome === 'unknown') this.#isInDoubt = true
     else this.refusal = error
     if (error.retryable || error.outcome === 'unknown') return true
-    // A server that refuses this attempt says nothing about an earlier one.
-    const kind = this.#isInDoubt ? kindOfRefusal(error) : undefined
-    this.#finish(
-      kind === undefined ? error : new ServerError(kind, error.message, 'unknown', false),
-    )
+    this.#finish(this.#isInDoubt ? inDoubt(error) : error)
     return false
   }
 
@@ -192,6 +200,7 @@ export class PendingProposal<R> implements PendingRequest {
       return false
     }
     this.#isExpired = true
+    if (this.session !== undefined) this.session.hasExpired = true
     this.#release()
     return true
   }
@@ -324,6 +333,13 @@ export class PendingQuery<A> implements PendingRequest {
   fail(error: RaftError): void {
     this.subscriber.error(error)
   }
+}
+
+/** A server that refuses one attempt says nothing about an earlier one. */
+function inDoubt(error: RaftError): RaftError {
+  if (error instanceof InvalidRequest) return new InvalidRequest(error.reason, 'unknown')
+  const kind = kindOfRefusal(error)
+  return kind === undefined ? error : new ServerError(kind, error.message, 'unknown', false)
 }
 
 /** The server's code, for an error that is no result from the log. */

@@ -8,7 +8,14 @@ import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { malformed, type Frame, type Malformed } from '../../net/frame.ts'
 import { KeepAlive } from '../../net/keepAlive.ts'
-import { IDENTITY, REQUEST, REQUEST_HEADER_BYTES, KEEP_ORDER, RESPONSE } from '../protocol/codes.ts'
+import {
+  IDENTITY,
+  REQUEST,
+  REQUEST_HEADER_BYTES,
+  KEEP_ORDER,
+  RESPONSE,
+  WANTS_SECRET,
+} from '../protocol/codes.ts'
 import { ByteReader } from '../protocol/byteReader.ts'
 import { decodeError } from '../protocol/errorCodec.ts'
 import type { ClientConfig } from './clientConfig.ts'
@@ -84,6 +91,8 @@ export class ServerConnection {
   leaderInfo: LeaderInfo | undefined
   /** The identity of the server's cluster, once it is known. Earlier versions do not tell it. */
   identity: unknown
+  /** Whether the server knows who owns a session. Versions up to 0.5 do not. */
+  knowsOwners = false
   /** Why the latest attempt failed. */
   failure: ConnectionFailure | undefined
   readonly #dialling = new Subscription()
@@ -223,6 +232,7 @@ export class ServerConnection {
     this.#attempt = 0
     this.#keepAlive = new KeepAlive(connection)
     this.failure = undefined
+    this.knowsOwners = false
     this.#writer = new FrameWriter(REQUEST_HEADER_BYTES)
     this.#session = undefined
     this.#isInOrder = false
@@ -267,7 +277,7 @@ export class ServerConnection {
       }
       case RESPONSE.session: {
         const [index, term] = [items.u53(), items.u53()]
-        if (!items.isBroken) this.#handlers.remove(id)?.opened?.(index, term)
+        if (!items.isBroken) this.#onSession(id, index, term)
         return undefined
       }
       case RESPONSE.event:
@@ -289,6 +299,16 @@ export class ServerConnection {
       default:
         return `unknown response type ${code}`
     }
+  }
+
+  #onSession(id: number, index: Index, term: Term): void {
+    if (id !== WANTS_SECRET) return this.#handlers.remove(id)?.opened?.(index, term)
+    this.knowsOwners = true
+    const write = (writer: FrameWriter): void => {
+      writer.item(REQUEST.secret, id, 0)
+      writer.writeBytes(this.config.sessionSecret)
+    }
+    this.write({ write }, id)
   }
 
   #onAnswer(id: number, answer: unknown): void {

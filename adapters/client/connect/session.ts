@@ -10,6 +10,9 @@ const MAX_OUTSTANDING = 16_384
 
 /** The session in which servers recognise this client's commands (docs/guide/retries.md). */
 export class ClientSession extends SessionWindow implements SessionHeader {
+  /** A server has refused a command for that reason. */
+  hasExpired = false
+
   constructor(
     readonly index: Index,
     readonly term: Term,

@@ -32,9 +32,26 @@ export function encodeError(error: unknown, codec: Codec<unknown>): Uint8Array {
 export const isRetryableForClient = (error: RaftError): boolean =>
   error.retryable || error.code === 'stopped'
 
+/** The messages of these errors can quote the commands and the data of other clients. */
+const SERVER_FAULTS = [
+  'diverged',
+  'entry-failed',
+  'impure-reducer',
+  'invariant',
+  'machine-failed',
+  'replay-differs',
+  'replay-failed',
+]
+
+const isAboutServer = ({ code, cause }: RaftError): boolean =>
+  code === 'stopped' ? cause !== undefined : SERVER_FAULTS.includes(code)
+
 function describeError(error: unknown): WireError {
   if (!isRaftError(error)) return ['error', messageOf(error), false, false]
-  const { code, message, outcome } = error
+  const { code, outcome } = error
+  const message = isAboutServer(error)
+    ? `the server has failed (${code}): see its log`
+    : error.message
   return [code, message, outcome === 'unknown', isRetryableForClient(error), ...detailsOf(error)]
 }
 

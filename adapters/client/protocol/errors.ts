@@ -44,7 +44,11 @@ export class ClientClosed extends RaftError {
 export class InvalidRequest extends RaftError {
   readonly code = 'rejected'
 
-  constructor(readonly reason: string) {
+  constructor(
+    readonly reason: string,
+    /** `unknown` if an earlier attempt of the command got no response. */
+    override readonly outcome: Outcome = 'none',
+  ) {
     super(`the server does not accept the request: ${reason}`)
   }
 }

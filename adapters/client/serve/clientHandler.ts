@@ -1,41 +1,33 @@
-import type { IncomingMessage } from 'node:http'
-import { filter, take, type Subscription } from 'rxjs'
+import { filter, take, type Subscription, type Unsubscribable } from 'rxjs'
 import { innerOf } from '../../../lib/boundary/operatorRows.ts'
-import {
-  CommandTooLarge,
-  isRaftError,
-  messageOf,
-  NotLeader,
-  Overloaded,
-  RaftError,
-} from '../../../lib/protocol/errors.ts'
+import { isRaftError, messageOf, NotLeader, Overloaded } from '../../../lib/protocol/errors.ts'
 import type { Index, Members, Term } from '../../../lib/protocol/types.ts'
 import { message, type Codec } from '../../../lib/codec.ts'
-import type { Consistency, Leader, RaftNode } from '../../../lib/types/node.ts'
+import type { Leader, RaftNode } from '../../../lib/types/node.ts'
 import { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { frame, type Frame, malformed, type Malformed } from '../../net/frame.ts'
-import {
-  REQUEST,
-  REQUEST_HEADER_BYTES,
-  consistencyOf,
-  IDENTITY,
-  KEEP_ORDER,
-  RESPONSE,
-} from '../protocol/codes.ts'
-import { commitsOf } from './commitsOf.ts'
+import { IDENTITY, KEEP_ORDER, REQUEST_HEADER_BYTES, WANTS_SECRET } from '../protocol/codes.ts'
 import { ByteReader } from '../protocol/byteReader.ts'
-import { InvalidRequest, ResultLost } from '../protocol/errors.ts'
+import { ResultLost } from '../protocol/errors.ts'
+import { isRetryableForClient } from '../protocol/errorCodec.ts'
+import type { Caller } from './allow.ts'
+import type { Checks, Decision, Refusal } from './checks.ts'
+import { ClientSessions, NO_SESSION } from './clientSessions.ts'
+import { decodePiece } from './decodePiece.ts'
 import { encodeAnswer } from './encodeAnswer.ts'
-import { encodeError, isRetryableForClient } from '../protocol/errorCodec.ts'
-import type { BatchPerTurn } from './turnBatcher.ts'
-import { ProposalCallback, type ResponseSink } from './reply.ts'
-import { FrameWriter } from '../protocol/frameWriter.ts'
-import { LogTailer, type WatchSource } from './logTailer.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
+import { LogTailer } from './logTailer.ts'
+import { Permissions } from './permissions.ts'
+import { ProposalCallback, type ResponseSink } from './reply.ts'
 import type { RequestMemory } from './requestMemory.ts'
+import { readRequest, type ClientRequest } from './requestTable.ts'
 import type { Recipient, ResponseBudget } from './responseBudget.ts'
+import { Responses } from './responses.ts'
+import { tailCommits, tailTopic, type StreamTarget } from './streams.ts'
+import type { BatchPerTurn } from './turnBatcher.ts'
+import { MAX_WAITING, WaitingRequests } from './waitingRequests.ts'
 
 /** Bytes that a client has not read yet at which the server stops reading its requests. */
 const MAX_UNSENT_BYTES = 4 * 1024 * 1024
@@ -43,17 +35,35 @@ const MAX_UNSENT_BYTES = 4 * 1024 * 1024
 /** Bytes not sent yet at which the server stops reading the log for a client's watches. */
 const WATCH_HIGH_WATER_MARK = 1024 * 1024
 
-/** Serves one client. All responses of a turn go out in one frame. */
+/** What all clients of a listener share. */
+export interface Listener<C, R, Q, A> {
+  readonly node: RaftNode<C, R, Q, A>
+  readonly options: ClientHandlerOptions<C, Q, R>
+  readonly checks: Checks
+  readonly batch: BatchPerTurn
+  readonly budget: ResponseBudget
+}
+
+/** Serves one client. */
 export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   onPing: ((head: Uint8Array) => void) | undefined
-  readonly #writer = new FrameWriter()
-  readonly #codec: Codec<unknown> = message('answer')
-  readonly #requests = new SequenceMap<Subscription | LogTailer<unknown>>()
+  readonly #responses = new Responses((bytes) => {
+    this.listener.budget.spend(this, bytes.length)
+    this.connection.write(bytes)
+  })
+  /** All open requests but the commands and sessions that the node has. */
+  readonly #requests = new SequenceMap<Unsubscribable>()
+  readonly #waiting = new WaitingRequests((request, refusal) => {
+    this.#requests.remove(request.id)
+    if (refusal && request.type === 'propose') this.failed(request.id, refusal)
+    else this.#serve(request, refusal)
+  })
+  readonly #sessions: ClientSessions
+  readonly #permissions: Permissions
   readonly #nodeStreams: Subscription
   readonly #results: Codec<R>
   readonly #maxRequests: number
   #members: Members | undefined
-  #isFlushing = false
   /**
    * Whether commands are accepted in order. `broken`: one was refused, and so are all later ones. Clients of
    * version 0.1 do not ask for an order.
@@ -64,13 +74,15 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
 
   constructor(
     private readonly connection: Connection,
-    private readonly node: RaftNode<C, R, Q, A>,
-    private readonly options: ClientHandlerOptions<C, Q, R>,
-    private readonly batch: BatchPerTurn,
-    private readonly budget: ResponseBudget,
+    private readonly listener: Listener<C, R, Q, A>,
     private readonly memory: RequestMemory,
-    private readonly from?: IncomingMessage,
+    private readonly caller: Caller,
+    name: string,
   ) {
+    const { node, options, checks } = listener
+    this.#sessions = new ClientSessions(node, checks, caller, name)
+    this.#permissions = new Permissions(checks, this.#sessions, caller)
+    this.#responses.session(WANTS_SECRET, { index: 0, term: 0 })
     this.#results = options.results ?? message('result')
     this.#maxRequests = options.maxRequests ?? 16_384
     connection.receive = (next) => this.#onFrame(next)
@@ -82,7 +94,8 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     const confirmed$ = node.status$.pipe(filter(({ identity }) => identity.isConfirmed))
     this.#nodeStreams.add(
       confirmed$.pipe(take(1)).subscribe({
-        next: ({ identity }) => this.#sendIdentity(identity.id),
+        next: ({ identity }) =>
+          this.#responses.answer(IDENTITY, this.#responses.codec.encode(identity.id)),
         error: () => undefined,
       }),
     )
@@ -121,7 +134,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   }
 
   get unsent(): number {
-    return this.isClosed ? 0 : this.connection.socket.writableLength + this.#writer.size
+    return this.isClosed ? 0 : this.connection.socket.writableLength + this.#responses.size
   }
 
   drop(): void {
@@ -153,7 +166,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     if (type !== 'message') return malformed(`unexpected frame of type ${type} from a client`)
     if (head.length !== REQUEST_HEADER_BYTES) return malformed(`a head of ${head.length} bytes`)
     const headBytes = head.slice()
-    this.batch(() => {
+    this.listener.batch(() => {
       const fault = this.connection.isOpen ? this.#read(new ByteReader(headBytes), body) : undefined
       if (fault) this.connection.close(new ConnectionFailure('bad-frame', fault.reason))
     })
@@ -168,228 +181,173 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   }
 
   #read(headReader: ByteReader, body: Uint8Array): Malformed | void {
-    const header = {
+    const head = {
       session: { index: headReader.u53(), term: headReader.u53() },
       lowest: headReader.u53(),
     }
-    const items = new ByteReader(body)
-    while (!items.isAtEnd) {
-      const fault = this.#onRequest(items.u8(), items.u32(), items, header)
+    if (headReader.isBroken) return malformed('an item is incomplete')
+    for (const items = new ByteReader(body); !items.isAtEnd;) {
+      const request = readRequest(items, head)
+      const fault = typeof request === 'string' ? request : this.#onRequest(request)
       if (fault !== undefined) return malformed(fault)
     }
-    if (items.isBroken || headReader.isBroken) return malformed('an item is incomplete')
     if (this.connection.socket.writableLength > MAX_UNSENT_BYTES) this.connection.socket.pause()
   }
 
-  #onRequest(
-    code: number,
-    id: number,
-    items: ByteReader,
-    header: RequestHeader,
-  ): string | undefined {
-    switch (code) {
-      case REQUEST.session:
-        return this.#openSession(id)
-      case REQUEST.propose: {
-        const sequence = items.u53()
-        const bytes = items.readBytes()
-        if (items.isBroken) return undefined
-        const { session, lowest } = header
-        if (session.index === 0 || lowest > sequence)
-          return 'a command without a session or with a wrong sequence number'
-        return this.#propose(id, bytes, { session, sequence, lowest })
-      }
-      case REQUEST.query: {
-        const consistency = consistencyOf(items.u8(), items.u53())
-        const question = items.readBytes()
-        if (consistency === undefined) return 'unknown consistency level'
-        return items.isBroken ? undefined : this.#query(id, question, consistency)
-      }
-      case REQUEST.commits: {
-        const from = items.u53()
-        return items.isBroken ? undefined : this.#commits(id, from)
-      }
-      case REQUEST.watch: {
-        const [from, what] = [items.u53(), items.readBytes()]
-        return items.isBroken ? undefined : this.#watch(id, from, what)
-      }
-      case REQUEST.cancel:
+  /** Returns what is malformed. */
+  #onRequest(request: ClientRequest): string | undefined {
+    const { id, row } = request
+    if (row.needs === 'nothing') return this.#serve(request, undefined)
+    if (this.#requests.has(id)) return `the request number ${id} is in use`
+    this.#openRequests++
+    const decision = this.#decide(request)
+    const waits = decision instanceof Promise || (!decision && this.#waiting.isBehind(request))
+    if (!waits) return this.#serve(request, decision)
+    this.#requests.set(id, this.#waiting.add(request, decision, this.memory.hold(id)))
+  }
+
+  #decide(request: ClientRequest): Decision {
+    if (this.#openRequests > this.#maxRequests)
+      return new Overloaded(`${this.#maxRequests} requests of this client are in flight already`)
+    if (request.type === 'propose' && this.#order === 'broken') return this.#outOfOrder(request)
+    if (this.#waiting.isFull)
+      return new Overloaded(`${MAX_WAITING} requests of this client wait for their checks already`)
+    const refusal = decodePiece(request, this.listener.node, this.#responses.codec, this.memory)
+    return refusal ?? this.#permissions.decide(request)
+  }
+
+  /** Returns what is malformed. */
+  #serve(request: ClientRequest, refusal: Refusal): string | undefined {
+    if (refusal !== undefined) return this.#refuse(request, refusal)
+    const { id, number, value } = request
+    const { node, options } = this.listener
+    switch (request.type) {
+      case 'session':
+      case 'sessionFor':
+        return this.#openSession(request)
+      case 'propose':
+        return this.#propose(request)
+      case 'query':
+        return this.#query(request)
+      case 'commits':
+        return this.#stream(id, (target) => tailCommits(node, number, target))
+      case 'watch':
+        return this.#stream(id, (target) => tailTopic(options, value, this.caller, number, target))
+      case 'cancel':
         return this.#cancel(id)
-      default:
-        return `unknown request type ${code}`
+      case 'secret':
+        return this.#sessions.setSecret(request.bytes)
     }
   }
 
-  #propose(
-    id: number,
-    encoded: Uint8Array,
-    request: RequestHeader & { sequence: number },
-  ): undefined {
-    if (!this.#startRequest(id)) return this.#breakOrder()
-    if (this.#order === 'broken')
-      return this.#fail(
-        id,
-        new Overloaded('an earlier command was refused, and commands keep their order'),
-      )
-    let command: C
-    try {
-      const { codec, tools } = this.node
-      if (encoded.length > tools?.maxCommandBytes)
-        throw new CommandTooLarge(encoded.length, tools.maxCommandBytes)
-      // A command that cannot be decoded must never reach the log.
-      command = this.memory.decode(codec, encoded, 'command', id)
-      const fault = this.options.checkCommand?.(command, this.from)
-      if (fault instanceof RaftError) return void this.failed(id, fault)
-      if (fault !== undefined) throw new InvalidRequest(fault)
-    } catch (error) {
-      return void this.failed(id, refusalOf(error, 'command'))
-    }
-    const ordered = this.#order !== 'none'
-    this.node.submit(command, new ProposalCallback<R>(this, id), { request, encoded, ordered })
+  #refuse({ type, id }: ClientRequest, refusal: NonNullable<Refusal>): undefined {
+    if (type === 'propose') this.#breakOrder(refusal)
+    // An old client would ask again until its timeout, and never show the reason.
+    if (type !== 'session' || refusal.retryable) return this.#fail(id, refusal)
+    this.#finish(id)
+    this.#responses.session(id, NO_SESSION)
+  }
+
+  #propose({ id, head, number, bytes, value }: ClientRequest): undefined {
+    this.listener.node.submit(value as C, new ProposalCallback<R>(this, id, value), {
+      request: { session: head.session, sequence: number, lowest: head.lowest },
+      encoded: bytes,
+      ordered: this.#order !== 'none',
+    })
   }
 
   applied(id: number, result: R, index: Index, term: Term): void {
-    this.#openRequests--
-    this.memory.release(id)
-    let bytes: Uint8Array
+    this.#release(id)
     try {
-      bytes = this.#results.encode(result)
+      this.#responses.applied(id, index, term, this.#results.encode(result))
     } catch (error) {
-      return this.#fail(id, new ResultLost(index, messageOf(error)))
+      this.#responses.failed(id, new ResultLost(index, messageOf(error)))
     }
-    this.#beginResponse(RESPONSE.applied, id, 16)
-    this.#writer.u53(index)
-    this.#writer.u53(term)
-    this.#writer.writeBytes(bytes)
   }
 
+  /** A command has failed. All commands that still wait for their checks came after it. */
   failed(id: number, error: unknown): void {
-    this.#fail(id, error)
-    const isForGood =
-      error instanceof RaftError && !isRetryableForClient(error) && error.outcome === 'none'
-    if (!isForGood) this.#breakOrder()
+    this.#release(id)
+    this.#responses.failed(id, error)
+    if (!this.#breakOrder(error)) return
+    for (const later of this.#waiting.takeCommands()) this.#fail(later.id, this.#outOfOrder(later))
   }
 
-  /** The client will send the refused command again, and later ones have to follow it. */
-  #breakOrder(): undefined {
-    if (this.#order === 'kept') this.#order = 'broken'
+  /** Returns whether the client will send the command again, so that later ones have to follow it. */
+  #breakOrder(error: unknown): boolean {
+    const isForGood = isRaftError(error) && !isRetryableForClient(error) && error.outcome === 'none'
+    if (isForGood || this.#order === 'none') return false
+    this.#order = 'broken'
+    return true
+  }
+
+  /** A client moves a command to a new session only when that command is told that its own has expired. */
+  #outOfOrder({ head }: ClientRequest): Refusal {
+    return (
+      this.#sessions.knownRefusal(head.session) ??
+      new Overloaded('an earlier command was refused, and commands keep their order')
+    )
   }
 
   get isClosed(): boolean {
     return !this.connection.isOpen
   }
 
-  get #isFull(): boolean {
-    return this.unsent > WATCH_HIGH_WATER_MARK || !this.budget.hasRoom(this)
+  #openSession(request: ClientRequest): undefined {
+    const { id } = request
+    // Nothing cancels it: the entry is written anyway, and must count towards the limit.
+    this.#sessions.open().subscribe({
+      next: (session) => {
+        this.#release(id)
+        this.#permissions.onSessionOpened(request)
+        this.#responses.session(id, session)
+      },
+      error: (error: unknown) => {
+        this.#release(id)
+        this.#responses.failed(id, error)
+      },
+    })
   }
 
-  #openSession(id: number): undefined {
-    if (!this.#startRequest(id)) return
-    this.#track(
-      id,
-      this.node.session().subscribe({
-        next: ({ index, term }) => {
-          this.#finishRequest(id)
-          this.#beginResponse(RESPONSE.session, id, 16)
-          this.#writer.u53(index)
-          this.#writer.u53(term)
-        },
-        error: (error: unknown) => this.#fail(id, error),
-      }),
-    )
-  }
-
-  #query(id: number, bytes: Uint8Array, consistency: Consistency): undefined {
-    if (!this.#startRequest(id)) return
-    let question: Q
-    try {
-      question = this.memory.decode(this.#codec, bytes, 'question', id) as Q
-    } catch (error) {
-      return this.#fail(id, refusalOf(error, 'query'))
-    }
-    const fault = this.options.checkQuestion?.(question, this.from)
-    if (fault !== undefined) return this.#fail(id, new InvalidRequest(fault))
+  #query({ id, value, consistency }: ClientRequest): undefined {
+    const { node, budget } = this.listener
     const error = (cause: unknown): void => this.#fail(id, cause)
     const next = (answer: A): void => {
-      if (this.budget.hasRoom(this)) return this.#answer(id, answer)
-      const room$ = this.budget.waitForRoom(this)
+      if (budget.hasRoom(this)) return this.#answer(id, answer)
+      const room$ = budget.waitForRoom(this)
       this.#requests.remove(id)
       this.#track(id, room$.subscribe({ next: () => this.#answer(id, answer), error }))
     }
     // The errors of a client must not hold up those of the application.
-    const answer$ = innerOf(this.node, 'query')(question, { consistency })
+    const answer$ = innerOf(node, 'query')(value as Q, { consistency })
     this.#track(id, answer$.subscribe({ next, error }))
   }
 
   #answer(id: number, answer: A): void {
     let encoded: Uint8Array
     try {
-      encoded = encodeAnswer(this.#codec, answer)
+      encoded = encodeAnswer(this.#responses.codec, answer)
     } catch (error) {
       return this.#fail(id, error)
     }
-    this.#finishRequest(id)
-    this.#beginResponse(RESPONSE.answer, id, 0)
-    this.#endResponse(encoded)
+    this.#finish(id)
+    this.#responses.answer(id, encoded)
   }
 
-  #commits(id: number, from: Index): undefined {
-    if (!this.#startRequest(id)) return
-    const fault = this.options.checkCommits?.(this.from)
-    if (fault !== undefined) return this.#fail(id, new InvalidRequest(fault))
-    const { codec } = this.node
-    // Entries that the codec cannot decode are sent as they stand in the log.
-    this.#tailLog(
-      id,
-      commitsOf(this.node),
-      from,
-      ({ command, error }) =>
-        error === undefined ? codec.encode(command) : (command as Uint8Array),
-      ({ ok }) => ok === false,
-    )
-  }
-
-  #watch(id: number, from: Index, what: Uint8Array): undefined {
-    if (!this.#startRequest(id)) return
-    const { watch } = this.options
-    try {
-      if (watch === undefined) throw new InvalidRequest('this server has no topics to watch')
-      const source = watch(this.memory.decode(this.#codec, what, 'topic', id), this.from)
-      const first = from === 0 ? source.from : from
-      if (from === 0) this.#sendProgress(id, first)
-      this.#tailLog(id, source, first, (item) => this.#codec.encode(item))
-    } catch (error) {
+  #stream(id: number, tail: (target: StreamTarget) => LogTailer<unknown>): undefined {
+    let hasFailed = false
+    const fail = (error: unknown): void => {
+      hasFailed = true
       this.#fail(id, error)
     }
-  }
-
-  #tailLog<T>(
-    id: number,
-    source: WatchSource<T>,
-    from: Index,
-    encode: (item: T) => Uint8Array,
-    hasFailed?: (item: T) => boolean,
-  ): void {
-    const tailer = new LogTailer<T>(source, from, {
-      isFull: () => this.#isFull,
-      next: ({ index, item }, isLast) => {
-        // Clients of earlier versions take this mark for progress, which it also is.
-        if (hasFailed?.(item) === true) this.#sendProgress(id, index)
-        const bytes = encode(item)
-        this.#beginResponse(isLast ? RESPONSE.event : RESPONSE.eventPart, id, 8)
-        this.#writer.u53(index)
-        this.#endResponse(bytes)
-      },
-      progress: (index) => this.#sendProgress(id, index),
-      fail: (error) => this.#fail(id, error),
-    })
-    this.#requests.set(id, tailer as LogTailer<unknown>)
-    tailer.pump()
-  }
-
-  #sendProgress(id: number, index: Index): void {
-    this.#beginResponse(RESPONSE.progress, id, 8)
-    this.#writer.u53(index)
+    const isFull = () => this.unsent > WATCH_HIGH_WATER_MARK || !this.listener.budget.hasRoom(this)
+    try {
+      const tailer = tail({ id, responses: this.#responses, isFull, fail })
+      if (!hasFailed) this.#requests.set(id, tailer)
+      tailer.pump()
+    } catch (error) {
+      fail(error)
+    }
   }
 
   /** Remembers a request, unless it was answered at once. */
@@ -397,85 +355,38 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     if (!subscription.closed) this.#requests.set(id, subscription)
   }
 
-  #startRequest(id: number): boolean {
-    if (this.#openRequests++ < this.#maxRequests) return true
-    this.#fail(
-      id,
-      new Overloaded(`${this.#maxRequests} requests of this client are in flight already`),
-    )
-    return false
-  }
-
   #cancel(id: number): undefined {
     if (id === KEEP_ORDER) this.#order = 'kept'
-    const subscription = this.#requests.remove(id)
-    if (subscription === undefined) return
-    this.#finishRequest(id)
-    subscription.unsubscribe()
+    const request = this.#requests.get(id)
+    if (request === undefined) return
+    this.#finish(id)
+    request.unsubscribe()
   }
 
-  #finishRequest(id: number): void {
+  #release(id: number): void {
     this.#openRequests--
-    this.#requests.remove(id)
     this.memory.release(id)
   }
 
-  #fail(id: number, error: unknown): undefined {
-    this.#finishRequest(id)
-    this.#beginResponse(RESPONSE.failed, id, 0)
-    this.#writer.writeBytes(encodeError(error, this.#codec))
+  #finish(id: number): void {
+    this.#requests.remove(id)
+    this.#release(id)
   }
 
-  #sendIdentity(identity: string | undefined): void {
-    this.#beginResponse(RESPONSE.answer, IDENTITY, 0)
-    this.#writer.writeBytes(this.#codec.encode(identity))
+  #fail(id: number, error: unknown): undefined {
+    this.#finish(id)
+    this.#responses.failed(id, error)
   }
 
   #sendLeader(leader: Leader | undefined): void {
     const { id = '', term = 0 } = leader ?? {}
     const isKnown = leader !== undefined && this.#members !== undefined
-    const address = isKnown ? this.options.addressOf?.(id, this.#members!) : undefined
-    this.#beginResponse(RESPONSE.leader, 0, 8)
-    this.#writer.u53(term)
-    this.#writer.writeBytes(new TextEncoder().encode(id))
-    this.#writer.writeBytes(new TextEncoder().encode(address ?? ''))
-  }
-
-  #beginResponse(code: number, id: number, size: number): void {
-    if (this.#writer.isFull) this.#flush()
-    this.#writer.item(code, id, size)
-    if (this.#isFlushing) return
-    this.#isFlushing = true
-    queueMicrotask(this.#flush)
-  }
-
-  /** A large response counts at once, before other clients get theirs. */
-  #endResponse(bytes: Uint8Array): void {
-    this.#writer.writeBytes(bytes)
-    if (this.#writer.isFull) this.#flush()
-  }
-
-  readonly #flush = (): void => {
-    this.#isFlushing = false
-    if (this.#writer.size === 0) return
-    this.budget.spend(this, this.#writer.size)
-    this.connection.write(this.#writer.finish())
+    const address = isKnown ? this.listener.options.addressOf?.(id, this.#members!) : undefined
+    this.#responses.leader(term, id, address ?? '')
   }
 
   #onDrain(): void {
     this.connection.socket.resume()
     this.pumpWatches()
   }
-}
-
-function refusalOf(error: unknown, what: string): RaftError {
-  const known = ['rejected', 'command-too-large', 'not-replicable', 'overloaded']
-  if (isRaftError(error) && known.includes(error.code)) return error
-  return new InvalidRequest(`malformed ${what}`)
-}
-
-/** What all commands of a frame share. */
-interface RequestHeader {
-  readonly session: { readonly index: Index; readonly term: Term }
-  readonly lowest: number
 }

@@ -6,6 +6,7 @@ import { refuseOnFailure, runHandshake } from '../../net/handshake.ts'
 import { encodeHello, type Hello } from '../../net/hello.ts'
 import type { ConnectionLimits } from '../../net/limits.ts'
 import { SLAB_BYTES } from '../protocol/frameWriter.ts'
+import type { Arrival } from './serveConnections.ts'
 
 /** A client that has passed authentication. */
 export interface AuthenticatedClient {
@@ -25,7 +26,7 @@ export const acceptClient = (
   limits: Pick<ConnectionLimits, 'helloTimeout' | 'scheduler'>,
   admit: (hello: Hello) => void,
   authenticate: (connection: Connection) => Observable<AuthenticatedClient>,
-): Observable<Connection> =>
+): Observable<Pick<Arrival, 'connection' | 'name'>> =>
   runHandshake(
     socket,
     limits,
@@ -36,7 +37,7 @@ export const acceptClient = (
           const { cluster, from: to } = hello
           const welcome = encodeHello({ cluster, from: id, to, incarnation })
           connection.write(frame('welcome', welcome))
-          return connection
+          return { connection, name: to }
         }),
         refuseOnFailure(connection),
       ),

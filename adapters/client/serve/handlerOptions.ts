@@ -2,9 +2,15 @@ import type { IncomingMessage } from 'node:http'
 import type { RaftError } from '../../../lib/protocol/errors.ts'
 import type { Index, Members, NodeId } from '../../../lib/protocol/types.ts'
 import type { Codec } from '../../../lib/codec.ts'
+import type { Allow } from './allow.ts'
 import type { WatchSource } from './logTailer.ts'
 
 export interface ClientHandlerOptions<C, Q, R = unknown> {
+  /**
+   * What clients may do: a function for each kind of request, such as `{ query: () => true }`. A kind that it does
+   * not name is refused. Default: every client that can connect may do everything.
+   */
+  readonly allow?: Allow<C, Q>
   /**
    * Returns the address of another server, as `HOST:PORT`, so that clients need not know all servers.
    * Default: clients learn no addresses.
@@ -14,6 +20,8 @@ export interface ClientHandlerOptions<C, Q, R = unknown> {
    * Returns why a client may not propose a command, or `undefined` if it may. `from` is the HTTP request that opened
    * the client's WebSocket; over TCP there is none. The client gets a text as `InvalidRequest`, and an error of your
    * own as `ServerError`. Default: every command is allowed.
+   *
+   * @deprecated Use `allow.command`.
    */
   readonly checkCommand?: (command: C, from?: IncomingMessage) => string | RaftError | undefined
   /**
@@ -25,17 +33,23 @@ export interface ClientHandlerOptions<C, Q, R = unknown> {
     what: unknown,
     from?: IncomingMessage,
   ) => WatchSource<unknown> & { readonly from: Index }
-  /** Returns why a client may not ask a query, or `undefined` if it may. Default: every query is allowed. */
+  /**
+   * Returns why a client may not ask a query, or `undefined` if it may. Default: every query is allowed.
+   *
+   * @deprecated Use `allow.query`.
+   */
   readonly checkQuestion?: (question: Q, from?: IncomingMessage) => string | undefined
   /**
    * Returns why a client may not read all commands in the log, or `undefined` if it may. Default: every
    * client may.
+   *
+   * @deprecated Use `allow.commits`.
    */
   readonly checkCommits?: (from?: IncomingMessage) => string | undefined
   /** Encodes results. Clients need the same codec. Default: `msgpack()`. */
   readonly results?: Codec<R>
   /**
-   * Requests of one client that may be in flight. Further ones fail with `Overloaded`. Range: 1 or more. Default:
+   * Requests of one client that may be in flight, open streams included. Further ones fail with `Overloaded`. Range: 1 or more. Default:
    * 16,384.
    */
   readonly maxRequests?: number

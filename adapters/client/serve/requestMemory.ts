@@ -43,6 +43,14 @@ export class RequestMemory {
     this.#byId.set(id, [pool, reserved + memory])
   }
 
+  /** Counts a request once more, until the returned function is called. A check may outlive its request. */
+  hold(id: number): (() => void) | undefined {
+    const [pool, memory = 0] = this.#byId.get(id) ?? []
+    if (pool === undefined) return undefined
+    pool.used += memory
+    return () => void (pool.used -= memory)
+  }
+
   release(id: number): void {
     const found = this.#byId.size > 0 ? this.#byId.get(id) : undefined
     if (found === undefined) return

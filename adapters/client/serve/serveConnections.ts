@@ -8,11 +8,14 @@ import { refusal } from '../../net/handshake.ts'
 import { decodeNumber, type Hello } from '../../net/hello.ts'
 import { limitNotices, reportFailure, type Report } from '../../net/notices.ts'
 import { clientClusterName } from '../protocol/codes.ts'
+import { tokenOf } from '../protocol/token.ts'
+import { Checks } from './checks.ts'
 import { ClientHandler } from './clientHandler.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
 import { HangUpDetector } from './hangUps.ts'
 import type { ListenerConfig } from './listenerConfig.ts'
 import { createPools, RequestMemory } from './requestMemory.ts'
+import { resolveAllow, type Policy } from './resolveAllow.ts'
 import { ResponseBudget } from './responseBudget.ts'
 import { batchPerTurn } from './turnBatcher.ts'
 
@@ -24,6 +27,11 @@ const LEADERLESS_MS = 5_000
 /** A client after its handshake. */
 export interface Arrival {
   readonly connection: Connection
+  /** The name in its hello. */
+  readonly name: string
+  /** The same, if a certificate has proved it. */
+  readonly certificate?: string | undefined
+  readonly address?: string | undefined
   /** The HTTP request that opened its WebSocket. */
   readonly request?: IncomingMessage
 }
@@ -31,13 +39,15 @@ export interface Arrival {
 /** What a listener needs while it accepts clients. */
 export interface ConnectionHooks {
   readonly report: Report
+  /** Logs a check of the application that has failed. */
+  readonly reportCheck: (message: string) => void
   /** Throws `ConnectionFailure` for a client that must not connect. */
   readonly admit: (hello: Hello) => void
 }
 
 /**
  * Serves all clients that `accept` emits. Errors if `accept` or the node does, and completes when the node
- * stops.
+ * stops. Throws `ConfigError`.
  */
 export function serveConnections<C, R, Q, A>(
   node: RaftNode<C, R, Q, A>,
@@ -45,20 +55,28 @@ export function serveConnections<C, R, Q, A>(
   options: ClientHandlerOptions<C, Q, R>,
   accept: (hooks: ConnectionHooks) => Observable<Arrival>,
 ): Observable<Notice> {
-  return new Observable((subscriber) => run(node, config, options, accept, subscriber))
+  const policy = resolveAllow(options)
+  return new Observable((subscriber) =>
+    run(node, { ...config, policy }, options, accept, subscriber),
+  )
 }
 
 function run<C, R, Q, A>(
   node: RaftNode<C, R, Q, A>,
-  config: ListenerConfig,
+  config: ListenerConfig & { readonly policy: Policy },
   options: ClientHandlerOptions<C, Q, R>,
   accept: (hooks: ConnectionHooks) => Observable<Arrival>,
   subscriber: Subscriber<Notice>,
 ): void {
-  const { idleTimeout, scheduler } = config
+  const { idleTimeout, scheduler, policy } = config
   const { report } = limitNotices((notice) => subscriber.next(notice), scheduler)
-  const batch = batchPerTurn()
+  // Few programs read the notices of a listener, so these go to the log of the node.
+  const log = limitNotices(({ code, message }) => node.tools?.report(code, message), scheduler)
+  const reportCheck = (message: string): void => log.report('check-failed', message)
+  if (policy.warning !== undefined) log.report('commits-open', policy.warning)
+  const checks = new Checks(policy, scheduler, reportCheck)
   const budget = new ResponseBudget(scheduler)
+  const listener = { node, options, checks, budget, batch: batchPerTurn() }
   const pools = createPools()
   const handlers = new Set<ClientHandler<C, R, Q, A>>()
   let isOutvoted = false
@@ -66,10 +84,11 @@ function run<C, R, Q, A>(
     checkHello(hello, config, handlers.size)
     if (isOutvoted) throw refusal('the state of this server differs from that of the others')
   }
-  const serve = ({ connection, request }: Arrival): void => {
+  const serve = ({ connection, name, certificate, address, request }: Arrival): void => {
     connection.setFrameLimit(config.maxFrameBytes)
     const memory = new RequestMemory(pools)
-    const handler = new ClientHandler(connection, node, options, batch, budget, memory, request)
+    const caller = { token: request && tokenOf(request), request, certificate, address }
+    const handler = new ClientHandler(connection, listener, memory, caller, name)
     const detector = new HangUpDetector(request?.socket ?? connection.socket, scheduler)
     handler.onPing = (head) => detector.onPing(decodeNumber(head))
     handlers.add(handler)
@@ -83,10 +102,11 @@ function run<C, R, Q, A>(
   }
   subscriber.add(() => {
     for (const handler of handlers) handler.shutDown()
+    checks.stop()
   })
   subscriber.add(budget.freed$.subscribe(() => handlers.forEach((it) => it.pumpWatches())))
   const error = (cause: unknown): void => subscriber.error(cause)
-  subscriber.add(accept({ report, admit }).subscribe({ next: serve, error }))
+  subscriber.add(accept({ report, reportCheck, admit }).subscribe({ next: serve, error }))
   subscriber.add(node.leader$.subscribe({ error, complete: () => subscriber.complete() }))
   const leaderless$ = node.leader$.pipe(
     switchMap((leader) => (leader ? NEVER : interval(LEADERLESS_MS, scheduler))),

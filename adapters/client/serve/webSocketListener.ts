@@ -12,14 +12,18 @@ import {
   Observable,
   of,
   tap,
+  zip,
   type OperatorFunction,
 } from 'rxjs'
+import { messageOf } from '../../../lib/protocol/errors.ts'
+import { isPending } from '../../../lib/support/commandRules.ts'
+import type { Awaitable } from '../../../lib/types/durableMachine.ts'
 import { isLoopback } from '../../net/address.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure, quote } from '../../net/failure.ts'
-import type { Frame } from '../../net/frame.ts'
 import { readHello, refusal, sendAndReceive } from '../../net/handshake.ts'
 import { HandshakeLimiter } from '../../net/handshakeLimiter.ts'
+import type { Hello } from '../../net/hello.ts'
 import { acceptClient, type AuthenticatedClient } from './clientHandshake.ts'
 import { createChallenge, toHex, type HmacAuth } from '../protocol/hmacAuth.ts'
 import { reportRefusal, type Arrival, type ConnectionHooks } from './serveConnections.ts'
@@ -60,8 +64,8 @@ export interface WebSocketListenerOptions {
   readonly path: string
   readonly origins: readonly string[]
   readonly auth: HmacAuth | undefined
-  readonly needsSecret: (request: IncomingMessage) => boolean
-  readonly checkRequest: (request: IncomingMessage) => string | undefined
+  readonly needsSecret: (request: IncomingMessage) => Awaitable<boolean>
+  readonly checkRequest: (request: IncomingMessage) => Awaitable<string | undefined>
   /** Whether clients have to authenticate themselves. */
   readonly isGuarded: boolean
   /** Whether the network keeps out everybody who must not connect. */
@@ -86,15 +90,15 @@ export function acceptWebSockets(
           accept(upgrade).pipe(
             concatMap((stream) =>
               acceptClient(stream, id, options, hooks.admit, (connection) =>
-                defer(() => {
-                  const reason = rejectionReason(upgrade, options)
-                  if (reason !== undefined) throw refusal(reason)
-                  return connection.next$
-                }).pipe(concatMap((first) => authenticate(connection, first, upgrade, options))),
+                admitAndAuthenticate(connection, upgrade, options, hooks),
               ),
             ),
             tap(limiter.releaseFor(upgrade.socket)),
-            map((connection) => ({ connection, request: upgrade.request })),
+            map((client) => ({
+              ...client,
+              address: upgrade.socket.remoteAddress,
+              request: upgrade.request,
+            })),
             catchError((cause: unknown) => {
               reportRefusal(hooks.report, hostOf(upgrade), cause)
               return EMPTY
@@ -144,6 +148,45 @@ function upgradeToWebSocket(
     })
 }
 
+function admitAndAuthenticate(
+  connection: Connection,
+  upgrade: Upgrade,
+  options: WebSocketListenerOptions,
+  { reportCheck }: ConnectionHooks,
+): Observable<AuthenticatedClient> {
+  const ask = <T>(name: string, check: () => Awaitable<T>): Observable<T> =>
+    defer(() => {
+      const answer = check()
+      return isPending(answer) ? from(answer) : of(answer)
+    }).pipe(
+      tap({
+        error: (error: unknown) =>
+          reportCheck(`${name} threw an error, which closes the connection: ${messageOf(error)}`),
+      }),
+    )
+  const admitted$ = ask('checkRequest', () => rejectionReason(upgrade, options)).pipe(
+    tap((reason) => {
+      if (reason !== undefined) throw refusal(reason)
+    }),
+  )
+  // The hello can arrive during the check, and the reader reuses its bytes.
+  const hello$ = connection.next$.pipe(map((first) => ({ ...first, head: first.head.slice() })))
+  const needsSecret$ = ask('needsSecret', () => options.needsSecret(upgrade.request))
+  return zip(admitted$, hello$).pipe(
+    concatMap(([, first]) => {
+      const hello = readHello(first, 'hello')
+      // A client that has a secret waits for the server's proof, even if it needs none itself.
+      return (hello.incarnation === '1' ? needsSecret$ : of(true)).pipe(
+        concatMap((needsSecret) =>
+          options.auth === undefined || needsSecret === false
+            ? of({ hello, incarnation: '1' })
+            : authenticate(connection, hello, first.head, options.auth),
+        ),
+      )
+    }),
+  )
+}
+
 /**
  * Why a client must not connect. It is told over the open WebSocket, because browsers show a page nothing of
  * an HTTP error.
@@ -151,7 +194,7 @@ function upgradeToWebSocket(
 function rejectionReason(
   { request, socket }: Upgrade,
   options: WebSocketListenerOptions,
-): string | undefined {
+): Awaitable<string | undefined> {
   const { origin, host } = request.headers
   if (!isOriginAllowed(origin, host, options.origins)) {
     return `pages of ${quote(origin ?? '')} must not connect`
@@ -182,18 +225,13 @@ export function isOriginAllowed(
   return page.host === host.toLowerCase().replace(page.protocol === 'https:' ? /:443$/ : /:80$/, '')
 }
 
-/** Has the client prove that it knows the secret, if there is one. */
+/** Has the client prove that it knows the secret. */
 function authenticate(
   connection: Connection,
-  first: Frame,
-  { request }: Upgrade,
-  { auth, needsSecret }: WebSocketListenerOptions,
+  hello: Hello,
+  signedHello: Uint8Array,
+  auth: HmacAuth,
 ): Observable<AuthenticatedClient> {
-  const hello = readHello(first, 'hello')
-  // A client that has a secret waits for the server's proof, even if it needs none itself.
-  const isExempt = hello.incarnation === '1' && needsSecret(request) === false
-  if (auth === undefined || isExempt) return of({ hello, incarnation: '1' })
-  const signedHello = first.head.slice()
   const challenge = createChallenge()
   return sendAndReceive(connection, 'challenge', challenge).pipe(
     concatMap(({ type, head }) => {

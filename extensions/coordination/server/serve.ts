@@ -158,7 +158,7 @@ export interface CoordinationServer {
  * and proposes nothing while no timer runs.
  *
  * ```ts
- * serveClients(node, { cluster: 'shop', listen, ...serveCoordination(node) }).subscribe()
+ * serveClients(node, { cluster: 'shop', listen, allow, ...serveCoordination(node) }).subscribe()
  * ```
  */
 export function serveCoordination(node: CoordinationNode): CoordinationServer {

@@ -126,11 +126,16 @@ it('a refusal by checkCommand leaves the outcome unknown if an earlier attempt g
     readonly code = 'closed-today'
   }
   let attempts = 0
-  const checkCommand = () => (attempts++ === 0 ? void wire.cut() : new Closed('come back tomorrow'))
+  const checkCommand = (by: number) => {
+    if (by === 0) return undefined
+    return attempts++ === 0 ? void wire.cut() : new Closed('come back tomorrow')
+  }
   const sites = await TestCluster.open('a', { checkCommand })
   await sites.leader()
   const wire: Wire = await Wire.to(sites.addresses[0]!)
   const client = sites.client({ servers: [wire.address] })
+  // The first command only asks for a session, so its outcome would be known.
+  await client.apply(0)
   for (const outcome of ['unknown', 'none']) {
     await expect(firstValueFrom(client.propose(1))).rejects.toMatchObject({
       kind: 'closed-today',

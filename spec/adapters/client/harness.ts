@@ -1,9 +1,11 @@
 import { connect as dial, createServer, type Socket } from 'node:net'
+import { lastValueFrom } from 'rxjs'
 import { onTestFinished } from 'vitest'
 import { createWebSocketStream, WebSocket, WebSocketServer } from 'ws'
 import { connect, type ClientFor, type ConnectOptions } from '../../../adapters/client.ts'
 import { clientClusterName, SERVER_ALIAS } from '../../../adapters/client/protocol/codes.ts'
 import { serveClients, type ServeClientsOptions } from '../../../adapters/client/server.ts'
+import { TOKEN } from '../../../adapters/client/protocol/token.ts'
 import { SUBPROTOCOL } from '../../../adapters/client/protocol/webSocketStream.ts'
 import { serveWebSockets, type ServeWebSocketsOptions } from '../../../adapters/client/websocket.ts'
 import { memory } from '../../../adapters/storage/memory.ts'
@@ -16,7 +18,7 @@ import { steadyScheduler, steadyTime } from '../../support/steadyScheduler.ts'
 import { raft } from '../../support/production.ts'
 
 /** A counter that returns its new value in words. It throws for 1000. */
-const counter: Machine<number, number, string, string, number> = {
+export const counter: Machine<number, number, string, string, number> = {
   initial: 0,
   apply: (count, by) => {
     if (by === 1000) throw new Error('too much')
@@ -53,6 +55,13 @@ let wireName: WireName = 'tcp'
 /** Lets all clients and servers of a spec use this kind of connection. */
 export function useWire(name: WireName): void {
   wireName = name
+}
+
+/** The same for one test. */
+export function useWireHere(name: WireName): void {
+  const before = wireName
+  wireName = name
+  onTestFinished(() => useWire(before))
 }
 
 /** A cluster of counters in this process. Each server has a port for clients. */
@@ -93,6 +102,16 @@ export class TestCluster {
     return eventually(() => this.all.find(({ node }) => leads(node)))
   }
 
+  /** Resolves with the new leader. */
+  async changeLeader(): Promise<TestServer> {
+    const before = await this.leader()
+    return eventually(async () => {
+      const leader = await this.leader()
+      if (leader !== before) return leader
+      await lastValueFrom(leader.node.transfer()).catch(() => undefined)
+    })
+  }
+
   async follower(): Promise<TestServer> {
     const { id } = await this.leader()
     return this.all.find((site) => site.id !== id)!
@@ -116,7 +135,8 @@ export function clientOf(options: Connect & { servers: readonly string[] }): Tes
   return client
 }
 
-async function site(node: Node, options: Options): Promise<TestServer> {
+/** Starts a node with a port for clients. */
+export async function site(node: Node, options: Options): Promise<TestServer> {
   const notices: Notice[] = []
   const port = { cluster: 'shop', listen: '127.0.0.1:0', scheduler: steadyScheduler, ...options }
   const notices$ =
@@ -151,9 +171,9 @@ function leads({ status$ }: Node): boolean {
 export const HELLO = { cluster: clientClusterName('shop'), from: 'x', to: SERVER_ALIAS }
 
 /** A raw connection to a server's port for clients. */
-export function connectRaw({ address }: Pick<TestServer, 'address'>): RawClient {
+export function connectRaw({ address }: Pick<TestServer, 'address'>, token?: string): RawClient {
   if (address.startsWith('ws')) {
-    const socket = new WebSocket(address, [SUBPROTOCOL])
+    const socket = new WebSocket(address, [SUBPROTOCOL, ...(token ? [TOKEN + token] : [])])
     const stream = createWebSocketStream(socket)
     socket.on('close', () => stream.destroy())
     return new RawClient(stream as unknown as Socket)

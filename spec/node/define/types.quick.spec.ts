@@ -2,7 +2,7 @@
 
 import { of, type Observable } from 'rxjs'
 import { combine, defineMachine, defineUpgrade, partsOf, raft, raft$ } from 'rxraft'
-import type { CommandOf, Machine, NodeOf, NodePart, RaftNode } from 'rxraft'
+import type { CommandOf, Machine, NodeOf, NodePart, QueryOf, RaftNode } from 'rxraft'
 import { admin } from 'rxraft/admin'
 import { connect, type Client, type ClientOf } from 'rxraft/client'
 import { serveClients } from 'rxraft/client/server'
@@ -199,6 +199,29 @@ compiles('what takes a node takes that of a defined machine', async () => {
   expectTypeOf(of(deposit).pipe(propose(node))).toEqualTypeOf<Observable<number | 'booked'>>()
   expectTypeOf(of(balance).pipe(query(node))).toEqualTypeOf<Observable<number | string[]>>()
   machineLaws(it, firstBank, { commands: [deposit], queries: [balance] })
+})
+
+compiles('the functions of `allow` get the commands and queries of a defined machine', async () => {
+  const node = await replica({ machine: bank, directory: '' })
+  void serveClients(node, {
+    cluster: '',
+    listen: '',
+    allow: {
+      command(command, { certificate }) {
+        // @ts-expect-error The machine has no such command.
+        if (command.type === 'steal') return false
+        if (command.type !== 'deposit') return 'only deposits'
+        expectTypeOf(command.cents).toEqualTypeOf<number>()
+        return command.to === certificate
+      },
+      query(query) {
+        expectTypeOf(query).toEqualTypeOf<QueryOf<typeof bank>>()
+        return Promise.resolve(query.type === 'balance')
+      },
+      // @ts-expect-error A function that returns nothing would refuse everything.
+      commits: () => undefined,
+    },
+  })
 })
 
 compiles('plain machines keep their types, and mocks need nothing new', async () => {

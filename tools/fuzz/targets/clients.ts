@@ -116,7 +116,7 @@ function startStore(running: Subscription): Server {
 /** Returns a function that sends a request, and resolves with the code of its response. A watch needs none. */
 async function connectTo(node: Server[0], options: Server[1], running: Subscription) {
   await node.ready()
-  const { index, term } = await firstValueFrom(node.session())
+  let [index, term] = [0, 0]
   const reader = new FrameReader(2 ** 30)
   const waiting = new Map<number, (code: number) => void>()
   const socket = new Duplex({
@@ -127,7 +127,8 @@ async function connectTo(node: Server[0], options: Server[1], running: Subscript
         ok(next.type === 'message', `the server has sent a frame of type ${next.type}`)
         for (const items = new ByteReader(next.body); !items.isAtEnd;) {
           const [code, id] = [items.u8(), items.u32()]
-          skipResponse(code, items)
+          if (code === RESPONSE.session) [index, term] = [items.u53(), items.u53()]
+          else skipResponse(code, items)
           waiting.get(id)?.(code)
         }
       }
@@ -138,20 +139,26 @@ async function connectTo(node: Server[0], options: Server[1], running: Subscript
     Object.assign(socket, { destroySoon: () => socket.end(), setTimeout: () => undefined }),
   )
   const config = resolveListenerConfig({ cluster: 'fuzz' })
-  running.add(serveConnections(node, config, options, () => of({ connection })).subscribe())
+  running.add(
+    serveConnections(node, config, options, () => of({ connection, name: 'fuzz' })).subscribe(),
+  )
   let id = 0
-  return (kind: Kind, payload: Uint8Array) =>
+  const send = (kind: Kind | 'session', payload?: Uint8Array) =>
     new Promise<number | undefined>((resolve, reject) => {
       const writer = new FrameWriter(REQUEST_HEADER_BYTES)
       writer.item(REQUEST[kind], ++id, 9)
       if (kind === 'query') writer.u8(0)
-      writer.u53(kind === 'propose' ? id : 0)
-      writer.writeBytes(payload)
+      if (payload !== undefined) {
+        writer.u53(kind === 'propose' ? id : 0)
+        writer.writeBytes(payload)
+      }
       waiting.set(id, resolve)
       connection.end$.subscribe({ error: reject })
       socket.push(writer.finish(index, term, id))
       if (kind === 'watch') resolve(undefined)
     })
+  await send('session')
+  return send
 }
 
 /** Throws unless a client can decode the response. */

@@ -1,0 +1,48 @@
+import type { IncomingMessage } from 'node:http'
+import type { RaftError } from '../../../lib/protocol/errors.ts'
+
+/** Who asks. All requests of a connection get the same object. */
+export interface Caller {
+  /** The option `token` of `connect`, or a bearer token. Nobody has verified it. Only over a WebSocket. */
+  readonly token: string | undefined
+  /** The HTTP request that opened the WebSocket, with its cookies. */
+  readonly request: IncomingMessage | undefined
+  /** With `tls` of `serveClients`: the verified `NAME` in the client's certificate. */
+  readonly certificate: string | undefined
+  /** The IP address at the other end of the connection. Behind a proxy, it is that of the proxy. */
+  readonly address: string | undefined
+}
+
+/**
+ * Only `true` allows a request. With `false` or a reason, the client gets `InvalidRequest`. It gets an error of rxraft
+ * as it is, and tries again if that is `retryable`.
+ */
+export type Permission = boolean | string | RaftError | PromiseLike<boolean | string | RaftError>
+
+/** What a client can ask for. */
+export type RequestKind = 'command' | 'query' | 'commits' | 'watch'
+
+/**
+ * What clients may do. A kind of request without a function is refused. A function may be async. If it throws, rejects
+ * or takes over 5 s, the server refuses that one request, and logs why.
+ */
+export interface Allow<C = unknown, Q = unknown> {
+  /** Decides about `apply` and `propose`. It gets the command as the client sent it, before any schema. */
+  readonly command?: (command: C, caller: Caller) => Permission
+  /** Decides about `read` and `query`. */
+  readonly query?: (query: Q, caller: Caller) => Permission
+  /** Decides about `commits`, which shows the commands of everybody. */
+  readonly commits?: (caller: Caller) => Permission
+  /** Decides about `watch` and `announce`, before the option `watch` gets the topic. */
+  readonly watch?: (topic: unknown, caller: Caller) => Permission
+  /**
+   * Decides first about each request of a client of 0.5 or earlier. Its session has no secret, and it opens that
+   * session before the server has seen a command. Such a request has the kind `command`.
+   */
+  readonly oldClient?: (kind: RequestKind, caller: Caller) => Permission
+  /**
+   * Decides whether a client may go on in a session that a server of 0.5 or earlier has opened. Nobody knows whose
+   * session that is. If it may not, it opens a new one.
+   */
+  readonly oldSession?: (caller: Caller) => Permission
+}

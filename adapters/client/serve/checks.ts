@@ -1,0 +1,101 @@
+import type { SchedulerLike } from 'rxjs'
+import { isRaftError, messageOf, type RaftError } from '../../../lib/protocol/errors.ts'
+import { isPending } from '../../../lib/support/commandRules.ts'
+import { Deadlines } from '../../../lib/support/deadlines.ts'
+import { InvalidRequest } from '../protocol/errors.ts'
+import type { Allow } from './allow.ts'
+import type { Policy } from './resolveAllow.ts'
+
+/** Milliseconds for a check: half of a client's default timeout, so that it learns of the refusal. */
+export const CHECK_TIMEOUT = 5_000
+
+/** Why a request is refused, or `undefined` if it is allowed. */
+export type Refusal = RaftError | undefined
+
+/** The promise never rejects. */
+export type Decision = Refusal | Promise<Refusal>
+
+type Name = keyof Allow
+
+/** What a client is refused without each function. */
+const MISSING: Readonly<Record<Name, string>> = {
+  command: 'commands',
+  query: 'queries',
+  commits: 'commits()',
+  watch: 'watch()',
+  oldClient: 'clients of rxraft 0.5 or earlier',
+  oldSession: 'sessions of rxraft 0.5 or earlier',
+}
+
+/** Calls the functions of `allow`. Whatever one does, it decides one request, and nothing else. */
+export class Checks {
+  readonly #deadlines: Deadlines
+
+  constructor(
+    private readonly policy: Policy,
+    readonly scheduler: SchedulerLike,
+    /** Logs a check that has failed. */
+    private readonly report: (message: string) => void,
+  ) {
+    this.#deadlines = new Deadlines(scheduler)
+  }
+
+  ask<N extends Name>(name: N, ...values: Parameters<Required<Allow>[N]>): Decision {
+    const { allow } = this.policy
+    const check = allow[name]
+    if (check === undefined) return notNamed(name)
+    try {
+      const answer: unknown = Reflect.apply(check, allow, values)
+      if (answer === true) return undefined
+      return isPending(answer) ? this.#await(name, answer) : this.#read(name, answer)
+    } catch (error) {
+      return this.#threw(name, error)
+    }
+  }
+
+  /** A timer for a check that hangs would keep the process alive. */
+  stop(): void {
+    this.#deadlines.stop()
+  }
+
+  #await(name: Name, answer: PromiseLike<unknown>): Promise<Refusal> {
+    return new Promise((resolve) => {
+      const onDeadline = (): void => resolve(this.#failed(name, `took over ${CHECK_TIMEOUT} ms`))
+      const deadline = this.#deadlines.set(CHECK_TIMEOUT, { onDeadline })
+      void Promise.resolve(answer)
+        .then((value) => this.#read(name, value))
+        .catch((error: unknown) => this.#threw(name, error))
+        .then((refusal) => {
+          deadline.unsubscribe()
+          resolve(refusal)
+        })
+    })
+  }
+
+  #read(name: Name, answer: unknown): Refusal {
+    if (answer === true) return undefined
+    if (answer === false) return new InvalidRequest(`${this.policy.nameOf(name)} refuses it`)
+    if (typeof answer === 'string') return new InvalidRequest(answer)
+    if (isRaftError(answer)) return answer
+    const shown =
+      answer === undefined || answer === null ? String(answer) : `a value of type ${typeof answer}`
+    return this.#failed(name, `returned ${shown}`, ': it should return true, false or a reason')
+  }
+
+  /** The error may quote a database, so only the log gets its message. */
+  #threw(name: Name, error: unknown): Refusal {
+    return this.#failed(name, 'threw an error', `: ${messageOf(error)}`)
+  }
+
+  #failed(name: Name, what: string, details = ''): Refusal {
+    const failure = `${this.policy.nameOf(name)} ${what}`
+    this.report(`${failure}, which refuses the request${details}`)
+    return new InvalidRequest(`${failure}: see the log of the server`)
+  }
+}
+
+const notNamed = (name: Name): Refusal =>
+  new InvalidRequest(
+    `it does not allow ${MISSING[name]}: ${name === 'oldClient' ? 'upgrade this client, or ' : ''}` +
+      `add a function \`${name}\` to the server's option \`allow\``,
+  )

@@ -1,0 +1,27 @@
+import type { Codec } from '../../../lib/codec.ts'
+import { CommandTooLarge } from '../../../lib/protocol/errors.ts'
+import type { RaftNode } from '../../../lib/types/node.ts'
+import { InvalidRequest } from '../protocol/errors.ts'
+import type { Refusal } from './checks.ts'
+import type { RequestMemory } from './requestMemory.ts'
+import type { ClientRequest } from './requestTable.ts'
+import { isRefusal } from './resolveAllow.ts'
+
+/** Sets the `value` of a request, or refuses it. A command that cannot be decoded must never reach the log. */
+export function decodePiece<C>(
+  request: ClientRequest,
+  { codec, tools }: Pick<RaftNode<C, unknown>, 'codec' | 'tools'>,
+  values: Codec<unknown>,
+  memory: RequestMemory,
+): Refusal {
+  const { id, row, bytes } = request
+  if (row.piece === undefined) return undefined
+  const isCommand = row.piece === 'command'
+  if (isCommand && bytes.length > tools?.maxCommandBytes)
+    return new CommandTooLarge(bytes.length, tools.maxCommandBytes)
+  try {
+    request.value = memory.decode(isCommand ? codec : values, bytes, row.piece, id)
+  } catch (error) {
+    return isRefusal(error) ? error : new InvalidRequest(`malformed ${row.needs}`)
+  }
+}

@@ -1,0 +1,61 @@
+import type { Caller, RequestKind } from './allow.ts'
+import { CHECK_TIMEOUT, type Checks, type Decision } from './checks.ts'
+import type { ClientSessions } from './clientSessions.ts'
+import type { ClientRequest } from './requestTable.ts'
+
+type Step = (request: ClientRequest, kind: RequestKind) => Decision
+
+/** The one place that decides whether a client gets what it asks for. */
+export class Permissions {
+  /** The command for which a session was opened. The client sends it again in that session. */
+  #first: { readonly bytes: Uint8Array; readonly until: number } | undefined
+  readonly #steps: readonly Step[] = [
+    (request, kind) => this.#checkRelease(request, kind),
+    (request, kind) => this.#checkKind(request, kind),
+    ({ type, head }) => (type === 'propose' ? this.sessions.checkOwner(head.session) : undefined),
+  ]
+
+  constructor(
+    private readonly checks: Checks,
+    private readonly sessions: ClientSessions,
+    private readonly caller: Caller,
+  ) {}
+
+  /** Goes through the steps from `first` on, until one refuses. Makes a promise only if a step has to wait. */
+  decide(request: ClientRequest, first = 0): Decision {
+    const kind = request.row.needs
+    if (kind === 'nothing') return undefined
+    for (let step = first; step < this.#steps.length; step++) {
+      const decision = this.#steps[step]!(request, kind)
+      if (decision instanceof Promise)
+        return decision.then((refusal) => refusal ?? this.decide(request, step + 1))
+      if (decision !== undefined) return decision
+    }
+    return undefined
+  }
+
+  /** A check may count its calls, so it must not see the first command of a session twice. */
+  onSessionOpened({ type, bytes }: ClientRequest): void {
+    if (type !== 'sessionFor') return
+    this.#first = { bytes, until: this.checks.scheduler.now() + CHECK_TIMEOUT }
+  }
+
+  #checkRelease({ type }: ClientRequest, kind: RequestKind): Decision {
+    const isOld = !this.sessions.hasSecret || type === 'session'
+    return isOld ? this.checks.ask('oldClient', kind, this.caller) : undefined
+  }
+
+  #checkKind(request: ClientRequest, kind: RequestKind): Decision {
+    if (kind === 'commits') return this.checks.ask(kind, this.caller)
+    // An old client shows no command yet.
+    if (request.type === 'session' || this.#wasAllowed(request)) return undefined
+    return this.checks.ask(kind, request.value, this.caller)
+  }
+
+  #wasAllowed({ type, bytes }: ClientRequest): boolean {
+    const first = this.#first
+    if (first === undefined || type !== 'propose') return false
+    this.#first = undefined
+    return this.checks.scheduler.now() <= first.until && Buffer.compare(first.bytes, bytes) === 0
+  }
+}

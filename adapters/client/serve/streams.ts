@@ -1,0 +1,70 @@
+import type { Index } from '../../../lib/protocol/types.ts'
+import { isPending } from '../../../lib/support/commandRules.ts'
+import type { RaftNode } from '../../../lib/types/node.ts'
+import { InvalidRequest } from '../protocol/errors.ts'
+import type { Caller } from './allow.ts'
+import { commitsOf } from './commitsOf.ts'
+import type { ClientHandlerOptions } from './handlerOptions.ts'
+import { LogTailer, type WatchSink, type WatchSource } from './logTailer.ts'
+import type { Responses } from './responses.ts'
+
+/** The request of a client that gets the events. */
+export interface StreamTarget extends Pick<WatchSink<unknown>, 'isFull' | 'fail'> {
+  readonly id: number
+  readonly responses: Responses
+}
+
+/** Sends the commands in the log from an index on, once it is pumped. */
+export const tailCommits = <C>(
+  node: Pick<RaftNode<C, unknown>, 'history' | 'status$' | 'codec'>,
+  from: Index,
+  target: StreamTarget,
+): LogTailer<unknown> =>
+  tail(
+    commitsOf(node),
+    from,
+    target,
+    // Entries that the codec cannot decode are sent as they stand in the log.
+    ({ command, error }) =>
+      error === undefined ? node.codec.encode(command) : (command as Uint8Array),
+    ({ ok }) => ok === false,
+  )
+
+/** The same for the events of a topic. Index 0 asks for new events only. Throws what `watch` throws. */
+export function tailTopic(
+  { watch }: Pick<ClientHandlerOptions<never, never>, 'watch'>,
+  topic: unknown,
+  { request }: Caller,
+  from: Index,
+  target: StreamTarget,
+): LogTailer<unknown> {
+  if (watch === undefined) throw new InvalidRequest('this server has no topics to watch')
+  const source = watch(topic, request)
+  if (isPending(source)) {
+    source.then(undefined, () => undefined)
+    throw new InvalidRequest("the server's option `watch` is async: move its check to allow.watch")
+  }
+  const first = from === 0 ? source.from : from
+  if (from === 0) target.responses.progress(target.id, first)
+  return tail(source, first, target, (item) => target.responses.codec.encode(item))
+}
+
+function tail<T>(
+  source: WatchSource<T>,
+  from: Index,
+  { id, responses, isFull, fail }: StreamTarget,
+  encode: (item: T) => Uint8Array,
+  hasFailed?: (item: T) => boolean,
+): LogTailer<unknown> {
+  const tailer = new LogTailer<T>(source, from, {
+    isFull,
+    next: ({ index, item }, isLast) => {
+      // Clients of earlier versions take this mark for progress, which it also is.
+      if (hasFailed?.(item) === true) responses.progress(id, index)
+      responses.event(id, index, encode(item), isLast)
+    },
+    progress: (index) => responses.progress(id, index),
+    fail,
+  })
+  return tailer as LogTailer<unknown>
+}
