@@ -1,5 +1,6 @@
 import { applications } from './applications.ts'
 import { audits } from './audits.ts'
+import { clients } from './clients.ts'
 import { deploys } from './deploys.ts'
 import { disks } from './disks.ts'
 import { durability } from './durability.ts'
@@ -54,4 +55,5 @@ export const mutants: readonly Mutant[] = [
   ...replays,
   ...facts,
   ...replicas,
+  ...clients,
 ]
