@@ -53,7 +53,13 @@ const server = createServer(({ url }, response) => {
 }).listen(7821, '127.0.0.1')
 
 const node = raft({ id: 'a', machine: counter })
-const serving = serveWebSockets(node, { cluster: 'page', server, WebSocketServer }).subscribe()
+const serving = serveWebSockets(node, {
+  cluster: 'page',
+  server,
+  WebSocketServer,
+  // The clicks are no secret, so a page may follow them.
+  allow: { command: (by) => by === 1, query: () => true, commits: () => true },
+}).subscribe()
 const running = node.connect()
 server.once('listening', () => console.log('open http://127.0.0.1:7821 in two windows'))
 

@@ -1,4 +1,5 @@
 import { firstValueFrom } from 'rxjs'
+import type { Notice } from 'rxraft'
 import { connect as connectToNode } from 'rxraft/client'
 import { coordinate } from 'rxraft/coordination'
 import { connect } from 'rxraft/kv'
@@ -8,7 +9,7 @@ import { freePorts } from '../../../../tools/rig/ports.ts'
 import { clientOf, TestCluster } from '../../../adapters/client/harness.ts'
 import { secret } from '../../../extensions/replica/support.ts'
 import { eventually } from '../../../../tools/rig/eventually.ts'
-import { got, gotError, outcomeOf, type Remedy } from '../remedy.ts'
+import { got, gotError, gotNotice, outcomeOf, type Remedy } from '../remedy.ts'
 import { Stores } from '../stores.ts'
 
 const fails = async (code: string, call: () => unknown) => gotError(code, await outcomeOf(call))
@@ -45,12 +46,34 @@ export const clients: Remedy[] = [
   },
   {
     title: 'a request that the server rejects passes as its reason says',
-    advice: { 'error rejected': ['at most 5', 'Correct the request'] },
+    advice: { 'error rejected': ['at most 5', 'Correct the request', 'add a function `query`'] },
     async follow() {
-      const checkCommand = (by: number) => (by > 5 ? 'at most 5' : undefined)
-      const client = (await TestCluster.open('a', { checkCommand })).client()
+      const command = (by: number) => by <= 5 || 'at most 5'
+      const client = (await TestCluster.open('a', { allow: { command } })).client()
       await fails('rejected', () => client.apply(6))
       expect(await client.apply(5)).toBe('counted to 5')
+      await fails('rejected', () => client.read(''))
+      const mended = await TestCluster.open('a', { allow: { command, query: () => true } })
+      expect(await mended.client().read('')).toBe(0)
+    },
+  },
+  {
+    title: 'the deprecated checks, moved to `allow` step by step, close the commits',
+    advice: {
+      'notice commits-open': 'replace them with the option `allow`',
+      'notice check-failed': 'it should return true',
+    },
+    async follow() {
+      const log = (notice: Notice) => void gotNotice(notice)
+      const start = async (options: object) =>
+        (await TestCluster.open('a', options, { log })).client()
+      const checkCommand = (by: number) => (by > 5 ? 'at most 5' : undefined)
+      await start({ checkCommand })
+      const moved = await start({ allow: { command: checkCommand } })
+      await fails('rejected', () => moved.apply(5))
+      const client = await start({ allow: { command: (by: number) => checkCommand(by) ?? true } })
+      expect(await client.apply(5)).toBe('counted to 5')
+      await fails('rejected', () => firstValueFrom(client.commits(1)))
     },
   },
   {
