@@ -3,7 +3,6 @@ import type { Mutant } from './mutant.ts'
 const TABLE = { spec: 'spec/adapters/client/allow.spec.ts' }
 const CHECKS = { spec: 'spec/adapters/client/allow.checks.spec.ts' }
 const SESSIONS = { spec: 'spec/adapters/client/allow.sessions.spec.ts' }
-const WAYS = { spec: 'spec/node/machines/facts/ways.slow.spec.ts' }
 
 const serve = (name: string): string => `adapters/client/serve/${name}.ts`
 
@@ -34,7 +33,7 @@ export const clients: readonly Mutant[] = [
     file: 'node/machines/durable/requestIdRanges.ts',
     find: 'readOwner(bytes, start, end)',
     replace: "''",
-    setting: WAYS,
+    setting: SESSIONS,
   },
   {
     name: 'client-1-no-read',

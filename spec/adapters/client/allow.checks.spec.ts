@@ -74,6 +74,17 @@ describe('async checks', () => {
     expect(applied(await sites.leader())).toEqual(sent.filter((by) => by % 7 !== 0))
   })
 
+  it('a later command does not open the session for which the first has to ask again', async () => {
+    let later: Promise<string> | undefined
+    const command = () => later !== undefined || new Overloaded('not now')
+    const sites = await TestCluster.open('a', { allow: { command, query: yes } })
+    const client = sites.client()
+    // The response to the query follows the refusal, so the first command waits for its retry by then.
+    const first = client.apply(1)
+    await client.read('count').then(() => void (later = client.apply(2)))
+    expect([await first, await later]).toEqual(['counted to 1', 'counted to 3'])
+  })
+
   it('a query does not wait for the check of a command, and a command waits for that of a watch', async () => {
     const held = new HeldChecks<unknown>()
     const allow = { ...ALL, watch: held.check }

@@ -1,18 +1,24 @@
 import { randomBytes } from 'node:crypto'
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
 import { firstValueFrom, map, pipe } from 'rxjs'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { ClientSessions } from '../../../adapters/client/serve/clientSessions.ts'
+import { sqlite } from '../../../adapters/machine/sqlite.ts'
 import { memory } from '../../../adapters/storage/memory.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import { raft } from '../../support/production.ts'
 import { steadyTime } from '../../support/steadyScheduler.ts'
+import { temporaryDirectories } from '../storage/directories.ts'
 import { ALL } from './allowRig.ts'
 import { counter, site, TestCluster } from './harness.ts'
 import { RawCaller } from './rawCaller.ts'
 
-// `spec/node/machines/facts/ways.slow.spec.ts` follows an owner on the other ways, and through SQLite.
+// `spec/node/machines/facts/ways.slow.spec.ts` follows an owner on the other ways.
 
-it.each(['its log', 'a snapshot'])(
+const newDirectory = temporaryDirectories()
+
+it.each(['its log', 'a snapshot', 'SQLite'])(
   'a session keeps its owner when a server restarts from %s',
   async (from) => {
     const secret = randomBytes(32)
@@ -22,19 +28,29 @@ it.each(['its log', 'a snapshot'])(
       map((request) => (saved.push(request), request)),
       disk,
     )
+    const directory = newDirectory()
+    mkdirSync(directory, { recursive: true })
+    const database = () =>
+      sqlite(join(directory, 'app.db'), {
+        apply: (_, by: number) => `counted to ${by}`,
+        query: (_, text: string) => text.length,
+      })
     async function start() {
-      const node = raft({ id: 'a', machine: counter, storage, snapshotTailBytes: 0, ...steadyTime })
+      const machine = (from === 'SQLite' ? database() : counter) as typeof counter
+      const node = raft({ id: 'a', machine, storage, snapshotTailBytes: 0, ...steadyTime })
       const server = await site(node, { allow: ALL })
       onTestFinished(() => server.stop())
       await node.ready()
       return server
     }
     const before = await start()
+    // A database writes its first transaction as a checkpoint, and later ones as rows.
+    await before.node.apply(0)
     const ann = await RawCaller.to(before.address, { secret })
     const session = await ann.open(1)
     await ann.ask('propose', 1, { session })
     if (from === 'a snapshot') await firstValueFrom(before.node.snapshot())
-    before.stop()
+    await before.node.stop({ snapshot: false })
 
     const { address } = await start()
     const retry = async (options: object) =>
