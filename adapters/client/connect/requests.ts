@@ -207,7 +207,8 @@ export class PendingProposal<R> implements PendingRequest {
 
   #finish(end: End<R>): void {
     this.isInFlight = false
-    this.#end = end
+    // A check that has failed has decided nothing, so `retry()` asks again.
+    if (!isUndecided(end)) this.#end = end
     this.#release()
     const all = this.#observers
     this.#observers = NO_OBSERVERS
@@ -219,6 +220,9 @@ export class PendingProposal<R> implements PendingRequest {
     this.session = undefined
   }
 }
+
+const isUndecided = (end: End<unknown>): boolean =>
+  end instanceof InvalidRequest && end.hasCheckFailed && end.outcome === 'none'
 
 function notify<R>(observer: ProposalObserver<R>, end: End<R>): void {
   if (end instanceof RaftError) observer.failed(end)
@@ -337,7 +341,8 @@ export class PendingQuery<A> implements PendingRequest {
 
 /** A server that refuses one attempt says nothing about an earlier one. */
 function inDoubt(error: RaftError): RaftError {
-  if (error instanceof InvalidRequest) return new InvalidRequest(error.reason, 'unknown')
+  if (error instanceof InvalidRequest)
+    return new InvalidRequest(error.reason, 'unknown', error.hasCheckFailed)
   const kind = kindOfRefusal(error)
   return kind === undefined ? error : new ServerError(kind, error.message, 'unknown', false)
 }

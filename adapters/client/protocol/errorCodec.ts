@@ -73,7 +73,7 @@ function detailsOf(error: RaftError): readonly unknown[] {
     case 'session-expired':
       return [session]
     case 'rejected':
-      return [reason]
+      return [reason, 'hasCheckFailed' in error && error.hasCheckFailed === true]
     case 'not-replicable':
       return [path, reason]
     case 'result-lost':
@@ -128,7 +128,7 @@ function createError(
     case 'session-expired':
       return new SessionExpired(Number(first), 'unknown')
     case 'rejected':
-      return new InvalidRequest(String(first))
+      return new InvalidRequest(String(first), 'none', second === true)
     case 'not-replicable':
       return new NotReplicable(String(first), String(second))
     case 'result-lost':

@@ -48,6 +48,8 @@ export class InvalidRequest extends RaftError {
     readonly reason: string,
     /** `unknown` if an earlier attempt of the command got no response. */
     override readonly outcome: Outcome = 'none',
+    /** The server's check has thrown or timed out, so a later attempt may be allowed. */
+    readonly hasCheckFailed = false,
   ) {
     super(`the server does not accept the request: ${reason}`)
   }

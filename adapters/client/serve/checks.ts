@@ -79,18 +79,25 @@ export class Checks {
     if (isRaftError(answer)) return answer
     const shown =
       answer === undefined || answer === null ? String(answer) : `a value of type ${typeof answer}`
-    return this.#failed(name, `returned ${shown}`, ': it should return true, false or a reason')
+    const advice = ': it should return true, false or a reason'
+    return new InvalidRequest(this.#report(name, `returned ${shown}`, advice))
   }
 
   /** The error may quote a database, so only the log gets its message. */
   #threw(name: Name, error: unknown): Refusal {
-    return this.#failed(name, 'threw an error', `: ${messageOf(error)}`)
+    const advice = isRaftError(error) ? '. To give such an error to the client, return it' : ''
+    return this.#failed(name, 'threw an error', `: ${messageOf(error)}${advice}`)
   }
 
   #failed(name: Name, what: string, details = ''): Refusal {
+    return new InvalidRequest(this.#report(name, what, details), 'none', true)
+  }
+
+  /** Returns the reason for the client. */
+  #report(name: Name, what: string, details: string): string {
     const failure = `${this.policy.nameOf(name)} ${what}`
     this.report(`${failure}, which refuses the request${details}`)
-    return new InvalidRequest(`${failure}: see the log of the server`)
+    return `${failure}: see the log of the server`
   }
 }
 

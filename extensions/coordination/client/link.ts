@@ -56,6 +56,7 @@ import { serverOf, topicKey } from '../server/serve.ts'
 import { createAlarms } from './alarms.ts'
 import { CheckedClock } from './clock.ts'
 import { inSubscriberContext } from './context.ts'
+import { CHECK_RETRY_DELAY, hasCheckFailed, retryFailedChecks } from './failedChecks.ts'
 import { warnOnce } from './options.ts'
 import { presenceOf, type CoordinationClient, type Presence } from './presence.ts'
 import { firstProbes, laterProbes, PROBE } from './rules.ts'
@@ -132,7 +133,7 @@ export class Link {
       warn: (message) => this.warn('clock-outvoted', message),
     })
     this.stopped$ = 'submit' in target ? serverOf(target).stopped$ : NEVER
-    this.presence = presenceOf(target)
+    this.presence = presenceOf(target, this.scheduler)
     this.closed$ = this.presence.state$.pipe(filter((state) => state === 'closed'))
     if ('submit' in target && serverOf(target).rules >= rules) return
     const hasBegun = () => !this.isPending
@@ -251,6 +252,7 @@ export class Link {
     return retry({
       delay: (error: unknown) => {
         if (isFull(error)) return timer(FULL_RETRY_DELAY, this.scheduler)
+        if (hasCheckFailed(error)) return timer(CHECK_RETRY_DELAY, this.scheduler)
         return isTransient(error) ? timer(RETRY_DELAY, this.scheduler) : throwError(() => error)
       },
     })
@@ -386,6 +388,7 @@ export class Link {
               delay: (error: unknown) =>
                 isRaftError(error) && error.code === 'compacted' ? of(0) : throwError(() => error),
             }),
+            retryFailedChecks(this.scheduler),
             map(({ item }) => item),
             explainOldServer,
           )

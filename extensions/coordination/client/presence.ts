@@ -1,9 +1,10 @@
-import { BehaviorSubject, map, NEVER, Subject, type Observable } from 'rxjs'
+import { BehaviorSubject, map, NEVER, Subject, type Observable, type SchedulerLike } from 'rxjs'
 import { randomName } from '../ambient.ts'
 import { PART, type Topics } from '../protocol.ts'
 import type { Risk } from '../server/majority.ts'
 import type { CoordinationNode } from '../server/node.ts'
 import { serverOf } from '../server/serve.ts'
+import { retryFailedChecks } from './failedChecks.ts'
 import { Takers } from './takers.ts'
 
 /** What `coordinate` needs of a client of `rxraft/client`. */
@@ -34,7 +35,10 @@ export class Presence {
   /** Counts the requests, so that a session finds those that came while it held nothing. */
   requests = 0
 
-  constructor(private readonly target: Target) {
+  constructor(
+    private readonly target: Target,
+    private readonly scheduler: SchedulerLike,
+  ) {
     this.process = 'submit' in target ? serverOf(target).deaths.process : randomName()
     this.server = 'submit' in target ? target.id : undefined
     this.risk$ = 'submit' in target ? serverOf(target).risk$ : NEVER
@@ -68,14 +72,17 @@ export class Presence {
     if ('submit' in target) return serverOf(target).changes(topic)
     // The leader may be busy or dead when this client dies.
     if (isFirst) target.announce?.([PART, topic])
-    return target.watch([PART, topic]).pipe(map(({ item }) => item))
+    return target.watch([PART, topic]).pipe(
+      retryFailedChecks(this.scheduler),
+      map(({ item }) => item),
+    )
   }
 }
 
 const presences = new WeakMap<object, Presence>()
 
-export function presenceOf(target: Target): Presence {
+export function presenceOf(target: Target, scheduler: SchedulerLike): Presence {
   const process = 'submit' in target ? serverOf(target) : target
-  if (!presences.has(process)) presences.set(process, new Presence(target))
+  if (!presences.has(process)) presences.set(process, new Presence(target, scheduler))
   return presences.get(process)!
 }

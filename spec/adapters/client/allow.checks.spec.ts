@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { firstValueFrom, lastValueFrom, map, pipe, Subject } from 'rxjs'
+import { firstValueFrom, lastValueFrom, map, pipe, retry, Subject } from 'rxjs'
 import { describe, expect, it, vi } from 'vitest'
 import { decodeError, encodeError } from '../../../adapters/client/protocol/errorCodec.ts'
 import { InvalidRequest } from '../../../adapters/client/protocol/errors.ts'
@@ -128,6 +128,18 @@ describe('async checks', () => {
     const client = sites.client({ servers: [wire.address] })
     await client.apply(0)
     await expect(client.apply(1)).rejects.toMatchObject({ code: 'rejected', outcome: 'unknown' })
+  })
+
+  it('`retry()` asks again after a check that has failed, but not after one that has refused', async () => {
+    let calls = 0
+    const command = (by: number) =>
+      ++calls % 2 === 1 && by > 0 ? Promise.reject(new Error('down')) : by > 0
+    const client = (await TestCluster.open('a', { allow: { command } }, { log: false })).client()
+    const propose = (by: number) => firstValueFrom(client.propose(by).pipe(retry(3)))
+    for (const result of ['counted to 1', 'counted to 2'])
+      expect(await propose(1)).toMatchObject({ result })
+    await expect(propose(-1)).rejects.toMatchObject({ code: 'rejected', hasCheckFailed: false })
+    expect(calls).toBe(5)
   })
 
   it('an async option `watch` is refused with its remedy, also if it rejects', async () => {

@@ -22,7 +22,7 @@ import { raft } from '../../support/production.ts'
 const counter = { initial: 0, apply: (sum: number, by: number) => [sum + by, sum + by] as const }
 const machine = combine({ counter, ...coordination })
 
-async function setUp(hasWatch = true, address?: string) {
+async function setUp(hasWatch = true, address?: string, more = {}) {
   const listen = address ?? `127.0.0.1:${(await freePorts(1))[0]}`
   const node = raft({ id: 'a', machine })
   const running = new Subscription()
@@ -33,6 +33,7 @@ async function setUp(hasWatch = true, address?: string) {
       cluster: 'shop',
       listen,
       ...(hasWatch && serveCoordination(node)),
+      ...more,
     }).subscribe()
   const join = (sessionTimeout = 60_000) => {
     const client = connect({ cluster: 'shop', servers: [listen], machine })
@@ -62,6 +63,40 @@ describe('clients of rxraft/client', () => {
     await eventually(() => flags.values.join() === 'old,new')
     one.close()
     await eventually(() => [flags, worker, schedule].every(({ isComplete }) => isComplete))
+  })
+
+  it('keep their workers, locks and views when the first check of each request throws', async () => {
+    const failed = new Set<string>()
+    const failOnce = (kind: string) => (sent: unknown) => {
+      const [, { type }] = sent as [string, { type: string }]
+      if (failed.has(`${kind} ${type}`)) return true
+      failed.add(`${kind} ${type}`)
+      throw new Error('the database is down')
+    }
+    const allow = {
+      command: failOnce('command'),
+      query: failOnce('query'),
+      watch: failOnce('watch'),
+    }
+    const { node, join } = await setUp(true, undefined, { allow })
+    const [own, client] = [coordinate(node), join()]
+    const flags = record(client.shared('flags', 'old').value$)
+    record(client.queue<number>('q').work(({ value }) => 2 * value))
+    for (const value of [1, 2])
+      expect(await own.queue('q').result(await own.queue('q').add(value))).toBe(2 * value)
+    await own.shared('flags', 'old').set('new')
+    await eventually(() => flags.values.at(-1) === 'new')
+    const release = () => Promise.resolve(failed.delete('command release')).then(() => 'paid')
+    expect(await client.lock('pay').promises.hold(release)).toBe('paid')
+    expect([...failed]).toEqual(
+      expect.arrayContaining([
+        'command work',
+        'command release',
+        'query shared',
+        'watch queue',
+        'watch process',
+      ]),
+    )
   })
 
   it('fire schedules by the clocks of the servers, if their own is a day ahead', async () => {
