@@ -34,6 +34,8 @@ export class Session {
   readonly #claims = new Map<number, Claim>()
   /** Fences that the cluster listed last time, and that this process did not know. */
   #unknownFences = new Set<number>()
+  /** Fences whose release is under way. A second release could overtake it, and take its confirmation. */
+  readonly #releasing = new Set<number>()
   #timer: Subscription | undefined
   #dueAt = Infinity
   #isRenewing = false
@@ -107,8 +109,13 @@ export class Session {
 
   #release(fences: readonly number[]): Observable<ResultOf<'release'>> {
     const session = this.info()
-    for (const fence of fences) this.forget(fence)
-    return this.link.deliver({ type: 'release', session, fences })
+    for (const fence of fences) {
+      this.forget(fence)
+      this.#releasing.add(fence)
+    }
+    return this.link
+      .deliver({ type: 'release', session, fences })
+      .pipe(finalize(() => fences.forEach((fence) => this.#releasing.delete(fence))))
   }
 
   #listen(): void {
@@ -151,7 +158,9 @@ export class Session {
       'the job was removed, or the cluster took this process for dead: see sessionTimeout and crashTimeout',
     )
     // A command whose result was lost leaves claims that nobody would release.
-    const unknown = [...listed, ...removed].filter((fence) => !this.#claims.has(fence))
+    const unknown = [...listed, ...removed].filter(
+      (fence) => !this.#claims.has(fence) && !this.#releasing.has(fence),
+    )
     this.release(unknown.filter((fence) => this.#unknownFences.has(fence)))
     this.#unknownFences = new Set(unknown)
     for (const fence of held) {
