@@ -78,7 +78,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
 
   // Clients
   'check-failed': quoting(
-    { ...WARNING, subject: /.*/s },
+    { ...WARNING, subject: /^.*?(?=( \(and \d+ more like it\))?$)/s },
     'a check of clients has failed, and refused a request',
   ),
   'commits-open': WARNING,

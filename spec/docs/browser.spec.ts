@@ -68,5 +68,6 @@ it.skipIf(isSkipped)(
     const ann = await visit(await linkOf('ann'))
     await expect.poll(() => ann.locator('li').allTextContents()).toEqual(['<b>a ring</b>'])
     expect((await server.end('SIGTERM')).code).toBe(0)
+    expect(server.stderr).not.toContain('could not finish')
   },
 )

@@ -117,6 +117,8 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
       return new Timeout(ms, 'unknown')
     }
     if (refusal !== undefined) return refusal
+    if (this.#isOpeningSession && request instanceof PendingProposal)
+      return new Timeout(ms, 'none', 'the leader has not opened a session for this client yet')
     return isInFlight
       ? new Timeout(ms, 'none')
       : new Unreachable(ms, describeServers(this.#servers.values()))

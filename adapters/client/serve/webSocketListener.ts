@@ -157,7 +157,9 @@ function admitAndAuthenticate(
   const ask = <T>(name: string, check: () => Awaitable<T>): Observable<T> =>
     defer(() => {
       const answer = check()
-      return isPending(answer) ? from(answer) : of(answer)
+      if (!isPending(answer)) return of(answer)
+      const late = `${name} had not answered when the handshake ended: make it faster, or raise helloTimeout (default: 1 s) on server and client`
+      return from(answer).pipe(tap({ unsubscribe: () => reportCheck(late) }))
     }).pipe(
       tap({
         error: (error: unknown) =>
@@ -166,7 +168,9 @@ function admitAndAuthenticate(
     )
   const admitted$ = ask('checkRequest', () => rejectionReason(upgrade, options)).pipe(
     tap((reason) => {
-      if (reason !== undefined) throw refusal(reason)
+      if (reason === undefined) return
+      if (typeof reason === 'string') throw refusal(reason)
+      throw refusal('checkRequest refuses it: only `undefined` admits a client')
     }),
   )
   // The hello can arrive during the check, and the reader reuses its bytes.

@@ -3,6 +3,7 @@ import { firstValueFrom, lastValueFrom, map, pipe, retry, Subject } from 'rxjs'
 import { describe, expect, it, vi } from 'vitest'
 import { decodeError, encodeError } from '../../../adapters/client/protocol/errorCodec.ts'
 import { InvalidRequest } from '../../../adapters/client/protocol/errors.ts'
+import { tokenOf } from '../../../adapters/client/protocol/token.ts'
 import { MAX_SESSIONS } from '../../../adapters/client/serve/clientSessions.ts'
 import { createPools, RequestMemory } from '../../../adapters/client/serve/requestMemory.ts'
 import { MAX_WAITING } from '../../../adapters/client/serve/waitingRequests.ts'
@@ -11,6 +12,7 @@ import { memory } from '../../../adapters/storage/memory.ts'
 import { message } from '../../../lib/codec.ts'
 import { Diverged, MachineFailed, Overloaded, Stopped } from '../../../lib/protocol/errors.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
+import { warnings } from '../../../node/notices/warnings.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { containing } from '../../kv/support.ts'
 import { authority } from '../transport/certificates.ts'
@@ -140,6 +142,47 @@ describe('async checks', () => {
       expect(await propose(1)).toMatchObject({ result })
     await expect(propose(-1)).rejects.toMatchObject({ code: 'rejected', hasCheckFailed: false })
     expect(calls).toBe(5)
+  })
+
+  it('a command that times out behind the check of the first one names the session', async () => {
+    const held = new HeldChecks<number>()
+    const client = (await TestCluster.open('a', { allow: { command: held.check } })).client()
+    const first = client.apply(1)
+    await eventually(() => held.asked[0])
+    await expect(client.apply(2, { timeout: 1 })).rejects.toMatchObject({
+      code: 'timeout',
+      outcome: 'none',
+      message: containing('session'),
+    })
+    held.asked[0]!.answer(true)
+    expect(await first).toBe('counted to 1')
+  })
+
+  it('a `checkRequest` that outlasts the handshake is logged, and a longer `helloTimeout` admits its client', async () => {
+    useWireHere('ws')
+    const held = new HeldChecks<unknown>()
+    const { messages, log } = logged('check-failed')
+    const sites = await TestCluster.open(
+      'a',
+      { checkRequest: held.check, helloTimeout: 60_000 },
+      { log },
+    )
+    const hasty = sites.client({ helloTimeout: 50 })
+    await expect.poll(() => messages[0]).toContain('raise helloTimeout')
+    hasty.close()
+    const count = sites.client({ helloTimeout: 60_000, token: 'patient' }).read('count')
+    const isPatient = ({ value }: { value: unknown }) => tokenOf(value as never) === 'patient'
+    const { answer } = await eventually(() => held.asked.find(isPatient))
+    answer(undefined as never)
+    expect(await count).toBe(0)
+  })
+
+  it('the default log prints each error of a check once, however often it is repeated', () => {
+    const lines: string[] = []
+    const log = warnings('a', (line) => lines.push(line))
+    for (const message of ['threw: x', 'threw: x (and 7 more like it)', 'threw: y'])
+      log({ type: 'notice', source: 'transport', code: 'check-failed', message })
+    expect(lines).toEqual(['rxraft a: threw: x', 'rxraft a: threw: y'])
   })
 
   it('an async option `watch` is refused with its remedy, also if it rejects', async () => {

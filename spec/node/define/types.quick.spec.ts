@@ -224,6 +224,17 @@ compiles('the functions of `allow` get the commands and queries of a defined mac
   })
 })
 
+compiles('a function of `allow` tells its own commands from those of coordination', () => {
+  const node = raft({ id: 'a', machine: combine({ bank, ...coordination }, { main: 'bank' }) })
+  void serveClients(node, {
+    cluster: '',
+    listen: '',
+    allow: {
+      command: (command) => 'type' in command && command.type === 'deposit' && command.cents > 0,
+    },
+  })
+})
+
 compiles('plain machines keep their types, and mocks need nothing new', async () => {
   const node: RaftNode<number, string> = raft<number, number, string>({ id: 'a', machine: counter })
   const own: NodeOf<typeof counter> = raft({ id: 'a', machine: counter })
