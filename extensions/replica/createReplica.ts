@@ -76,7 +76,7 @@ export function createReplica<S, C, R, Q, A>(
       bootstrapNotices(state$, world.saved),
       crowdNotices(state$),
       aloneNotices(state$),
-      (world.companion?.(state$, replica) ?? EMPTY).pipe(
+      (world.companion?.(state$, replica, () => isLeaving) ?? EMPTY).pipe(
         tap((output) => output.type !== 'notice' && send(output)),
         filter((output) => output.type === 'notice'),
       ),
@@ -115,8 +115,11 @@ export function createReplica<S, C, R, Q, A>(
   })
   // What the rules see of a failure has not reached the application.
   const inner = boundaryOf(node)!.innerOf(node)
-  const send = (event: ReplicaEvent): void =>
-    void state$.pipe(take(1)).subscribe(() => calls$.next(event))
+  let isLeaving = false
+  const send = (event: ReplicaEvent): void => {
+    isLeaving ||= event.type === 'leave'
+    state$.pipe(take(1)).subscribe(() => calls$.next(event))
+  }
   const report = (notice: Notice): void => notices$.next(notice)
   const { state$: running$, ...streams } = streamsOf(inner, latest$, waiting$)
   const { isAlone } = world.settings

@@ -56,6 +56,8 @@ export interface World {
 export type Companion = (
   state$: Observable<ReplicaState>,
   replica: Pick<ReplicaNode<never, never>, 'leave' | 'stop' | 'scheduler'>,
+  /** True from the call on. The state shows a leave only after the save that is under way. */
+  isLeaving: () => boolean,
 ) => Observable<ReplicaEvent | Notice>
 
 type Engine = Pick<RaftNode<never, never>, 'trace$' | 'scheduler' | 'change' | 'transfer'>

@@ -99,7 +99,7 @@ const watchPlace =
     own: number,
     stays: Pick<Observer<boolean>, 'next'>,
   ): Companion =>
-  (state$, replica) => {
+  (state$, replica, isLeaving) => {
     const { scheduler } = replica
     const shortfall$ = shortfalls(state$, shared, scheduler).pipe(share())
     const leaving$ = state$.pipe(filter(({ leaving }) => leaving !== undefined))
@@ -124,7 +124,7 @@ const watchPlace =
     const counted$ = shortfall$.pipe(
       map((shortfall): ReplicaEvent => ({ type: 'counted', shortfall })),
     )
-    return merge(restarts$, counted$, followSupervisor(state$, replica, handleSignals))
+    return merge(restarts$, counted$, followSupervisor(isLeaving, replica, handleSignals))
   }
 
 /** `pm2 reload` stops the old process once the new one listens, which must then be fit to take its vote. */

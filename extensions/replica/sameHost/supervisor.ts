@@ -10,16 +10,14 @@ import {
   merge,
   Observable,
   of,
-  startWith,
   tap,
-  withLatestFrom,
 } from 'rxjs'
 import type { Notice } from 'rxraft'
 import { leavingOnSignal } from '../leave.ts'
 import type { Companion } from '../loop.ts'
 import type { ReplicaOptions } from '../options.ts'
 import { list } from '../rules/doubts.ts'
-import type { ReplicaEvent, ReplicaState, Shortfall } from '../rules/state.ts'
+import type { ReplicaEvent, Shortfall } from '../rules/state.ts'
 
 /** How a process with `sameHost` deals with pm2 and `node:cluster`: rules 24 and 26 of docs/internals/replicas.md. */
 
@@ -44,7 +42,7 @@ const listening = new Map<Replica, () => void>()
 
 /** Leaves when the supervisor wants the process to end. Emits an event if only the vote is to go. */
 export function followSupervisor(
-  state$: Observable<ReplicaState>,
+  isLeaving: () => boolean,
   replica: Replica,
   handleSignals: HandleSignals,
 ): Observable<ReplicaEvent> {
@@ -52,9 +50,8 @@ export function followSupervisor(
   const leave = leavingOnSignal(handleSignals ?? true, () => replica) as () => PromiseLike<unknown>
   const left$ = disconnected$.pipe(
     delay(OWN_STOP_MS, replica.scheduler),
-    withLatestFrom(state$.pipe(startWith(undefined))),
-    tap(([isOrphan, state]) => {
-      const left = state?.leaving === undefined ? leave() : undefined
+    tap((isOrphan) => {
+      const left = isLeaving() ? undefined : leave()
       if (isOrphan) exitAfter([left ?? replica.leave()])
     }),
     ignoreElements(),
