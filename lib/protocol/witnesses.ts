@@ -1,5 +1,5 @@
 import { withhold } from './batch.ts'
-import type { Configurations } from './configurations.ts'
+import { configurationAt, type Configurations } from './configurations.ts'
 import { FormerWitness } from './errors.ts'
 import { serversOf, hasVote } from './members.ts'
 import type { Append } from './messages.ts'
@@ -14,7 +14,8 @@ import type { Index, Members, NodeId, MembershipChange } from './types.ts'
  * - Every majority has a full server, so each committed command is on the disk of at least one.
  * - A server whose log lacks commands stays a witness as long as it keeps its disk.
  * - A witness is sent only what a full voter has on disk. Otherwise a leader's crash could leave the witness with the longest
- *   log, and it would refuse its vote to every server that can lead.
+ *   log, and it would refuse its vote to every server that can lead. A new voter counts once its own log gives it the vote,
+ *   because only then can it campaign (§6).
  */
 
 /** Is a server a witness in the configuration in force, or in one that a truncation can restore? */
@@ -30,11 +31,10 @@ export const heldByFullVoter = (
   { members, configurations }: State,
   { progress }: LeaderState,
 ): Index =>
-  progress.reduce(
-    (highest, { id, match }) =>
-      match > highest && hasVote(members, id) && !isWitness(configurations, id) ? match : highest,
-    0,
-  )
+  progress.reduce((highest, { id, match }) => {
+    const isVoter = hasVote(members, id) && hasVote(configurationAt(configurations, match), id)
+    return match > highest && isVoter && !isWitness(configurations, id) ? match : highest
+  }, 0)
 
 /** The message for a witness: the same entries, without commands. */
 export const withoutPayloads = (message: Append): Append => ({

@@ -13,6 +13,15 @@ export const witnesses: readonly Mutant[] = [
     setting: oneWitness,
   },
   {
+    name: 'witness-ahead-of-all-who-campaign',
+    known: ['F7', 'F21'],
+    defect: 'A witness is sent what only a new voter has, whose own log still makes it a learner.',
+    file: 'lib/protocol/witnesses.ts',
+    find: ' && hasVote(configurationAt(configurations, match), id)',
+    replace: '',
+    setting: { spec: 'spec/lib/protocol/witnesses.spec.ts' },
+  },
+  {
     name: 'witness-campaigns',
     known: ['F7'],
     defect: 'A witness campaigns, and leads without a command that it could give to anybody.',

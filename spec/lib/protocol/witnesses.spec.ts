@@ -173,6 +173,51 @@ describe('the log that a witness gets', () => {
     expect(logOf(cluster, 'a')).toBe('noop noop')
   })
 
+  it.each<[string, MembershipChange]>([
+    ['joins the voters', { voters: ['l'] }],
+    ['replaces the leader', { voters: ['l'], remove: ['a'] }],
+  ])('is not only on the disk of a learner that %s, and does not know it yet', (_, plan) => {
+    const cluster = led('ac', 'l', 'c')
+    cluster.change('a', { learners: ['l'] })
+    goOn(cluster, 'a')
+    cluster.propose('a', 'lost')
+    cluster.deliver()
+    cluster.save('l')
+    cluster.deliver()
+    cluster.change('a', plan)
+    expect(cluster.server('a').state.members.outgoing).toEqual(['a', 'c'])
+    cluster.drop(between('a', 'l'))
+    cluster.deliver()
+    if (cluster.server('c').disk.pending.length > 0) cluster.save('c')
+    cluster.crash('a')
+    cluster.drop()
+    cluster.restart('a')
+    cluster.pass(300)
+    cluster.timeout('a')
+    cluster.settle()
+    expect(cluster.server('a').role).toBe('leader')
+  })
+
+  it('may be only on the disk of a new voter that has its configuration', () => {
+    const cluster = led('ac', 'l', 'c')
+    cluster.change('a', { learners: ['l'] })
+    goOn(cluster, 'a')
+    cluster.change('a', { voters: ['l'] })
+    cluster.deliver()
+    cluster.save('l')
+    cluster.deliver()
+    cluster.deliver()
+    cluster.save('c')
+    expect(membersOf(cluster, 'c')).toBe('acl ac  c')
+    cluster.crash('a')
+    cluster.drop()
+    cluster.restart('a')
+    cluster.pass(300)
+    cluster.timeout('l')
+    cluster.settle()
+    expect(cluster.server('l').role).toBe('leader')
+  })
+
   it('need not be on the leader’s own disk', () => {
     const cluster = led()
     cluster.propose('a', 'x')
