@@ -83,6 +83,7 @@ export const EXCEPTIONS = {
   // Looks for a real file in real time.
   'adapters/storage/missingLog.ts': ['performance'],
   // These files wait for real disks and threads, also in worker threads, which do not load RxJS.
+  'adapters/disk/lateness.ts': ['setTimeout'],
   'adapters/disk/noteFile.ts': ['performance', 'setTimeout'],
   'adapters/disk/thread.ts': ['performance', 'setTimeout'],
   'adapters/disk/untilAvailable.ts': ['performance', 'setTimeout'],

@@ -1,20 +1,26 @@
 import { alignDown } from './alignedBuffer.ts'
+import type { FollowUp } from './calls.ts'
 import type { FileSystem } from './fileSystem.ts'
 
 type Done = (error: Error | null) => void
 
-/** Writes `bytes` at `position` and calls `done` when they are durable. Does not retry errors. */
+/**
+ * Writes `bytes` at `position` and calls `done` when they are durable. Does not retry errors. `followUp` goes with the call
+ * that makes them durable, so it costs no wake-up of a thread.
+ */
 export function append(
   files: FileSystem,
   fd: number,
   bytes: Uint8Array,
   position: number,
   done: Done,
+  followUp?: FollowUp,
 ): void {
-  writeAll(files, fd, bytes, position, (error) => {
-    if (error !== null || files.durableFlag !== 0) return done(error)
-    files.datasync(fd, done)
-  })
+  if (files.durableFlag !== 0 || files.skipsSync)
+    return writeAll(files, fd, bytes, position, done, followUp)
+  writeAll(files, fd, bytes, position, (error) =>
+    error === null ? files.datasync(fd, done, followUp) : done(error),
+  )
 }
 
 /** Writes all bytes. After a short write it continues at the block border before it. Does not retry errors. */
@@ -24,18 +30,23 @@ export function writeAll(
   bytes: Uint8Array,
   position: number,
   done: Done,
+  followUp?: FollowUp,
 ): void {
   const { length } = bytes
   let offset = 0
-  const next = (): void =>
-    files.write(fd, bytes, offset, length - offset, position + offset, (error, written) => {
-      if (error !== null) return done(error)
-      const end = nextOffset(offset, written, length)
-      if (end === offset) return done(tooShortError(length - offset))
-      offset = end
-      if (offset < length) return next()
-      done(null)
-    })
+  const onWritten = (error: Error | null, written: number): void => {
+    if (error !== null) return done(error)
+    const end = nextOffset(offset, written, length)
+    if (end === offset) return done(tooShortError(length - offset))
+    offset = end
+    if (offset < length) return next()
+    done(null)
+  }
+  const next = (): void => {
+    const rest = length - offset
+    const afterAll = followUp && { fd: followUp.fd, text: followUp.text, after: rest }
+    files.write(fd, bytes, offset, rest, position + offset, onWritten, afterAll)
+  }
   next()
 }
 

@@ -27,11 +27,17 @@ export type CallName =
 
 export type Done<T = never> = (error: Error | null, result: T) => void
 
+/** A write of `text` to the beginning of a file, which follows a call if that has returned `after`. It reports nothing. */
+export interface FollowUp {
+  readonly fd: number
+  readonly text: string
+  readonly after?: number
+}
+
 /** Runs calls of `node:fs` away from the main thread. Results are plain data, without methods. */
 export interface Caller {
-  call<T>(name: CallName, args: readonly unknown[], done: Done<T>): void
-  /** Runs before all later calls, and reports nothing. */
-  tell(name: CallName, args: readonly unknown[]): void
+  /** `followUp` runs before all later calls. */
+  call<T>(name: CallName, args: readonly unknown[], done: Done<T>, followUp?: FollowUp): void
 }
 
 export const ask = <T = void>(caller: Caller, name: CallName, ...args: unknown[]): Promise<T> =>
@@ -91,13 +97,16 @@ export function callHere(name: CallName, args: readonly unknown[]): unknown {
 
 /** The thread pool of Node.js, which the application shares. */
 export const pool: Caller = {
-  call(name, args, done) {
+  call<T>(name: CallName, args: readonly unknown[], done: Done<T>, followUp?: FollowUp) {
     try {
-      functionOf(name)(...args, done)
+      functionOf(name)(...args, (error: Error | null, result: T) => {
+        // The pool keeps no order.
+        if (followUp && !error && result === followUp.after)
+          callHere('write', [followUp.fd, followUp.text, 0])
+        done(error, result)
+      })
     } catch (error) {
       queueMicrotask(() => done(error as Error, undefined as never))
     }
   },
-  // The pool keeps no order.
-  tell: callHere,
 }

@@ -10,6 +10,7 @@ import {
   pool,
   readText,
   type Caller,
+  type FollowUp,
 } from './calls.ts'
 import { spaceOf, type Blocks } from './freeSpace.ts'
 import { backgroundThread, logThread } from './thread.ts'
@@ -35,6 +36,8 @@ export interface FileSystem {
   readonly durableFlag: number
   /** Open flag for writes that bypass the page cache; 0 if the system has none. */
   readonly directFlag: number
+  /** A write counts as durable without any sync. */
+  readonly skipsSync?: true
   /** May write fewer than `length` bytes. */
   write(
     fd: number,
@@ -43,10 +46,11 @@ export interface FileSystem {
     length: number,
     position: number,
     done: (error: Error | null, written: number) => void,
+    followUp?: FollowUp,
   ): void
-  datasync(fd: number, done: (error: Error | null) => void): void
-  /** Overwrites the beginning of a file before any later call runs. It does not sync, and reports no error. */
-  overwrite(fd: number, text: string): void
+  datasync(fd: number, done: (error: Error | null) => void, followUp?: FollowUp): void
+  /** Overwrites the beginning of a file, and does not sync. */
+  overwrite(fd: number, text: string): Promise<void>
 
   /** Creates `path` and its missing parents. Resolves with the first directory that was missing. Only `path` gets `mode`. */
   makeDirectory(path: string, mode?: number): Promise<string | undefined>
@@ -94,10 +98,10 @@ export const fileSystemOn = (caller: Caller): FileSystem => ({
   durableFlag: process.platform === 'linux' ? constants.O_DSYNC : 0,
   // The log is read only at the next start. Caching its pages would cost memory and copies for nothing.
   directFlag: process.platform === 'linux' ? constants.O_DIRECT : 0,
-  write: (fd, bytes, offset, length, position, done) =>
-    caller.call('write', [fd, bytes, offset, length, position], done),
-  datasync: (fd, done) => caller.call('fdatasync', [fd], done),
-  overwrite: (fd, text) => caller.tell('write', [fd, text, 0]),
+  write: (fd, bytes, offset, length, position, done, followUp) =>
+    caller.call('write', [fd, bytes, offset, length, position], done, followUp),
+  datasync: (fd, done, followUp) => caller.call('fdatasync', [fd], done, followUp),
+  overwrite: (fd, text) => ask(caller, 'write', fd, text, 0),
   makeDirectory: (path, mode) => makeDirectory(caller, path, mode),
   list: (directory) => ask(caller, 'readdir', directory),
   readFile: (path) => readFile(caller, path),
@@ -139,6 +143,7 @@ export const withoutSync = (files: FileSystem): FileSystem => ({
   ...files,
   durableFlag: 0,
   directFlag: 0,
+  skipsSync: true,
   datasync: (_fd, done) => done(null),
   sync: () => Promise.resolve(),
 })

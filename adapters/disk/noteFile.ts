@@ -1,17 +1,21 @@
-import { ask, openInPlace, readText, type Caller } from './calls.ts'
-import { noteThread } from './thread.ts'
+import { ask, callHere, pool, type Caller } from './calls.ts'
+import { backgroundThread } from './thread.ts'
 
-/** The main thread waits for a write this long at most. A sound disk needs a few µs. */
-const WAIT_MS = 25
+/** A write that blocks for longer is slow. A sound disk needs a few µs. */
+const SLOW_MS = 25
 
-/** After a late write it waits for none for so long, so that a slow disk cannot take its time in pieces. */
+/** After a slow write the disk counts as late for so long, so that it cannot take the main thread's time in pieces. */
 const REST_MS = 1_000
 
 /** The file is synced this long after a write. */
 const SYNC_MS = 1_000
 
-/** A file with one line, which is overwritten in place. The operating system has a line before `write` returns. */
+/**
+ * A file with one line, which is overwritten in place. The main thread does that itself, so the operating system has a line
+ * before `write` returns. While the disk is late, a thread does it.
+ */
 export class NoteFile {
+  /** The main thread opens it, because the files of another thread close when that one dies. */
   #fd: number | undefined
   #line = ''
   #restsUntil = -Infinity
@@ -24,40 +28,48 @@ export class NoteFile {
     private readonly path: string,
     /** Runs the syncs, if there are any. */
     private readonly syncer: Caller | undefined,
-  ) {}
-
-  /** Resolves with the text of the file, which is empty if it cannot be read. */
-  async open(): Promise<string> {
-    const text = readText(noteThread, this.path).catch(() => '')
-    await (this.#catchingUp = this.#catchUp())
-    return text
+    private readonly disk: { readonly isLate: boolean },
+  ) {
+    this.#open()
   }
 
-  /** Returns `false` if the disk has failed or is late. The line is then written as soon as possible. */
+  /** Returns `false` if the disk has failed, or is late. A late disk gets the line as soon as possible. */
   write(line: string): boolean {
     if (this.#isClosed) return false
     this.#line = line
     if (this.syncer) this.#timer ??= setTimeout(() => this.#sync(), SYNC_MS)
-    if (this.#catchingUp !== undefined) return false
-    if (this.#fd !== undefined && performance.now() >= this.#restsUntil) {
-      if (noteThread.callAndWait('write', [this.#fd, line, 0], Buffer.byteLength(line), WAIT_MS))
-        return true
-      this.#restsUntil = performance.now() + REST_MS
-    }
-    this.#catchingUp = this.#catchUp()
+    if (this.#catchingUp === undefined && !this.#isLate) return this.#writeHere()
+    if (this.#fd !== undefined) this.#catchingUp ??= this.#catchUp()
     return false
+  }
+
+  get #isLate(): boolean {
+    return this.disk.isLate || performance.now() < this.#restsUntil
+  }
+
+  #open(): number | undefined {
+    const { O_WRONLY, O_CREAT } = process.getBuiltinModule('node:fs').constants
+    return (this.#fd = callHere('open', [this.path, O_WRONLY | O_CREAT]) as number | undefined)
+  }
+
+  #writeHere(): boolean {
+    const begun = performance.now()
+    const fd = this.#fd ?? this.#open()
+    const written = fd === undefined ? 0 : callHere('write', [fd, this.#line, 0])
+    const ended = performance.now()
+    if (ended - begun > SLOW_MS) this.#restsUntil = ended + REST_MS
+    return written === Buffer.byteLength(this.#line)
   }
 
   /** Only the latest line waits, however long the disk hangs. */
   async #catchUp(): Promise<void> {
-    try {
-      this.#fd ??= await openInPlace(noteThread, this.path)
-      for (let written = ''; written !== this.#line;)
-        await ask(noteThread, 'write', this.#fd, (written = this.#line), 0)
-    } catch {
-      // The next write tries again.
-    }
+    let written
+    do {
+      // After an error, the next line tries again.
+      await ask(backgroundThread, 'write', this.#fd, (written = this.#line), 0).catch(() => 0)
+    } while (written !== this.#line && this.#isLate)
     this.#catchingUp = undefined
+    if (written !== this.#line) this.#writeHere()
   }
 
   #sync(): void {
@@ -76,6 +88,6 @@ export class NoteFile {
     clearTimeout(this.#timer)
     await Promise.all([this.#catchingUp, this.#syncing])
     // The descriptor is gone after an error too.
-    if (this.#fd !== undefined) await ask(noteThread, 'close', this.#fd).catch(() => undefined)
+    if (this.#fd !== undefined) await ask(pool, 'close', this.#fd).catch(() => undefined)
   }
 }

@@ -1,7 +1,8 @@
-import { concatMap, defer, finalize, of } from 'rxjs'
+import { defer, tap } from 'rxjs'
 import { crc32 } from '../../lib/support/crc32.ts'
 import type { Bookmarked, BookmarkPlace, Storage } from '../../lib/types/adapterTypes.ts'
-import { hasFiles, type Caller } from '../disk/calls.ts'
+import { callHere, hasFiles, type Caller } from '../disk/calls.ts'
+import { Lateness } from '../disk/lateness.ts'
 import { NoteFile } from '../disk/noteFile.ts'
 
 interface Options {
@@ -24,20 +25,33 @@ export function withBookmarkFile(
   let place: BookmarkPlace | undefined
   const withFile: Storage = (request$) =>
     defer(() => {
+      const disk = new Lateness()
       let file: NoteFile | undefined
-      const open = async (): Promise<void> => {
-        const opened = (file = new NoteFile(`${directory()}/bookmark${suffix}`, syncer))
+      const open = (): void => {
+        const path = `${directory()}/bookmark${suffix}`
+        const content = callHere('readFile', [path]) as Buffer | undefined
+        const opened = (file = new NoteFile(path, syncer, disk))
         place = {
-          text: textOf(await opened.open()),
+          text: textOf(content?.toString() ?? ''),
           directory: directory(),
           write: (text) => opened.write(lineOf(text)),
           close: () => void opened.close(),
         }
       }
-      return storage(request$).pipe(
-        // Only a storage that has loaded its log owns the directory.
-        concatMap((event) => (event.type === 'restored' ? open().then(() => event) : of(event))),
-        finalize(() => void file?.close()),
+      return request$.pipe(
+        tap(({ type }) => type === 'save' && disk.onWrite()),
+        storage,
+        tap({
+          next: ({ type }) => {
+            if (type === 'saved') disk.onWritten()
+            // Only a storage that has loaded its log owns the directory.
+            else if (type === 'restored') open()
+          },
+          finalize: () => {
+            disk.stop()
+            void file?.close()
+          },
+        }),
       )
     })
   return Object.assign(withFile, { openBookmark: () => place })

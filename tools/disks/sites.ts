@@ -50,23 +50,23 @@ export function isOfChapter({ machine, chapter }: OfChapter, { call, step }: Sit
   return !sameHost || (step !== 'peer' && OF_SHARING[machine].test(call.site))
 }
 
-/** The calls that must not wait for Node's pool, nor block the main thread: a step, and a site. */
-const IN_WORKERS = {
-  "the log's append": /^write write N\.log #/,
-  'a vote': /^start write N\.log #/,
-  'a new segment': /^grow (create|write|sync|rename) N\.log\.new #/,
-  'the bookmark': / write bookmark #/,
-  "a snapshot's write": /^snapshot write snapshot-N\.snap\.new #/,
+/** The calls that must not wait for Node's pool: a step, a site, and the threads that may make the call. */
+const REACHED: Record<string, readonly [site: RegExp, ...threads: string[]]> = {
+  "the log's append": [/^write write N\.log #/, 'worker'],
+  'a vote': [/^start write N\.log #/, 'worker'],
+  'a new segment': [/^grow (create|write|sync|rename) N\.log\.new #/, 'worker'],
+  'the bookmark': [/ write bookmark #/, 'main', 'worker'],
+  "a snapshot's write": [/^snapshot write snapshot-N\.snap\.new #/, 'worker'],
 }
 
-/** The shim must see each of those calls, and only in worker threads. */
+/** The shim must see each of those calls, and only in their threads. */
 export function problemsOfReach(sites: readonly Site[]): string[] {
-  return Object.entries(IN_WORKERS).flatMap(([what, pattern]) => {
+  return Object.entries(REACHED).flatMap(([what, [pattern, ...threads]]) => {
     const found = sites.filter(({ name }) => pattern.test(name))
-    const outside = found.find(({ call }) => call.thread !== 'worker')
+    const outside = found.find(({ call }) => !threads.includes(call.thread))
     if (found.length === 0) return `${what} is not among the sites: expected ${pattern}`
     return outside
-      ? `${what} is not in a worker thread, but in ${outside.call.thread}: ${outside.name}`
+      ? `${what} is not in a ${threads.join(' or ')} thread, but in ${outside.call.thread}: ${outside.name}`
       : []
   })
 }

@@ -1,6 +1,7 @@
 import type { Mutant } from './mutant.ts'
 
 const END = { spec: 'spec/adapters/storage/file.end.spec.ts' }
+const BOOKMARK = { spec: 'spec/adapters/storage/bookmarkFile.spec.ts' }
 const THREAD = { spec: 'spec/adapters/disk/thread.spec.ts' }
 
 /** Defects in the door to the disk, and in the proof of where a log ends. */
@@ -19,8 +20,8 @@ export const disks: readonly Mutant[] = [
     known: [],
     defect: 'The end of a log moves only with a new segment.',
     file: 'adapters/storage/file/log/logWriter.ts',
-    find: 'this.#endFile.note(this.#logEnd)',
-    replace: '',
+    find: 'onAppended, end)',
+    replace: 'onAppended)',
     setting: END,
   },
   {
@@ -28,17 +29,44 @@ export const disks: readonly Mutant[] = [
     known: [],
     defect: 'After a power cut, the end of a log does not name its newest segment.',
     file: 'adapters/storage/file/log/logWriter.ts',
-    find: 'await this.#endFile.save(this.#logEnd)',
+    find: 'await this.#endFile.save(this.#endAt(this.#sequence))',
     replace: '',
     setting: END,
+  },
+  {
+    name: 'log-end-ahead',
+    known: [],
+    defect: 'The end of a log names a record of which only a part is written.',
+    file: 'adapters/disk/thread.ts',
+    find: ' && result === followUp.after',
+    replace: '',
+    setting: THREAD,
   },
   {
     name: 'bookmark-not-awaited',
     known: [],
     defect: 'A caller gets a result before the operating system has the bookmark.',
-    file: 'adapters/disk/thread.ts',
-    find: 'worker.postMessage([name, args, ticket])',
-    replace: 'return worker.postMessage([name, args, ticket]), true',
-    setting: THREAD,
+    file: 'adapters/disk/noteFile.ts',
+    find: 'if (this.#catchingUp === undefined && !this.#isLate) return this.#writeHere()',
+    replace: '',
+    setting: BOOKMARK,
+  },
+  {
+    name: 'bookmark-blocks-on-a-late-disk',
+    known: [],
+    defect: 'The main thread writes to a disk that is known to hang.',
+    file: 'adapters/disk/noteFile.ts',
+    find: 'this.disk.isLate || ',
+    replace: '',
+    setting: BOOKMARK,
+  },
+  {
+    name: 'blocked-loop-is-a-late-disk',
+    known: [],
+    defect: 'After a blocked event loop, results leave before their bookmark on a sound disk.',
+    file: 'adapters/disk/lateness.ts',
+    find: '(this.#timer = setTimeout(() => this.#decide()))',
+    replace: 'this.#decide()',
+    setting: BOOKMARK,
   },
 ]

@@ -5,7 +5,7 @@ import type { Notice } from '../../../lib/protocol/storage.ts'
 import { removeIfThere, type FileSystem } from '../../disk/fileSystem.ts'
 import { makeDirectory } from '../../disk/publish.ts'
 import { descriptorNotice, Shortage, spaceNotice } from '../../disk/shortage.ts'
-import { noteThread } from '../../disk/thread.ts'
+import { callHere } from '../../disk/calls.ts'
 import { waitForDescriptors } from '../../disk/waitForDescriptors.ts'
 import { examine, LOSS_FILE, type Examination, type Findings, type Loss } from './findings.ts'
 import type { Release } from './livenessFile.ts'
@@ -14,9 +14,6 @@ import type { LoadedLog } from './log/readLog.ts'
 import { encodeRecord, RECORD_FILE, writeRecord } from './replicaRecord.ts'
 import { finishSettingAside, setAside, type DamageReport } from './setAside.ts'
 import { asRaftError, type Handover } from './storage.ts'
-
-/** How long a failing node waits for its file `disk-lost`. */
-const LOSS_WAIT_MS = 1_000
 
 /** A directory from before its node exists. The storage takes over the lock and the log, so that nothing is read twice. */
 export class Claim<T> implements Handover {
@@ -92,7 +89,7 @@ export class Claim<T> implements Handover {
   noteLoss({ id: server, index, lastIndex }: DiskLost): void {
     const loss: Loss = { server, identity: this.#findings.identity, index, lastIndex }
     const args = [join(this.directory, LOSS_FILE), encodeRecord(loss), { flush: true }]
-    noteThread.callAndWait('writeFile', args, 0, LOSS_WAIT_MS)
+    callHere('writeFile', args)
   }
 
   /** Frees the directory, unless a storage has taken it. Never rejects. */

@@ -1,7 +1,7 @@
 // A node beside a neighbour that takes something away. Prints what it saw as JSON, and then has to end by itself.
 import { closeSync, constants, open, openSync, readdirSync } from 'node:fs'
 import threads from 'node:worker_threads'
-import { backgroundThread, noteThread } from '../../../adapters/disk/thread.ts'
+import { backgroundThread } from '../../../adapters/disk/thread.ts'
 import { file } from '../../../adapters/storage/file.ts'
 import { raft } from '../../../node/main.ts'
 
@@ -41,12 +41,11 @@ const storages = Array.from({ length: neighbour === 'other nodes' ? 5 : 1 }, (_,
 const nodes = storages.map((storage) => raft({ id: 'a', machine, storage, log: false }))
 for (const node of nodes) node.connect()
 await Promise.all(nodes.map((node) => node.ready()))
-if (neighbour === 'hanging bookmark') noteThread.call('open', blocked, ignore)
 let count = 0
 for (let i = 0; i < 12; i++)
   for (const node of nodes) count = await node.apply(new Uint8Array(4_000))
 const segments = readdirSync(`${directory}/0`).filter((name) => name.endsWith('.log')).length
-if (neighbour.startsWith('hanging')) unblock()
+if (neighbour === 'hanging snapshot') unblock()
 await Promise.all(nodes.map((node) => node.promises.snapshot()))
 const { usesThreadPool } = nodes[0]!.tools.describe()
 await Promise.all(nodes.map((node) => node.stop()))

@@ -8,12 +8,11 @@ import { temporaryDirectories } from '../storage/directories.ts'
 
 const directory = temporaryDirectories()
 const script = await bundle(new URL('neighbourProcess.ts', import.meta.url), directory())
-const THREADS = { usesThreadPool: false, workers: 3 }
+const THREADS = { usesThreadPool: false, workers: 2 }
 
 it.skipIf(process.platform === 'win32').each([
   ['full pool', THREADS],
   ['hanging snapshot', THREADS],
-  ['hanging bookmark', THREADS],
   ['other nodes', THREADS],
   ['forbidden threads', { usesThreadPool: true, workers: 0 }],
   ['threads that fail to start', { usesThreadPool: true }],

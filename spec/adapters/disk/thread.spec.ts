@@ -1,9 +1,8 @@
-import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs'
+import { mkdirSync, readFileSync } from 'node:fs'
 import type { Worker } from 'node:worker_threads'
-import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { writeAll } from '../../../adapters/disk/append.ts'
+import { describe, expect, it, vi } from 'vitest'
+import { append, writeAll } from '../../../adapters/disk/append.ts'
 import { ask, pool } from '../../../adapters/disk/calls.ts'
 import {
   fileSystemOn,
@@ -11,9 +10,9 @@ import {
   O_RDONLY,
   O_RDWR,
   promisify,
+  withoutSync,
 } from '../../../adapters/disk/fileSystem.ts'
-import { NoteFile } from '../../../adapters/disk/noteFile.ts'
-import { DiskThread, noteThread } from '../../../adapters/disk/thread.ts'
+import { DiskThread } from '../../../adapters/disk/thread.ts'
 import { someBytes } from '../../../extensions/testing/laws/storage/chunks.ts'
 import { temporaryDirectories } from '../storage/directories.ts'
 
@@ -43,6 +42,40 @@ describe.each([
     expect(await Promise.all(lengths.map(roundTrip))).toEqual(lengths.map(() => true))
   })
 
+  describe.each([
+    ['a durable write', files],
+    ['a write and a sync', { ...files, durableFlag: 0 }],
+    ['a write without a sync', withoutSync(files)],
+  ])('the follow-up of %s', (_, appending) => {
+    async function follow(flags: number, length: number, system = appending) {
+      const path = directory()
+      const fd = await files.open(`${path}/log`, flags | O_CREAT)
+      const end = { fd: await files.open(`${path}/end`, O_RDWR | O_CREAT), text: 'noted' }
+      const error = await promisify((done) =>
+        append(system, fd, Buffer.alloc(length), 0, done, end),
+      ).catch((it: unknown) => it)
+      await Promise.all([files.close(fd), files.close(end.fd)])
+      return { hasFailed: error !== undefined, end: readFileSync(`${path}/end`, 'utf8') }
+    }
+
+    it.each([4_096, 9 << 20])('is written after %i bytes', async (length) => {
+      expect(await follow(O_RDWR, length)).toEqual({ hasFailed: false, end: 'noted' })
+    })
+
+    it('is not written after an error', async () => {
+      expect(await follow(O_RDONLY, 4_096)).toEqual({ hasFailed: true, end: '' })
+    })
+
+    it('is not written after only a part of the bytes', async () => {
+      const write: typeof files.write = (fd, bytes, offset, _length, at, done, followUp) =>
+        offset > 0
+          ? done(new Error('EIO'), 0)
+          : files.write(fd, bytes, offset, 4_096, at, done, followUp)
+      const seen = await follow(O_RDWR, 8_192, { ...appending, write })
+      expect(seen).toEqual({ hasFailed: true, end: '' })
+    })
+  })
+
   it("an error has the system's code, call and path", async () => {
     const path = `${directory()}/missing`
     const error: unknown = await files.open(path, O_RDONLY).catch((it: unknown) => it)
@@ -63,7 +96,7 @@ it('an idle thread ends only after its last file is closed, whoever closes that'
   const [worker, closed] = await openOn(ending)
   const posted = vi.spyOn(worker, 'postMessage')
   await ask(keeping, 'close', closed)
-  expect(posted).toHaveBeenCalledWith(['close', [closed], 'message'])
+  expect(posted).toHaveBeenCalledWith(['close', [closed], undefined])
   await expect.poll(() => worker.threadId).toBe(-1)
   await ask(ending, 'write', kept, 'later', 0)
   await ask(ending, 'close', kept)
@@ -81,38 +114,4 @@ it('after a thread has died, calls on its files fail, and others work', async ()
   await expect(ask(thread, 'close', fd)).rejects.toThrow(died)
   expect(await ask(thread, 'readdir', directory())).toEqual([])
   expect(thread.usesPool).toBe(false)
-})
-
-describe('a note', () => {
-  async function opened() {
-    const path = `${directory()}/note`
-    const file = new NoteFile(path, undefined)
-    onTestFinished(() => file.close())
-    await file.open()
-    return { path, file, read: () => readFileSync(path, 'utf8') }
-  }
-
-  it('is in its file when the write returns', async () => {
-    // A clock that runs backwards gives a starved thread all the time that it needs.
-    let now = 1e9
-    const { file, read } = await opened()
-    const clock = vi.spyOn(performance, 'now').mockImplementation(() => (now -= 60_000))
-    onTestFinished(() => clock.mockRestore())
-    for (let line = 100; line < 200; line++)
-      expect([file.write(String(line)), read()]).toEqual([true, String(line)])
-  })
-
-  it.skipIf(process.platform === 'win32')(
-    'is late on a hanging disk, and then gets the latest line',
-    async () => {
-      const { path, file, read } = await opened()
-      execFileSync('mkfifo', [`${path}.fifo`])
-      const blocked = ask<number>(noteThread, 'open', `${path}.fifo`, O_RDONLY)
-      expect(['a', 'b', 'c'].map((line) => file.write(line))).toEqual([false, false, false])
-      closeSync(openSync(`${path}.fifo`, 'w'))
-      await ask(noteThread, 'close', await blocked)
-      await file.close()
-      expect(read()).toBe('c')
-    },
-  )
 })

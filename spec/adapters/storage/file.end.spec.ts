@@ -111,7 +111,7 @@ it('the end is durable before a new segment acknowledges its first record', asyn
   let durable = ''
   const files: FileSystem = {
     ...nodeFileSystem,
-    overwrite: (fd, text) => void written.set(fd, text),
+    overwrite: (fd, text) => Promise.resolve(void written.set(fd, text)),
     datasync: (fd, done) => ((durable = written.get(fd) ?? durable), done(null)),
   }
   const at = directory()

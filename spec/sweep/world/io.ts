@@ -24,14 +24,10 @@ function count(worker: Worker, change: number): void {
   unanswered.set(worker, (unanswered.get(worker) ?? 0) + change)
 }
 
-/** Only a bookmark and the end of a log get no message back. */
-const isUnanswered = (message: unknown): boolean =>
-  Array.isArray(message) && typeof message[0] === 'string' && message[2] !== 'message'
-
 export function watchThreads(): void {
   const { postMessage, terminate } = Worker.prototype
   Worker.prototype.postMessage = function (...values) {
-    if (!isUnanswered(values[0])) count(this, 1)
+    count(this, 1)
     postMessage.apply(this, values)
   }
   Worker.prototype.terminate = function () {

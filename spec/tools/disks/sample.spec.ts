@@ -12,7 +12,7 @@ describe.runIf(process.platform === 'linux')('the sweep of the disk', () => {
   })
   afterAll(() => sweep.close())
 
-  it('finds the calls of the log, the bookmark and a snapshot in worker threads', () => {
+  it('finds the calls of the log, the bookmark and a snapshot in their threads', () => {
     expect(plan.problems).toEqual([])
   })
 

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { isFull } from '../../../../lib/protocol/errors/lackOf.ts'
+import type { FollowUp } from '../../../disk/calls.ts'
 import { O_CREAT, O_WRONLY, promisify, type FileSystem } from '../../../disk/fileSystem.ts'
 
 export const LOG_END_FILE = 'log-end'
@@ -40,14 +41,15 @@ export class LogEndFile {
     )
   }
 
-  /** Survives the end of the process, without a sync. */
-  note(end: LogEnd): void {
-    this.files.overwrite(this.fd, lineOf(end))
+  /** Follows the write of a record. It survives the end of the process, without a sync. */
+  noteOf(end: LogEnd): FollowUp {
+    return { fd: this.fd, text: lineOf(end) }
   }
 
   /** Survives a power cut too, unless the disk is full. */
   async save(end: LogEnd): Promise<void> {
-    this.note(end)
+    // An older end is never wrong.
+    await this.files.overwrite(this.fd, lineOf(end)).catch(() => undefined)
     await promisify((done) => this.files.datasync(this.fd, done)).catch((error: unknown) => {
       if (!isFull(error)) throw error
     })

@@ -217,15 +217,16 @@ export class LogWriter {
     const length = this.#encode(ballot, saves)
     const blocks = this.#buffer.blocks(length)
     let look: Promise<void> | undefined = undefined
-    append(this.files, this.#fd!, blocks, alignDown(this.#end), (error) => {
+    const onAppended = (error: Error | null): void => {
       if (error !== null) return this.#retryIfFull(saves, error)
       this.#sequence++
       this.#end += length
       this.#savedBallot = { term, vote }
       this.#buffer.advance(length)
-      this.#endFile.note(this.#logEnd)
       this.#confirmFile(saves, look)
-    })
+    }
+    const end = this.#endFile.noteOf(this.#endAt(this.#sequence + 1))
+    append(this.files, this.#fd!, blocks, alignDown(this.#end), onAppended, end)
     // The thread keeps the order. Waiting for the write's answer first would cost a turn of a busy event loop.
     look = this.#lookForLog()
     look?.catch(() => undefined)
@@ -236,8 +237,8 @@ export class LogWriter {
     return lookForLog((file) => this.files.identify(file), path)
   }
 
-  get #logEnd(): LogEnd {
-    return { logId: this.#header.logId, segment: this.#header.number, sequence: this.#sequence }
+  #endAt(sequence: number): LogEnd {
+    return { logId: this.#header.logId, segment: this.#header.number, sequence }
   }
 
   #confirmFile(saves: readonly Save[], look: Promise<void> | undefined): void {
@@ -345,7 +346,7 @@ export class LogWriter {
     this.#buffer.start(content)
     this.#savedBallot = undefined
     await this.files.close(previousFd)
-    await this.#endFile.save(this.#logEnd)
+    await this.#endFile.save(this.#endAt(this.#sequence))
     this.#nextSegment = this.#preallocateNext(this.segmentSize, prepare)
   }
 
