@@ -36,6 +36,8 @@ export interface Limits {
   /** Counts clusters that differ only in server names separately, to check the reduction. */
   readonly isAsymmetric?: boolean
   readonly onDepth?: (depth: number, distinct: number) => void
+  /** Sees each distinct cluster after the start, to show which situations the bounds reach. */
+  readonly onCluster?: (cluster: Cluster) => void
 }
 
 export type Waypoint = (cluster: Cluster) => boolean
@@ -161,6 +163,7 @@ class Explorer {
         const there: Path = { before: path, choice }
         if (this.#isViolated(after, there)) return undefined
         if (!isNew) continue
+        this.limits.onCluster?.(after.cluster)
         further.push({ cluster: after.cluster, path: there })
         if (waypoint?.(after.cluster) === true) return further
       }
