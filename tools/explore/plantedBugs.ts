@@ -1,3 +1,4 @@
+import { shortcuts } from '../mutants/shortcuts.ts'
 import { bounded, type Bounds } from './bounds.ts'
 import type { Waypoint } from './explore.ts'
 import type { Invariant } from './invariants.ts'
@@ -18,6 +19,19 @@ const figure8 = {
   a: { term: 2, log: [1] },
   b: { term: 2, vote: 'b', log: [2] },
   c: { term: 2, vote: 'b', log: [] },
+}
+
+/** Takes the bug from the mutant of that name, so that both plant the same text. */
+function inShortcuts(name: string, bounds: Partial<Bounds>, invariant: Invariant): PlantedBug {
+  const mutant = shortcuts.find((it) => it.name === name)
+  if (mutant === undefined) throw new Error(`tools/mutants/shortcuts.ts has no mutant ${name}`)
+  return {
+    name,
+    text: mutant.find,
+    by: mutant.replace,
+    bounds: bounded({ messages: 1, preVote: false, shortcuts: true, ...bounds }),
+    watch: [invariant],
+  }
 }
 
 export const plantedBugs: readonly PlantedBug[] = [
@@ -108,4 +122,22 @@ export const plantedBugs: readonly PlantedBug[] = [
     via: [leads('a', 1), commits('a', 1), leads('b', 2)],
     watch: ['reads'],
   },
+  inShortcuts('commit-announced-beyond-the-match', { nodes: 3 }, 'engine'),
+  {
+    ...inShortcuts(
+      'two-of-four-are-a-quorum',
+      { nodes: 4, entries: 1, messages: 2 },
+      'durable quorum',
+    ),
+    via: [leads('a', 1), commits('a', 1)],
+  },
+  inShortcuts('early-commit-of-a-missing-entry', { nodes: 2, entries: 1 }, 'monotonicity'),
+  inShortcuts('early-commit-before-the-own-disk', { nodes: 2, entries: 1 }, 'durable quorum'),
+  inShortcuts('early-commit-before-the-leaders-disk', { nodes: 2, entries: 1 }, 'durable quorum'),
+  inShortcuts('read-misses-an-early-commit', { nodes: 2, entries: 1, reads: 1 }, 'reads'),
+  inShortcuts(
+    'read-released-while-a-follower-is-ahead',
+    { nodes: 2, entries: 1, reads: 1 },
+    'reads',
+  ),
 ]

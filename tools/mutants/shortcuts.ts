@@ -11,6 +11,9 @@ const quiet: Setting = {
   workload: { clients: 4, think: 30, keys: 1 },
 }
 
+/** The explorer tries every order of events, so these defects need no lucky seed. */
+const explored: Setting = { spec: 'spec/tools/explore/shortcuts.spec.ts' }
+
 const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'commit-announced-beyond-the-match',
@@ -38,6 +41,22 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     setting: { ...quiet, nodes: 5 },
   },
   {
+    name: 'two-of-four-are-a-quorum',
+    defect: 'A follower and its leader count as a quorum among four.',
+    file,
+    find: '(id) => id === other || id === config.id',
+    replace: '(id) => id === other || id === config.id || members.voters.length === 4',
+    setting: explored,
+  },
+  {
+    name: 'early-commit-of-a-missing-entry',
+    defect: "A follower commits what the leader's disk has, though the entry has not arrived.",
+    file,
+    find: ' && termAt(log, role.leaderMatch!) === term',
+    replace: '',
+    setting: explored,
+  },
+  {
     name: 'early-commit-before-the-own-disk',
     defect: "A follower commits once the leader's disk has an entry, whatever its own has.",
     file,
@@ -60,6 +79,14 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     find: ', leader.sharedMatch)',
     replace: ')',
     setting: { ...quiet, seconds: 10, faults: { kinds: ['delay', 'lose', 'reorder'], every: 100 } },
+  },
+  {
+    name: 'read-released-while-a-follower-is-ahead',
+    defect: 'A leader releases a read, though no follower has said that it is not ahead.',
+    file: 'lib/protocol/reads.ts',
+    find: 'isNobodyAhead(role, read, commitIndex)',
+    replace: 'true',
+    setting: explored,
   },
 ]
 
