@@ -21,7 +21,7 @@ Explores the reducer exhaustively: several configurations in turn, or the one th
   --turn N        events that one turn handles, 1 or 2 (1)
   --no-pre-vote   switch pre-vote off
   --sticky        servers may have heard from their leader recently, and refuse their vote then
-  --shortcuts     leaders announce commits at once, and a follower's request confirms its read
+  --shortcuts     switch on announced commits, early commits and self-confirmed reads
   --single        send one batch in each append
   --depth N       stop after this many moves
   --seconds N     stop after this time, which all configurations share (120)
@@ -36,6 +36,10 @@ const configurations: readonly Partial<Bounds>[] = [
   { nodes: 2, terms: 2, entries: 1, messages: 2, preVote: false },
   { nodes: 2, terms: 2, crashes: 1, messages: 2, turn: 2, preVote: false },
   { nodes: 2, reads: 1, heartbeats: 1, duplicates: 1, messages: 2, preVote: false },
+  { nodes: 2, entries: 2, crashes: 1, messages: 2, preVote: false, shortcuts: true },
+  { nodes: 2, entries: 1, reads: 1, messages: 2, preVote: false, shortcuts: true },
+  { nodes: 3, entries: 1, crashes: 1, messages: 1, preVote: false, shortcuts: true },
+  { nodes: 4, entries: 1, messages: 2, preVote: false, shortcuts: true },
   { nodes: 2, terms: 2, entries: 1, reads: 1, messages: 1, preVote: false, shortcuts: true },
   { nodes: 3, terms: 2, reads: 1, messages: 2, preVote: false, shortcuts: true },
   { nodes: 3, messages: 2, sticky: true },
