@@ -36,7 +36,26 @@ export async function released(module: string, release: Release = '0.1'): Promis
   const bundle = join(sources, `${basename(entry)}-${hashOf(entry)}.mjs`)
   if (existsSync(bundle)) return bundle
   const outfile = join(sources, `${randomUUID()}.mjs`)
-  const { metafile } = await build({
+  const { metafile } = await bundleWith(sources, entry, outfile)
+  // The hash misses a change in a file that the program imports from this tree.
+  const isHashed = (path: string) =>
+    path === entry || path.startsWith(sources) || path.includes('node_modules')
+  if (!Object.keys(metafile.inputs).every((path) => isHashed(resolve(sources, path))))
+    return outfile
+  // Rename atomically, since another spec may run the same file.
+  renameSync(outfile, bundle)
+  return bundle
+}
+
+/** Bundles a program with this tree exactly as `released` does with a release, for a fair comparison. */
+export async function unreleased(program: string, directory: string): Promise<string> {
+  const outfile = resolve(directory, `${basename(program)}-unreleased.mjs`)
+  await bundleWith(root, program, outfile)
+  return outfile
+}
+
+const bundleWith = (sources: string, entry: string, outfile: string) =>
+  build({
     absWorkingDir: sources,
     tsconfig: 'tsconfig.json',
     entryPoints: [entry],
@@ -49,15 +68,6 @@ export async function released(module: string, release: Release = '0.1'): Promis
     nodePaths: [join(root, 'node_modules')],
     metafile: true,
   })
-  // The hash misses a change in a file that the program imports from this tree.
-  const isHashed = (path: string) =>
-    path === entry || path.startsWith(sources) || path.includes('node_modules')
-  if (!Object.keys(metafile.inputs).every((path) => isHashed(resolve(sources, path))))
-    return outfile
-  // Rename atomically, since another spec may run the same file.
-  renameSync(outfile, bundle)
-  return bundle
-}
 
 /** Besides its release, a bundle depends on its entry, the installed packages and the settings above. */
 function hashOf(entry: string): string {
