@@ -1,4 +1,4 @@
-/** Processes of an application, which the suites `application`, `container` and `table` drive. */
+/** Processes of an application, which the suites `application`, `writes`, `container` and `table` drive. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { RowRange } from '../subjects/application/actions.ts'
 import type { Settings } from '../subjects/application/settings.ts'
@@ -8,15 +8,24 @@ import { launch, type Environment, type Server } from './server.ts'
 const ROWS_PER_FILL = 100_000
 const POLL_MS = 250
 
-export function launchAll(
+export const launchAll = (
   name: 'rxraft' | 'thread' | 'etcd',
+  ports: readonly number[],
+  settings: Settings,
+  place: Environment,
+): Server[] => launchScript(name, `application/${name}.ts`, ports, settings, place)
+
+/** `script` is that of a `Subject`. */
+export function launchScript(
+  name: string,
+  script: string,
   ports: readonly number[],
   settings: Settings,
   place: Environment,
 ): Server[] {
   const members = ports.map((port, i) => ({ id: `s${i + 1}`, port }))
   const mode = JSON.stringify(settings)
-  const subject = { name, script: `application/${name}.ts`, mode }
+  const subject = { name, script, mode }
   const { directory } = place
   return members.map(({ id }) =>
     launch(subject, { id, members, joins: false, directory, mode }, place),

@@ -11,3 +11,6 @@ export function installLibraries(directory: string, libraries: readonly string[]
   execFileSync('npm', ['install', ...flags, ...libraries], { stdio: 'pipe' })
   writeFileSync(marker, '')
 }
+
+export const installEtcdClient = (directory: string): void =>
+  installLibraries(directory, ['etcd3@1.1.2'])

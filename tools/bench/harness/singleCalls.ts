@@ -11,6 +11,9 @@ const PAUSE_MS = 10
 /** Calls beside a neighbour end after this long, because it may stall the store. */
 const NEIGHBOUR_MS = 10_000
 
+/** Calls of each process, after which its code counts as warm. */
+export const WARM_UP_CALLS = 3_000
+
 /** Ends the name of a metric. A client of etcd needs no thread, so its plain figure is the baseline. */
 export const IN_A_THREAD = ', node in a thread'
 
@@ -44,6 +47,17 @@ export async function allSingleCalls(trial: Trial): Promise<Figures> {
 export async function writesInThread(trial: Trial): Promise<Figures> {
   await actAll(trial.servers, 'warmUp', trial.warmUpCalls)
   return writesBeside(trial, 'busy loop', IN_A_THREAD)
+}
+
+/** Returns the time of each write, in ms. `first` is the number of the first one. */
+export async function writesOnFollowers(
+  { servers, leader, calls }: Omit<Trial, 'warmUpCalls'>,
+  first: number,
+  limitMs: number,
+): Promise<number[]> {
+  const followers = servers.filter((_, i) => i !== leader)
+  const spans = await roundRobin({ servers: followers, calls }, 'write', first, limitMs)
+  return spans.map(({ begun, ended }) => ended - begun)
 }
 
 const median = (values: readonly number[]): number => spread(values).median
@@ -84,7 +98,7 @@ const latency = ({ servers, leader }: Trial, spans: readonly Span[], role: 'lead
 
 /** Each server gets one call at least, however short `limitMs` is. */
 async function roundRobin(
-  { servers, calls }: Trial,
+  { servers, calls }: Pick<Trial, 'servers' | 'calls'>,
   action: string,
   first: number,
   limitMs = Infinity,

@@ -36,5 +36,5 @@ export function slope(values: readonly number[]): number {
   return variance === 0 ? 0 : covariance / variance
 }
 
-const mean = (values: readonly number[]): number =>
+export const mean = (values: readonly number[]): number =>
   values.reduce((sum, value) => sum + value, 0) / values.length

@@ -6,6 +6,25 @@ export function formatResults(results: readonly Result[]): string {
   return results.map((result) => line(result, width)).join('\n')
 }
 
+/** Formats results with one metric a line, and one case or baseline a column. */
+export function formatGrid(results: readonly Result[]): string {
+  const titleOf = (it: Result) => (it.ratioTo === null ? it.case : `${it.case} ÷ ${it.ratioTo}`)
+  const titles = [...new Set(results.map(titleOf))]
+  const metrics = [...new Set(results.map(({ metric }) => metric))]
+  const cellsOf = (metric: string) => results.filter((it) => it.metric === metric).map(cell)
+  const rows = [['', ...titles], ...metrics.map((metric) => [metric, ...cellsOf(metric)])]
+  const padded = (text: string, i: number) =>
+    text.padEnd(Math.max(...rows.map((row) => row[i]!.length)))
+  return rows.map((row) => row.map(padded).join('   ').trimEnd()).join('\n')
+}
+
+function cell(result: Result): string {
+  const { median, min, max, ratio, ratioMin, ratioMax, unit, runs } = result
+  const range = ` (${formatNumber(ratioMin ?? min)}–${formatNumber(ratioMax ?? max)})`
+  const value = formatNumber(ratio ?? median) + (runs === 1 ? '' : range)
+  return (ratio === null ? `${value} ${unit}` : value) + aim(result)
+}
+
 function line(result: Result, width: number): string {
   const { case: name, metric, unit, median, min, max, runs } = result
   const range = runs === 1 ? '' : ` (${formatNumber(min)}–${formatNumber(max)})`

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { AIMED_ROWS, AIMS_AGAINST_ETCD } from '../aims.ts'
 import {
   actAll,
   fill,
@@ -10,38 +11,24 @@ import {
   underLoad,
   using,
 } from '../harness/applications.ts'
-import { installLibraries } from '../harness/libraries.ts'
+import { installEtcdClient } from '../harness/libraries.ts'
 import { freePorts } from '../../rig/ports.ts'
 import type { Environment, Server } from '../harness/server.ts'
 import {
   allSingleCalls,
   IN_A_THREAD,
+  WARM_UP_CALLS,
   writesInThread,
   type Counts,
   type Figures,
 } from '../harness/singleCalls.ts'
 import { formatResults } from '../report/format.ts'
-import { summarize, type Aim, type Result } from '../report/report.ts'
+import { summarize, type Result } from '../report/report.ts'
 import { etcd, etcdIsMissing } from '../stores/etcd.ts'
 import type { Suite } from '../suite.ts'
 
-const CLIENT = 'etcd3@1.1.2'
-const COUNTS: Counts = { calls: 150, warmUpCalls: 3_000 }
+const COUNTS: Counts = { calls: 150, warmUpCalls: WARM_UP_CALLS }
 const QUICK_COUNTS: Counts = { calls: 30, warmUpCalls: 300 }
-
-/** Only this size has aims, and single calls, which take long to warm up. */
-const MAIN_ROWS = 100_000
-
-/** Aims of the ratios to etcd. */
-const AIMS: Readonly<Record<string, Aim>> = {
-  'warm write on a follower': { atMost: 0.7 },
-  'write on a follower, full pool': { atMost: 1.5 },
-  'write on the leader, full pool': { atMost: 1.5 },
-  'write on a follower, busy loop': { atMost: 2 },
-  [`write on a follower, busy loop${IN_A_THREAD}`]: { atMost: 1.2 },
-  '48 callers': { atLeast: 8 },
-  '255 callers': { atLeast: 11 },
-}
 
 interface Run {
   readonly rows: number
@@ -89,7 +76,7 @@ function compare(rows: number, own: readonly Figures[], theirs: readonly Figures
       name: 'etcd',
       values: theirs.map((run) => run[metric.replace(IN_A_THREAD, '')]!),
     },
-    aim: rows === MAIN_ROWS ? AIMS[metric] : undefined,
+    aim: rows === AIMED_ROWS ? AIMS_AGAINST_ETCD[metric] : undefined,
   }))
   return [...ours, ...ofEtcd].map(summarize)
 }
@@ -105,7 +92,7 @@ async function withRxraft(run: Run): Promise<Figures> {
       const leader = await startAll(servers)
       await fill(servers[leader]!, rows)
       const figures =
-        rows === MAIN_ROWS ? await writesInThread({ servers, leader, ...run.counts }) : {}
+        rows === AIMED_ROWS ? await writesInThread({ servers, leader, ...run.counts }) : {}
       // The fresh processes then replay no commands, which would warm them up.
       await actAll(servers, 'read', 0)
       await actAll(servers, 'snapshot')
@@ -123,7 +110,7 @@ async function withRxraft(run: Run): Promise<Figures> {
 async function withEtcd(run: Run): Promise<Figures> {
   const { rows, environment } = run
   const libraries = resolve(environment.directory, 'etcd-client')
-  installLibraries(libraries, [CLIENT])
+  installEtcdClient(libraries)
   const store = await etcd(environment.directory)
   const ports = store.addresses.map((address) => Number(address.split(':')[1]))
   const start = () => launchAll('etcd', ports, { rows, libraries }, environment)
@@ -149,7 +136,8 @@ async function measure(
   snapshots?: () => Promise<void>,
 ): Promise<Figures> {
   await actAll(servers, 'watch')
-  const single = rows === MAIN_ROWS ? await allSingleCalls({ servers, leader, ...counts }) : {}
+  // Only this size has single calls, which take long to warm up.
+  const single = rows === AIMED_ROWS ? await allSingleCalls({ servers, leader, ...counts }) : {}
   await underLoad(servers, 48, () => sleep(1_000 * warmup))
   const wait = () => sleep(1_000 * seconds)
   return {

@@ -27,12 +27,14 @@ import { streams } from './streams.ts'
 import { subscriber } from './subscriber.ts'
 import { table } from './table.ts'
 import { tableRestart } from './tableRestart.ts'
+import { writes } from './writes.ts'
 import type { Suite } from '../suite.ts'
 
 const floor = { name: 'floor', script: 'floor.ts', mode: '' }
 
 export const suites: readonly Suite[] = [
   application,
+  writes,
   container,
   table,
   tableRestart,

@@ -22,11 +22,13 @@ function bytesAsMap(table: ReadonlyMap<string, string>): number {
 }
 
 runWorker(async (config) => {
-  const { rows, isImpatient, containerBytes } = settingsOf(config)
+  const { rows, isImpatient, callTimeout, containerBytes } = settingsOf(config)
   if (containerBytes !== undefined) process.constrainedMemory = () => containerBytes
   const { electionTimeout, ...options } = serverOptionsOf(config)
   const timeouts = isImpatient === true ? {} : { electionTimeout }
-  const node = raft({ ...options, ...timeouts, machine, strict: false })
+  const limits =
+    callTimeout === undefined ? {} : { proposeTimeout: callTimeout, queryTimeout: callTimeout }
+  const node = raft({ ...options, ...timeouts, ...limits, machine, strict: false })
   node.status$.subscribe({ error: fail })
   node.connect()
   // A fresh process compiles the node until here, which is no step.
@@ -45,6 +47,7 @@ runWorker(async (config) => {
   }
   const actions = {
     ...actionsOf(store, rows, placeOf(config)),
+    leads: () => leads(node),
     term: async () => (await firstValueFrom(node.status$)).term,
     snapshotIndex: async () => (await firstValueFrom(node.status$)).snapshotIndex,
     snapshot: () => node.promises.snapshot(),

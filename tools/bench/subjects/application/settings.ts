@@ -7,6 +7,8 @@ export interface Settings {
   readonly libraries?: string
   /** Leaves the election timeout at its default, so that a long step causes an election. */
   readonly isImpatient?: boolean
+  /** Milliseconds after which a write or a read fails. Default: that of the node. */
+  readonly callTimeout?: number
   /** The limit of memory that the node sees, and to which it fits its log. */
   readonly containerBytes?: number
 }

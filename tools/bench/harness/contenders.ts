@@ -1,0 +1,97 @@
+/** Stores that run side by side, each with three processes of an application. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { freePorts } from '../../rig/ports.ts'
+import { released, unreleased, type Release } from '../../rig/released.ts'
+import { etcd } from '../stores/etcd.ts'
+import { actAll, fill, launchScript, startAll, using } from './applications.ts'
+import { installEtcdClient } from './libraries.ts'
+import type { Environment, Server } from './server.ts'
+
+/** A store whose rows outlast the processes of the application. */
+export interface Contender {
+  readonly name: string
+  launch(): Server[]
+  /** Returns the position of the leader in `servers`. */
+  leader(servers: readonly Server[]): Promise<number>
+  /** Ensures that the next processes replay no commands, which would warm them up. */
+  snapshot?(servers: readonly Server[]): Promise<void>
+  /** Deletes the rows. */
+  close(): Promise<void>
+}
+
+export interface Cluster {
+  readonly servers: readonly Server[]
+  /** Returns the position of the leader in `servers`. */
+  leader(): Promise<number>
+}
+
+/** Release 0.4 can wait seconds for a full pool, which must not end the run. */
+const CALL_TIMEOUT_MS = 60_000
+
+const scriptOf = (name: string): string =>
+  fileURLToPath(new URL(`../subjects/application/${name}.ts`, import.meta.url))
+
+/** Bundles the sources of a release, or else those of this tree. */
+export async function rxraftContender(
+  rows: number,
+  environment: Environment,
+  release?: Release,
+): Promise<Contender> {
+  const name = release ?? 'rxraft'
+  const script = await (release === undefined
+    ? unreleased(scriptOf('rxraft'), environment.directory)
+    : released(scriptOf('rxraft'), release))
+  const ports = await freePorts(3)
+  const directory = mkdtempSync(join(environment.directory, 'writes-'))
+  const settings = { rows, callTimeout: CALL_TIMEOUT_MS }
+  return {
+    name,
+    launch: () => launchScript(name, script, ports, settings, { ...environment, directory }),
+    leader: async (servers) => (await actAll<boolean>(servers, 'leads')).indexOf(true),
+    snapshot: async (servers) => {
+      await actAll(servers, 'read', 0)
+      await actAll(servers, 'snapshot')
+    },
+    close: () => Promise.resolve(rmSync(directory, { recursive: true })),
+  }
+}
+
+export async function etcdContender(rows: number, environment: Environment): Promise<Contender> {
+  const libraries = resolve(environment.directory, 'etcd-client')
+  installEtcdClient(libraries)
+  const script = await unreleased(scriptOf('etcd'), environment.directory)
+  const store = await etcd(environment.directory)
+  const ports = store.addresses.map((address) => Number(address.split(':')[1]))
+  return {
+    name: 'etcd',
+    launch: () => launchScript('etcd', script, ports, { rows, libraries }, environment),
+    leader: () => store.leader(),
+    close: () => store.stop(),
+  }
+}
+
+/** Runs `work` with fresh processes of all contenders. */
+export function sideBySide<T>(
+  contenders: readonly Contender[],
+  work: (clusters: readonly Cluster[]) => Promise<T>,
+): Promise<T> {
+  const clusters = contenders.map((contender) => {
+    const servers = contender.launch()
+    return { contender, servers, leader: () => contender.leader(servers) }
+  })
+  const all = clusters.flatMap(({ servers }) => servers)
+  return using(all, async () => {
+    await startAll(all)
+    const result = await work(clusters)
+    await Promise.all(clusters.map(async (it) => it.contender.snapshot?.(it.servers)))
+    return result
+  })
+}
+
+export const fillAll = (contenders: readonly Contender[], rows: number): Promise<void> =>
+  sideBySide(contenders, async (clusters) => {
+    // Filling all at once would starve servers, and cause elections.
+    for (const cluster of clusters) await fill(cluster.servers[await cluster.leader()]!, rows)
+  })
