@@ -18,7 +18,7 @@ import { upgradeWhenReady, type Awaited } from './versions/versions.ts'
 import { Core } from './calls/core.ts'
 import { createReady } from './calls/createReady.ts'
 import { DurableDriver } from './machines/durable/durableDriver.ts'
-import { engine } from '../operators/engine/engine.ts'
+import { engine, on } from '../operators/engine/engine.ts'
 import { markedHistory } from './calls/history.ts'
 import { reducerDriver, type MachineDriver } from './machines/driver.ts'
 import type { CommandResult } from './machines/common/sessions.ts'
@@ -117,10 +117,10 @@ function assemble<S, C, R, Q, A>(
   const effects = [
     withUsedCommands(driver.apply),
     bookmarks.effect,
-    snapshotsAfterConsumers(driver, settings),
-    ...(settings.autoUpgrade ? [upgradeWhenReady(upgrade, driver, scheduler)] : []),
-    ...(isDurable(options.machine) ? [compareDaily(settings)] : [markFailedUpgrades(scheduler)]),
-    sealWhenReady(needsNoSeal, scheduler),
+    on('snapshots', snapshotsAfterConsumers(driver, settings)),
+    ...(settings.autoUpgrade ? [on('all', upgradeWhenReady(upgrade, driver, scheduler))] : []),
+    on('all', isDurable(options.machine) ? compareDaily(settings) : markFailedUpgrades(scheduler)),
+    on('all', sealWhenReady(needsNoSeal, scheduler)),
     secondCluster(scheduler),
   ]
   const watchers = [identityNotices(scheduler), differenceNotices(scheduler)]

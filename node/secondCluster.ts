@@ -8,6 +8,7 @@ import {
   map,
   merge,
   scan,
+  startWith,
   switchMap,
   take,
   takeUntil,
@@ -16,7 +17,6 @@ import {
   timer,
   type MonoTypeOperatorFunction,
   type Observable,
-  type OperatorFunction,
   type SchedulerLike,
 } from 'rxjs'
 import { isNote, readNote, sendNote } from '../lib/protocol/notes.ts'
@@ -28,6 +28,7 @@ import { initialState, type State } from '../lib/protocol/state.ts'
 import { finish, startTurn, update, type Step } from '../lib/protocol/turn.ts'
 import type { Millis, NodeId } from '../lib/protocol/types.ts'
 import { deliver } from '../operators/engine/effects/deliver.ts'
+import type { Effect } from '../operators/engine/engine.ts'
 import type { EngineSettings } from '../lib/options/settings.ts'
 
 // An operator who grows a cluster by editing `members` starts enough empty servers to bootstrap a second one. They cannot
@@ -71,9 +72,9 @@ export function warnBeforeStop(settings: EngineSettings): MonoTypeOperatorFuncti
 
 /** Errors with `SecondCluster` after a warning. Sends warnings itself if a directory of version 0.1 lets it start. */
 export const secondCluster =
-  (scheduler: SchedulerLike): OperatorFunction<Step, Event> =>
-  (steps$) =>
-    steps$.pipe(
+  (scheduler: SchedulerLike): Effect =>
+  (steps) =>
+    steps.about('notable').pipe(
       filter(({ state }) => state.disk.isLoaded),
       take(1),
       switchMap((first) => {
@@ -90,7 +91,10 @@ export const secondCluster =
           unknown.length === 0
             ? EMPTY
             : repeated(scheduler).pipe(concatMap(() => unknown.map(warn))),
-          steps$.pipe(
+          steps.about('notes').pipe(
+            filter(({ events }) => events.some(hasWarning)),
+            take(1),
+            switchMap((warned) => steps.about('all').pipe(startWith(warned))),
             takeWhile(({ state }) => scheduler.now() < youngUntil || !hasCommands(state)),
             scan(heed, undefined),
             ignoreElements(),
@@ -129,6 +133,8 @@ function heed(before: Envelope | undefined, { events, state }: Step): Envelope |
     throw new SecondCluster(config.id, warning.from)
   return warning
 }
+
+const hasWarning = (event: Event): boolean => event.type === 'received' && isWarning(event.envelope)
 
 function isWarning({ message }: Envelope): boolean {
   const note = isNote(message) ? readNote(message) : undefined

@@ -23,7 +23,8 @@ export class Broadcast<T> {
   }
 
   next(value: T, isRoutine: boolean): void {
-    ;(isRoutine ? this.#routine$ : this.#notable$).next(value)
+    const subject = isRoutine ? this.#routine$ : this.#notable$
+    if (subject.observed) subject.next(value)
   }
 
   error(cause: unknown): void {

@@ -1,9 +1,9 @@
-import { defer, map, tap, type OperatorFunction } from 'rxjs'
+import { defer, map, type OperatorFunction } from 'rxjs'
 import type { AppliedBatch, Event } from '../../lib/protocol/events.ts'
-import type { State } from '../../lib/protocol/state.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 import type { Index } from '../../lib/protocol/types.ts'
 import type { Applied } from '../../lib/types/node.ts'
+import type { Effect } from '../../operators/engine/engine.ts'
 import { typeOf } from '../../lib/support/commandRules.ts'
 
 /** A plain part may have any `type`, such as an id. */
@@ -14,21 +14,17 @@ const [MAX_KINDS, MAX_NAME, MAX_DEPTH] = [256, 256, 8]
  * may replay none of them, but the others would refuse such calls as soon as it is ready.
  */
 export const withUsedCommands =
-  (apply: OperatorFunction<Step, Event>): OperatorFunction<Step, Event> =>
+  (apply: OperatorFunction<Step, Event>): Effect =>
   (steps) =>
     defer(() => {
       const used = new UsedCommands()
-      let state: State
       const onEvent = (event: Event): Event => {
+        const { state } = steps.latest
         if (event.type === 'applied' && state.config.machine?.commands) used.add(event.batches)
         if (event.type !== 'checked') return event
         return { ...event, manifest: { ...event.manifest, used: used.after(state.log.base.index) } }
       }
-      return steps.pipe(
-        tap((step) => (state = step.state)),
-        apply,
-        map(onEvent),
-      )
+      return steps.about('all').pipe(apply, map(onEvent))
     })
 
 interface Use {

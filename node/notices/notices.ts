@@ -4,7 +4,13 @@ import type { State } from '../../lib/protocol/state.ts'
 import type { Notice, NoticeLevel } from '../../lib/protocol/storage.ts'
 import { printable } from '../../lib/support/printable.ts'
 import { levelOf, ruleOf } from './codes.ts'
-import { engineNotice, watchSteps, type WatchedStep, type WatchOptions } from './watchSteps.ts'
+import {
+  engineNotice,
+  watchSteps,
+  type StepWatch,
+  type WatchedStep,
+  type WatchOptions,
+} from './watchSteps.ts'
 
 /** A node that is used but not started after this time was probably forgotten. */
 const START_REMINDER_MS = 1_000
@@ -20,19 +26,22 @@ export interface Reporting {
  */
 export class Notices {
   readonly #reported$ = new Subject<Notice>()
-  readonly #steps$ = new Subject<WatchedStep>()
+  /** Exists while the notices have a subscriber, and the node has not stopped. */
+  #watch: StepWatch | undefined
+  #isStopped = false
   #state: State | undefined
   #reminder: Subscription | undefined
   /** Hot. It never ends: a node that has stopped can still be misused. */
   readonly notice$: Observable<Notice>
 
   constructor(private readonly options: WatchOptions & { readonly id: string }) {
-    // The first subscriber may come when the node already hangs.
-    const steps$ = new Observable<WatchedStep>((subscriber) => {
-      if (this.#steps$.subscribe(subscriber).closed || this.#state === undefined) return
-      subscriber.next(this.#standstill(this.#state))
+    const watched$ = new Observable<Notice>((subscriber) => {
+      if (this.#isStopped) return subscriber.complete()
+      const watch = (this.#watch = watchSteps(options, subscriber))
+      subscriber.add(() => (this.#watch = undefined))
+      // The first subscriber may come when the node already hangs.
+      if (this.#state !== undefined) watch.onStep(this.#standstill(this.#state))
     })
-    const watched$ = steps$.pipe(watchSteps(options))
     this.notice$ = merge(this.#reported$, watched$).pipe(map(completed), share())
   }
 
@@ -60,11 +69,12 @@ export class Notices {
 
   onStep(step: WatchedStep): void {
     this.#state = step.state
-    this.#steps$.next(step)
+    this.#watch?.onStep(step)
   }
 
   stop(): void {
-    this.#steps$.complete()
+    this.#isStopped = true
+    this.#watch?.onEnd()
   }
 
   #standstill(state: State): WatchedStep {

@@ -168,6 +168,7 @@ export function upgradeWhenReady(
   }
   return (steps) =>
     steps.pipe(
+      takeWhile(({ state }) => !state.disk.isLoaded || (state.config.machineVersion ?? 0) > 0),
       // Each further attempt would keep all servers busy again, so it needs a restart or a caller.
       takeWhile((step) => !hasNewFailure(step)),
       filter(isDue),

@@ -1,4 +1,4 @@
-import { map, merge, scan, share, tap, type OperatorFunction } from 'rxjs'
+import { defer, map, merge, scan, tap, type Observable, type OperatorFunction } from 'rxjs'
 import type { Event } from '../../lib/protocol/events.ts'
 import { initialState } from '../../lib/protocol/state.ts'
 import { reduce } from '../../lib/protocol/step.ts'
@@ -13,22 +13,28 @@ import { electionTimer } from './effects/electionTimer.ts'
 import { heartbeats } from './effects/heartbeats.ts'
 import { membershipTimer } from './effects/membershipTimer.ts'
 import { noticeEnd } from './effects/adapterEnd.ts'
-import { skipRoutine } from './skipRoutine.ts'
 import { feedBack } from './loop.ts'
 import type { EngineSettings } from '../../lib/options/settings.ts'
 import { persist } from './effects/persist.ts'
 import { quorumTimer } from './effects/quorumTimer.ts'
+import { Steps, type Topic } from './topics.ts'
 import { withClock } from './wallClock.ts'
 
-/** Carries out a part of each step. What it emits goes into the next step. */
-export type Effect = OperatorFunction<Step, Event>
+/** Carries out its part of the steps that concern it. What it emits goes into the next step. */
+export type Effect = (steps: Steps) => Observable<Event>
+
+/** The effect that runs an operator on the steps of a topic. */
+export const on =
+  (topic: Topic, operator: OperatorFunction<Step, Event>): Effect =>
+  (steps) =>
+    operator(steps.about(topic))
 
 /** What a node adds to the protocol. The order of each list decides the order of its events. */
 export interface Parts {
   readonly storage: Storage
   readonly effects: readonly Effect[]
-  /** Effects that skip routine steps. */
-  readonly watchers: readonly Effect[]
+  /** Operators on the notable steps. */
+  readonly watchers: readonly OperatorFunction<Step, Event>[]
   /** The time of the last applied stamp, which the log may have dropped. */
   readonly lastTime: () => Millis
 }
@@ -44,32 +50,38 @@ export function engine(
   const { protocol, transport, electionTimeout, heartbeat, full$ } = settings
   const { random, turnScheduler, scheduler } = settings
   const first = finish(startTurn(initialState(protocol)), [])
-  return feedBack<Event, Step>((calls$, steps$, latest) => {
-    const notable$ = steps$.pipe(skipRoutine(), share())
-    const disk$ = steps$.pipe(persist(storage, scheduler), noticeEnd('storage', scheduler))
-    const inbound$ = steps$.pipe(deliver(transport, scheduler), noticeEnd('transport', scheduler))
-    const effects$ = merge(...effects.map((effect) => effect(steps$)))
-    const timers$ = merge(
-      steps$.pipe(electionTimer(electionTimeout, random, heartbeat, scheduler)),
-      steps$.pipe(heartbeats(heartbeat, scheduler)),
-      steps$.pipe(quorumTimer(scheduler)),
-      notable$.pipe(membershipTimer(scheduler)),
-    )
-    const space$ = full$.pipe(
-      map((isFull): Event => ({ type: 'full', isFull, at: scheduler.now() })),
-    )
-    const bootstrap$ = settings.initialMembers$.pipe(
-      tap((members) => checkInitialMembers(protocol.id, members)),
-      map((members): Event => ({ type: 'bootstrap', members, at: scheduler.now() })),
-    )
-    const watchers$ = merge(...watchers.map((watcher) => watcher(notable$)))
+  const circle = (steps: Steps) =>
+    feedBack<Event, Step>(steps, (calls$) => {
+      const notable$ = steps.about('notable')
+      const disk$ = steps
+        .about('disk')
+        .pipe(persist(storage, scheduler), noticeEnd('storage', scheduler))
+      const inbound$ = steps
+        .about('network')
+        .pipe(deliver(transport, scheduler), noticeEnd('transport', scheduler))
+      const effects$ = merge(...effects.map((effect) => effect(steps)))
+      const timers$ = merge(
+        steps.about('all').pipe(electionTimer(electionTimeout, random, heartbeat, scheduler)),
+        steps.about('leading').pipe(heartbeats(heartbeat, scheduler)),
+        steps.about('leading').pipe(quorumTimer(scheduler)),
+        notable$.pipe(membershipTimer(scheduler)),
+      )
+      const space$ = full$.pipe(
+        map((isFull): Event => ({ type: 'full', isFull, at: scheduler.now() })),
+      )
+      const bootstrap$ = settings.initialMembers$.pipe(
+        tap((members) => checkInitialMembers(protocol.id, members)),
+        map((members): Event => ({ type: 'bootstrap', members, at: scheduler.now() })),
+      )
+      const watchers$ = merge(...watchers.map((watcher) => watcher(notable$)))
 
-    return merge(disk$, inbound$, effects$, timers$, space$, bootstrap$, watchers$, calls$).pipe(
-      bufferTurn((event) => isDeferrable((latest() ?? first).state, event), turnScheduler),
-      scan(
-        (step, events) => reduce(step.state, withClock(step.state, events, settings, lastTime)),
-        first,
-      ),
-    )
-  })
+      return merge(disk$, inbound$, effects$, timers$, space$, bootstrap$, watchers$, calls$).pipe(
+        bufferTurn((event) => isDeferrable(steps.latest.state, event), turnScheduler),
+        scan(
+          (step, events) => reduce(step.state, withClock(step.state, events, settings, lastTime)),
+          first,
+        ),
+      )
+    })
+  return (calls$) => defer(() => calls$.pipe(circle(new Steps(first))))
 }

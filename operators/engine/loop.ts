@@ -1,5 +1,6 @@
 import {
   asapScheduler,
+  defer,
   merge,
   Observable,
   Subject,
@@ -33,29 +34,29 @@ export function loop<E, S>(
   canWait: (event: E, latest: S) => boolean = () => false,
   scheduler: SchedulerLike = asapScheduler,
 ): OperatorFunction<E, S> {
-  return feedBack<E, S>((source$, steps$, latest) =>
-    merge(...feedbacks.map((feedback) => feedback(steps$)), source$).pipe(
-      bufferTurn((event) => latest() !== undefined && canWait(event, latest()!), scheduler),
-      reducer,
-    ),
-  )
-}
-
-/** Closes a circle: the stream that `define` returns is also its `steps$`. Completes with the source. */
-export function feedBack<E, S>(
-  define: (
-    source$: Observable<E>,
-    steps$: Observable<S>,
-    latest: () => S | undefined,
-  ) => Observable<S>,
-): OperatorFunction<E, S> {
   return (source) =>
-    new Observable<S>((subscriber) => {
+    defer(() => {
       const steps$ = new Subject<S>()
       let latest: S | undefined
-      const complete = (): void => subscriber.complete()
-      return define(source.pipe(tap({ complete })), steps$, () => latest)
-        .pipe(tap((step) => steps$.next((latest = step))))
-        .subscribe(subscriber)
+      const circle = feedBack<E, S>({ next: (step) => steps$.next((latest = step)) }, (source$) =>
+        merge(...feedbacks.map((feedback) => feedback(steps$)), source$).pipe(
+          bufferTurn((event) => latest !== undefined && canWait(event, latest), scheduler),
+          reducer,
+        ),
+      )
+      return circle(source)
     })
+}
+
+/** Closes a circle: `feedbacks` gets each step of `define` before the subscriber does. Completes with the source. */
+export function feedBack<E, S>(
+  feedbacks: { next(step: S): void },
+  define: OperatorFunction<E, S>,
+): OperatorFunction<E, S> {
+  return (source) =>
+    new Observable<S>((subscriber) =>
+      define(source.pipe(tap({ complete: () => subscriber.complete() })))
+        .pipe(tap((step) => feedbacks.next(step)))
+        .subscribe(subscriber),
+    )
 }

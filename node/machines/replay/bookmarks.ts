@@ -16,7 +16,6 @@ import {
   takeUntil,
   tap,
   timer,
-  type OperatorFunction,
 } from 'rxjs'
 import { uses } from '../../../lib/protocol/behaviours.ts'
 import type { Event } from '../../../lib/protocol/events.ts'
@@ -35,6 +34,8 @@ import { isStateless } from '../../../lib/protocol/witnesses.ts'
 import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../../lib/options/settings.ts'
 import type { Bookmarked, Storage } from '../../../lib/types/adapterTypes.ts'
+import type { Effect } from '../../../operators/engine/engine.ts'
+import type { Steps } from '../../../operators/engine/topics.ts'
 import type { MachineDriver } from '../driver.ts'
 
 /** A storage without a place for the bookmark gets it in a save, at most this often. */
@@ -48,7 +49,9 @@ export class Bookmarks {
   readonly #waiting$ = new Subject<void>()
   readonly #last$ = new Subject<void>()
   #place: ReturnType<NonNullable<Bookmarked['openBookmark']>>
-  #state: State | undefined
+  #steps: Steps | undefined
+  /** What has had its notice. */
+  #reported: Pick<State['comparison']['replay'], 'warning' | 'unguardedPart'> | undefined
   #index: Index = 0
   #hash: HashAt | undefined
   /** A bookmark that waits for its save. */
@@ -73,7 +76,8 @@ export class Bookmarks {
     )
 
   /** Effects get a step before callers do. So no caller has a result that the bookmark lacks. */
-  readonly effect: OperatorFunction<Step, Event> = (steps) => {
+  readonly effect: Effect = (steps) => {
+    this.#steps = steps
     const { scheduler, protocol } = this.settings
     const due$ = uses(protocol, 'periodicBookmarks')
       ? this.#waiting$.pipe(auditTime(SAVE_MS, scheduler))
@@ -83,7 +87,7 @@ export class Bookmarks {
       filter((text) => text !== undefined),
       map((text): Event => ({ type: 'bookmarked', at: scheduler.now(), text })),
     )
-    const hashes$ = steps.pipe(
+    const hashes$ = steps.about('results').pipe(
       tap(({ state }) => this.#onState(state)),
       map(({ state }) => isAtHash(state)),
       distinctUntilChanged(),
@@ -92,6 +96,10 @@ export class Bookmarks {
       map((hash): Event => ({ type: 'replayHashed', at: scheduler.now(), ...hash })),
     )
     return merge(saves$, hashes$)
+  }
+
+  get #state(): State | undefined {
+    return this.#steps?.latest.state
   }
 
   /** Hashes the state in the way of the release that has stopped. */
@@ -105,14 +113,14 @@ export class Bookmarks {
 
   #onState(state: State): void {
     const { warning, unguardedPart: part } = state.comparison.replay
-    if (part !== undefined && part !== this.#state?.comparison.replay.unguardedPart)
+    if (part !== undefined && part !== this.#reported?.unguardedPart)
       this.settings.notices.report(
         'since-missing',
         `the part "${part}" has no \`since\`, and another server lacks it: a command for it would make their states differ. Stop this server, and give the part the next version, as in combine(parts, { since: { ${part}: ${(state.config.machineVersion ?? 0) + 1} } })`,
       )
-    if (warning !== undefined && warning !== this.#state?.comparison.replay.warning)
+    if (warning !== undefined && warning !== this.#reported?.warning)
       this.settings.notices.report(warning.code, warning.message)
-    this.#state = state
+    this.#reported = state.comparison.replay
     if (state.appliedIndex > this.#index) this.#write(state)
   }
 
