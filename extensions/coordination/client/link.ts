@@ -60,7 +60,7 @@ import { CHECK_RETRY_DELAY, hasCheckFailed, retryFailedChecks } from './failedCh
 import { warnOnce } from './options.ts'
 import { presenceOf, type CoordinationClient, type Presence } from './presence.ts'
 import { firstProbes, laterProbes, PROBE } from './rules.ts'
-import type { Taker } from './takers.ts'
+import type { Offer } from './takers.ts'
 import { createWindow } from './window.ts'
 
 /** Milliseconds before a refused call is made again. */
@@ -275,11 +275,11 @@ export class Link {
     return pipe(end$ === undefined ? identity : takeUntil<T>(end$), this.untilStopped<T>())
   }
 
-  /** A worker whose request is sure to follow the next command. A client may reorder commands, and marble tests must keep their columns. */
-  takerOf(queue: string): Taker | undefined {
-    const isInOrder = 'submit' in this.target && this.#probed$ === undefined
-    if (!isInOrder || isVirtual(this.scheduler) || afterPromises === undefined) return undefined
-    return this.presence.takers.find(queue)
+  /** Offers the next job to a waiting worker of this process. Marble tests must keep their columns, so they get no offer. */
+  offerJob(queue: string): Offer | undefined {
+    const sendsAtOnce = this.#probed$ === undefined
+    if (!sendsAtOnce || isVirtual(this.scheduler) || afterPromises === undefined) return undefined
+    return this.presence.takers.offer(queue)
   }
 
   /** Registers a task with the stop of the node. A client has no such stop. */

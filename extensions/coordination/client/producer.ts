@@ -125,10 +125,11 @@ export class Producer {
     this.#inFlight += weight
     const marks = jobs.some(({ once }) => once !== undefined) && { marksKnown: true }
     // Of several jobs, a worker with such a lead would take more than its share.
-    const taker = jobs.length === 1 && !jobs[0]!.delay ? this.link.takerOf(name) : undefined
-    const fields = { at: this.link.wallClock(), ...marks, ...(taker && { taker: taker.token }) }
+    const offer = jobs.length === 1 && !jobs[0]!.delay ? this.link.offerJob(name) : undefined
+    const fields = { at: this.link.wallClock(), ...marks, ...(offer && { taker: offer.token }) }
     this.link.send({ type: 'add', name, jobs, ...fields }).subscribe({
       next: (ids) => {
+        if (offer) offer.jobId = ids[0]
         let at = 0
         for (const { count, resolve } of calls) resolve(ids.slice(at, (at += count)))
         onEnd()
@@ -143,7 +144,7 @@ export class Producer {
         onEnd()
       },
     })
-    taker?.askAhead()
+    offer?.taker.askAhead(offer)
   }
 
   #failWaiting(error: unknown, isAffected: (batch: Batch) => boolean = () => true): void {

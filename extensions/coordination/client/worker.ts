@@ -8,7 +8,7 @@ import {
   type ObservableInput,
   type Subscriber,
 } from 'rxjs'
-import { afterPromises, randomName } from '../ambient.ts'
+import { afterPromises } from '../ambient.ts'
 import { ClaimLost } from '../errors.ts'
 import type { Command, Report, ResultOf, Retention, TakenJob } from '../protocol.ts'
 import { DEFAULT_KEEP, retentionOf } from '../retention.ts'
@@ -19,7 +19,7 @@ import type { Work } from './calls.ts'
 import { captureContext } from './context.ts'
 import type { Link } from './link.ts'
 import type { Session } from './session.ts'
-import type { Taker } from './takers.ts'
+import type { Offer, Taker } from './takers.ts'
 import { BATCH_BYTES } from './values.ts'
 import type { AttemptResult, QueueContext, WorkOptions } from './workTypes.ts'
 
@@ -36,7 +36,6 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
   readonly session: Session
   readonly tracer: QueueContext['tracer']
   readonly inContext = captureContext()
-  readonly token = randomName()
   readonly #retention: Retention
   readonly #admission: Admission
   readonly #running = new Set<Attempt<T, R>>()
@@ -47,8 +46,8 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
   #phase: 'working' | 'draining' | 'leaving' = 'working'
   /** A command is in flight, or is about to be. */
   #isBusy = false
-  /** The command in flight follows an `add` that has named this worker. */
-  #isAhead = false
+  /** Set while the command in flight follows an `add` of this process. */
+  #offer: Offer | undefined
   /** Without `until$`, the subscriber completes with the node, even if the worker has ended before. */
   #isUntilOver = false
   /** Keeps a stopping node waiting until the cluster has heard of each attempt. */
@@ -81,8 +80,8 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
         .pipe(take(1))
         .subscribe({ next: () => this.#onUntil(), error }),
     )
-    const next = (taker: unknown): void => {
-      if (taker !== this.token || !this.#isAhead) this.#admission.wake()
+    const next = (wakeUp: unknown): void => {
+      if (!this.#offer?.holdsBack(wakeUp)) this.#admission.wake()
     }
     const complete = (): void => subscriber.complete()
     subscriber.add(link.changes({ type: 'queue', name }).subscribe({ next, error, complete }))
@@ -92,11 +91,11 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
     return !this.#isBusy && this.#free() > 0 && this.#admission.hasFoundAll
   }
 
-  askAhead(): void {
+  askAhead(offer: Offer): void {
     if (this.#isBusy) return
     this.#isBusy = true
     this.#admission.wake()
-    this.#next(true)
+    this.#next(offer)
   }
 
   onEnd(attempt: Attempt<T, R>, report?: Report): void {
@@ -171,13 +170,12 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
     return this.#phase === 'working' ? concurrency - this.#running.size - this.#ended.length : 0
   }
 
-  #next(isAhead = false): void {
-    this.#isAhead = isAhead
+  #next(offer?: Offer): void {
     if (this.#unwanted.length > 0) return this.#giveBack(this.#unwanted.splice(0))
     const ended = this.#nextReports()
     const used = this.#running.size + this.#ended.length
     const demand = this.#admission.demand(this.#free(), used === 0, ended.length > 0)
-    if (demand !== undefined) return this.#send(ended, demand)
+    if (demand !== undefined) return this.#send(ended, demand, offer)
     this.#isBusy = false
     if (this.#phase === 'leaving' && used === 0) this.#complete()
   }
@@ -195,8 +193,9 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
     })
   }
 
-  #send(ended: Ended<T, R>[], demand: Demand): void {
+  #send(ended: Ended<T, R>[], demand: Demand, offer: Offer | undefined): void {
     const { link, name } = this
+    this.#offer = offer
     const { keep = DEFAULT_KEEP, onceFor = DAY, limit } = this.options
     const sentAt = link.scheduler.now()
     const command: Command<'work'> = {
@@ -215,13 +214,14 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
       ...(this.#admission.skipsSuspects && { skipsSuspects: true }),
     }
     const onResult = (result: ResultOf<'work'>): void => {
-      this.#isAhead = false
+      this.#offer = undefined
       this.#admission.onResult(result, demand)
+      if (offer?.owesWakeUp(result)) this.#admission.wake()
       this.#onResult(result, ended, sentAt)
     }
     link.deliver(command).subscribe({
       // The caller of `add` gets the id before the handler starts.
-      next: this.#isAhead ? (result) => afterPromises!(() => onResult(result)) : onResult,
+      next: offer ? (result) => afterPromises!(() => onResult(result)) : onResult,
       error: (error: unknown) => {
         this.subscriber.error(error)
         this.#giveBack(ended.map(([{ fence }]) => fence))
