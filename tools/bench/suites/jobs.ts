@@ -27,11 +27,12 @@ const OTHERS = [
   ['pg-boss with standby', startPostgresWithStandby],
 ] as const
 
-/** By metric and jobs at a time: the rival, and the least ratio to it. */
+/** By the case of rxraft: the rival in the metric `both`, and the least ratio to it. */
 const AIMS: Partial<Record<string, readonly [Target['name'], number]>> = {
-  'both 1': ['pg-boss with standby', 1.5],
-  'both 16': ['BullMQ', 1],
-  'both 256': ['BullMQ', 3],
+  'rxraft in a follower, 1 at a time': ['BullMQ', 0.35],
+  'rxraft, 1 at a time': ['pg-boss with standby', 1.5],
+  'rxraft, 16 at a time': ['BullMQ', 1],
+  'rxraft, 256 at a time': ['BullMQ', 3],
 }
 
 /** A library with its running servers. */
@@ -63,15 +64,15 @@ export const jobs: Suite = {
       },
     })
     try {
-      const cluster = await startCluster(directory, { nodeArgs })
-      stops.push(() => cluster.stop())
-      const subjects = [subjectOf('rxraft', cluster.address)]
-      for (const [name, start] of OTHERS) {
+      // `--outstanding 1` asks for one comparison alone: a follower against BullMQ.
+      const isFollowerOnly = effort.outstanding.every((load) => load === 1)
+      const rivals: Subject[] = []
+      for (const [name, start] of isFollowerOnly ? OTHERS.slice(0, 1) : OTHERS) {
         try {
           const database = await start(directory)
           stops.push(() => database.stop())
           installLibraries(libraries, LIBRARIES)
-          subjects.push(subjectOf(name, database.address))
+          rivals.push(subjectOf(name, database.address))
           print(
             `${LIBRARIES.find((library) => name.toLowerCase().startsWith(library.split('@')[0]!))!} on ${database.version}`,
           )
@@ -79,25 +80,30 @@ export const jobs: Suite = {
           print(`${name} is left out: ${(error as Error).message}`)
         }
       }
-      async function* ratesInReplica(): AsyncGenerator<Result> {
+      async function* inFollower(): AsyncGenerator<Result> {
         const home = mkdtempSync(join(directory, 'replicas-'))
         const others = await startCluster(home, { nodeArgs, started: 2 })
-        const inside = subjectOf('rxraft in a follower', JSON.stringify(others.configOf('c')))
         stops.push(() => others.stop())
-        yield* rates([inside, ...subjects.slice(1)], effort, [1])
+        const inside = subjectOf('rxraft in a follower', JSON.stringify(others.configOf('c')))
+        yield* rates([inside, ...rivals], effort, [1])
+      }
+      async function* throughClient(): AsyncGenerator<Result> {
+        const cluster = await startCluster(directory, { nodeArgs })
+        stops.push(() => cluster.stop())
+        const subjects = [subjectOf('rxraft', cluster.address), ...rivals]
+        yield* rates(subjects, effort, WORKERS)
+        yield* takeovers(subjects, cluster, effort)
+        print('Not measured: by default, pg-boss frees the job of a dead worker after 15 minutes.')
+        // Its heartbeats would take time from the next cluster.
+        await cluster.stop()
       }
       const results: Result[] = []
-      for (const part of [
-        rates(subjects, effort, WORKERS),
-        takeovers(subjects, cluster, effort),
-        ratesInReplica(),
-      ]) {
+      for (const part of isFollowerOnly ? [inFollower()] : [throughClient(), inFollower()]) {
         for await (const result of part) {
           results.push(result)
           print(formatResults([result]))
         }
       }
-      print('Not measured: by default, pg-boss frees the job of a dead worker after 15 minutes.')
       return results
     } finally {
       for (const stop of stops.reverse()) await stop()
@@ -133,7 +139,7 @@ async function* rates(
           values,
         })
       })
-      const [name, atLeast = 0] = AIMS[`${metric} ${workers}`] ?? []
+      const [name, atLeast = 0] = (metric === 'both' ? AIMS[ours!.case] : undefined) ?? []
       const rival = others.find((_, i) => subjects[i + 1]!.name === name)
       const best = rival ?? others.toSorted((a, b) => b.median - a.median)[0]
       const aim = rival && { atLeast }
