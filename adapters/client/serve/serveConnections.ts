@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import { interval, NEVER, Observable, switchMap, type Subscriber } from 'rxjs'
+import { innerOf } from '../../../lib/boundary/operatorRows.ts'
 import type { Notice } from '../../../lib/protocol/storage.ts'
 import type { RaftNode, Status } from '../../../lib/types/node.ts'
 import type { Connection } from '../../net/connection.ts'
@@ -118,7 +119,8 @@ function run<C, R, Q, A>(
     isOutvoted = difference?.isOutvoted === true
     if (isOutvoted) handlers.forEach((handler) => handler.shutDown())
   }
-  subscriber.add(node.status$.subscribe({ next: onStatus, error: () => undefined }))
+  // The node's own `status$` would copy the status in each step.
+  subscriber.add(innerOf(node, 'status$').subscribe({ next: onStatus, error: () => undefined }))
   const ticks$ = interval(idleTimeout, scheduler)
   subscriber.add(ticks$.subscribe(() => handlers.forEach((handler) => handler.checkIdle())))
 }
