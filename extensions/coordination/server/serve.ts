@@ -84,10 +84,10 @@ class Server {
     )
     const retentions = new RetentionWatch((text) => node.tools?.report('retention-differs', text))
     restored$.subscribe(() => retentions.onGap())
-    const notices$ = ignoreError(node.trace$).pipe(
-      filter((trace) => trace.type === 'notice'),
-      share(),
-    )
+    // Each step is in `trace$`, so the filter comes first.
+    const notices$ = ignoreError(
+      node.trace$?.pipe(filter((trace) => trace.type === 'notice')),
+    ).pipe(share())
     notices$.subscribe((notice) => deaths.onNotice(notice))
     ignoreError(risks(node, notices$).pipe(takeUntil(this.stopped$))).subscribe((risk) =>
       this.#risk$.next(risk),

@@ -13,6 +13,7 @@ import {
   timer,
   type Observable,
 } from 'rxjs'
+import type { Status } from 'rxraft'
 import type { Portion } from '../protocol.ts'
 import { ignoreError, readLocal, submitTo, type CoordinationNode } from './node.ts'
 
@@ -22,12 +23,22 @@ const INTERVAL = 1000
 /** While this server leads and any server is full, removes the oldest done jobs. */
 export const removeSurplus = (node: CoordinationNode): Observable<unknown> =>
   ignoreError(node.leader$).pipe(
-    switchMap((leader) => (leader?.id === node.id ? ignoreError(node.status$) : of(undefined))),
-    map((status) => status !== undefined && status.full.length > 0),
+    switchMap((leader) => (leader?.id === node.id ? fullness(node) : of(false))),
     distinctUntilChanged(),
     switchMap((isFull) => (isFull ? timer(0, INTERVAL, node.scheduler) : EMPTY)),
     exhaustMap(() => ignoreError(removeOnce(node))),
   )
+
+/** Emits only changes, because each step has a new status. */
+const fullness = ({ status$ }: CoordinationNode): Observable<boolean> =>
+  ignoreError(
+    status$?.pipe(
+      distinctUntilChanged((a, b) => isAnyFull(a) === isAnyFull(b)),
+      map(isAnyFull),
+    ),
+  )
+
+const isAnyFull = ({ full }: Status): boolean => full.length > 0
 
 function removeOnce(node: CoordinationNode): Observable<unknown> {
   const remove = (jobs: { name: string; upTo: number }): Observable<Portion> =>
