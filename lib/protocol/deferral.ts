@@ -2,16 +2,16 @@ import { uses } from './behaviours.ts'
 import { awaitsLeaderDisk } from './earlyCommits.ts'
 import type { Event } from './events.ts'
 import type { Progress } from './progress.ts'
-import { progressOf, type LeaderState, type State } from './state.ts'
+import { leaderOf, progressOf, type LeaderState, type State } from './state.ts'
 import type { Index } from './types.ts'
 
 /**
- * Can an event wait for the next one, to save a turn? Only a reply to the leader can, when nothing depends on it. It comes
- * from a follower or from the disk, waits for the next heartbeat at most, and keeps its time of arrival.
+ * Can an event wait for the next one, to save a turn? Only an acknowledgement or a reply can, when nothing depends on it. It
+ * waits for the next heartbeat at most, and keeps its time of arrival.
  */
 export function isDeferrable(state: State, event: Event): boolean {
   const { role, term, config } = state
-  if (role.type !== 'leader') return false
+  if (role.type !== 'leader') return isEarlyLeaderAck(state, event)
   if (event.type === 'saved') return isEarlySave(state, role, event.sequence)
   if (event.type !== 'received') return false
   const { from, message } = event.envelope
@@ -20,6 +20,13 @@ export function isDeferrable(state: State, event: Event): boolean {
   if (message.type === 'appended') return isLateAck(state, role, progress, message.match)
   if (message.type !== 'heartbeatReply') return false
   return role.reads.length === 0 && config.lease === 0 && progress.inflight.length === 0
+}
+
+/** Was the leader's disk faster than this follower's, which can commit only after its own save? */
+function isEarlyLeaderAck(state: State, event: Event): boolean {
+  if (event.type !== 'received' || state.pendingSaves.length === 0) return false
+  const { from, message } = event.envelope
+  return message.type === 'appended' && message.term === state.term && from === leaderOf(state)
 }
 
 /** Was a quorum faster than this follower, which waits for nothing: no entry, no transfer, no change of the members? */

@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest'
+import { isDeferrable } from '../../../lib/protocol/deferral.ts'
+import type { Event } from '../../../lib/protocol/events.ts'
 import { NO_ROUND, type Message } from '../../../lib/protocol/messages.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
 import { batchOf } from './harness/entries.ts'
 import { append, heartbeat } from './harness/messages.ts'
-import { follower, leader, messagesOf, proposal, type Server } from './harness/server.ts'
+import { follower, leader, messagesOf, proposal, received, type Server } from './harness/server.ts'
 
 const shortcuts = true
 const ack = (match: number, term = 1): Message => ({ type: 'appended', term, match })
@@ -120,5 +122,21 @@ describe("the leader's disk", () => {
     other.receive('a', heartbeat(1))
     other.receive('c', ack(2))
     expect(other.state.commitIndex).toBe(0)
+  })
+})
+
+describe("the leader's acknowledgement", () => {
+  const canWait = (server: Server, from: string, message: Message): boolean =>
+    isDeferrable(server.state, { ...received(from, 'b', message), at: 0 } as Event)
+
+  it('starts no step while the follower still saves, because it commits nothing yet', () => {
+    const server = follower({ id: 'b', log: [1], shortcuts })
+    server.receive('a', heartbeat(1, 1, NO_ROUND))
+    server.receive('a', append(1, [1, 1], [batchOf(2, 1, ['x'])], 1))
+    expect(canWait(server, 'a', ack(2))).toBe(true)
+    expect([canWait(server, 'a', ack(2, 2)), canWait(server, 'c', ack(2))]).toEqual([false, false])
+    expect(server.receive('a', ack(2))).toMatchObject({ send: [], committed: [] })
+    server.saveAll()
+    expect(canWait(server, 'a', ack(2))).toBe(false)
   })
 })
