@@ -4,10 +4,10 @@ export const SECTOR = 512
 const ZEROS = Buffer.alloc(1 << 16)
 
 /** Whether all bytes from `start` to before `end` are zero. */
-export function isZero(bytes: Buffer, start: number, end: number): boolean {
+export function isZero(bytes: Uint8Array, start: number, end: number): boolean {
   for (let at = start; at < end; at += ZEROS.length) {
     const length = Math.min(ZEROS.length, end - at)
-    if (bytes.compare(ZEROS, 0, length, at, at + length) !== 0) return false
+    if (ZEROS.compare(bytes, at, at + length, 0, length) !== 0) return false
   }
   return true
 }

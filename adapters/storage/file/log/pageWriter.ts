@@ -6,12 +6,18 @@ const INITIAL_BYTES = 1 << 20
 /** A larger buffer is replaced by a small one after a large record. */
 const MAX_KEPT_BYTES = 8 << 20
 
+/** Returns a plain array, because views of a `Buffer` cost several times as much. */
+function allocate(length: number): Uint8Array {
+  const aligned = allocAligned(length)
+  return new Uint8Array(aligned.buffer, aligned.byteOffset, aligned.length)
+}
+
 /**
  * Buffer of the next write, in whole blocks. It begins with the existing bytes of the block where the last
  * record ended, and ends with zeros.
  */
 export class PageWriter {
-  #bytes = allocAligned(INITIAL_BYTES)
+  #bytes = allocate(INITIAL_BYTES)
   /** Bytes of the first block that the file has already. */
   #kept = 0
 
@@ -21,12 +27,12 @@ export class PageWriter {
   }
 
   /** Returns the place in the buffer for a record of `length` bytes. */
-  reserve(length: number): Buffer {
+  reserve(length: number): Uint8Array {
     const needed = alignUp(this.#kept + length)
     const isTooLarge = this.#bytes.length > MAX_KEPT_BYTES && needed <= MAX_KEPT_BYTES
     if (needed > this.#bytes.length || isTooLarge) {
       const old = this.#bytes.subarray(0, this.#kept)
-      this.#bytes = allocAligned(Math.max(needed, INITIAL_BYTES))
+      this.#bytes = allocate(Math.max(needed, INITIAL_BYTES))
       this.#bytes.set(old)
     }
     return this.#bytes.subarray(this.#kept, this.#kept + length)
@@ -35,13 +41,15 @@ export class PageWriter {
   /** Returns the blocks to write for a record of `length` bytes. */
   blocks(length: number): Uint8Array {
     const end = this.#kept + length
-    this.#bytes.fill(0, end, alignUp(end))
-    return this.#bytes.subarray(0, alignUp(end))
+    return this.#bytes.subarray(0, alignUp(end)).fill(0, end)
   }
 
   /** Moves on after a record of `length` bytes was written. */
   advance(length: number): void {
-    this.start(this.#bytes.subarray(0, this.#kept + length))
+    const end = this.#kept + length
+    const lastBlock = alignDown(end)
+    if (lastBlock > 0) this.#bytes.copyWithin(0, lastBlock, end)
+    this.#kept = end - lastBlock
   }
 
   /** The next record begins where `file` ends. */

@@ -5,13 +5,8 @@ import type { Ballot, Position } from '../../../../lib/protocol/types.ts'
 import { checksumOf, MIN_CACHED_BYTES } from '../../../bytes/checksums.ts'
 import { combineChecksums } from '../../../bytes/combineChecksums.ts'
 import { CODE_OF_KIND, KIND_OF_CODE } from '../../../bytes/entryKinds.ts'
-import {
-  MAX_INTEGER,
-  readU53,
-  readU64,
-  writeU32,
-  writeU64,
-} from '../../../../lib/protocol/support/integers.ts'
+import { dataViewOf, setU64 } from '../../../bytes/views.ts'
+import { MAX_INTEGER, readU53, readU64 } from '../../../../lib/protocol/support/integers.ts'
 import { isZero, SECTOR } from '../sectors.ts'
 
 /**
@@ -32,6 +27,8 @@ const RESET_PART = 3
 const BALLOT_HEADER = 16
 const ENTRIES_HEADER = 32
 const RESET_LENGTH = 24
+
+const utf8 = new TextEncoder()
 
 /** Position of a record. Its checksum covers this, so a record is valid nowhere else. */
 export interface RecordPosition {
@@ -73,49 +70,51 @@ export function bodyLength(ballot: Ballot | undefined, saves: readonly Save[]): 
 
 /** Writes a record to the start of `target` and returns its length. Only the first save may reset the log. */
 export function encodeRecord(
-  target: Buffer,
+  target: Uint8Array,
   position: RecordPosition,
   ballot: Ballot | undefined,
   saves: readonly Save[],
 ): number {
+  const view = dataViewOf(target)
   let at = RECORD_HEADER
-  if (ballot !== undefined) at = encodeBallot(target, at, ballot)
+  if (ballot !== undefined) at = encodeBallot(target, view, at, ballot)
   const reset = saves[0]?.reset
-  if (reset !== undefined) at = encodeReset(target, at, reset)
+  if (reset !== undefined) at = encodeReset(view, at, reset)
   const start = at
   for (const save of saves) {
-    for (const batch of save.batches) at = encodeBatch(target, at, batch)
+    for (const batch of save.batches) at = encodeBatch(target, view, at, batch)
   }
   const body = at - RECORD_HEADER
   const length = recordLength(body)
   target.fill(0, at, length - RECORD_TRAILER)
   target.set(TRAILER, length - RECORD_TRAILER)
 
-  encodeRecordHeader(target, position, length, body)
-  writeU32(target, 4, checksumRecord(target.subarray(0, length), start, saves))
+  encodeRecordHeader(target, view, position, length, body)
+  view.setUint32(4, checksumRecord(target.subarray(0, length), start, saves), true)
   return length
 }
 
 /** Writes the header, except the checksum of the whole record. */
 function encodeRecordHeader(
-  target: Buffer,
+  target: Uint8Array,
+  view: DataView,
   position: RecordPosition,
   length: number,
   body: number,
 ): void {
-  writeU32(target, 0, MAGIC)
-  writeU32(target, 12, position.segment)
-  target.writeBigUInt64LE(position.logId, 16)
-  writeU64(target, 24, position.sequence)
-  writeU32(target, 32, position.offset)
-  writeU32(target, 36, countZeroSectors(target, 0, length, position.offset))
-  writeU32(target, 40, 0)
-  writeU32(target, 44, body)
-  writeU32(target, 8, crc32(target.subarray(12, RECORD_HEADER)))
+  view.setUint32(0, MAGIC, true)
+  view.setUint32(12, position.segment, true)
+  view.setBigUint64(16, position.logId, true)
+  setU64(view, 24, position.sequence)
+  view.setUint32(32, position.offset, true)
+  view.setUint32(36, countZeroSectors(target, 0, length, position.offset), true)
+  view.setUint32(40, 0, true)
+  view.setUint32(44, body, true)
+  view.setUint32(8, crc32(target.subarray(12, RECORD_HEADER)), true)
 }
 
 /** Checksum of a record whose batches begin at `at`. Reuses the cached checksums of large batches. */
-function checksumRecord(record: Buffer, at: number, saves: readonly Save[]): number {
+function checksumRecord(record: Uint8Array, at: number, saves: readonly Save[]): number {
   let crc = 0
   let from = 8
   for (const { batches } of saves) {
@@ -131,30 +130,30 @@ function checksumRecord(record: Buffer, at: number, saves: readonly Save[]): num
   return crc32(record.subarray(from), crc)
 }
 
-function encodeBallot(target: Buffer, at: number, ballot: Ballot): number {
+function encodeBallot(target: Uint8Array, view: DataView, at: number, ballot: Ballot): number {
   const vote = ballot.vote ?? ''
-  const length = target.write(vote, at + BALLOT_HEADER, 'utf8')
-  writeU32(target, at, BALLOT_PART | ((ballot.vote === undefined ? 0 : 1) << 8))
-  writeU32(target, at + 4, length)
-  writeU64(target, at + 8, ballot.term)
+  const length = utf8.encodeInto(vote, target.subarray(at + BALLOT_HEADER)).written
+  view.setUint32(at, BALLOT_PART | ((ballot.vote === undefined ? 0 : 1) << 8), true)
+  view.setUint32(at + 4, length, true)
+  setU64(view, at + 8, ballot.term)
   return at + BALLOT_HEADER + length
 }
 
-function encodeReset(target: Buffer, at: number, { index, term }: Position): number {
-  writeU32(target, at, RESET_PART)
-  writeU32(target, at + 4, 0)
-  writeU64(target, at + 8, index)
-  writeU64(target, at + 16, term)
+function encodeReset(view: DataView, at: number, { index, term }: Position): number {
+  view.setUint32(at, RESET_PART, true)
+  view.setUint32(at + 4, 0, true)
+  setU64(view, at + 8, index)
+  setU64(view, at + 16, term)
   return at + RESET_LENGTH
 }
 
-function encodeBatch(target: Buffer, at: number, batch: Batch): number {
-  writeU32(target, at, ENTRIES_PART | (CODE_OF_KIND[batch.kind] << 8))
-  writeU32(target, at + 4, batch.count)
-  writeU64(target, at + 8, batch.index)
-  writeU64(target, at + 16, batch.term)
-  writeU32(target, at + 24, batch.bytes.length)
-  writeU32(target, at + 28, 0)
+function encodeBatch(target: Uint8Array, view: DataView, at: number, batch: Batch): number {
+  view.setUint32(at, ENTRIES_PART | (CODE_OF_KIND[batch.kind] << 8), true)
+  view.setUint32(at + 4, batch.count, true)
+  setU64(view, at + 8, batch.index)
+  setU64(view, at + 16, batch.term)
+  view.setUint32(at + 24, batch.bytes.length, true)
+  view.setUint32(at + 28, 0, true)
   target.set(batch.bytes, at + ENTRIES_HEADER)
   return at + ENTRIES_HEADER + batch.bytes.length
 }
@@ -253,7 +252,7 @@ function decodeBatch(body: Buffer, at: number): Batch {
  * `offset` is its place in the file.
  */
 export function countZeroSectors(
-  bytes: Buffer,
+  bytes: Uint8Array,
   start: number,
   end: number,
   offset: number,
