@@ -1,6 +1,6 @@
 import { Arena } from '../../lib/protocol/support/arena.ts'
 import { combineChecksums } from '../bytes/combineChecksums.ts'
-import { crc32 } from '../../lib/support/crc32.ts'
+import { crc32, crc32Js } from '../../lib/support/crc32.ts'
 import { readU32, writeU32 } from '../../lib/protocol/support/integers.ts'
 
 /**
@@ -60,6 +60,12 @@ const typeOfCode: ReadonlyMap<number, FrameType> = new Map(
 
 const NOTHING = new Uint8Array(0)
 
+/** Up to this length, a call into zlib takes longer than the CRC in JavaScript. */
+const SHORT_BYTES = 64
+
+const crcOfHead = (bytes: Uint8Array, before?: number): number =>
+  bytes.length <= SHORT_BYTES ? crc32Js(bytes, before) : crc32(bytes, before)
+
 /** Writes the header at `start`, for a head that lies behind it and ends at `end`. */
 export function writeHeader(
   into: Uint8Array,
@@ -75,7 +81,7 @@ export function writeHeader(
   writeU32(into, start + 6, headLength + bodyLength)
   writeU32(into, start + 10, headLength)
   writeU32(into, start + 14, bodyCrc)
-  writeU32(into, start, crc32(into.subarray(start + 4, end)))
+  writeU32(into, start, crcOfHead(into.subarray(start + 4, end)))
 }
 
 /** A frame without a body. */
@@ -114,11 +120,14 @@ interface PartialMessage {
 export class FrameReader {
   #chunk: Uint8Array = NOTHING
   #at = 0
-  /** A header or head that arrives in several chunks, as far as it is there. */
-  #split: Uint8Array | undefined
+  /** Each header is copied here, because it may arrive in several chunks. */
+  readonly #headerBytes = new Uint8Array(HEADER_BYTES)
+  readonly #headerView = new DataView(this.#headerBytes.buffer)
+  readonly #checkedBytes = this.#headerBytes.subarray(4)
+  /** A head that arrives in several chunks. */
+  #splitHead: Uint8Array | undefined
+  /** Bytes that have arrived of the header, head or body that is being read. */
   #filled = 0
-  /** Bytes of the body that have arrived. */
-  #bodyFilled = 0
   #header: Header | undefined
   #head: Uint8Array | undefined
   #partial: PartialMessage | undefined
@@ -141,12 +150,13 @@ export class FrameReader {
    * it again.
    */
   next(): Frame | Malformed | undefined {
-    for (;;) {
+    while (this.#at < this.#chunk.length) {
       const next = this.#next()
       const isPart = next?.type === 'large' || next?.type === 'part'
       const whole = isPart ? this.#joinParts(next) : next
-      if (whole !== undefined || next === undefined) return whole
+      if (whole !== undefined) return whole
     }
+    return undefined
   }
 
   /** Returns the whole message after its last part. */
@@ -180,19 +190,18 @@ export class FrameReader {
 
   #next(): Frame | Malformed | undefined {
     if (this.#header === undefined) {
-      const bytes = this.#readBytes(HEADER_BYTES)
-      if (bytes === undefined) return undefined
-      const header = this.#readHeader(bytes)
+      if (!this.#fill(this.#headerBytes)) return undefined
+      const header = this.#readHeader()
       if (header.type === 'malformed') return header
       this.#header = header
     }
     const { type, headLength, bodyLength, crc, ownCrc, bodyCrc } = this.#header
     if (this.#head === undefined) {
-      const head = this.#readBytes(headLength)
+      const head = this.#readHead(headLength)
       if (head === undefined) return undefined
-      if (crc32(head, ownCrc) !== crc) return malformed('the checksum of the head is wrong')
+      if (crcOfHead(head, ownCrc) !== crc) return malformed('the checksum of the head is wrong')
       // The head is a view on this chunk, and the body may take more chunks to arrive.
-      this.#head = this.#remaining() < bodyLength ? new Uint8Array(head) : head
+      this.#head = this.#at + bodyLength > this.#chunk.length ? new Uint8Array(head) : head
     }
     const body = bodyLength === 0 ? NOTHING : this.#readBody(type, bodyLength)
     if (body === undefined) return undefined
@@ -204,18 +213,16 @@ export class FrameReader {
     return { type, head, body, bodyCrc }
   }
 
-  #remaining(): number {
-    return this.#chunk.length - this.#at
-  }
-
-  #readHeader(bytes: Uint8Array): Header | Malformed {
+  #readHeader(): Header | Malformed {
+    const bytes = this.#headerBytes
+    const view = this.#headerView
     const version = bytes[4]!
     if (version !== VERSION)
       return malformed(`unknown version ${version} of the protocol: expected ${VERSION}`)
     const type = typeOfCode.get(bytes[5]!)
     if (type === undefined) return malformed(`unknown frame type ${bytes[5]}`)
-    const length = readU32(bytes, 6)
-    const headLength = readU32(bytes, 10)
+    const length = view.getUint32(6, true)
+    const headLength = view.getUint32(10, true)
     const bodyLength = length - headLength
     if (length > this.limit) return malformed(`${length} bytes: at most ${this.limit} are allowed`)
     if (bodyLength < 0) return malformed(`a head of ${headLength} bytes in a frame of ${length}`)
@@ -225,29 +232,35 @@ export class FrameReader {
     if (type === 'part' && !this.#fitsPartial(bodyLength)) {
       return malformed(`a part of ${bodyLength} bytes, more than is missing`)
     }
-    const ownCrc = crc32(bytes.subarray(4))
+    const ownCrc = crc32Js(this.#checkedBytes)
     return {
       type,
       headLength,
       bodyLength,
-      crc: readU32(bytes, 0),
+      crc: view.getUint32(0, true),
       ownCrc,
-      bodyCrc: readU32(bytes, 14),
+      bodyCrc: view.getUint32(14, true),
     }
   }
 
-  /** Returns the next `size` bytes, or `undefined` until all have arrived. */
-  #readBytes(size: number): Uint8Array | undefined {
-    if (this.#split === undefined && this.#remaining() >= size) return this.#cut(size)
-    this.#split ??= new Uint8Array(size)
-    const part = this.#cut(Math.min(size - this.#filled, this.#remaining()))
-    this.#split.set(part, this.#filled)
-    this.#filled += part.length
-    if (this.#filled < size) return undefined
-    const piece = this.#split
-    this.#split = undefined
+  /** Returns the head, or `undefined` until all of it has arrived. */
+  #readHead(size: number): Uint8Array | undefined {
+    if (this.#splitHead === undefined && this.#at + size <= this.#chunk.length)
+      return this.#cut(size)
+    const head = (this.#splitHead ??= new Uint8Array(size))
+    if (!this.#fill(head)) return undefined
+    this.#splitHead = undefined
+    return head
+  }
+
+  /** Copies the next bytes to `target`, and returns whether it is full. */
+  #fill(target: Uint8Array): boolean {
+    const piece = this.#cut(target.length - this.#filled)
+    target.set(piece, this.#filled)
+    this.#filled += piece.length
+    if (this.#filled < target.length) return false
     this.#filled = 0
-    return piece
+    return true
   }
 
   #fitsPartial(size: number): boolean {
@@ -258,19 +271,20 @@ export class FrameReader {
   /** Parts of one message go to the same memory, one after another. */
   #readBody(type: FrameType, size: number): Uint8Array | undefined {
     const slab = type === 'part' ? this.#partial!.body : this.bodies
-    const missing = size - this.#bodyFilled
+    const missing = size - this.#filled
     slab.reserve(missing)
-    const piece = this.#cut(Math.min(missing, this.#remaining()))
+    const piece = this.#cut(missing)
     slab.add(piece)
-    this.#bodyFilled += piece.length
-    if (this.#bodyFilled < size) return undefined
-    this.#bodyFilled = 0
+    this.#filled += piece.length
+    if (this.#filled < size) return undefined
+    this.#filled = 0
     return type === 'part' ? slab.bytes.subarray(slab.end - size, slab.end) : slab.take()
   }
 
-  /** Returns the next `size` bytes of the chunk, as a view. */
+  /** Returns up to `size` more bytes of the chunk, as a view. */
   #cut(size: number): Uint8Array {
-    this.#at += size
-    return this.#chunk.subarray(this.#at - size, this.#at)
+    const piece = this.#chunk.subarray(this.#at, this.#at + size)
+    this.#at += piece.length
+    return piece
   }
 }
