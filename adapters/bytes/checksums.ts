@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib'
+import { combineChecksums } from './combineChecksums.ts'
 
 /** Below this size, computing the CRC again is faster than caching it. */
 export const MIN_CACHED_BYTES = 4 * 1024
@@ -14,6 +15,15 @@ export function checksumOf(bytes: Uint8Array): number {
   const crc = known.get(bytes) ?? crc32(bytes)
   known.set(bytes, crc)
   return crc
+}
+
+/** Continues the CRC `before` with bytes that are never written again. */
+export function checksumAfter(before: number, bytes: Uint8Array): number {
+  // zlib answers 0 for an empty array without memory, whatever came before.
+  if (bytes.length === 0) return before
+  if (bytes.length < MIN_CACHED_BYTES) return crc32(bytes, before)
+  const crc = checksumOf(bytes)
+  return before === 0 ? crc : combineChecksums(before, crc, bytes.length)
 }
 
 /** Remembers a CRC that was compared with these bytes already. */

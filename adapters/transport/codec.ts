@@ -2,13 +2,8 @@ import { isPacked, type Batch } from '../../lib/protocol/batch.ts'
 import { decodeMembers, encodeMembers, membersIn } from '../../lib/protocol/members.ts'
 import type { Message } from '../../lib/protocol/messages.ts'
 import { CODE_OF_KIND, KIND_OF_CODE } from '../bytes/entryKinds.ts'
-import {
-  MAX_INTEGER,
-  readU32,
-  readU53,
-  writeU32,
-  writeU64,
-} from '../../lib/protocol/support/integers.ts'
+import { dataViewOf, setU64 } from '../bytes/views.ts'
+import { MAX_INTEGER, readU32, readU53 } from '../../lib/protocol/support/integers.ts'
 import { layoutOf, layoutOfCode, type MessageLayout } from './layout.ts'
 import { validateMessage } from './validate.ts'
 import { malformed, type Malformed } from '../net/frame.ts'
@@ -28,11 +23,9 @@ const COUNT_BYTES = 4
 /** Index, term, kind, number of entries, length. */
 const ROW_BYTES = 8 + 8 + 1 + 4 + 4
 
-const layoutFor = (message: Message): MessageLayout => layoutOf.get(message.type)!
-
 /** Bytes of the head of `message`. */
 export function headLength(message: Message): number {
-  const { size } = layoutFor(message)
+  const { size } = layoutOf.get(message.type)!
   switch (message.type) {
     case 'append':
       return size + COUNT_BYTES + message.batches.length * ROW_BYTES
@@ -74,24 +67,32 @@ export function validateOutgoing(message: Message): string | undefined {
 
 const isInteger = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0
 
-/** Writes the head of a message that {@link validateOutgoing} accepts. Returns where it ends. */
-export function writeHead(message: Message, into: Uint8Array, start: number): number {
-  const layout = layoutFor(message)
+/**
+ * Writes the head of a message that {@link validateOutgoing} accepts. Returns where it ends. Pass the `view` of
+ * `into` to share it between messages.
+ */
+export function writeHead(
+  message: Message,
+  into: Uint8Array,
+  start: number,
+  view = dataViewOf(into),
+): number {
+  const layout = layoutOf.get(message.type)!
   const values = message as unknown as Readonly<Record<string, number | boolean>>
   let at = start
   into[at++] = layout.code
   for (const [name, kind] of layout.fields) {
     if (kind === 'integer') {
-      writeU64(into, at, values[name] as number)
+      setU64(view, at, values[name] as number)
       at += 8
     } else into[at++] = values[name] ? 1 : 0
   }
   switch (message.type) {
     case 'append':
-      return writeRows(message.batches, into, at)
+      return writeRows(message.batches, view, at)
     case 'install': {
       const members = encodeMembers(message.members)
-      writeU32(into, at, message.bytes.length)
+      view.setUint32(at, message.bytes.length, true)
       into.set(members, at + COUNT_BYTES)
       return at + COUNT_BYTES + members.length
     }
@@ -99,23 +100,23 @@ export function writeHead(message: Message, into: Uint8Array, start: number): nu
       into[at] = message.value.length
       return at + 1 + utf8.encodeInto(message.value, into.subarray(at + 1)).written
     case 'forward':
-      writeU32(into, at, message.bytes.length)
+      view.setUint32(at, message.bytes.length, true)
       return at + COUNT_BYTES
     default:
       return at
   }
 }
 
-function writeRows(batches: readonly Batch[], into: Uint8Array, start: number): number {
+function writeRows(batches: readonly Batch[], view: DataView, start: number): number {
   let at = start
-  writeU32(into, at, batches.length)
+  view.setUint32(at, batches.length, true)
   at += COUNT_BYTES
   for (const { index, term, kind, count, bytes } of batches) {
-    writeU64(into, at, index)
-    writeU64(into, at + 8, term)
-    into[at + 16] = CODE_OF_KIND[kind]
-    writeU32(into, at + 17, count)
-    writeU32(into, at + 21, bytes.length)
+    setU64(view, at, index)
+    setU64(view, at + 8, term)
+    view.setUint8(at + 16, CODE_OF_KIND[kind])
+    view.setUint32(at + 17, count, true)
+    view.setUint32(at + 21, bytes.length, true)
     at += ROW_BYTES
   }
   return at

@@ -1,4 +1,4 @@
-import { isPacked, pack, unpack } from '../../../lib/protocol/batch.ts'
+import { isPacked, LENGTH_BYTES, pack, unpack } from '../../../lib/protocol/batch.ts'
 import { InvariantError } from '../../../lib/protocol/errors.ts'
 import { readU32, writeU32 } from '../../../lib/protocol/support/integers.ts'
 import type { Envelope, Message } from '../../../lib/protocol/messages.ts'
@@ -22,18 +22,21 @@ export function encodeEnvelope({ from, to, identity, message }: Envelope): Uint8
   const problem = validateOutgoing(message) ?? (identity && unsendableIdentity(identity))
   if (problem !== undefined)
     throw new InvariantError(`cannot encode a message to ${to}: ${problem}`)
-  const head = new Uint8Array(headLength(message))
-  writeHead(message, head, 0)
   const cluster = identity === undefined ? new Uint8Array(0) : encodeIdentity(identity)
-  const fields = pack([utf8.encode(from), utf8.encode(to), cluster, head] satisfies Fields)
-  const bytes = new Uint8Array(HEADER_BYTES + fields.length + bodyLength(message))
-  let at = HEADER_BYTES
-  for (const part of [fields, ...bodyOf(message)]) {
+  const names = pack([utf8.encode(from), utf8.encode(to), cluster])
+  // The head is the fourth of the packed fields, and is written in place.
+  const headStart = HEADER_BYTES + names.length + LENGTH_BYTES
+  const headBytes = headLength(message)
+  const bytes = new Uint8Array(headStart + headBytes + bodyLength(message))
+  bytes.set(names, HEADER_BYTES)
+  writeU32(bytes, headStart - LENGTH_BYTES, headBytes)
+  let at = writeHead(message, bytes, headStart)
+  writeU32(bytes, 5, at - HEADER_BYTES)
+  for (const part of bodyOf(message)) {
     bytes.set(part, at)
     at += part.length
   }
   bytes[4] = FORMAT
-  writeU32(bytes, 5, fields.length)
   writeU32(bytes, 0, crc32(bytes.subarray(4)))
   return bytes
 }

@@ -1,6 +1,6 @@
 import type { Message } from '../../../lib/protocol/messages.ts'
-import { checksumOf } from '../../bytes/checksums.ts'
-import { combineChecksums } from '../../bytes/combineChecksums.ts'
+import { checksumAfter } from '../../bytes/checksums.ts'
+import { dataViewOf } from '../../bytes/views.ts'
 import { bodyLength, headLength, writeHead } from '../codec.ts'
 import { HEADER_BYTES, writeHeader } from '../../net/frame.ts'
 
@@ -16,21 +16,23 @@ const NOTHING = new Uint8Array(0)
  */
 export class MessageWriter {
   #slab: Uint8Array = NOTHING
+  #view = dataViewOf(NOTHING)
   #start = 0
   #end = 0
   #pieces: Uint8Array[] = []
   /** Bytes written since the last {@link finish}. */
   bytes = 0
 
-  add(message: Message): void {
-    const length = bodyLength(message)
+  /** @param length Bytes of the body, if the caller knows them. */
+  add(message: Message, length = bodyLength(message)): void {
     const isCopied = length <= COPIED_BYTES
     this.#reserve(HEADER_BYTES + headLength(message) + (isCopied ? length : 0))
     const start = this.#end
-    this.#end = writeHead(message, this.#slab, start + HEADER_BYTES)
-    writeHeader(this.#slab, start, this.#end, 'message', length, bodyCrc(message))
-    this.bytes += this.#end - start + length
-    if (length > 0) this.#addBodies(message, isCopied)
+    const headEnd = writeHead(message, this.#slab, start + HEADER_BYTES, this.#view)
+    this.#end = headEnd
+    const crc = length === 0 ? 0 : this.#addBody(message, isCopied)
+    writeHeader(this.#slab, start, headEnd, 'message', length, crc)
+    this.bytes += headEnd - start + length
   }
 
   /** Adds a frame that is encoded already. */
@@ -49,20 +51,25 @@ export class MessageWriter {
     return pieces
   }
 
-  #addBodies(message: Message, isCopied: boolean): void {
+  /** Returns the CRC of the body. */
+  #addBody(message: Message, isCopied: boolean): number {
     if (!isCopied) this.#cut()
+    let crc = 0
     for (const bytes of bodies(message)) {
+      crc = checksumAfter(crc, bytes)
       if (isCopied) {
         this.#slab.set(bytes, this.#end)
         this.#end += bytes.length
       } else this.#pieces.push(bytes)
     }
+    return crc
   }
 
   #reserve(size: number): void {
     if (this.#end + size <= this.#slab.length) return
     this.#cut()
     this.#slab = new Uint8Array(Math.max(size, SLAB_BYTES))
+    this.#view = dataViewOf(this.#slab)
     this.#start = this.#end = 0
   }
 
@@ -83,10 +90,3 @@ export function bodies(message: Message): readonly Uint8Array[] {
       return []
   }
 }
-
-const bodyCrc = (message: Message): number =>
-  bodies(message).reduce(
-    (crc, bytes, i) =>
-      i === 0 ? checksumOf(bytes) : combineChecksums(crc, checksumOf(bytes), bytes.length),
-    0,
-  )

@@ -1,27 +1,26 @@
 import type { Envelope, Message } from '../../../lib/protocol/messages.ts'
-import { bodyLength } from '../codec.ts'
 import { Fifo } from '../../../lib/protocol/support/fifo.ts'
 
 /** Bytes that a message counts besides its entries: about its head, its envelope and its place here. */
 const MESSAGE_BYTES = 64
 
-/** A message that small ones may overtake, with the number of small messages that were added before it. */
-interface Bulk {
+/** A message in the outbox. */
+interface Queued {
   readonly envelope: Envelope
-  readonly smallBefore: number
+  readonly bodyBytes: number
+  /** Counts the messages that were added before it. */
+  readonly number: number
 }
 
 /** Messages that wait to be sent, limited in bytes. If there are too many, the oldest are dropped. */
 export class Outbox {
-  #bulk = new Fifo<Bulk>()
-  #small = new Fifo<Envelope>()
-  /** Small messages that were ever added and removed. */
-  #smallIn = 0
-  #smallOut = 0
+  #bulk = new Fifo<Queued>()
+  #small = new Fifo<Queued>()
+  #added = 0
   #bytes = 0
 
   get isEmpty(): boolean {
-    return this.#bulk.length + this.#small.length === 0
+    return this.#bytes === 0
   }
 
   /** Bytes of the messages that wait. */
@@ -33,49 +32,38 @@ export class Outbox {
    * Adds a message. Returns how many older ones were dropped to stay within `limit`. The newest always stays,
    * however large it is.
    */
-  push(envelope: Envelope, limit: number): number {
-    if (isBulk(envelope.message)) this.#bulk.push({ envelope, smallBefore: this.#smallIn })
-    else {
-      this.#small.push(envelope)
-      this.#smallIn++
-    }
-    this.#bytes += sizeOf(envelope)
-    return this.trim(limit)
-  }
-
-  /** Drops the oldest messages beyond `limit` bytes, but never the newest. Returns how many. */
-  trim(limit: number): number {
+  push(envelope: Envelope, bodyBytes: number, limit: number): number {
+    const size = MESSAGE_BYTES + bodyBytes
     let dropped = 0
-    while (this.#bytes > limit && this.#bulk.length + this.#small.length > 1) {
-      this.shift()
-      dropped++
-    }
+    while (this.#bytes + size > limit && this.shift() !== undefined) dropped++
+    const queue = isBulk(envelope.message) ? this.#bulk : this.#small
+    queue.push({ envelope, bodyBytes, number: this.#added++ })
+    this.#bytes += size
     return dropped
   }
 
   /** Removes and returns the oldest message. */
-  shift(): Envelope | undefined {
-    const { first: head } = this.#bulk
-    if (head === undefined || head.smallBefore > this.#smallOut) return this.shiftSmall()
-    this.#bulk.shift()
-    this.#bytes -= sizeOf(head.envelope)
-    return head.envelope
+  shift(): Queued | undefined {
+    const bulk = this.#bulk.first
+    const isBulkOlder = bulk !== undefined && bulk.number < (this.#small.first?.number ?? Infinity)
+    return this.#shiftFrom(isBulkOlder ? this.#bulk : this.#small)
   }
 
   /** Removes and returns the oldest message that need not wait for larger ones. */
-  shiftSmall(): Envelope | undefined {
-    const envelope = this.#small.shift()
-    if (envelope === undefined) return undefined
-    this.#smallOut++
-    this.#bytes -= sizeOf(envelope)
-    return envelope
+  shiftSmall(): Queued | undefined {
+    return this.#shiftFrom(this.#small)
   }
 
   clear(): void {
     this.#bulk = new Fifo()
     this.#small = new Fifo()
-    this.#smallOut = this.#smallIn
     this.#bytes = 0
+  }
+
+  #shiftFrom(queue: Fifo<Queued>): Queued | undefined {
+    const queued = queue.shift()
+    if (queued !== undefined) this.#bytes -= MESSAGE_BYTES + queued.bodyBytes
+    return queued
   }
 }
 
@@ -86,5 +74,3 @@ export class Outbox {
  */
 const isBulk = ({ type }: Message): boolean =>
   type === 'append' || type === 'install' || type === 'forward'
-
-const sizeOf = ({ message }: Envelope): number => MESSAGE_BYTES + bodyLength(message)

@@ -65,6 +65,8 @@ export class Peer implements HandshakePeer {
   readonly #pongs$ = new Subject<number>()
   #session: PeerSession | undefined
   #incarnation: string | undefined
+  /** Whether the peer can read entries of the kind `skip`, going by its latest connection. */
+  #readsSkips = true
   #probes = 0
   #keepAlive: KeepAlive | undefined
   #sent = 0
@@ -98,14 +100,16 @@ export class Peer implements HandshakePeer {
   /** Sends a message with the others of this turn, or as soon as the connection can take it. */
   send(envelope: Envelope): void {
     const { message } = envelope
-    const fault = validateOutgoing(message) ?? this.#tooLong(message) ?? this.#tooNew(message)
-    if (fault !== undefined) {
-      this.context.report('bad-message', `to ${showId(this.id)}, not sent: ${fault}`, this.id)
-      return
-    }
-    const { maxQueueBytes } = this.context
+    const fault = validateOutgoing(message)
+    if (fault !== undefined) return this.#reportUnsent(fault)
+    const { maxFrameBytes, maxQueueBytes } = this.context
+    const bodyBytes = bodyLength(message)
+    const length = headLength(message) + bodyBytes
+    if (length > maxFrameBytes)
+      return this.#reportUnsent(`${length} bytes, over maxFrameBytes ${maxFrameBytes}`)
+    if (!this.#readsSkips && hasSkips(message)) return this.#reportUnsent(TOO_OLD)
     const limit = this.#session ? maxQueueBytes : Math.min(maxQueueBytes, DISCONNECTED_QUEUE_BYTES)
-    const dropped = this.#sender.send(envelope, limit)
+    const dropped = this.#sender.send(envelope, bodyBytes, limit)
     if (dropped > 0 && this.#session !== undefined) {
       const words = `over ${limit} bytes wait for ${showId(this.id)}: the oldest messages are dropped`
       this.context.report('queue-overflow', words, this.id)
@@ -162,6 +166,7 @@ export class Peer implements HandshakePeer {
     // A restarted peer has no use for messages to its earlier incarnation.
     if (this.#incarnation !== undefined && this.#incarnation !== incarnation) this.#sender.clear()
     this.#incarnation = incarnation
+    this.#readsSkips = understands(incarnation, 'identity')
     this.#session = session
     this.#keepAlive = new KeepAlive(connection)
     this.#isFull = false
@@ -301,17 +306,7 @@ export class Peer implements HandshakePeer {
     ).pipe(take(1))
   }
 
-  /** Why the peer could not read the message, going by its latest connection. */
-  #tooNew(message: Message): string | undefined {
-    if (this.#incarnation === undefined || !hasSkips(message)) return undefined
-    return understands(this.#incarnation, 'identity') ? undefined : TOO_OLD
-  }
-
-  #tooLong(message: Message): string | undefined {
-    const length = headLength(message) + bodyLength(message)
-    const { maxFrameBytes } = this.context
-    return length > maxFrameBytes
-      ? `${length} bytes, over maxFrameBytes ${maxFrameBytes}`
-      : undefined
+  #reportUnsent(fault: string): void {
+    this.context.report('bad-message', `to ${showId(this.id)}, not sent: ${fault}`, this.id)
   }
 }

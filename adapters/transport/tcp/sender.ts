@@ -1,6 +1,5 @@
 import type { Envelope } from '../../../lib/protocol/messages.ts'
 import type { Identity } from '../../../lib/protocol/types.ts'
-import { bodyLength } from '../codec.ts'
 import { encodeIdentity, isSameIdentity } from './clusterIdentity.ts'
 import type { Connection } from '../../net/connection.ts'
 import { understands } from './features.ts'
@@ -46,8 +45,8 @@ export class Sender {
    * Sends a message with the others of this turn, or as soon as the connection can take it. Returns how many
    * older ones were dropped.
    */
-  send(envelope: Envelope, limit: number): number {
-    const dropped = this.#outbox.push(envelope, limit)
+  send(envelope: Envelope, bodyBytes: number, limit: number): number {
+    const dropped = this.#outbox.push(envelope, bodyBytes, limit)
     this.#flushSoon()
     return dropped
   }
@@ -92,8 +91,12 @@ export class Sender {
     const connection = this.#connection
     if (connection === undefined) return
     const { writableLength } = connection.socket
-    while (this.#writer.bytes + writableLength < this.#limit && this.#addNext());
-    this.#isCongested = this.#parts !== undefined || !this.#outbox.isEmpty
+    let hasMore = this.#parts !== undefined || !this.#outbox.isEmpty
+    while (hasMore && this.#writer.bytes + writableLength < this.#limit) {
+      this.#addNext()
+      hasMore = this.#parts !== undefined || !this.#outbox.isEmpty
+    }
+    this.#isCongested = hasMore
     // The messages may carry an older identity, and there may be none.
     if (!this.#isCongested) this.#sendIdentity(this.#identity)
     connection.write(...this.#writer.finish())
@@ -103,29 +106,26 @@ export class Sender {
     return this.#parts === undefined ? SOCKET_BYTES : SOCKET_BYTES_IN_PARTS
   }
 
-  /** Writes the next message, or a part of one. Returns false if there is none. */
-  #addNext(): boolean {
+  /** Writes the next message, or a part of one. There must be one. */
+  #addNext(): void {
     const small = this.#isCongested ? this.#outbox.shiftSmall() : undefined
     if (small === undefined && this.#parts !== undefined) return this.#addPart(this.#parts)
-    const envelope = small ?? this.#outbox.shift()
-    if (envelope === undefined) return false
+    const { envelope, bodyBytes } = small ?? this.#outbox.shift()!
     const { identity, message } = envelope
     // A server of an earlier version would close the connection.
-    if (message.type === 'full' && !this.#supportsFull) return true
+    if (message.type === 'full' && !this.#supportsFull) return
     this.#sendIdentity(identity)
-    if (this.#supportsParts && bodyLength(message) > WHOLE_BYTES) {
+    if (this.#supportsParts && bodyBytes > WHOLE_BYTES) {
       this.#parts = new Parts(envelope)
       this.#writer.addFrame(this.#parts.begin())
-    } else this.#writer.add(message)
-    return true
+    } else this.#writer.add(message, bodyBytes)
   }
 
-  #addPart(parts: Parts): true {
+  #addPart(parts: Parts): void {
     // The message counts as sent with its last part.
     this.#sendIdentity(parts.envelope.identity)
     this.#writer.addFrame(...parts.next())
     if (parts.isOver) this.#parts = undefined
-    return true
   }
 
   /** The peer applies an identity to all messages behind it. */

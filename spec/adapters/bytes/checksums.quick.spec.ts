@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { checksumOf, cacheChecksum } from '../../../adapters/bytes/checksums.ts'
+import { checksumAfter, checksumOf, cacheChecksum } from '../../../adapters/bytes/checksums.ts'
 import { combineChecksums } from '../../../adapters/bytes/combineChecksums.ts'
 import { crc32 as chosen, crc32Js } from '../../../lib/support/crc32.ts'
 
@@ -24,6 +24,15 @@ describe('checksums', () => {
     expect(joined).toBe(crc32(Buffer.concat(pieces)))
     expect(crc32(Buffer.from('rest'), joined)).toBe(
       crc32(Buffer.concat([...pieces, Buffer.from('rest')])),
+    )
+  })
+
+  it('a checksum is continued with small, large and empty pieces in any order', () => {
+    const pieces = [Buffer.alloc(5_000, 1), Buffer.alloc(3, 2), new Uint8Array(new ArrayBuffer(0))]
+    fc.assert(
+      fc.property(fc.array(fc.constantFrom(...pieces)), (all) => {
+        expect(all.reduce(checksumAfter, 0)).toBe(crc32(Buffer.concat(all)))
+      }),
     )
   })
 

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest'
 import { backoff } from '../../../adapters/net/backoff.ts'
 import { limitNotices } from '../../../adapters/net/notices.ts'
+import { bodyLength } from '../../../adapters/transport/codec.ts'
 import { Outbox } from '../../../adapters/transport/tcp/outbox.ts'
 import type { Envelope, Message } from '../../../lib/protocol/messages.ts'
 import type { Notice } from '../../../lib/protocol/storage.ts'
@@ -9,18 +10,21 @@ import { heartbeat } from './testPeer.ts'
 
 const toB = (message: Message): Envelope => ({ from: 'a', to: 'b', message })
 
+const push = (outbox: Outbox, envelope: Envelope, limit: number): number =>
+  outbox.push(envelope, bodyLength(envelope.message), limit)
+
 const drain = (outbox: Outbox): (Envelope | undefined)[] => {
   const messages: (Envelope | undefined)[] = []
-  while (!outbox.isEmpty) messages.push(outbox.shift())
+  while (!outbox.isEmpty) messages.push(outbox.shift()?.envelope)
   return messages
 }
 
 it('an outbox returns messages in the order in which they were added, however many there are', () => {
   const outbox = new Outbox()
   const messages = Array.from({ length: 5_000 }, (_, i) => toB(heartbeat(i)))
-  for (const message of messages.slice(0, 3_000)) outbox.push(message, Infinity)
-  const first = Array.from({ length: 2_000 }, () => outbox.shift())
-  for (const message of messages.slice(3_000)) outbox.push(message, Infinity)
+  for (const message of messages.slice(0, 3_000)) push(outbox, message, Infinity)
+  const first = Array.from({ length: 2_000 }, () => outbox.shift()?.envelope)
+  for (const message of messages.slice(3_000)) push(outbox, message, Infinity)
   expect([...first, ...drain(outbox)]).toEqual(messages)
   expect([outbox.bytes, outbox.shift()]).toEqual([0, undefined])
 })
@@ -28,13 +32,13 @@ it('an outbox returns messages in the order in which they were added, however ma
 it('an outbox drops the oldest messages beyond its limit, never the newest [F3]', () => {
   const outbox = new Outbox()
   const [first, second, third] = [1, 2, 3].map((index) => toB(bigAppend(1, 1_000, index)))
-  expect(outbox.push(first!, 2_500)).toBe(0)
-  expect(outbox.push(second!, 2_500)).toBe(0)
-  expect(outbox.push(third!, 2_500)).toBe(1)
+  expect(push(outbox, first!, 2_500)).toBe(0)
+  expect(push(outbox, second!, 2_500)).toBe(0)
+  expect(push(outbox, third!, 2_500)).toBe(1)
   expect(outbox.bytes).toBeLessThanOrEqual(2_500)
   expect(drain(outbox)).toEqual([second, third])
-  expect(outbox.push(toB(bigAppend(1, 9_000)), 2_500)).toBe(0)
-  expect(outbox.push(toB(heartbeat(1)), 2_500)).toBe(1)
+  expect(push(outbox, toB(bigAppend(1, 9_000)), 2_500)).toBe(0)
+  expect(push(outbox, toB(heartbeat(1)), 2_500)).toBe(1)
   expect(drain(outbox)).toEqual([toB(heartbeat(1))])
 })
 
