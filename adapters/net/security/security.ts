@@ -1,4 +1,4 @@
-import type { LookupFunction, Server, Socket } from 'node:net'
+import type { LookupFunction, OnReadOpts, Server, Socket } from 'node:net'
 import { constants } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import { messageOf } from '../../../lib/protocol/errors.ts'
@@ -9,6 +9,7 @@ import type { CurrentCertificates } from './credentials.ts'
 /** Where to connect, and how to find the addresses of a host name. */
 export interface Target extends Address {
   readonly lookup: LookupFunction
+  readonly onread?: OnReadOpts | undefined
 }
 
 /** How two ends authenticate each other and encrypt their connection. */

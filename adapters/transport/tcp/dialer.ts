@@ -23,6 +23,7 @@ import {
 import { messageOf } from '../../../lib/protocol/errors.ts'
 import type { Address } from '../../net/address.ts'
 import { backoff } from '../../net/backoff.ts'
+import { directReads } from '../../net/directReads.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import type { KnownNames } from '../../net/knownNames.ts'
 import { clientHandshake, type LocalIdentity, type PeerConnection } from './handshake.ts'
@@ -55,7 +56,9 @@ export function keepConnected(
   const isDown$ = peer.isUp$.pipe(filter((isUp) => !isUp))
   const isUp$ = peer.isUp$.pipe(filter((isUp) => isUp))
   const dialAt = (address: Address): Observable<PeerConnection<Peer>> => {
-    const socket$ = openSocket(peer, address, options).pipe(takeUntil(isUp$))
+    const socket$ = openSocket(peer, address, options, { reusesChunks: true }).pipe(
+      takeUntil(isUp$),
+    )
     return socket$.pipe(
       switchMap((socket) => clientHandshake(socket, peer, options)),
       tap(() => (order = [address, ...order.filter((other) => other !== address)])),
@@ -102,18 +105,25 @@ function reconnectDelays(
 
 type SocketOptions = Pick<DialOptions, 'security' | 'names' | 'connectTimeout' | 'scheduler'>
 
-/** Emits a socket to the peer that is ready, after the TLS handshake if there is one. */
+/**
+ * Emits a socket to the peer that is ready, after the TLS handshake if there is one. With `reusesChunks` it reads
+ * faster, under the conditions of {@link directReads}.
+ */
 export const openSocket = (
   peer: Pick<Peer, 'id'>,
   address: Address,
   options: SocketOptions,
+  { reusesChunks = false } = {},
 ): Observable<Socket> =>
-  defer(() =>
-    options.security
-      .dials({ ...address, lookup: options.names.lookup }, peer.id)
-      .map((dial) => socketOf(dial, options))
-      .reduceRight((next$, socket$) => socket$.pipe(ifRefused(next$))),
-  )
+  defer(() => {
+    // A dial begins only after the one before has failed, so only the latest reads.
+    let latest: Socket
+    const onread = reusesChunks ? directReads(() => latest) : undefined
+    return options.security
+      .dials({ ...address, lookup: options.names.lookup, onread }, peer.id)
+      .map((dial) => socketOf(() => (latest = dial()), options))
+      .reduceRight((next$, socket$) => socket$.pipe(ifRefused(next$)))
+  })
 
 /** Tries another key. If that fails too, the first error counts: its key was the likeliest. */
 const ifRefused = (next$: Observable<Socket>): MonoTypeOperatorFunction<Socket> =>
