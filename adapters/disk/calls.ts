@@ -76,9 +76,11 @@ export const identify = (caller: Caller, path: string): Promise<string> =>
 
 type Call = ((...args: unknown[]) => unknown) & { readonly native?: Call }
 
+let fs: object | undefined
+
 /** Only the native `realpath` resolves the network drives of Windows. */
 function functionOf(name: string): Call {
-  const found = Reflect.get(process.getBuiltinModule('node:fs'), name) as Call
+  const found = Reflect.get((fs ??= process.getBuiltinModule('node:fs')), name) as Call
   return found.native ?? found
 }
 

@@ -14,10 +14,15 @@ type Transfer = readonly [
 
 /**
  * The memory through which a thread reads and writes. It is used again and again, because the garbage collector does not
- * count shared memory, and the application's code never sees it.
+ * count shared memory, and the application's code never sees it. A call names its slot by a number: shared memory in a
+ * message would cost more than all the rest of it.
  */
 export class SharedSlots {
-  readonly #free = [allocShared(SLOT_BYTES)]
+  readonly #slots: Uint8Array[] = []
+  readonly #free: number[] = []
+
+  /** `introduce` gives the thread the slot with the next number. */
+  constructor(private readonly introduce: (slot: Uint8Array) => void) {}
 
   /** Returns the arguments for the thread, and what to call with its answer. */
   share(
@@ -28,13 +33,20 @@ export class SharedSlots {
     if ((name !== 'read' && name !== 'write') || typeof args[1] === 'string') return [args, done]
     const [fd, bytes, offset, wanted, position] = args as Transfer
     const length = Math.min(wanted, SLOT_BYTES)
-    const slot = this.#free.pop() ?? allocShared(SLOT_BYTES)
+    const number = this.#free.pop() ?? this.#add()
+    const slot = this.#slots[number]!
     if (name === 'write') slot.set(bytes.subarray(offset, offset + length))
     const finish: Done<unknown> = (error, count) => {
       if (name === 'read' && error === null) bytes.set(slot.subarray(0, count as number), offset)
-      this.#free.push(slot)
+      this.#free.push(number)
       done(error, count)
     }
-    return [[fd, slot, 0, length, position], finish]
+    return [[fd, number, 0, length, position], finish]
+  }
+
+  #add(): number {
+    const slot = allocShared(SLOT_BYTES)
+    this.introduce(slot)
+    return this.#slots.push(slot) - 1
   }
 }

@@ -2,26 +2,34 @@ import type { Worker } from 'node:worker_threads'
 import { pool, type Caller, type CallName, type Done, type FollowUp } from './calls.ts'
 import { SharedSlots } from './sharedSlots.ts'
 
-/** A text instead of a file, so that the bundle of an application contains it. */
+/**
+ * A text instead of a file, so that the bundle of an application contains it. A message is a new slot, or a call in one flat
+ * list, because each further object in it delays a commit.
+ */
 const PROGRAM = `
 const fs = require('node:fs')
 const { parentPort } = require('node:worker_threads')
-parentPort.on('message', ([name, args, followUp]) => {
-  let error, result
+const slots = []
+parentPort.on('message', (message) => {
+  if (!Array.isArray(message)) return slots.push(message)
+  const [name, followUpFd, followUpText, after, ...args] = message
+  if ((name === 'read' || name === 'write') && typeof args[1] === 'number') args[1] = slots[args[1]]
+  let result
   try {
     const call = fs[name + 'Sync']
     result = (call.native ?? call)(...args)
-  } catch (thrown) {
-    error = { ...thrown, message: thrown.message }
+  } catch (error) {
+    return parentPort.postMessage({ error: { ...error, message: error.message } })
   }
-  parentPort.postMessage([error, result])
+  parentPort.postMessage(typeof result === 'number' ? result : { result })
   try {
-    if (followUp && !error && result === followUp.after) fs.writeSync(followUp.fd, followUp.text, 0)
+    if (followUpText !== undefined && result === after) fs.writeSync(followUpFd, followUpText, 0)
   } catch {}
 })
 parentPort.postMessage('started')`
 
-type Answer = 'started' | readonly [error: { message: string } | undefined, result: unknown]
+type Outcome = { readonly error?: { message: string }; readonly result?: unknown }
+type Answer = 'started' | number | Outcome
 
 /** A thread without open files ends after so much idle time, which frees about 10 MB. */
 const IDLE_MS = 3_000
@@ -78,13 +86,14 @@ export class DiskThread implements Caller {
     const [shared, finish] = running.slots.share(name, args, done as Done<unknown>)
     const call = { name, args, done: done as Done<unknown>, followUp, finish }
     if (running.pending.push(call) === 1) running.worker.ref()
-    running.worker.postMessage([name, shared, followUp])
+    running.worker.postMessage([name, followUp?.fd, followUp?.text, followUp?.after, ...shared])
   }
 
   #start(): Running | undefined {
     if (performance.now() - this.#failedAt < RETRY_MS) return undefined
     try {
-      const [worker, slots] = [createWorker(), new SharedSlots()]
+      const worker = createWorker()
+      const slots = new SharedSlots((slot) => worker.postMessage(slot))
       const running = { worker, slots, pending: [], openFiles: 0, hasStarted: false }
       const onEnd = (reason: unknown): void => this.#onEnd(running, reason)
       worker.on('message', (answer: Answer) => this.#onAnswer(running, answer))
@@ -102,7 +111,7 @@ export class DiskThread implements Caller {
       this.#failedAt = -Infinity
       return
     }
-    const [error, result] = answer
+    const { error, result }: Outcome = typeof answer === 'number' ? { result: answer } : answer
     const call = running.pending.shift()
     if (call?.name === 'open' && !error) {
       openers.set(result, { thread: this, running })

@@ -38,7 +38,7 @@ export const disks: readonly Mutant[] = [
     known: [],
     defect: 'The end of a log names a record of which only a part is written.',
     file: 'adapters/disk/thread.ts',
-    find: ' && result === followUp.after',
+    find: ' && result === after',
     replace: '',
     setting: THREAD,
   },

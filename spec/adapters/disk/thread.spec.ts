@@ -96,7 +96,7 @@ it('an idle thread ends only after its last file is closed, whoever closes that'
   const [worker, closed] = await openOn(ending)
   const posted = vi.spyOn(worker, 'postMessage')
   await ask(keeping, 'close', closed)
-  expect(posted).toHaveBeenCalledWith(['close', [closed], undefined])
+  expect(posted).toHaveBeenCalledWith(['close', undefined, undefined, undefined, closed])
   await expect.poll(() => worker.threadId).toBe(-1)
   await ask(ending, 'write', kept, 'later', 0)
   await ask(ending, 'close', kept)

@@ -13,7 +13,7 @@ export function expectIo(value: boolean): void {
   isExpected = value
 }
 
-/** The threads of the disk and of SQLite answer each message once. */
+/** The threads of the disk and of SQLite answer each message once, unless it only brings shared memory. */
 const unanswered = new Map<Worker, number>()
 
 function count(worker: Worker, change: number): void {
@@ -27,7 +27,7 @@ function count(worker: Worker, change: number): void {
 export function watchThreads(): void {
   const { postMessage, terminate } = Worker.prototype
   Worker.prototype.postMessage = function (...values) {
-    count(this, 1)
+    if (!(values[0] instanceof Uint8Array)) count(this, 1)
     postMessage.apply(this, values)
   }
   Worker.prototype.terminate = function () {
