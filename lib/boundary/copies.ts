@@ -30,14 +30,21 @@ function withOwnCommand(commit: Applied<unknown, unknown>, recode: Copy): unknow
 
 /** A field keeps its copy until it changes, so `distinctUntilChanged` works on it. */
 function copyChanges(): (value: object) => object {
-  const known = new Map<string, readonly [original: object, copy: unknown]>()
+  // By the place of the field, which is faster than by its name.
+  const originals: unknown[] = []
+  const copies: unknown[] = []
   return (value) => {
     const made: Record<string, unknown> = { ...value }
+    let place = -1
     for (const key in made) {
       const field = made[key]
+      place++
       if (typeof field !== 'object' || field === null) continue
-      if (known.get(key)?.[0] !== field) known.set(key, [field, copyData(field, copyState)])
-      made[key] = known.get(key)![1]
+      if (originals[place] !== field) {
+        originals[place] = field
+        copies[place] = copyData(field, copyState)
+      }
+      made[key] = copies[place]
     }
     return made
   }

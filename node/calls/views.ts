@@ -53,28 +53,30 @@ export function status(
   countSessions: () => number,
   machineVersion: () => number = () => 0,
 ): OperatorFunction<State, Status> {
-  const versionsOf = lastVersions()
-  // A server has several subscribers, and each gets every step.
-  const shared = new WeakMap<State, Status>()
-  return map((state) => {
-    const [sessions, version] = [countSessions(), machineVersion()]
-    const known = shared.get(state)
-    if (known?.sessions === sessions && known.machineVersion === version) return known
-    const next = statusOf(state, sessions, version, versionsOf(state))
-    shared.set(state, next)
-    return next
-  })
+  const detailsOf = lastDetails()
+  return map((state) => statusOf(state, countSessions(), machineVersion(), detailsOf(state)))
 }
 
-/** Versions seldom change, and would cost more than all the rest of a status. It keeps no state, which has the log. */
-function lastVersions(): (state: State) => Status['versions'] {
-  let [config, members, peers]: unknown[] = []
-  let versions: Status['versions']
+type Details = Required<Pick<Status, 'versions' | 'snapshots' | 'fingerprint'>>
+
+/** These fields seldom change, and a new object would be copied for each subscriber. It keeps no state, which has the log. */
+function lastDetails(): (state: State) => Details {
+  let [config, members, peers, latest, taken]: unknown[] = []
+  let details: Details
   return (state) => {
-    if (state.config === config && state.members === members && state.comparison.peers === peers)
-      return versions
-    ;[config, members, peers] = [state.config, state.members, state.comparison.peers]
-    return (versions = knownVersions(state))
+    const { comparison, snapshots, fingerprints } = state
+    const hasSameVersions =
+      state.config === config && state.members === members && comparison.peers === peers
+    if (hasSameVersions && snapshots.latest === latest && fingerprints.taken === taken)
+      return details
+    details = {
+      versions: hasSameVersions ? details.versions : knownVersions(state),
+      snapshots: snapshots.latest === undefined ? NONE : [snapshots.latest],
+      fingerprint: withoutComponents(fingerprints.taken.at(-1)),
+    }
+    ;[config, members, peers] = [state.config, state.members, comparison.peers]
+    ;[latest, taken] = [snapshots.latest, fingerprints.taken]
+    return details
   }
 }
 
@@ -82,7 +84,7 @@ const statusOf = (
   state: State,
   sessions: number,
   machineVersion: number,
-  versions: Status['versions'],
+  details: Details,
 ): Status => ({
   id: state.config.id,
   role: state.role.type,
@@ -94,16 +96,16 @@ const statusOf = (
   isReady: isReady(state),
   lastIndex: state.log.lastIndex,
   snapshotIndex: state.snapshots.latest?.index ?? 0,
-  snapshots: state.snapshots.latest === undefined ? NONE : [state.snapshots.latest],
+  snapshots: details.snapshots,
   sessions,
   machineVersion,
-  versions,
+  versions: details.versions,
   difference: state.comparison.difference,
-  fingerprint: withoutComponents(state.fingerprints.taken.at(-1)),
+  fingerprint: details.fingerprint,
   members: state.members,
   identity: state.cluster.identity,
   unidentified: state.cluster.identity.isConfirmed ? NONE : unidentified(state),
-  full: fullServers(state),
+  full: orNone(fullServers(state)),
 })
 
 /** The highest version in the code of each server, as it said at `since` or later. */
@@ -123,6 +125,8 @@ export function knownVersions(
 const differs = ({ comparison }: State): boolean => comparison.difference !== undefined
 
 const NONE: readonly never[] = []
+
+const orNone = <T>(list: readonly T[]): readonly T[] => (list.length === 0 ? NONE : list)
 
 /** Only a leader knows which servers have stored the cluster's identity. */
 const unidentified = (state: State): readonly NodeId[] =>
