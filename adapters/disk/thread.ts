@@ -1,35 +1,7 @@
 import type { Worker } from 'node:worker_threads'
 import { pool, type Caller, type CallName, type Done, type FollowUp } from './calls.ts'
 import { SharedSlots } from './sharedSlots.ts'
-
-/**
- * A text instead of a file, so that the bundle of an application contains it. A message is a new slot, or a call in one flat
- * list, because each further object in it delays a commit.
- */
-const PROGRAM = `
-const fs = require('node:fs')
-const { parentPort } = require('node:worker_threads')
-const slots = []
-parentPort.on('message', (message) => {
-  if (!Array.isArray(message)) return slots.push(message)
-  const [name, followUpFd, followUpText, after, ...args] = message
-  if ((name === 'read' || name === 'write') && typeof args[1] === 'number') args[1] = slots[args[1]]
-  let result
-  try {
-    const call = fs[name + 'Sync']
-    result = (call.native ?? call)(...args)
-  } catch (error) {
-    return parentPort.postMessage({ error: { ...error, message: error.message } })
-  }
-  parentPort.postMessage(typeof result === 'number' ? result : { result })
-  try {
-    if (followUpText !== undefined && result === after) fs.writeSync(followUpFd, followUpText, 0)
-  } catch {}
-})
-parentPort.postMessage('started')`
-
-type Outcome = { readonly error?: { message: string }; readonly result?: unknown }
-type Answer = 'started' | number | Outcome
+import { Mailbox, PROGRAM, type Answer, type Outcome } from './threadProgram.ts'
 
 /** A thread without open files ends after so much idle time, which frees about 10 MB. */
 const IDLE_MS = 3_000
@@ -47,6 +19,7 @@ interface Pending {
 
 interface Running {
   readonly worker: Worker
+  readonly mailbox: Mailbox
   readonly slots: SharedSlots
   readonly pending: Pending[]
   openFiles: number
@@ -85,16 +58,18 @@ export class DiskThread implements Caller {
     if (running === undefined) return pool.call(name, args, done, followUp)
     const [shared, finish] = running.slots.share(name, args, done as Done<unknown>)
     const call = { name, args, done: done as Done<unknown>, followUp, finish }
-    if (running.pending.push(call) === 1) running.worker.ref()
-    running.worker.postMessage([name, followUp?.fd, followUp?.text, followUp?.after, ...shared])
+    const wasIdle = running.pending.push(call) === 1
+    running.mailbox.send(name, shared, wasIdle, followUp)
+    if (wasIdle) running.worker.ref()
   }
 
   #start(): Running | undefined {
     if (performance.now() - this.#failedAt < RETRY_MS) return undefined
     try {
-      const worker = createWorker()
-      const slots = new SharedSlots((slot) => worker.postMessage(slot))
-      const running = { worker, slots, pending: [], openFiles: 0, hasStarted: false }
+      const mailbox = new Mailbox(createWorker)
+      const { worker } = mailbox
+      const slots = new SharedSlots((slot) => mailbox.sendSlot(slot))
+      const running = { worker, mailbox, slots, pending: [], openFiles: 0, hasStarted: false }
       const onEnd = (reason: unknown): void => this.#onEnd(running, reason)
       worker.on('message', (answer: Answer) => this.#onAnswer(running, answer))
       worker.on('error', onEnd).on('exit', onEnd)
@@ -154,12 +129,13 @@ export class DiskThread implements Caller {
 const diedError = (name: CallName, cause?: unknown): Error =>
   new Error(`the thread for the disk has ended before the result of ${name}`, { cause })
 
-function createWorker(): Worker {
+function createWorker(mailbox: SharedArrayBuffer): Worker {
   if (process.versions.deno !== undefined)
     throw new Error('the threads of Deno share no descriptors')
   const threads = process.getBuiltinModule('node:worker_threads')
   return new threads.Worker(PROGRAM, {
     eval: true,
+    workerData: mailbox,
     // The application's loaders and agents would run again in the thread.
     execArgv: [],
     env: {},

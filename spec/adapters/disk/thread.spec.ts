@@ -84,6 +84,29 @@ describe.each([
   })
 })
 
+it('a thread runs appends and other calls in the order in which they are made', async () => {
+  const thread = new DiskThread()
+  const files = fileSystemOn(thread)
+  const path = directory()
+  const open = (name: string) => files.open(`${path}/${name}`, O_RDWR | O_CREAT)
+  const [log, end] = [await open('log'), await open('end')]
+  let size = 0
+  const appendOne = () => {
+    const followUp = { fd: end, text: String(++size) }
+    return promisify((done) => writeAll(files, log, Buffer.of(size), size - 1, done, followUp))
+  }
+  const sizeIs = async (expected: number) =>
+    expect(await ask(thread, 'fstat', log)).toMatchObject({ size: expected })
+  for (const round of ['a', 'aa', 'as', 'sa', 'asa', 'aas', 'a', 'a', 'ssaa'].flatMap((it) => [
+    it,
+    it,
+  ]))
+    await Promise.all([...round].map((call) => (call === 'a' ? appendOne() : sizeIs(size))))
+  await Promise.all([files.close(log), files.close(end)])
+  expect([...readFileSync(`${path}/log`)]).toEqual(Array.from({ length: size }, (_, i) => i + 1))
+  expect(readFileSync(`${path}/end`, 'utf8')).toBe(String(size))
+})
+
 it('an idle thread ends only after its last file is closed, whoever closes that', async () => {
   const [keeping, ending] = [new DiskThread(), new DiskThread()]
   const path = `${directory()}/file`
@@ -96,7 +119,7 @@ it('an idle thread ends only after its last file is closed, whoever closes that'
   const [worker, closed] = await openOn(ending)
   const posted = vi.spyOn(worker, 'postMessage')
   await ask(keeping, 'close', closed)
-  expect(posted).toHaveBeenCalledWith(['close', undefined, undefined, undefined, closed])
+  expect(posted).toHaveBeenCalledWith(['close', [closed], undefined])
   await expect.poll(() => worker.threadId).toBe(-1)
   await ask(ending, 'write', kept, 'later', 0)
   await ask(ending, 'close', kept)

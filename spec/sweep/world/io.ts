@@ -13,30 +13,54 @@ export function expectIo(value: boolean): void {
   isExpected = value
 }
 
-/** The threads of the disk and of SQLite answer each message once, unless it only brings shared memory. */
+/** The threads of SQLite answer each message once. */
 const unanswered = new Map<Worker, number>()
+
+/** The threads of the disk get some calls without a message, and keep the process alive while they have any. */
+const diskThreads = new Map<Worker, boolean>()
+
+const isForDisk = (message: unknown): boolean =>
+  message instanceof Uint8Array || (Array.isArray(message) && typeof message[0] === 'string')
 
 function count(worker: Worker, change: number): void {
   if (!unanswered.has(worker)) {
-    worker.on('message', (answer) => answer === 'started' || count(worker, -1))
+    worker.on('message', () => count(worker, -1))
     worker.on('exit', () => unanswered.delete(worker))
   }
   unanswered.set(worker, (unanswered.get(worker) ?? 0) + change)
 }
 
+function setBusy(worker: Worker, isBusy: boolean): void {
+  if (diskThreads.has(worker)) diskThreads.set(worker, isBusy)
+}
+
 export function watchThreads(): void {
-  const { postMessage, terminate } = Worker.prototype
+  const { postMessage, ref, unref, terminate } = Worker.prototype
   Worker.prototype.postMessage = function (...values) {
-    if (!(values[0] instanceof Uint8Array)) count(this, 1)
+    if (!isForDisk(values[0])) count(this, 1)
+    else if (!diskThreads.has(this)) {
+      diskThreads.set(this, true)
+      this.on('exit', () => diskThreads.delete(this))
+    }
     postMessage.apply(this, values)
+  }
+  Worker.prototype.ref = function () {
+    setBusy(this, true)
+    ref.call(this)
+  }
+  Worker.prototype.unref = function () {
+    setBusy(this, false)
+    unref.call(this)
   }
   Worker.prototype.terminate = function () {
     if (unanswered.has(this)) count(this, Infinity)
+    setBusy(this, true)
     return terminate.call(this)
   }
 }
 
 const isBusy = (): boolean =>
+  [...diskThreads.values()].includes(true) ||
   [...unanswered.values()].some((messages) => messages > 0) ||
   process.getActiveResourcesInfo().some((kind) => REQUEST.test(kind))
 
