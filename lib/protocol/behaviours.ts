@@ -28,6 +28,8 @@ const BEHAVIOURS = {
   grace: 'isInRealTime',
   /** An election timeout grows by the time that the disk takes to save a vote. */
   ballotDelay: 'isInRealTime',
+  /** The last message of a step says so, and TCP sends before the node's subscribers get the step. */
+  lastMessageMarks: 'isInRealTime',
   /** A follower tells the leader that its disk is full or hangs. */
   stuckDiskReports: 'isInRealTime',
 

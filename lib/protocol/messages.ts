@@ -12,6 +12,8 @@ export interface Envelope {
    * carry it.
    */
   readonly identity?: Identity
+  /** The last message of a step: a transport that collects messages may send them now. It does not send this field. */
+  readonly isLast?: boolean
   readonly message: Message
 }
 

@@ -116,6 +116,10 @@ export class Peer implements HandshakePeer {
     }
   }
 
+  flush(): void {
+    this.#sender.flushIfDue()
+  }
+
   /**
    * Tells the peer to which cluster this server belongs, now or once it is connected. Emits the peer's
    * identity again, because this server could not compare it before.

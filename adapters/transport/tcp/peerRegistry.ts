@@ -56,6 +56,8 @@ export class PeerRegistry {
   readonly subscription = new Subscription()
 
   readonly #entries = new Map<string, PeerEntry>()
+  /** The receivers of this step's messages, in the order of their first one. */
+  readonly #unflushed = new Set<Peer>()
   /** The cluster of this server, as the engine last told it. */
   #identity: Identity | undefined
 
@@ -78,6 +80,11 @@ export class PeerRegistry {
     entry.unusedTicks = 0
     if (address !== undefined && address !== entry.latestAddress) this.#setAddress(entry, address)
     entry.peer.send(envelope)
+    this.#unflushed.add(entry.peer)
+    if (envelope.isLast !== true) return
+    // The rest of the step, such as applying, then runs while the peers work.
+    for (const peer of this.#unflushed) peer.flush()
+    this.#unflushed.clear()
   }
 
   /** The peer that connects as `id`. Throws `ConnectionFailure` if it must not. */
@@ -247,6 +254,7 @@ export class PeerRegistry {
 
   #remove({ peer, subscription }: PeerEntry): void {
     this.#entries.delete(peer.id)
+    this.#unflushed.delete(peer)
     subscription.unsubscribe()
     this.context.forget(peer.id)
   }

@@ -69,6 +69,11 @@ export class Sender {
     this.#flush()
   }
 
+  /** Sends now what would leave at the end of this turn. */
+  readonly flushIfDue = (): void => {
+    if (this.#isFlushing) this.#flush()
+  }
+
   /** Drops the messages that wait. */
   clear(): void {
     this.#outbox.clear()
@@ -83,7 +88,7 @@ export class Sender {
   #flushSoon(): void {
     if (this.#isFlushing || this.#connection === undefined) return
     this.#isFlushing = true
-    void done.then(this.#flush)
+    void done.then(this.flushIfDue)
   }
 
   readonly #flush = (): void => {

@@ -1,4 +1,5 @@
 import { map, type OperatorFunction, type SchedulerLike } from 'rxjs'
+import { uses } from '../../../lib/protocol/behaviours.ts'
 import type { Event } from '../../../lib/protocol/events.ts'
 import type { Envelope } from '../../../lib/protocol/messages.ts'
 import type { State } from '../../../lib/protocol/state.ts'
@@ -36,13 +37,19 @@ export function deliver(
 }
 
 /** Adds the receiver's address and this server's identity. An object spread would cost more than encoding the message. */
-function addressed({ from, to, message }: Envelope, { members, config, cluster }: State): Envelope {
+function addressed(
+  { from, to, message }: Envelope,
+  { members, config, cluster }: State,
+  isLast: boolean,
+): Envelope {
   const envelope: { -readonly [K in keyof Envelope]: Envelope[K] } = { from, to, message }
   if (Object.hasOwn(members.addresses, to)) envelope.address = members.addresses[to]!
   if (config.identitySeed !== undefined) envelope.identity = cluster.identityOnDisk
+  if (uses(config, 'lastMessageMarks')) envelope.isLast = isLast
   return envelope
 }
 
 const outbound = emitEach<Step, Envelope>(({ send, state }, output) => {
-  for (const envelope of send) output.next(addressed(envelope, state))
+  for (let i = 0; i < send.length; i++)
+    output.next(addressed(send[i]!, state, i === send.length - 1))
 })

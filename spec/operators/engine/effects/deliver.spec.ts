@@ -5,7 +5,7 @@ import type { Notice } from '../../../../lib/protocol/storage.ts'
 import type { Step } from '../../../../lib/protocol/turn.ts'
 import type { Transport } from '../../../../lib/types/adapterTypes.ts'
 import { deliver } from '../../../../operators/engine/effects/deliver.ts'
-import { marbles, stepWith } from '../../support.ts'
+import { marbles, stateWith, stepWith } from '../../support.ts'
 
 const envelope = (from: string, to: string, round: number): Envelope => ({
   from,
@@ -50,6 +50,19 @@ describe('deliver', () => {
         .subscribe(),
     )
     expect(sent).toEqual([a, b, y, x, a, b])
+  })
+
+  it('deliver marks the last message of a step, in real time', () => {
+    const marks: unknown[] = []
+    const transport: Transport = (outbound) =>
+      outbound.pipe(
+        tap(({ isLast }) => marks.push(isLast)),
+        ignoreElements(),
+      )
+    const state = stateWith({ config: { ...stateWith().config, isInRealTime: true } })
+    const real = { s: stepWith({ state, send: [a, b] }), t: stepWith({ state, send: [a] }) }
+    marbles(({ hot }) => hot('s-t', real).pipe(deliver(transport)).subscribe())
+    expect(marks).toEqual([false, true, true])
   })
 
   it('deliver passes notices of the transport on, with their time', () => {
