@@ -38,13 +38,14 @@ export class NoteFile {
     if (this.#isClosed) return false
     this.#line = line
     if (this.syncer) this.#timer ??= setTimeout(() => this.#sync(), SYNC_MS)
-    if (this.#catchingUp === undefined && !this.#isLate) return this.#writeHere()
+    const now = performance.now()
+    if (this.#catchingUp === undefined && !this.#isLateAt(now)) return this.#writeHere(now)
     if (this.#fd !== undefined) this.#catchingUp ??= this.#catchUp()
     return false
   }
 
-  get #isLate(): boolean {
-    return this.disk.isLate || performance.now() < this.#restsUntil
+  #isLateAt(now: number): boolean {
+    return this.disk.isLate || now < this.#restsUntil
   }
 
   #open(): number | undefined {
@@ -52,8 +53,7 @@ export class NoteFile {
     return (this.#fd = callHere('open', [this.path, O_WRONLY | O_CREAT]) as number | undefined)
   }
 
-  #writeHere(): boolean {
-    const begun = performance.now()
+  #writeHere(begun: number): boolean {
     const fd = this.#fd ?? this.#open()
     const written = fd === undefined ? 0 : callHere('write', [fd, this.#line, 0])
     const ended = performance.now()
@@ -67,9 +67,9 @@ export class NoteFile {
     do {
       // After an error, the next line tries again.
       await ask(backgroundThread, 'write', this.#fd, (written = this.#line), 0).catch(() => 0)
-    } while (written !== this.#line && this.#isLate)
+    } while (written !== this.#line && this.#isLateAt(performance.now()))
     this.#catchingUp = undefined
-    if (written !== this.#line) this.#writeHere()
+    if (written !== this.#line) this.#writeHere(performance.now())
   }
 
   #sync(): void {

@@ -58,9 +58,8 @@ export class DiskThread implements Caller {
     if (running === undefined) return pool.call(name, args, done, followUp)
     const [shared, finish] = running.slots.share(name, args, done as Done<unknown>)
     const call = { name, args, done: done as Done<unknown>, followUp, finish }
-    const wasIdle = running.pending.push(call) === 1
-    running.mailbox.send(name, shared, wasIdle, followUp)
-    if (wasIdle) running.worker.ref()
+    running.mailbox.send(name, shared, !running.pending.some(hasFollowUp), followUp)
+    if (running.pending.push(call) === 1) running.worker.ref()
   }
 
   #start(): Running | undefined {
@@ -125,6 +124,8 @@ export class DiskThread implements Caller {
     void running.worker.terminate()
   }
 }
+
+const hasFollowUp = ({ followUp }: Pending): boolean => followUp !== undefined
 
 const diedError = (name: CallName, cause?: unknown): Error =>
   new Error(`the thread for the disk has ended before the result of ${name}`, { cause })

@@ -84,7 +84,7 @@ export class Mailbox {
     this.#ring()
   }
 
-  /** The mailbox is free when the thread has answered all earlier calls. */
+  /** The mailbox is free when the thread has answered all earlier calls with a follow-up. */
   send(name: CallName, args: readonly unknown[], isFree: boolean, followUp?: FollowUp): void {
     if (isFree && followUp?.after !== undefined && fits(followUp.text)) {
       this.#numbers.set(args as readonly number[])

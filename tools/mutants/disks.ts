@@ -56,7 +56,7 @@ export const disks: readonly Mutant[] = [
     known: [],
     defect: 'A caller gets a result before the operating system has the bookmark.',
     file: 'adapters/disk/noteFile.ts',
-    find: 'if (this.#catchingUp === undefined && !this.#isLate) return this.#writeHere()',
+    find: 'if (this.#catchingUp === undefined && !this.#isLateAt(now)) return this.#writeHere(now)',
     replace: '',
     setting: BOOKMARK,
   },
