@@ -1,5 +1,4 @@
 import { defer, tap } from 'rxjs'
-import { crc32 } from '../../lib/support/crc32.ts'
 import type { Bookmarked, BookmarkPlace, Storage } from '../../lib/types/adapterTypes.ts'
 import { callHere, hasFiles, type Caller } from '../disk/calls.ts'
 import { Lateness } from '../disk/lateness.ts'
@@ -57,7 +56,10 @@ export function withBookmarkFile(
   return Object.assign(withFile, { openBookmark: () => place })
 }
 
-const lineOf = (text: string): string => `${crc32(Buffer.from(text))} ${text}\n`
+/** Its checksum takes a text, which saves each commit a buffer. */
+const zlib = globalThis.process?.getBuiltinModule?.('node:zlib')
+
+const lineOf = (text: string): string => `${zlib.crc32(text)} ${text}\n`
 
 /** The rest of a longer bookmark may follow the line. */
 function textOf(content: string): string | undefined {

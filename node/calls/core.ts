@@ -62,6 +62,8 @@ export class Core<C, R> {
   readonly steps$ = this.#steps.all$
   /** The steps that are not routine. */
   readonly notableSteps$ = this.#steps.notable$
+  /** These contain every step with results of commands. */
+  readonly resultSteps$ = this.#steps.withResults$
   /** The latest state, replayed, and all later ones. */
   readonly state$ = this.#replayed(this.#states.all$)
   /** The latest state, replayed, and those of later steps that are not routine. */
@@ -255,7 +257,7 @@ export class Core<C, R> {
     this.#state = step.state
     this.#states.next(step.state, isSkippable)
     this.notices.onStep(step)
-    this.#steps.next(step, isSkippable)
+    this.#steps.next(step, isSkippable, step.applied.length > 0)
     this.proposals.logged.notifyCommitted(step.state)
     for (const batch of step.applied) this.proposals.logged.onApplied(batch)
     this.ordered.onStep(step)

@@ -7,9 +7,12 @@ export const BATCH_BYTES = 256
 
 /** Has the server applied enough since its last snapshot for the next one? */
 export const isLogLong = (state: State): boolean =>
-  // The whole log needs no search, and is short in most turns.
-  isLong(state, state.log.base.index, state.log.lastIndex) &&
-  isLong(state, state.snapshots.latest?.index ?? 0, state.appliedIndex)
+  mayBeLong(state) && isLong(state, state.snapshots.latest?.index ?? 0, state.appliedIndex)
+
+/** The whole log needs no search, and is short in most turns. */
+const mayBeLong = ({ log, config }: State): boolean =>
+  log.lastIndex - log.base.index >= config.snapshotEntries ||
+  bytesAfter(log, 0) + BATCH_BYTES * log.length >= config.snapshotBytes
 
 /** A start replays for about this long at most, unless the state is large. */
 const REPLAY_MS = 1_000

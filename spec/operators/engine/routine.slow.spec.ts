@@ -80,7 +80,7 @@ describe('a broadcast', () => {
   it('keeps the order of all subscribers, and spares some the routine', () => {
     const [broadcast, heard$] = [new Broadcast<string>(), new Subject<string>()]
     const heard = valuesOf(heard$)
-    for (const [i, kind] of (['all$', 'notable$', 'all$'] as const).entries()) {
+    for (const [i, kind] of (['all$', 'notable$', 'withResults$', 'all$'] as const).entries()) {
       broadcast[kind].subscribe({
         next: (value) => heard$.next(`${value}${i}`),
         complete: () => heard$.next(`|${i}`),
@@ -88,9 +88,10 @@ describe('a broadcast', () => {
     }
     broadcast.next('a', false)
     broadcast.next('r', true)
+    broadcast.next('R', true, true)
     broadcast.complete()
     broadcast.next('r', true)
-    expect(heard.join(' ')).toBe('a0 a1 a2 r0 r2 |0 |1 |2')
+    expect(heard.join(' ')).toBe('a0 a1 a2 a3 r0 r3 R0 R2 R3 |0 |1 |2 |3')
     expect(broadcast.observed).toBe(false)
   })
 })
