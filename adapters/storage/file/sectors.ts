@@ -7,7 +7,9 @@ const ZEROS = Buffer.alloc(1 << 16)
 export function isZero(bytes: Uint8Array, start: number, end: number): boolean {
   for (let at = start; at < end; at += ZEROS.length) {
     const length = Math.min(ZEROS.length, end - at)
-    if (ZEROS.compare(bytes, at, at + length, 0, length) !== 0) return false
+    // The first byte mostly decides. Deno checks the ranges of `ZEROS.compare` against the wrong buffer.
+    if (bytes[at] !== 0 || !ZEROS.subarray(0, length).equals(bytes.subarray(at, at + length)))
+      return false
   }
   return true
 }
