@@ -28,7 +28,7 @@ function withOwnCommand(commit: Applied<unknown, unknown>, recode: Copy): unknow
   return own
 }
 
-/** A field keeps its copy until it changes, so `distinctUntilChanged` works on it. */
+/** A field keeps its copy until it changes, so `distinctUntilChanged` works on it. Only a list with items is always new. */
 function copyChanges(): (value: object) => object {
   // By the place of the field, which is faster than by its name.
   const originals: unknown[] = []
@@ -44,7 +44,8 @@ function copyChanges(): (value: object) => object {
         originals[place] = field
         copies[place] = copyData(field, copyState)
       }
-      made[key] = copies[place]
+      const copy = copies[place]
+      made[key] = Array.isArray(copy) && copy.length > 0 ? copy.slice() : copy
     }
     return made
   }

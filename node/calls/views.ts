@@ -1,6 +1,7 @@
 import {
   distinctUntilChanged,
   filter,
+  finalize,
   defer,
   map,
   merge,
@@ -54,7 +55,19 @@ export function status(
   machineVersion: () => number = () => 0,
 ): OperatorFunction<State, Status> {
   const detailsOf = lastDetails()
-  return map((state) => statusOf(state, countSessions(), machineVersion(), detailsOf(state)))
+  // A server has several subscribers, and each gets every step.
+  let latest: { readonly state: State; readonly status: Status } | undefined
+  return pipe(
+    map((state) => {
+      const [sessions, version] = [countSessions(), machineVersion()]
+      const known = latest?.state === state ? latest.status : undefined
+      if (known?.sessions === sessions && known.machineVersion === version) return known
+      latest = { state, status: statusOf(state, sessions, version, detailsOf(state)) }
+      return latest.status
+    }),
+    // The state has a log, which must not outlive its compaction.
+    finalize(() => (latest = undefined)),
+  )
 }
 
 type Details = Required<Pick<Status, 'versions' | 'snapshots' | 'fingerprint'>>

@@ -1,4 +1,4 @@
-import { asyncScheduler, firstValueFrom, NEVER, of } from 'rxjs'
+import { asyncScheduler, BehaviorSubject, NEVER } from 'rxjs'
 import { map } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import type { Notice } from '../../../lib/protocol/storage.ts'
@@ -62,12 +62,17 @@ describe('the streams of a node', () => {
     })
   })
 
-  it('status$ gives its subscribers one object, while the sessions are the same', async () => {
+  it('status$ gives its subscribers one object, while the sessions are the same', () => {
     let sessions = 1
-    const status$ = of(following(3, 'b')).pipe(status(() => sessions))
-    expect(await firstValueFrom(status$)).toBe(await firstValueFrom(status$))
+    const status$ = new BehaviorSubject(following(3, 'b')).pipe(status(() => sessions))
+    const heard: unknown[] = []
+    const listen = () => status$.subscribe((it) => heard.push(it))
+    listen()
+    listen()
     sessions = 2
-    expect(await firstValueFrom(status$)).toMatchObject({ sessions: 2 })
+    listen()
+    expect(heard[0]).toBe(heard[1])
+    expect(heard).toMatchObject([{ sessions: 1 }, { sessions: 1 }, { sessions: 2 }])
   })
 
   it('status$ emits after every step', () => {
