@@ -216,9 +216,7 @@ export class LogWriter {
       isNewBallot || saves.every((save) => save.batches.length === 0) ? { term, vote } : undefined
     const length = this.#encode(ballot, saves)
     const blocks = this.#buffer.blocks(length)
-    // The thread keeps the order, so the answer of the look is handled while the disk writes.
-    const look = this.#lookForLog()
-    look?.catch(() => undefined)
+    let look: Promise<void> | undefined = undefined
     const onAppended = (error: Error | null): void => {
       if (error !== null) return this.#retryIfFull(saves, error)
       this.#sequence++
@@ -229,6 +227,9 @@ export class LogWriter {
     }
     const end = this.#endFile.noteOf(this.#endAt(this.#sequence + 1))
     append(this.files, this.#fd!, blocks, alignDown(this.#end), onAppended, end)
+    // The thread keeps the order. Waiting for the write's answer first would cost a turn of a busy event loop.
+    look = this.#lookForLog()
+    look?.catch(() => undefined)
   }
 
   #watchSegment(): Look {
