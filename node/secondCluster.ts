@@ -77,16 +77,19 @@ export const secondCluster =
     steps.about('notable').pipe(
       filter(({ state }) => state.disk.isLoaded),
       take(1),
-      switchMap((first) => {
-        const { log } = first.state
-        const unknown = unknownToEarlierLog(first.state)
+      // `switchMap` keeps its value, and this step has the whole log.
+      map(({ state }) => ({
+        unknown: unknownToEarlierLog(state),
+        isNew: state.log.lastIndex === 0,
+      })),
+      switchMap(({ unknown, isNew }) => {
         const warn = (to: NodeId): Event => ({
           type: 'datagramWanted',
           to,
           bytes: WARNING,
           at: scheduler.now(),
         })
-        const youngUntil = log.lastIndex === 0 ? scheduler.now() + YOUNG_MS : -Infinity
+        const youngUntil = isNew ? scheduler.now() + YOUNG_MS : -Infinity
         return merge(
           unknown.length === 0
             ? EMPTY
