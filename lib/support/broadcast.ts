@@ -23,8 +23,8 @@ export class Broadcast<T> {
   }
 
   next(value: T, isRoutine: boolean, hasResults = false): void {
-    const subject = !isRoutine ? this.#notable$ : hasResults ? this.#results$ : this.#routine$
-    if (subject.observed) subject.next(value)
+    const subject$ = !isRoutine ? this.#notable$ : hasResults ? this.#results$ : this.#routine$
+    if (subject$.observed) subject$.next(value)
   }
 
   error(cause: unknown): void {

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
 import { isDeferrable } from '../../../lib/protocol/deferral.ts'
-import type { Event } from '../../../lib/protocol/events.ts'
 import { NO_ROUND, type Message } from '../../../lib/protocol/messages.ts'
 import type { Step } from '../../../lib/protocol/turn.ts'
 import { batchOf } from './harness/entries.ts'
@@ -127,7 +126,7 @@ describe("the leader's disk", () => {
 
 describe("the leader's acknowledgement", () => {
   const canWait = (server: Server, from: string, message: Message): boolean =>
-    isDeferrable(server.state, { ...received(from, 'b', message), at: 0 } as Event)
+    isDeferrable(server.state, { ...received(from, 'b', message), at: 0 })
 
   it('starts no step while the follower still saves, because it commits nothing yet', () => {
     const server = follower({ id: 'b', log: [1], shortcuts })

@@ -1,3 +1,4 @@
+import { switchMap, take } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { sendNote } from '../../../lib/protocol/notes.ts'
 import { finish, patchTurn, send, startTurn, update } from '../../../lib/protocol/turn.ts'
@@ -66,10 +67,13 @@ it('an effect that subscribes during a step gets only the later ones', () => {
   const [first, second] = [stepOf(turnOf('b')), stepOf(turnOf('b'))]
   const steps = new Steps(first)
   const heard: Step[] = []
-  const outer = steps.about('all').subscribe(() => {
-    outer.unsubscribe()
-    steps.about('all').subscribe((step) => heard.push(step))
-  })
+  const all$ = steps.about('all')
+  all$
+    .pipe(
+      take(1),
+      switchMap(() => all$),
+    )
+    .subscribe((step) => heard.push(step))
   steps.next(first)
   steps.next(second)
   expect(heard).toHaveLength(1)
