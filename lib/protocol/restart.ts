@@ -66,9 +66,10 @@ const initialMembers = ({ identity }: Loaded, option: Members): Members =>
 /** The log after the snapshot, with the tail before it. Empty if the log on disk lacks the snapshot's last entry (§7). */
 function loadLog(batches: readonly Batch[], snapshot: SnapshotMeta | undefined): Log {
   const [first, ...rest] = batches
-  if (snapshot === undefined || first === undefined || first.index === snapshot.index + 1) {
-    return append(emptyLog(snapshot), batches)
-  }
+  if (snapshot === undefined || first === undefined) return append(emptyLog(snapshot), batches)
+  // Earlier releases could delete the snapshot's last entry from a log that a leader had replaced.
+  if (first.index === snapshot.index + 1)
+    return append(emptyLog(snapshot), first.term < snapshot.term ? [] : batches)
   if (first.index === 1) return appendIfMatching(emptyLog(), batches, snapshot)
   // The term of the entry before the first one is unknown, so the first entry becomes the base.
   const tail =

@@ -164,7 +164,10 @@ export function completeSnapshot(turn: Turn, meta: SnapshotMeta): Turn {
   const log = compact(state.log, Math.min(kept, state.snapshots.writing?.keepAfter ?? kept))
   const configurations = dropSuperseded(state.configurations, meta.index)
   const compacted = update(setLatestSnapshot(turn, meta), { log, configurations })
-  return requestDisk(compacted, { type: 'forget', before: log.base.index + 1 })
+  // Until all is saved, the disk may have entries that a leader has replaced. A restart tells them by the snapshot's last entry (§7).
+  const isSaved = state.pendingSaves.length === 0 && turn.writes.length === 0
+  const before = Math.min(log.base.index + 1, isSaved ? Infinity : meta.index)
+  return requestDisk(compacted, { type: 'forget', before })
 }
 
 /** A snapshot is on disk: it ends all others, and answers the callers who waited for it. */

@@ -226,6 +226,35 @@ describe('the log of a follower that gets a snapshot', () => {
     expect(disk.filter(({ type }) => type === 'forget')).toEqual([])
   })
 
+  it.each([
+    ['an earlier turn', false],
+    ['the same turn', true],
+  ])(
+    "keeps the snapshot's last entry on disk while an append of %s has yet to replace it",
+    (_, isSameTurn) => {
+      const server = follower({ log: [1, 1, 1, 1], term: 3 })
+      server.receive('b', installOf(3, keptOf(3, 2)))
+      const replacing = received('b', 'a', append(3, [2, 1], logOf([2], 3)))
+      const written = server.disk.work()!
+      if (!isSameTurn) server.take(replacing)
+      const { disk } = isSameTurn ? server.take(replacing, written) : server.take(written)
+      expect(server.state.log).toMatchObject({ base: { index: 3, term: 2 }, lastIndex: 3 })
+      expect(disk).toContainEqual({ type: 'forget', before: 3 })
+    },
+  )
+
+  it('is discarded at a start if it begins behind the snapshot with an earlier term', () => {
+    const server = follower({
+      snapshot: keptOf(3, 2),
+      base: { index: 3, term: 1 },
+      log: [1, 1],
+      term: 3,
+    })
+    expect(server.state.log).toMatchObject({ base: { index: 3, term: 2 }, lastIndex: 3, length: 0 })
+    server.saveAll()
+    expect(server.disk).toMatchObject({ base: { index: 3, term: 2 }, log: [] })
+  })
+
   it('saves no entries of the same turn for the discarded log, and all later ones', () => {
     const server = follower({ log: [1, 1], term: 3 })
     server.receive('b', installOf(3, keptOf(6, 3)))
