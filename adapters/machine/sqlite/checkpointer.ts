@@ -4,6 +4,7 @@ import type { Driver } from './drivers.ts'
 import { messageOf } from './errors.ts'
 import { findingIn, INDEXES, INTEGRITY_CHECK } from './integrity.ts'
 import type { Proofreader } from './proofreader.ts'
+import { lackBehind } from './shortages.ts'
 import type { Waits } from './waits.ts'
 import type { Frames } from './walFile.ts'
 
@@ -92,8 +93,11 @@ export class Checkpointer {
     const reply = await thread.call(request).catch(messageOf)
     if (typeof reply !== 'string') return reply
     this.#thread = undefined
+    const error = new Error(`cannot checkpoint ${this.path}: ${reply}`)
+    // Closing can free space, and takes long enough for others to free some.
+    if (lackBehind(error, this.path) === 'space') Object.assign(error, { code: 'ENOSPC' })
     await closeThread(thread)
-    throw new Error(`cannot checkpoint ${this.path}: ${reply}`)
+    throw error
   }
 
   /** Without descriptors, Node.js and the drivers fail with many errors, such as that of a missing module. */

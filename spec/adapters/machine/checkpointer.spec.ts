@@ -1,0 +1,32 @@
+import { existsSync, symlinkSync, writeFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
+import { Checkpointer } from '../../../adapters/machine/sqlite/checkpointer.ts'
+import type { Driver } from '../../../adapters/machine/sqlite/drivers.ts'
+import { Waits } from '../../../adapters/machine/sqlite/waits.ts'
+import { temporaryPath } from './support.ts'
+
+/** The first checkpoint fails as SQLite's does under a quota. The disk has space again once its connection closes. */
+const LIBRARY = `
+const { existsSync, rmSync, writeFileSync } = require('node:fs')
+module.exports = class {
+  constructor(path) { this.path = path }
+  exec() {}
+  close() { rmSync(this.path + '-probe', { force: true }), writeFileSync(this.path, '') }
+  prepare() {
+    if (!existsSync(this.path)) throw new Error('disk I/O error')
+    return { all: () => [{ log: 3, checkpointed: 3 }] }
+  }
+}`
+
+it.skipIf(!existsSync('/dev/full')).each([
+  ['waits if the disk was full when it failed', true, { log: 3, checkpointed: 3 }],
+  ['fails if the disk had space', false, expect.stringContaining('disk I/O error') as unknown],
+])('a checkpoint %s', async (_, isFull, expected) => {
+  const path = temporaryPath()
+  const module = `${path}.cjs`
+  writeFileSync(module, LIBRARY)
+  if (isFull) symlinkSync('/dev/full', `${path}-probe`)
+  const checkpointer = new Checkpointer({ module } as Driver, path, new Waits(path))
+  expect(await checkpointer.run('passive').catch(String)).toEqual(expected)
+  await checkpointer.close()
+})
