@@ -20,8 +20,11 @@ const { parentPort, workerData: mailbox } = require('node:worker_threads')
 const integers = new Int32Array(mailbox, 0, 2)
 const numbers = new Float64Array(mailbox, ${NUMBERS_AT}, 8)
 const bytes = Buffer.from(mailbox)
+const line = Buffer.alloc(${MAILBOX_BYTES})
 const slots = []
 let handled = 0
+
+const fail = (error) => parentPort.postMessage({ error: { ...error, message: error.message } })
 
 function run(name, args, followUp) {
   if ((name === 'read' || name === 'write') && typeof args[1] === 'number') args[1] = slots[args[1]]
@@ -30,11 +33,26 @@ function run(name, args, followUp) {
     const call = fs[name + 'Sync']
     result = (call.native ?? call)(...args)
   } catch (error) {
-    return parentPort.postMessage({ error: { ...error, message: error.message } })
+    return fail(error)
   }
   parentPort.postMessage(typeof result === 'number' ? result : { result })
   try {
     if (followUp && result === followUp.after) fs.writeSync(followUp.fd, followUp.text, 0)
+  } catch {}
+}
+
+function runBoxed() {
+  const fd = numbers[5], after = numbers[6], length = bytes.copy(line, 0, ${TEXT_AT}, ${TEXT_AT} + numbers[7])
+  numbers[7] = 0
+  let written
+  try {
+    written = fs.writeSync(numbers[0], slots[numbers[1]], numbers[2], numbers[3], numbers[4])
+  } catch (error) {
+    return fail(error)
+  }
+  parentPort.postMessage(written)
+  try {
+    if (written === after) fs.writeSync(fd, line, 0, length, 0)
   } catch {}
 }
 
@@ -43,10 +61,7 @@ function runUntilMessage() {
     while (Atomics.load(integers, ${BELL}) === handled) Atomics.wait(integers, ${BELL}, handled)
     handled = (handled + 1) | 0
     if (Atomics.load(integers, ${BOXED}) !== handled || numbers[7] === 0) return
-    const text = bytes.toString('utf8', ${TEXT_AT}, ${TEXT_AT} + numbers[7])
-    numbers[7] = 0
-    const args = [numbers[0], numbers[1], numbers[2], numbers[3], numbers[4]]
-    run('write', args, { fd: numbers[5], after: numbers[6], text })
+    runBoxed()
   }
 }
 
