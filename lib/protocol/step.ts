@@ -58,6 +58,7 @@ import type { Saved } from './storage.ts'
 import * as transfers from './leadership/transfer.ts'
 import {
   finish,
+  copyTurn,
   patchTurn,
   send,
   startTurn,
@@ -80,7 +81,7 @@ import { addDoubts, compareHash } from './comparison/replay.ts'
  */
 export function reduce(state: State, events: readonly Event[]): Step {
   const turn = events.reduce(
-    (folded, event) => handle(patchTurn(folded, { at: event.at }), event),
+    (folded, event) => handle(copyTurn(folded, folded.state, event.at), event),
     startTurn(state),
   )
   return finish(endTurn(turn), events)

@@ -130,9 +130,10 @@ export const startTurn = (state: State): Turn => ({
 export const patchTurn = (turn: Turn, change: Partial<Turn>): Turn =>
   Object.assign(copyTurn(turn), change)
 
-const copyTurn = (turn: Turn): Turn => ({
-  at: turn.at,
-  state: turn.state,
+/** The turn with another state or time. These change most often, and need no patch. */
+export const copyTurn = (turn: Turn, state = turn.state, at = turn.at): Turn => ({
+  at,
+  state,
   hasNewBallot: turn.hasNewBallot,
   hasNewIdentity: turn.hasNewIdentity,
   reset: turn.reset,
@@ -149,7 +150,7 @@ const copyTurn = (turn: Turn): Turn => ({
 
 /** Changes the state, but not its term and vote. */
 export const update = (turn: Turn, change: Change): Turn =>
-  patchTurn(turn, { state: patchState(turn.state, change) })
+  copyTurn(turn, patchState(turn.state, change))
 
 export function updatePeer(turn: Turn, id: NodeId, change: Partial<Peer>): Turn {
   const { state } = turn
