@@ -12,7 +12,7 @@ export interface Envelope {
    * carry it.
    */
   readonly identity?: Identity
-  /** The last message of a step: a transport that collects messages may send them now. It does not send this field. */
+  /** The last message of a step, unless it can wait: a transport that collects messages may send them now. It does not send this field. */
   readonly isLast?: boolean
   readonly message: Message
 }

@@ -47,7 +47,7 @@ export class Sender {
    */
   send(envelope: Envelope, bodyBytes: number, limit: number): number {
     const dropped = this.#outbox.push(envelope, bodyBytes, limit)
-    this.#flushSoon()
+    this.#flushSoon(envelope.isLast)
     return dropped
   }
 
@@ -85,10 +85,12 @@ export class Sender {
     this.#connection = undefined
   }
 
-  #flushSoon(): void {
+  #flushSoon(isLast?: boolean): void {
     if (this.#isFlushing || this.#connection === undefined) return
     this.#isFlushing = true
-    void done.then(this.flushIfDue)
+    // A tick comes after the promises of this turn, whose callers may send more.
+    if (isLast === false) process.nextTick(this.flushIfDue)
+    else void done.then(this.flushIfDue)
   }
 
   readonly #flush = (): void => {

@@ -26,7 +26,7 @@ export function deliver(
 ): OperatorFunction<Step, Event> {
   return (steps) =>
     steps.pipe(
-      outbound,
+      outbound(),
       transport,
       map((inbound) =>
         'message' in inbound && 'from' in inbound
@@ -49,7 +49,19 @@ function addressed(
   return envelope
 }
 
-const outbound = emitEach<Step, Envelope>(({ send, state }, output) => {
-  for (let i = 0; i < send.length; i++)
-    output.next(addressed(send[i]!, state, i === send.length - 1))
-})
+/**
+ * Marks the last message of a step, so that the peers work while this server applies. But a follower that commits what it has
+ * just forwarded answers its caller first. Its acknowledgement then leaves together with that caller's next command.
+ */
+function outbound(): OperatorFunction<Step, Envelope> {
+  let hasForwarded = false
+  return emitEach(({ send, state, committed }, output) => {
+    for (let i = 0; i < send.length; i++) {
+      const envelope = send[i]!
+      const { type } = envelope.message
+      const canWait = hasForwarded && i === 0 && type === 'appended' && committed.length > 0
+      hasForwarded = type === 'forward'
+      output.next(addressed(envelope, state, i === send.length - 1 && !canWait))
+    }
+  })
+}

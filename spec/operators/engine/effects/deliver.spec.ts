@@ -65,6 +65,34 @@ describe('deliver', () => {
     expect(marks).toEqual([false, true, true])
   })
 
+  it.each([
+    ['waits if the follower commits what it has forwarded', 'f-c', [true, false]],
+    ['leaves at once if the follower cannot commit yet', 'f-a', [true, true]],
+    ["leaves at once for another server's entries", 'f-c-c', [true, false, true]],
+    ['holds back no command of the same step', 'f-b', [true, false, true]],
+  ])('an acknowledgement %s', (_, diagram, expected) => {
+    const marks: unknown[] = []
+    const transport: Transport = (outbound) =>
+      outbound.pipe(
+        tap(({ isLast }) => marks.push(isLast)),
+        ignoreElements(),
+      )
+    const state = stateWith({ config: { ...stateWith().config, isInRealTime: true } })
+    const entries = { term: 1, count: 1, bytes: new Uint8Array(4) }
+    const numbers = { channel: 1, sequence: 0, lowest: 0, isRequest: false }
+    const forward: Envelope = { ...a, message: { type: 'forward', ...numbers, ...entries } }
+    const ack: Envelope = { ...a, message: { type: 'appended', term: 1, match: 1 } }
+    const committed = [{ index: 1, kind: 'command' as const, ...entries }]
+    const values = {
+      f: stepWith({ state, send: [forward] }),
+      a: stepWith({ state, send: [ack] }),
+      c: stepWith({ state, send: [ack], committed }),
+      b: stepWith({ state, send: [forward, ack], committed }),
+    }
+    marbles(({ hot }) => hot(diagram, values).pipe(deliver(transport)).subscribe())
+    expect(marks).toEqual(expected)
+  })
+
   it('deliver passes notices of the transport on, with their time', () => {
     marbles(({ hot, expectObservable }, scheduler) => {
       const source = hot<Step>('-----')
