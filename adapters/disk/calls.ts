@@ -97,6 +97,11 @@ export function callHere(name: CallName, args: readonly unknown[]): unknown {
   }
 }
 
+/** Blocks this thread, and throws what the call throws. For `ask`, which turns that into a rejection. */
+export const thisThread: Caller = {
+  call: (name, args, done) => done(null, askHere(name, ...args)),
+}
+
 /** The thread pool of Node.js, which the application shares. */
 export const pool: Caller = {
   call<T>(name: CallName, args: readonly unknown[], done: Done<T>, followUp?: FollowUp) {

@@ -9,6 +9,7 @@ import {
   isNoSuchFile,
   pool,
   readText,
+  thisThread,
   type Caller,
   type FollowUp,
 } from './calls.ts'
@@ -71,8 +72,8 @@ export interface FileSystem {
   freeSpace(path: string): Promise<number>
   /** The number by which Linux knows the file system of `path`. */
   typeOf(path: string): Promise<number>
-  /** Device and inode: equal for all paths of one file. */
-  identify(path: string): Promise<string>
+  /** Device and inode: equal for all paths of one file. `mayBlock` asks in this thread, which wakes no other. */
+  identify(path: string, mayBlock?: boolean): Promise<string>
   realPath(path: string): Promise<string>
   readLink(path: string): Promise<string>
   accessOf(path: string): Promise<{ readonly uid: number; readonly mode: number }>
@@ -113,7 +114,7 @@ export const fileSystemOn = (caller: Caller): FileSystem => ({
   isMissing: (path) => isMissing(caller, path),
   freeSpace: async (path) => spaceOf(await ask(caller, 'statfs', path))?.free ?? 0,
   typeOf: async (path) => (await ask<Blocks>(caller, 'statfs', path)).type,
-  identify: (path) => identify(caller, path),
+  identify: (path, mayBlock) => identify(mayBlock ? thisThread : caller, path),
   realPath: (path) => ask(caller, 'realpath', path),
   readLink: (path) => ask(caller, 'readlink', path),
   accessOf: (path) => ask(caller, 'stat', path),

@@ -1,3 +1,6 @@
+/** A call that takes longer is slow, and the main thread leaves the next one to another thread. */
+export const SLOW_MS = 25
+
 /** A disk that finishes no write for so long is late. */
 const LATE_MS = 100
 

@@ -1,8 +1,6 @@
 import { ask, callHere, pool, type Caller } from './calls.ts'
+import { SLOW_MS } from './lateness.ts'
 import { backgroundThread } from './thread.ts'
-
-/** A write that blocks for longer is slow. A sound disk needs a few µs. */
-const SLOW_MS = 25
 
 /** After a slow write the disk counts as late for so long, so that it cannot take the main thread's time in pieces. */
 const REST_MS = 1_000

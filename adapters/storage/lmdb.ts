@@ -88,7 +88,7 @@ async function open(
     return {
       read: (start, end) =>
         opened.getRange({ start, end, inclusiveEnd: true }).map(({ key, value }) => [key, value]),
-      write: (changes) => commit(changes).then(look),
+      write: (changes) => commit(changes).then(() => look()),
       close,
     }
   } catch (error) {

@@ -216,25 +216,22 @@ export class LogWriter {
       isNewBallot || saves.every((save) => save.batches.length === 0) ? { term, vote } : undefined
     const length = this.#encode(ballot, saves)
     const blocks = this.#buffer.blocks(length)
-    let look: Promise<void> | undefined = undefined
+    const begun = performance.now()
     const onAppended = (error: Error | null): void => {
       if (error !== null) return this.#retryIfFull(saves, error)
       this.#sequence++
       this.#end += length
       this.#savedBallot = { term, vote }
       this.#buffer.advance(length)
-      this.#confirmFile(saves, look)
+      this.#confirmFile(saves, this.#lookForLog(begun))
     }
     const end = this.#endFile.noteOf(this.#endAt(this.#sequence + 1))
     append(this.files, this.#fd!, blocks, alignDown(this.#end), onAppended, end)
-    // The thread keeps the order. Waiting for the write's answer first would cost a turn of a busy event loop.
-    look = this.#lookForLog()
-    look?.catch(() => undefined)
   }
 
   #watchSegment(): Look {
     const path = join(this.#directory, segmentName(this.#header.number))
-    return lookForLog((file) => this.files.identify(file), path)
+    return lookForLog((file, isSound) => this.files.identify(file, isSound), path)
   }
 
   #endAt(sequence: number): LogEnd {
