@@ -16,6 +16,15 @@ export const disks: readonly Mutant[] = [
     setting: END,
   },
   {
+    name: 'gap-behind-snapshot',
+    known: [],
+    defect: 'A gap in the log counts as covered by the snapshot, wherever it is.',
+    file: 'adapters/storage/file/log/readLog.ts',
+    find: 'throw this.gap',
+    replace: 'return',
+    setting: { spec: 'spec/adapters/storage/file.leftovers.spec.ts' },
+  },
+  {
     name: 'look-blocks-on-slow-disk',
     known: [],
     defect: "The main thread looks for the log's file on a slow disk too.",

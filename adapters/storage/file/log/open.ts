@@ -93,7 +93,7 @@ export async function openLog(
   try {
     fd = await createSegment(files, directory, number, content, directFlag)
     await end.save({ logId, segment: number, sequence })
-    snapshot = await removeOldSnapshots(files, found, directFlag)
+    snapshot = await removeLeftovers(files, found, directFlag)
   } catch (error) {
     await Promise.allSettled([end.close(), fd === undefined || files.close(fd)])
     throw error
@@ -141,13 +141,13 @@ function toLoaded({ state, batches, snapshot, torn }: LoadedLog): Loaded {
   }
 }
 
-/** Deletes all snapshots but the newest, whose name is durable by this point. */
-async function removeOldSnapshots(
+/** Deletes what the newest snapshot has replaced. Its name is durable by this point. */
+async function removeLeftovers(
   files: FileSystem,
-  { snapshot, oldSnapshots }: LoadedLog,
+  { snapshot, leftovers }: LoadedLog,
   directFlag: number,
 ): Promise<OpenSnapshot | undefined> {
-  for (const file of oldSnapshots) await files.remove(file)
+  for (const file of leftovers) await files.remove(file)
   if (snapshot === undefined) return undefined
   return { ...snapshot, fd: await files.open(snapshot.file, O_RDWR | directFlag) }
 }

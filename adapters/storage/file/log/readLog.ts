@@ -1,4 +1,4 @@
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { lastIndexOf, type Batch } from '../../../../lib/protocol/batch.ts'
 import { CorruptLog, InvariantError } from '../../../../lib/protocol/errors.ts'
 import type { Index } from '../../../../lib/protocol/types.ts'
@@ -47,9 +47,10 @@ export interface LoadedLog {
   readonly logId: bigint | undefined
   /** Name of the cluster, as in the last segment. */
   readonly cluster: string | undefined
-  /** The newest complete snapshot, and the files of older ones. */
+  /** The newest complete snapshot. */
   readonly snapshot: SnapshotSummary | undefined
-  readonly oldSnapshots: readonly string[]
+  /** Files that it has replaced: older snapshots, and the segments before a gap. */
+  readonly leftovers: readonly string[]
   readonly segments: readonly SegmentSummary[]
   readonly state: LogState
   /** Views of the buffers that the segments were read into. */
@@ -77,14 +78,16 @@ export async function readLog(files: FileSystem, directory: string): Promise<Loa
   if (numbers.length === 0) refuseOtherLog('file', directory, names)
   // Only a snapshot that covers their entries allows the first segments to be missing.
   const first = snapshot === undefined ? 1 : (numbers[0] ?? 1)
-  const reader = new LogReader(snapshot, snapshots, first)
+  let reader = new LogReader(snapshot, snapshots, first)
   const isUsed = snapshot !== undefined || names.includes(IDENTITY_FILE)
   if ((isUsed || numbers.length > 0) && numbers[0] !== first)
     throw missingStart(join(directory, segmentName(first)))
-  for (const [i, number] of numbers.entries()) {
-    if (number !== first + i) throw missingSegment(directory, first + i)
+  for (const number of numbers) {
     const path = join(directory, segmentName(number))
-    reader.readSegment(path, number, await files.readFile(path), i === numbers.length - 1)
+    const bytes = await files.readFile(path)
+    const header = decodeHeader(bytes, path)
+    reader = reader.readerFor(path, number, header)
+    reader.readSegment(path, header, bytes, number === numbers.at(-1))
   }
   reader.finish(join(directory, segmentName(Math.max(1, first - 1))))
   if (end !== undefined) checkEnd(directory, reader, end)
@@ -143,16 +146,33 @@ class LogReader implements LoadedLog {
   /** @param firstSegment Number of the first segment that was not compacted. */
   constructor(
     readonly snapshot: SnapshotSummary | undefined,
-    readonly oldSnapshots: readonly string[],
+    readonly leftovers: readonly string[],
     private readonly firstSegment: number,
+    /** The error for the gap before that segment, which counts unless the snapshot covers it. */
+    private readonly gap?: CorruptLog,
   ) {
     this.state.snapshot = snapshot?.meta
     if (firstSegment !== 1) this.state.lastIndex = UNKNOWN_INDEX
   }
 
-  readSegment(path: string, number: number, bytes: Buffer, isLast: boolean): void {
-    const header = decodeHeader(bytes, path)
-    this.#checkHeader(path, number, header)
+  /** A copy in two passes keeps segments that a compaction has deleted meanwhile. So the log may begin anew after a gap. */
+  readerFor(path: string, number: number, header: SegmentHeader): LogReader {
+    if (header.number !== number) throw corrupt(path, 0, `the file holds segment ${header.number}`)
+    if (header.logId !== (this.logId ?? header.logId))
+      throw corrupt(path, 0, 'the file belongs to another log')
+    const gap = this.#gapBefore(path, header)
+    if (gap === undefined) return this
+    if (this.snapshot === undefined || number === 1 || header.firstSequence <= this.sequence)
+      throw gap
+    const leftovers = [...this.leftovers, ...this.segments.map(({ file }) => file)]
+    return new LogReader(this.snapshot, leftovers, number, gap)
+  }
+
+  readSegment(path: string, header: SegmentHeader, bytes: Buffer, isLast: boolean): void {
+    const { number } = header
+    this.logId = header.logId
+    this.cluster = header.cluster
+    this.sequence = header.firstSequence - 1
     const before = this.sequence
     this.#lastIndex = 0
     let at = SEGMENT_HEADER
@@ -162,10 +182,7 @@ class LogReader implements LoadedLog {
     }
     const tail = classifyTail(bytes, at, isLast ? header.size : 0)
     if (tail.type === 'corrupt') throw corrupt(path, at, tail.reason)
-    if (tail.type === 'torn') {
-      if (!isLast) throw corrupt(path, at, `a record is incomplete: ${tail.reason}`)
-      this.torn = { file: path, offset: at, reason: tail.reason }
-    }
+    if (tail.type === 'torn') this.torn = { file: path, offset: at, reason: tail.reason }
     this.tail = bytes.subarray(0, at)
     this.segments.push({
       file: path,
@@ -187,6 +204,8 @@ class LogReader implements LoadedLog {
       throw corrupt(snapshot.file, 0, 'the file belongs to another log')
     }
     if (this.firstSegment === 1) return
+    // An entry replaces all from its index on. Without one, the gap may have held entries behind the snapshot.
+    if (this.gap && (this.batches[0]?.index ?? Infinity) > snapshot!.meta.index + 1) throw this.gap
     if (state.lastIndex === UNKNOWN_INDEX) state.lastIndex = snapshot!.meta.index
     const firstIndex = this.batches[0]?.index ?? state.lastIndex + 1
     if (firstIndex > snapshot!.meta.index + 1) {
@@ -198,17 +217,14 @@ class LogReader implements LoadedLog {
     }
   }
 
-  #checkHeader(path: string, number: number, header: SegmentHeader): void {
-    if (this.logId === undefined && this.firstSegment !== 1)
-      this.sequence = header.firstSequence - 1
-    this.logId ??= header.logId
-    this.cluster = header.cluster
-    if (header.number !== number) throw corrupt(path, 0, `the file holds segment ${header.number}`)
-    if (header.logId !== this.logId) throw corrupt(path, 0, 'the file belongs to another log')
-    if (header.firstSequence !== this.sequence + 1) {
-      const lost = `records ${this.sequence + 1} to ${header.firstSequence - 1} are missing`
-      throw corrupt(this.segments.at(-1)?.file ?? path, this.tail?.length ?? 0, lost)
-    }
+  #gapBefore(path: string, { number, firstSequence }: SegmentHeader): CorruptLog | undefined {
+    const { torn, sequence } = this
+    const last = this.segments.at(-1)
+    if (torn) return corrupt(torn.file, torn.offset, `a record is incomplete: ${torn.reason}`)
+    if (last && number !== last.number + 1) return missingSegment(dirname(path), last.number + 1)
+    if (firstSequence === sequence + 1 || (last === undefined && number !== 1)) return undefined
+    const lost = `records ${sequence + 1} to ${firstSequence - 1} are missing`
+    return corrupt(last?.file ?? path, last?.used ?? 0, lost)
   }
 
   #readRecord(path: string, segment: number, offset: number, record: LogRecord): void {
