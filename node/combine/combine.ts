@@ -12,6 +12,7 @@ import type {
   DatabaseParts,
   Parts,
 } from './types.ts'
+import { withUpgrades } from './versions.ts'
 
 /**
  * Makes one machine of several reducers. Each part has its own state, commands, queries, snapshot and fingerprint.
@@ -39,10 +40,11 @@ export function combine<P extends DatabaseParts, M extends keyof P & string = ne
   parts: P,
   options?: Omit<CombineOptions<NoInfer<P>, M>, 'upgrades'>,
 ): CombinedDatabase<P, NoInfer<M>>
-export function combine(parts: Parts | DatabaseParts, options: AnyOptions = {}): object {
-  checkNames('combine', options)
-  checkParts(parts, options)
+export function combine(parts: Parts | DatabaseParts, given: AnyOptions = {}): object {
+  checkNames('combine', given)
+  checkParts(parts, given)
   const host = Object.keys(parts).find((name) => isDurable(parts[name]))
+  const options = host === undefined ? withUpgrades(parts as Parts, given) : given
   const machine =
     host === undefined
       ? combineReducers(parts as Parts, options)

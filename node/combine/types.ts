@@ -59,7 +59,8 @@ export interface CombineOptions<P, M extends keyof P = never> {
   readonly since?: { readonly [K in keyof P]?: number }
   /**
    * For a part with a `version`: the versions of the whole machine at which the part goes to its own version 1, 2 and so
-   * on. Never change a number that a cluster has reached.
+   * on. Never change a number that a cluster has reached. You can leave it out if only one part has a version, and no part
+   * has `since`.
    */
   readonly upgrades?: { readonly [K in keyof P]?: readonly number[] }
 }

@@ -25,19 +25,69 @@ export function sinceOf(name: string, options: AnyOptions): number {
   return since
 }
 
+const versionOf = (parts: Parts, name: string): number => parts[name]?.version ?? 0
+
+/**
+ * If only one part has ever changed, its versions are those of the whole machine. Beside any other change, the order of the
+ * deploys decides, which the code does not show.
+ */
+export function withUpgrades(parts: Parts, options: AnyOptions): AnyOptions {
+  const names = Object.keys(parts)
+  const [name, ...others] = names.filter((it) => versionOf(parts, it) > 0)
+  if (name === undefined || others.length > 0 || options.upgrades?.[name]) return options
+  if (names.some((it) => sinceOf(it, options) > 0)) return options
+  return { ...options, upgrades: { ...options.upgrades, ...likelyUpgrades(parts, options) } }
+}
+
 /** Throws `ConfigError` unless the options give each version of the part its place. */
 export function timelineOf(parts: Parts, name: string, options: AnyOptions): Timeline {
   const since = sinceOf(name, options)
-  const { version = 0 } = parts[name]!
-  const upgrades = options.upgrades?.[name] ?? []
-  const isInOrder = (at: number, i: number) =>
-    Number.isSafeInteger(at) && at >= Math.max(1, upgrades[i - 1] ?? since)
-  if (upgrades.length !== version || !upgrades.every(isInOrder)) {
-    throw new ConfigError(
-      `upgrades.${name}`,
-      options.upgrades?.[name],
-      `a list of length ${version}: for each version of the part, the version of the whole machine that brings it, in order and from ${Math.max(1, since)} on`,
-    )
+  const given = options.upgrades?.[name]
+  const upgrades = validUpgrades(parts, name, options)
+  const { length } = upgrades
+  if (length === versionOf(parts, name) && length === (given ?? []).length)
+    return { since, upgrades }
+  throw new ConfigError(
+    `upgrades.${name}`,
+    given,
+    `a list with a number for each version of that part. Write \`${lineOf(likelyUpgrades(parts, options))}\` in the options of combine(). ` +
+      'Each number is the version of the whole machine that brings the change, so check that they follow the order of your deploys',
+  )
+}
+
+/** The numbers that the options give a part, up to the first wrong one. */
+function validUpgrades(parts: Parts, name: string, options: AnyOptions): number[] {
+  const valid: number[] = []
+  while (valid.length < versionOf(parts, name)) {
+    const at = options.upgrades?.[name]?.[valid.length] ?? NaN
+    if (!Number.isSafeInteger(at) || at < Math.max(1, valid.at(-1) ?? sinceOf(name, options))) break
+    valid.push(at)
   }
-  return { since, upgrades }
+  return valid
+}
+
+/** Gives each version without a number the next one that no other change has. */
+function likelyUpgrades(parts: Parts, options: AnyOptions): Record<string, number[]> {
+  const lists = Object.keys(parts).map((it) => [it, validUpgrades(parts, it, options)] as const)
+  const taken = new Set(lists.flatMap(([name, list]) => [sinceOf(name, options), ...list]))
+  for (const [name, list] of lists) {
+    const version = versionOf(parts, name)
+    if (!Number.isSafeInteger(version) || version < 0 || version > list.length + MAX_NEW_VERSIONS)
+      throw new ConfigError(`parts.${name}.version`, version, 'a whole number that counts from 0')
+    let at = list.length > 0 ? Math.max(...taken) : sinceOf(name, options)
+    while (list.length < version) if (!taken.has(++at)) list.push(at)
+    for (const number of list) taken.add(number)
+  }
+  return Object.fromEntries(lists.filter(([, list]) => list.length > 0))
+}
+
+/** A date as a version would fill the memory with its list. */
+const MAX_NEW_VERSIONS = 10_000
+
+function lineOf(upgrades: Record<string, number[]>): string {
+  const keyOf = (name: string) => (/^[a-z_$][\w$]*$/i.test(name) ? name : JSON.stringify(name))
+  const fields = Object.entries(upgrades).map(
+    ([name, list]) => ` ${keyOf(name)}: [${list.join(', ')}]`,
+  )
+  return `upgrades: {${fields.join(',')} }`
 }

@@ -14,11 +14,7 @@ const ORIGIN = 'origin'
 function codeOf(release: Release, { kind, isPart }: Cell): Code {
   const code = release[kind]!
   if (!isPart) return code
-  return (path) => {
-    const app = code(path)
-    const hasUpgrades = kind !== 'SQLite' && app.version === 1
-    return combined({ app, ...coordination }, hasUpgrades ? { upgrades: { app: [1] } } : {})
-  }
+  return (path) => combined({ app: code(path), ...coordination })
 }
 
 const trafficOf = ({ edit, isPart }: Cell): Traffic =>

@@ -44,16 +44,28 @@ export const JOB_EDITS: readonly Edit[] = [
     traffic: { bookings: 'plain', hasJobs: false },
     feature: addsJob,
     ...WORKS,
-    remedy: 'as above, with the next version in `since`',
+    remedy: 'as above, with the next version in `since`, and `upgrades`',
   },
   {
     label: 'adds the machine beside coordination',
+    before: wrapped(reducers(), () => combined(coordination)),
+    after: wrapped(reducers(), (app) => combined({ app, ...coordination }, { since: { app: 1 } })),
+    traffic: { bookings: 'none', hasJobs: true },
+    feature: (seat) => {
+      const { commands, query, answer } = booksWith('name', 'ada')(seat)
+      return { commands: commands.map((it) => ['app', it]), query: ['app', query], answer }
+    },
+    ...WORKS,
+    remedy: 'give the machine `since`, and leave out `main`',
+  },
+  {
+    label: 'adds the machine beside coordination, as `main`',
     before: wrapped(reducers(), () => combined(coordination)),
     after: wrapped(reducers(), besideJobs),
     traffic: { bookings: 'none', hasJobs: true },
     feature: booksWith('name', 'ada'),
     ...WORKS,
-    remedy: 'name the machine in `main`, and call it once all replicas have it',
+    remedy: 'call it once all replicas have it. Prefer `since`',
   },
   {
     label: 'lets a command `enqueue` a job, from the next version on',
@@ -69,7 +81,7 @@ export const JOB_EDITS: readonly Edit[] = [
             },
           },
         }),
-        (app) => besideJobs(app, { upgrades: { app: [1] } }),
+        besideJobs,
       ),
       ...wrapped(
         migrated(NEXT_VERSION, {

@@ -1,3 +1,4 @@
+import { runInNewContext } from 'node:vm'
 import { VirtualTimeScheduler, type Observable, type Subscription } from 'rxjs'
 import { combine, ConfigError, type Machine, type RaftNode } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
@@ -106,6 +107,20 @@ describe('a rolling upgrade', () => {
     expect([servers.queryAll(null), servers.failures]).toEqual([[500, 500, 500], []])
   })
 
+  it('upgrades its only part with a version without `upgrades`, and can name them later', () => {
+    const parts = { till: cents, tips: euros }
+    const servers = new Servers(combine({ ...parts, till: euros }, { main: 'till' }))
+    for (const id of members) {
+      servers.apply(1)
+      servers.start(combine(parts, { main: 'till' }), id)
+    }
+    expect(servers.queryAll(null)).toEqual([3, 3, 3])
+    expect(servers.upgrade()).toBe(1)
+    servers.start(combine(parts, { main: 'till', upgrades: { till: [1] } }), 'b')
+    servers.apply(1)
+    expect([servers.queryAll(null), servers.failures]).toEqual([[400, 400, 400], []])
+  })
+
   it('adds a part to a reducer that ran alone, and later upgrades that reducer', () => {
     const options = { main: 'till', since: { tips: 1 } } as const
     const second = combine({ till: euros, tips: euros }, options)
@@ -158,9 +173,34 @@ it('a new cluster has all parts at their highest version', () => {
 })
 
 it.each([
-  ['a version without a place', {}],
+  ['a version without a place', { since: { till: 1 } }],
   ['an upgrade before the part', { since: { till: 2 }, upgrades: { till: [1] } }],
   ['a misspelled part', { since: { till: 0, til: 1 }, upgrades: { till: [1] } }],
 ])('combine refuses %s', (_, options) => {
   expect(() => combine({ till: cents }, options)).toThrow(ConfigError)
+})
+
+it.each<[Record<string, number>, object, string, number]>([
+  [{ a: 1, b: 0 }, { since: { b: 1 } }, '{ a: [2] }', 2],
+  [{ a: 1, b: 0 }, { since: { b: 2 } }, '{ a: [1] }', 2],
+  [{ a: 2, b: 0 }, { since: { b: 2 } }, '{ a: [1, 3] }', 3],
+  [{ a: 2, b: 0 }, { since: { b: 5 }, upgrades: { a: [1] } }, '{ a: [1, 6] }', 6],
+  [{ a: 1, 'b-c': 1 }, {}, '{ a: [1], "b-c": [2] }', 2],
+  [{ a: 1, b: 1 }, { upgrades: { b: [1] } }, '{ a: [2], b: [1] }', 2],
+  [{ a: 1 }, { upgrades: { a: 1 } }, '{ a: [1] }', 1],
+  [{ a: 1 }, { upgrades: { a: [1, 2] } }, '{ a: [1] }', 1],
+])(
+  'for the versions %j and the options %j, combine advises %s',
+  (versions, options, line, highest) => {
+    const parts = Object.fromEntries(
+      Object.entries(versions).map(([name, version]) => [name, { ...euros, version }]),
+    )
+    expect(() => combine(parts, options)).toThrow(`Write \`upgrades: ${line}\``)
+    const pasted = runInNewContext(`({ upgrades: ${line} })`) as object
+    expect(combine(parts, { ...options, ...pasted }).version).toBe(highest)
+  },
+)
+
+it.each([-1, 1.5, Infinity, 20261231])('combine refuses a part with the version %d', (version) => {
+  expect(() => combine({ till: { ...euros, version } })).toThrow('parts.till.version')
 })
