@@ -50,8 +50,7 @@ export function timelineOf(parts: Parts, name: string, options: AnyOptions): Tim
   throw new ConfigError(
     `upgrades.${name}`,
     given,
-    `a list with a number for each version of that part. Write \`${lineOf(likelyUpgrades(parts, options))}\` in the options of combine(). ` +
-      'Each number is the version of the whole machine that brings the change, so check that they follow the order of your deploys',
+    `a list with a number for each version of that part. ${adviceFor(parts, options)}`,
   )
 }
 
@@ -84,10 +83,42 @@ function likelyUpgrades(parts: Parts, options: AnyOptions): Record<string, numbe
 /** A date as a version would fill the memory with its list. */
 const MAX_NEW_VERSIONS = 10_000
 
-function lineOf(upgrades: Record<string, number[]>): string {
-  const keyOf = (name: string) => (/^[a-z_$][\w$]*$/i.test(name) ? name : JSON.stringify(name))
-  const fields = Object.entries(upgrades).map(
-    ([name, list]) => ` ${keyOf(name)}: [${list.join(', ')}]`,
+/** A part that has run without `upgrades` has used the first numbers. With others, its upgrades would run again. */
+function adviceFor(parts: Parts, options: AnyOptions): string {
+  const likely = lineOf({ upgrades: likelyUpgrades(parts, options) })
+  const cases = Object.keys(parts)
+    .filter((it) => versionOf(parts, it) > 0 && !options.upgrades?.[it] && !options.since?.[it])
+    .map((name) => ({ name, line: lineOf(optionsWithFirst(parts, name, options)) }))
+  if (cases.every(({ line }) => line === likely)) return `In combine(), write ${likely}`
+  const conditions = cases.map(
+    ({ name, line }) => `If "${name}" already has a version in your cluster, write ${line}. `,
   )
-  return `upgrades: {${fields.join(',')} }`
+  return `${conditions.join('')}Otherwise write ${likely}. The wrong line can run an upgrade twice`
+}
+
+type Numbers = Pick<AnyOptions, 'since' | 'upgrades'>
+
+/** The options that have to change if the versions of this part came before all other changes. */
+function optionsWithFirst(parts: Parts, name: string, { since = {} }: AnyOptions): Numbers {
+  const length = versionOf(parts, name)
+  const added = Object.entries(since).flatMap(([part, at]) => (at ? [[part, at] as const] : []))
+  const shift = Math.max(0, ...added.map(([, at]) => length + 1 - at))
+  const later = Object.fromEntries(added.map(([part, at]) => [part, at + shift]))
+  const first = { [name]: Array.from({ length }, (_, i) => i + 1) }
+  const upgrades = likelyUpgrades(parts, { since: later, upgrades: first })
+  return shift > 0 ? { since: later, upgrades } : { upgrades }
+}
+
+const lineOf = (options: Numbers): string => `\`${fieldsOf(options)}\``
+
+const fieldsOf = (record: object): string =>
+  Object.entries(record)
+    .map(
+      ([key, value]) => `${/^[a-z_]\w*$/i.test(key) ? key : JSON.stringify(key)}: ${codeOf(value)}`,
+    )
+    .join(', ')
+
+function codeOf(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.join(', ')}]`
+  return typeof value === 'number' ? String(value) : `{ ${fieldsOf(value as object)} }`
 }

@@ -121,6 +121,27 @@ describe('a rolling upgrade', () => {
     expect([servers.queryAll(null), servers.failures]).toEqual([[400, 400, 400], []])
   })
 
+  it.each([
+    ['an earlier part gets a version', cents, {}],
+    ['that part takes the used number', cents, { upgrades: { tips: [1] } }],
+    ['a new part takes the used number', euros, { since: { tips: 1 } }],
+  ])('runs no upgrade twice with the advised line, when %s', (_, tips, options) => {
+    const servers = new Servers(combine({ till: cents }))
+    servers.apply(['till', 1])
+    servers.finish(servers.leader.snapshot())
+    const parts = { tips, till: cents }
+    let line
+    try {
+      combine(parts, options)
+    } catch (error) {
+      line = /If "till" already has a version[^`]*`([^`]+)`/.exec(String(error))?.[1]
+    }
+    const next = combine(parts, { ...options, ...(runInNewContext(`({ ${line} })`) as object) })
+    for (const id of members) servers.start(next, id)
+    expect(servers.upgrade()).toBe(2)
+    expect([servers.queryAll(['till', null]), servers.failures]).toEqual([[100, 100, 100], []])
+  })
+
   it('adds a part to a reducer that ran alone, and later upgrades that reducer', () => {
     const options = { main: 'till', since: { tips: 1 } } as const
     const second = combine({ till: euros, tips: euros }, options)
@@ -195,7 +216,7 @@ it.each<[Record<string, number>, object, string, number]>([
     const parts = Object.fromEntries(
       Object.entries(versions).map(([name, version]) => [name, { ...euros, version }]),
     )
-    expect(() => combine(parts, options)).toThrow(`Write \`upgrades: ${line}\``)
+    expect(() => combine(parts, options)).toThrow(`write \`upgrades: ${line}\``)
     const pasted = runInNewContext(`({ upgrades: ${line} })`) as object
     expect(combine(parts, { ...options, ...pasted }).version).toBe(highest)
   },
