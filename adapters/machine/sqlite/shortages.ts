@@ -15,8 +15,20 @@ const CANNOT_OPEN = /unable to open (database|connection)|readonly database|cann
 const CANNOT_WRITE = /disk I\/O error/
 
 /** Whether a lack of descriptors can explain the error. */
-export const mayLackDescriptors = (error: unknown): boolean =>
+const mayLackDescriptors = (error: unknown): boolean =>
   lackOf(error) === 'descriptors' || CANNOT_OPEN.test(messageOf(error))
+
+/** As `node:sqlite` numbers it. The other drivers give its name. */
+const SQLITE_IOERR_SHMSIZE = 4874
+
+function cannotGrowIndex(error: unknown): boolean {
+  const { code, errcode } = Object(error) as Record<string, unknown>
+  return code === 'SQLITE_IOERR_SHMSIZE' || errcode === SQLITE_IOERR_SHMSIZE
+}
+
+/** Whether a shortage that is over can explain the error, and another try is harmless. The index of a WAL holds no data. */
+export const mayHaveLacked = (error: unknown): boolean =>
+  mayLackDescriptors(error) || [error, (Object(error) as Error).cause].some(cannotGrowIndex)
 
 /** Returns what the database at `path` lacks, if that explains the error. Call it before anything frees space. */
 export function lackBehind(error: unknown, path: string): Resource | undefined {

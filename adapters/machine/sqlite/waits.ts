@@ -1,7 +1,7 @@
 import type { DurableHost, DurableShortage } from '../../../lib/types/durableMachine.ts'
 import { untilAvailable } from '../../disk/untilAvailable.ts'
 import { messageOf } from './errors.ts'
-import { lackBehind, mayLackDescriptors } from './shortages.ts'
+import { lackBehind, mayHaveLacked } from './shortages.ts'
 
 const FIRST_DELAY_MS = 20
 const MAX_DELAY_MS = 1000
@@ -9,7 +9,7 @@ const MAX_DELAY_MS = 1000
 const PAUSE_PER_TRY = 3
 /** A shorter wait is not worth a change of the leader. */
 const SILENT_MS = 250
-/** Descriptors can become free between a failure and their count, so one such failure proves nothing. */
+/** Descriptors and space can become free between a failure and their count, so one such failure proves nothing. */
 const MAX_UNEXPLAINED = 4
 
 interface Repetition {
@@ -48,7 +48,7 @@ export class Waits {
   }
 
   mayPass(error: unknown): boolean {
-    return mayLackDescriptors(error) || lackBehind(error, this.path) !== undefined
+    return mayHaveLacked(error) || lackBehind(error, this.path) !== undefined
   }
 
   async #repeat<T>(
@@ -67,7 +67,7 @@ export class Waits {
     const pauseAfter = (error: unknown, failures: number, took: number): number | undefined => {
       const lacks = lackBehind(error, this.path)
       unexplained = lacks === undefined ? unexplained + 1 : 0
-      if ((lacks === undefined && !mayLackDescriptors(error)) || unexplained > MAX_UNEXPLAINED)
+      if ((lacks === undefined && !mayHaveLacked(error)) || unexplained > MAX_UNEXPLAINED)
         return undefined
       repetition.undo?.(error)
       if (lacks !== undefined && performance.now() - begun >= SILENT_MS) {
