@@ -21,8 +21,8 @@ export const snapshots: readonly Mutant[] = [
     known: ['bug 27'],
     defect: 'The disk is told to forget entries that come behind the snapshot.',
     file: snapshot,
-    find: 'before: log.base.index + 1',
-    replace: 'before: log.lastIndex + 1',
+    find: "{ type: 'forget', before }",
+    replace: "{ type: 'forget', before: log.lastIndex + 1 }",
   },
   {
     name: 'snapshot-of-the-present-term',

@@ -47,10 +47,10 @@ describe.each([
     ['a write and a sync', { ...files, durableFlag: 0 }],
     ['a write without a sync', withoutSync(files)],
   ])('the follow-up of %s', (_, appending) => {
-    async function follow(flags: number, length: number, system = appending) {
+    async function follow(flags: number, length: number, system = appending, text = 'noted') {
       const path = directory()
       const fd = await files.open(`${path}/log`, flags | O_CREAT)
-      const end = { fd: await files.open(`${path}/end`, O_RDWR | O_CREAT), text: 'noted' }
+      const end = { fd: await files.open(`${path}/end`, O_RDWR | O_CREAT), text }
       const error = await promisify((done) =>
         append(system, fd, Buffer.alloc(length), 0, done, end),
       ).catch((it: unknown) => it)
@@ -66,12 +66,15 @@ describe.each([
       expect(await follow(O_RDONLY, 4_096)).toEqual({ hasFailed: true, end: '' })
     })
 
-    it('is not written after only a part of the bytes', async () => {
+    it.each([
+      ['fits into the mailbox', 'noted'],
+      ['needs a message', 'noted'.repeat(100)],
+    ])('is not written after only a part of the bytes, if it %s', async (_, text) => {
       const write: typeof files.write = (fd, bytes, offset, _length, at, done, followUp) =>
         offset > 0
           ? done(new Error('EIO'), 0)
           : files.write(fd, bytes, offset, 4_096, at, done, followUp)
-      const seen = await follow(O_RDWR, 8_192, { ...appending, write })
+      const seen = await follow(O_RDWR, 8_192, { ...appending, write }, text)
       expect(seen).toEqual({ hasFailed: true, end: '' })
     })
   })
