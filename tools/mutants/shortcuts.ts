@@ -60,8 +60,8 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     name: 'early-commit-before-the-own-disk',
     defect: "A follower commits once the leader's disk has an entry, whatever its own has.",
     file,
-    find: 'pendingSaves.length === 0 && turn.writes.length === 0',
-    replace: 'true',
+    find: 'isOnDisk = pendingSaves.length === 0 && turn.writes.length === 0',
+    replace: 'isOnDisk = true',
     setting: quiet,
   },
   {
