@@ -80,7 +80,8 @@ export const EXCEPTIONS = {
   'node/backup/types.ts': ['Date'],
   // Servers on other machines watch this file in real time.
   'adapters/storage/file/livenessFile.ts': ['setTimeout', 'setInterval'],
-  // Looks for a real file in real time.
+  // These files look for a real file in real time.
+  'adapters/storage/file/log/logWriter.ts': ['performance'],
   'adapters/storage/missingLog.ts': ['performance'],
   // These files wait for real disks and threads, also in worker threads, which do not load RxJS.
   'adapters/disk/lateness.ts': ['setTimeout'],
