@@ -8,6 +8,7 @@ import {
   withoutSync,
   type FileSystem,
 } from '../disk/fileSystem.ts'
+import { realDirectory } from '../disk/links.ts'
 import { logThread } from '../disk/thread.ts'
 import {
   recoverCluster,
@@ -101,7 +102,7 @@ const MAX_SEGMENT = 1 << 30
  *
  * The bytes are documented in docs/reference/file-format.md.
  *
- * @param directory The path, absolute or relative to the working directory at the first start.
+ * @param directory The path, absolute or relative to the working directory at the first start, which also resolves its links.
  */
 export function file(directory: string, options: FileOptions = {}): Storage {
   checkNode()
@@ -119,12 +120,13 @@ export interface ClaimedDirectory<T> extends Omit<Claim<T>, keyof Handover> {
  * entry points: it may change in any release.
  */
 export async function claimDirectory<T>(
-  directory: string,
+  given: string,
   options: FileOptions,
   { timeout, ...examination }: Examination<T> & { readonly timeout: number },
 ): Promise<ClaimedDirectory<T>> {
   // Wrong options create no directory.
-  file(directory, options)
+  file(given, options)
+  const directory = realDirectory(given)
   if (timeout > 0)
     await waitForDirectory(directory, { timeout }).catch((error: unknown) => {
       throw asRaftError(error, directory)

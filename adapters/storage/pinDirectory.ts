@@ -1,7 +1,7 @@
-import { resolve } from 'node:path'
+import { realDirectory } from '../disk/links.ts'
 
-/** Returns the absolute path of the first use ever after, so that `process.chdir()` cannot move an open log. */
+/** Returns the real path of the first use ever after, so that neither `process.chdir()` nor a link can move an open log. */
 export function pinDirectory(directory: string): () => string {
   let path: string | undefined
-  return () => (path ??= resolve(directory))
+  return () => (path ??= realDirectory(directory))
 }

@@ -40,8 +40,10 @@ export async function replica<S, C, R, Q, A>(
   const networkFor = (id: NodeId) => createNetwork(options, id)
   // Wrong options for the network create no directory.
   networkFor(idFor(options))
-  const open = () => claim(directory, fileOptionsOf(options), mayHeal(options), logOf(options))
-  return startOrHeal(options, networkFor, await open(), open)
+  const open = (path: string) =>
+    claim(path, fileOptionsOf(options), mayHeal(options), logOf(options))
+  const claimed = await open(directory)
+  return startOrHeal(options, networkFor, claimed, () => open(claimed.directory))
 }
 
 /** Throws `ConfigError` for options that `replica()` would refuse with any directory. Opens nothing. */

@@ -5,6 +5,7 @@ import { StorageError } from '../../../lib/protocol/errors.ts'
 import type { DurableRow } from '../../../lib/types/durableMachine.ts'
 import { factsOf, isThere, textIn, writeDurably } from '../../disk/blocking.ts'
 import { nodeFileSystem as files, readIfThere, removeIfThere } from '../../disk/fileSystem.ts'
+import { realFile } from '../../disk/links.ts'
 import { syncDirectory } from '../../disk/publish.ts'
 import { Unsupported } from '../../runtime.ts'
 import { DRIVER_NAMES, loadDriver, type Driver } from './drivers.ts'
@@ -13,7 +14,9 @@ import type { DriverName } from './types.ts'
 
 function lastDriverOf(path: string): DriverName | undefined {
   try {
-    const recorded = textIn(`${path}-driver`)
+    const real = isThere(path) ? realFile(path) : path
+    // Releases up to 0.5 wrote it beside the link.
+    const recorded = textIn(`${real}-driver`) ?? textIn(`${path}-driver`)
     return DRIVER_NAMES.find((name) => name === recorded)
   } catch (cause) {
     throw new StorageError(`cannot read which driver ${path} has: ${messageOf(cause)}`, { cause })

@@ -10,8 +10,8 @@ import type {
   DurableRow,
   DurableUpgrade,
 } from '../../../lib/types/durableMachine.ts'
-import { isThere } from '../../disk/blocking.ts'
 import { nodeFileSystem } from '../../disk/fileSystem.ts'
+import { realFile } from '../../disk/links.ts'
 import { makeDirectory } from '../../disk/publish.ts'
 import { sealStaged } from './copies.ts'
 import { DatabaseFile } from './databaseFile.ts'
@@ -69,14 +69,16 @@ export function localMachine<C, R, Q, A>(
     await stage.drop().then(closeFile).finally(release)
   }
   const open = async (host: DurableHost | undefined): Promise<DurableRow[]> => {
-    const opening = new Waits(given, host)
-    path = await opening.run(() => preparePath(given))
+    const opening = new Waits(location.path, host)
+    path = await opening.run(() => preparePath(location.path))
     unlock = await opening.run(() => lock(path, driver))
-    waits = opening
+    // A repair opens the database again, and a deploy may have removed the links by then.
+    location.path = path
+    waits = new Waits(path, host)
     stage = new Stage(waits)
     try {
       const rows = await openFile()
-      await waits.run(() => recordDriver(given, driver))
+      await waits.run(() => recordDriver(path, driver))
       return rows
     } catch (error) {
       await close()
@@ -172,7 +174,7 @@ function openingError(path: string, cause: unknown): Error {
 /** Creates missing directories durably, and follows links, as SQLite does for its WAL. */
 async function preparePath(path: string): Promise<string> {
   await makeDirectory(nodeFileSystem, dirname(path))
-  return isThere(path) ? nodeFileSystem.realPath(path) : path
+  return realFile(path)
 }
 
 function checkOptions(options: unknown): void {

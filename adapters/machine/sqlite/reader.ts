@@ -7,7 +7,8 @@ import { tempStore } from './space.ts'
 import type { DriverName, ReadonlyDatabase, SqliteMachine } from './types.ts'
 
 export interface Location {
-  readonly path: string
+  /** Where the next `open` looks. The first one resolves its links. */
+  path: string
   readonly driver: DriverName
 }
 

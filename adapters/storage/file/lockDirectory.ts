@@ -1,5 +1,6 @@
 import { ConfigError, DirectoryLocked } from '../../../lib/protocol/errors.ts'
 import { nodeFileSystem } from '../../disk/fileSystem.ts'
+import { realDirectory } from '../../disk/links.ts'
 import { makeDirectory } from '../../disk/publish.ts'
 import { lockDirectory as acquire } from './lock.ts'
 
@@ -32,7 +33,7 @@ export async function lockDirectory(
   }
   await makeDirectory(nodeFileSystem, directory)
   const release = await acquire(
-    directory,
+    realDirectory(directory),
     () => owner?.closed === true,
     () => owner?.error(new DirectoryLocked(directory)),
   )

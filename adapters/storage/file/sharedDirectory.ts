@@ -8,6 +8,7 @@ import {
   readIfThere,
   removeIfThere,
 } from '../../disk/fileSystem.ts'
+import { realDirectory } from '../../disk/links.ts'
 import { makeDirectory, replaceFile } from '../../disk/publish.ts'
 import { untilAvailable } from '../../disk/untilAvailable.ts'
 import { IDENTITY_FILE, readLines } from './identity.ts'
@@ -48,14 +49,16 @@ export interface Place<T> {
  * For rxraft's own entry points: it may change in any release.
  */
 export class SharedDirectory<T> {
+  readonly path: string
   readonly #processes: string
   #opened: { readonly secret: string; readonly directory: string } | undefined
 
   constructor(
-    readonly path: string,
+    given: string,
     private readonly parseRecord: (json: string) => T,
   ) {
-    this.#processes = join(path, PROCESSES)
+    this.path = realDirectory(given)
+    this.#processes = join(this.path, PROCESSES)
   }
 
   pathOf(number: number): string {

@@ -3,6 +3,7 @@ import { fromEvent, merge, ReplaySubject } from 'rxjs'
 import { logLine } from '../../../extensions/admin/monitoring/logLine.ts'
 import { serve } from '../../serve.ts'
 import { addConfiguration } from './configuration.ts'
+import { withoutLinks } from '../directory/withoutLinks.ts'
 import type { Io } from '../io.ts'
 import { createLogger } from './logger.ts'
 import { reportError } from '../reportError.ts'
@@ -20,7 +21,8 @@ export function addServeCommand(program: Command, io: Io, exit: (code: number) =
     const log = createLogger({ ...flags, id: options.id }, io.err)
     for (const warning of warnings) log(logLine('unknown-variable', warning))
     try {
-      await serve({ ...options, stop$: stopSignals() }).forEach(log)
+      const data = withoutLinks(options.data)
+      await serve({ ...options, data, stop$: stopSignals() }).forEach(log)
       // Only for a node is this code a mistake.
       log({ ...logLine('stopped', 'stopped'), level: 'info' })
     } catch (error) {
