@@ -9,6 +9,8 @@ import {
   NEVER,
   race,
   ReplaySubject,
+  switchMap,
+  take,
   throwError,
   throwIfEmpty,
   timeout,
@@ -78,29 +80,30 @@ const until = (
 
 function resize(context: LeaveContext, voters: number): Observable<unknown> {
   const { node, send } = context
-  const isDone = ({ view: { members, isSettled, leader } }: ReplicaState): boolean =>
+  const isStored = ({ view: { members, isSettled, leader } }: ReplicaState): boolean =>
     leader !== undefined &&
     isSettled &&
     members.wantedVoters === voters &&
     members.voters.length <= voters
+  const isDone = (state: ReplicaState): boolean =>
+    isStored(state) && state.view.members.voters.length === voters
+  let reason = 'a resize needs a leader, and a majority of the new voters'
   return defer(() => {
     if (context.isAlone) throw new ConfigError('discover', undefined, 'given for resize()')
     send({ type: 'resize', voters })
-    return until(context, isDone, 'unknown')
+    return until(context, isStored, 'unknown')
   }).pipe(
+    take(1),
+    // A request that stayed would undo a later resize at another replica.
+    finalize(() => send({ type: 'resize', voters: undefined })),
+    switchMap(() => {
+      reason = `fewer than ${voters} replicas run and have caught up. Start more, and they get the remaining votes`
+      return until(context, isDone, 'unknown')
+    }),
     timeout({
       first: TIMEOUT_MS,
       scheduler: node.scheduler,
-      with: () =>
-        throwError(
-          () =>
-            new Timeout(
-              TIMEOUT_MS,
-              'unknown',
-              'a resize needs a leader, and a majority of the new voters',
-            ),
-        ),
+      with: () => throwError(() => new Timeout(TIMEOUT_MS, 'unknown', reason)),
     }),
-    finalize(() => send({ type: 'resize', voters: undefined })),
   )
 }

@@ -73,7 +73,7 @@ export function createReplica<S, C, R, Q, A>(
     merge(
       notices$,
       waitingNotices(waiting$, state$, node.scheduler),
-      bootstrapNotices(state$, world.saved),
+      bootstrapNotices(state$, world.saved, world.directory),
       crowdNotices(state$),
       aloneNotices(state$),
       (world.companion?.(state$, replica, () => isLeaving) ?? EMPTY).pipe(

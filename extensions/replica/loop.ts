@@ -44,6 +44,8 @@ const TICK_MS = 250
 export interface World {
   readonly settings: Settings
   readonly saved: Saved
+  /** Where its user may expect existing data. */
+  readonly directory?: string | undefined
   readonly save: Save
   /** Runs before the application learns of the error. */
   readonly noteLoss: (error: DiskLost) => void
@@ -55,7 +57,7 @@ export interface World {
 /** Runs as long as the replica does. The rules get its events. */
 export type Companion = (
   state$: Observable<ReplicaState>,
-  replica: Pick<ReplicaNode<never, never>, 'leave' | 'stop' | 'scheduler'>,
+  replica: Pick<ReplicaNode<never, never>, 'leave' | 'stop' | 'scheduler' | 'tools'>,
   /** True from the call on. The state shows a leave only after the save that is under way. */
   isLeaving: () => boolean,
 ) => Observable<ReplicaEvent | Notice>

@@ -36,8 +36,8 @@ export interface ReplicaNode<C, R, Q = never, A = never, S = unknown> extends Ra
    */
   ready(options?: { readonly signal?: AbortSignal }): Promise<void>
   /**
-   * Sets the number of voters, 1 to 15, and resolves when that is committed. Works on every replica. Places without a
-   * standby are filled when replicas come. Rejects with `ConfigError`, `Stopped`, and `Timeout` after 20 s.
+   * Sets the number of voters, 1 to 15, and resolves once so many replicas vote. Works on every replica. Rejects with
+   * `ConfigError`, `Stopped`, and `Timeout` after 20 s. If too few replicas run, later ones still get the remaining votes.
    */
   resize(voters: number): Promise<void>
   /**

@@ -54,21 +54,30 @@ export const waitingNotices = (
   )
 }
 
-/** Empty replicas cannot tell a first start from the loss of all disks, so they warn when they begin a cluster. */
+/**
+ * Empty replicas cannot tell a first start from a wrong directory or the loss of all disks. So the text suits both, and
+ * only the replica that began the cluster prints it.
+ */
 export const bootstrapNotices = (
   state$: Observable<ReplicaState>,
   atStart: Saved,
+  directory: string | undefined,
 ): Observable<Notice> =>
   state$.pipe(
-    takeWhile(({ settings }) => !atStart.knowsCluster && !settings.isAlone && !settings.isSameHost),
+    takeWhile(({ settings }) => !atStart.knowsCluster && (!settings.isAlone || directory !== undefined)),
     filter(({ saved }) => saved.initialMembers !== undefined),
     take(1),
-    map(() =>
-      notice(
-        'new-cluster',
-        'no replica with data answered, so the replicas have begun a new, empty cluster. If you expected existing data, stop them, and check their volumes and `discover`. If this is the first start, give all later starts `bootstrap: false`, so that this cannot happen again',
-      ),
-    ),
+    map(({ saved, settings }) => {
+      const advice =
+        settings.isAlone || settings.isSameHost
+          ? 'If you expected existing data, check `directory`'
+          : 'If you expected existing data, stop the replicas, and check their volumes and `discover`. Otherwise give all later starts `bootstrap: false`'
+      const place = directory === undefined ? '' : ` in ${directory}`
+      return {
+        ...notice('new-cluster', `began a new, empty cluster${place}, as is normal at a first start. ${advice}`),
+        level: saved.initialMembers!.voters[0] === saved.id ? 'warn' : 'info',
+      }
+    }),
   )
 
 /** Warns once if there are enough replicas for two clusters. */

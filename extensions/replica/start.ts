@@ -78,6 +78,7 @@ async function start<S, C, R, Q, A>(
     const saved = found ?? firstSavedIn(findings, idFor(options))
     node = assemble(options, networkFor, directory.storage(saved.id), {
       saved,
+      directory: isAlone(options) && !isDeployed() ? undefined : directory.directory,
       save: (next) => directory.save(next).pipe(tap({ complete: () => saved$.next(true) })),
       noteLoss: (error) => mayHeal(options) && directory.noteLoss(error),
     })
@@ -108,6 +109,16 @@ export type AnyOptions = Omit<
 
 const isAlone = ({ discover, sameHost }: AnyOptions): boolean =>
   discover === undefined && sameHost !== true
+
+/** Scripts and tests begin empty all the time. */
+function isDeployed(): boolean {
+  try {
+    return process.env.NODE_ENV === 'production' || process.env.pm_id !== undefined
+  } catch {
+    // Deno may lack the permission.
+    return false
+  }
+}
 
 export const mayHeal = (options: AnyOptions): boolean =>
   !isAlone(options) && options.id === undefined
@@ -174,7 +185,7 @@ export function assemble<S, C, R, Q, A>(
   options: ReplicaOptions<S, C, R, Q, A>,
   networkFor: NetworkFor,
   storage: Storage,
-  disk: Pick<World, 'saved' | 'save' | 'noteLoss'>,
+  disk: Pick<World, 'saved' | 'directory' | 'save' | 'noteLoss'>,
 ): ReplicaNode<C, R, Q, A, S> {
   const { advertise, machine, voters = 3, bootstrap = voters } = options
   const { wrapTransport = (transport) => transport } = options

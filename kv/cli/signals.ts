@@ -1,11 +1,7 @@
 import { defer, fromEvent, merge } from 'rxjs'
+import { stopMessages, stopSignals } from 'rxraft'
 
-/** Emits when the process is asked to stop. Windows has `SIGBREAK` for Ctrl-Break, and `SIGHUP` for a closed console. */
-export const stopSignal$ = defer(() => {
-  const names = [
-    'SIGINT',
-    'SIGTERM',
-    ...(process.platform === 'win32' ? ['SIGBREAK', 'SIGHUP'] : []),
-  ]
-  return merge(...names.map((name) => fromEvent(process, name)))
-})
+/** Emits when the process is asked to stop. */
+export const stopSignal$ = defer(() =>
+  merge(stopMessages(), ...stopSignals().map((name) => fromEvent(process, name))),
+)

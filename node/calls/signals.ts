@@ -1,18 +1,18 @@
+import type { Subscription } from 'rxjs'
 import type { RaftOptions } from '../../lib/options/options.ts'
 import type { RaftNode } from '../../lib/types/node.ts'
-
-/** Windows never sends `SIGTERM`. It has `SIGBREAK` for Ctrl-Break, and `SIGHUP` before it ends the programs of a closed console. */
-const stopSignals = (): readonly NodeJS.Signals[] =>
-  globalThis.process?.platform === 'win32'
-    ? ['SIGTERM', 'SIGINT', 'SIGBREAK', 'SIGHUP']
-    : ['SIGTERM', 'SIGINT']
+import { stopMessages, stopSignals } from './stopRequests.ts'
 
 /** Kubernetes kills a process 30 s after its signal. */
 const STOP_TIMEOUT_MS = 25_000
 
+/** After pm2's message, a listener of the application has so long for its own cleanup once the nodes have stopped. */
+const CLEANUP_MS = 5_000
+
 /** What ends each running node with `handleSignals`. The process exits after the last one. */
 const endings = new Set<() => unknown>()
 let isExiting = false
+let messages: Subscription | undefined
 
 /** Carries out the option `handleSignals`, from this call to the end of the node. */
 export function listenForSignals<C, R, Q, A, S>(
@@ -22,8 +22,10 @@ export function listenForSignals<C, R, Q, A, S>(
   if (handleSignals === false) return
   const end = (): unknown =>
     handleSignals === true ? node.stop({ timeout: STOP_TIMEOUT_MS }) : handleSignals(node)
-  if (endings.size === 0)
+  if (endings.size === 0) {
     for (const signal of stopSignals()) globalThis.process?.on(signal, onSignal)
+    messages = stopMessages().subscribe(() => endAll(exitWhenIdle))
+  }
   endings.add(end)
   node.tools.ending$.subscribe(() => forget(end))
 }
@@ -33,9 +35,20 @@ function forget(end: () => unknown): void {
   endings.delete(end)
   if (endings.size > 0 || isExiting) return
   for (const signal of stopSignals()) globalThis.process?.off(signal, onSignal)
+  messages?.unsubscribe()
 }
 
-function onSignal(): void {
+const exitNow = (): void => globalThis.process.exit()
+
+const onSignal = (): void => endAll(exitNow)
+
+function exitWhenIdle(): void {
+  globalThis.process.channel?.unref?.()
+  // This timer keeps no process alive.
+  AbortSignal.timeout(CLEANUP_MS).addEventListener('abort', exitNow)
+}
+
+function endAll(exit: () => void): void {
   if (isExiting) return
   isExiting = true
   void Promise.allSettled([...endings].map(async (end) => await end())).then((results) => {
@@ -44,6 +57,6 @@ function onSignal(): void {
       console.error(result.reason)
       globalThis.process.exitCode = 1
     }
-    globalThis.process.exit()
+    exit()
   })
 }

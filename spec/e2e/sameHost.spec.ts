@@ -39,9 +39,21 @@ it.each([
   const { start } = install(programWith(options, more))
   const voter = start()
   await voter.line(0)
-  await start().line(0)
+  const other = start()
+  await other.line(0)
   expect(await voter.end('SIGTERM')).toEqual({ code, signal: null })
-  expect([voter.lines(), voter.stderr]).toEqual([['count 1', ...lines], ''])
+  expect([voter.lines(), other.stderr]).toEqual([['count 1', ...lines], ''])
+  expect(voter.stderr).toMatch(/^.* began a new, empty cluster in .*data, .*\n$/)
+})
+
+it('a second signal does not cut the work short', async () => {
+  const work = `node.onStop(() => new Promise((resolve) => {
+    process.once('SIGUSR2', resolve)
+    for (const signal of ['SIGINT', 'SIGUSR2']) process.kill(process.pid, signal)
+  }))`
+  const child = install(programWith('', work)).start()
+  await child.line(0)
+  expect(await child.end('SIGINT')).toEqual({ code: 0, signal: null })
 })
 
 it('with `handleSignals: false`, a signal has its usual effect', async () => {

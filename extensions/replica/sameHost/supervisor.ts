@@ -1,18 +1,6 @@
 import type { Cluster, Worker } from 'node:cluster'
-import {
-  defer,
-  delay,
-  EMPTY,
-  filter,
-  fromEvent,
-  map,
-  ignoreElements,
-  merge,
-  Observable,
-  of,
-  tap,
-} from 'rxjs'
-import type { Notice } from 'rxraft'
+import { delay, EMPTY, ignoreElements, merge, mergeMap, noop, Observable, of, take, tap } from 'rxjs'
+import { stopMessages, stopSignals, type Notice } from 'rxraft'
 import { leavingOnSignal } from '../leave.ts'
 import type { Companion } from '../loop.ts'
 import type { ReplicaOptions } from '../options.ts'
@@ -24,11 +12,14 @@ import type { ReplicaEvent, Shortfall } from '../rules/state.ts'
 type Replica = Parameters<Companion>[1]
 type HandleSignals = ReplicaOptions<never, never, never>['handleSignals']
 
-const SIGNALS = ['SIGINT', 'SIGTERM'] as const
+const signals = () => stopSignals() as NodeJS.Signals[]
 
 const PASS_VOTE: ReplicaEvent = { type: 'leave', needsSuccessor: false, hasWork: true }
 
 const STOP_MS = 1_000
+
+/** As for `leave()`. */
+const WORK_MS = 20_000
 
 /** After a disconnect, the application has so long to begin a stop of its own, such as Nest's `app.close()`. */
 const OWN_STOP_MS = 50
@@ -56,7 +47,7 @@ export function followSupervisor(
     }),
     ignoreElements(),
   )
-  return merge(left$, asked$, handleSignals === undefined ? signalled(replica) : EMPTY)
+  return handleSignals === undefined ? merge(left$, asked(replica), signalled(replica)) : left$
 }
 
 /**
@@ -77,35 +68,43 @@ const disconnected$ = new Observable<boolean>((subscriber) => {
   return () => process.off('disconnect', onDisconnect)
 })
 
-/** With `--shutdown-with-message`, pm2 sends this instead of a signal, and expects the application to end itself. */
-const asked$ = defer(() =>
-  process.env.shutdown_with_message === 'true'
-    ? fromEvent(process, 'message', (it: unknown) => it)
-    : EMPTY,
-).pipe(
-  filter((message) => message === 'shutdown'),
-  map(() => PASS_VOTE),
-)
+/**
+ * pm2 expects the application to end itself after its message, and it may need the node until then. Whether it listens
+ * cannot be told, because pm2 has listeners of its own. So the vote goes and the work ends, and the node runs on.
+ */
+const asked = ({ tools }: Replica): Observable<ReplicaEvent> =>
+  stopMessages().pipe(
+    take(1),
+    mergeMap(() => merge(tools.finishWork(timeUntilKill()), of(PASS_VOTE))),
+  )
+
+function timeUntilKill(): number {
+  const given = Number(process.env.kill_timeout)
+  return given > 0 && given < 2 ** 31 ? given : WORK_MS
+}
 
 const exitAfter = (stops: readonly PromiseLike<unknown>[]): void =>
   void Promise.allSettled(stops).then(() => process.exit())
 
 const signalled = (replica: Replica): Observable<ReplicaEvent> =>
   new Observable((subscriber) => {
-    // Listeners of the application and its libraries must find themselves alone, as they would without this one.
-    if (listening.size === 0)
-      for (const name of SIGNALS) process.prependOnceListener(name, onSignal)
+    if (listening.size === 0) for (const name of signals()) process.prependListener(name, onSignal)
     listening.set(replica, () => subscriber.next(PASS_VOTE))
     return () => {
       listening.delete(replica)
-      if (listening.size === 0) for (const name of SIGNALS) process.off(name, onSignal)
+      if (listening.size === 0) for (const name of signals()) process.off(name, onSignal)
     }
   })
 
 /** An application that listens ends the process itself, and may need the node until then. */
 function onSignal(signal: NodeJS.Signals): void {
-  if (process.listenerCount(signal) > 0) for (const passVote of listening.values()) passVote()
-  else exitAfter([...listening.keys()].map((replica) => replica.leave()))
+  const isAlone = process.listenerCount(signal) === 1
+  // A wrapper such as `npm start` repeats the signal that the whole process tree has got.
+  if (isAlone) process.on(signal, noop)
+  // Listeners of the application and its libraries must find themselves alone, as they would without this one.
+  process.off(signal, onSignal)
+  if (isAlone) exitAfter([...listening.keys()].map((replica) => replica.leave()))
+  else for (const passVote of listening.values()) passVote()
 }
 
 /** A node cannot change its place, so the process ends if a supervisor will start another. */

@@ -31,7 +31,11 @@ export interface Supervisor {
 
 export type CreateSupervisor = (folder: string, env: NodeJS.ProcessEnv) => Supervisor
 
-export const pm2 = (folder: string, given: NodeJS.ProcessEnv, flags = ''): Supervisor => {
+interface Pm2 extends Supervisor {
+  readonly call: (line: string) => Promise<string>
+}
+
+export const pm2 = (folder: string, given: NodeJS.ProcessEnv, flags = ''): Pm2 => {
   const home = join(folder, 'pm2')
   const offline = { PM2_DISABLE_VERSION_CHECK: 'true', PM2_DISCRETE_MODE: 'true' }
   const env = { ...given, ...offline, PM2_HOME: home }
@@ -53,6 +57,7 @@ export const pm2 = (folder: string, given: NodeJS.ProcessEnv, flags = ''): Super
   }
   onTestFinished(async () => void (await call('kill')))
   return {
+    call,
     start: (count) => asOnPage('start', count, ` --merge-logs --log ${log}${flags}`),
     reload: () => asOnPage('reload'),
     scale: (count) => asOnPage('scale', count),

@@ -13,9 +13,10 @@ import {
 } from './fleet.ts'
 
 async function resize(fleet: Fleet, host: Host, voters: number): Promise<void> {
-  let isDone = false
-  void host.node!.resize(voters).then(() => (isDone = true))
-  await fleet.until('the resize is done', () => isDone, 5_000)
+  let count: number | undefined
+  void host.node!.resize(voters).then(() => (count = statusOf(host).members.voters.length))
+  await fleet.until('the resize is done', () => count !== undefined, 5_000)
+  assert.equal(count, voters)
 }
 
 /** Asserts that the members are the running replicas, and that no call has failed. */
@@ -169,7 +170,7 @@ export const healingScenarios: Scenarios = {
     }
     assert.deepEqual(fleet.members, members)
     await isClean(fleet)
-    for (const host of hosts) assert.deepEqual(warningsOf(host), ['new-cluster'])
+    assert.deepEqual(hosts.flatMap(warningsOf), ['new-cluster'])
   },
 
   async 'a restarted member is ready while a voter is dead'(fleet) {
@@ -184,7 +185,7 @@ export const healingScenarios: Scenarios = {
     await fleet.leave(hosts)
     for (const host of hosts) fleet.start(host)
     await isClean(fleet)
-    assert.deepEqual(hosts.flatMap(warningsOf), ['new-cluster', 'new-cluster', 'new-cluster'])
+    assert.deepEqual(hosts.flatMap(warningsOf), ['new-cluster'])
   },
 
   async 'rolling deploys with disks that go fail no call'(fleet) {
@@ -261,6 +262,12 @@ export const healingScenarios: Scenarios = {
     await isClean(fleet)
   },
 
+  async 'a resize waits for replicas that are still starting'(fleet) {
+    const [host] = await formed(fleet)
+    fleet.add(2)
+    await resize(fleet, host!, 5)
+  },
+
   async '3 scale to 1 without a resize: no writes until the disks return'(fleet) {
     const [last, ...others] = await formed(fleet)
     await fleet.leave(others)
@@ -275,7 +282,10 @@ export const healingScenarios: Scenarios = {
     fleet,
   ) {
     const hosts = await formed(fleet)
-    await resize(fleet, fleet.leader!, 5)
+    let failure: unknown
+    fleet.leader!.node!.resize(5).catch((error: unknown) => (failure = error))
+    await fleet.until('the resize times out', () => failure !== undefined, 21_000)
+    assert.match(String(failure), /fewer than 5 replicas run/)
     await fleet.until('a snapshot covers it', () =>
       hosts.every((it) => statusOf(it).snapshotIndex > fleet.members.index),
     )

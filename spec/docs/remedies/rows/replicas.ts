@@ -274,8 +274,8 @@ const rows: Row[] = [
     title: 'a cluster with too few voters waits for nothing after a resize',
     advice: { 'waiting no-standby': 'Start more replicas, or call resize()' },
     async follow(fleet) {
-      const [a] = (await formed(fleet)) as Three
-      void a.node!.resize(5)
+      const [a, b] = (await formed(fleet)) as Three
+      b.node!.resize(5).catch(() => {})
       await waits(fleet, a, 'no-standby', '3 of 5')
       void a.node!.resize(3)
       await recovers(fleet)
