@@ -30,6 +30,7 @@ import { reportUnhandledError } from '../../lib/support/report.ts'
 import { testSchedulerClock } from './marbles/testSchedulerClock.ts'
 import type { ClusterOptions, MachinePerStart, SizedOptions } from './clusterOptions.ts'
 import { clusterDefaults } from './marbles/clusterDefaults.ts'
+import { slowServers } from './marbles/slowDisks.ts'
 import { seeded } from './seeded.ts'
 import { TestServer } from './server.ts'
 import { checkNames, optionsFor } from '../../lib/options/names.ts'
@@ -163,6 +164,9 @@ export function cluster(given: number | object, more: object = {}): ClusterWith<
   return createCluster(options as ClusterOptions<unknown, unknown, unknown>)
 }
 
+/** Clusters whose servers have never started. */
+export const unconnected = /* @__PURE__ */ new WeakSet<object>()
+
 function createCluster<S, C, R, Q, A>(
   options: ClusterOptions<S, C, R, Q, A>,
 ): Cluster<C, R, Q, A, S> {
@@ -182,7 +186,7 @@ function createCluster<S, C, R, Q, A>(
   }
   let running: Subscription | undefined
 
-  return {
+  const created: Cluster<C, R, Q, A, S> = {
     ids,
     node: (id) => find(id).node,
     watch: (id, look) => find(id).watch(look),
@@ -194,6 +198,7 @@ function createCluster<S, C, R, Q, A>(
     failures$: failed$.asObservable(),
     connect: (until$ = NEVER) => {
       if (running !== undefined) return running
+      unconnected.delete(created)
       running = runServers([...servers.values()], until$)
       running.add(() => failed$.complete())
       running.add(from(options.crash$ ?? EMPTY).subscribe((id) => find(id).crash()))
@@ -201,6 +206,8 @@ function createCluster<S, C, R, Q, A>(
       return running
     },
   }
+  unconnected.add(created)
+  return created
 }
 
 /** Starts the servers. They stop when the subscription ends, or when `until$` emits or completes. */
@@ -221,6 +228,7 @@ function nodeFactories<S, C, R, Q, A>(
 ): (id: NodeId) => () => RaftNode<C, R, Q, A, S> {
   const { storage = () => memory(), seed = 1, joining = [] } = options
   const ids = [...options.ids, ...joining]
+  slowServers.get(storage)?.forEach(checkId(ids))
   const { random = (id) => seeded(Math.imul(seed, 0x9e3779b1) + ids.indexOf(id)) } = options
   const scheduler = options.scheduler ?? testSchedulerClock() ?? monotonicScheduler
   const turns = options.turnScheduler ?? endOfTurn(scheduler)

@@ -32,7 +32,8 @@ import { snapshotMatchesReplay } from './snapshots/snapshotMatchesReplay.ts'
 import { voteOnce } from './raft/voteOnce.ts'
 import { witnessRules } from './members/witnessRules.ts'
 
-export { linearizable, type Verdict } from './linearizability/linearizability.ts'
+export { linearizable } from './linearizability/givenHistory.ts'
+export type { Verdict } from './linearizability/linearizability.ts'
 export type { Operation } from './linearizability/operation.ts'
 export type { Checker, CheckerFactory, Observation, Request, Response } from './observation.ts'
 

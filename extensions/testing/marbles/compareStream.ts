@@ -31,7 +31,11 @@ export function compareStream(
     if (text !== undefined) fail(text)
   }
   letter$.subscribe({
-    next: note,
+    next: (character) => {
+      note(character)
+      // An empty diagram has no end at which to compare.
+      if (length === 0) asyncScheduler.schedule(() => compare(Infinity))
+    },
     error: () => {
       note(ERROR)
       asyncScheduler.schedule(() => compare(Infinity))

@@ -1,8 +1,8 @@
-import { combineLatest, distinctUntilChanged, map, type Observable } from 'rxjs'
-import { ConfigError } from '../../../lib/protocol/errors.ts'
+import { asyncScheduler, combineLatest, distinctUntilChanged, map, type Observable } from 'rxjs'
 import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
-import type { Cluster } from '../cluster.ts'
-import { testSchedulerClock } from './testSchedulerClock.ts'
+import { unconnected, type Cluster } from '../cluster.ts'
+import { refuseSurplus } from '../arguments.ts'
+import { beginExpectation } from './expectation.ts'
 import { compareStream, END, errorsAt, type DrawnEvent } from './compareStream.ts'
 import type { Marks } from './diffMarbles.ts'
 import { syntaxError, parseMarbles } from './marbleParser.ts'
@@ -40,14 +40,15 @@ export function expectLeader(
   servers: LeaderSource,
   id?: NodeId,
 ): { toBe(picture: string, names?: Alphabet): void } {
-  if (testSchedulerClock() === undefined) {
-    throw new ConfigError('expectLeader', 'called elsewhere', 'called inside testScheduler.run()')
-  }
+  refuseSurplus('expectLeader', arguments.length, 2)
+  const onCompared = beginExpectation('expectLeader')
   const leader$ = id === undefined ? majorityLeader(servers) : servers.leader$(id)
   const title =
     id === undefined ? 'the leader that most servers know' : `the leader that ${id} knows`
   return {
     toBe: function toBe(picture, names = {}) {
+      onCompared()
+      refuseSurplus('toBe', arguments.length, 2)
       const alphabet = { ...defaultAlphabet(servers.ids), ...names }
       const { changes, length } = parse(picture, alphabet)
       const fail = errorsAt(toBe)
@@ -55,6 +56,9 @@ export function expectLeader(
       compareStream({ changes, length, draw }, letter$, (text) => {
         throw fail(`${title}:\n${text}`)
       })
+      asyncScheduler.schedule(() => {
+        if (unconnected.has(servers)) throw fail('no server has run: call servers.connect(end$)')
+      }, length)
     },
   }
 }

@@ -1,7 +1,9 @@
-import { map, tap, type Observable } from 'rxjs'
+import { asyncScheduler, map, tap, type Observable } from 'rxjs'
 import { ConfigError, messageOf } from '../../../lib/protocol/errors.ts'
+import { isInstance } from '../../../lib/protocol/support/values.ts'
 import { structuredCodec } from '../../../lib/codec.ts'
-import { testSchedulerClock } from './testSchedulerClock.ts'
+import { refuseSurplus } from '../arguments.ts'
+import { beginExpectation } from './expectation.ts'
 import { compareStream, END, ERROR, errorsAt, type DrawnEvent } from './compareStream.ts'
 import { describeValue } from './describeValue.ts'
 import type { Marks } from './diffMarbles.ts'
@@ -29,18 +31,22 @@ const MAX_LEGEND = 6
  * A character stands for its value in `values`, or for itself as a string. `(ab)` is two values at once, `#` an error.
  * You can leave out `|`, the end. Spaces and times work as in RxJS's marbles.
  *
- * Values are compared by content, so the order of keys does not count.
+ * Values are compared by content, so the order of keys does not count. So is the error, if you give one as the third
+ * argument. Without it, `#` stands for any error.
  *
  * Throws `ConfigError` for an invalid diagram.
  */
 export function expectStream(stream$: Observable<unknown>): {
-  toBe(picture: string, values?: Values): void
+  toBe(picture: string, values?: Values, error?: unknown): void
 } {
-  if (testSchedulerClock() === undefined) {
-    throw new ConfigError('expectStream', 'called elsewhere', 'called inside testScheduler.run()')
-  }
+  refuseSurplus('expectStream', arguments.length, 1)
+  const onCompared = beginExpectation('expectStream')
   return {
-    toBe: function toBe(picture, values = {}) {
+    toBe: function toBe(picture, given, expectedError) {
+      onCompared()
+      refuseSurplus('toBe', arguments.length, 3)
+      const values = given ?? {}
+      checkUsed(picture, values, expectedError)
       const { frames, length } = parseMarbles('stream', picture)
       const changes = frames.flatMap(({ at, text }) =>
         [...text.replace(/[()]/g, '')].map((character): DrawnEvent => [at, character]),
@@ -48,8 +54,20 @@ export function expectStream(stream$: Observable<unknown>): {
       const fail = errorsAt(toBe)
       const legend = new Set<string>()
       const explain = (letter: string, text: string) => legend.add(`  ${letter} is     ${text}`)
+      const onError = (error: unknown): void => {
+        explain(ERROR, messageOf(error))
+        if (expectedError === undefined || isSameContent(expectedError, error)) return
+        asyncScheduler.schedule(() => {
+          const text = `  expected  ${describeValue(expectedError)}\n  but was   ${describeValue(error)}`
+          // Test runners print the fields in which these two differ.
+          throw Object.assign(fail(`the error of the stream:\n${text}`), {
+            expected: expectedError,
+            actual: error,
+          })
+        })
+      }
       const letter$ = stream$.pipe(
-        tap({ error: (error: unknown) => explain(ERROR, messageOf(error)) }),
+        tap({ error: onError }),
         map((value, i) => {
           const drawn = changes[i]?.[1]
           const letter = characterFor(value, values, drawn)
@@ -65,6 +83,17 @@ export function expectStream(stream$: Observable<unknown>): {
       })
     },
   }
+}
+
+function checkUsed(picture: string, values: unknown, error: unknown): void {
+  if (typeof values !== 'object' || isInstance(values, Error))
+    throw new ConfigError(
+      'values',
+      values,
+      'an object such as { x: 5 }: an error is the third argument',
+    )
+  if (error !== undefined && !picture.includes(ERROR))
+    throw new ConfigError('the diagram', picture, `one with ${ERROR}, because an error is expected`)
 }
 
 const isValue = (drawn: string | undefined): drawn is string =>
@@ -87,7 +116,8 @@ function characterFor(value: unknown, values: Values, drawn: string | undefined)
 function characterByEncoding(value: unknown, values: Values): string {
   const known = Object.keys(values).find((letter) => isSameEncoding(values[letter], value))
   if (known !== undefined) return known
-  const isLetter = typeof value === 'string' && value.length === 1 && !Object.hasOwn(values, value)
+  const isLetter =
+    typeof value === 'string' && /^[^-#|]$/.test(value) && !Object.hasOwn(values, value)
   return isLetter ? value : UNKNOWN
 }
 

@@ -5,9 +5,12 @@ import { ConfigError } from '../../../lib/protocol/errors.ts'
 import type { DiskRequest } from '../../../lib/protocol/storage.ts'
 import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
-import { syntaxError, type MarbleFrame } from './marbleParser.ts'
+import { parseMarbles, syntaxError, type MarbleFrame } from './marbleParser.ts'
 import { play } from './network.ts'
 import { testSchedulerClock } from './testSchedulerClock.ts'
+
+/** The servers that each diagram names, so that a cluster can refuse one that it lacks. */
+export const slowServers = /* @__PURE__ */ new WeakMap<object, readonly NodeId[]>()
 
 /**
  * Draws slow disks in memory, for the `storage` of a cluster.
@@ -32,7 +35,7 @@ export function slowDisks(
     const left = due - scheduler.now()
     return left > 0 ? timer(left, scheduler).pipe(map(() => request)) : of(request)
   }
-  return (id) =>
+  const storageOf = (id: NodeId): Storage =>
     pipe(
       withLatestFrom(slow$.pipe(startWith<readonly NodeId[]>([]))),
       map(([request, slow]: [DiskRequest, readonly NodeId[]]) => ({
@@ -42,6 +45,12 @@ export function slowDisks(
       concatMap(release),
       memory(),
     )
+  const { frames } = parseMarbles('slowDisks', picture)
+  slowServers.set(
+    storageOf,
+    frames.flatMap((frame) => parseServers(picture, frame)),
+  )
+  return storageOf
 }
 
 function parseServers(picture: string, { text, positions }: MarbleFrame): readonly NodeId[] {

@@ -14,6 +14,7 @@ import type { Fault, FaultEvent } from './faults/faults.ts'
 import { runRecoveryPhase } from './recoveryPhase.ts'
 import { Injector } from './faults/injector.ts'
 import { SimulationRecorder, messageOf } from './recorder.ts'
+import { refuseIgnored } from './refuseIgnored.ts'
 import { reportOf, type Report } from './report.ts'
 import { withEditedMembers } from './members/memberLists.ts'
 import { DeadlineMonitor } from './deadlineMonitor.ts'
@@ -107,13 +108,14 @@ const [EVENTS, EVENTS_PER_MS] = [400_000, 20]
  * Throws `ConfigError` for an invalid option.
  */
 export function simulate(simulation: Simulation): Report {
-  checkNames('simulate', simulation)
+  checkNames('simulate', simulation, true)
   checkOptions(simulation)
   const { nodes, seed, duration, workload = {}, administration = {}, trace = false } = simulation
   const preset = PRESETS.find((name) => simulation[name] === true)
-  if (preset) return simulateApplication(presets[preset], { nodes, seed, duration, trace })
   const initialMembers = SERVER_IDS.slice(0, nodes)
   const spares = SERVER_IDS.slice(nodes, nodes + (simulation.spares ?? SPARE_SERVERS))
+  refuseIgnored(simulation, preset, [...initialMembers, ...spares])
+  if (preset) return simulateApplication(presets[preset], { nodes, seed, duration, trace })
   const { configure = (options) => options } = simulation
   const membership = new MembershipTracker()
   const drawn = drawOptions(simulation, initialMembers, spares)

@@ -7,14 +7,7 @@ export type Verdict =
   /** The history is too complex to decide within a few seconds. */
   | { readonly type: 'undecided'; readonly key: string; readonly message: string }
 
-/**
- * Checks whether a history is linearizable: one order of the operations explains all responses, with each
- * operation between its call and its response.
- *
- * An operation with the response `unknown` may take effect at any time after its call, or never; one that
- * `failed` never does. Keys are independent, so each is checked alone. Returns the first violation, or else
- * the first key that could not be decided.
- */
+/** Keys are independent, so each is checked alone. Returns the first violation, or else the first undecided key. */
 export function linearizable(history: readonly Operation[]): Verdict {
   const keys = new Map<string, Operation[]>()
   for (const operation of history) {

@@ -3,8 +3,10 @@ import { ConfigError } from '../../../../lib/protocol/errors.ts'
 import { isFingerprint } from '../../../../lib/protocol/fingerprints.ts'
 import type { DurableMachine } from '../../../../lib/types/durableMachine.ts'
 import type { Machine } from '../../../../lib/types/machine.ts'
+import { refuseSurplus, refuseUnknownNames } from '../../arguments.ts'
 import { assertEqual } from '../assertions.ts'
 import { lawsOf, type JestTestFunction, type Law, type TestFunction } from '../law.ts'
+import { checkSamples } from './checkSamples.ts'
 import { durableLaws } from './durableLaws.ts'
 import { DurableReplica } from './durableReplica.ts'
 import { ReducerReplica } from './reducerReplica.ts'
@@ -24,6 +26,8 @@ export function machineLaws<S, C, R, Q, A>(
   machine: Machine<S, C, R, Q, A> | (() => DurableMachine<C, R, Q, A>),
   samples: NoInfer<MachineSamples<C, Q>>,
 ): void {
+  refuseSurplus('machineLaws', arguments.length, 3)
+  refuseUnknownNames('machineLaws', samples)
   if (!(samples?.commands?.length >= 2)) {
     throw new ConfigError('commands', samples?.commands, 'a list of at least two commands')
   }
@@ -67,6 +71,7 @@ function commonLaws<C>(
     const results = await replica.apply(entries)
     if (results.every((result) => !result.ok)) throw results[0]!.error
     assertEqual(entries, entriesOf(samples))
+    await checkSamples(await start(), samples)
     const fingerprint = String((await replica.fingerprint()) ?? 0)
     if (isFingerprint(fingerprint)) return
     throw new TypeError(

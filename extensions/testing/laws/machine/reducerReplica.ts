@@ -11,7 +11,7 @@ import { stampFor, stateCodec, type Replica } from './replica.ts'
 export class ReducerReplica<C> implements Replica<C> {
   #state: unknown
 
-  constructor(private readonly machine: Machine<unknown, C, unknown, unknown, unknown>) {
+  constructor(readonly machine: Machine<unknown, C, unknown, unknown, unknown>) {
     this.#state = copyState(machine.initial)
     const context = withStamp({ index: 1, term: 1 }, stampFor(machine))
     for (let version = 1; version <= (machine.version ?? 0); version++) {
@@ -41,6 +41,10 @@ export class ReducerReplica<C> implements Replica<C> {
 
   fingerprint(): number | string | undefined {
     return fingerprintOf(this.machine, this.#state)
+  }
+
+  async state(): Promise<unknown> {
+    return (await this.snapshot()()).map((bytes) => stateCodec.decode(bytes))
   }
 
   snapshot(): () => Promise<Uint8Array[]> {

@@ -17,6 +17,9 @@ export interface MachineSamples<C, Q> {
 
 /** A started machine of either kind, as one server runs it. */
 export interface Replica<C> {
+  readonly machine: { readonly query?: unknown }
+  /** The pieces of a reducer's snapshot. */
+  state?(): Promise<unknown>
   /** Applies commands as one run, or as one transaction. */
   apply(entries: readonly DurableEntry<C>[]): Awaitable<readonly DurableResult<unknown>[]>
   query(query: unknown): unknown
@@ -55,7 +58,10 @@ export async function observe<C>(
   replica: Replica<C>,
   { queries = [] }: MachineSamples<C, unknown>,
 ) {
-  return { queries: await queryAll(replica, queries), fingerprint: await replica.fingerprint() }
+  const results = await queryAll(replica, queries)
+  const fingerprint = await replica.fingerprint()
+  const isHidden = queries.length === 0 && fingerprint === undefined
+  return { queries: results, fingerprint, state: isHidden ? await replica.state?.() : undefined }
 }
 
 export async function queryAll<C>(

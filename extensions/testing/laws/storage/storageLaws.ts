@@ -8,6 +8,7 @@ import type { MakeStorage } from './makeStorage.ts'
 import type { StorageModule } from './otherProcess.ts'
 import { ownerLaws } from './owner.ts'
 import { snapshotLaws } from './snapshots.ts'
+import { refuseSurplus, refuseUnknownNames } from '../../arguments.ts'
 import { assertEqual, assertFields, assertInvariantError } from '../assertions.ts'
 import { forSeeds, lawsOf, type JestTestFunction, type Law, type TestFunction } from '../law.ts'
 import type { Prng } from '../../simulation/profile/prng.ts'
@@ -26,6 +27,8 @@ export function storageLaws(
   make: MakeStorage,
   processes?: StorageModule,
 ): void {
+  refuseSurplus('storageLaws', arguments.length, 3)
+  refuseUnknownNames('storageLaws', processes)
   const it = lawsOf(test)
   acknowledgementLaws(it, make)
   logLaws(it, make)

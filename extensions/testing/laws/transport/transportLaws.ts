@@ -5,6 +5,7 @@ import type { Transport } from '../../../../lib/types/adapterTypes.ts'
 import { bigAppend, sampleMessages } from './messages.ts'
 import { meet, heartbeat, reach, roundsFrom, start, type TestPeer } from './testPeer.ts'
 import { eventually } from '../eventually.ts'
+import { refuseSurplus } from '../../arguments.ts'
 import { assertEqual } from '../assertions.ts'
 import { lawsOf, type JestTestFunction, type Law, type TestFunction } from '../law.ts'
 
@@ -26,6 +27,7 @@ export function transportLaws(
   test: TestFunction | JestTestFunction,
   make: () => Join | Promise<Join>,
 ): void {
+  refuseSurplus('transportLaws', arguments.length, 2)
   const running: TestPeer[] = []
   const it = lawsOf(test, () => running.splice(0).forEach((peer) => peer.stop()))
   const run = (join: Join, id: NodeId, received?: OnReceived): TestPeer => {

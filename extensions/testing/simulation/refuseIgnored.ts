@@ -1,0 +1,51 @@
+import { checkNames } from '../../../lib/options/names.ts'
+import { ConfigError } from '../../../lib/protocol/errors.ts'
+import type { NodeId } from '../../../lib/protocol/types.ts'
+import { refuseUnknownNames } from '../arguments.ts'
+import { survivable } from './faults/chaos.ts'
+import type { FaultEvent, FaultKind } from './faults/faults.ts'
+import type { Simulation } from './simulate.ts'
+
+const OF_PRESETS = ['nodes', 'seed', 'duration', 'trace']
+
+const ENDINGS: readonly FaultKind[] = [
+  'heal',
+  'release',
+  'restart',
+  'resume',
+  'unstallDisk',
+  'freeDisk',
+  'makeRoom',
+]
+
+/** Throws `ConfigError` for whatever a run would ignore, and so pass without. */
+export function refuseIgnored(
+  simulation: Simulation,
+  preset: string | undefined,
+  ids: readonly NodeId[],
+): void {
+  const { workload, administration, faults = {} } = simulation
+  refuseUnknownNames('workload', workload)
+  refuseUnknownNames('administration', administration)
+  for (const [name, value] of Object.entries(simulation)) {
+    if (preset === undefined || [preset, ...OF_PRESETS].includes(name)) continue
+    if (value !== undefined && value !== false)
+      throw new ConfigError(name, value, `left out with \`${preset}\``)
+  }
+  if (typeof faults === 'function') return
+  const types = [...survivable, 'wipeDisk']
+  if (!Array.isArray(faults)) {
+    checkNames('chaos', faults, true)
+    for (const kind of ('kinds' in faults && faults.kinds) || [])
+      checkAmong('faults.kinds', kind, types)
+    return
+  }
+  for (const [i, fault] of (faults as FaultEvent[]).entries()) {
+    checkAmong(`faults[${i}].type`, fault.type, [...types, ...ENDINGS])
+    if ('id' in fault) checkAmong(`faults[${i}].id`, fault.id, ids)
+  }
+}
+
+function checkAmong(option: string, value: string, known: readonly string[]): void {
+  if (!known.includes(value)) throw new ConfigError(option, value, `one of ${known.join(', ')}`)
+}
