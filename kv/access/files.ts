@@ -1,9 +1,28 @@
 import { appendFileSync, existsSync, readFileSync, statSync, truncateSync } from 'node:fs'
 
-/** Reads a text file in UTF-8 or UTF-16. */
+/** Reads a text file in UTF-8 or UTF-16, of which every byte counts. */
 export function readText(path: string): string {
-  return textIn(readFileSync(path))
+  const bytes = readFileSync(path)
+  try {
+    const text = new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes)
+    if (!isWide(text)) return text
+  } catch {
+    // The error of the decoder names neither the file nor a remedy.
+  }
+  throw new Error(`${path} ${NO_TEXT}`)
 }
+
+/** Reads a file whose comments may be in any encoding. Its parser must refuse U+FFFD everywhere else. */
+export function readCommentedText(path: string): string {
+  const text = textIn(readFileSync(path))
+  if (isWide(text)) throw new Error(`${path} ${NO_TEXT}`)
+  return text
+}
+
+const NO_TEXT = 'is no text in UTF-8, or in UTF-16 with a byte order mark: save it as UTF-8'
+
+/** UTF-32, and UTF-16 without its mark, decode without an error, but a zero stands beside each letter. */
+const isWide = (text: string): boolean => /^[^]?(\0[^]){3}/.test(text)
 
 /** Decodes UTF-8, and UTF-16 with a byte order mark, which the `>` of PowerShell writes. */
 export function textIn(bytes: Uint8Array): string {
@@ -13,7 +32,7 @@ export function textIn(bytes: Uint8Array): string {
 /** Adds a line in the encoding and with the line ends of the file. A new file is for its owner alone. */
 export function appendLine(path: string, line: string): void {
   const before = existsSync(path) ? readFileSync(path) : Buffer.alloc(0)
-  const text = textIn(before)
+  const text = before.length === 0 ? '' : readCommentedText(path)
   const end = text.includes('\r\n') ? '\r\n' : '\n'
   // The last line of the file may lack its line end.
   const added = `${/(^|\n)$/.test(text) ? '' : end}${line}${end}`

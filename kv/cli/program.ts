@@ -1,4 +1,4 @@
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import { addTokenCommand } from './serve/tokenCommand.ts'
 import { addClientCommands } from './keys/clientCommands.ts'
 import { addClusterCommands } from './cluster/clusterCommands.ts'
@@ -22,6 +22,7 @@ import { addStateCommands } from './cluster/stateCommands.ts'
 import { addStatusCommand } from './cluster/statusCommand.ts'
 import { addTopCommand } from './cluster/topCommand.ts'
 import { addVerifyCommand } from './directory/verifyCommand.ts'
+import { SpellingFirstCommand } from './spellingFirst.ts'
 import { VERSION } from '../../extensions/admin/version.ts'
 
 /**
@@ -45,7 +46,7 @@ export async function run(args: readonly string[], io: Io, file: string): Promis
 
 /** Declares all commands and their flags. The reference is generated from them. */
 export function createProgram(io: Io, exit: (code: number) => void, file: string): Command {
-  const program = new Command('rxraft')
+  const program = new SpellingFirstCommand('rxraft')
     .description('Operate an application that uses rxraft, or run and use the key-value store')
     .version(VERSION, '-V, --version', 'print the version')
     .exitOverride()

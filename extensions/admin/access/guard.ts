@@ -45,16 +45,26 @@ const granted = new WeakMap<IncomingMessage, Right>()
 /** The rights with which a guard last admitted the request. */
 export const grantedTo = (request: IncomingMessage): Right | undefined => granted.get(request)
 
-function checkPage({ headers, socket }: IncomingMessage, need: Need, rules: PageRules): void {
+function checkPage(
+  { method, headers, socket }: IncomingMessage,
+  need: Need,
+  rules: PageRules,
+): void {
   const fault = pageFault({ headers, isNear: isLocal(socket) }, rules)
   if (fault !== undefined) {
     throw refuse(403, 'foreign-page', `not allowed: ${fault}. ${ALLOW_PAGES}`)
   }
   if (need.role !== 'admin' || isJson(headers)) return
   const type = headers['content-type'] ?? 'nothing'
-  const message = `the body is sent as ${JSON.stringify(type)}: expected application/json`
+  const message =
+    method === 'GET'
+      ? NO_PAGE
+      : `the body is sent as ${JSON.stringify(type)}: expected application/json`
   throw refuse(415, 'not-json', message)
 }
+
+const NO_PAGE =
+  'this path is no page, and needs "Content-Type: application/json": for the dashboard, open /ui'
 
 const ALLOW_PAGES =
   '--http-host NAME allows a name of this server, and --clients-origin ORIGIN pages of another site'

@@ -29,7 +29,7 @@ export const isAllowed = ({ role, prefix = '' }: Right, need: Need): boolean =>
  * No rights needed: supervisors and load balancers have no token, and the dashboard asks for one. Its
  * files contain nothing about the cluster.
  */
-const PUBLIC = /^\/(healthz|readyz|ui|ui\/.*)$/
+const PUBLIC = /^\/(healthz|readyz|ui|ui\/.*)?$/
 
 /** `/clients` opens a WebSocket, on which each command is checked. */
 const READABLE = [

@@ -15,7 +15,11 @@ export interface PageServices {
 }
 
 export const pageRoutes = (services: PageServices): Routes =>
-  routesOf(services, { [PAGE_PATH]: { GET: page }, [`${PAGE_PATH}/`]: { GET: pageFile } })
+  routesOf(services, {
+    '/': { GET: toPage },
+    [PAGE_PATH]: { GET: page },
+    [`${PAGE_PATH}/`]: { GET: pageFile },
+  })
 
 /** Path of the dashboard. Its files are below it. */
 const PAGE_PATH = '/ui'
@@ -28,6 +32,9 @@ const TYPES = new Map([
 
 /** Names of the files contain a hash of their content, except for the page itself. */
 const FOREVER = 'public, max-age=31536000, immutable'
+
+/** The location is relative, because a proxy may have removed a prefix. */
+const toPage = (): HttpReply => ({ status: 302, headers: { location: `.${PAGE_PATH}` }, body: '' })
 
 /** Responds with the dashboard. The page is public, and asks for a token itself. */
 function page({ node, page }: PageServices, { request }: RequestContext): HttpReply {

@@ -182,9 +182,15 @@ function certificateReader<CA extends string | undefined>(
   return read
 }
 
+const KEEP_SECRET =
+  '. If running servers use this file, see docs/reference/older-releases.md#files-that-05-misread'
+
 const secretIn = (option: string, path: string, fail: Fail): string =>
   orFail(
-    (message) => fail(`option '${option}' cannot be read: ${message}`),
+    (message) =>
+      fail(
+        `option '${option}' cannot be read: ${message}${message.includes('UTF-8') ? KEEP_SECRET : ''}`,
+      ),
     () => readText(path).trim(),
   )
 

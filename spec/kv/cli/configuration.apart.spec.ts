@@ -242,3 +242,73 @@ describe('rxraft config check', () => {
     })
   })
 })
+
+describe('a file is read as its writer meant it, or refused with the cause', () => {
+  const latin1 = (text: string) => Buffer.from(text, 'latin1')
+  const toml = (data: string) => TOML.replace('"data"', data)
+  const json = (data: string) =>
+    `{ "id": "a", "data": ${data}, "listen": "127.0.0.1:7001", "http": "127.0.0.1:8001", "member": ["${A}"] }`
+  const refusal = async (...args: string[]) => (await rxraft('config', 'check', ...args)).err
+
+  describe.each([
+    ['TOML', toml],
+    ['JSON', json],
+  ])('in %s', (_, fileWith) => {
+    it.each([
+      ['"Müller"', 'no UTF-8'],
+      ...['C:\\temp\\rxraft', 'C:\\Users\\a', 'C:\\x64', '.\\backup', '\\\\nas\\raft', 'D:\\'].map(
+        (path) => [`"${path}"`, 'a backslash'],
+      ),
+    ])('the path %s is refused for %s', async (data, cause) => {
+      expect(await refusal(saved(latin1(fileWith(data)), 'config'))).toContain(cause)
+    })
+
+    it.each([
+      ['"a\\\\temp"', 'a\\temp'],
+      ['"M\\u00fcller"', 'Müller'],
+      ['"Müller"', 'Müller'],
+    ])('the path %s is read', async (data, path) => {
+      expect((await optionsOf(saved(fileWith(data), 'config'))).data).toContain(path)
+    })
+  })
+
+  const FILES = [
+    ['--config', toml('"é"')],
+    ['--secret-file', 'a secret of this café'],
+    ['--clients-secret-file', 'a secret of this café'],
+    ['--token-file', 'a-token-of-this-café'],
+    ['--access-file', 'read certificate:a prefix=café/'],
+  ]
+  const ascii = (text: string) => text.replace('é', 'e')
+  describe.each<[string, (text: string) => Buffer]>([
+    ['Windows-1252', latin1],
+    ['UTF-16 without a mark', (text) => Buffer.from(ascii(text), 'utf16le')],
+    ['big-endian UTF-16 without a mark', (text) => Buffer.from(ascii(text), 'utf16le').swap16()],
+    [
+      'UTF-32',
+      (text) => Buffer.from(Uint32Array.from(`\ufeff${text}`, (it) => it.charCodeAt(0)).buffer),
+    ],
+    ['bytes that are no text', () => Buffer.alloc(32, 0x9f)],
+  ])('in %s', (_, encode) => {
+    it.each(FILES)('%s is refused', async (flag, text) => {
+      expect(await refusal('--config', saved(TOML), flag, saved(encode(text)))).toContain(
+        'as UTF-8',
+      )
+    })
+  })
+
+  it('a comment may have any encoding', async () => {
+    const access = saved(latin1('read certificate:a # café'))
+    await expect(
+      optionsOf(saved(latin1(`${TOML}# café`)), '--access-file', access),
+    ).resolves.toBeDefined()
+  })
+
+  it.each([
+    ['"C:\\data"', 'quotes'],
+    ['caf\ufffd', 'bytes'],
+  ])('a variable with the path %s is refused', async (path, cause) => {
+    vi.stubEnv('RXRAFT_DATA', path)
+    expect(await refusal(saved(TOML))).toContain(`RXRAFT_DATA: the value has ${cause}`)
+  })
+})

@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest'
+import { needOf } from '../../../extensions/admin/access/rights.ts'
+import { targetOf } from '../../../extensions/admin/http/requests.ts'
 import { PAGES } from '../../../tools/build/entries.ts'
 import { pageFiles } from '../../../tools/build/page.ts'
 import { cluster } from '../cluster.ts'
@@ -24,4 +26,14 @@ it('the dashboard may run only its own script, and connect only to members', asy
       `connect-src 'self' ${origins.join(' ')}`,
     ]),
   )
+})
+
+it('a browser at the root reaches the dashboard, without a token', async () => {
+  const { places, leader } = await cluster('a')
+  await leader()
+  const origin = Object.values(places)[0]!.split(' ')[1]!
+  const headers = { 'accept-language': 'en', 'sec-fetch-site': 'none' }
+  expect(await fetch(origin, { headers })).toMatchObject({ status: 200, url: `${origin}/ui` })
+  expect(await (await fetch(`${origin}/dashboard`, { headers })).text()).toContain('open /ui')
+  expect(needOf('GET', targetOf('/'))).toBeUndefined()
 })

@@ -1,8 +1,9 @@
 import { dirname, resolve } from 'node:path'
 import type { Command, Option } from 'commander'
 import { messageOf } from 'rxraft'
-import { readText } from '../../../access/files.ts'
+import { readCommentedText } from '../../../access/files.ts'
 import { isRepeatable } from '../../optionParsers.ts'
+import { misreadingOf, misreadingOfVariable } from './misreadings.ts'
 import { nameOf, optionNamed, similarName } from './optionNames.ts'
 import type { Field, Value } from './parseFile.ts'
 import { SettingError } from './settingError.ts'
@@ -34,6 +35,8 @@ export const fromEnvironment = (options: readonly Option[]): Assignment[] =>
   variables().flatMap(({ origin, name, text }) => {
     const option = optionNamed(options, name)
     if (option === undefined) return []
+    const fault = misreadingOfVariable(text, takesPath(option))
+    if (fault !== undefined) throw new SettingError(origin, `the value has ${fault}`)
     return (isRepeatable(option) ? itemsIn(text) : [text]).map((text) => ({ option, text, origin }))
   })
 
@@ -93,7 +96,7 @@ export async function fromFile(options: readonly Option[], path: string): Promis
 
 function read(path: string): string {
   try {
-    return readText(path)
+    return readCommentedText(path)
   } catch (error) {
     throw new SettingError(path, `the configuration file cannot be read: ${messageOf(error)}`)
   }
@@ -105,8 +108,10 @@ function unknownKey(options: readonly Option[], key: string): string {
   return `unknown option "${key}": ${advice}`
 }
 
+const takesPath = ({ flags }: Option): boolean => /<(file|directory)>/.test(flags)
+
 function assignmentsOf(option: Option, { key, value }: Field, path: string): Assignment[] {
-  const isPath = /<(file|directory)>/.test(option.flags)
+  const isPath = takesPath(option)
   const assign = (item: Value, prefix = ''): Assignment => {
     const origin = `${path}:${item.line}`
     if (item.type !== 'scalar' || item.text === '') {
@@ -114,6 +119,8 @@ function assignmentsOf(option: Option, { key, value }: Field, path: string): Ass
       const expected = /<.*>/.exec(option.flags)?.[0] ?? 'true or false'
       throw new SettingError(origin, `"${key}" has ${found}: expected ${expected}`)
     }
+    const fault = misreadingOf(prefix + item.written, isPath)
+    if (fault !== undefined) throw new SettingError(origin, `"${key}" has ${fault}`)
     return { option, origin, text: isPath ? resolve(dirname(path), item.text) : prefix + item.text }
   }
   if (value.type === 'scalar' || !isRepeatable(option)) return [assign(value)]
