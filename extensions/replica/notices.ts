@@ -64,7 +64,9 @@ export const bootstrapNotices = (
   directory: string | undefined,
 ): Observable<Notice> =>
   state$.pipe(
-    takeWhile(({ settings }) => !atStart.knowsCluster && (!settings.isAlone || directory !== undefined)),
+    takeWhile(
+      ({ settings }) => !atStart.knowsCluster && (!settings.isAlone || directory !== undefined),
+    ),
     filter(({ saved }) => saved.initialMembers !== undefined),
     take(1),
     map(({ saved, settings }) => {
@@ -74,7 +76,10 @@ export const bootstrapNotices = (
           : 'If you expected existing data, stop the replicas, and check their volumes and `discover`. Otherwise give all later starts `bootstrap: false`'
       const place = directory === undefined ? '' : ` in ${directory}`
       return {
-        ...notice('new-cluster', `began a new, empty cluster${place}, as is normal at a first start. ${advice}`),
+        ...notice(
+          'new-cluster',
+          `began a new, empty cluster${place}, as is normal at a first start. ${advice}`,
+        ),
         level: saved.initialMembers!.voters[0] === saved.id ? 'warn' : 'info',
       }
     }),

@@ -24,4 +24,6 @@ export const stopMessages = (): Observable<unknown> =>
   // A variable that only pm2's daemon has can switch these on, so no setting of this process counts.
   pm2Variables() === undefined
     ? EMPTY
-    : fromEvent(globalThis.process, 'message', (it: unknown) => it === 'shutdown').pipe(filter(Boolean))
+    : fromEvent(globalThis.process, 'message', (it: unknown) => it === 'shutdown').pipe(
+        filter(Boolean),
+      )

@@ -1,5 +1,16 @@
 import type { Cluster, Worker } from 'node:cluster'
-import { delay, EMPTY, ignoreElements, merge, mergeMap, noop, Observable, of, take, tap } from 'rxjs'
+import {
+  delay,
+  EMPTY,
+  ignoreElements,
+  merge,
+  mergeMap,
+  noop,
+  Observable,
+  of,
+  take,
+  tap,
+} from 'rxjs'
 import { stopMessages, stopSignals, type Notice } from 'rxraft'
 import { leavingOnSignal } from '../leave.ts'
 import type { Companion } from '../loop.ts'

@@ -45,14 +45,26 @@ it.for([
   { way: 'a signal that `npm start` repeats', script: 'npm -- start' },
   { way: 'a message by flag', script: BY_FLAG, last: [] },
   { way: 'a message by variable', env: BY_VARIABLE, script: 'block.js', last: [] },
-  { way: 'a message, with `handleSignals` and a timer', env: BY_VARIABLE, options: HANDLED, more: 'setInterval(() => {}, 1000)' },
-  { way: 'a message, with a cleanup', script: BY_FLAG, options: HANDLED, more: CLEANUP, last: ['clean', 'exit 0'] },
+  {
+    way: 'a message, with `handleSignals` and a timer',
+    env: BY_VARIABLE,
+    options: HANDLED,
+    more: 'setInterval(() => {}, 1000)',
+  },
+  {
+    way: 'a message, with a cleanup',
+    script: BY_FLAG,
+    options: HANDLED,
+    more: CLEANUP,
+    last: ['clean', 'exit 0'],
+  },
 ])('after $way, the vote moves and the job ends', async (row) => {
   const { env, script = 'block.js -i 1', options = '', more = '', last = ['exit 0'] } = row
   const folder = folderWith(programWith(options, more))
   onTestFinished(() => remove(folder))
   const scripts = { start: 'exec node block.js' }
-  writeFileSync(join(folder, 'package.json'), JSON.stringify({ type: 'module', scripts }))
+  const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as object
+  writeFileSync(join(folder, 'package.json'), JSON.stringify({ ...manifest, scripts }))
   writeFileSync(join(folder, 'journal'), '')
   const journal = () => readFileSync(join(folder, 'journal'), 'utf8').split('\n').slice(0, -1)
   const { call } = pm2(folder, { ...process.env, ...env })
