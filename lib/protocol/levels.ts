@@ -23,6 +23,8 @@ const LEVELS = {
   namedComponents: 4,
   tableChangesInResults: 4,
   downPartsByMarkers: 4,
+  // Release 0.6.
+  everySqlSpelling: 5,
 } as const
 
 /** The highest level of this release. */

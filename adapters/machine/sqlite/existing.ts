@@ -100,7 +100,7 @@ function adopt(connection: Connection, version: number, driver: Driver): void {
       `row ${row} of ${table} refers to a row that ${parent} lacks: mend all that "pragma foreign_key_check" lists`,
     )
   checkSchema(connection)
-  if (!driver.hasClock) checkNeedsNoClock(connection, 'its schema')
+  if (!driver.hasClock) checkNeedsNoClock(connection, 'its schema', true)
   connection.exec(`
     pragma synchronous = off; pragma journal_mode = delete; pragma user_version = ${version};
     drop table if exists _rxraft; create table _rxraft (key text primary key, value blob not null)`)

@@ -6,6 +6,8 @@ import { ConstraintViolated, messageOf, SqlError } from './errors.ts'
 import { isCorruption, isRepeatable } from './faults.ts'
 import { parse, refuse, split, type Parsed } from './parse.ts'
 import { refusalOfPragma } from './pragmas.ts'
+import { schemaOf, type SchemaObject } from './reach.ts'
+import { rehearsalOf, type Rehearsal } from './rehearsal.ts'
 import {
   DATE_FUNCTIONS,
   DRIVER_REMEDY,
@@ -23,6 +25,7 @@ interface Prepared extends Parsed {
   readonly statement: Statement
   readonly columns: readonly string[]
   readonly unknownCall: string | undefined
+  readonly rehearse: Rehearsal | undefined
   program?: ReadonlySet<string>
 }
 
@@ -93,6 +96,7 @@ export class Guard {
   /** The callbacks of `onUndo` in the running command. */
   readonly #undone: (() => void)[] = []
   readonly #cache = new Map<string, Prepared>()
+  #schema: readonly SchemaObject[] | undefined
 
   constructor(
     private readonly connection: Connection,
@@ -104,7 +108,13 @@ export class Guard {
   }
 
   setRules(rules: Rules): void {
-    const names = ['purpose', 'isExact', 'seesDisguises', 'skipsTuning'] as const
+    const names = [
+      'purpose',
+      'isExact',
+      'seesDisguises',
+      'skipsTuning',
+      'seesEverySpelling',
+    ] as const
     if (names.some((name) => rules[name] !== this.#rules[name])) this.clearCache()
     this.#rules = rules
   }
@@ -147,6 +157,7 @@ export class Guard {
   /** Drops the prepared statements, whose columns depend on the schema. */
   clearCache(): void {
     this.#cache.clear()
+    this.#schema = undefined
   }
 
   readonly #db: Database & Undoable = {
@@ -220,7 +231,13 @@ export class Guard {
       if (parsed.slots.length > 0 && new Set(columns).size < columns.length)
         columns = this.connection.prepare(split(sql)[0]!).columns()
       const unknownCall = parsed.calls.find((name) => this.writing?.unknownFunctions.has(name))
-      const prepared = { ...parsed, statement, columns, unknownCall }
+      const prepared = {
+        ...parsed,
+        statement,
+        columns,
+        unknownCall,
+        rehearse: this.#rehearsal(parsed),
+      }
       if (this.#cache.size === CACHED_STATEMENTS)
         this.#cache.delete(this.#cache.keys().next().value!)
       this.#cache.set(sql, prepared)
@@ -228,6 +245,12 @@ export class Guard {
     } catch (error) {
       throw this.#classify(error, sql)
     }
+  }
+
+  #rehearsal(parsed: Parsed): Rehearsal | undefined {
+    const { connection } = this
+    if (!this.#rules.seesEverySpelling || connection.define !== undefined) return undefined
+    return rehearsalOf(connection, parsed, () => (this.#schema ??= schemaOf(connection)))
   }
 
   #parse(sql: string): Parsed {
@@ -259,6 +282,7 @@ export class Guard {
     }
     try {
       if (changes !== 'nothing' || prepared.framing) this.writing?.beforeWrite(prepared)
+      prepared.rehearse?.(values)
       if (changes === 'rows' && this.#mayStorePresent(prepared, values))
         return watchStoredDates(this.connection, () => run(prepared, values))
       const result = run(prepared, values)

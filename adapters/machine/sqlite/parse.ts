@@ -2,6 +2,7 @@ import { Unsupported } from '../../runtime.ts'
 import type { Connection } from './drivers.ts'
 import { SqlError } from './errors.ts'
 import { callsIn, unknownFunctions } from './functions.ts'
+import { withPlainCalls } from './plainCalls.ts'
 import {
   clockUseOf,
   framingOf,
@@ -81,14 +82,15 @@ export function parse(sql: string, rules: Rules): Parsed {
   const refusal = purpose === 'query' ? refusalInQuery(tokens) : refusalInCommand(tokens, rules)
   const framing = purpose === 'migration' ? framingOf(tokens, rules) : undefined
   if (refusal !== undefined && framing === undefined) refuse(refusal, sql)
+  const plain = rules.seesEverySpelling === true ? withPlainCalls(tokens) : tokens
   return {
     sql: wellFormed(withPlainParameters(sql, tokens)),
     changes: changesOf(tokens),
     ...slotsOf(sql, tokens, new Map(purpose === 'query' ? [] : dateInputsOf(tokens, isExact))),
     verb: tokens[0]!.text,
     makesTable: hasAt(tokens, 0, 'create', 'table'),
-    calls: callsIn(tokens),
-    clockUse: clockUseOf(tokens, isExact),
+    calls: callsIn(plain),
+    clockUse: clockUseOf(plain, isExact),
     framing,
     insert: insertOf(tokens),
     drops: hasAt(tokens, 0, 'drop', 'table') ? tokens.at(-1)!.text : undefined,
@@ -107,10 +109,12 @@ export function checkSchema(connection: Connection): void {
 }
 
 /** A schema can come from an import, or from a server with another driver. */
-export function checkNeedsNoClock(connection: Connection, place: string): void {
+export function checkNeedsNoClock(connection: Connection, place: string, isImport = false): void {
   const schema = "select name, sql from sqlite_schema where type in ('table', 'trigger')"
   for (const [name, sql] of connection.prepare(schema).rows([]) as [string, string][]) {
-    const use = clockUseOf(statementsOf(sql).flat(), true)
+    const tokens = statementsOf(sql).flat()
+    // A database that an earlier release has accepted must still open.
+    const use = clockUseOf(isImport ? withPlainCalls(tokens) : tokens, true)
     if (use !== undefined) throw new Unsupported(`in ${name} of ${place}, ${use}${DRIVER_REMEDY}`)
   }
 }

@@ -14,6 +14,8 @@ export interface Rules {
   readonly skipsTuning?: boolean
   /** Without it, a parameter "now" fails wherever it might reach an index, as the logs of 0.3 need. */
   readonly followsDates?: boolean
+  /** Without it, libsql runs `random(*)`, and gives a date function any column, as the logs of 0.5 need. */
+  readonly seesEverySpelling?: boolean
 }
 
 const READ_VERBS = ['select', 'values', 'with']

@@ -89,6 +89,7 @@ const rulesAt = (level: number, purpose: Rules['purpose']): Rules => ({
   seesDisguises: allows(level, 'disguisedSqlNames'),
   skipsTuning: allows(level, 'tuningInMigrations'),
   followsDates: allows(level, 'textsLikeTimes'),
+  seesEverySpelling: allows(level, 'everySqlSpelling'),
 })
 
 const NO_ENTRY: DurableUpgrade = { index: 0, term: 0 }
