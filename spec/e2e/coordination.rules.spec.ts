@@ -42,7 +42,7 @@ it.each([1, 2, 3])(
 it.each([
   ['log', /version 3000000000000003/],
   ['snapshot', /version 3000000000000000/],
-  ['database', /format 5.*upgrade rxraft/],
+  ['database', /format 6.*upgrade rxraft/],
 ])('after the switch, version 0.2 stops at the %s, and harms nothing', async (kind, refusal) => {
   const directory = mkdtempSync(join(tmpdir(), 'rxraft-seal-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
