@@ -28,7 +28,7 @@ import { assertOption, has } from '../../lib/options/values.ts'
 import { captureContext } from '../../lib/support/asyncContext.ts'
 import { MAX_TIMER_MS } from '../../lib/support/deadlines.ts'
 import type { StopTask } from '../../lib/types/node.ts'
-import { isServer, whenClosed } from './closingServer.ts'
+import { isServer, sparingIdleConnections, whenClosed } from './closingServer.ts'
 import type { Core } from './core.ts'
 import { RunningHandler } from './runningHandler.ts'
 
@@ -244,7 +244,8 @@ export class Work implements Handlers {
       },
       giveUp: () => (controller.abort(), registration.unsubscribe()),
     }
-    const end$ = defer(() => endOf(task(controller.signal), begun, this.scheduler)).pipe(
+    const call = () => sparingIdleConnections(() => task(controller.signal), this.scheduler)
+    const end$ = defer(() => endOf(call(), begun, this.scheduler)).pipe(
       finalize(() => registration.unsubscribe()),
     )
     const error = (error: unknown): void => this.#report(handler.title, messageOf(error))

@@ -10,6 +10,7 @@ import { pm2, programOf } from './supervisors.ts'
 const SERVER = `
   import { createServer } from 'node:http'
 
+  await node.ready()
   const jobs = coordinator.queue('jobs')
   jobs.work(() => {}, { concurrency: 10 }).subscribe()
   const server = createServer((_, response) => {
@@ -83,6 +84,6 @@ it.each([false, true])(
       Math.round(times[Math.ceil(share * times.length) - 1]!),
     )
     console.log({ keepAlive, requests: times.length, failed: failures.length, median, p99, max })
-    expect(failures).toEqual([])
+    expect(failures, supervisor.output().replaceAll(/^report .*\n/gm, '')).toEqual([])
   },
 )
