@@ -39,7 +39,7 @@ export function appendControl(turn: Turn, control: Control): Turn {
     case 'mark':
       return append(turn, encodeMark(control.mark))
     case 'seal': {
-      const { level = 1 } = control
+      const { level } = control
       const next = maySeal(turn, level) ? append(turn, encodeSeal(level)) : turn
       return next === turn ? turn : update(next, { comparison: { sealed: { term, level } } })
     }

@@ -1,7 +1,9 @@
+import type { Fingerprint } from './reports.ts'
 import type { Batch, EntryKind } from './batch.ts'
 import type { Changes } from './state/changes.ts'
 import type { Outcomes } from './state/outcomes.ts'
-import type { Evidence, StateHash } from './state/comparison.ts'
+import type { Evidence } from './state/comparison.ts'
+import type { StateHash, Manifest } from './state/manifest.ts'
 import type { Mark } from './entries/marks.ts'
 import type { Envelope } from './messages.ts'
 import type { Stamp } from './entries/stamps.ts'
@@ -25,8 +27,7 @@ import type {
   Term,
 } from './types.ts'
 import type { WantedUpgrade } from './entries/upgrades.ts'
-import type { Component, Manifest } from './state/manifest.ts'
-import type { ManifestAt, Doubt } from './state/replay.ts'
+import type { Check, Doubt } from './state/replay.ts'
 
 /** All events of a server, each with the time at which it came. */
 export type Event =
@@ -131,7 +132,7 @@ export type Event =
   /** It has begun to take a manifest at a check. */
   | { readonly type: 'checking'; readonly at: Millis; readonly index: Index }
   /** It has taken that manifest. */
-  | Stamped<{ readonly type: 'checked' } & ManifestAt>
+  | Stamped<{ readonly type: 'checked' } & Required<Check>>
   | Stamped<ComparisonEvent>
   | Stamped<AuditEvent>
 
@@ -233,10 +234,4 @@ export interface AppliedBatch {
   readonly fingerprints?: readonly Fingerprint[]
 }
 
-/** A short text that stands for the state of a state machine after the entry at `index`. Equal states have equal ones. */
-export interface Fingerprint {
-  readonly index: Index
-  readonly value: string
-  /** What a reducer's servers compare in place of `value`, from level 4 on. */
-  readonly components?: readonly Component[] | undefined
-}
+export type { Fingerprint }

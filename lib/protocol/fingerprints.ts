@@ -73,7 +73,7 @@ function compare(
 
 /** Compares the fingerprint of a peer with this server's own at the same entry. */
 export function compareFingerprints(
-  { fingerprints: before, seal = 0 }: Pick<Peer, 'fingerprints' | 'seal'>,
+  { fingerprints: before, level }: Peer,
   taken: readonly Fingerprint[],
   theirs: Fingerprint,
   at: Millis,
@@ -81,7 +81,7 @@ export function compareFingerprints(
   const { index } = theirs
   const ours = taken.find((fingerprint) => fingerprint.index === index)
   if (ours === undefined || index < (before.conflict?.index ?? before.agreed)) return before
-  const values = valuesToCompare(ours, theirs, seal)
+  const values = valuesToCompare(ours, theirs, level)
   if (values === undefined) return before
   const [own, other] = values
   if (own === other) return { agreed: index }

@@ -3,14 +3,12 @@ import type { Fingerprint } from './events.ts'
 import { isMark, type Mark } from './entries/marks.ts'
 import type { Forward, Message } from './messages.ts'
 import { send, type Turn } from './turn.ts'
-import type { CommandList, Index, MachineTraits, Millis, NodeId, Term } from './types.ts'
+import type { CommandList, Index, NodeId, Term } from './types.ts'
+import type { Question, Report } from './reports.ts'
 import type { Changes } from './state/changes.ts'
-import type { Outcomes } from './state/outcomes.ts'
-import type { StateHash } from './state/comparison.ts'
 import type { WantedUpgrade } from './entries/upgrades.ts'
 import { isLevel } from './levels.ts'
 import { areComponents, isManifest } from './state/manifest.ts'
-import type { ManifestAt, Past } from './state/replay.ts'
 
 /**
  * What servers tell each other outside the protocol. A note travels as a `forward` of term 0, which has no leader:
@@ -80,8 +78,7 @@ interface StateNote {
 /** Asks the leader to append the seal. */
 interface SealRequest {
   readonly type: 'seal'
-  /** Default: 1. Release 101af34 ignores it. */
-  readonly level?: number
+  readonly level: number
 }
 
 /** Asks the leader of this term to append an upgrade. */
@@ -113,47 +110,6 @@ export interface Removal {
   readonly index: Index
   /** The sender's term if it leads; otherwise 0. */
   readonly leaderTerm: number
-}
-
-export interface Question {
-  readonly type: 'question'
-  /** On the sender's clock. The report repeats it. */
-  readonly askedAt: Millis
-  readonly version: number
-  readonly isAlert: boolean
-  /** Asks for the failures after this entry. */
-  readonly after: Index
-  /** Asks for the changes up to this entry. */
-  readonly applied: Index
-  /** Asks for the last fingerprint up to this entry. Default: `applied`. */
-  readonly fingerprinted?: Index | undefined
-  /** The highest level of the sender's release. Default: 1. */
-  readonly seal?: number
-  /** Asks for the manifest at this entry. */
-  readonly checked?: Index | undefined
-}
-
-/** The reply to a {@link Question}. */
-export interface Report {
-  readonly type: 'report'
-  readonly askedAt: Millis
-  readonly version: number
-  readonly applied: Index
-  readonly outcomes: Outcomes
-  readonly fingerprint: Fingerprint | undefined
-  readonly hashes: readonly StateHash[]
-  readonly changes?: Changes | undefined
-  readonly machine?: MachineTraits | undefined
-  /** Only release 0.3 reads it. `seal` says the same. */
-  readonly takesUpgrades?: boolean
-  /** During the sender's replay: how far `outcomes` go, and what its bookmark says. */
-  readonly replay?: { readonly lastRun: Index; readonly past: Past | undefined } | undefined
-  readonly seal?: number
-  /** The sender has caught up, and can take a manifest. Default: it has no `replay`. */
-  readonly isServing?: boolean
-  readonly manifest?: ManifestAt | undefined
-  /** The entry at which the sender last took the state of another server. */
-  readonly repairedAt?: Index | undefined
 }
 
 /** Asks the leader to append a check, unless its log has one after this entry. */
@@ -200,7 +156,7 @@ const CARRIER = {
 } as const
 
 export function sendNote(turn: Turn, to: NodeId, note: Note): Turn {
-  const head = new TextEncoder().encode(JSON.stringify({ ...note, bytes: undefined }))
+  const head = new TextEncoder().encode(JSON.stringify({ ...toWire(note), bytes: undefined }))
   const bytes = pack([head, 'bytes' in note ? note.bytes : new Uint8Array()])
   return send(turn, to, { ...CARRIER, bytes })
 }
@@ -210,11 +166,27 @@ export function readNote({ count, bytes }: Forward): Note | undefined {
   if (count !== CARRIER.count) return undefined
   try {
     const [head, body] = unpack({ index: 0, term: 0, kind: 'noop', count, bytes })
-    const note = { ...JSON.parse(new TextDecoder().decode(head)), bytes: body } as Note
+    const note = fromWire({ ...JSON.parse(new TextDecoder().decode(head)), bytes: body } as Note)
     return isValid(note) ? note : undefined
   } catch {
     return undefined
   }
+}
+
+/** The wire calls the sender's level `seal`. Release 0.3 also needs `takesUpgrades`. */
+function toWire(note: Note): object {
+  if (note.type !== 'question' && note.type !== 'report') return note
+  const { level: seal, ...rest } = note
+  return note.type === 'report' ? { ...rest, seal, takesUpgrades: true } : { ...rest, seal }
+}
+
+/** Fills in what earlier releases leave out, so that no rule has to know them. */
+function fromWire(note: Note & { readonly seal?: number }): Note {
+  if (note.type === 'seal') return { ...note, level: note.level ?? 1 }
+  if (note.type === 'question') return { ...note, level: note.seal ?? 1 }
+  if (note.type !== 'report') return note
+  const { seal: level = 1, isServing = note.replay === undefined && note.applied > 0 } = note
+  return { ...note, level, isServing }
 }
 
 const areCounts = (values: readonly number[]): boolean =>
@@ -249,13 +221,13 @@ function isValid(note: Note): boolean {
     case 'question':
       return (
         Number.isFinite(note.askedAt) &&
-        areCounts([note.version, note.after, note.applied, note.fingerprinted ?? 0, note.seal ?? 1])
+        areCounts([note.version, note.after, note.applied, note.fingerprinted ?? 0, note.level])
       )
     case 'report': {
       const { since, base, digest, failed } = note.outcomes
       return (
         Number.isFinite(note.askedAt) &&
-        areCounts([note.version, note.applied, since, base, digest, note.seal ?? 1]) &&
+        areCounts([note.version, note.applied, since, base, digest, note.level]) &&
         areCounts(failed) &&
         areCounts([note.repairedAt ?? 0]) &&
         areTexts([note.machine?.build ?? '']) &&
@@ -277,7 +249,7 @@ function isValid(note: Note): boolean {
     case 'commands':
       return areCounts([note.version]) && (note.list === undefined || isList(note.list))
     case 'seal':
-      return note.level === undefined || isLevel(note.level)
+      return isLevel(note.level)
     case 'upgrade':
       return areCounts([note.version, note.term, note.after]) && areTexts(note.hashes ?? [])
     case 'mark':

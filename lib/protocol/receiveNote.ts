@@ -31,7 +31,7 @@ export function receiveNote(turn: Turn, from: NodeId, note: Note | undefined): T
     case 'mark':
       return appendControl(turn, note)
     case 'seal':
-      return askForVersions(appendControl(turn, note), note.level ?? 1)
+      return askForVersions(appendControl(turn, note), note.level)
     case 'question':
       return report(turn, from, note)
     case 'report':

@@ -21,7 +21,7 @@ export function firstLevel(state: State): number | undefined {
   if (config.sealsLater === true) return undefined
   const levels = fullMembers(members)
     .filter((id) => id !== config.id && comparison.peers.has(id))
-    .map((id) => sealOfPeer(state, id))
+    .map((id) => peerOf(state, id).level)
     .filter((level) => clock === undefined || allows(level, 'stamps'))
   const level = Math.min(LATEST_LEVEL, ...levels)
   return allows(level, 'levelInFirstEntry') ? level : undefined
@@ -34,16 +34,10 @@ export function maySeal(turn: Turn, level: number): boolean {
   return !fullMembers(members).some((id) => mayBeOld(turn, id, level))
 }
 
-/** The highest level that a peer is known to have. Servers of 0.2 name no version, and those of 101af34 no seal. */
-export function sealOfPeer(state: State, id: NodeId): number {
-  const { version, seal = 1 } = peerOf(state, id)
-  return version === undefined ? 0 : seal
-}
-
 /** Only the first leader can know that a member has never run. */
 function mayBeOld({ state, at }: Turn, id: NodeId, level: number): boolean {
   const { config, role, log, term, disk } = state
-  if (id === config.id || sealOfPeer(state, id) >= level) return false
+  if (id === config.id || peerOf(state, id).level >= level) return false
   const progress = role.type === 'leader' ? role.progress.find((it) => it.id === id) : undefined
   const hasNeverRun = termAt(log, 1) === term && progress?.match === 0 && progress.round === 0
   return !hasNeverRun || at - disk.loadedAt < START_MS

@@ -71,7 +71,7 @@ import { requestControl } from './controls.ts'
 import type { NodeId } from './types.ts'
 import { isValidMessage } from './validate.ts'
 import { loadBookmark } from './comparison/bookmark.ts'
-import { addManifest, awaitCheck, noteCheck } from './comparison/startCheck.ts'
+import { addCheck, awaitCheck } from './comparison/startCheck.ts'
 import { addDoubts, compareHash } from './comparison/replay.ts'
 
 /**
@@ -175,9 +175,8 @@ function handle(turn: Turn, event: Event): Turn {
     case 'damageFound':
       return handleAudit(turn, event)
     case 'checking':
-      return noteCheck(turn, event.index)
     case 'checked':
-      return addManifest(turn, event)
+      return addCheck(turn, event)
     case 'captured':
       return snapshots.writeCaptured(turn, event)
     case 'captureRefused':

@@ -1,10 +1,16 @@
 import { defer, filter, map, merge, subscribeOn, take } from 'rxjs'
+import { hashAt } from '../../lib/protocol/comparison/compare.ts'
 import { fullMembers } from '../../lib/protocol/members.ts'
-import { UNHASHED, type StateHash } from '../../lib/protocol/state/comparison.ts'
-import { findMismatch, isHashed, type Manifest } from '../../lib/protocol/state/manifest.ts'
+import { UNHASHED } from '../../lib/protocol/state/comparison.ts'
+import {
+  findMismatch,
+  isHashed,
+  type StateHash,
+  type Manifest,
+} from '../../lib/protocol/state/manifest.ts'
 import { NoState, Timeout } from '../../lib/protocol/errors.ts'
 import { isStateless } from '../../lib/protocol/witnesses.ts'
-import { leaderOf, peerOf, type State } from '../../lib/protocol/state.ts'
+import { leaderOf, type State } from '../../lib/protocol/state.ts'
 import type { Index, Millis, NodeId } from '../../lib/protocol/types.ts'
 import type { RaftNode } from '../../lib/types/node.ts'
 import type { EngineSettings } from '../../lib/options/settings.ts'
@@ -68,8 +74,7 @@ export function createVerify(
 
 /** Returns the hash of a server, and keeps it in the run. */
 function hashIn(run: Run, state: State, id: NodeId): StateHash | undefined {
-  const { hashes } = id === state.config.id ? state.comparison : peerOf(state, id)
-  const found = run.hashes.get(id) ?? hashes.find(({ ticket }) => ticket === run.request?.ticket)
+  const found = run.hashes.get(id) ?? hashAt(state, id, run.request?.ticket)
   if (found !== undefined) run.hashes.set(id, found)
   return found
 }

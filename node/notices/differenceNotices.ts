@@ -62,10 +62,10 @@ function* aboutPeers(before: Seen, now: Seen): Generator<Content> {
 }
 
 function* aboutBuilds(before: Seen, now: Seen): Generator<Content> {
-  for (const [peer, { machine }] of now.comparison.peers) {
-    const build = machine?.build
+  for (const [peer, { report }] of now.comparison.peers) {
+    const build = report?.machine?.build
     if (build === undefined || now.build === undefined || build === now.build) continue
-    if (build === before.comparison.peers.get(peer)?.machine?.build) continue
+    if (build === before.comparison.peers.get(peer)?.report?.machine?.build) continue
     const message = `${peer} runs ${JSON.stringify(build)}, and this server ${JSON.stringify(now.build)}. Commands can have different results: give all servers the same build`
     yield { code: 'build-differs', peer, message }
   }

@@ -2,7 +2,6 @@ import { defer, filter, first, ignoreElements, map, merge, tap } from 'rxjs'
 import type { Observable, SchedulerLike } from 'rxjs'
 import { NotLeader, Timeout, UpgradeRefused } from '../../lib/protocol/errors.ts'
 import { allows } from '../../lib/protocol/levels.ts'
-import { sealOfPeer } from '../../lib/protocol/seal.ts'
 import { leaderOf, peerOf } from '../../lib/protocol/state.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 import type { Index, Millis } from '../../lib/protocol/types.ts'
@@ -44,7 +43,7 @@ export const askLeader = (
       const { state } = node
       const leader = leaderOf(state)
       const hasAnswered = leader !== undefined && peerOf(state, leader).askedAt >= since
-      const isOld = hasAnswered && !allows(sealOfPeer(state, leader), 'upgradeRequests')
+      const isOld = hasAnswered && !allows(peerOf(state, leader).level, 'upgradeRequests')
       if (isOld || leader === state.config.id) throw new NotLeader(leader)
       requestOrThrow(node, { type: 'upgradeWanted', upgrade })
     }

@@ -58,7 +58,7 @@ function lacking(
   const known = knownVersions(state, since)
   const own = state.config.machine?.versionHashes?.slice(0, version) ?? []
   const hasOtherCode = (id: NodeId): boolean =>
-    firstChanged(own, peerOf(state, id).machine?.versionHashes ?? []) !== undefined
+    firstChanged(own, peerOf(state, id).report?.machine?.versionHashes ?? []) !== undefined
   return awaited(state).filter((id) => !(known[id]! >= version) || hasOtherCode(id))
 }
 

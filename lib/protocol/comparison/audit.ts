@@ -2,16 +2,17 @@ import { requestControl } from '../controls.ts'
 import { auditTicket, isDaily } from '../entries/barriers.ts'
 import type { AuditEvent } from '../events.ts'
 import { peerOf, type State } from '../state.ts'
-import type { AuditRequest, AuditRun } from '../state/audit.ts'
-import { ASK_MS, UNHASHED, type StateHash } from '../state/comparison.ts'
+import type { AuditRun } from '../state/audit.ts'
+import { ASK_MS, UNHASHED } from '../state/comparison.ts'
+import type { StateHash } from '../state/manifest.ts'
 import type { Turn } from '../turn.ts'
 import type { NodeId } from '../types.ts'
 import { isStateless } from '../witnesses.ts'
-import { addHash, ask } from './compare.ts'
+import { addHash, hashAt } from './compare.ts'
 import { condemn, handleFinding, replaceIfDamaged, saveAudit, setAudit, warn } from './damage.ts'
 import { otherFullMembers } from './lostState.ts'
-import { ASK_AGAIN_MS, hasContact } from './replay.ts'
-import { verdictOn, type Testimony } from './verdict.ts'
+import { awaitContact, beginPoll, isDue, poll, setPoll, waited } from './poll.ts'
+import { verdictOn } from './verdict.ts'
 
 /**
  * Servers compare all rows of their databases after one has installed a copy, and once a day. docs/internals/comparison.md
@@ -27,7 +28,7 @@ const SLOWER = 5
 
 /** Runs at the end of every turn. */
 export function continueAudit(before: Turn): Turn {
-  const turn = noteCopy(before)
+  const turn = recordCopy(before)
   const { state } = turn
   const { saved, runs } = state.comparison.audit
   if (saved.isNew !== true && saved.damage === undefined && runs.length === 0) return turn
@@ -37,7 +38,7 @@ export function continueAudit(before: Turn): Turn {
   if (!canScan || otherFullMembers(state).length === 0)
     return setAudit(saveAudit(turn, TRUSTED), { runs: [] })
   if (saved.damage !== undefined) return replaceIfDamaged(turn, saved.damage)
-  // Peers take a question as a sign of a whole state.
+  // A peer that gets a question concludes that its sender has a state again.
   if (state.comparison.repair !== undefined) return turn
   return askPeers(runs.reduce(continueRun, saved.isNew ? requestBarrier(turn) : turn))
 }
@@ -45,42 +46,40 @@ export function continueAudit(before: Turn): Turn {
 const NO_HASH = 'its machine gave no hash'
 const TRUSTED = { source: undefined, isNew: undefined, damage: undefined }
 
-/** The mark goes to the disk with the last chunk, so a restart forgets no copy. */
-function noteCopy(turn: Turn): Turn {
+/** The source goes to the disk with the last chunk, so a restart forgets no copy. */
+function recordCopy(turn: Turn): Turn {
   const { receiving } = turn.state.snapshots
   if (receiving?.isWhole !== true || turn.state.config.machine?.canScan !== true) return turn
-  const marked = saveAudit(turn, { source: receiving.from, isNew: true, damage: undefined })
-  return setAudit(marked, { request: undefined, runs: [], replacingSince: undefined })
+  const saved = saveAudit(turn, { source: receiving.from, isNew: true, damage: undefined })
+  return setAudit(saved, { request: undefined, runs: [], replacingSince: undefined })
 }
 
 /** Earlier releases apply no command while they hash. */
 export const canAllScan = (state: State): boolean =>
-  otherFullMembers(state).every((id) => {
-    const { seal, version, machine } = peerOf(state, id)
-    return (seal ?? version) === undefined || machine?.canScan === true
-  })
+  otherFullMembers(state)
+    .map((id) => peerOf(state, id))
+    .every(({ level, report }) => level === 0 || report?.machine?.canScan === true)
 
-function requestBarrier(turn: Turn): Turn {
-  const { state, at } = turn
-  const { runs, request: last = newRequest(turn) } = state.comparison.audit
-  if (runs.some(({ ticket }) => ticket === last.ticket)) return turn
-  if (state.comparison.hashes.some(({ ticket }) => ticket === last.ticket))
-    return goOn(turn, NO_HASH)
-  const isStuck = last.applied === state.appliedIndex && hasContact(turn)
-  const request = isStuck ? last : { ...last, since: at, applied: state.appliedIndex }
-  if (at - request.since >= PATIENCE_MS) return goOn(turn, 'the leader appends no entry')
-  const hasAnswered = (id: NodeId) => peerOf(state, id).askedAt >= request.begunAt
-  const areKnown = at - request.begunAt >= ASK_MS || otherFullMembers(state).every(hasAnswered)
-  if (!areKnown || at - request.sentAt < ASK_MS) return setAudit(turn, { request })
+function requestBarrier(before: Turn): Turn {
+  const { state, at } = before
+  const { config, appliedIndex: applied, comparison } = state
+  const { runs, request } = comparison.audit
+  const ticket = request?.ticket ?? auditTicket('copy', `${config.id} ${applied} ${at}`)
+  if (runs.some((run) => run.ticket === ticket)) return before
+  if (hashAt(state, config.id, ticket)) return goOn(before, NO_HASH)
+  // The leader's time begins anew with each applied entry.
+  if (request?.applied !== applied) {
+    const begun = request ? before : beginPoll(beginPoll(before, 'audit'), 'barrier')
+    const moved = setAudit(begun, { request: { ticket, applied } })
+    return requestBarrier(setPoll(moved, 'barrier', { since: at }))
+  }
+  const turn = awaitContact(before, 'barrier')
+  if (waited(turn, 'barrier') >= PATIENCE_MS) return goOn(turn, 'the leader appends no entry')
+  const hasAnswered = (id: NodeId) => peerOf(state, id).askedAt >= comparison.polls.audit.since
+  const areKnown = waited(turn, 'audit') >= ASK_MS || otherFullMembers(state).every(hasAnswered)
+  if (!areKnown || !isDue(turn, 'barrier', ASK_MS)) return turn
   if (!canAllScan(state)) return goOn(turn, 'a member runs an earlier release')
-  const noted = setAudit(turn, { request: { ...request, sentAt: at } })
-  return requestControl(noted, { type: 'barrier', ticket: request.ticket })
-}
-
-function newRequest({ state, at }: Turn): AuditRequest {
-  const { config, appliedIndex: applied } = state
-  const ticket = auditTicket('copy', `${config.id} ${applied} ${at}`)
-  return { ticket, since: at, applied, begunAt: at, sentAt: -Infinity }
+  return requestControl(setPoll(turn, 'barrier', { askedAt: at }), { type: 'barrier', ticket })
 }
 
 function goOn(turn: Turn, reason: string): Turn {
@@ -90,11 +89,9 @@ function goOn(turn: Turn, reason: string): Turn {
 }
 
 function askPeers(turn: Turn): Turn {
-  const { state, at } = turn
-  const { saved, runs, askedAt } = state.comparison.audit
+  const { saved, runs } = turn.state.comparison.audit
   const isWaiting = saved.isNew === true || runs.some(({ hashedAt }) => hashedAt !== undefined)
-  if (!isWaiting || saved.damage !== undefined || at - askedAt < ASK_AGAIN_MS) return turn
-  return ask(setAudit(turn, { askedAt: at }), otherFullMembers(state))
+  return isWaiting && !saved.damage ? poll(turn, 'audit', otherFullMembers(turn.state)) : turn
 }
 
 function continueRun(turn: Turn, run: AuditRun): Turn {
@@ -105,10 +102,10 @@ function continueRun(turn: Turn, run: AuditRun): Turn {
   // Another run may have read the database that the copy has replaced.
   if (saved.isNew && run.ticket !== request?.ticket) return setAudit(turn, { runs: rest })
   const members = otherFullMembers(state)
-  const [own] = testimonyOf(state, run, state.config.id)
-  const peers = members.flatMap((id) => testimonyOf(state, run, id))
-  const verdict = own && verdictOn(own, peers)
-  const isUnanimous = peers.length === members.length && verdict?.others.length === 0
+  const hashes = new Map([state.config.id, ...members].flatMap((id) => hashIn(state, run, id)))
+  const own = hashes.get(state.config.id)
+  const verdict = own && verdictOn(own, hashes)
+  const isUnanimous = hashes.size > members.length && verdict?.others.length === 0
   const judged = verdict?.isConfirmed || isUnanimous ? saveAudit(turn, TRUSTED) : turn
   if (own && members.some((id) => isAwaited(turn, run, id))) return judged
   const ended = setAudit(judged, { runs: rest })
@@ -127,19 +124,14 @@ function continueRun(turn: Turn, run: AuditRun): Turn {
 /** Only an operator decides between servers whose commands have had different effects. */
 const hasRunOtherCode = ({ comparison }: State): boolean => comparison.difference !== undefined
 
-function hashOf(state: State, run: AuditRun, id: NodeId): StateHash | undefined {
-  const { hashes } = id === state.config.id ? state.comparison : peerOf(state, id)
-  return hashes.findLast(({ ticket }) => ticket === run.ticket)
-}
-
-function testimonyOf(state: State, run: AuditRun, id: NodeId): readonly Testimony[] {
-  const hash = hashOf(state, run, id)
-  return hash?.index === run.index && hash.value !== UNHASHED ? [{ ...hash, id }] : []
+function hashIn(state: State, run: AuditRun, id: NodeId): readonly [NodeId, StateHash][] {
+  const hash = hashAt(state, id, run.ticket)
+  return hash?.index === run.index && hash.value !== UNHASHED ? [[id, hash]] : []
 }
 
 function isAwaited({ state, at }: Turn, run: AuditRun, id: NodeId): boolean {
   const { askedAt, isLost } = peerOf(state, id)
-  if (hashOf(state, run, id) !== undefined || isLost === true) return false
+  if (hashAt(state, id, run.ticket) !== undefined || isLost === true) return false
   const [begun, hashed] = [run.begunAt, run.hashedAt!]
   const isSilent = at - Math.max(askedAt, hashed) >= SILENT_MS
   return !isSilent && at - hashed < PATIENCE_MS + SLOWER * (hashed - begun)
@@ -164,8 +156,8 @@ export function handleAudit(turn: Turn, event: AuditEvent): Turn {
       // Without its run, the hash may be that of a database which a copy has replaced.
       const value = runs.some((run) => run.ticket === ticket) ? event.hash.value : UNHASHED
       const ended = runs.map((run) => (run.ticket === ticket ? { ...run, hashedAt: at } : run))
-      const noted = setAudit(turn, { runs: ended, askedAt: -Infinity })
-      return addHash(noted, { ...event.hash, value, source: saved.source })
+      const due = setPoll(setAudit(turn, { runs: ended }), 'audit', { askedAt: -Infinity })
+      return addHash(due, { ...event.hash, value, source: saved.source })
     }
   }
 }

@@ -1,6 +1,6 @@
 import type { LoadedEvent } from '../events.ts'
+import type { Report } from '../reports.ts'
 import type { State } from '../state.ts'
-import type { Outcomes } from '../state/outcomes.ts'
 import type { Bookmark, Doubt, Past, Range } from '../state/replay.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Index } from '../types.ts'
@@ -39,11 +39,17 @@ function pastIn({ index, term, lastFailed, unsaved }: Bookmark, loaded: LoadedEv
 
 const alone = (index: Index): Range => [index, index]
 
-export const pastOf = ({ base, failed }: Outcomes, index: Index): Past => ({
-  after: base,
-  index,
-  others: failed.map(alone),
-})
+/** The machine of a peer has run the entries up to here. */
+export const lastRunIn = (report?: Report): Index =>
+  Math.max(report?.applied ?? 0, report?.replay?.lastRun ?? 0)
+
+/** What has succeeded on a peer: since its start, and by its bookmark. */
+export function pastsIn(report?: Report): readonly Past[] {
+  if (report === undefined) return []
+  const { outcomes, replay } = report
+  const own = { after: outcomes.base, index: lastRunIn(report), others: outcomes.failed.map(alone) }
+  return replay?.past ? [own, replay.past] : [own]
+}
 
 /** Ranges in one note. */
 const MAX_RANGES = 1024

@@ -7,16 +7,19 @@ import { requestControl } from '../controls.ts'
 import { changesUpTo } from '../state/changes.ts'
 import { compareChanges, compareOutcomes } from './findings.ts'
 import { compareFingerprints } from '../fingerprints.ts'
-import { peerOf } from '../state.ts'
+import { peerOf, type State } from '../state.ts'
 import { judge } from './judge.ts'
-import { sendNote, type Question, type Report } from '../notes.ts'
+import { sendNote } from '../notes.ts'
+import type { Question, Report } from '../reports.ts'
+import { ask, beginPoll, poll } from './poll.ts'
 import { outcomesAfter } from '../state/outcomes.ts'
-import { asksBeforeBootstrap, sealOfPeer } from '../seal.ts'
+import { asksBeforeBootstrap } from '../seal.ts'
 import { LATEST_LEVEL } from '../levels.ts'
-import { ASK_MS, NO_FINDING, type Peer, type StateHash, type Topic } from '../state/comparison.ts'
+import { ASK_MS, NO_FINDINGS, type Findings } from '../state/comparison.ts'
+import type { StateHash } from '../state/manifest.ts'
 import { isUnchecked } from '../state/replay.ts'
-import { isServing, noteOpinion } from './opinions.ts'
-import { pastOf, shortened } from './bookmark.ts'
+import { addAnswer, isServing } from './votes.ts'
+import { shortened } from './bookmark.ts'
 
 /** Servers ask each other what their state machines have done. docs/internals/comparison.md explains the rules. */
 
@@ -26,20 +29,20 @@ const VERSIONS_MS = 5_000
 /** Servers that can call `verify` at the same time. */
 const MAX_HASHES = 32
 
-/** Runs at the end of every turn. Heartbeats make enough turns, so it needs no timer. */
+/** Runs at the end of every turn. */
 export function compareIfDue(turn: Turn): Turn {
   const { comparison, config, catchUp } = turn.state
   // `verify` can find a difference before anything has alerted this server.
   const isUrgent =
     comparison.isAlert || comparison.difference !== undefined || comparison.changes !== undefined
   if (!isUrgent && config.machineVersion === undefined && !config.machine?.build) return turn
-  if (turn.at - comparison.askedAt < (isUrgent ? ASK_MS : VERSIONS_MS)) return turn
+  if (turn.at - comparison.polls.running.askedAt < (isUrgent ? ASK_MS : VERSIONS_MS)) return turn
   if (config.compares !== true || catchUp !== 'done' || isStateless(turn.state)) return turn
-  // Peers take a question as a sign of a whole state.
+  // A peer that gets a question concludes that its sender has a state again.
   if (comparison.repair?.loss !== undefined) return turn
   const { members } = turn.state
-  const asked = ask(turn, hasVote(members, config.id) ? fullMembers(members) : fullVoters(members))
-  return transferIfOutvoted(judge(update(asked, { comparison: { askedAt: turn.at } })))
+  const peers = hasVote(members, config.id) ? fullMembers(members) : fullVoters(members)
+  return transferIfOutvoted(judge(poll(turn, 'running', peers)))
 }
 
 /** A caller wants new reports from all servers, and with a ticket a barrier. */
@@ -59,29 +62,8 @@ export const wantSeal = (turn: Turn, level: number): Turn =>
 /** A leader asks the members that are not known to have a level. */
 export function askForVersions(turn: Turn, level: number): Turn {
   const { state } = turn
-  const isUnknown = (id: NodeId): boolean => sealOfPeer(state, id) < level
-  return state.role.type === 'leader'
-    ? ask(turn, fullMembers(state.members).filter(isUnknown))
-    : turn
-}
-
-export const ask = (turn: Turn, ids: readonly NodeId[]): Turn =>
-  ids.filter((id) => id !== turn.state.config.id).reduce(askPeer, turn)
-
-function askPeer(turn: Turn, id: NodeId): Turn {
-  const { config, comparison, appliedIndex, fingerprints } = turn.state
-  return sendNote(turn, id, {
-    type: 'question',
-    askedAt: turn.at,
-    version: config.machineVersion ?? 0,
-    isAlert: comparison.isAlert,
-    after: comparison.replay.doubts.length > 0 ? 0 : peerOf(turn.state, id).outcomes.agreed,
-    applied: appliedIndex,
-    // A restart can cost a database its latest fingerprint, which it then could not compare.
-    fingerprinted: fingerprints.taken.at(-1)?.index,
-    seal: LATEST_LEVEL,
-    checked: comparison.replay.start?.own?.index,
-  })
+  const unknown = fullMembers(state.members).filter((id) => peerOf(state, id).level < level)
+  return state.role.type === 'leader' ? ask(turn, unknown) : turn
 }
 
 export function report(turn: Turn, to: NodeId, question: Question): Turn {
@@ -89,8 +71,8 @@ export function report(turn: Turn, to: NodeId, question: Question): Turn {
   const { taken } = fingerprints
   const { lastRun, past } = comparison.replay
   const alerted = update(turn, { comparison: { isAlert: comparison.isAlert || question.isAlert } })
-  const { version, seal, fingerprinted = question.applied } = question
-  return sendNote(updatePeer(alerted, to, { version, seal, isLost: false }), to, {
+  const { version, level, fingerprinted = question.applied } = question
+  return sendNote(updatePeer(alerted, to, { version, level, isLost: false }), to, {
     type: 'report',
     askedAt: question.askedAt,
     version: config.machineVersion ?? 0,
@@ -100,57 +82,42 @@ export function report(turn: Turn, to: NodeId, question: Question): Turn {
     hashes: comparison.hashes,
     changes: comparison.changes && changesUpTo(comparison.changes, question.applied),
     machine: config.machine && { ...config.machine, commands: undefined },
-    takesUpgrades: true,
-    seal: LATEST_LEVEL,
+    level: LATEST_LEVEL,
     replay: isUnchecked(comparison.replay) ? { lastRun, past: past && shortened(past) } : undefined,
     isServing: isServing(turn.state, question.checked),
-    manifest: comparison.manifests.find(({ index }) => index === question.checked),
+    manifest: comparison.checks.find((it) => it.manifest && it.index === question.checked),
     repairedAt: Math.max(comparison.repairedAt, comparison.repairedBefore) || undefined,
   })
 }
 
 export function handleReport(before: Turn, from: NodeId, report: Report): Turn {
   const { state, at } = before
-  const { askedAt, version, hashes, machine, seal } = report
+  const { askedAt, version, level } = report
   const peer = peerOf(state, from)
   // Reports can overtake each other, or answer an earlier incarnation.
   if (askedAt < Math.max(peer.askedAt, state.disk.loadedAt) || askedAt > at) return before
-  const isServing = report.isServing ?? (report.replay === undefined && report.applied > 0)
-  const turn = updatePeer(before, from, { version, machine, seal, hashes, isServing })
+  const turn = updatePeer(before, from, { version, level, report })
   const found = compareWith(turn, from, report)
-  if (isUnchecked(state.comparison.replay))
-    return noteOpinion(noteWord(turn, from, report), from, report, found)
+  // A state that is not checked yet keeps no finding, so that a rollback has nothing to undo.
+  if (isUnchecked(state.comparison.replay)) return addAnswer(turn, from, found)
   const judged = judge(updatePeer(turn, from, { askedAt, ...found }))
-  return found.outcomes.agreed < peer.outcomes.agreed ? askPeer(judged, from) : judged
+  return found.outcomes.agreed < peer.outcomes.agreed ? ask(judged, [from]) : judged
 }
 
-function compareWith({ state, at }: Turn, from: NodeId, report: Report): Pick<Peer, Topic> {
-  const { fingerprint } = report
-  const peer = peerOf(state, from)
+function compareWith({ state, at }: Turn, from: NodeId, report: Report): Findings {
+  const { fingerprint, outcomes, changes } = report
+  const [own, peer, { taken }] = [state.comparison, peerOf(state, from), state.fingerprints]
   const last = Math.min(state.appliedIndex, report.applied)
-  const outcomes = compareOutcomes(
-    peer.outcomes,
-    [state.comparison.outcomes, report.outcomes],
-    last,
-    at,
-  )
   const { agreed, conflict } = peer.fingerprints
   const known = conflict && isReplaced(report, conflict.index) ? { agreed } : peer.fingerprints
-  const fingerprints =
-    fingerprint === undefined
-      ? known
-      : compareFingerprints(
-          { ...peer, fingerprints: known },
-          state.fingerprints.taken,
-          fingerprint,
-          at,
-        )
-  const own = state.comparison.changes
-  const changes =
-    own && report.changes
-      ? compareChanges(peer.changes, [own, report.changes], last, at)
-      : peer.changes
-  return { outcomes, fingerprints, changes }
+  const sums = own.changes && changes && ([own.changes, changes] as const)
+  return {
+    outcomes: compareOutcomes(peer.outcomes, [own.outcomes, outcomes], last, at),
+    fingerprints: fingerprint
+      ? compareFingerprints({ ...peer, fingerprints: known }, taken, fingerprint, at)
+      : known,
+    changes: sums ? compareChanges(peer.changes, sums, last, at) : peer.changes,
+  }
 }
 
 /** Whether a peer has another state than the one that differed at `index`, and no fingerprint that could show it. */
@@ -161,32 +128,21 @@ function isReplaced({ fingerprint, applied, repairedAt = 0 }: Report, index: Ind
   return fingerprint.index < index && repairedAt >= index
 }
 
-/** A state that is not checked yet leads to no finding, so that a rollback has nothing to undo. */
-function noteWord(turn: Turn, from: NodeId, { applied, outcomes, replay: other }: Report): Turn {
-  const { replay } = turn.state.comparison
-  const lastRun = Math.max(applied, other?.lastRun ?? 0)
-  const pasts = [pastOf(outcomes, lastRun), ...(other?.past ? [other.past] : [])]
-  const words = new Map(replay.words).set(from, { lastRun, pasts })
-  return update(turn, { comparison: { replay: { ...replay, words } } })
-}
-
 /** A snapshot has replaced the state, so all findings about the old one are void. */
 export function forgetFindings(turn: Turn, index: Index): Turn {
   if (turn.state.config.compares !== true) return turn
   const { peers, repair, difference, repairedAt } = turn.state.comparison
-  const forgotten = [...peers.keys()].reduce(
-    (next, id) =>
-      updatePeer(next, id, { outcomes: NO_FINDING, fingerprints: NO_FINDING, changes: NO_FINDING }),
-    turn,
-  )
-  return update(forgotten, {
+  const forgotten = [...peers.keys()].reduce((next, id) => updatePeer(next, id, NO_FINDINGS), turn)
+  return update(beginPoll(forgotten, 'running'), {
     fingerprints: { taken: [], toCompare: undefined },
-    comparison: {
-      difference: undefined,
-      askedAt: -Infinity,
-      repairedAt: (repair ?? difference) ? index : repairedAt,
-    },
+    comparison: { difference: undefined, repairedAt: (repair ?? difference) ? index : repairedAt },
   })
+}
+
+/** The hash of any server at a barrier, once it is known here. */
+export function hashAt(state: State, id: NodeId, ticket?: number): StateHash | undefined {
+  const source = id === state.config.id ? state.comparison : peerOf(state, id).report
+  return source?.hashes.findLast((hash) => hash.ticket === ticket)
 }
 
 export const addHash = (turn: Turn, hash: StateHash): Turn =>

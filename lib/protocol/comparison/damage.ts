@@ -2,7 +2,8 @@ import { peerOf } from '../state.ts'
 import type { Audit, Damage, SavedAudit } from '../state/audit.ts'
 import { update, type Turn } from '../turn.ts'
 import { endRepair, loseState, otherFullMembers } from './lostState.ts'
-import { ANSWER_MS, setReplay } from './replay.ts'
+import { ANSWER_MS } from './poll.ts'
+import { setReplay } from './replay.ts'
 
 /** A server with a damaged database answers no reads, and fetches another as if it had lost its own (`lostState.ts`). */
 
@@ -28,14 +29,14 @@ export function handleFinding(turn: Turn, reason: string): Turn {
   const canReplace = turn.state.config.machine?.canScan === true && hasOtherDatabase(turn)
   // The same finding again means that the other servers have it too.
   if (finding?.reason === reason || !canReplace) return keep(turn, reason)
-  const noted = setAudit(turn, { finding: { reason, isKept: false } })
-  return condemn(noted, { reason, isOutvoted: false })
+  const found = setAudit(turn, { finding: { reason, isKept: false } })
+  return condemn(found, { reason, isOutvoted: false })
 }
 
 const hasOtherDatabase = ({ state, at }: Turn): boolean =>
   otherFullMembers(state).some((id) => {
-    const { isServing, isLost, askedAt } = peerOf(state, id)
-    return isServing === true && isLost !== true && at - askedAt < ANSWER_MS
+    const { report, isLost, askedAt } = peerOf(state, id)
+    return report?.isServing === true && isLost !== true && at - askedAt < ANSWER_MS
   })
 
 function keep(turn: Turn, reason: string): Turn {

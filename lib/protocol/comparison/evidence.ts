@@ -3,12 +3,11 @@ import { patchTurn, update, updatePeer, type Turn } from '../turn.ts'
 import type { NodeId } from '../types.ts'
 import type { SavedAudit } from '../state/audit.ts'
 import {
-  TOPICS,
+  MEASURES,
   type Comparison,
   type Evidence,
+  type Findings,
   type Finding,
-  type Peer,
-  type Topic,
 } from '../state/comparison.ts'
 
 /** What a server has found out about its own state goes to its disk, so that a restart forgets nothing of it. */
@@ -22,17 +21,17 @@ export function evidenceOf(
 }
 
 /** Saved beside the identity: do not rename the fields. */
-interface Findings extends Partial<Evidence> {
+interface SavedFindings extends Partial<Evidence> {
   readonly repairedAt?: number
   readonly bookmark?: string
   readonly audit?: SavedAudit
 }
 
 /** Without a difference, only the distances between digests, the last repair, the bookmark and the audit matter. */
-function findingsOf(server: NodeId, comparison: Comparison): Findings {
+function findingsOf(server: NodeId, comparison: Comparison): SavedFindings {
   const repairedAt = Math.max(comparison.repairedAt, comparison.repairedBefore)
   const findings = [...comparison.peers]
-    .filter(([, peer]) => TOPICS.some((topic) => hasDistance(peer[topic])))
+    .filter(([, peer]) => MEASURES.some((measure) => hasDistance(peer[measure])))
     .map(([id, peer]) => [id, eachFinding(peer, distanceOnly)] as const)
   const audit = comparison.audit.saved
   return {
@@ -43,7 +42,7 @@ function findingsOf(server: NodeId, comparison: Comparison): Findings {
   }
 }
 
-const eachFinding = (peer: Peer, change: (finding: Finding) => Finding): Pick<Peer, Topic> => ({
+const eachFinding = (peer: Findings, change: (finding: Finding) => Finding): Findings => ({
   outcomes: change(peer.outcomes),
   fingerprints: change(peer.fingerprints),
   changes: change(peer.changes),
@@ -73,17 +72,17 @@ export function keepEvidence(turn: Turn): Turn {
   const isKnown = difference !== undefined && difference === saved.difference && !hasMoved
   const found = isKnown ? undefined : JSON.stringify(findingsOf(config.id, comparison))
   const text = isKnown ? saved.text : found === '{}' ? undefined : found
-  const noted = update(turn, {
+  const kept = update(turn, {
     comparison: { saved: { peers, difference, repairedAt, bookmark, audit, text } },
   })
-  return text === saved.text ? noted : patchTurn(noted, { hasNewIdentity: true })
+  return text === saved.text ? kept : patchTurn(kept, { hasNewIdentity: true })
 }
 
 /** A database has its own evidence, for storages that keep none. */
 export function loadEvidence(turn: Turn, loaded: LoadedEvent): Turn {
   const { comparison, config, fingerprints } = turn.state
   const text = loaded.identity?.findings
-  const saved = JSON.parse(text ?? '{}') as Findings
+  const saved = JSON.parse(text ?? '{}') as SavedFindings
   const { difference, findings = [] } =
     loaded.evidence?.server === config.id ? loaded.evidence : saved
   const { audit = comparison.audit.saved } = saved

@@ -3,7 +3,7 @@ import { fullVoters } from '../members.ts'
 import { leaderOf, peerOf, type State } from '../state.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Index, Millis, NodeId } from '../types.ts'
-import { ASK_MS, TOPICS, type Difference, type Topic } from '../state/comparison.ts'
+import { ASK_MS, MEASURES, type Difference, type Findings } from '../state/comparison.ts'
 
 /** The error for callers of a server that differs; otherwise `undefined`. */
 export function divergedError(state: State, outcome: Outcome = 'none'): Diverged | undefined {
@@ -32,19 +32,19 @@ export function confirmedIndex(state: State, trusted: Index): Index {
 /** Decides from the latest findings whether this server differs. */
 export function judge(turn: Turn): Turn {
   const { state, at } = turn
-  const found = TOPICS.flatMap((topic) => differences(state, topic, at))
+  const found = MEASURES.flatMap((measure) => differences(state, measure, at))
   const [difference] = found.sort((a, b) => a.index - b.index)
   const isSame = JSON.stringify(difference) === JSON.stringify(state.comparison.difference)
   return isSame ? turn : update(turn, { comparison: { difference } })
 }
 
 /** The conflicts with voters in which no majority is on this server's side. */
-function differences(state: State, topic: Topic, at: Millis): Difference[] {
+function differences(state: State, measure: keyof Findings, at: Millis): Difference[] {
   const voters = fullVoters(state.members)
-  const findingOf = (id: NodeId) => peerOf(state, id)[topic]
+  const findingOf = (id: NodeId) => peerOf(state, id)[measure]
   const isMajority = ({ length }: readonly NodeId[]): boolean => 2 * length > voters.length
   // Each pair of servers compares its changes at other entries, and may need several questions to find one.
-  const [isExact, timeout] = topic === 'changes' ? [false, 10 * ASK_MS] : [true, ASK_MS]
+  const [isExact, timeout] = measure === 'changes' ? [false, 10 * ASK_MS] : [true, ASK_MS]
   return voters
     .flatMap((id) => findingOf(id).conflict ?? [])
     .flatMap(({ foundAt, ...conflict }) => {

@@ -3,23 +3,19 @@ import type { DoubtedEvent } from '../events.ts'
 import { termAt } from '../log.ts'
 import { fullMembers } from '../members.ts'
 import { releaseChecked, setOutcomes } from '../results.ts'
-import { leaderOf, type State } from '../state.ts'
+import { leaderOf, peerOf, type State } from '../state.ts'
 import { UNHASHED } from '../state/comparison.ts'
 import { findMismatch } from '../state/manifest.ts'
 import { isReplayUnchecked, type Doubt, type HashAt, type Replay } from '../state/replay.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Index, NodeId, Position } from '../types.ts'
-import { firstSuccess } from './bookmark.ts'
-import { ask } from './compare.ts'
+import { firstSuccess, lastRunIn, pastsIn } from './bookmark.ts'
+import { ANSWER_MS, awaitContact, poll, setPoll, waited } from './poll.ts'
 
 /**
  * A success stays a success. A failure in a replay waits, with all later results, until the peers have said what the command
  * did on them. If it has succeeded anywhere, the server stops. docs/internals/replay.md explains the rules.
  */
-
-/** A peer that is down, or of version 0.2, never answers. */
-export const ANSWER_MS = 2_000
-export const ASK_AGAIN_MS = 100
 
 export const setReplay = (turn: Turn, change: Partial<Replay>): Turn =>
   update(turn, { comparison: { replay: { ...turn.state.comparison.replay, ...change } } })
@@ -42,10 +38,9 @@ export function addDoubts(before: Turn, { index, outcomes, doubts }: DoubtedEven
     doubt.index <= (config.lastAcceptedLoss ?? 0) || doubt.cause instanceof EntryFailed
   const { replay } = comparison
   const turn = acceptLoss(setOutcomes(before, outcomes), doubts.filter(isAccepted))
-  return setReplay(turn, {
+  return setReplay(replay.doubts.length > 0 ? turn : setPoll(turn, 'doubts', { since: turn.at }), {
     lastRun: index,
     doubts: replay.doubts.concat(doubts.filter((doubt) => !isAccepted(doubt))),
-    since: replay.doubts.length > 0 ? replay.since : turn.at,
   })
 }
 
@@ -93,21 +88,22 @@ function passBookmark(turn: Turn): Turn {
   return setReplay(turn, { past: isPassed ? undefined : past, hash: isVoid ? undefined : hash })
 }
 
-/** A server that knows of a success also waits for its peers: they may need its word. */
-function resolveDoubts(turn: Turn): Turn {
-  const { state, at } = turn
+/** A server that knows of a success also waits for its peers: they may need its report. */
+function resolveDoubts(before: Turn): Turn {
+  const { state } = before
   const { replay } = state.comparison
   const loss = findLoss(state)
   const last = loss?.index ?? replay.doubts.at(-1)!.index
   const peers = peersOf(state)
-  const behind = peers.filter((id) => (replay.words.get(id)?.lastRun ?? 0) < last)
-  // Silence says nothing about the peers while this server is cut off.
-  const since = loss !== undefined || hasContact(turn) ? replay.since : at
-  if (behind.some((id) => !replay.absent.includes(id)) && at - since < ANSWER_MS) {
-    const isDue = at - replay.askedAt >= ASK_AGAIN_MS || replay.askedAt < replay.since
-    const waiting = setReplay(turn, { since, askedAt: isDue ? at : replay.askedAt })
-    return isDue ? ask(waiting, behind) : waiting
-  }
+  const behind = peers.filter((id) => lastRunIn(peerOf(state, id).report) < last)
+  const turn = loss === undefined ? awaitContact(before, 'doubts') : before
+  const { askedAt, since } = state.comparison.polls.doubts
+  if (behind.some((id) => !replay.absent.includes(id)) && waited(turn, 'doubts') < ANSWER_MS)
+    return poll(
+      askedAt < since ? setPoll(turn, 'doubts', { askedAt: -Infinity }) : turn,
+      'doubts',
+      behind,
+    )
   if (loss !== undefined) throw loss
   const absent = [...new Set([...replay.absent, ...behind])]
   const isUnconfirmed = behind.length > 0 && behind.length === peers.length
@@ -124,16 +120,12 @@ function peersOf(state: State): readonly NodeId[] {
   )
 }
 
-export const hasContact = ({ state, at }: Turn): boolean =>
-  state.role.type === 'leader' ||
-  (leaderOf(state) !== undefined && at - state.lastContact <= state.config.electionTimeoutMax)
-
 /** The error for the first failed command that has succeeded, on this server or on a peer. */
 function findLoss(state: State): ReplayFailed | undefined {
-  const { past, words, doubts, directory } = state.comparison.replay
+  const { past, doubts, directory } = state.comparison.replay
   const own = { peer: undefined, doubt: past && firstSuccess(past, doubts) }
-  const others = [...words].flatMap(([peer, { pasts }]) =>
-    pasts.map((known) => ({ peer, doubt: firstSuccess(known, doubts) })),
+  const others = [...state.comparison.peers].flatMap(([peer, { report }]) =>
+    pastsIn(report).map((known) => ({ peer, doubt: firstSuccess(known, doubts) })),
   )
   const [first] = [own, ...others]
     .flatMap(({ peer, doubt }) => (doubt === undefined ? [] : [{ ...doubt, peer }]))

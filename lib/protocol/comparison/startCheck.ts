@@ -8,13 +8,22 @@ import { fullVoters } from '../members.ts'
 import { reachedGoal } from '../reads.ts'
 import { lacksSpace, type State } from '../state.ts'
 import { findMismatch, findOtherInitial } from '../state/manifest.ts'
-import { isReplayUnchecked, type ManifestAt, type StartCheck } from '../state/replay.ts'
+import { isReplayUnchecked, type Check, type StartCheck } from '../state/replay.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Index, NodeId } from '../types.ts'
 import { isStateless } from '../witnesses.ts'
-import { ask } from './compare.ts'
-import { voteOf, type Vote } from './opinions.ts'
-import { ANSWER_MS, ASK_AGAIN_MS, hasContact, lastKnown, setReplay } from './replay.ts'
+import {
+  ANSWER_MS,
+  awaitContact,
+  beginPoll,
+  isDue,
+  ownCheck,
+  poll,
+  setPoll,
+  waited,
+} from './poll.ts'
+import { voteOf, type Vote } from './votes.ts'
+import { lastKnown, setReplay } from './replay.ts'
 
 /**
  * A server compares its state with those of the voters before it is ready, and stops if most of them contradict it. So a
@@ -30,9 +39,9 @@ const MAX_MANIFESTS = 8
 /** Runs after `loadEvidence`. A server that knows of a difference must start, for its repair. */
 export function awaitCheck(turn: Turn): Turn {
   const { config, comparison, log } = turn.state
-  const isDue = uses(config, 'startCheck') && config.compares === true && !comparison.difference
-  const start = { isNew: log.lastIndex === 0, askedAt: -Infinity, opinions: new Map() }
-  return isDue ? setReplay(turn, { start }) : turn
+  const isOn = uses(config, 'startCheck') && config.compares === true && !comparison.difference
+  const start = { isNew: log.lastIndex === 0 }
+  return isOn ? setReplay(turn, { start }) : turn
 }
 
 /** Whether the machine takes a manifest after this batch. Nobody waits for a check in a replay. */
@@ -40,38 +49,27 @@ export const needsManifest = ({ catchUp, comparison }: State, batch: Batch): boo
   isCheck(batch) &&
   (catchUp === 'done' || batch.index > (comparison.replay.start?.after ?? Infinity))
 
-export const noteCheck = (turn: Turn, index: Index): Turn =>
-  update(turn, {
-    comparison: { checks: [...turn.state.comparison.checks, index].slice(-MAX_MANIFESTS) },
-  })
-
-export function addManifest(before: Turn, { index, manifest }: ManifestAt): Turn {
-  const { manifests, replay } = before.state.comparison
-  const own = { index, manifest }
-  const turn = update(before, {
-    comparison: { manifests: [...manifests, own].slice(-MAX_MANIFESTS) },
-  })
-  if (replay.start === undefined || replay.start.own !== undefined) return turn
-  return setReplay(turn, { start: { ...replay.start, own, askedAt: -Infinity } })
+/** The machine has begun a manifest, or has taken it. */
+export function addCheck(before: Turn, { index, manifest }: Check): Turn {
+  const others = before.state.comparison.checks.filter((check) => check.index !== index)
+  const checks = [...others, { index, ...(manifest && { manifest }) }].slice(-MAX_MANIFESTS)
+  const turn = update(before, { comparison: { checks } })
+  return manifest && !ownCheck(before.state) ? setPoll(turn, 'start', { askedAt: -Infinity }) : turn
 }
 
 /** Runs at the end of every turn. Throws `ReplayDiffers`. */
 export function checkStart(turn: Turn): Turn {
-  const { state, at } = turn
+  const { state } = turn
   const { replay } = state.comparison
   if (replay.start === undefined) return turn
   // A full disk may need a snapshot before it can catch up.
   if (isStateless(state) || state.disk.isFull) return setReplay(turn, { start: undefined })
   if (isReplayUnchecked(replay)) return turn
-  if (replay.start.begunAt === undefined && reachedGoal(state) === undefined) return turn
-  if (
-    replay.start.begunAt === undefined &&
-    (isInitialStart(state, replay.start) || !hasCommands(state))
-  )
-    return setReplay(turn, { start: undefined })
-  // Silence says nothing about the voters while this server is cut off.
-  const begunAt = hasContact(turn) ? (replay.start.begunAt ?? at) : at
-  return countVotes(turn, { ...replay.start, begunAt }, at - begunAt)
+  if (replay.start.conflicts) return countVotes(awaitContact(turn, 'start'), replay.start)
+  if (reachedGoal(state) === undefined) return turn
+  const isSkipped = isInitialStart(state, replay.start) || !hasCommands(state)
+  const start = isSkipped ? undefined : { ...replay.start, conflicts: new Map() }
+  return checkStart(setReplay(beginPoll(turn, 'start'), { start }))
 }
 
 /** The first start of an initial member is no deploy. So the log of a new cluster gets no further entry. */
@@ -84,7 +82,8 @@ const hasCommands = ({ snapshots, log, appliedIndex }: State): boolean =>
 
 type Objection = Extract<Vote, { type: 'contradicts' }> & { readonly id: NodeId }
 
-function countVotes(turn: Turn, start: StartCheck, waited: number): Turn {
+function countVotes(turn: Turn, start: StartCheck): Turn {
+  const time = waited(turn, 'start')
   const { state } = turn
   const voters = fullVoters(state.members).filter((id) => id !== state.config.id)
   const votes = voters.map((id) => ({ id, ...voteOf(state, start, id) }))
@@ -94,14 +93,14 @@ function countVotes(turn: Turn, start: StartCheck, waited: number): Turn {
   if (objections.some((one) => isMajority(objections.filter(supports(one)).length)))
     return outvoted(turn, objections)
   const { absent } = state.comparison.replay
-  const silent = waited < ANSWER_MS ? having('silent').filter(({ id }) => !absent.includes(id)) : []
-  const awaited = waited < MANIFEST_MS && !lacksSpace(state) ? having('awaited') : []
+  const silent = time < ANSWER_MS ? having('silent').filter(({ id }) => !absent.includes(id)) : []
+  const awaited = time < MANIFEST_MS && !lacksSpace(state) ? having('awaited') : []
   const open = [...silent, ...awaited].map(({ id }) => id)
   if (open.length > 0 && isMajority(objections.length + open.length))
-    return askVoters(turn, start, open, awaited.length > 0)
+    return poll(awaited.length > 0 ? requestCheck(turn, start) : turn, 'start', open)
   // During a rollback, some voters still have the new code.
   if (objections.some(({ isAboutCode }) => !isAboutCode)) return goOn(turn, objections)
-  const isUnconfirmed = waited >= MANIFEST_MS && having('agrees').length === 0
+  const isUnconfirmed = time >= MANIFEST_MS && having('agrees').length === 0
   const message = `the voters have not compared their states with this server's within ${MANIFEST_MS / 1000} s. It goes on: call node.promises.verify()`
   const warning = isUnconfirmed && { warning: { code: 'replay-unconfirmed', message } }
   return setReplay(turn, { start: undefined, ...warning })
@@ -117,24 +116,17 @@ const supports =
       findOtherInitial(one.manifest, other.manifest) === undefined &&
       findMismatch(one.manifest, other.manifest) === undefined)
 
-function askVoters(
-  turn: Turn,
-  start: StartCheck,
-  voters: readonly NodeId[],
-  needsCheck: boolean,
-): Turn {
-  const { state, at } = turn
-  const wantsCheck = needsCheck && start.own === undefined
-  const isDue = at - start.askedAt >= ASK_AGAIN_MS || (wantsCheck && start.after === undefined)
-  if (!isDue) return setReplay(turn, { start })
-  const after = lastPassed(state, start)
-  const noted = setReplay(turn, { start: { ...start, askedAt: at, ...(wantsCheck && { after }) } })
-  return ask(wantsCheck ? requestControl(noted, { type: 'check', after }) : noted, voters)
+function requestCheck(before: Turn, start: StartCheck): Turn {
+  if (ownCheck(before.state) || (start.after !== undefined && !isDue(before, 'start')))
+    return before
+  const after = lastPassed(before.state, start)
+  const turn = setPoll(before, 'start', { askedAt: -Infinity })
+  return requestControl(setReplay(turn, { start: { ...start, after } }), { type: 'check', after })
 }
 
 /** The entry after which this server needs a check. A snapshot, or a database that is ahead of it, may have passed one. */
 function lastPassed(state: State, { after = state.applyingIndex }: StartCheck): Index {
-  const isTakingManifest = state.comparison.checks.some((index) => index > after)
+  const isTakingManifest = state.comparison.checks.some(({ index }) => index > after)
   const passed = isTakingManifest ? 0 : state.appliedIndex
   return Math.max(after, passed, state.snapshots.latest?.index ?? 0)
 }

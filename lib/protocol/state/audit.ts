@@ -3,11 +3,10 @@ import type { Index, Millis, NodeId } from '../types.ts'
 /** What a server knows about the soundness of its database (`comparison/audit.ts`). */
 export interface Audit {
   readonly saved: SavedAudit
-  /** The barrier that this server wants for its new copy. */
-  readonly request?: AuditRequest | undefined
+  /** The barrier that this server wants for its new copy, and how far it has applied meanwhile. */
+  readonly request?: { readonly ticket: number; readonly applied: Index } | undefined
   /** Comparisons that have no verdict yet. */
   readonly runs: readonly AuditRun[]
-  readonly askedAt: Millis
   /** When this server began to replace its damaged database. */
   readonly replacingSince?: Millis | undefined
   /** The last finding in a copy that this server has made, and whether it keeps the database all the same. */
@@ -16,7 +15,7 @@ export interface Audit {
 
 /** Saved among the findings: do not rename the fields. */
 export interface SavedAudit {
-  /** The database is a copy of this server's, and no other witness has confirmed it. */
+  /** The database is a copy of this server's, and no independent one has confirmed it. */
   readonly source?: NodeId | undefined
   /** The copy awaits its first comparison. */
   readonly isNew?: true | undefined
@@ -27,17 +26,8 @@ export interface SavedAudit {
 
 export interface Damage {
   readonly reason: string
-  /** Two other witnesses have agreed on other data. */
+  /** Two independent databases have agreed on other data. */
   readonly isOutvoted: boolean
-}
-
-export interface AuditRequest {
-  readonly ticket: number
-  /** When this server last applied an entry or lacked a leader, and how far it had applied. */
-  readonly since: Millis
-  readonly applied: Index
-  readonly begunAt: Millis
-  readonly sentAt: Millis
 }
 
 export interface AuditRun {
@@ -48,7 +38,7 @@ export interface AuditRun {
   readonly hashedAt?: Millis
 }
 
-export const NO_AUDIT: Audit = { saved: {}, runs: [], askedAt: -Infinity }
+export const NO_AUDIT: Audit = { saved: {}, runs: [] }
 
 /** Whether readers wait, because the database is damaged or not compared yet. */
 export const isInDoubt = ({ saved }: Audit): boolean =>

@@ -1,17 +1,10 @@
-import type {
-  CommandList,
-  Index,
-  MachineTraits,
-  Millis,
-  NodeId,
-  SnapshotMeta,
-  Term,
-} from '../types.ts'
+import type { Report } from '../reports.ts'
+import type { CommandList, Index, Millis, NodeId, SnapshotMeta, Term } from '../types.ts'
 import { NO_AUDIT, type Audit, type SavedAudit } from './audit.ts'
 import type { Changes } from './changes.ts'
 import { NO_OUTCOMES, type Outcomes } from './outcomes.ts'
-import type { Manifest } from './manifest.ts'
-import { NO_REPLAY, type ManifestAt, type Replay } from './replay.ts'
+import type { StateHash } from './manifest.ts'
+import { NO_REPLAY, type Check, type Replay } from './replay.ts'
 
 /** What a server knows about its own state machine and those of its peers. */
 export interface Comparison {
@@ -20,13 +13,10 @@ export interface Comparison {
   readonly changes?: Changes
   /** Hashes of the state at the latest barriers, newest last. */
   readonly hashes: readonly StateHash[]
-  /** The same for checks. */
-  readonly manifests: readonly ManifestAt[]
-  /** The latest checks at which the machine has begun one. */
-  readonly checks: readonly Index[]
+  /** The latest checks at which the machine has begun a manifest. */
+  readonly checks: readonly Check[]
   readonly peers: ReadonlyMap<NodeId, Peer>
-  /** When this server last asked its peers. */
-  readonly askedAt: Millis
+  readonly polls: Readonly<Record<'running' | 'doubts' | 'start' | 'audit' | 'barrier', Poll>>
   /** Some server has had a failure or a conflict. Until then there is nothing to compare. */
   readonly isAlert: boolean
   /** While it is set, this server answers no reads and gives no results. */
@@ -42,11 +32,7 @@ export interface Comparison {
   /** For a storage that has no place of its own for it. */
   readonly bookmark?: string | undefined
   /** The findings on disk, and what they were made of. */
-  readonly saved: {
-    readonly peers: ReadonlyMap<NodeId, Peer>
-    readonly difference: Difference | undefined
-    readonly repairedAt: Index
-    readonly bookmark?: string | undefined
+  readonly saved: Partial<Pick<Comparison, 'peers' | 'difference' | 'repairedAt' | 'bookmark'>> & {
     readonly audit?: SavedAudit
     readonly text?: string | undefined
   }
@@ -54,6 +40,13 @@ export interface Comparison {
   readonly readers: ReadonlyMap<NodeId, Millis>
   /** The latest seal that this server has appended. */
   readonly sealed?: { readonly term: Term; readonly level: number }
+}
+
+/** A request that is repeated until it has its answers (`comparison/poll.ts`). */
+export interface Poll {
+  /** The time for answers counts from here. */
+  readonly since: Millis
+  readonly askedAt: Millis
 }
 
 /** What a server knows about the commands of its peers (`comparison/commandLists.ts`). */
@@ -77,26 +70,21 @@ export interface PeerCommands {
   readonly unanswered: number
 }
 
-export interface Peer {
+export interface Peer extends Findings {
   /** The highest version that its code knows. */
-  readonly version: number | undefined
-  /** When this server asked the last question that the peer has answered. */
+  readonly version?: number
+  /** The highest level of its release; 0 until it has named one. */
+  readonly level: number
+  readonly report?: Report
+  /** When this server asked the question from which the findings follow. */
   readonly askedAt: Millis
-  readonly outcomes: Finding
-  readonly fingerprints: Finding
-  readonly changes: Finding
-  readonly machine?: MachineTraits | undefined
-  /** The highest level of its release. */
-  readonly seal?: number | undefined
   /** It waits for the state of another server. */
   readonly isLost?: boolean
-  /** Its last report came from a state that it shows to readers. */
-  readonly isServing?: boolean
-  readonly hashes: readonly StateHash[]
 }
 
-export const TOPICS = ['outcomes', 'fingerprints', 'changes'] as const
-export type Topic = (typeof TOPICS)[number]
+/** What running servers compare. */
+export const MEASURES = ['outcomes', 'fingerprints', 'changes'] as const
+export type Findings = Readonly<Record<(typeof MEASURES)[number], Finding>>
 
 /** The result of comparing with one peer. */
 export interface Finding {
@@ -136,18 +124,7 @@ export interface Evidence {
   /** A database may be a copy of another server's. */
   readonly server: NodeId
   readonly difference: Difference
-  readonly findings: readonly (readonly [NodeId, Pick<Peer, Topic>])[]
-}
-
-/** The hash of a whole state, at the barrier with this ticket. */
-export interface StateHash {
-  readonly ticket: number
-  readonly index: Index
-  readonly value: string
-  /** Of a reducer, from level 4 on. Equal data in another shape has another `value`. */
-  readonly manifest?: Manifest | undefined
-  /** In an audit: the database is an unconfirmed copy of this server's. */
-  readonly source?: NodeId | undefined
+  readonly findings: readonly (readonly [NodeId, Findings])[]
 }
 
 /** The value of a state that the machine cannot hash. */
@@ -176,25 +153,16 @@ interface Loss {
 }
 
 export const NO_FINDING: Finding = { agreed: 0 }
-
-export const UNKNOWN_PEER: Peer = {
-  version: undefined,
-  askedAt: -Infinity,
-  outcomes: NO_FINDING,
-  fingerprints: NO_FINDING,
-  changes: NO_FINDING,
-  hashes: [],
-}
-
-const NO_PEERS: Comparison['peers'] = new Map()
+export const NO_FINDINGS = { outcomes: NO_FINDING, fingerprints: NO_FINDING, changes: NO_FINDING }
+export const UNKNOWN_PEER: Peer = { level: 0, askedAt: -Infinity, ...NO_FINDINGS }
+const NO_POLL: Poll = { since: 0, askedAt: -Infinity }
 
 export const NO_COMPARISON: Comparison = {
   outcomes: NO_OUTCOMES,
   hashes: [],
-  manifests: [],
   checks: [],
-  peers: NO_PEERS,
-  askedAt: -Infinity,
+  peers: new Map(),
+  polls: { running: NO_POLL, doubts: NO_POLL, start: NO_POLL, audit: NO_POLL, barrier: NO_POLL },
   isAlert: false,
   difference: undefined,
   repair: undefined,
@@ -203,7 +171,7 @@ export const NO_COMPARISON: Comparison = {
   replay: NO_REPLAY,
   lists: { askedAt: -Infinity, areKnown: false, answered: [], others: [] },
   audit: NO_AUDIT,
-  saved: { peers: NO_PEERS, difference: undefined, repairedAt: 0, audit: NO_AUDIT.saved },
+  saved: {},
   readers: new Map(),
 }
 
@@ -217,5 +185,5 @@ const READER_MS = 10 * ASK_MS
 export const hasReaders = ({ readers }: Comparison, at: Millis): boolean =>
   readers.size > 0 && [...readers.values()].some((askedAt) => at - askedAt < READER_MS)
 
-export const conflictWith = (peer: Pick<Peer, Topic> | undefined): Conflict | undefined =>
+export const conflictWith = (peer: Findings | undefined): Conflict | undefined =>
   peer?.outcomes.conflict ?? peer?.fingerprints.conflict ?? peer?.changes.conflict

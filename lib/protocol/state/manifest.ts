@@ -1,4 +1,5 @@
 // Notes, bookmarks and snapshots contain these fields: do not rename them.
+import type { Index, NodeId } from '../types.ts'
 
 /** A named value that equal states have in common, such as the hash of one table. */
 export type Component = readonly [name: string, value: string]
@@ -12,6 +13,17 @@ export interface Manifest {
   readonly used?: readonly unknown[]
   /** At a check of a reducer: the parts that commands can name. `parts` lacks those that have had no command. */
   readonly partNames?: readonly string[]
+}
+
+/** The hash of a whole state, at the barrier with this ticket. */
+export interface StateHash {
+  readonly ticket: number
+  readonly index: Index
+  readonly value: string
+  /** Of a reducer, from level 4 on. Equal data in another shape has another `value`. */
+  readonly manifest?: Manifest | undefined
+  /** In an audit: the database is an unconfirmed copy of this server's. */
+  readonly source?: NodeId | undefined
 }
 
 /** A machine without `combine` is one part. */

@@ -1,28 +1,23 @@
-import type { Index, Millis, NodeId, Position, Term } from '../types.ts'
+import type { Index, NodeId, Position, Term } from '../types.ts'
 import type { Manifest } from './manifest.ts'
 
 /** What a server knows while it checks its replay (`comparison/replay.ts`). */
 export interface Replay {
   /** From the bookmark, until the replay has passed it. */
-  readonly past: Past | undefined
+  readonly past?: Past | undefined
   /** From the bookmark, until it is compared. The machine gets no later entry before that. */
-  readonly hash: HashAt | undefined
+  readonly hash?: HashAt | undefined
   /** The same, if the replay has missed it. It stays in the bookmark, so that the old code passes and this code warns again. */
   readonly missedHash?: HashAt | undefined
   /** Where the storage is, for errors. */
   readonly directory?: string | undefined
-  /** Failures that wait for the peers' word, in the order of the log. */
+  /** Failures that wait for the peers' reports, in the order of the log. */
   readonly doubts: readonly Doubt[]
   /** The machine has run the entries up to here. */
   readonly lastRun: Index
-  /** The latest word of each peer. */
-  readonly words: ReadonlyMap<NodeId, Word>
-  /** The time for answers counts from here. */
-  readonly since: Millis
-  readonly askedAt: Millis
-  /** Peers that have let that time pass once. */
+  /** Peers that have let the time for an answer pass once. */
   readonly absent: readonly NodeId[]
-  /** Until the voters have had their word on this server's state. */
+  /** Until the voters have voted on this server's state. */
   readonly start?: StartCheck | undefined
   /** A part without `since` that a voter lacked at this start (`comparison/newParts.ts`). */
   readonly unguardedPart?: string | undefined
@@ -34,27 +29,16 @@ export interface Replay {
 export interface StartCheck {
   /** It has started with an empty log. */
   readonly isNew: boolean
-  /** When it had caught up. */
-  readonly begunAt?: Millis
-  readonly askedAt: Millis
   /** The machine takes a manifest at a check after this entry. */
   readonly after?: Index
-  readonly own?: ManifestAt
-  readonly opinions: ReadonlyMap<NodeId, Opinion>
+  /** Once it has caught up: the voters that have answered since, and what running servers would find in their reports. */
+  readonly conflicts?: ReadonlyMap<NodeId, string | undefined>
 }
 
-/** What follows from the latest report of a voter. */
-export interface Opinion {
-  /** Only a server that has passed its own start counts. */
-  readonly isServing: boolean
-  /** What the comparison of running servers would find. */
-  readonly conflict: string | undefined
-  readonly manifest: Manifest | undefined
-}
-
-export interface ManifestAt {
+export interface Check {
   readonly index: Index
-  readonly manifest: Manifest
+  /** Absent while the machine takes it. */
+  readonly manifest?: Manifest
 }
 
 /** A command that has failed in a replay, and of which this server has no saved failure. */
@@ -75,12 +59,6 @@ export interface Past {
   readonly term?: Term
   /** Ascending by their first entry. */
   readonly others: readonly Range[]
-}
-
-export interface Word {
-  /** The peer's machine has run the entries up to here. */
-  readonly lastRun: Index
-  readonly pasts: readonly Past[]
 }
 
 /** The hash of a reducer's state after an entry. */
@@ -104,16 +82,7 @@ export interface Bookmark extends Position {
   readonly stopped?: HashAt | undefined
 }
 
-export const NO_REPLAY: Replay = {
-  past: undefined,
-  hash: undefined,
-  doubts: [],
-  lastRun: 0,
-  words: new Map(),
-  since: 0,
-  askedAt: -Infinity,
-  absent: [],
-}
+export const NO_REPLAY: Replay = { doubts: [], lastRun: 0, absent: [] }
 
 /** Whether the state may still prove to be wrong. Until then the server does not catch up, and takes no snapshot. */
 export const isUnchecked = (replay: Replay): boolean =>

@@ -235,9 +235,9 @@ it.each([
   ['n1a a1 b1', 'confirmed'],
   ['a9 b9 c1 d1 e1', 'confirmed'],
 ])('the verdict on %s is: %s', (servers, expected) => {
-  const [own, ...peers] = servers
+  const hashes = servers
     .split(' ')
-    .map(([id, value, source]) => ({ id: id!, value: value!, source }))
-  const { isConfirmed, isOutvoted } = verdictOn(own!, peers)
+    .map(([id, value, source]) => [id!, { ticket: 1, index: 1, value: value!, source }] as const)
+  const { isConfirmed, isOutvoted } = verdictOn(hashes[0]![1], new Map(hashes))
   expect(isConfirmed ? 'confirmed' : isOutvoted ? 'outvoted' : 'open').toBe(expected)
 })

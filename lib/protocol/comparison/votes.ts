@@ -1,8 +1,7 @@
 import { allows } from '../levels.ts'
-import type { Report } from '../notes.ts'
 import { isCaughtUp } from '../reads.ts'
 import { lacksSpace, leaderOf, peerOf, type State } from '../state.ts'
-import { conflictWith, type Difference, type Peer, type Topic } from '../state/comparison.ts'
+import { conflictWith, type Difference, type Findings } from '../state/comparison.ts'
 import {
   findMismatch,
   findOtherInitial,
@@ -10,40 +9,37 @@ import {
   pathOf,
   type Manifest,
 } from '../state/manifest.ts'
-import type { Opinion, StartCheck } from '../state/replay.ts'
+import type { StartCheck } from '../state/replay.ts'
 import { findLack } from '../support/findLack.ts'
-import { update, type Turn } from '../turn.ts'
+import type { Turn } from '../turn.ts'
 import type { Index, NodeId } from '../types.ts'
+import { ownCheck } from './poll.ts'
+import { setReplay } from './replay.ts'
 import { findUnguardedPart } from './newParts.ts'
 
 /** What the report of a voter says about the state of a starting server (`startCheck.ts`). */
 
-/** Whether a starting server can get this one's word. A full disk would get no check into its log. */
+/** Whether a starting server can get this one's vote. A full disk would get no check into its log. */
 export function isServing(state: State, check: Index = Infinity): boolean {
-  const hasMissed = state.appliedIndex >= check && !state.comparison.checks.includes(check)
+  const hasMissed =
+    state.appliedIndex >= check && !state.comparison.checks.some(({ index }) => index === check)
   return isCaughtUp(state) && !lacksSpace(state) && !hasMissed
 }
 
-export function noteOpinion(
-  turn: Turn,
-  from: NodeId,
-  report: Report,
-  found: Pick<Peer, Topic>,
-): Turn {
-  const { replay } = turn.state.comparison
-  const { start } = replay
-  if (start?.begunAt === undefined) return turn
+export function addAnswer(turn: Turn, from: NodeId, found: Findings): Turn {
+  const { state } = turn
+  const { start, unguardedPart = findUnguardedPart(state, ...manifestsOf(state, from)) } =
+    state.comparison.replay
+  if (start?.conflicts === undefined) return turn
   const conflict = conflictWith(found)
-  const opinion: Opinion = {
-    isServing: report.isServing ?? report.replay === undefined,
-    conflict: conflict && SUBJECTS[conflict.kind],
-    manifest: report.manifest?.index === start.own?.index ? report.manifest?.manifest : undefined,
-  }
-  const opinions = new Map(start.opinions).set(from, opinion)
-  const { unguardedPart = findUnguardedPart(turn.state, start.own?.manifest, opinion.manifest) } =
-    replay
-  const noted = { ...replay, unguardedPart, start: { ...start, opinions } }
-  return update(turn, { comparison: { replay: noted } })
+  const conflicts = new Map(start.conflicts).set(from, conflict && SUBJECTS[conflict.kind])
+  return setReplay(turn, { unguardedPart, start: { ...start, conflicts } })
+}
+
+/** The manifests of this server and of a peer at the same check. */
+function manifestsOf(state: State, id: NodeId) {
+  const [own, other] = [ownCheck(state), peerOf(state, id).report?.manifest]
+  return [own?.manifest, other?.index === own?.index ? other?.manifest : undefined] as const
 }
 
 const SUBJECTS: Readonly<Record<Difference['kind'], string>> = {
@@ -67,17 +63,18 @@ export type Vote =
       readonly manifest?: Manifest | undefined
     }
 
-export function voteOf(state: State, { opinions, own }: StartCheck, id: NodeId): Vote {
-  const opinion = opinions.get(id)
-  if (opinion === undefined) return { type: 'silent' }
-  const { isServing, conflict, manifest } = opinion
+export function voteOf(state: State, { conflicts }: StartCheck, id: NodeId): Vote {
+  if (!conflicts?.has(id)) return { type: 'silent' }
+  const { isServing } = peerOf(state, id).report!
+  const conflict = conflicts.get(id)
+  const [own, manifest] = manifestsOf(state, id)
   if (!isServing) return { type: 'abstains' }
   if (conflict !== undefined) return { type: 'contradicts', where: conflict, isFatal: true }
-  if (own && manifest) return compareManifests(state, own.manifest, manifest)
+  if (own && manifest) return compareManifests(state, own, manifest)
   const knowsChecks = (peer: NodeId | undefined): boolean =>
     peer === undefined ||
-    !opinions.has(peer) ||
-    allows(peerOf(state, peer).seal ?? 0, 'namedComponents')
+    !conflicts.has(peer) ||
+    allows(peerOf(state, peer).level, 'namedComponents')
   return { type: knowsChecks(id) && knowsChecks(leaderOf(state)) ? 'awaited' : 'abstains' }
 }
 
