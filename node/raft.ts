@@ -5,6 +5,7 @@ import { allows } from '../lib/protocol/levels.ts'
 import type { RequestHeader, Session } from '../lib/protocol/requests/sessions.ts'
 import type { DurableMachine } from '../lib/types/durableMachine.ts'
 import { createBackup } from './backup/createBackup.ts'
+import { keepReplaced } from './backup/keepReplaced.ts'
 import { restoreBefore } from './backup/newPosition.ts'
 import { isDurable } from '../lib/options/checks.ts'
 import { createAskMachine } from './calls/askMachine.ts'
@@ -233,7 +234,13 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     upgrade: upgradeAfter(),
     seal: createSeal(core, () => driver.facts().seal, scheduler),
     verify: createVerify(core, settings),
-    repair: createRepair(core, driver, scheduler),
+    repair: createRepair(
+      core,
+      driver,
+      scheduler,
+      (how) => node.verify(how),
+      keepReplaced(parts, options.storage),
+    ),
     onStop: (task) => work.add(task),
     stop,
     connect: () => {

@@ -3,6 +3,7 @@ import type { Bookmarked, BookmarkPlace, Storage } from '../../lib/types/adapter
 import { callHere, hasFiles, type Caller } from '../disk/calls.ts'
 import { Lateness } from '../disk/lateness.ts'
 import { NoteFile } from '../disk/noteFile.ts'
+import { writeReplaced } from './replacedStates.ts'
 
 interface Options {
   readonly suffix?: string
@@ -53,7 +54,10 @@ export function withBookmarkFile(
         }),
       )
     })
-  return Object.assign(withFile, { openBookmark: () => place })
+  return Object.assign(withFile, {
+    openBookmark: () => place,
+    keepReplaced: (backup: AsyncIterable<Uint8Array>) => writeReplaced(directory(), backup),
+  })
 }
 
 /** Its checksum takes a text, which saves each commit a buffer. */

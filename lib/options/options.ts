@@ -311,7 +311,8 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   readonly failEntries?: readonly number[] | 'find'
   /**
    * **Same.** Starts in spite of `ReplayFailed` and `ReplayDiffers`, which name the value. **The state loses the commands
-   * up to this entry that the code cannot replay.** See docs/guide/deploying.md#a-success-stays-a-success.
+   * that the code cannot replay**: those up to this entry, and at the first start later ones of the same type. See
+   * docs/guide/deploying.md#accept-a-loss.
    * Range: 0 or more. Default: 0.
    */
   readonly acceptLossUpTo?: number

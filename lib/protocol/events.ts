@@ -161,6 +161,8 @@ export interface AppliedEvent {
   readonly took?: Millis | undefined
   /** All failures so far. */
   readonly outcomes?: Outcomes
+  /** The last entry whose effect the machine has not worked out itself. */
+  readonly inherited?: Index | undefined
   /** Failures to save before these results are reported. */
   readonly failed?: readonly Index[] | undefined
 }
@@ -200,6 +202,7 @@ export interface LoadedEvent extends Stamped<Loaded> {
   /** Replaces `machineVersion` of the settings: a durable machine knows its version only once it is open. */
   readonly machineVersion?: number | undefined
   readonly machine?: MachineTraits
+  readonly isDatabaseEmpty?: boolean
   readonly evidence?: Evidence | undefined
   /** From the storage's place for it. */
   readonly bookmark?: string | undefined

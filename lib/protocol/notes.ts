@@ -229,7 +229,7 @@ function isValid(note: Note): boolean {
         Number.isFinite(note.askedAt) &&
         areCounts([note.version, note.applied, since, base, digest, note.level]) &&
         areCounts(failed) &&
-        areCounts([note.repairedAt ?? 0]) &&
+        areCounts([note.repairedAt ?? 0, note.inherited ?? 0]) &&
         areTexts([note.machine?.build ?? '']) &&
         areTexts(note.machine?.versionHashes ?? []) &&
         (note.changes === undefined || areChanges(note.changes)) &&

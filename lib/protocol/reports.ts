@@ -42,6 +42,12 @@ export interface Report {
   readonly manifest?: Check | undefined
   /** The entry at which the sender last took the state of another server. */
   readonly repairedAt?: Index | undefined
+  /** Up to this entry the sender's state is not the work of its running code. */
+  readonly inherited?: Index | undefined
+  /** Its replay has given another state than it had at its stop. */
+  readonly hasChanged?: true | undefined
+  /** Its `acceptLossUpTo`. */
+  readonly accepted?: Index | undefined
 }
 
 /** A short text that stands for the state of a state machine after the entry at `index`. Equal states have equal ones. */

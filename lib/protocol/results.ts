@@ -14,7 +14,12 @@ const AFTER_CHECK = Infinity
  * first waits for its check (`comparison/replay.ts`).
  */
 export function handleApplied(before: Turn, event: AppliedEvent): Turn {
-  const turn = setOutcomes(before, event.outcomes)
+  const { inherited = 0 } = event
+  const isNews = inherited > before.state.comparison.inherited
+  const turn = setOutcomes(
+    isNews ? update(before, { comparison: { inherited } }) : before,
+    event.outcomes,
+  )
   const { heldResults, comparison } = turn.state
   const { replay } = comparison
   if (replay.doubts.length === 0) return holdUntilSaved(turn, event)
@@ -33,8 +38,13 @@ export function releaseChecked(turn: Turn): Turn {
     .reduce((next, { event }) => holdUntilSaved(next, event), update(turn, { heldResults: rest }))
 }
 
-function holdUntilSaved(turn: Turn, event: AppliedEvent): Turn {
-  const { heldResults, lastSave } = turn.state
+function holdUntilSaved(turn: Turn, given: AppliedEvent): Turn {
+  const { heldResults, lastSave, comparison } = turn.state
+  // A state that a copy is about to replace reports and saves nothing.
+  const isVoid = comparison.repair !== undefined && comparison.replay.start?.isCopying === true
+  const event = isVoid
+    ? { ...given, batches: given.batches.map(withoutResults), failed: undefined }
+    : given
   const { failed } = event
   if (failed === undefined && heldResults.length === 0) return reportResults(turn, event)
   const sequence = failed === undefined ? heldResults.at(-1)!.sequence : lastSave + 1

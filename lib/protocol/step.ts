@@ -134,7 +134,7 @@ function handle(turn: Turn, event: Event): Turn {
     // Disk
     case 'restored':
       if (turn.state.disk.isLoaded) throw new InvariantError('the storage was loaded twice')
-      return awaitCheck(loadBookmark(loadEvidence(restart(turn, event), event), event))
+      return awaitCheck(loadBookmark(loadEvidence(restart(turn, event), event), event), event)
     case 'saved':
       return handleSaved(turn, event)
     case 'space':

@@ -63,6 +63,8 @@ export interface BookmarkPlace {
  */
 export interface Bookmarked {
   readonly openBookmark?: () => BookmarkPlace | undefined
+  /** Keeps a backup of the state that a repair replaces, and resolves with where it is. */
+  readonly keepReplaced?: (backup: AsyncIterable<Uint8Array>) => Promise<string>
 }
 
 /** A storage or a transport may have this method. `Object.assign(wrapper, adapter)` passes it on. */

@@ -37,8 +37,8 @@ export interface NodePromises<C, R> {
   seal(level?: number): Promise<void>
   /** Compares the whole states of all servers. */
   verify(options?: Pick<ProposeOptions, 'timeout'>): Promise<Verification>
-  /** **Discards the state of this server**, and takes that of another one. */
-  repair(options: RepairOptions): Promise<Index>
+  /** **Replaces the state of this server** with that of another one. */
+  repair(options?: RepairOptions): Promise<Index>
   /** Lets a consumer go on that is paused or behind. */
   resumeConsumer(name: string, options?: ResumeOptions): Promise<void>
   /** Removes the position of a consumer that is out of use. Works on the leader. */

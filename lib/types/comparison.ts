@@ -14,8 +14,8 @@ export interface Verification {
 
 /** Options of `node.repair()`. */
 export interface RepairOptions {
-  /** The server whose state this one takes: any other member but a witness. */
-  readonly from: NodeId
+  /** The server whose state this one takes: any other member but a witness. Default: one whose state most voters have. */
+  readonly from?: NodeId
   /** The repair fails after this many milliseconds without a chunk of that state. Default: 30,000. */
   readonly timeout?: Millis
 }

@@ -453,12 +453,13 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
    */
   verify(options?: Pick<ProposeOptions, 'timeout'>): Observable<Verification>
   /**
-   * **Discards the state of this server**, and takes that of another one. Emits the index of that state. Applies nothing
-   * meanwhile. Cold: unsubscribing cancels it. Errors with `ConfigError`, `NoState`, `Overloaded`, `Stopped`, `Timeout`.
+   * **Replaces the state of this server** with that of another one, and emits the index of that state. A storage with a
+   * directory keeps a backup of the old state. Applies nothing meanwhile. Cold: unsubscribing cancels it. Errors with
+   * `ConfigError`, `NoState`, `Overloaded`, `Stopped`, `StorageError`, `Timeout`.
    *
    * @group Operating
    */
-  repair(options: RepairOptions): Observable<Index>
+  repair(options?: RepairOptions): Observable<Index>
 
   // Low level
 

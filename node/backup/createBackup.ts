@@ -33,7 +33,9 @@ const MAX_BUSY_MS = 4
 /** A consumer that is stuck must not prevent backups. It gets longer if the backup would lack its commits. */
 const CONSUMER_WAIT_MS = { carried: 1_000, lacking: 10_000 }
 
-interface BackupContext {
+export interface BackupContext {
+  /** Takes this server's own state, even if it differs. */
+  readonly isLocal?: boolean
   readonly core: Pick<
     Core<never, never>,
     'state' | 'state$' | 'isStarted' | 'isStopped' | 'diverged'
@@ -111,7 +113,7 @@ async function* backup(context: BackupContext, options: BackupOptions): AsyncGen
       await wait(timer(0, scheduler))
       busySince = scheduler.now()
     }
-    if (core.diverged !== undefined) throw core.diverged
+    if (core.diverged !== undefined && !context.isLocal) throw core.diverged
   } catch (error) {
     checkSignal(signal)
     throw error

@@ -14,7 +14,7 @@ import type {
   Service,
   Undoable,
 } from './types.ts'
-import { sinceOf } from './versions.ts'
+import { sinceOf } from './numbering.ts'
 
 /** Carries nested commits through the database's machine, which knows only results. */
 class WithNested {

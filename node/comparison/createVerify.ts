@@ -2,12 +2,7 @@ import { defer, filter, map, merge, subscribeOn, take } from 'rxjs'
 import { hashAt } from '../../lib/protocol/comparison/compare.ts'
 import { fullMembers } from '../../lib/protocol/members.ts'
 import { UNHASHED } from '../../lib/protocol/state/comparison.ts'
-import {
-  findMismatch,
-  isHashed,
-  type StateHash,
-  type Manifest,
-} from '../../lib/protocol/state/manifest.ts'
+import { findMismatch, type StateHash, type Manifest } from '../../lib/protocol/state/manifest.ts'
 import { NoState, Timeout } from '../../lib/protocol/errors.ts'
 import { isStateless } from '../../lib/protocol/witnesses.ts'
 import { leaderOf, type State } from '../../lib/protocol/state.ts'
@@ -105,5 +100,6 @@ const isSame = (a: StateHash, b: StateHash): boolean =>
     findMismatch(a.manifest, b.manifest) === undefined)
 
 const isComplete = (manifest: Manifest | undefined): manifest is Manifest =>
-  manifest?.parts.every(({ pieces, fields }) => pieces !== undefined || fields.every(isHashed)) ===
-  true
+  manifest?.parts.every(
+    ({ pieces, fields }) => pieces ?? fields.every((it) => it.hash && !it.hasShape),
+  ) === true

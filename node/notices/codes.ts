@@ -117,6 +117,9 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'peer-equal': ending('peer-differs'),
   diverged: ERROR,
   'equal-again': ending('diverged'),
+  'state-copied': INCIDENT,
+  'state-kept': INCIDENT,
+  'state-not-kept': quoting(INCIDENT, 'a repair keeps no backup, because the machine gives none'),
 
   // Consumers
   'consumer-failed': quoting(OF_CONSUMER, 'a consumer has failed, and repeats its entry'),

@@ -73,7 +73,11 @@ function* aboutBuilds(before: Seen, now: Seen): Generator<Content> {
 
 function* aboutLoss(before: Seen, now: Seen): Generator<Content> {
   const [was, is] = [before, now].map(({ comparison }) => comparison.repair?.loss)
-  if (is && !was) {
+  if ((is ? now : before).comparison.replay.start?.isCopying === true) {
+    const message =
+      'the log does not give this new server the state that the cluster has from earlier code or from another `initial`, so it copies that state'
+    if (is && !was) yield { code: 'state-copied', message }
+  } else if (is && !was) {
     const { damage } = now.comparison.audit.saved
     const reason = damage
       ? `the database is damaged (${damage.reason})`

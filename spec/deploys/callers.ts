@@ -12,6 +12,10 @@ const FEATURE = 'feature'
 export class Callers {
   readonly #owners: Record<string, string> = {}
   readonly #features: Feature[] = []
+  /** Bookings that a bad release has not acknowledged. They may have taken effect. */
+  readonly #unsure = new Set<string>()
+  /** While a bad release runs, callers only book, and put up with errors. */
+  areTolerant = false
   #seats = 0
   #jobs = 0
 
@@ -28,9 +32,17 @@ export class Callers {
     const calls = Array.from({ length: count }, (_, i) => {
       const isJob = bookings === 'none' || (hasJobs && i === 1)
       const id = ids[(i + this.#seats) % ids.length]!
+      if (this.areTolerant) return bookings === 'none' ? Promise.resolve() : this.#tryToBook(id)
       return isJob ? this.#addJob(id) : this.#book(id)
     })
     await this.servers.time.settle(Promise.all(calls), `commands at ${ids.join()}`)
+  }
+
+  /** The next booking takes the same seat, so it depends on this failure. */
+  async forgetName(id: string): Promise<void> {
+    const command = this.#ofApp({ type: 'book', seat: `seat ${this.#seats}` })
+    const applied = this.servers.time.settle(this.servers.at(id).node.apply(command), 'a failure')
+    await expect(applied).rejects.toMatchObject({ code: 'command-failed' })
   }
 
   async use(featureOf: (key: string) => Feature, id: string): Promise<void> {
@@ -57,7 +69,7 @@ export class Callers {
       this.servers.finish(this.servers.at(id).node.query(query), `a query at ${id}`)
     if (this.traffic.bookings !== 'none') {
       const owners = Object.entries((await ask(this.#ofApp({ type: 'owners' }))) as object)
-      const booked = owners.filter(([seat]) => !seat.startsWith(FEATURE))
+      const booked = owners.filter(([seat]) => !seat.startsWith(FEATURE) && !this.#unsure.has(seat))
       expect(Object.fromEntries(booked), `the seats at ${id}`).toEqual(this.#owners)
     }
     if (this.traffic.hasJobs)
@@ -73,6 +85,11 @@ export class Callers {
     const [seat, name] = [`seat ${number}`, `guest ${number}`]
     await this.servers.at(id).node.apply(this.#ofApp({ type: 'book', seat, name }))
     this.#owners[seat] = name
+  }
+
+  #tryToBook(id: string): Promise<unknown> {
+    const seat = `seat ${this.#seats}`
+    return this.#book(id).catch(() => this.#unsure.add(seat))
   }
 
   async #addJob(id: string): Promise<void> {

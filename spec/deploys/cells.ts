@@ -2,7 +2,15 @@ import { kindsOf, outcomesOf, type Edit, type Kind, type Outcome } from './edit.
 import { EDITS } from './edits/index.ts'
 
 const PASTS = ['young', 'fingerprinted', 'snapshots', 'restored'] as const
-const ROLLOUTS = ['lone', 'same disks', 'quiet', 'new disks', 'rollback'] as const
+const ROLLOUTS = [
+  'lone',
+  'same disks',
+  'quiet',
+  'new disks',
+  'rollback',
+  'all at once',
+  'growth',
+] as const
 
 /** One edit in one situation. */
 export interface Cell {
@@ -48,10 +56,13 @@ export function cellsMatching(pattern: string): Cell[] {
   })
 }
 
-export function outcomeOf({ edit, kind, past, rollout }: Cell): Outcome {
-  const { usually, withSnapshot, SQLite } = outcomesOf(
-    rollout === 'lone' ? edit.lone : edit.cluster,
-  )
+export const beginsAlone = ({ rollout }: Cell): boolean =>
+  rollout === 'lone' || rollout === 'growth'
+
+export function outcomeOf(cell: Cell): Outcome {
+  const { edit, kind, past, rollout } = cell
+  const inCluster = (rollout === 'new disks' && edit.onNewDisks) || edit.cluster
+  const { usually, withSnapshot, SQLite } = outcomesOf(beginsAlone(cell) ? edit.lone : inCluster)
   const hasSnapshot = past === 'snapshots' || past === 'restored'
   if (kind !== 'SQLite') return (hasSnapshot ? withSnapshot : undefined) ?? usually
   // A database keeps what it has applied, and the copy for a new disk has all commands too.

@@ -3,7 +3,7 @@ import { restoreCluster } from 'rxraft'
 import { coordination } from 'rxraft/coordination'
 import { expect } from 'vitest'
 import { Callers } from './callers.ts'
-import type { Cell } from './cells.ts'
+import { beginsAlone, type Cell } from './cells.ts'
 import type { Code, Release, Traffic } from './edit.ts'
 import { combined, FIRST } from './releases.ts'
 import { FINGERPRINT_ENTRIES, Servers, type Incarnation } from './servers.ts'
@@ -33,7 +33,7 @@ export class Deployment {
     readonly cell: Cell,
     directory: string,
   ) {
-    this.ids = cell.rollout === 'lone' ? ['a'] : ['a', 'b', 'c']
+    this.ids = beginsAlone(cell) ? ['a'] : ['a', 'b', 'c']
     this.servers = new Servers(cell.past === 'restored' ? [ORIGIN] : this.ids, directory)
     this.callers = new Callers(this.servers, trafficOf(cell), cell.isPart)
     this.before = codeOf(cell.edit.before ?? FIRST, cell)
@@ -51,6 +51,7 @@ export class Deployment {
         await this.callers.send(this.ids)
       }
     }
+    if (this.cell.edit.hasFailure) await this.callers.forgetName('a')
     await this.callers.send(this.ids)
     await this.servers.time.pass(500)
   }
@@ -71,6 +72,40 @@ export class Deployment {
     this.servers.launch(id, code)
     await this.#keepBusy(this.othersThan(id))
     return this.servers.started(id)
+  }
+
+  /** Stops all voters, and then starts all. A voter waits in vain if the others stop. */
+  async restartAll(code: Code): Promise<readonly Incarnation[]> {
+    const { servers, ids } = this
+    await Promise.all(ids.map((id) => servers.stop(id)))
+    for (const id of ids) servers.launch(id, code)
+    const all = ids.map(servers.at)
+    const hasEnded = () =>
+      all.every((it) => it.wasReady || it.differs) || all.some((it) => it.error)
+    await servers.time.until(hasEnded, 'the start of all')
+    return all
+  }
+
+  /** Two empty replicas join a lone one at the same time. */
+  async grow(code: Code): Promise<void> {
+    const added = ['b', 'c']
+    for (const id of added) this.servers.launch(id, code)
+    await this.#change({ voters: added })
+    await this.pause()
+    for (const id of added) expectReady(await this.servers.started(id))
+    this.ids = [...this.ids, ...added]
+  }
+
+  /** A follower loses its disk, and an empty replica takes its place. Returns its id. */
+  async loseDisk(code: Code): Promise<string> {
+    const lost = this.othersThan((await this.servers.leader()).id)[0]!
+    const id = `after ${lost}`
+    this.servers.crash(lost)
+    this.ids = this.othersThan(lost)
+    expectReady(await this.add(id, code))
+    await this.#change({ voters: [id], remove: [lost] })
+    this.ids = [...this.ids, id]
+    return id
   }
 
   /** Starts a learner on an empty disk. */

@@ -52,8 +52,14 @@ export interface Edit {
   readonly isRefusedEarly?: boolean
   readonly cluster: Outcome | Outcomes
   readonly lone: Outcome | Outcomes
+  /** Default: as in `cluster`. */
+  readonly onNewDisks?: Outcome
+  /** The past ends with a booking without a name, which the old code fails. */
+  readonly hasFailure?: boolean
+  /** Replicas that each build their state from `initial` differ. */
+  readonly variesByProcess?: boolean
   /** For a database in a cluster, if its start replays no command. Default: as in `cluster`. */
-  readonly withoutReplay?: 'diverges'
+  readonly withoutReplay?: 'diverges' | 'works'
   /** A new database commits the first migrations before it can ask anybody. So the way back needs another one. */
   readonly spoilsNewDisk?: boolean
   /** The codes of the errors with which the edit may stop a replica. */

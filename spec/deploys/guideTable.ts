@@ -16,7 +16,7 @@ function textOf(given: Outcome | Outcomes, { after }: Edit): string {
 export function guideTable(): string {
   const rows = EDITS.map((edit) => [
     edit.label,
-    textOf(edit.cluster, edit),
+    textOf(edit.cluster, edit) + (edit.onNewDisks ? `; on new disks: ${edit.onNewDisks}` : ''),
     textOf(edit.lone, edit),
     edit.remedy,
   ])

@@ -1,9 +1,11 @@
 // A rolling deploy works, or its first replica stops and changes nothing, while the others serve.
+// What has rolled out can be rebuilt, and the advice of each error ends in a running cluster.
 import type { RaftError } from 'rxraft'
 import { expect } from 'vitest'
-import { outcomeOf } from './cells.ts'
+import { followAdvice, stepIn } from './advice.ts'
+import { beginsAlone, outcomeOf } from './cells.ts'
 import { expectReady, type Deployment } from './deployment.ts'
-import type { Outcome } from './edit.ts'
+import type { Code, Outcome } from './edit.ts'
 import type { Incarnation } from './servers.ts'
 
 /** Servers compare every 300 ms, and warn of a difference at once. */
@@ -12,19 +14,19 @@ const COMPARISON_MS = 1_000
 /** They give a majority 3 s to form, before one of them counts as diverged. */
 const JUDGEMENT_MS = 4_000
 
-/** The cause and the remedy that the message of each error names. */
-const MESSAGES: Readonly<Record<string, readonly [cause: RegExp, remedy: RegExp]>> = {
-  'replay-failed': [/fails to replay/, /old code/],
-  'replay-differs': [/another state/, /old code/],
-  'snapshot-unreadable': [/cannot restore the snapshot/, /Start the code that took/],
-  'migration-changed': [/migration .* is not the one/, /undo the edit/],
-  'unknown-version': [/knows versions up to/, /start it with code that has/],
+/** The cause that the message of each error names. */
+const CAUSES: Readonly<Record<string, RegExp>> = {
+  'replay-failed': /fails to replay/,
+  'replay-differs': /another state/,
+  'snapshot-unreadable': /cannot restore the snapshot/,
+  'migration-changed': /migration .* is not the one/,
+  'unknown-version': /knows versions up to/,
 }
 
 const CHECKS: Record<Outcome, (deployment: Deployment) => Promise<void>> = {
   works,
   stops,
-  warns: (deployment) => startsAlone(deployment, true),
+  warns: (it) => (beginsAlone(it.cell) ? startsAlone(it, true) : rollsOutWithWarnings(it)),
   unnoticed: (deployment) => startsAlone(deployment, false),
   diverges,
 }
@@ -32,7 +34,8 @@ const CHECKS: Record<Outcome, (deployment: Deployment) => Promise<void>> = {
 export async function expectLaw(deployment: Deployment): Promise<void> {
   await deployment.livePast()
   expect(deployment.servers.warnings, 'the warnings before the deploy').toEqual([])
-  await CHECKS[outcomeOf(deployment.cell)](deployment)
+  const { cell } = deployment
+  await (cell.rollout === 'all at once' ? allAtOnceAndBack : CHECKS[outcomeOf(cell)])(deployment)
 }
 
 async function works(deployment: Deployment): Promise<void> {
@@ -57,6 +60,7 @@ async function works(deployment: Deployment): Promise<void> {
   await servers.finish((await servers.leader()).upgrade(), 'the upgrade')
   await useFeature()
   await expectHealth(deployment)
+  await expectRebuild(deployment, after)
   for (const id of deployment.ids) {
     await deployment.snapshot(id)
     expectReady(await deployment.restart(id, after))
@@ -82,11 +86,14 @@ async function stops(deployment: Deployment): Promise<void> {
   expect(wasReady, `${node.id} has been ready`).toBe(false)
   const { code, message } = error as RaftError
   expect(cell.edit.errors, message).toContain(code)
-  for (const part of MESSAGES[code]!) expect(message).toMatch(part)
+  expect(message).toMatch(CAUSES[code]!)
   await expectOthersToServe(deployment, node.id)
   expect(servers.warnings.splice(0).filter((it) => it.endsWith(' diverged'))).toEqual([])
-  if (cell.rollout !== 'new disks' || !cell.edit.spoilsNewDisk)
-    return expectWayBack(deployment, node.id)
+  if (cell.rollout !== 'new disks' || !cell.edit.spoilsNewDisk) {
+    await followAdvice(deployment, node.id)
+    if (cell.rollout === 'growth') await expectRebuild(deployment, deployment.before)
+    return expectHealth(deployment, 1, node.id)
+  }
   await deployment.drop(node.id)
   expectReady(await deployment.add('another', deployment.before))
   await expectHealth(deployment, 1, 'another')
@@ -99,7 +106,65 @@ async function startsAlone(deployment: Deployment, warns: boolean): Promise<void
   const warnings = deployment.servers.warnings.splice(0)
   expect(warnings.length > 0, 'it warns').toBe(warns)
   for (const warning of warnings) expect(warning).toMatch(/^a (replay|restore)-differs$/)
-  await expectWayBack(deployment, 'a')
+  if (deployment.cell.rollout === 'lone') return expectWayBack(deployment, 'a')
+  deployment.callers.areTolerant = true
+  await expectRebuild(deployment, deployment.after)
+}
+
+/** Another `initial` stops nobody whose data is equal, or whose peers differ from each other. */
+async function rollsOutWithWarnings(deployment: Deployment): Promise<void> {
+  for (const old of await orderOf(deployment)) {
+    const replica = await startNewCode(deployment, old)
+    expectReady(replica)
+    if (replica.node.id !== old) await deployment.replace(old, replica.node.id)
+  }
+  const warnings = deployment.servers.warnings.splice(0).filter(isNoCopy)
+  expect(warnings).not.toEqual([])
+  for (const warning of warnings) expect(warning).toMatch(/ (replay|restore)-differs$/)
+  await expectRebuild(deployment, deployment.after)
+  for (const id of deployment.ids) await deployment.callers.expectAnswers(id)
+}
+
+/** Nobody can outvote a release that starts everywhere. The operator goes back one replica at a time. */
+async function allAtOnceAndBack(deployment: Deployment): Promise<void> {
+  const { servers, callers, cell, before, after } = deployment
+  const isSound = outcomeOf(cell) === 'works'
+  callers.areTolerant = !isSound
+  const all = await deployment.restartAll(after)
+  if (isSound) all.forEach(expectReady)
+  const errors = all.flatMap(({ error }) => (error instanceof Error ? [error] : []))
+  errors.forEach(stepIn)
+  if (errors.length > 0) (await deployment.restartAll(before)).forEach(expectReady)
+  await deployment.pause()
+  for (const id of deployment.ids) {
+    if (servers.at(id).code === before) continue
+    const replica = await deployment.restart(id, before)
+    if (isSound || replica.wasReady) expectReady(replica)
+    else await followAdvice(deployment, id)
+  }
+  if (!isSound) servers.warnings.length = 0
+  if (deployment.ids.every((id) => servers.at(id).code === after)) {
+    // A database keeps what the release has written, and a `fingerprint` changes no data.
+    expect(outcomeOf({ ...cell, rollout: 'lone' })).toMatch(/unnoticed|works/)
+    return expectRebuild(deployment, after)
+  }
+  callers.areTolerant = false
+  await expectHealth(deployment, 1)
+}
+
+const isNoCopy = (warning: string): boolean => !warning.endsWith(' state-copied')
+
+/** Empty replicas with the code of the cluster join, and have its state. */
+async function expectRebuild(deployment: Deployment, code: Code): Promise<void> {
+  const { servers, cell } = deployment
+  if (cell.rollout === 'lone') return
+  if (cell.rollout === 'growth') await deployment.grow(code)
+  const id = await deployment.loseDisk(code)
+  const { groups, missing } = await servers.finish((await servers.leader()).verify(), 'verify')
+  const equal = groups.find((group) => group.includes(id))!
+  const mayDiffer = cell.edit.variesByProcess && cell.rollout !== 'growth'
+  expect([missing, equal.length >= (mayDiffer ? 2 : 3)], String(equal)).toEqual([[], true])
+  if (cell.edit.hasFailure) servers.warnings.push(...servers.warnings.splice(0).filter(isNoCopy))
 }
 
 /** The limit of the law: a start cannot show what a command writes, if it replays none. */

@@ -14,9 +14,12 @@ type Node = RaftNode<unknown, unknown, unknown, unknown>
 /** One start of a server. */
 export interface Incarnation {
   readonly node: Node
+  readonly code: Code
   /** Whether it has been ready at any time. */
   wasReady: boolean
   isLeader: boolean
+  /** It refuses its callers with `Diverged`. */
+  differs?: boolean
   /** Why it has stopped. */
   error?: unknown
 }
@@ -68,15 +71,17 @@ export class Servers {
       forward: true,
       strict: false,
       log: ({ code, level, message }) => {
-        if (level !== 'warn' && level !== 'error') return
+        // The callers know which of their commands may fail.
+        if ((level !== 'warn' && level !== 'error') || code === 'command-failed') return
         this.warnings.push(`${id} ${code}`)
         this.lastWarning = message
       },
     })
-    const incarnation: Incarnation = { node, wasReady: false, isLeader: false }
+    const incarnation: Incarnation = { node, code, wasReady: false, isLeader: false }
     this.#incarnations.set(id, incarnation)
     node.status$.subscribe({
-      next: ({ isReady, role }) => {
+      next: ({ isReady, role, difference }) => {
+        incarnation.differs = difference !== undefined
         incarnation.wasReady ||= isReady === true
         incarnation.isLeader = role === 'leader'
       },
@@ -106,6 +111,8 @@ export class Servers {
     const server = this.at(id)
     if (!('error' in server)) await this.time.settle(server.node.stop(), `the stop of ${id}`)
   }
+
+  crash = (id: string): void => this.#cluster.crash(id)
 
   /** Resolves when all databases are closed. */
   close(): Promise<void> {

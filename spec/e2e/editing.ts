@@ -65,7 +65,7 @@ export async function expectSafeEdits(
   expect(await get('?seat=1B')).toBe('second: 1A,1B')
 
   save('third', 'reserve')
-  const message = /command "book" at entry \d+ succeeded before.*In development, delete \S*data/
+  const message = /command "book" at entry \d+ succeeded before.*has changed nothing in \S*data/
   await eventually(async () => {
     const text = await get()
     expect(text).not.toMatch(/^third/)

@@ -19,6 +19,7 @@ export function loadBookmark(turn: Turn, loaded: LoadedEvent): Turn {
   const { directory } = loaded
   const known = bookmark && {
     past: pastIn(bookmark, loaded),
+    accepted: bookmark.accepted ?? 0,
     hash: bookmark.stopped ?? bookmark.hash,
   }
   const replay = { ...state.comparison.replay, directory, ...known }

@@ -2,10 +2,12 @@ import { uses } from '../behaviours.ts'
 import { fullMembers } from '../members.ts'
 import { sendNote, type CommandsNote } from '../notes.ts'
 import { leaderOf, type State } from '../state.ts'
-import { ASK_MS, type CommandLists, type PeerCommands } from '../state/comparison.ts'
+import { ASK_MS, type CommandLists } from '../state/comparison.ts'
 import { update, type Turn } from '../turn.ts'
 import type { NodeId } from '../types.ts'
 import { isStateless } from '../witnesses.ts'
+import { otherFullMembers } from './lostState.ts'
+import { isDue, setPoll } from './poll.ts'
 
 /**
  * Members tell each other which commands their code has, so that the gate keeps out those that one of them would fail.
@@ -27,20 +29,19 @@ export const awaitsLists = (state: State): boolean =>
 
 const isAlone = ({ members, config }: State): boolean => fullMembers(members).join() === config.id
 
-/** Runs at the end of every turn. Heartbeats make enough turns, so it needs no timer. */
+/** Runs at the end of every turn. */
 export function exchangeLists(turn: Turn): Turn {
   const { state, at } = turn
   const { config, comparison, catchUp } = state
-  const { askedAt, toldAt, areKnown } = comparison.lists
+  const { areKnown, answered } = comparison.lists
+  const { askedAt, since } = comparison.polls.lists
   if (config.machine?.commands === undefined || (areKnown && at - askedAt < ASK_MS)) return turn
   if (catchUp !== 'done' || !takesPart(state)) return turn
-  const peers = fullMembers(state.members).filter((id) => id !== config.id)
-  const since = toldAt ?? at
-  const asked = at - askedAt < ASK_MS ? turn : setLists(ask(turn, peers), { toldAt: since })
-  const isComplete = peers.every((id) => comparison.lists.answered.includes(id))
-  return !areKnown && (isComplete || at - since >= ASK_MS)
-    ? setLists(asked, { areKnown: true })
-    : asked
+  const peers = otherFullMembers(state)
+  const poll = { since: Math.min(since, at), askedAt: at }
+  const asked = isDue(turn, 'lists', ASK_MS) ? ask(setPoll(turn, 'lists', poll), peers) : turn
+  const isOver = at - since >= ASK_MS || peers.every((id) => answered.includes(id))
+  return !areKnown && isOver ? setLists(asked, { areKnown: true }) : asked
 }
 
 /** Asks the members that have yet to answer, and those with another list. */
@@ -49,12 +50,10 @@ function ask(turn: Turn, peers: readonly NodeId[]): Turn {
   // Without a leader, silence may be that of a majority.
   const step = leaderOf(turn.state) === undefined ? 0 : 1
   const counted = others.map((other) => ({ ...other, unanswered: other.unanswered + step }))
-  const isDue = (id: NodeId): boolean => !answered.includes(id) || others.some((it) => it.id === id)
-  const due = peers.filter(isDue)
+  const due = peers.filter((id) => !answered.includes(id) || others.some((it) => it.id === id))
   return due.reduce(
     (next, id) => tell(next, id, true),
     setLists(turn, {
-      askedAt: turn.at,
       answered: peers.filter((id) => !due.includes(id)),
       others: counted.filter((it) => peers.includes(it.id) && it.unanswered <= MAX_UNANSWERED),
     }),
@@ -74,11 +73,10 @@ export function handleList(turn: Turn, id: NodeId, note: CommandsNote): Turn {
   const { isQuestion, version, list } = note
   const { answered, others } = comparison.lists
   const isOther = JSON.stringify(list) !== JSON.stringify(config.machine?.commands)
-  const told: readonly PeerCommands[] =
-    list && isOther ? [{ id, version, list, unanswered: 0 }] : []
-  const noted = setLists(turn, {
+  const told = list && isOther ? [{ id, version, list, unanswered: 0 }] : []
+  const kept = setLists(turn, {
     answered: isQuestion || answered.includes(id) ? answered : [...answered, id],
     others: list === undefined ? others : [...others.filter((it) => it.id !== id), ...told],
   })
-  return isQuestion ? tell(noted, id, false) : noted
+  return isQuestion ? tell(kept, id, false) : kept
 }

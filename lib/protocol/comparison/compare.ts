@@ -69,7 +69,7 @@ export function askForVersions(turn: Turn, level: number): Turn {
 export function report(turn: Turn, to: NodeId, question: Question): Turn {
   const { config, comparison, appliedIndex, fingerprints } = turn.state
   const { taken } = fingerprints
-  const { lastRun, past } = comparison.replay
+  const { lastRun, past, missedHash } = comparison.replay
   const alerted = update(turn, { comparison: { isAlert: comparison.isAlert || question.isAlert } })
   const { version, level, fingerprinted = question.applied } = question
   return sendNote(updatePeer(alerted, to, { version, level, isLost: false }), to, {
@@ -87,6 +87,9 @@ export function report(turn: Turn, to: NodeId, question: Question): Turn {
     isServing: isServing(turn.state, question.checked),
     manifest: comparison.checks.find((it) => it.manifest && it.index === question.checked),
     repairedAt: Math.max(comparison.repairedAt, comparison.repairedBefore) || undefined,
+    inherited: comparison.inherited || undefined,
+    hasChanged: missedHash && true,
+    accepted: config.lastAcceptedLoss || undefined,
   })
 }
 
@@ -98,8 +101,9 @@ export function handleReport(before: Turn, from: NodeId, report: Report): Turn {
   if (askedAt < Math.max(peer.askedAt, state.disk.loadedAt) || askedAt > at) return before
   const turn = updatePeer(before, from, { version, level, report })
   const found = compareWith(turn, from, report)
-  // A state that is not checked yet keeps no finding, so that a rollback has nothing to undo.
+  // A state that is not checked yet leads to no finding on either side, so that a rollback has nothing to undo.
   if (isUnchecked(state.comparison.replay)) return addAnswer(turn, from, found)
+  if (report.replay !== undefined) return updatePeer(turn, from, { askedAt })
   const judged = judge(updatePeer(turn, from, { askedAt, ...found }))
   return found.outcomes.agreed < peer.outcomes.agreed ? ask(judged, [from]) : judged
 }

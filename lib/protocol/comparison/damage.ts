@@ -3,7 +3,7 @@ import type { Audit, Damage, SavedAudit } from '../state/audit.ts'
 import { update, type Turn } from '../turn.ts'
 import { endRepair, loseState, otherFullMembers } from './lostState.ts'
 import { ANSWER_MS } from './poll.ts'
-import { setReplay } from './replay.ts'
+import { warn } from './replay.ts'
 
 /** A server with a damaged database answers no reads, and fetches another as if it had lost its own (`lostState.ts`). */
 
@@ -15,9 +15,6 @@ export const setAudit = (turn: Turn, change: Partial<Audit>): Turn =>
 
 export const saveAudit = (turn: Turn, change: SavedAudit): Turn =>
   setAudit(turn, { saved: { ...turn.state.comparison.audit.saved, ...change } })
-
-export const warn = (turn: Turn, code: string, message: string): Turn =>
-  setReplay(turn, { warning: { code, message } })
 
 export const condemn = (turn: Turn, damage: Damage): Turn =>
   setAudit(saveAudit(turn, { damage }), { runs: [], request: undefined })

@@ -1,4 +1,5 @@
 import { LATEST_LEVEL } from '../levels.ts'
+import { fullMembers } from '../members.ts'
 import { sendNote } from '../notes.ts'
 import { leaderOf, peerOf, type State } from '../state.ts'
 import type { Comparison, Poll } from '../state/comparison.ts'
@@ -63,4 +64,8 @@ function askPeer(turn: Turn, id: NodeId): Turn {
 
 /** The check at which a starting server compares its state. */
 export const ownCheck = ({ comparison: { replay, checks } }: State): Check | undefined =>
-  replay.start && checks.find(({ manifest }) => manifest !== undefined)
+  checks.find(({ index, manifest }) => manifest && index > (replay.start?.after ?? Infinity))
+
+/** The peers whose latest report came from a state that they show to readers. */
+export const servingPeers = (state: State): readonly NodeId[] =>
+  fullMembers(state.members).filter((id) => peerOf(state, id).report?.isServing)

@@ -6,7 +6,8 @@ import { requestDisk, update, type Turn } from '../turn.ts'
 import type { Index, NodeId } from '../types.ts'
 import { requestControl } from '../controls.ts'
 import { NO_HASH } from '../entries/barriers.ts'
-import { endRepair } from './lostState.ts'
+import { endRepair, setRepair } from './lostState.ts'
+import { isDue, setPoll } from './poll.ts'
 import { sendNote, type Chunk, type ChunkRequest } from '../notes.ts'
 import { ASK_MS, type Repair } from '../state/comparison.ts'
 
@@ -21,22 +22,16 @@ const REPAIR_TERM = 0
 /** The ticket of a snapshot that no caller of this server asked for. */
 const NO_TICKET = -1
 
-const setRepair = (turn: Turn, repair: Repair | undefined): Turn =>
-  update(turn, { comparison: { repair } })
-
 /** `known` is the last entry of which the machine has a result: a database can be ahead of its log. */
 export function startRepair(turn: Turn, from: NodeId, known: Index): Turn {
   const { commitIndex, comparison } = turn.state
   if (comparison.repair !== undefined) return turn
-  const after = Math.max(known, commitIndex)
-  return setRepair(turn, { from, after, index: 0, askedAt: -Infinity, isCancelled: false })
+  return setRepair(turn, { from, after: Math.max(known, commitIndex), index: 0 })
 }
 
 export function cancelRepair(turn: Turn): Turn {
   const { repair } = turn.state.comparison
-  return repair === undefined || repair.loss
-    ? turn
-    : setRepair(turn, { ...repair, isCancelled: true })
+  return repair && !repair.loss ? setRepair(turn, { ...repair, isCancelled: true }) : turn
 }
 
 /** Runs at the end of every turn: asks for the next chunk, or ends the repair. */
@@ -47,9 +42,9 @@ export function continueRepair(turn: Turn): Turn {
     return turn
   // The snapshot is installed, or one of the leader has come between.
   if (repair.isCancelled || state.applyingIndex > repair.after) return endRepair(turn, repair)
-  if (at - repair.askedAt < ASK_MS) return turn
+  if (!isDue(turn, 'repair', ASK_MS)) return turn
   const { from, after, index } = repair
-  const asked = setRepair(turn, { ...repair, askedAt: at })
+  const asked = setPoll(turn, 'repair', { askedAt: at })
   if (state.commitIndex <= after) return requestControl(asked, { type: 'barrier', ticket: NO_HASH })
   if (from === state.config.id) return asked
   return sendNote(asked, from, { type: 'fetch', after, index, offset: receiptOf(state)?.end ?? 0 })
@@ -86,8 +81,8 @@ export function sendForRepair(turn: Turn, chunk: ChunkRead): Turn {
   if (bytes === undefined || !turn.state.comparison.readers.has(reader)) return turn
   const readers = new Map(turn.state.comparison.readers)
   if (isLast) readers.delete(reader)
-  const noted = update(turn, { comparison: { readers } })
-  return sendNote(noted, reader, { type: 'chunk', index, offset, bytes, isLast, checksum })
+  const next = update(turn, { comparison: { readers } })
+  return sendNote(next, reader, { type: 'chunk', index, offset, bytes, isLast, checksum })
 }
 
 /** A chunk of the source arrives. */
@@ -99,12 +94,9 @@ export function writeForRepair(turn: Turn, from: NodeId, chunk: Chunk): Turn {
   const meta = { index, term: termAt(state.log, index)!, members: membersAt(state, index) }
   const end = offset + bytes.length
   const receiving = { from, term: REPAIR_TERM, meta, written: offset, end, isWhole: isLast }
-  const loss = repair.loss && { ...repair.loss, heardAt: turn.at }
-  const noted = update(turn, {
-    snapshots: { receiving, writing: undefined },
-    comparison: { repair: { ...repair, index, askedAt: -Infinity, loss } },
-  })
-  return requestDisk(noted, { type: 'writeChunk', mark: meta, offset, bytes, isLast, checksum })
+  const snapshots = { receiving, writing: undefined }
+  const next = setRepair(update(turn, { snapshots }), { ...repair, index })
+  return requestDisk(next, { type: 'writeChunk', mark: meta, offset, bytes, isLast, checksum })
 }
 
 function isNext(state: State, { after }: Repair, { index, offset }: Chunk): boolean {

@@ -10,7 +10,9 @@ import { isReplayUnchecked, type Doubt, type HashAt, type Replay } from '../stat
 import { update, type Turn } from '../turn.ts'
 import type { Index, NodeId, Position } from '../types.ts'
 import { firstSuccess, lastRunIn, pastsIn } from './bookmark.ts'
-import { ANSWER_MS, awaitContact, poll, setPoll, waited } from './poll.ts'
+import { ANSWER_MS, awaitContact, beginPoll, poll, servingPeers, waited } from './poll.ts'
+import { isAccepted, isLossAccepted } from './acceptance.ts'
+import { copyState, haveInherited, mayCopy } from './newcomer.ts'
 
 /**
  * A success stays a success. A failure in a replay waits, with all later results, until the peers have said what the command
@@ -19,6 +21,9 @@ import { ANSWER_MS, awaitContact, poll, setPoll, waited } from './poll.ts'
 
 export const setReplay = (turn: Turn, change: Partial<Replay>): Turn =>
   update(turn, { comparison: { replay: { ...turn.state.comparison.replay, ...change } } })
+
+export const warn = (turn: Turn, code: string, message: string): Turn =>
+  setReplay(turn, { warning: { code, message } })
 
 /** Whether an entry may have been committed before this server started, or comes before the check of its start has ended. */
 export function isReplayed(state: State, { index, term }: Position): boolean {
@@ -33,14 +38,18 @@ export function isReplayed(state: State, { index, term }: Position): boolean {
 
 /** The machine says that commands have failed in a replay. Their results follow. */
 export function addDoubts(before: Turn, { index, outcomes, doubts }: DoubtedEvent): Turn {
-  const { config, comparison } = before.state
-  const isAccepted = (doubt: Doubt): boolean =>
-    doubt.index <= (config.lastAcceptedLoss ?? 0) || doubt.cause instanceof EntryFailed
-  const { replay } = comparison
-  const turn = acceptLoss(setOutcomes(before, outcomes), doubts.filter(isAccepted))
-  return setReplay(replay.doubts.length > 0 ? turn : setPoll(turn, 'doubts', { since: turn.at }), {
+  const { replay } = before.state.comparison
+  const isNamed = (doubt: Doubt) => doubt.index <= (before.state.config.lastAcceptedLoss ?? 0)
+  const isExcused = (doubt: Doubt) => isNamed(doubt) || doubt.cause instanceof EntryFailed
+  const types = new Set([
+    ...(replay.lostTypes ?? []),
+    ...doubts.filter(isNamed).map((it) => it.type),
+  ])
+  const turn = acceptLoss(setOutcomes(before, outcomes), doubts.filter(isExcused))
+  return setReplay(replay.doubts.length > 0 ? turn : beginPoll(turn, 'doubts'), {
     lastRun: index,
-    doubts: replay.doubts.concat(doubts.filter((doubt) => !isAccepted(doubt))),
+    doubts: replay.doubts.concat(doubts.filter((doubt) => !isExcused(doubt))),
+    ...(types.size > 0 && { lostTypes: [...types] }),
   })
 }
 
@@ -50,10 +59,7 @@ function acceptLoss(turn: Turn, accepted: readonly Doubt[]): Turn {
   const lost = past && firstSuccess(past, accepted)
   if (lost === undefined) return turn
   const message = `entry ${lost.index} succeeded before and fails in this replay, and an option accepts that: the state lacks this command, and perhaps later ones`
-  return setReplay(turn, {
-    hash: undefined,
-    warning: warning ?? { code: 'loss-accepted', message },
-  })
+  return setReplay(warning ? turn : warn(turn, 'loss-accepted', message), { hash: undefined })
 }
 
 /** The machine has hashed its state at the entry of the last orderly stop. */
@@ -64,9 +70,10 @@ export function compareHash(turn: Turn, { value, manifest }: Omit<HashAt, keyof 
   if (hash === undefined) return compared
   const mismatch = manifest && hash.manifest && findMismatch(manifest, hash.manifest)
   if (mismatch === undefined && (value === hash.value || value === UNHASHED)) return compared
-  const error = new ReplayDiffers(hash.index, directory, mismatch)
-  const missedHash = hash.index > (config.lastAcceptedLoss ?? 0) ? hash : undefined
-  if (config.isStrict === true && missedHash !== undefined) throw error
+  const missedHash = isAccepted(turn.state, hash.index) ? undefined : hash
+  const stops = config.isStrict === true && missedHash !== undefined
+  const error = new ReplayDiffers(hash.index, directory, { ...mismatch, goesOn: !stops })
+  if (stops) throw error
   return setReplay(compared, { missedHash, warning: { code: error.code, message: error.message } })
 }
 
@@ -91,19 +98,17 @@ function passBookmark(turn: Turn): Turn {
 /** A server that knows of a success also waits for its peers: they may need its report. */
 function resolveDoubts(before: Turn): Turn {
   const { state } = before
-  const { replay } = state.comparison
+  const { replay, repair } = state.comparison
+  if (repair?.loss && replay.start?.isCopying) return copyState(before, repair.loss.error)
   const loss = findLoss(state)
   const last = loss?.index ?? replay.doubts.at(-1)!.index
   const peers = peersOf(state)
   const behind = peers.filter((id) => lastRunIn(peerOf(state, id).report) < last)
   const turn = loss === undefined ? awaitContact(before, 'doubts') : before
-  const { askedAt, since } = state.comparison.polls.doubts
   if (behind.some((id) => !replay.absent.includes(id)) && waited(turn, 'doubts') < ANSWER_MS)
-    return poll(
-      askedAt < since ? setPoll(turn, 'doubts', { askedAt: -Infinity }) : turn,
-      'doubts',
-      behind,
-    )
+    return poll(turn, 'doubts', behind)
+  if (loss && mayCopy(state) && haveInherited(state, servingPeers(state)))
+    return copyState(turn, loss)
   if (loss !== undefined) throw loss
   const absent = [...new Set([...replay.absent, ...behind])]
   const isUnconfirmed = behind.length > 0 && behind.length === peers.length
@@ -114,15 +119,14 @@ function resolveDoubts(before: Turn): Turn {
 
 /** The log of a new server may not name its leader yet. */
 function peersOf(state: State): readonly NodeId[] {
-  const { id } = state.config
-  return [...new Set([...fullMembers(state.members), leaderOf(state) ?? id])].filter(
-    (peer) => peer !== id,
-  )
+  const known = new Set([...fullMembers(state.members), leaderOf(state) ?? state.config.id])
+  return [...known].filter((id) => id !== state.config.id)
 }
 
 /** The error for the first failed command that has succeeded, on this server or on a peer. */
 function findLoss(state: State): ReplayFailed | undefined {
-  const { past, doubts, directory } = state.comparison.replay
+  const { past, directory } = state.comparison.replay
+  const doubts = state.comparison.replay.doubts.filter((it) => !isLossAccepted(state, it))
   const own = { peer: undefined, doubt: past && firstSuccess(past, doubts) }
   const others = [...state.comparison.peers].flatMap(([peer, { report }]) =>
     pastsIn(report).map((known) => ({ peer, doubt: firstSuccess(known, doubts) })),

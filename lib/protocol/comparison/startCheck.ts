@@ -3,14 +3,14 @@ import type { Batch } from '../batch.ts'
 import { requestControl } from '../controls.ts'
 import { isCheck } from '../entries/checks.ts'
 import { ReplayDiffers } from '../errors.ts'
+import type { LoadedEvent } from '../events.ts'
 import { read } from '../log.ts'
 import { fullVoters } from '../members.ts'
 import { reachedGoal } from '../reads.ts'
-import { lacksSpace, type State } from '../state.ts'
-import { findMismatch, findOtherInitial } from '../state/manifest.ts'
+import { lacksSpace, peerOf, type State } from '../state.ts'
 import { isReplayUnchecked, type Check, type StartCheck } from '../state/replay.ts'
 import { update, type Turn } from '../turn.ts'
-import type { Index, NodeId } from '../types.ts'
+import type { Index } from '../types.ts'
 import { isStateless } from '../witnesses.ts'
 import {
   ANSWER_MS,
@@ -22,8 +22,11 @@ import {
   setPoll,
   waited,
 } from './poll.ts'
-import { voteOf, type Vote } from './votes.ts'
-import { lastKnown, setReplay } from './replay.ts'
+import { isAccepted } from './acceptance.ts'
+import { copyState, haveInherited, mayCopy } from './newcomer.ts'
+import { findUnguardedPart } from './newParts.ts'
+import { areAlike, voteOf, type Objection } from './votes.ts'
+import { lastKnown, setReplay, warn } from './replay.ts'
 
 /**
  * A server compares its state with those of the voters before it is ready, and stops if most of them contradict it. So a
@@ -36,11 +39,12 @@ const MANIFEST_MS = 10_000
 /** Servers that can start at the same time. */
 const MAX_MANIFESTS = 8
 
-/** Runs after `loadEvidence`. A server that knows of a difference must start, for its repair. */
-export function awaitCheck(turn: Turn): Turn {
+/** Runs after `loadBookmark`. A server that knows of a difference must start, for its repair. */
+export function awaitCheck(turn: Turn, { snapshot, isDatabaseEmpty }: LoadedEvent): Turn {
   const { config, comparison, log } = turn.state
   const isOn = uses(config, 'startCheck') && config.compares === true && !comparison.difference
-  const start = { isNew: log.lastIndex === 0 }
+  const isEmpty = isDatabaseEmpty === true || (!comparison.replay.past && !snapshot)
+  const start = { isNew: log.lastIndex === 0, isEmpty }
   return isOn ? setReplay(turn, { start }) : turn
 }
 
@@ -64,7 +68,8 @@ export function checkStart(turn: Turn): Turn {
   if (replay.start === undefined) return turn
   // A full disk may need a snapshot before it can catch up.
   if (isStateless(state) || state.disk.isFull) return setReplay(turn, { start: undefined })
-  if (isReplayUnchecked(replay)) return turn
+  if (isReplayUnchecked(replay) || state.comparison.repair?.loss || state.snapshots.restoring)
+    return turn
   if (replay.start.conflicts) return countVotes(awaitContact(turn, 'start'), replay.start)
   if (reachedGoal(state) === undefined) return turn
   const isSkipped = isInitialStart(state, replay.start) || !hasCommands(state)
@@ -80,41 +85,49 @@ const hasCommands = ({ snapshots, log, appliedIndex }: State): boolean =>
   snapshots.latest !== undefined ||
   read(log, 1, appliedIndex).some(({ kind }) => kind === 'command' || kind === 'request')
 
-type Objection = Extract<Vote, { type: 'contradicts' }> & { readonly id: NodeId }
-
 function countVotes(turn: Turn, start: StartCheck): Turn {
-  const time = waited(turn, 'start')
   const { state } = turn
+  const time = waited(turn, 'start')
   const voters = fullVoters(state.members).filter((id) => id !== state.config.id)
-  const votes = voters.map((id) => ({ id, ...voteOf(state, start, id) }))
+  const votes = voters.map((id) => voteOf(state, start, id))
+  const having = (vote: (typeof votes)[number]) => voters.filter((_, i) => votes[i] === vote)
   const isMajority = (count: number): boolean => 2 * count > voters.length
-  const having = (type: Vote['type']) => votes.filter((vote) => vote.type === type)
-  const objections = having('contradicts') as readonly Objection[]
-  if (objections.some((one) => isMajority(objections.filter(supports(one)).length)))
-    return outvoted(turn, objections)
+  const objections = votes.filter((vote) => typeof vote === 'object')
+  const support = (one: Objection) =>
+    objections.filter((it) => it.isFatal || areAlike(state, one, it))
+  const isOutvoted = objections.some((one) => isMajority(support(one).length))
   const { absent } = state.comparison.replay
-  const silent = time < ANSWER_MS ? having('silent').filter(({ id }) => !absent.includes(id)) : []
+  const silent = time < ANSWER_MS ? having('silent').filter((id) => !absent.includes(id)) : []
   const awaited = time < MANIFEST_MS && !lacksSpace(state) ? having('awaited') : []
-  const open = [...silent, ...awaited].map(({ id }) => id)
-  if (open.length > 0 && isMajority(objections.length + open.length))
+  const open = [...silent, ...awaited]
+  const isConfirmed = votes.includes('agrees')
+  // Empty servers that start together could outvote the only one with the state.
+  const needsVote = mayCopy(state) && !isConfirmed && objections.length === 0
+  if (!isOutvoted && open.length > 0 && (needsVote || isMajority(objections.length + open.length)))
     return poll(awaited.length > 0 ? requestCheck(turn, start) : turn, 'start', open)
   // During a rollback, some voters still have the new code.
-  if (objections.some(({ isAboutCode }) => !isAboutCode)) return goOn(turn, objections)
-  const isUnconfirmed = time >= MANIFEST_MS && having('agrees').length === 0
-  const message = `the voters have not compared their states with this server's within ${MANIFEST_MS / 1000} s. It goes on: call node.promises.verify()`
-  const warning = isUnconfirmed && { warning: { code: 'replay-unconfirmed', message } }
-  return setReplay(turn, { start: undefined, ...warning })
+  const aboutData = objections.filter(({ reason }) => reason !== 'command' && reason !== 'pieces')
+  if (!isConfirmed && needsCopy(state, aboutData)) return copyState(turn, errorOf(state, aboutData))
+  const ended = setReplay(turn, { start: undefined })
+  if (isOutvoted) return outvoted(ended, objections)
+  if (aboutData.length > 0)
+    return warn(ended, 'replay-differs', errorOf(state, aboutData, true).message)
+  if (time >= MANIFEST_MS && !isConfirmed) return warn(ended, 'replay-unconfirmed', UNCONFIRMED)
+  const [part] = voters.flatMap((id) => findUnguardedPart(state, id) ?? [])
+  return part === undefined ? ended : warn(ended, 'since-missing', sinceMissing(state, part))
 }
 
-/** Voters that also differ from each other have differed before this start, and no release would equal them all. */
-const supports =
-  (one: Objection) =>
-  (other: Objection): boolean =>
-    other.isFatal ||
-    (one.manifest !== undefined &&
-      other.manifest !== undefined &&
-      findOtherInitial(one.manifest, other.manifest) === undefined &&
-      findMismatch(one.manifest, other.manifest) === undefined)
+const UNCONFIRMED = `the voters have not compared their states with this server's within ${MANIFEST_MS / 1000} s. It goes on: call node.promises.verify()`
+
+const sinceMissing = ({ config }: State, part: string): string =>
+  `the part "${part}" has no \`since\`, and another server lacks it: a command for it would make their states differ. Stop this server, and give the part the next version, as in combine(parts, { since: { ${part}: ${(config.machineVersion ?? 0) + 1} } })`
+
+/** Only two processes with the same `initial` show that it is a constant, which this code has changed. */
+function needsCopy(state: State, objections: readonly Objection[]): boolean {
+  const [first, ...rest] = objections
+  const mayVary = first?.reason === 'initial' && !rest.some((it) => areAlike(state, first, it))
+  return mayCopy(state) && (mayVary || haveInherited(state, idsOf(objections)))
+}
 
 function requestCheck(before: Turn, start: StartCheck): Turn {
   if (ownCheck(before.state) || (start.after !== undefined && !isDue(before, 'start')))
@@ -132,25 +145,21 @@ function lastPassed(state: State, { after = state.applyingIndex }: StartCheck): 
 }
 
 function outvoted(turn: Turn, objections: readonly Objection[]): Turn {
-  const { config, snapshots } = turn.state
-  // The option counts until a snapshot covers its entry.
-  if ((config.lastAcceptedLoss ?? 0) <= (snapshots.latest?.index ?? 0))
-    throw errorOf(turn.state, objections, false)
-  const message = `the state differs from that on ${idsOf(objections).join(', ')}, in ${objections[0]!.where}, and an option accepts that: start all servers with the same code, and call node.promises.verify()`
-  return setReplay(turn, { start: undefined, warning: { code: 'loss-accepted', message } })
+  if (!isAccepted(turn.state, lastKnown(turn.state))) throw errorOf(turn.state, objections)
+  const message = `the state differs from that on ${idsOf(objections).join(', ')}, in ${objections[0]!.where}, and an option accepts that: call node.promises.verify() once all servers run this code`
+  return warn(turn, 'loss-accepted', message)
 }
 
-function goOn(turn: Turn, objections: readonly Objection[]): Turn {
-  const { code, message } = errorOf(turn.state, objections, true)
-  return setReplay(turn, { start: undefined, warning: { code, message } })
+function errorOf(state: State, objections: readonly Objection[], goesOn = false): ReplayDiffers {
+  const { directory, missedHash, accepted } = state.comparison.replay
+  const peers = idsOf(objections)
+  // They have lost the state of their last stop, and this server may have the only right one.
+  const isRollback =
+    accepted !== undefined &&
+    !missedHash &&
+    peers.every((id) => peerOf(state, id).report!.hasChanged)
+  const finding = { ...objections[0], ...(isRollback && { reason: 'rollback' as const }) }
+  return new ReplayDiffers(lastKnown(state), directory, { ...finding, peers, goesOn })
 }
 
-const errorOf = (state: State, objections: readonly Objection[], goesOn: boolean): ReplayDiffers =>
-  new ReplayDiffers(lastKnown(state), state.comparison.replay.directory, {
-    where: objections[0]!.where,
-    peers: idsOf(objections),
-    goesOn,
-  })
-
-const idsOf = (objections: readonly Objection[]): readonly NodeId[] =>
-  objections.map(({ id }) => id)
+const idsOf = (objections: readonly Objection[]) => objections.map(({ id }) => id)

@@ -28,7 +28,8 @@ export class ReplayFailed extends RaftError {
     const command = type === undefined ? 'command' : `command ${JSON.stringify(type)}`
     super(
       `the ${command} at entry ${index} succeeded ${peer === undefined ? 'before' : `on ${peer}`}, but this code ` +
-        `fails to replay it: ${messageOf(cause)}. This server stops, and has changed nothing. ${waysOn(lastIndex, directory)}`,
+        `fails to replay it: ${messageOf(cause)}. ${stops(directory)}. ` +
+        `Start it again with the code that ran this command. ${otherCases(lastIndex)}`,
       { cause },
     )
     this.index = index
@@ -37,13 +38,35 @@ export class ReplayFailed extends RaftError {
   }
 }
 
+/** Why the state of a starting server differs: each reason with its cause, and its one next step. */
+const REASONS = {
+  handler: ['this code treats old commands differently'],
+  initial: [
+    'this code has another `initial`',
+    'Put the earlier value back into `initial`, as a constant',
+  ],
+  dropped: [
+    'a handler has dropped this field of `initial`',
+    'Let each handler keep the other fields, as in `{ ...state, seats }`',
+  ],
+  command: ['the log has it, and this code lacks it', 'Put its handler back'],
+  pieces: ['they need `restore`, which this code lacks', 'Put `snapshot` and `restore` back'],
+  rollback: [
+    'their state changed when they started with their present code',
+    'A rollback needs all servers to restart together: stop all, and then start them with the earlier code',
+  ],
+} satisfies Record<string, [cause: string, step?: string]>
+
+export type Reason = keyof typeof REASONS
+
 /** How the state of a starting server differs. */
 interface Finding {
   /** Such as `state.seats`. */
   readonly where?: string
+  readonly reason?: Reason
   /** The voters that have another state. Default: the server itself had one at its stop. */
   readonly peers?: readonly NodeId[]
-  /** The server goes on, because they are too few. */
+  /** The server only warns. */
   readonly goesOn?: boolean
 }
 
@@ -60,27 +83,27 @@ export class ReplayDiffers extends RaftError {
     /** The last entry of the replay, and the value for the option `acceptLossUpTo`. */
     readonly index: Index,
     directory?: string,
-    { where, peers = [], goesOn = false }: Finding = {},
+    { where, reason = 'handler', peers = [], goesOn = false }: Finding = {},
   ) {
     const place = where === undefined ? '' : `, in ${where}`
-    const lastResort = peers.length === 0 || goesOn ? '' : `. ${LAST_RESORT}`
-    const finding =
-      peers.length === 0
-        ? `this server had at its stop${place}: this code treats old commands differently, or keeps the same data in another shape`
-        : `on ${peers.join(', ')}${place}: this code treats old commands differently or has another \`initial\` or hook, or a handler is not deterministic. ` +
-          (goesOn ? GOES_ON : STOPS)
+    const others = peers.length === 0 ? 'this server had at its stop' : `on ${peers.join(', ')}`
+    const [cause, step = wayBack(peers, goesOn)] = REASONS[reason]
     super(
-      `the replay up to entry ${index} gives another state than ${finding}. ${waysOn(index, directory)}${lastResort}`,
+      `the replay up to entry ${index} gives another state than ${others}${place}: ${cause}. ` +
+        `${goesOn ? 'This server goes on' : stops(directory)}. ${step}. ${otherCases(index)}`,
     )
     this.peers = peers
   }
 }
 
-const GOES_ON =
-  'This server goes on, because the voters do not settle who is right: call node.promises.verify()'
-const STOPS = 'This server stops, and the data of the cluster stays as it was'
-const LAST_RESORT =
-  'If the old code stops too, accept the loss on this server alone, and call node.promises.repair() on it'
+/** Servers that have all got the same release would outvote the first one that goes back. */
+function wayBack(peers: readonly NodeId[], goesOn: boolean): string {
+  if (peers.length === 0)
+    return 'Stop all servers that run this code, and then start them with the earlier code'
+  return goesOn
+    ? 'Call node.promises.verify() to see which servers differ'
+    : `Start it again with the code that runs on ${peers.join(', ')}`
+}
 
 /** This code cannot restore a snapshot that other code has taken. The node stops, and its data stays as it was. */
 export class SnapshotUnreadable extends RaftError {
@@ -93,12 +116,15 @@ export class SnapshotUnreadable extends RaftError {
   ) {
     super(
       `this code cannot restore the snapshot of entry ${index}: ${reason}. This server stops, and has changed nothing. ` +
-        'Start the code that took the snapshot again. To change the state or its hooks, use defineUpgrade',
+        `Start the code that took the snapshot again. For other cases, see ${PAGE}`,
     )
   }
 }
 
-const waysOn = (lastIndex: Index, directory = "this server's storage"): string =>
-  'Start the old code again, or keep the old handler and give the change the next version. If you have wrapped the ' +
-  `machine in combine(), name it in the option \`main\`. In development, delete ${directory}, with the machine's ` +
-  `database if it has one. To accept the loss, start all servers with the option acceptLossUpTo: ${lastIndex}`
+const PAGE = 'docs/guide/deploying.md#a-server-stops-at-its-start'
+
+const stops = (directory: string | undefined): string =>
+  `This server stops, and has changed nothing${directory === undefined ? '' : ` in ${directory}`}`
+
+const otherCases = (lastIndex: Index): string =>
+  `For other cases, see ${PAGE}, which also explains acceptLossUpTo: ${lastIndex}`

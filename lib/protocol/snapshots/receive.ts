@@ -198,6 +198,7 @@ export function continueRestoring(
     ? update(isKept === true ? turn : forgetFindings(turn, index), {
         snapshots: { restoring: undefined, latestBytes: restoring.end },
         ...(fingerprints && { fingerprints: { taken: fingerprints, toCompare: undefined } }),
+        comparison: { inherited: Math.max(turn.state.comparison.inherited, index) },
         applyingIndex: index,
         appliedIndex: Math.max(turn.state.appliedIndex, index),
       })

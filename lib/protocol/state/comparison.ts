@@ -16,7 +16,7 @@ export interface Comparison {
   /** The latest checks at which the machine has begun a manifest. */
   readonly checks: readonly Check[]
   readonly peers: ReadonlyMap<NodeId, Peer>
-  readonly polls: Readonly<Record<'running' | 'doubts' | 'start' | 'audit' | 'barrier', Poll>>
+  readonly polls: Readonly<Record<(typeof POLLS)[number], Poll>>
   /** Some server has had a failure or a conflict. Until then there is nothing to compare. */
   readonly isAlert: boolean
   /** While it is set, this server answers no reads and gives no results. */
@@ -26,6 +26,8 @@ export interface Comparison {
   readonly repairedAt: Index
   /** `repairedAt` of the earlier starts. */
   readonly repairedBefore: Index
+  /** Up to this entry the state is not the work of the running code, but of a snapshot, a database or a saved failure. */
+  readonly inherited: Index
   readonly replay: Replay
   readonly lists: CommandLists
   readonly audit: Audit
@@ -42,6 +44,8 @@ export interface Comparison {
   readonly sealed?: { readonly term: Term; readonly level: number }
 }
 
+const POLLS = ['running', 'doubts', 'start', 'audit', 'barrier', 'lists', 'repair'] as const
+
 /** A request that is repeated until it has its answers (`comparison/poll.ts`). */
 export interface Poll {
   /** The time for answers counts from here. */
@@ -51,9 +55,6 @@ export interface Poll {
 
 /** What a server knows about the commands of its peers (`comparison/commandLists.ts`). */
 export interface CommandLists {
-  readonly askedAt: Millis
-  /** When this server first sent its own list. */
-  readonly toldAt?: Millis
   /** All members have answered since the start, or have had their time. */
   readonly areKnown: boolean
   readonly answered: readonly NodeId[]
@@ -137,39 +138,32 @@ export interface Repair {
   readonly after: Index
   /** The snapshot whose chunks arrive; 0 before the first one. */
   readonly index: Index
-  readonly askedAt: Millis
-  readonly isCancelled: boolean
+  readonly isCancelled?: boolean
   /** The server has no usable state, and began this repair itself (`comparison/lostState.ts`). */
-  readonly loss?: Loss | undefined
-}
-
-interface Loss {
-  readonly error: Error
-  readonly canRebuild?: boolean | undefined
-  /** The snapshot whose restore the loss has ended. */
-  readonly snapshot?: SnapshotMeta | undefined
-  /** When the source was chosen, or sent its last chunk. */
-  readonly heardAt: Millis
+  readonly loss?: { readonly error: Error; readonly canRebuild?: boolean | undefined }
+  /** The snapshot whose restore that loss has ended. */
+  readonly interrupted?: SnapshotMeta | undefined
 }
 
 export const NO_FINDING: Finding = { agreed: 0 }
 export const NO_FINDINGS = { outcomes: NO_FINDING, fingerprints: NO_FINDING, changes: NO_FINDING }
 export const UNKNOWN_PEER: Peer = { level: 0, askedAt: -Infinity, ...NO_FINDINGS }
-const NO_POLL: Poll = { since: 0, askedAt: -Infinity }
+const NO_POLL: Poll = { since: Infinity, askedAt: -Infinity }
 
 export const NO_COMPARISON: Comparison = {
   outcomes: NO_OUTCOMES,
   hashes: [],
   checks: [],
   peers: new Map(),
-  polls: { running: NO_POLL, doubts: NO_POLL, start: NO_POLL, audit: NO_POLL, barrier: NO_POLL },
+  polls: Object.fromEntries(POLLS.map((name) => [name, NO_POLL])) as Comparison['polls'],
   isAlert: false,
   difference: undefined,
   repair: undefined,
   repairedAt: 0,
   repairedBefore: 0,
+  inherited: 0,
   replay: NO_REPLAY,
-  lists: { askedAt: -Infinity, areKnown: false, answered: [], others: [] },
+  lists: { areKnown: false, answered: [], others: [] },
   audit: NO_AUDIT,
   saved: {},
   readers: new Map(),

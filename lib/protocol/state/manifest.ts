@@ -1,4 +1,5 @@
 // Notes, bookmarks and snapshots contain these fields: do not rename them.
+import type { Reason } from '../errors/replayErrors.ts'
 import type { Index, NodeId } from '../types.ts'
 
 /** A named value that equal states have in common, such as the hash of one table. */
@@ -52,15 +53,21 @@ export interface FieldManifest {
   readonly isUntouched?: boolean | undefined
   /** `initial` has it. Any other name may be data of users, which no message shows. */
   readonly isDeclared?: boolean | undefined
+  /** It has hooks, and a tree or a class whose inner shape may depend on its history. */
+  readonly hasShape?: boolean | undefined
   /** The hash of its value in `initial`. */
   readonly initial?: string | undefined
 }
+
+/** The hash of a field that `initial` has, and the state lacks. */
+export const ABSENT = 'absent'
 
 /** Where two states differ. */
 export interface Mismatch {
   /** Such as `state.seats`. */
   readonly where: string
-  /** The hooks cannot explain it. */
+  readonly reason: Reason
+  /** Neither the hooks nor a restore can explain it. */
   readonly isCertain: boolean
 }
 
@@ -80,37 +87,46 @@ export function findMismatch(own: Manifest, other: Manifest): Mismatch | undefin
   return found.find(({ isCertain }) => isCertain) ?? found[0]
 }
 
-/** Names a field that both sides have in `initial`, with other values. A snapshot hides that until a server replays the whole log. */
+/** Names a field that both sides have in `initial`, with other values. */
 export const findOtherInitial = (own: Manifest, other: Manifest): string | undefined =>
   pairsOf(own.parts, other.parts).flatMap(([a, b]) => {
     if (!a || !b || a.hasUpgrade !== b.hasUpgrade || a.hooks !== b.hooks) return []
-    return pairsOf(a.fields, b.fields)
-      .filter(([x, y]) => x?.initial && y?.initial && x.initial !== y.initial)
-      .map(([field]) => pathOf(a.name, field))
+    const changed = pairsOf(a.fields, b.fields).filter(hasOtherInitial)
+    return changed.map(([field]) => pathOf(a.name, field))
   })[0]
 
+const hasOtherInitial = ([a, b]: Pair<FieldManifest>): boolean =>
+  a?.initial !== undefined && b?.initial !== undefined && a.initial !== b.initial
+
+/** A snapshot gains a new field of `initial`, and keeps it until a handler drops it. */
+const isDropped = ([a, b]: Pair<FieldManifest>): boolean =>
+  a?.isUntouched === true && b?.hash === ABSENT
+
 function mismatchOf(own?: PartManifest, other?: PartManifest): Mismatch | undefined {
-  const part = (own ?? other)!
-  const inFields = firstOtherField(own?.fields ?? [], other?.fields ?? [])
-  const where = pathOf(part.name, inFields)
-  if (own === undefined || other === undefined) return inFields && { where, isCertain: true }
-  if (own.hooks !== other.hooks || own.pieces === undefined || other.pieces === undefined)
-    return inFields && { where, isCertain: (own.hooks ?? other.hooks) === undefined }
-  if (own.pieces === other.pieces) return undefined
+  const havePieces = own?.pieces !== undefined && other?.pieces !== undefined
+  if (havePieces && own.pieces === other.pieces) return undefined
+  const pairs = otherFields(own?.fields ?? [], other?.fields ?? [], havePieces || !own || !other)
+  const pair = pairs.find(hasOtherInitial) ?? pairs.find((it) => !isDropped(it)) ?? pairs[0]
+  const where = pathOf((own ?? other)!.name, pair?.[0] ?? pair?.[1])
+  if (pair && isDropped(pair)) return { where, reason: 'dropped', isCertain: false }
+  const reason = pair && hasOtherInitial(pair) ? 'initial' : 'handler'
+  if (!havePieces || own.hooks !== other.hooks)
+    return pair && { where, reason, isCertain: !own || !other || !(own.hooks ?? other.hooks) }
   // Pieces may follow an order that a restore has changed.
-  return { where, isCertain: inFields !== undefined || !own.fields.every(isHashed) }
+  return { where, reason, isCertain: pair !== undefined || !own.fields.every(isHashed) }
 }
 
-export const firstOtherField = (
+/** The fields that differ. An inner shape counts only once the pieces have shown a difference. */
+export const otherFields = (
   own: readonly FieldManifest[],
   other: readonly FieldManifest[],
-): FieldManifest | undefined =>
-  pairsOf(own, other)
-    .filter(([a, b]) => (a && b ? !isEqual(a, b) : (a ?? b)!.isUntouched !== true))
-    .map(([a, b]) => (a ?? b)!)[0]
-
-const isEqual = (a: FieldManifest, b: FieldManifest): boolean =>
-  a.size === b.size && (a.hash === b.hash || !isHashed(a) || !isHashed(b))
+  countsShapes: boolean,
+): readonly Pair<FieldManifest>[] =>
+  pairsOf(own, other).filter(([a, b]) => {
+    if (!countsShapes && [a, b].every((it) => !it || it.hasShape)) return false
+    if (!a || !b) return (a ?? b)!.isUntouched !== true
+    return a.size !== b.size || (a.hash !== b.hash && isHashed(a) && isHashed(b))
+  })
 
 export const isHashed = ({ hash }: FieldManifest): boolean => hash !== undefined
 
@@ -118,11 +134,10 @@ export const isHashed = ({ hash }: FieldManifest): boolean => hash !== undefined
 export const pathOf = (part: string, field?: Pick<FieldManifest, 'name' | 'isDeclared'>): string =>
   ['state', part, field?.isDeclared === true ? field.name : ''].filter(Boolean).join('.')
 
+type Pair<T> = readonly [own: T | undefined, other: T | undefined]
+
 /** Pairs the items that have the same name. */
-function pairsOf<T extends { readonly name: string }>(
-  own: readonly T[],
-  other: readonly T[],
-): readonly (readonly [T | undefined, T | undefined])[] {
+function pairsOf<T extends { name: string }>(own: readonly T[], other: readonly T[]): Pair<T>[] {
   const named = (items: readonly T[], name: string) => items.find((item) => item.name === name)
   const names = new Set([...own, ...other].map(({ name }) => name))
   return [...names].map((name) => [named(own, name), named(other, name)])

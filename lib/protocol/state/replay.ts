@@ -19,8 +19,10 @@ export interface Replay {
   readonly absent: readonly NodeId[]
   /** Until the voters have voted on this server's state. */
   readonly start?: StartCheck | undefined
-  /** A part without `since` that a voter lacked at this start (`comparison/newParts.ts`). */
-  readonly unguardedPart?: string | undefined
+  /** The last `acceptLossUpTo` of an earlier start, or 0. Absent without a bookmark. */
+  readonly accepted?: Index
+  /** The types of the commands whose loss that option has named in this start. */
+  readonly lostTypes?: readonly Doubt['type'][]
   /** The latest thing that the operator should hear. */
   readonly warning?: { readonly code: string; readonly message: string }
 }
@@ -29,6 +31,9 @@ export interface Replay {
 export interface StartCheck {
   /** It has started with an empty log. */
   readonly isNew: boolean
+  /** It has no state of its own yet, so it may take that of a voter (`comparison/newcomer.ts`). */
+  readonly isEmpty: boolean
+  readonly isCopying?: boolean
   /** The machine takes a manifest at a check after this entry. */
   readonly after?: Index
   /** Once it has caught up: the voters that have answered since, and what running servers would find in their reports. */
@@ -46,6 +51,8 @@ export interface Doubt extends Position {
   /** The `type` of the command, if it has one. */
   readonly type: string | undefined
   readonly cause: unknown
+  /** The code has no handler for it. */
+  readonly isLacking?: boolean
 }
 
 /** The first and the last of some entries. */
@@ -76,6 +83,7 @@ export interface Bookmark extends Position {
   readonly lastFailed: Index
   /** These contain all failures that it has not saved. */
   readonly unsaved: readonly Range[]
+  readonly accepted?: Index | undefined
   /** From an orderly stop of release 0.4. */
   readonly hash?: HashAt | undefined
   /** The same with a manifest, in a field that 0.4 ignores. */

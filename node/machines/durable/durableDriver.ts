@@ -273,7 +273,8 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
       const isOld = event.snapshot?.origin && this.#database.index < event.snapshot.index
       if (isOld) return { ...event, machineVersion, machine }
       const { evidence, facts } = this.#database.journal
-      return { ...event, machineVersion, machine, evidence, fingerprints: facts.fingerprints }
+      const [{ fingerprints }, isDatabaseEmpty] = [facts, this.#database.index === 0]
+      return { ...event, machineVersion, machine, evidence, fingerprints, isDatabaseEmpty }
     }
     // A database that is as new as the snapshot needs no more of it.
     const isCovered = event.type === 'chunkRead' && event.index <= this.#database.index
@@ -404,7 +405,16 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     const at = scheduler.now()
     const isChecked = batch.index === this.#database.index && needsManifest(this.#step.state, batch)
     if (isChecked) this.#events.next({ type: 'checking', at, index })
-    this.#events.next({ type: 'applied', at, index, batches, outcomes, took: at - begun })
+    const inherited = batches[0]!.isCovered ? index : undefined
+    this.#events.next({
+      type: 'applied',
+      at,
+      index,
+      batches,
+      outcomes,
+      inherited,
+      took: at - begun,
+    })
     if (isChecked)
       this.#events.next({ type: 'checked', at, index, manifest: yield* this.#database.manifest() })
     const barrier = batch.index === this.#database.index ? this.#findBarrier(batch) : undefined

@@ -1,5 +1,11 @@
 // Servers of different releases compare these manifests, so they are a format.
-import type { Manifest, FieldManifest, PartManifest } from '../../../lib/protocol/state/manifest.ts'
+import { hasInnerShape, needsPieces } from '../reducer/innerShapes.ts'
+import {
+  ABSENT,
+  type Manifest,
+  type FieldManifest,
+  type PartManifest,
+} from '../../../lib/protocol/state/manifest.ts'
 import { fnv1a } from '../../../lib/protocol/support/fnv1a.ts'
 import { isTable } from '../../../lib/protocol/support/tableMark.ts'
 import { isInstance } from '../../../lib/protocol/support/values.ts'
@@ -19,32 +25,27 @@ export function manifestForStart(machine: Composed, state: unknown): Generator<v
     const isSummed = hasOwnFingerprint(leaf.machine) && leaf.machine.restore !== undefined
     return isSummed ? { ...leaf, isSummed } : withPieces(leaf)
   })
-  const steps = manifestOf(tryComponents(machine, state), leaves, { steps: STEPS_OF_START })
-  return withPartNames(steps, partNamesOf(machine))
-}
-
-function* withPartNames(
-  steps: Generator<void, Manifest>,
-  partNames: readonly string[],
-): Generator<void, Manifest> {
-  return { ...(yield* steps), partNames }
+  const head = { components: tryComponents(machine, state), partNames: partNamesOf(machine) }
+  return manifestOf(leaves, { steps: STEPS_OF_START }, head)
 }
 
 const partNamesOf = ({ parts = {}, main }: Composed): readonly string[] =>
   Object.entries(parts).flatMap(([name, part]) => (name === main ? partNamesOf(part) : name))
 
 export const manifestForStop = (machine: Composed, state: unknown): Generator<void, Manifest> =>
-  manifestOf([], leavesOf(machine, state).map(withPieces), { steps: STEPS_OF_START })
+  manifestOf(leavesOf(machine, state).map(withPieces), { steps: STEPS_OF_START })
 
 export const manifestForVerify = (machine: Composed, state: unknown): Generator<void, Manifest> =>
-  manifestOf([], leavesOf(machine, state).map(withPieces), { steps: Infinity, readsRows: true })
+  manifestOf(leavesOf(machine, state).map(withPieces), { steps: Infinity, readsRows: true })
 
-export const manifestForSnapshot = (machine: Composed, state: unknown): Manifest =>
-  atOnce(
-    manifestOf(tryComponents(machine, state), leavesOf(machine, state), {
-      steps: STEPS_OF_SNAPSHOT,
-    }),
+/** Only the pieces of a part with an inner shape can show that its `restore` loses data. */
+export function manifestForSnapshot(machine: Composed, state: unknown): Manifest {
+  const leaves = leavesOf(machine, state).map((leaf) =>
+    needsPieces(leaf) ? withPieces(leaf) : leaf,
   )
+  const head = { components: tryComponents(machine, state) }
+  return atOnce(manifestOf(leaves, { steps: STEPS_OF_SNAPSHOT }, head))
+}
 
 interface Source extends Leaf {
   readonly pieces?: Iterable<unknown>
@@ -58,13 +59,13 @@ function withPieces(leaf: Leaf): Source {
 }
 
 function* manifestOf(
-  components: Manifest['components'],
   sources: readonly Source[],
   budget: Budget,
+  head: Omit<Manifest, 'parts'> = { components: [] },
 ): Generator<void, Manifest> {
   const parts: PartManifest[] = []
   for (const source of sources) parts.push(yield* manifestOfPart(source, { ...budget }))
-  return { components, parts }
+  return { ...head, parts }
 }
 
 function* manifestOfPart(source: Source, budget: Budget): Generator<void, PartManifest> {
@@ -79,7 +80,15 @@ function* manifestOfPart(source: Source, budget: Budget): Generator<void, PartMa
       isEmpty(value) || (initials.has(field) && isInitial(value, initials.get(field)))
     const hash = isSummed ? undefined : yield* hashData(value, budget)
     const size = isSummed ? 0 : sizeOf(value)
-    fields.push({ name: field, size, hash, isUntouched, ...declared(field) })
+    const shape = hash && machine.restore && !isUntouched && hasInnerShape(value, state)
+    fields.push({
+      name: field,
+      size,
+      hash,
+      isUntouched,
+      ...(shape && { hasShape: true }),
+      ...declared(field),
+    })
   }
   // A server that has dropped a field of `initial` differs from one that has kept it.
   const absent = [...initials.keys()]
@@ -88,8 +97,6 @@ function* manifestOfPart(source: Source, budget: Budget): Generator<void, PartMa
   const hasUpgrade = machine.upgrade !== undefined
   return { name, ...hooksOf(machine), hasUpgrade, pieces, fields: [...fields, ...absent] }
 }
-
-const ABSENT = 'absent'
 
 const hashOfSmall = (value: unknown): string | undefined =>
   atOnce(hashData(value, { steps: STEPS_OF_SNAPSHOT }))
@@ -123,15 +130,16 @@ function* hashPieces(
 /** A piece of fewer than 1,024 values takes no step by itself. */
 const PIECES_PER_STEP = 16
 
-function hooksOf({ snapshot, restore }: Hooks): Partial<PartManifest> {
+function hooksOf({
+  snapshot,
+  restore,
+}: {
+  snapshot?: unknown
+  restore?: unknown
+}): Partial<PartManifest> {
   if ((snapshot ?? restore) === undefined) return {}
   const hooks = String(fnv1a([snapshot, restore].map(String).join()))
   return { hooks, hasPieces: snapshot !== undefined && restore !== undefined }
-}
-
-interface Hooks {
-  readonly snapshot?: unknown
-  readonly restore?: unknown
 }
 
 /** A large `initial` counts as touched. */

@@ -264,7 +264,10 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
     try {
       const reduced: Reduced<S, R> = this.reduce(this.#state, command, context)
       const [next, result] = reduced
-      if (hasFailed) throw new Error('this command failed with earlier code, and stays failed')
+      if (hasFailed) {
+        this.failures.lastMended = index
+        throw new Error('this command failed with earlier code, and stays failed')
+      }
       this.#state = next
       if (reduced.isStateAlone) this.options.onStateAlone?.(index)
       if (reduced.nested) return { index, term, command, ok: true, result, nested: reduced.nested }

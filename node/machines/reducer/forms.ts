@@ -1,11 +1,12 @@
 import {
   findOtherInitial,
   firstOther,
-  firstOtherField,
+  otherFields,
   isHashed,
   pathOf,
+  type Manifest,
+  type PartManifest,
 } from '../../../lib/protocol/state/manifest.ts'
-import type { Manifest, PartManifest } from '../../../lib/protocol/state/manifest.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
 import { manifestForSnapshot } from '../manifests/manifests.ts'
 import { hasSameData } from '../manifests/hashData.ts'
@@ -48,16 +49,23 @@ export const partIn = (form: Form | undefined, name: string): PartManifest | und
 
 /** Returns where the restored state differs from the one that the snapshot was taken of. */
 function findLoss(restored: Manifest, form: Form): string | undefined {
-  const [found] = restored.parts.flatMap(({ name, fields }) => {
+  const [found] = restored.parts.flatMap(({ name, fields, pieces }) => {
     const written = partIn(form, name)
     if (written === undefined) return []
-    const field = firstOtherField(fields, written.fields)
     // A fingerprint leaves out what `restore` may drop, such as a cache. But it may have changed with the code.
     const [own, other] = [restored, form].map(({ components }) =>
       components.filter(([key]) => key === `fingerprint:${name}`),
     )
     const isSummed = own!.length + other!.length === 2
     const hasOtherSum = firstOther(own!, other!) !== undefined
+    const hasOtherPieces = Boolean(pieces && written.pieces) && pieces !== written.pieces
+    // A snapshot of 0.5 does not say which fields have an inner shape.
+    const before = written.fields.map((it) => ({
+      hasShape: fields.some((own) => own.name === it.name && own.hasShape),
+      ...it,
+    }))
+    const [pair] = otherFields(fields, before, hasOtherPieces || hasOtherSum)
+    const field = pair?.[0] ?? pair?.[1]
     const isLost = isSummed ? hasOtherSum && (field ?? !fields.every(isHashed)) : field
     return isLost ? [pathOf(name, field)] : []
   })
@@ -83,7 +91,7 @@ export function checkRestored(
   const changed = restored && findOtherInitial(restored, form)
   if (changed !== undefined)
     fitting.warn(
-      `the snapshot was taken with another \`initial\` for ${changed}, and keeps its own value, so a server without a snapshot would differ: keep the old \`initial\`, and change the value with a command or defineUpgrade`,
+      `the snapshot was taken with another \`initial\` for ${changed}, and keeps its own value, so a server without a snapshot would differ: put the earlier value back into \`initial\`, as a constant`,
     )
   // `restore` may rightly build another shape, so the node goes on.
   if (loss !== undefined)

@@ -227,7 +227,8 @@ const applyAndReport =
       const { outcomes } = application.facts
       const doubted = findDoubts(latest(), { at, batches, outcomes }, isSaved)
       if (doubted !== undefined) output.next(doubted)
-      output.next({ type, at, index, batches, took, outcomes, failed: failures.shift() })
+      const inherited = failures.lastMended
+      output.next({ type, at, index, batches, took, outcomes, inherited, failed: failures.shift() })
     })
     return merge(
       barriers$.pipe(mergeMap(hashAt)),

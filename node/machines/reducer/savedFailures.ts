@@ -14,6 +14,8 @@ const MAX_RANGES = 16
 export class SavedFailures {
   #loaded: ReadonlySet<Index> = new Set()
   #last: Index = 0
+  /** The last saved failure that the running code would not repeat. */
+  lastMended: Index | undefined
   /** The node's present log. */
   log = emptyLog()
   /** The end of the log at the start. */

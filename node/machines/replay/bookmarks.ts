@@ -50,8 +50,8 @@ export class Bookmarks {
   readonly #last$ = new Subject<void>()
   #place: ReturnType<NonNullable<Bookmarked['openBookmark']>>
   #steps: Steps | undefined
-  /** What has had its notice. */
-  #reported: Pick<State['comparison']['replay'], 'warning' | 'unguardedPart'> | undefined
+  /** The last warning that has had its notice. */
+  #reported: unknown
   #index: Index = 0
   #hash: HashAt | undefined
   /** A bookmark that waits for its save. */
@@ -112,15 +112,10 @@ export class Bookmarks {
   }
 
   #onState(state: State): void {
-    const { warning, unguardedPart: part } = state.comparison.replay
-    if (part !== undefined && part !== this.#reported?.unguardedPart)
-      this.settings.notices.report(
-        'since-missing',
-        `the part "${part}" has no \`since\`, and another server lacks it: a command for it would make their states differ. Stop this server, and give the part the next version, as in combine(parts, { since: { ${part}: ${(state.config.machineVersion ?? 0) + 1} } })`,
-      )
-    if (warning !== undefined && warning !== this.#reported?.warning)
+    const { warning } = state.comparison.replay
+    if (warning !== undefined && warning !== this.#reported)
       this.settings.notices.report(warning.code, warning.message)
-    this.#reported = state.comparison.replay
+    this.#reported = warning
     if (state.appliedIndex > this.#index) this.#write(state)
   }
 
@@ -136,6 +131,7 @@ export class Bookmarks {
       term,
       cluster: cluster.identity.id,
       server: config.id,
+      accepted: config.lastAcceptedLoss || comparison.replay.accepted || undefined,
       lastFailed: failed.findLast((it) => it <= index && !replay?.isUnsaved(it)) ?? base,
       // A database of version 0.2 does not say which of its entries have failed.
       unsaved: replay?.unsaved() ?? [[0, Math.min(index, this.driver.facts().failed.base)]],

@@ -31,7 +31,7 @@ export function findDoubts(
       const { index, term, command, error } = result
       const isLacking = list !== undefined && findLack(list, command, Infinity) !== undefined
       if (isLacking || isReplayed(state, result))
-        doubts.push({ index, term, type: typeIn(command), cause: error })
+        doubts.push({ index, term, type: typeIn(command), cause: error, isLacking })
     }
   }
   if (doubts.length === 0) return undefined

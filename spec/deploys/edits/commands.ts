@@ -1,6 +1,6 @@
 import { database, insert, inserting, migrated, NEXT_VERSION } from '../database.ts'
 import { remove, selects } from '../database.ts'
-import type { Edit } from '../edit.ts'
+import type { Edit, Release } from '../edit.ts'
 import { book, cancel, initialOf, inMemory, queries, reducers } from '../reducers.ts'
 import { storing, type Booking, type Context, type State } from '../reducers.ts'
 import { FIRST, WITH_CANCEL } from '../releases.ts'
@@ -11,6 +11,14 @@ const dearerFrom =
   ({ name }: Booking, { version }: Context) => ({ name, price: version < first ? 10 : 12 })
 
 const ofGuest = ({ guest }: Booking & { guest?: string }) => ({ name: guest ?? '', price: 10 })
+
+const trimming = (fallback?: string): Release => {
+  const rowOf = ({ name }: Booking) => ({ name: (name ?? fallback).trim(), price: 10 })
+  return {
+    ...reducers({ commands: { book: storing(rowOf) } }),
+    ...database({ commands: { book: inserting(rowOf) } }),
+  }
+}
 
 const schema = {
   '~standard': { version: 1, vendor: 'shop', validate: (value: unknown) => ({ value }) },
@@ -62,6 +70,18 @@ export const COMMAND_EDITS: readonly Edit[] = [
     },
     ...DIFFERS,
     remedy: 'keep the old behaviour for a lower `context.version`',
+  },
+  {
+    label: 'mends a handler that has thrown',
+    before: trimming(),
+    after: trimming('nobody'),
+    hasFailure: true,
+    feature: booksWith('name', 'nobody', { name: undefined }),
+    ...WORKS,
+    onNewDisks: 'stops',
+    withoutReplay: 'works',
+    errors: ['replay-differs', 'replay-failed'],
+    remedy: 'use a version if such commands still arrive, or on new disks',
   },
   {
     label: 'renames a command',

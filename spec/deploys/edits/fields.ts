@@ -5,6 +5,8 @@ import { booksWith, DIFFERS, MISFITS, RESTART, UPGRADE, WORKS } from './common.t
 
 const BY_UPGRADE = 'use `defineUpgrade`'
 
+let processes = 0
+
 type Counted = Omit<State, 'sold'> & { readonly count: number }
 
 const bookCounted = ({ seats, count }: Counted, booking: Booking) =>
@@ -103,10 +105,18 @@ export const FIELD_EDITS: readonly Edit[] = [
   {
     label: 'changes a value in `initial`',
     after: reducers((empty) => ({ initial: { ...initialOf(empty), sold: 100 } })),
-    cluster: 'stops',
+    cluster: { usually: 'stops', withSnapshot: 'warns' },
     lone: 'warns',
     errors: ['replay-differs'],
     remedy: 'keep the value, and change it with a command',
+  },
+  {
+    label: 'adds a value to `initial` that differs in each process',
+    after: reducers((empty) => ({ initial: { ...initialOf(empty), createdAt: processes++ } })),
+    variesByProcess: true,
+    cluster: 'warns',
+    lone: 'unnoticed',
+    remedy: 'use a constant, and set the value with a command',
   },
   {
     label: 'adds a field inside a field of `initial`',
@@ -114,7 +124,7 @@ export const FIELD_EDITS: readonly Edit[] = [
     after: reducers((empty) => ({
       initial: { ...initialOf(empty), limits: { seats: 5, days: 7 } },
     })),
-    cluster: 'stops',
+    cluster: { usually: 'stops', withSnapshot: 'warns' },
     lone: 'warns',
     errors: ['replay-differs'],
     remedy: 'add it at the top of the state, or use `defineUpgrade`',

@@ -23,6 +23,8 @@ export class Replays {
   readonly #starts = new Map<NodeId, Start>()
   /** The entries whose success each server has reported, while it has its own state. */
   readonly #reported = new Map<NodeId, Index[]>()
+  /** The `acceptLossUpTo` with which each server was last ready. Only a new value covers later entries. */
+  readonly #spent = new Map<NodeId, Index>()
 
   constructor(private readonly stage: Stage) {
     stage.started$.subscribe(({ id }) => {
@@ -71,6 +73,7 @@ export class Replays {
     const lost = start.failed.filter(
       (index) =>
         index > accepted &&
+        accepted === (this.#spent.get(id) ?? 0) &&
         start.succeeded.has(index) &&
         !start.saved.includes(index) &&
         this.#isKnown(index),
@@ -87,6 +90,7 @@ export class Replays {
       'a success stays a success',
       () => `${id} turns ready at entry ${appliedIndex}, and has not replayed entry ${start.end}`,
     )
+    this.#spent.set(id, accepted)
     this.#starts.delete(id)
   }
 

@@ -112,9 +112,8 @@ export const machines: Remedy[] = [
   {
     title: 'code that fails in the replay gives way to the old code, or to a new version',
     advice: {
-      'error replay-failed':
-        'Start the old code again, or keep the old handler and give the change the next version',
-      'notice node-failed': 'Start the old code again',
+      'error replay-failed': 'Start it again with the code that ran this command',
+      'notice node-failed': 'Start it again with the code that ran this command',
       'trouble A server refuses to start': 'start the old code',
     },
     async follow() {
@@ -136,7 +135,7 @@ export const machines: Remedy[] = [
   {
     title: 'code that fails in the replay starts with the `acceptLossUpTo` that the error names',
     advice: {
-      'error replay-failed': 'start all servers with the option acceptLossUpTo',
+      'error replay-failed': 'acceptLossUpTo',
       'notice loss-accepted': 'the state lacks this command',
     },
     async follow() {
@@ -153,7 +152,7 @@ export const machines: Remedy[] = [
   },
   {
     title: 'a machine that was wrapped in `combine` replays with the option `main`',
-    advice: { 'error replay-failed': 'name it in the option `main`' },
+    advice: { 'error replay-failed': '`main`' },
     async follow() {
       const s = await running('a')
       await s.stop('a')
@@ -166,8 +165,8 @@ export const machines: Remedy[] = [
   {
     title: 'a replay that gives another state is right with the old code, or is accepted',
     advice: {
-      'error replay-differs': ['Start the old code again', 'acceptLossUpTo'],
-      'notice replay-differs': 'Start the old code again',
+      'error replay-differs': ['start them with the earlier code', 'acceptLossUpTo'],
+      'notice replay-differs': 'start them with the earlier code',
     },
     async follow() {
       const doubling = { ...sum, apply: (total: number, by: number) => sum.apply(total, 2 * by) }
@@ -233,8 +232,7 @@ export const machines: Remedy[] = [
   {
     title: 'a start that the voters contradict even with the old code is accepted, and repaired',
     advice: {
-      'error replay-differs':
-        'accept the loss on this server alone, and call node.promises.repair() on it',
+      'error replay-differs': 'For other cases, see',
     },
     async follow() {
       const doubling = { ...sum, apply: (total: number, by: number) => sum.apply(total, 2 * by) }

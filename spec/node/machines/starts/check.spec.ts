@@ -53,7 +53,7 @@ describe('a start with another state than the voters have', () => {
     expect(servers.outcome('c')).toBe('replay-differs')
     expect(servers.errors.c).toMatchObject({ peers: ['a', 'b'] })
     expect(servers.errors.c!.message).toMatch(
-      /on a, b, in state\.names.*Start the old code again.*If the old code stops too/,
+      /on a, b, in state\.names.*with the code that runs on a, b/,
     )
     servers.start(first, 'c')
     expect([servers.outcome('c'), servers.warnings]).toEqual(['ready', []])
@@ -160,12 +160,15 @@ describe('a start with another state than the voters have', () => {
     expect(servers.outcome('c')).toBe(outcome)
   })
 
-  it('stops for another value in `initial`, also behind a snapshot', () => {
+  it('stops for another value in `initial`, and only warns if a snapshot keeps the old one', () => {
     const withLimit = (limit: object) => ({ ...first, initial: { ...first.initial, limit } })
     const servers = used(withLimit({ seats: 5 }))
-    servers.snapshot('c')
+    servers.snapshot('b')
+    for (const id of 'bc') servers.start(withLimit({ seats: 5, days: 7 }), id)
+    expect([servers.outcome('b'), servers.codes()[0]]).toEqual(['ready', 'b restore-differs'])
+    for (const id of 'bc') servers.start(withLimit({ seats: 5 }), id)
     servers.start(withLimit({ seats: 5, days: 7 }), 'c')
-    expect(servers.errors.c?.message).toContain('in the `initial` of state.limit')
+    expect(servers.errors.c?.message).toContain('in state.limit: this code has another `initial`')
   })
 
   it('goes on if each server has another `initial`, as with Date.now() there', () => {

@@ -34,19 +34,29 @@ export class Servers {
     this.cluster.pass(ms)
   }
 
+  /** Adds empty servers. */
+  join(machine: object, ids: string, options: Options = {}, role = 'learners'): void {
+    for (const id of ids) this.#launch(machine, id, options)
+    this.cluster
+      .node('a')
+      .change({ [role]: [...ids] })
+      .subscribe({ error: () => undefined })
+    this.cluster.pass(4_000)
+  }
+
   #launch(machine: object, id: string, options: Options): void {
     const { clock } = this.cluster
     const begun = clock.now()
     this.errors[id] = this.readyAfter[id] = undefined
     const node = this.cluster.restart(id, {
-      members: [...this.members],
+      members: this.members.includes(id) ? [...this.members] : [],
       machine: machine as never,
       random: this.#random,
-      priorities: { a: 9 },
+      ...(this.members.includes(id) && { priorities: { a: 9 } }),
       forward: true,
       strict: false,
       log: ({ code, message }) => {
-        if (/differs|diverged|replay|loss/.test(code))
+        if (/differs|diverged|replay|loss|copied/.test(code))
           this.warnings.push(`${id} ${code}: ${message}`)
       },
       ...this.options,

@@ -1,0 +1,24 @@
+import { releaseChecked } from '../results.ts'
+import { peerOf, type State } from '../state.ts'
+import { update, type Turn } from '../turn.ts'
+import type { NodeId } from '../types.ts'
+import { loseState } from './lostState.ts'
+
+/** What has rolled out can be rebuilt: an empty server copies a state that the log cannot give it. */
+
+export const mayCopy = ({ comparison: { replay, repairedAt } }: State): boolean =>
+  replay.start?.isEmpty === true && repairedAt === 0
+
+/** Their code has not run all that this server has, so a difference does not prove that it is other code. */
+export const haveInherited = (state: State, ids: readonly NodeId[]): boolean =>
+  ids.length > 0 &&
+  ids.every((id) => (peerOf(state, id).report?.inherited ?? 0) > state.comparison.inherited)
+
+/** The check of the start begins anew with the copy. `error` stops the server if nobody can give one. */
+export function copyState(turn: Turn, error: Error): Turn {
+  const start = { isNew: false, isEmpty: true, isCopying: true }
+  const replay = { ...turn.state.comparison.replay, doubts: [], start }
+  const loss = { type: 'stateLost', at: turn.at, snapshot: undefined, error } as const
+  const lost = turn.state.comparison.repair?.loss ? turn : loseState(turn, loss)
+  return releaseChecked(update(lost, { comparison: { replay } }))
+}
