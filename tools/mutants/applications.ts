@@ -100,8 +100,8 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     name: 'differing-results',
     defect: 'A server that differs gives results.',
     file: 'lib/protocol/results.ts',
-    find: 'batches.map(withoutResults)',
-    replace: 'batches',
+    find: 'differs ? batches.map(withoutResults)',
+    replace: 'differs ? batches',
   },
   {
     name: 'differing-leader-stays',

@@ -67,7 +67,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     name: 'replay-asks-nobody',
     defect: 'A server that cannot know by itself does not wait for its peers.',
     file: 'lib/protocol/comparison/replay.ts',
-    find: 'at - since < ANSWER_MS',
+    find: "waited(turn, 'doubts') < ANSWER_MS",
     replace: 'false',
   },
   {

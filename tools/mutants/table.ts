@@ -1,6 +1,7 @@
 import { applications } from './applications.ts'
 import { audits } from './audits.ts'
 import { clients } from './clients.ts'
+import { checks } from './checks.ts'
 import { deploys } from './deploys.ts'
 import { disks } from './disks.ts'
 import { durability } from './durability.ts'
@@ -45,6 +46,7 @@ export const mutants: readonly Mutant[] = [
   ...witnesses,
   ...fingerprints,
   ...deploys,
+  ...checks,
   ...identity,
   ...indexes,
   ...durableMachines,
