@@ -2,7 +2,7 @@ import { uses } from '../protocol/behaviours.ts'
 import { initialConfiguration, withPriorities } from '../protocol/members.ts'
 import type { SessionLimits } from '../protocol/requests/sessions.ts'
 import type { MachineTraits, ProtocolConfig } from '../protocol/types.ts'
-import { commandListOf } from '../support/commandList.ts'
+import { commandTraits } from '../support/commandList.ts'
 import { withinMemory } from '../support/memory.ts'
 import { checkAdapters, checkCommandFits, isDurable } from './checks.ts'
 import { GRACE } from './derived.ts'
@@ -135,6 +135,6 @@ export const sessionLimits = (
 
 /** A durable machine has its traits once it is open. */
 function traitsOfReducer(machine: { readonly clock?: boolean }): MachineTraits | undefined {
-  const [hasClock, commands] = [machine.clock === true, commandListOf(machine)]
-  return hasClock || commands ? { hasClock, commands } : undefined
+  const [hasClock, { commands, source }] = [machine.clock === true, commandTraits(machine)]
+  return hasClock || commands ? { hasClock, commands, source } : undefined
 }

@@ -2,6 +2,7 @@ import type { AppliedBatch, AppliedEvent } from './events.ts'
 import { addFingerprints } from './fingerprints.ts'
 import type { Outcomes } from './state/outcomes.ts'
 import { patchTurn, update, type Turn } from './turn.ts'
+import type { Index } from './types.ts'
 
 /** No save releases the results with this number. */
 const AFTER_CHECK = Infinity
@@ -38,13 +39,20 @@ export function releaseChecked(turn: Turn): Turn {
     .reduce((next, { event }) => holdUntilSaved(next, event), update(turn, { heldResults: rest }))
 }
 
+/** A state that a copy is about to replace reports and saves nothing. */
+const isVoid = ({ state: { comparison } }: Turn): boolean =>
+  comparison.repair !== undefined && comparison.replay.start?.isCopying === true
+
+/** The storage gets a copy of the failures in a database. */
+export const copyFailures = (turn: Turn, failed: readonly Index[]): Turn =>
+  isVoid(turn) ? turn : patchTurn(turn, { failed: turn.failed.concat(failed) })
+
 function holdUntilSaved(turn: Turn, given: AppliedEvent): Turn {
   const { heldResults, lastSave, comparison } = turn.state
-  // A state that a copy is about to replace reports and saves nothing.
-  const isVoid = comparison.repair !== undefined && comparison.replay.start?.isCopying === true
-  const event = isVoid
-    ? { ...given, batches: given.batches.map(withoutResults), failed: undefined }
-    : given
+  const event =
+    comparison.repair && isVoid(turn)
+      ? { ...given, batches: given.batches.map(withoutResults), failed: undefined }
+      : given
   const { failed } = event
   if (failed === undefined && heldResults.length === 0) return reportResults(turn, event)
   const sequence = failed === undefined ? heldResults.at(-1)!.sequence : lastSave + 1

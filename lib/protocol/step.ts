@@ -46,7 +46,7 @@ import type { Envelope, Message, RequestVote } from './messages.ts'
 import * as reads from './reads.ts'
 import { receiveNote } from './receiveNote.ts'
 import { restart } from './restart.ts'
-import { handleApplied, releaseResults, setOutcomes } from './results.ts'
+import { copyFailures, handleApplied, releaseResults, setOutcomes } from './results.ts'
 import { becomeFollower } from './roles.ts'
 import { noteReceiving, noteSending } from './slowLinks.ts'
 import { endIfBeyond, noteLostSnapshot } from './snapshots/lost.ts'
@@ -59,7 +59,6 @@ import * as transfers from './leadership/transfer.ts'
 import {
   finish,
   copyTurn,
-  patchTurn,
   send,
   startTurn,
   takeSaved,
@@ -158,7 +157,7 @@ function handle(turn: Turn, event: Event): Turn {
     case 'replayHashed':
       return compareHash(turn, event)
     case 'failuresStored':
-      return patchTurn(turn, { failed: turn.failed.concat(event.failed) })
+      return copyFailures(turn, event.failed)
     case 'bookmarked':
       return update(turn, { comparison: { bookmark: event.text } })
     case 'machineShort':

@@ -117,6 +117,8 @@ export interface MachineTraits {
   readonly versionHashes?: readonly string[] | undefined
   readonly build?: string | undefined
   readonly commands?: CommandList | undefined
+  /** A hash of the text of its named handlers. Equal ones can still call other code. */
+  readonly source?: number | undefined
   /** Its database takes part in audits. */
   readonly canScan?: true
 }

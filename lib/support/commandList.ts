@@ -1,10 +1,15 @@
-import type { CommandList } from '../protocol/types.ts'
+import type { CommandList, MachineTraits } from '../protocol/types.ts'
 import { rulesOf, type CommandRules } from './commandRules.ts'
 
 /** What a server tells its peers about the rules of its machine. */
-export function commandListOf(machine: object): CommandList | undefined {
+export function commandTraits(machine: object): Pick<MachineTraits, 'commands' | 'source'> {
   const rules = rulesOf(machine)
-  return rules && toList(rules)
+  return rules ? { commands: toList(rules), source: sourceOf(rules) } : {}
+}
+
+function sourceOf({ types, parts }: CommandRules): number {
+  const own = [...(types?.values() ?? [])].map(({ source = 0 }) => source)
+  return [...own, ...[...(parts?.values() ?? [])].map(sourceOf)].reduce((a, b) => (a + b) >>> 0, 0)
 }
 
 const toList = ({ types, parts, since, hasOnlyParts }: CommandRules): CommandList => ({

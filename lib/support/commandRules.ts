@@ -7,6 +7,8 @@ export interface CommandRule {
   readonly type: string
   /** The version that brings the command. */
   readonly since: number
+  /** A hash of the handler's text. */
+  readonly source?: number | undefined
   /** Returns the command for the log, or throws `InvalidCommand`. */
   readonly validate?: ((command: unknown) => Awaitable<unknown>) | undefined
 }

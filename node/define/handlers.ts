@@ -1,6 +1,7 @@
 // Turns tables of handlers into the `apply` and the `query` of a machine. Reducers and SQLite share it.
 
 import { ConfigError } from '../../lib/protocol/errors.ts'
+import { fnv1a } from '../../lib/protocol/support/fnv1a.ts'
 import { typeOf, unknownType, type CommandRule } from '../../lib/support/commandRules.ts'
 import type { StandardSchema } from '../../lib/types/schema.ts'
 import { validatorOf } from './validate.ts'
@@ -24,7 +25,7 @@ export function commandTable(table: unknown, first = 0): ReadonlyMap<string, Com
 }
 
 function commandOf(type: string, given: unknown, first: number): Command {
-  if (typeof given === 'function') return { type, since: first, apply: given as Apply }
+  if (typeof given === 'function') return commandOf(type, { apply: given }, first)
   const { apply, since = first, schema, ...others } = Object(given) as Record<string, unknown>
   const place = `commands.${type}`
   if (typeof apply !== 'function')
@@ -38,7 +39,8 @@ function commandOf(type: string, given: unknown, first: number): Command {
   if (Object.hasOwn(given as object, 'schema') && !isSchema(schema))
     throw new ConfigError(`${place}.schema`, schema, 'a Standard Schema, as zod and valibot make')
   const validate = isSchema(schema) ? validatorOf(type, schema) : undefined
-  return { type, since: since as number, validate, apply: apply as Apply }
+  const source = fnv1a(`${type} ${String(apply)}`)
+  return { type, since: since as number, source, validate, apply: apply as Apply }
 }
 
 const isSchema = (value: unknown): value is StandardSchema =>

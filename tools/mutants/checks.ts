@@ -47,8 +47,8 @@ export const checks: readonly Mutant[] = [
     known: [],
     defect: 'A bad release on an empty disk copies the state, and passes.',
     file: 'lib/protocol/comparison/newcomer.ts',
-    find: '?? 0) > state',
-    replace: '?? 0) >= state',
+    find: 'inherited > state',
+    replace: 'inherited >= state',
     setting: LAWS,
   },
   {

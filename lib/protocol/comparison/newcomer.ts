@@ -9,10 +9,15 @@ import { loseState } from './lostState.ts'
 export const mayCopy = ({ comparison: { replay, repairedAt } }: State): boolean =>
   replay.start?.isEmpty === true && repairedAt === 0
 
-/** Their code has not run all that this server has, so a difference does not prove that it is other code. */
+/** They have the same handlers, which have not run all that this server has. So a difference proves no other code. */
 export const haveInherited = (state: State, ids: readonly NodeId[]): boolean =>
   ids.length > 0 &&
-  ids.every((id) => (peerOf(state, id).report?.inherited ?? 0) > state.comparison.inherited)
+  ids.every((id) => {
+    const { inherited = 0, machine } = peerOf(state, id).report!
+    return (
+      inherited > state.comparison.inherited && machine?.source === state.config.machine?.source
+    )
+  })
 
 /** The check of the start begins anew with the copy. `error` stops the server if nobody can give one. */
 export function copyState(turn: Turn, error: Error): Turn {

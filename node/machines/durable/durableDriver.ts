@@ -41,7 +41,7 @@ import { hashesIn } from '../../../lib/protocol/entries/upgrades.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import type { Codec } from '../../../lib/codec.ts'
 import type { DurableHost, DurableMachine } from '../../../lib/types/durableMachine.ts'
-import { commandListOf } from '../../../lib/support/commandList.ts'
+import { commandTraits } from '../../../lib/support/commandList.ts'
 import { Fifo } from '../../../lib/protocol/support/fifo.ts'
 import type { FrozenState } from '../frozenState.ts'
 import { snapshots, type Capture } from '../../../operators/engine/effects/snapshots.ts'
@@ -266,9 +266,9 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     if (event.type === 'restored') {
       this.#replay.saved = new Set(event.failed)
       const { version: machineVersion, clock, versionHashes, build } = this.machine
-      const commands = commandListOf(this.machine)
+      const commands = commandTraits(this.machine)
       const audits = this.#canScan && { canScan: true as const }
-      const machine = { hasClock: clock === true, versionHashes, build, commands, ...audits }
+      const machine = { hasClock: clock === true, versionHashes, build, ...commands, ...audits }
       // A crash can leave a backup's database with the rows of the old cluster.
       const isOld = event.snapshot?.origin && this.#database.index < event.snapshot.index
       if (isOld) return { ...event, machineVersion, machine }

@@ -141,6 +141,12 @@ describe('what has rolled out can be rebuilt:', () => {
     expect([servers.state('d'), servers.codes()]).toEqual([1, ['d state-copied']])
   })
 
+  it('a later release that changes old results still stops on an empty disk', () => {
+    const servers = rolledOut('abc')
+    servers.join(release({ add: (sum) => [sum + 2, 'added'], exact, risky: add }), 'd')
+    expect(servers.outcome('d')).toBe('replay-differs')
+  })
+
   it('two new voters do not outvote a lone server', () => {
     const servers = rolledOut('a')
     servers.join(mended, 'bc', {}, 'voters')
