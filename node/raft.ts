@@ -121,7 +121,12 @@ function assemble<S, C, R, Q, A>(
     bookmarks.effect,
     on('snapshots', snapshotsAfterConsumers(driver, settings)),
     ...(settings.autoUpgrade ? [on('all', upgradeWhenReady(upgrade, driver, scheduler))] : []),
-    on('all', isDurable(options.machine) ? compareDaily(settings) : markFailedUpgrades(scheduler)),
+    on(
+      'all',
+      isDurable(options.machine)
+        ? compareDaily(settings, options.machine)
+        : markFailedUpgrades(scheduler),
+    ),
     on('all', sealWhenReady(needsNoSeal, scheduler)),
     secondCluster(scheduler),
   ]

@@ -77,6 +77,14 @@ export interface DurableHost {
   readonly signal: AbortSignal
 }
 
+/** What `open` has learned about the files of a database. */
+export interface DurableFindings {
+  /** Why the data may have changed since `close`, without proof. The node warns, and has the servers compare their rows. */
+  readonly doubt?: string | undefined
+  /** Where `discard` has last put a database, also in an earlier process. `DatabaseBehind` names it. */
+  readonly discarded?: string | undefined
+}
+
 /**
  * A state machine that keeps its state in a database of its own. After a restart it continues where the database is.
  *
@@ -122,6 +130,8 @@ export interface DurableMachine<C, R, Q = never, A = never> {
   readonly versionNames?: readonly string[]
   /** Names the database's software. Servers warn if theirs differ. Read after `open`. */
   readonly build?: string
+  /** Read after `open`. */
+  readonly openFindings?: DurableFindings
   /**
    * Opens or creates the database, and returns all rows in any order. Must refuse a database that is open already. If
    * it fails, the node does not call `close`.

@@ -9,6 +9,7 @@ import type { Step } from '../../lib/protocol/turn.ts'
 import type { Millis } from '../../lib/protocol/types.ts'
 import { isStateless } from '../../lib/protocol/witnesses.ts'
 import type { EngineSettings } from '../../lib/options/settings.ts'
+import type { DurableMachine } from '../../lib/types/durableMachine.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
@@ -16,11 +17,20 @@ const DAY_MS = 24 * HOUR_MS
 const LOOK_MS = 10_000
 
 /** The effect that asks for the daily comparison of databases. Heartbeats make enough steps, so it needs no timer. */
-export function compareDaily({ now, scheduler }: EngineSettings): OperatorFunction<Step, Event> {
+export function compareDaily(
+  { now, scheduler }: EngineSettings,
+  machine: Pick<DurableMachine<never, unknown>, 'openFindings' | 'version'>,
+): OperatorFunction<Step, Event> {
   let lookedAt = -Infinity
+  let hasSeenDoubt = false
   return pipe(
     filter(({ state, at }) => at - lookedAt >= LOOK_MS && takesPart(state)),
     mergeMap(({ state }) => {
+      // A doubt about the database makes the comparison overdue, which also outlasts a restart.
+      if (!hasSeenDoubt && machine.openFindings?.doubt !== undefined) {
+        hasSeenDoubt = true
+        return of<Event>({ type: 'dayBegun', at: scheduler.now(), time: now() - 2 * DAY_MS })
+      }
       const [at, time] = [(lookedAt = scheduler.now()), now()]
       const { dailyAt } = state.comparison.audit.saved
       if (dailyAt === undefined) return of<Event>({ type: 'dayBegun', at, time })

@@ -105,6 +105,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'machine-stalled': INCIDENT,
   'machine-failed': quoting(ERROR, 'the database has failed'),
   'database-discarded': quoting(INCIDENT, 'this server replaces its damaged database'),
+  'database-touched': INCIDENT,
   'database-lost': INCIDENT,
   'database-fetched': INCIDENT,
   'database-unconfirmed': INFO,

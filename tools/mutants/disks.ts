@@ -25,6 +25,15 @@ export const disks: readonly Mutant[] = [
     setting: { spec: 'spec/adapters/storage/file.leftovers.spec.ts' },
   },
   {
+    name: 'new-time-is-damage',
+    known: [],
+    defect: 'A database with a new modification time counts as edited.',
+    file: 'adapters/machine/sqlite/closeRecord.ts',
+    find: '(checksum !== undefined && !matches)',
+    replace: 'true',
+    setting: { spec: 'spec/adapters/machine/damage.spec.ts' },
+  },
+  {
     name: 'look-blocks-on-slow-disk',
     known: [],
     defect: "The main thread looks for the log's file on a slow disk too.",

@@ -9,6 +9,7 @@ import { sizeOf } from '../../disk/blocking.ts'
 import { backgroundFileSystem, nodeFileSystem, O_RDWR, promisify } from '../../disk/fileSystem.ts'
 import { syncDirectory } from '../../disk/publish.ts'
 import { Checkpointer } from './checkpointer.ts'
+import { checkUntouched, compareWithClose, recordClose } from './closeRecord.ts'
 import { completeRestore, snapshotOf } from './copies.ts'
 import type { Connection, Driver } from './drivers.ts'
 import { messageOf } from './errors.ts'
@@ -16,13 +17,7 @@ import { isCorruption } from './faults.ts'
 import { findingOn } from './integrity.ts'
 import { Guard } from './guard.ts'
 import { hashDatabase } from './hash.ts'
-import {
-  checkNoDamage,
-  checkUntouched,
-  lastWriteOf,
-  recordClose,
-  recordDamage,
-} from './localFiles.ts'
+import { checkNoDamage, recordDamage } from './localFiles.ts'
 import { OpenFiles } from './openFiles.ts'
 import { checkNeedsNoClock } from './parse.ts'
 import { Proofreader } from './proofreader.ts'
@@ -61,11 +56,12 @@ export class DatabaseFile<C, R> {
     driver: Driver,
     options: SqliteOptions<C, R, never, unknown>,
     waits: Waits,
+    onDoubt?: (doubt: string) => void,
   ): Promise<DatabaseFile<C, R>> {
     await completeRestore(path, driver)
     await releaseIfUnlocked(path)
     await checkNoDamage(path)
-    const lastWrite = lastWriteOf(path)
+    const sinceClose = await compareWithClose(path)
     const opened: { close(): unknown }[] = []
     const connect = (): Connection => {
       const connection = driver.connect(path)
@@ -84,10 +80,11 @@ export class DatabaseFile<C, R> {
       if (!driver.hasClock) checkNeedsNoClock(writing, path)
       const rows = rowsOf(writing)
       checkNoRowLost(writing, path, rows.length)
-      await checkUntouched(path, rows, lastWrite)
+      const doubt = sinceClose && (await checkUntouched(path, rows, sinceClose))
+      if (doubt !== undefined) onDoubt?.(doubt)
       if (await copyIfSparse(writing, path)) {
         opened.pop()!.close()
-        return await DatabaseFile.open(path, driver, options, waits)
+        return await DatabaseFile.open(path, driver, options, waits, onDoubt)
       }
       // A copy by hand may have another journal mode. The first read creates the WAL.
       writing.exec('pragma journal_mode = wal; select 1 from _rxraft limit 0')
@@ -278,7 +275,7 @@ export class DatabaseFile<C, R> {
     return { log: Number(log), checkpointed: Number(checkpointed) }
   }
 
-  async close(): Promise<void> {
+  async close(isReplaced = false): Promise<void> {
     this.#closing.abort()
     await this.#scans.close()
     await this.#wal.close()
@@ -299,6 +296,6 @@ export class DatabaseFile<C, R> {
     noteUnlocked(this.driver.name, this.path)
     await Promise.all([this.walFile, this.mainFile].map((fd) => nodeFileSystem.close(fd)))
     // Without the record, the next start is like one after a crash.
-    if (rows !== undefined) await recordClose(this.path, rows).catch(() => {})
+    if (rows !== undefined && !isReplaced) await recordClose(this.path, rows).catch(() => {})
   }
 }

@@ -1,8 +1,6 @@
 // What one server remembers about its own file. It lies beside the database, because other servers get copies of that.
-import { createHash } from 'node:crypto'
 import { dirname } from 'node:path'
 import { StorageError } from '../../../lib/protocol/errors.ts'
-import type { DurableRow } from '../../../lib/types/durableMachine.ts'
 import { factsOf, isThere, textIn, writeDurably } from '../../disk/blocking.ts'
 import { nodeFileSystem as files, readIfThere, removeIfThere } from '../../disk/fileSystem.ts'
 import { realFile } from '../../disk/links.ts'
@@ -42,23 +40,26 @@ export async function recordDriver(path: string, { name }: Driver): Promise<void
 }
 
 /** Differs for a file that was put in the place of another. */
-function identityOf(path: string): string {
+export function identityOf(path: string): string {
   const stats = factsOf(path)
   return `${stats?.ino ?? 0}:${stats?.birthtimeNs ?? 0}`
 }
 
-function damaged(path: string, reason: string): DatabaseDamaged {
+export const FOREIGN_WRITE = 'another program wrote to it'
+
+/** A node shows the error of a start only if nothing can replace the database. */
+export function damaged(path: string, reason: string): DatabaseDamaged {
   const cause = new Error(`${path} is damaged: ${reason}`)
-  return new DatabaseDamaged(
-    `${cause.message}. A start replaces it if the log or another server has the data. To use it as it is, delete ${path}-damaged`,
-    { cause },
-  )
+  const step = reason.startsWith(FOREIGN_WRITE)
+    ? `To use it as it is, delete ${path}-damaged`
+    : 'Keep the file, and restore a backup into a new directory'
+  return new DatabaseDamaged(`${cause.message}. ${step}`, { cause })
 }
 
-/** Makes later starts refuse the file. */
+/** Makes later starts refuse the file. The error has no advice, because a start may replace the file. */
 export function recordDamage(path: string, reason: string): DatabaseDamaged {
   writeDurably(`${path}-damaged`, `${identityOf(path)}\n${reason}`)
-  return damaged(path, reason)
+  return new DatabaseDamaged(`${path} is damaged: ${reason}`)
 }
 
 export async function checkNoDamage(path: string): Promise<void> {
@@ -67,45 +68,21 @@ export async function checkNoDamage(path: string): Promise<void> {
   if (identity !== undefined) await removeIfThere(files, `${path}-damaged`)
 }
 
-/** Changes with each write to a closed database. */
-export function lastWriteOf(path: string): string {
-  return `${factsOf(path)?.mtimeNs ?? 0}:${factsOf(`${path}-wal`)?.size ?? 0}`
+function countDiscarded(path: string): number {
+  let count = 0
+  while (isThere(`${path}.damaged-${count + 1}`)) count++
+  return count
 }
 
-function positionOf(path: string, rows: readonly DurableRow[]): string {
-  const hash = createHash('sha256').update(identityOf(path))
-  for (const [, value] of rows) hash.update(value)
-  return hash.digest('hex')
-}
-
-export async function recordClose(path: string, rows: readonly DurableRow[]): Promise<void> {
-  const lastWrite = lastWriteOf(path)
-  // Any reader may copy the rest of a WAL into the file.
-  if (lastWrite.endsWith(':0'))
-    await files.writeText(`${path}-closed`, `${positionOf(path, rows)}\n${lastWrite}`, 'w')
-}
-
-/** Finds a write to the same file that did not move the node's rows, as each write of a node does. */
-export async function checkUntouched(
-  path: string,
-  rows: readonly DurableRow[],
-  lastWrite: string,
-): Promise<void> {
-  const [position, recorded] = (await readIfThere(files, `${path}-closed`))?.split('\n') ?? []
-  if (position === undefined) return
-  const isTouched = rows.length > 0 && position === positionOf(path, rows) && recorded !== lastWrite
-  const error =
-    isTouched && recordDamage(path, 'another program wrote to it while the node was stopped')
-  await files.remove(`${path}-closed`)
-  await syncDirectory(files, dirname(path))
-  if (error) throw error
+/** Where `discard` has last put a database. */
+export function lastDiscarded(path: string): string | undefined {
+  const count = countDiscarded(path)
+  return count === 0 ? undefined : `${path}.damaged-${count}`
 }
 
 /** Moves a closed database aside, and returns its new path. */
 export async function discard(path: string): Promise<string> {
-  let number = 1
-  while (isThere(`${path}.damaged-${number}`)) number++
-  const aside = `${path}.damaged-${number}`
+  const aside = `${path}.damaged-${countDiscarded(path) + 1}`
   for (const ending of ['', '-wal', '-shm']) {
     if (isThere(path + ending)) await files.rename(path + ending, aside + ending)
   }

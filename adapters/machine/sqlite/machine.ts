@@ -5,6 +5,7 @@ import type { Ruled } from '../../../lib/support/commandRules.ts'
 import type {
   DurableContext,
   DurableEntry,
+  DurableFindings,
   DurableHost,
   DurableResult,
   DurableRow,
@@ -18,7 +19,7 @@ import { DatabaseFile } from './databaseFile.ts'
 import { buildOf } from './drivers.ts'
 import { DatabaseDamaged, messageOf, SqlError } from './errors.ts'
 import { isCorruption } from './faults.ts'
-import { discard, driverFor, recordDriver } from './localFiles.ts'
+import { discard, driverFor, lastDiscarded, recordDriver } from './localFiles.ts'
 import { lock } from './lock.ts'
 import { checkMigrations, traitsOf } from './migrations.ts'
 import type { Located } from './reader.ts'
@@ -47,26 +48,31 @@ export function localMachine<C, R, Q, A>(
   let exchange: Promise<unknown> | undefined
 
   const location = { path: given, driver: driver.name }
+  const findings: { -readonly [K in keyof DurableFindings]: DurableFindings[K] } = {}
+  const onDoubt = (doubt: string): void => void (findings.doubt = doubt)
 
   const current = (): DatabaseFile<C, R> => file ?? refuseClosed(path)
   const openFile = async (): Promise<DurableRow[]> => {
     file = await waits.run(() =>
-      DatabaseFile.open(path, driver, options, waits).catch(async (error: unknown) => {
+      DatabaseFile.open(path, driver, options, waits, onDoubt).catch(async (error: unknown) => {
         if (waits.mayPass(error)) await releaseFiles(driver.name)
         throw error
       }),
     )
     return file.writer.rows()
   }
-  const closeFile = async (): Promise<void> => {
+  const closeFile = async (isReplaced: boolean): Promise<void> => {
     const closing = file
     file = undefined
-    await closing?.close()
+    await closing?.close(isReplaced)
   }
   const close = async (): Promise<void> => {
     const release = unlock
     unlock = undefined
-    await stage.drop().then(closeFile).finally(release)
+    await stage
+      .drop()
+      .then(() => closeFile(false))
+      .finally(release)
   }
   const open = async (host: DurableHost | undefined): Promise<DurableRow[]> => {
     const opening = new Waits(location.path, host)
@@ -77,6 +83,7 @@ export function localMachine<C, R, Q, A>(
     waits = new Waits(path, host)
     stage = new Stage(waits)
     try {
+      Object.assign(findings, { doubt: undefined, discarded: lastDiscarded(path) })
       const rows = await openFile()
       await waits.run(() => recordDriver(path, driver))
       return rows
@@ -103,6 +110,7 @@ export function localMachine<C, R, Q, A>(
     clock: true,
     changesBeginAtSeal: true,
     location,
+    openFindings: findings,
     commitDelay: options.commitDelay ?? 20,
     open: (host) =>
       open(host).catch((cause: unknown) => Promise.reject(openingError(given, cause))),
@@ -129,7 +137,7 @@ export function localMachine<C, R, Q, A>(
     stage: (chunk, offset) => stage.add(`${path}-staged`, chunk, offset),
     restore: async () => {
       await stage.finish().then(() => sealStaged(path, driver, waits))
-      const rows = closeFile().then(openFile)
+      const rows = closeFile(true).then(openFile)
       exchange = rows
       return rows.finally(() => (exchange = undefined))
     },

@@ -13,11 +13,11 @@ import { Changes } from './changes.ts'
 import { SqlClock } from './clock.ts'
 import { DeferredKeys } from './deferredKeys.ts'
 import { readNumber, type Connection, type Driver } from './drivers.ts'
-import { DatabaseDamaged, DatabaseInUse, messageOf, SqlError } from './errors.ts'
+import { DatabaseInUse, messageOf, SqlError } from './errors.ts'
 import { isRepeatable } from './faults.ts'
 import { unknownFunctions } from './functions.ts'
 import { Guard } from './guard.ts'
-import { recordDamage } from './localFiles.ts'
+import { damaged, FOREIGN_WRITE, recordDamage } from './localFiles.ts'
 import { checkForeignKeys, dropsParent, nameOf, wayOf } from './migrations.ts'
 import type { Parsed } from './parse.ts'
 import type { Rules } from './rules.ts'
@@ -54,12 +54,7 @@ export function rowsOf(connection: Connection): DurableRow[] {
 /** Without its last row, a database would get that transaction twice. Only the table's index still knows of the row. */
 export function checkNoRowLost(connection: Connection, path: string, rows: number): void {
   const indexed = connection.prepare('select key from _rxraft order by key').rows([]).length
-  if (indexed <= rows) return
-  const cause = new Error(`${path} is damaged: it has lost ${indexed - rows} of rxraft's rows`)
-  throw new DatabaseDamaged(
-    `${cause.message}. A start replaces it if the log or another server has the data. Otherwise restore a backup`,
-    { cause },
-  )
+  if (indexed > rows) throw damaged(path, `it has lost ${indexed - rows} of rxraft's rows`)
 }
 
 const prepareAll = (connection: Connection) => ({
@@ -386,7 +381,7 @@ export class Writer<C, R> {
   checkSoleWriter(): void {
     if (this.#isInTransaction || this.#dataVersion === undefined) return
     if (readNumber(this.#sql.dataVersion) === this.#dataVersion) return
-    throw new DatabaseInUse(recordDamage(this.path, 'another program wrote to it').message)
+    throw new DatabaseInUse(recordDamage(this.path, FOREIGN_WRITE).message)
   }
 
   /** The application may have caught the error. */

@@ -107,10 +107,16 @@ export class DatabaseBehind extends RaftError {
     readonly index: Index,
     /** The first entry in the log. */
     readonly firstIndex: Index,
+    /** Where this server has set its database aside. */
+    discarded?: string,
   ) {
+    const step =
+      discarded === undefined
+        ? 'check its path'
+        : `this server has set its own aside as ${discarded}. If that file is intact, move it back`
     super(
       `the database ${index === 0 ? 'is empty' : `ends with entry ${index}`}, but the log begins with entry ` +
-        `${firstIndex}, and no other server has a database to copy: check its path, or restore a backup`,
+        `${firstIndex}, and no other server has a database to copy: ${step}. See docs/operate/troubleshooting.md#a-lost-or-damaged-database`,
     )
   }
 }

@@ -122,8 +122,20 @@ export class Database<C> {
       this.damage = error as Error
       return yield* this.close()
     }
+    const doubt = this.machine.openFindings?.doubt
+    if (doubt !== undefined)
+      this.settings.notices.report(
+        'database-touched',
+        `${doubt}. This server goes on with it, and compares its rows with those of any other members`,
+      )
     // The last process may have ended between the commit of a failure and its sync.
     if (this.journal.facts.outcomes.failed.length > 0) yield* this.sync()
+  }
+
+  /** The error for a log that begins too late for this database. */
+  behind(firstIndex: Index): DatabaseBehind {
+    const discarded = this.index === 0 ? this.machine.openFindings?.discarded : undefined
+    return new DatabaseBehind(this.index, firstIndex, discarded)
   }
 
   /** Opens an empty database in place of the damaged one. */
@@ -180,7 +192,7 @@ export class Database<C> {
 
   /** No server has a database to give, so this one takes up the log again. A snapshot that is restored brings its entries itself. */
   rebuild({ log, commitIndex, applyingIndex, snapshots }: State): void {
-    if (this.index < log.base.index) throw new DatabaseBehind(this.index, log.base.index + 1)
+    if (this.index < log.base.index) throw this.behind(log.base.index + 1)
     this.#rebuildsUpTo = commitIndex
     if (snapshots.restoring === undefined)
       this.backlog.push(read(log, this.index + 1, applyingIndex))

@@ -23,12 +23,7 @@ import {
 } from '../../../lib/protocol/entries/barriers.ts'
 import { needsManifest } from '../../../lib/protocol/comparison/startCheck.ts'
 import { evidenceOf } from '../../../lib/protocol/comparison/evidence.ts'
-import {
-  DatabaseBehind,
-  NotConnected,
-  Stopped,
-  UpgradeRefused,
-} from '../../../lib/protocol/errors.ts'
+import { NotConnected, Stopped, UpgradeRefused } from '../../../lib/protocol/errors.ts'
 import type { Event, LoadedEvent } from '../../../lib/protocol/events.ts'
 import { messageOf } from '../../../lib/protocol/support/messageOf.ts'
 import type { RequestHeader } from '../../../lib/protocol/requests/sessions.ts'
@@ -469,10 +464,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
     const { journal, isWitness } = this.#database
     if (this.#database.lacks(chunk) && !isWitness) {
       const { base } = this.#step.state.log
-      return this.#lose(
-        this.#loss ?? { error: new DatabaseBehind(this.#database.index, base.index + 1) },
-        index,
-      )
+      return this.#lose(this.#loss ?? { error: this.#database.behind(base.index + 1) }, index)
     }
     if (isLast) this.#queries.pause()
     yield* this.#database.restore(chunk)

@@ -6,12 +6,14 @@ import {
   rmSync,
   statSync,
   truncateSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { DatabaseDamaged, DatabaseInUse, sqlite } from 'rxraft/machine/sqlite'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
+import { CHECKSUM_MS, recordClose } from '../../../adapters/machine/sqlite/closeRecord.ts'
 import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
 import { Wal, WAL_BYTES } from '../../../adapters/machine/sqlite/wal.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
@@ -57,6 +59,63 @@ describe.each(drivers)('the files of %s', (driver) => {
       expect(await ids()).toEqual([2])
     },
   )
+
+  const touch = (path: string) => utimesSync(path, 1, 1)
+
+  it.each<[string, (path: string) => void]>([
+    ['a new time', touch],
+    ['a copy over the same file', (path) => writeFileSync(path, readFileSync(path))],
+    ['a reader and a new time', (path) => (runOutside(path, 'select * from t'), touch(path))],
+  ])('open without a doubt after %s', async (_, handle) => {
+    const { machine, path, ids } = await withRow()
+    await machine.close()
+    handle(path)
+    await machine.open()
+    expect([await ids(), machine.openFindings?.doubt]).toEqual([[1], undefined])
+  })
+
+  it('are refused after a foreign write that keeps the size, and leaves no WAL', async () => {
+    const { machine, path } = await withRow()
+    await machine.close()
+    runOutside(path, 'update t set id = 2; pragma wal_checkpoint(truncate)')
+    await expect(machine.open()).rejects.toThrow('another program wrote to it')
+  })
+
+  it('open with a doubt after a new time, if they were too large to read at the stop', async () => {
+    const { machine, path, transact } = await withRow()
+    await transact('update t set v = zeroblob(2e6)')
+    await machine.close()
+    const rows = await machine.open()
+    await machine.close()
+    let now = performance.now()
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => (now += CHECKSUM_MS + 1))
+    await recordClose(path, rows).finally(() => clock.mockRestore())
+    touch(path)
+    await machine.open()
+    expect(machine.openFindings?.doubt).toContain('no checksum of the whole file')
+  })
+
+  it('keep their last rows beside the WAL that the first pass of a copy has left', async () => {
+    const { machine, path, transact } = await withRow()
+    const copy = temporaryPath()
+    copyFileSync(`${path}-wal`, `${copy}-wal`)
+    touch(`${copy}-wal`)
+    await transact('insert into t values (2, 2)')
+    await machine.close()
+    for (const ending of ['', '-closed']) copyFileSync(path + ending, copy + ending)
+    expect(await (await opened(driver, copy)).ids()).toEqual([1, 2])
+  })
+
+  it('keep a WAL that is newer than the record of an earlier stop', async () => {
+    const { machine, path, transact } = await withRow()
+    const copy = temporaryPath()
+    await machine.close()
+    for (const ending of ['', '-closed']) copyFileSync(path + ending, copy + ending)
+    await machine.open()
+    await transact('insert into t values (2, 2)')
+    copyFileSync(`${path}-wal`, `${copy}-wal`)
+    expect(await (await opened(driver, copy)).ids()).toEqual([1, 2])
+  })
 
   it('can be read and copied while the node is stopped, and keep their driver', async () => {
     const { machine, path } = await withRow()

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import type { SchedulerAction } from 'rxjs'
 import { restoreCluster, verifyBackup, type DurableMachine, type MachineFailed } from 'rxraft'
 import { sqlite, type Migration } from 'rxraft/machine/sqlite'
@@ -220,8 +220,45 @@ export const databases: Remedy[] = [
     },
   },
   {
+    title: 'servers with new times on databases of 0.5 go on, and replace the one that was edited',
+    advice: { 'notice database-touched': 'compares its rows' },
+    async follow() {
+      const { s, paths, deploy } = await withDatabases('abc')
+      for (const id of 'abc') await compact(s, id)
+      await s.stop('abc')
+      writeFromOutside(paths['c']!)
+      for (const path of Object.values(paths)) {
+        const lines = readFileSync(`${path}-closed`, 'utf8').split('\n')
+        writeFileSync(`${path}-closed`, lines.slice(0, 2).join('\n'))
+        utimesSync(path, 1, 1)
+      }
+      await deploy('abc')
+      await s.logs('a', 'database-touched')
+      await s.logs('c', 'database-fetched')
+      await s.have(1)
+    },
+  },
+  {
+    title: 'servers that have all set their databases aside go on with one that is moved back',
+    advice: { 'error database-behind': 'If that file is intact, move it back' },
+    async follow() {
+      const { s, path, paths, deploy } = await withDatabases('abc')
+      for (const id of 'abc') await compact(s, id)
+      await s.stop('abc')
+      Object.values(paths).forEach(writeFromOutside)
+      await deploy('a')
+      await s.logs('a', 'database-discarded')
+      await deploy('abc')
+      const { message } = await s.stopsWith('a', 'database-behind')
+      await s.stop('abc')
+      renameSync(copy(/aside as (\S+)\. /, message), path)
+      await deploy('abc')
+      await s.have(7)
+    },
+  },
+  {
     title: 'a single server without its database goes on with the right path, or a backup',
-    advice: { 'error database-behind': 'check its path, or restore a backup' },
+    advice: { 'error database-behind': ['check its path', 'restore a backup'] },
     async follow() {
       const { s, deploy } = await withDatabases()
       const backup = await backupOf(s)
