@@ -44,16 +44,24 @@ export class ObjectBuilder extends ContainerBuilder {
   }
 }
 
+export interface RecordShape {
+  readonly names: readonly string[]
+  readonly hasNoPrototype: boolean
+}
+
 /** Builds an object whose names all come before the parts. */
 export class RecordBuilder extends ContainerBuilder {
-  readonly value: Record<string, unknown> = {}
+  readonly value: Record<string, unknown>
+  private readonly names: readonly string[]
 
   constructor(
     up: ContainerBuilder | undefined,
     depth: number,
-    private readonly names: readonly string[],
+    { names, hasNoPrototype }: RecordShape,
   ) {
     super(up, depth, names.length)
+    this.names = names
+    this.value = hasNoPrototype ? (Object.create(null) as Record<string, unknown>) : {}
   }
 
   add(part: unknown): void {

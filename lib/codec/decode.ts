@@ -96,7 +96,11 @@ function skip(
     else if (kind === KIND.map) parts = 2 * size
     else if (kind !== KIND.extension) parts = records?.[form] ?? 0
     else if (records === undefined || !isRecord(heads)) return false
-    else parts = 2 * (records[heads.tag] = heads.expect(KIND.list))
+    else {
+      parts = 2 * (records[heads.tag] = heads.expect(KIND.list))
+      // The object may have no prototype.
+      if (heads.form === FORM.list32) return false
+    }
     if (parts > 0 && !skip(heads, parts, purpose, records, depth + 1, kind === KIND.map))
       return false
   }

@@ -1,4 +1,4 @@
-import { isInstance, isPlainObject } from '../protocol/support/values.ts'
+import { isInstance, isPlainObject, prototypeOf } from '../protocol/support/values.ts'
 import { WHOLE_DEPTH, type Purpose } from './format.ts'
 import { BEFORE_MAP } from './heads.ts'
 import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'
@@ -95,6 +95,7 @@ class Copier {
   }
 
   #fields(value: object, depth: number): unknown {
+    if (this.purpose === 'state' && prototypeOf(value) === null) return UNFIT
     const keys = Object.keys(value)
     if (keys.length > WHOLE_FIELDS) return UNFIT
     const copy: Record<string, unknown> = {}

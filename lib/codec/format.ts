@@ -30,6 +30,7 @@ export const FORM = {
   fix4: 0xd6,
   text8: 0xd9,
   list16: 0xdc,
+  list32: 0xdd,
   map16: 0xde,
 } as const
 

@@ -8,7 +8,9 @@ import {
   RecordBuilder,
   SetBuilder,
   type ContainerBuilder,
+  type RecordShape,
 } from './builders.ts'
+import { addFields } from './extraFields.ts'
 import { EXT, FORM, MAP_IN_MESSAGE, MAX_DEPTH, type Purpose } from './format.ts'
 import { KIND, type Heads } from './heads.ts'
 import { LEAF_DECODERS } from './leaves.ts'
@@ -25,7 +27,7 @@ export class Reader {
   #number: number | undefined
   #hasTable = false
   readonly #targets = new Map<number, unknown>()
-  readonly #records = new Map<number, readonly string[]>()
+  readonly #records = new Map<number, RecordShape>()
 
   constructor(
     private readonly heads: Heads,
@@ -72,8 +74,8 @@ export class Reader {
     if (kind === KIND.extension) {
       return LEAF_DECODERS.get(type)?.(bytes.subarray(at - size, at)) ?? this.#extension(type, tag)
     }
-    const names = form < FORM.map ? this.#records.get(form) : undefined
-    if (names !== undefined) return this.#begin(this.#record(names))
+    const shape = form < FORM.map ? this.#records.get(form) : undefined
+    if (shape !== undefined) return this.#begin(this.#record(shape))
     if (kind === KIND.binary) {
       const data = bytes.subarray(at - size, at)
       return this.purpose === 'state' ? decodeBuffer(data) : data
@@ -85,8 +87,8 @@ export class Reader {
     return this.#begin(new MapBuilder(this.#open, this.#depth(), 2 * size))
   }
 
-  #record(names: readonly string[]): ContainerBuilder {
-    return new RecordBuilder(this.#open, this.#depth(), names)
+  #record(shape: RecordShape): ContainerBuilder {
+    return new RecordBuilder(this.#open, this.#depth(), shape)
   }
 
   #depth(): number {
@@ -115,28 +117,41 @@ export class Reader {
       case EXT.set:
         return this.#begin(new SetBuilder(this.#open, this.#depth(), this.#sizeOfList()))
       case EXT.error: {
+        const fields = this.#extraFields()
         if (this.#sizeOfList() !== 3) throw new TypeError('an error has three parts')
         this.heads.memory += COST.error
-        return this.#begin(new ErrorBuilder(this.#open, this.#depth(), 3))
+        const builder = new ErrorBuilder(this.#open, this.#depth(), 3)
+        addFields(builder.value, fields)
+        return this.#begin(builder)
       }
       case EXT.regexp: {
+        const fields = this.#extraFields()
         if (this.#sizeOfList() !== 2) throw new TypeError('a regular expression has two parts')
         const source = this.#string()
         this.heads.memory += COST.pattern * source.length
-        return new RegExp(source, this.#string())
+        return addFields(new RegExp(source, this.#string()), fields)
       }
       case EXT.map:
         return this.#map(this.heads.expect(KIND.map))
       case EXT.table:
         return this.#table(tag)
       case EXT.record: {
-        const names = Array.from({ length: this.#sizeOfList() }, () => this.#name())
-        this.#records.set(tag, names)
-        return this.#begin(this.#record(names))
+        const length = this.#sizeOfList()
+        const isLong = this.purpose === 'state' && this.heads.form === FORM.list32
+        const names = Array.from({ length }, () => this.#name())
+        const shape = { names, hasNoPrototype: isLong && names[0] === names[1] }
+        this.#records.set(tag, shape)
+        return this.#begin(this.#record(shape))
       }
       default:
         throw new TypeError(`unknown type ${type} of an extension`)
     }
+  }
+
+  /** The data of the extension that was just read. A command has always ignored it, and a replay must do the same. */
+  #extraFields(): Uint8Array {
+    const { bytes, size, at } = this.heads
+    return bytes.subarray(this.purpose === 'state' ? at - size : at, at)
   }
 
   #table(form: number): unknown {

@@ -1,7 +1,8 @@
 import { isTable, type MarkedTable } from '../protocol/support/tableMark.ts'
-import { isInstance, isPlainObject } from '../protocol/support/values.ts'
-import { EXT, MAX_DEPTH, MAX_HOLES, type Purpose } from './format.ts'
-import { BEFORE_MAP, listHead, mapHead, tag } from './heads.ts'
+import { isInstance, isPlainObject, prototypeOf } from '../protocol/support/values.ts'
+import { fieldsOfError, fieldsOfPattern, tagWithFields } from './extraFields.ts'
+import { EXT, FORM, MAX_DEPTH, MAX_HOLES, type Purpose } from './format.ts'
+import { BEFORE_MAP, listHead, mapHead, tag, u32 } from './heads.ts'
 import { objectLeaf, primitiveLeaf, UNFIT } from './leaves.ts'
 import { checkMemory, limit, ownMemory, tooLarge } from './memory.ts'
 import { pack, Raw, type Append } from './msgpackr.ts'
@@ -117,13 +118,16 @@ export class Writer {
       this.#results?.set(value, result)
       return this.#put(result)
     }
+    const isState = this.purpose === 'state'
     if (isInstance(value, RegExp)) {
       // The getters of a subclass could return what no server can compile.
       const { source, flags } = new RegExp(value)
-      return this.#putList(value, tag(EXT.regexp), [source, flags])
+      const head = tagWithFields(EXT.regexp, isState ? fieldsOfPattern(value) : [])
+      return this.#putList(value, head, [source, flags])
     }
     if (!isInstance(value, Error)) return this.#putFields(value)
-    this.#raw([...tag(EXT.error), ...listHead(3)], value)
+    const head = tagWithFields(EXT.error, isState ? fieldsOfError(value) : [])
+    this.#raw([...head, ...listHead(3)], value)
     this.#begin(value, ['name', 'message', 'cause'], false, value)
   }
 
@@ -160,9 +164,23 @@ export class Writer {
   }
 
   #putRecord(value: object, keys: readonly string[]): void {
-    const known = this.#records.find(keys)
+    if (prototypeOf(value) !== null) return this.#putKeys(value, keys, keys, listHead)
+    // Earlier releases read this form as an ordinary object: the longest head, and a first field that the next overwrites.
+    const names = [...keys.slice(0, 1), ...keys]
+    this.#putKeys(value, ['', '', ...keys], names, (size) => [FORM.list32, ...u32(size)])
+    if (keys.length > 0) this.#append(null)
+  }
+
+  /** Objects with the same `shape` share their keys. */
+  #putKeys(
+    value: object,
+    shape: readonly string[],
+    keys: readonly string[],
+    headOf: typeof listHead,
+  ): void {
+    const known = this.#records.find(shape)
     if (known !== undefined) return this.#raw([known], value)
-    this.#raw([...tag(EXT.record, this.#records.add(keys)), ...listHead(keys.length)], value)
+    this.#raw([...tag(EXT.record, this.#records.add(shape)), ...headOf(keys.length)], value)
     for (const key of keys) this.#putKey(key)
   }
 

@@ -34,6 +34,15 @@ export const disks: readonly Mutant[] = [
     setting: { spec: 'spec/adapters/machine/damage.spec.ts' },
   },
   {
+    name: 'snapshot-adds-prototype',
+    known: [],
+    defect: 'An object without a prototype has one after a snapshot.',
+    file: 'lib/codec/decode.ts',
+    find: 'if (heads.form === FORM.list32) return false',
+    replace: '',
+    setting: { spec: 'spec/lib/codec/faithful.slow.spec.ts' },
+  },
+  {
     name: 'look-blocks-on-slow-disk',
     known: [],
     defect: "The main thread looks for the log's file on a slow disk too.",

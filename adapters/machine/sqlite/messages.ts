@@ -24,7 +24,7 @@ const codec = structuredCodec()
 export const encode = (value: unknown) => new Uint8Array(codec.encode(value))
 export const decode = (bytes: Uint8Array): unknown => codec.decode(bytes)
 
-/** A result, or an error with its own fields, which the codec leaves out. */
+/** A result, or an error with its own fields, of which the codec keeps only some. */
 export type Packed =
   | readonly [result: unknown, fields?: undefined, nested?: readonly NestedCommit[]]
   | readonly [error: unknown, fields: object]

@@ -7,6 +7,7 @@ import {
   type Manifest,
   type PartManifest,
 } from '../../../lib/protocol/state/manifest.ts'
+import { prototypeOf } from '../../../lib/protocol/support/values.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
 import { manifestForSnapshot } from '../manifests/manifests.ts'
 import { hasSameData } from '../manifests/hashData.ts'
@@ -151,8 +152,9 @@ function fitFields(
     )
   const unused = removed.filter(({ isUntouched }) => isUntouched === true).map((it) => it.name)
   if (lacking.length + unused.length === 0) return state
-  return Object.fromEntries([
+  const fitted: Fields = Object.fromEntries([
     ...Object.entries(state).filter(([field]) => !unused.includes(field)),
     ...lacking.map((field) => [field, copyState(initial[field])] as const),
   ])
+  return Object.setPrototypeOf(fitted, prototypeOf(state))
 }
