@@ -66,6 +66,8 @@ export interface FileSystem {
   /** Fills `bytes` from `position` on. Resolves with the number of bytes read: fewer at the end of the file. */
   readFull(fd: number, bytes: Uint8Array, position: number): Promise<number>
   size(path: string): Promise<number>
+  /** The hard links of an open file. */
+  countLinks(fd: number): Promise<number>
   /** Whether the system says that there is no such file. Never rejects. */
   isMissing?(path: string): Promise<boolean>
   /** Bytes that the file system of `path` has left; 0 if that is unknown. */
@@ -90,6 +92,7 @@ export interface FileSystem {
 }
 
 interface Stats {
+  readonly nlink: number
   readonly mode: number
   readonly size: number
 }
@@ -111,6 +114,7 @@ export const fileSystemOn = (caller: Caller): FileSystem => ({
   read: (fd, length, position) => read(caller, fd, length, position),
   readFull: (fd, bytes, position) => readFull(caller, fd, bytes, position),
   size: async (path) => (await ask<Stats>(caller, 'stat', path)).size,
+  countLinks: async (fd) => (await ask<Stats>(caller, 'fstat', fd)).nlink,
   isMissing: (path) => isMissing(caller, path),
   freeSpace: async (path) => spaceOf(await ask(caller, 'statfs', path))?.free ?? 0,
   typeOf: async (path) => (await ask<Blocks>(caller, 'statfs', path)).type,

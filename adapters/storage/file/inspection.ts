@@ -11,7 +11,7 @@ import type {
 } from '../../../lib/protocol/types.ts'
 import { poolFileSystem, type FileSystem } from '../../disk/fileSystem.ts'
 import { isHeld } from './lock.ts'
-import { readLog, type LoadedLog, type Torn } from './log/readLog.ts'
+import { readCopiedLog, type LoadedLog, type Shortfall, type Torn } from './log/readLog.ts'
 import { openSnapshot, verifySnapshot } from './snapshots/snapshotReader.ts'
 
 /** Content of a storage directory. Sizes are in bytes. */
@@ -43,6 +43,11 @@ export interface Inspection {
   readonly snapshot: InspectedSnapshot | undefined
   /** A write that a crash interrupted. The next start cuts it off. */
   readonly torn: Torn | undefined
+  /**
+   * The log lacks its latest writes, as a copy of a running server's files does. A node refuses the directory, and
+   * `recoverCluster` accepts it.
+   */
+  readonly shortfall?: Shortfall
 }
 
 export interface InspectedSegment {
@@ -73,7 +78,7 @@ export interface Problem {
 export interface Verification {
   /** `undefined` if the log is damaged. */
   readonly inspection: Inspection | undefined
-  /** At most two: the first problem of the log and the first of the snapshot. Empty if all is well. */
+  /** At most two: the first problem of the log and the first of the snapshot. A log that only ends early has `inspection.shortfall` instead. */
   readonly problems: readonly Problem[]
 }
 
@@ -88,7 +93,11 @@ export interface Verification {
  */
 export const inspect = (directory: string): Promise<Inspection> =>
   retryWhileChanging(directory, async () =>
-    toInspection(directory, await isHeld(directory), await readLog(poolFileSystem, directory)),
+    toInspection(
+      directory,
+      await isHeld(directory),
+      await readCopiedLog(poolFileSystem, directory),
+    ),
   )
 
 /**
@@ -118,7 +127,7 @@ async function verifyDirectory(directory: string): Promise<Verification> {
   const files = poolFileSystem
   const problems: Problem[] = []
   const isLocked = await isHeld(directory)
-  const found = await readLog(files, directory).catch((error: unknown) => {
+  const found = await readCopiedLog(files, directory).catch((error: unknown) => {
     problems.push(toProblem(error))
     return undefined
   })
@@ -158,7 +167,7 @@ function toProblem(error: unknown): Problem {
 function toInspection(
   directory: string,
   isLocked: boolean | undefined,
-  { logId, cluster, state, batches, segments, snapshot, torn }: LoadedLog,
+  { logId, cluster, state, batches, segments, snapshot, torn, shortfall }: LoadedLog,
 ): Inspection {
   return {
     directory,
@@ -168,6 +177,7 @@ function toInspection(
     term: state.term,
     vote: state.vote,
     torn,
+    ...(shortfall && { shortfall }),
     terms: termsOf(batches),
     identity: state.identity,
     members: lastMembers(batches, snapshot?.meta),

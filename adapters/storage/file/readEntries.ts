@@ -5,7 +5,7 @@ import type { Index, Members } from '../../../lib/protocol/types.ts'
 import { poolFileSystem } from '../../disk/fileSystem.ts'
 import { retryWhileChanging } from './inspection.ts'
 import { withKeptSegments } from './log/keptSegments.ts'
-import { readLog } from './log/readLog.ts'
+import { readCopiedLog } from './log/readLog.ts'
 
 /** Entries of a log. `commandsIn` of `rxraft` decodes their commands. */
 export interface StoredBatch extends Batch {
@@ -21,7 +21,7 @@ export interface StoredBatch extends Batch {
  */
 export const readEntries = (directory: string, from: Index = 1): Promise<StoredBatch[]> =>
   retryWhileChanging(directory, async () => {
-    const { logId, batches } = await readLog(
+    const { logId, batches } = await readCopiedLog(
       await withKeptSegments(poolFileSystem, directory),
       directory,
     )

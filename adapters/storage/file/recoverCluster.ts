@@ -6,7 +6,7 @@ import { encodeMembers, initialConfiguration } from '../../../lib/protocol/membe
 import type { Save } from '../../../lib/protocol/storage.ts'
 import type { Index, Members, NodeId, Position, Term } from '../../../lib/protocol/types.ts'
 import { applySave, type LogState } from '../log.ts'
-import { poolFileSystem, type FileSystem } from '../../disk/fileSystem.ts'
+import { poolFileSystem, removeIfThere, type FileSystem } from '../../disk/fileSystem.ts'
 import { syncDirectory, syncFile } from '../../disk/publish.ts'
 import { FAILURES_FILE } from './failures.ts'
 import { IDENTITY_FILE, writeIdentity } from './identity.ts'
@@ -15,7 +15,7 @@ import { lockDirectory } from './lock.ts'
 import { LOG_END_FILE } from './log/logEnd.ts'
 import { rewriteLastSegment } from './log/open.ts'
 import { bodyLength, encodeRecord, recordLength } from './log/record.ts'
-import { readLog, type LoadedLog } from './log/readLog.ts'
+import { readCopiedLog, type LoadedLog, type Shortfall } from './log/readLog.ts'
 import { createSegment, isClusterName, isSegmentDraft, prepareSegment } from './log/segment.ts'
 import { isSnapshotDraft } from './snapshots/snapshotFile.ts'
 import { checkNames } from '../../../lib/options/names.ts'
@@ -45,6 +45,8 @@ export interface RecoverClusterResult {
   readonly cluster: string
   /** Last entry of the surviving server. Later entries of the lost servers are lost. */
   readonly last: Position
+  /** Shows that this server had written more than the directory has, as in a copy of a running server's files. */
+  readonly shortfall?: Shortfall
   /** Entries up to this index were committed. Later ones may or may not have been. */
   readonly snapshotIndex: Index
   /** Last term of the old cluster that this server knows. */
@@ -114,7 +116,7 @@ export async function recoverClusterOn(
   directory: string,
   options: RecoverClusterOptions,
 ): Promise<RecoverClusterResult> {
-  const found = await readLog(files, directory)
+  const found = await readCopiedLog(files, directory)
   if (found.tail === undefined) throw new StorageError(`${directory} has no log`)
   const { cluster, dryRun = false } = options
   if (found.cluster === cluster) {
@@ -130,12 +132,21 @@ export async function recoverClusterOn(
     )
   }
   if (found.snapshot !== undefined) await verifyFile(files, found.snapshot.file)
-  const { cluster: from, snapshot } = found
+  const { cluster: from, snapshot, shortfall } = found
   const oldTerm = found.state.term
   const last = lastPosition(found)
   const save = firstSave(found, options, last)
   const { index, term } = save.batches.at(-1)!
-  const report = { directory, from, cluster, last, oldTerm, term, index }
+  const report = {
+    directory,
+    from,
+    cluster,
+    last,
+    oldTerm,
+    term,
+    index,
+    ...(shortfall && { shortfall }),
+  }
   const snapshotIndex = snapshot?.meta.index ?? 0
   if (dryRun) return { ...report, snapshotIndex, backup: undefined, identity: undefined }
   const backup = await backupFiles(files, directory)
@@ -150,6 +161,11 @@ export async function recoverClusterOn(
     initialMembers: found.state.identity?.initialMembers ?? initialConfiguration([]),
   })
   await replaceLastSegment(files, directory, found, cluster, save)
+  if (shortfall !== undefined) {
+    // It goes last, so that no crash lets the short log start in the old cluster.
+    await removeIfThere(files, join(directory, LOG_END_FILE))
+    await syncDirectory(files, directory)
+  }
   return { ...report, snapshotIndex, backup, identity }
 }
 

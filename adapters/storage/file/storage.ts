@@ -94,7 +94,7 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
       // A variable for the open log would keep all its bytes in memory until the end.
       const parts = await this.#open(unsubscribed).then((log) => (log ? this.#start(log) : []))
       await unsubscribed
-      await Promise.all(parts.map((part) => part.close()))
+      await Promise.all(parts.map((part) => part.close(this.#isFinished)))
     } finally {
       await release()
     }

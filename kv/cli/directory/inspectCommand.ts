@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import type { Command } from 'commander'
 import { inspect, type Inspection } from 'rxraft/storage/file'
 import { EXIT_FAILED, type Io } from '../io.ts'
+import { describeShortfall } from './shortfall.ts'
 
 export function addInspectCommand(program: Command, io: Io, exit: (status: number) => void): void {
   program
@@ -19,7 +20,7 @@ export function addInspectCommand(program: Command, io: Io, exit: (status: numbe
 
 /** Formats the inspection as text, one fact a line. */
 function lines(inspection: Inspection): string[] {
-  const { directory, logId, cluster, isHeld, term, vote, terms, torn } = inspection
+  const { directory, logId, cluster, isHeld, term, vote, terms, torn, shortfall } = inspection
   if (logId === undefined) return [`${directory} holds no log${elsewhere(directory)}`]
   const facts = [
     `${directory}  log ${logId}${isHeld ? ', in use: data that is being written may look torn' : ''}`,
@@ -30,6 +31,7 @@ function lines(inspection: Inspection): string[] {
     ...terms.map((it) => `          term ${it.term} from ${it.index}`),
     `snapshot  ${snapshotLine(inspection)}`,
     ...segmentLines(inspection),
+    ...(shortfall ? [`end       the log ${describeShortfall(shortfall)}`] : []),
   ]
   if (torn === undefined) return facts
   const { file, offset, reason } = torn

@@ -9,6 +9,7 @@ import {
 import { parseWith } from '../optionParsers.ts'
 import { keepingOwner } from './owner.ts'
 import type { Io } from '../io.ts'
+import { describeShortfall } from './shortfall.ts'
 
 interface Flags {
   readonly data: string
@@ -58,11 +59,12 @@ export function addRecoverCommand(program: Command, io: Io): void {
 /** Explains the risks, and what was or would be done. */
 function lines(result: RecoverClusterResult, id: string): string[] {
   const { directory, from, cluster, last, snapshotIndex, oldTerm, backup } = result
-  const { term, index, identity = '' } = result
+  const { term, index, identity = '', shortfall } = result
   const old = from === undefined ? 'a cluster without a name' : `cluster "${from}"`
   const unsure = snapshotIndex === 0 ? 'any of them' : `those after ${snapshotIndex}`
   const risks = [
     `${directory} belongs to ${old}, in term ${oldTerm}; its last entry is ${last.index}, of term ${last.term}`,
+    ...(shortfall ? [`It ${describeShortfall(shortfall)}.`] : []),
     'Writes may be lost: those that only the lost servers had. This server cannot tell whether there are any.',
     `  Entries after ${last.index} are gone, even if their clients got a success.`,
     `Unconfirmed writes may appear: all entries here are kept. Nobody knows whether ${unsure} were committed,`,

@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import { verify, type Problem, type Verification } from 'rxraft/storage/file'
 import { verifyBackupFile } from '../cluster/backupCommands.ts'
 import { EXIT_FAILED, type Io } from '../io.ts'
+import { describeShortfall } from './shortfall.ts'
 
 export function addVerifyCommand(program: Command, io: Io, exit: (status: number) => void): void {
   program
@@ -25,11 +26,18 @@ export function addVerifyCommand(program: Command, io: Io, exit: (status: number
 
 function summary(directory: string, { inspection }: Verification): string {
   if (inspection?.logId === undefined) return `${directory} holds no log`
-  const { segments, snapshot, torn } = inspection
+  const { segments, snapshot, torn, shortfall, entries } = inspection
   const records = segments.reduce((sum, segment) => sum + segment.records, 0)
   const kept = snapshot === undefined ? 'no snapshot' : `a snapshot of ${snapshot.size} bytes`
   const end = torn === undefined ? '' : `; ${torn.file} is torn at offset ${torn.offset}`
-  return `${directory} is in order: segments ${segments.length}, records ${records}, ${kept}${end}`
+  const content = `segments ${segments.length}, records ${records}, ${kept}${end}`
+  if (shortfall === undefined) return `${directory} is in order: ${content}`
+  const last = Math.max(entries?.last ?? 0, snapshot?.index ?? 0)
+  return [
+    `${directory} is sound up to entry ${last}: ${content}`,
+    `It ${describeShortfall(shortfall)}.`,
+    'No server starts on it. If it is all that is left, `rxraft recover` makes a new cluster from it, without those writes.',
+  ].join('\n')
 }
 
 const formatProblem = ({ file, offset, reason, remedy }: Problem): string =>

@@ -1,8 +1,17 @@
-import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
+import { lastValueFrom, of } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { nodeFileSystem, type FileSystem } from '../../../adapters/disk/fileSystem.ts'
-import { file, inspect, verify } from '../../../adapters/storage/file.ts'
+import { file, inspect, recoverCluster, verify } from '../../../adapters/storage/file.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { batch, reopen, run, save, saveAll } from '../../../extensions/testing/laws/storage/run.ts'
 import { contentOf, expectUnchanged, released, temporaryDirectories } from './directories.ts'
@@ -30,7 +39,8 @@ async function imageAfter(path: string, saves: Parameters<typeof saveAll>[1]): P
 }
 
 const path = directory()
-const five = await imageAfter(path, [1, 2, 3, 4, 5].map(entry))
+const four = await inspect(await imageAfter(path, [1, 2, 3, 4].map(entry)))
+const five = await imageAfter(path, [entry(5)])
 const six = await imageAfter(path, [entry(6)])
 const voted = await imageAfter(path, [save(1, 2, 'b')])
 
@@ -52,7 +62,14 @@ function zeroLastSector(at: string): void {
   writeFileSync(join(at, NEWEST), bytes.fill(0, last - (last % 512)))
 }
 
+const zero = (at: string, start: number, end: number): void =>
+  writeFileSync(join(at, NEWEST), readFileSync(join(at, NEWEST)).fill(0, start, end))
+
+/** The copy has read two blocks before the fifth entry, and the rest at the end. */
+const overtake = (at: string): void => zero(at, four.segments[1]!.used, 8_192)
+
 describe.each([
+  ['a record before its last', six, overtake, 'invalid bytes before'],
   ['its newest segment', six, (at: string) => rmSync(join(at, NEWEST)), 'the file is missing'],
   ['all segments', six, removeAll, 'the file is missing'],
   ['its last entry', six, older(five), 'ends with record'],
@@ -69,18 +86,57 @@ describe.each([
       reason: expect.stringContaining(reason) as string,
     }
     await expect(reopen(storageIn(at))).rejects.toMatchObject(problem)
-    expect((await verify(at)).problems).toMatchObject([problem])
     expectUnchanged(at, before)
   })
 
-  it('opens after the file that the error names is deleted', async () => {
+  it('opens without its end, unless a later record shows the loss too', async () => {
     const at = copyOf(image)
     damage(at)
-    const end = join(at, 'log-end')
-    await expect(inspect(at)).rejects.toThrow(`delete ${end}`)
-    rmSync(end)
-    expect((await reopen(storageIn(at))).type).toBe('restored')
+    rmSync(join(at, 'log-end'))
+    const type = await reopen(storageIn(at)).then(
+      (it) => it.type,
+      () => 'refused',
+    )
+    expect(type).toBe(damage === overtake ? 'refused' : 'restored')
   })
+})
+
+it.each([
+  ['before the newest segment began', (at: string) => rmSync(join(at, NEWEST)), 3],
+  ['before the last writes', older(five), 5],
+  ['while writes overtook it', overtake, 4],
+])('a copy that read the log %s is verified and recovered', async (_, damage, last) => {
+  const at = copyOf(voted)
+  damage(at)
+  const shortfall = { file: join(at, NEWEST) }
+  expect(await verify(at)).toMatchObject({
+    problems: [],
+    inspection: { shortfall, entries: { last } },
+  })
+  const result = await recoverCluster(at, { cluster: 'new', id: 'a' })
+  expect(result).toMatchObject({ shortfall, last: { index: last } })
+  const { batches } = await reopen(storageIn(at))
+  expect(batches.filter(({ term }) => term === 1)).toHaveLength(last)
+})
+
+it.each([
+  ['without any segment', removeAll],
+  ['with a lost block', (at: string) => zero(at, 4_096, 8_192)],
+])('a log %s is no such copy', async (_, damage) => {
+  const at = copyOf(voted)
+  damage(at)
+  expect((await verify(at)).problems).toMatchObject([{ file: join(at, NEWEST) }])
+})
+
+it('a second pass that copies only files of another size loses no write in silence', async () => {
+  const from = directory()
+  const to = await imageAfter(from, [entry(1)])
+  await lastValueFrom(of(entry(2)).pipe(storageIn(from)))
+  for (const name of readdirSync(to)) {
+    const [source, target] = [join(from, name), join(to, name)]
+    if (statSync(source).size !== statSync(target).size) cpSync(source, target)
+  }
+  await expect(reopen(storageIn(to))).rejects.toThrow('lacks its latest writes')
 })
 
 it.each([
@@ -95,7 +151,7 @@ it.each([
   expect((await reopen(storageIn(at))).batches).toHaveLength(6)
   await released(at)
   older(five)(at)
-  await expect(inspect(at)).rejects.toMatchObject({ code: 'corrupt-log' })
+  await expect(reopen(storageIn(at))).rejects.toMatchObject({ code: 'corrupt-log' })
 })
 
 it('the end of another log says nothing', async () => {

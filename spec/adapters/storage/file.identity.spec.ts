@@ -127,7 +127,7 @@ describe('the file identity', () => {
     }
     const error = await run(of(path)).ended()
     expect(error).toBeInstanceOf(CorruptLog)
-    expect((error as Error).message).toContain('Restore this file from a copy of the same disk')
+    expect((error as Error).message).toContain('replace this one')
     expectUnchanged(path, { ...files, identity: damaged.at(-1)! })
   })
 

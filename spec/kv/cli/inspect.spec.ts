@@ -104,7 +104,7 @@ describe('rxraft verify', () => {
     const { code, out, err } = await rxraft('verify', bad)
     expect([code, out]).toEqual([1, ''])
     expect(err).toContain(`${path} at offset ${offset}: `)
-    expect(err).toContain('Restore this file from a copy')
+    expect(err).toContain('replace this one')
     const told = await rxraft('verify', bad, '--json')
     expect(told.code).toBe(1)
     expect(JSON.parse(told.out)).toMatchObject({ problems: [{ file: path, offset }] })

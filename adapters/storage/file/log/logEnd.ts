@@ -30,15 +30,14 @@ export async function readLogEnd(
 export class LogEndFile {
   private constructor(
     private readonly files: FileSystem,
+    private readonly path: string,
     private readonly fd: number,
   ) {}
 
   /** The next sync of the directory makes the name durable. */
   static async open(files: FileSystem, directory: string): Promise<LogEndFile> {
-    return new LogEndFile(
-      files,
-      await files.open(join(directory, LOG_END_FILE), O_WRONLY | O_CREAT),
-    )
+    const path = join(directory, LOG_END_FILE)
+    return new LogEndFile(files, path, await files.open(path, O_WRONLY | O_CREAT))
   }
 
   /** Follows the write of a record. It survives the end of the process, without a sync. */
@@ -53,6 +52,14 @@ export class LogEndFile {
     await promisify((done) => this.files.datasync(this.fd, done)).catch((error: unknown) => {
       if (!isFull(error)) throw error
     })
+  }
+
+  /**
+   * `rsync` skips a file with the same size and the same second, such as the last segment. One more byte at each stop
+   * brings this file into the copy, where it proves what is missing.
+   */
+  async lengthen(): Promise<void> {
+    await this.files.truncate(this.fd, (await this.files.size(this.path)) + 1)
   }
 
   close(): Promise<void> {

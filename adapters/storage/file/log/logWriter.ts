@@ -145,12 +145,13 @@ export class LogWriter {
   }
 
   /** Waits for the write in flight and closes the file. Drops saves that are still waiting. */
-  async close(): Promise<void> {
+  async close(isOrderly = false): Promise<void> {
     this.#isStopped = true
     this.#closing.abort()
     if (this.#isWriting) await new Promise<void>((done) => (this.#resolveIdle = done))
     await this.#nextSegment.catch(() => undefined)
     await this.#compactor.close()
+    if (isOrderly) await this.#endFile.lengthen().catch(() => undefined)
     await this.#closeSegment().finally(() => this.#endFile.close())
     await discardPrepared(this.files, this.#directory, this.#header.number + 1)
   }

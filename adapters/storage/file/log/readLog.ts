@@ -16,6 +16,7 @@ import {
   decodeHeader,
   listWithoutLookalikes,
   REMEDY,
+  REMEDY_FOR_END,
   REMEDY_FOR_START,
   SEGMENT_HEADER,
   segmentName,
@@ -42,6 +43,13 @@ export interface Torn {
   readonly reason: string
 }
 
+/** Where a log ends, although its server has written more. A copy of a running server's files ends so. */
+export interface Shortfall {
+  readonly file: string
+  readonly offset: number
+  readonly reason: string
+}
+
 /** Content of a directory. */
 export interface LoadedLog {
   readonly logId: bigint | undefined
@@ -60,6 +68,7 @@ export interface LoadedLog {
   /** The last segment without a torn tail. */
   readonly tail: Buffer | undefined
   readonly torn: Torn | undefined
+  readonly shortfall: Shortfall | undefined
 }
 
 /**
@@ -68,6 +77,14 @@ export interface LoadedLog {
  * Rejects with `CorruptLog` or `UnknownFormat`.
  */
 export async function readLog(files: FileSystem, directory: string): Promise<LoadedLog> {
+  const log = await readCopiedLog(files, directory)
+  if (log.shortfall === undefined) return log
+  const { file, offset, reason } = log.shortfall
+  throw new CorruptLog(file, offset, reason, REMEDY_FOR_END)
+}
+
+/** Also accepts a log that lacks its latest writes. No server may run on it in the old cluster: it could vote twice. */
+export async function readCopiedLog(files: FileSystem, directory: string): Promise<LoadedLog> {
   const names = await listWithoutLookalikes(files, directory)
   // This comes first, because a running node moves it.
   const end = names.includes(LOG_END_FILE) ? await readLogEnd(files, directory) : undefined
@@ -90,23 +107,23 @@ export async function readLog(files: FileSystem, directory: string): Promise<Loa
     reader.readSegment(path, header, bytes, number === numbers.at(-1))
   }
   reader.finish(join(directory, segmentName(Math.max(1, first - 1))))
-  if (end !== undefined) checkEnd(directory, reader, end)
+  if (end !== undefined) reader.shortfall ??= findShortfall(directory, reader, end)
   reader.state.identity = await readIdentity(files, directory, reader.cluster)
   return reader
 }
 
 /** The end of another log says nothing: a restore has replaced that log. */
-function checkEnd(directory: string, log: LoadedLog, end: LogEnd): void {
+function findShortfall(directory: string, log: LoadedLog, end: LogEnd): Shortfall | undefined {
   const last = log.segments.at(-1)
-  if (last === undefined ? end.sequence === 0 : end.logId !== log.logId) return
-  const remedy = `${REMEDY}, or delete ${join(directory, LOG_END_FILE)} to go on without the lost writes`
-  if (last === undefined || last.number < end.segment) {
-    const path = join(directory, segmentName(last === undefined ? end.segment : last.number + 1))
-    throw new CorruptLog(path, 0, 'the file is missing', remedy)
+  if (last === undefined ? end.sequence === 0 : end.logId !== log.logId) return undefined
+  if (last === undefined) throw missingSegment(directory, end.segment)
+  if (last.number < end.segment) {
+    const { file, offset, reason } = missingSegment(directory, last.number + 1)
+    return { file, offset, reason }
   }
-  if (log.sequence >= end.sequence) return
-  const lost = `the log ends with record ${log.sequence}, but has acknowledged record ${end.sequence}`
-  throw new CorruptLog(last.file, last.used, lost, remedy)
+  if (log.sequence >= end.sequence) return undefined
+  const reason = `the log ends with record ${log.sequence}, but has acknowledged record ${end.sequence}`
+  return { file: last.file, offset: last.used, reason }
 }
 
 async function readSummary(files: FileSystem, path: string): Promise<SnapshotSummary> {
@@ -140,6 +157,7 @@ class LogReader implements LoadedLog {
   sequence = 0
   tail: Buffer | undefined
   torn: Torn | undefined
+  shortfall: Shortfall | undefined
   /** Highest index in the current segment. */
   #lastIndex = 0
 
@@ -182,6 +200,7 @@ class LogReader implements LoadedLog {
     }
     const tail = classifyTail(bytes, at, isLast ? header.size : 0)
     if (tail.type === 'corrupt') throw corrupt(path, at, tail.reason)
+    if (tail.type === 'overtaken') this.shortfall = { file: path, offset: at, reason: tail.reason }
     if (tail.type === 'torn') this.torn = { file: path, offset: at, reason: tail.reason }
     this.tail = bytes.subarray(0, at)
     this.segments.push({
@@ -218,8 +237,9 @@ class LogReader implements LoadedLog {
   }
 
   #gapBefore(path: string, { number, firstSequence }: SegmentHeader): CorruptLog | undefined {
-    const { torn, sequence } = this
+    const { torn, shortfall, sequence } = this
     const last = this.segments.at(-1)
+    if (shortfall) return corrupt(shortfall.file, shortfall.offset, shortfall.reason)
     if (torn) return corrupt(torn.file, torn.offset, `a record is incomplete: ${torn.reason}`)
     if (last && number !== last.number + 1) return missingSegment(dirname(path), last.number + 1)
     if (firstSequence === sequence + 1 || (last === undefined && number !== 1)) return undefined

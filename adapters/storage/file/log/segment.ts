@@ -21,17 +21,19 @@ export const SEGMENT_HEADER = BLOCK
 
 const MAGIC = Buffer.from('rxraft\0\n', 'latin1')
 
-/** Only a current copy of the same disk helps: with an old or empty one the server could vote twice in a term. */
-const RESTORE =
-  'from a copy of the same disk that has its latest writes, or remove the server from the cluster ' +
-  'and add another one with a new id and an empty directory. Without other servers, restore a backup'
+const PAGE = 'docs/operate/troubleshooting.md#a-damaged-log'
 
-export const REMEDY = `Nothing was changed. Restore this file ${RESTORE}`
+/** Under its old id, a server with older files or with none could vote twice in a term. */
+const REPLACE = `If the other servers have a leader, replace this one: give it a new id and a new directory. Otherwise see ${PAGE}`
+
+export const REMEDY = `Nothing was changed. ${REPLACE}`
+
+export const REMEDY_FOR_END = `Nothing was changed. The log lacks its latest writes, as a copy of a running server's files does. ${REPLACE}`
 
 /** The reader cannot tell a lost first segment from one that a lost snapshot had replaced. */
 export const REMEDY_FOR_START =
   'Nothing was changed. A server deletes the log files that its snapshot covers, so what is lost may be ' +
-  `the newest snapshot (*.snap) or a later log file. Restore the lost files ${RESTORE}`
+  `the newest snapshot (*.snap) or a later log file. ${REPLACE}`
 
 /** First block of a segment. */
 export interface SegmentHeader {

@@ -1,12 +1,14 @@
+import { BLOCK } from '../../../disk/alignedBuffer.ts'
 import { isZero, SECTOR } from '../sectors.ts'
 import { lacksTrailer, readHeader, RECORD_HEADER, countZeroSectors } from './record.ts'
 
 /**
  * What follows the last valid record of a segment: nothing; a write that a crash interrupted, which was never
- * acknowledged; or damage to data that may have been acknowledged.
+ * acknowledged; records that the server wrote while a copy was reading the file; or damage to data that may have been acknowledged.
  */
 export type TailState =
-  { readonly type: 'clean' } | { readonly type: 'torn' | 'corrupt'; readonly reason: string }
+  | { readonly type: 'clean' }
+  | { readonly type: 'torn' | 'overtaken' | 'corrupt'; readonly reason: string }
 
 const torn = (reason: string): TailState => ({ type: 'torn', reason })
 const corrupt = (reason: string): TailState => ({ type: 'corrupt', reason })
@@ -25,11 +27,18 @@ export function classifyTail(bytes: Buffer, at: number, size = 0): TailState {
     return corrupt(`the file is cut short: it has ${bytes.length} of ${size} bytes`)
   if (isClean) return { type: 'clean' }
   const later = nextHeader(bytes, at + 8)
-  if (later !== undefined) return corrupt(`invalid bytes before the record at offset ${later}`)
+  if (later !== undefined) {
+    const reason = `invalid bytes before the record at offset ${later}`
+    return { type: wasReadEarly(bytes, at) ? 'overtaken' : 'corrupt', reason }
+  }
   if (at + RECORD_HEADER > bytes.length) return torn('its header is incomplete')
   const header = readHeader(bytes, at)
   return header === undefined ? classifyHeader(bytes, at) : classifyBody(bytes, at, header)
 }
+
+/** A copy reads whole blocks, which may still end with zeros. A disk loses whole sectors, so its zeros begin elsewhere. */
+const wasReadEarly = (bytes: Buffer, at: number): boolean =>
+  at % SECTOR !== 0 && isZero(bytes, at, Math.min(bytes.length, Math.ceil(at / BLOCK) * BLOCK))
 
 function classifyHeader(bytes: Buffer, at: number): TailState {
   const end = at + RECORD_HEADER

@@ -17,6 +17,8 @@ export async function truncateGradually(
 ): Promise<void> {
   const { fd } = snapshot
   try {
+    // A copy by hard links, as with `cp -al`, still needs the bytes.
+    if (fileLength(snapshot) > STEP_BYTES && (await files.countLinks(fd)) > 1) return
     for (
       let length = fileLength(snapshot) - STEP_BYTES;
       length > 0 && !throttle.isFlushed;

@@ -117,8 +117,7 @@ export const disks: Remedy[] = [
   {
     title: 'a damaged file that `rxraft verify` names is put back from a copy',
     advice: {
-      'error corrupt-log':
-        'Restore this file from a copy of the same disk that has its latest writes',
+      'trouble A damaged log': 'a copy of the same disk that has its latest writes',
       'trouble A server refuses to start': '`rxraft verify DIRECTORY` lists the damage',
     },
     async follow() {
@@ -132,6 +131,25 @@ export const disks: Remedy[] = [
       expect(await typed(`verify ${directory}`, 1)).toContain(error.file)
       cpSync(join(mirror, basename(error.file)), error.file)
       s.start('a')
+      await s.have(1)
+    },
+  },
+  {
+    title: 'a copy that was made file by file from a running server is recovered',
+    advice: { 'trouble A damaged log': 'lacks its latest writes' },
+    async follow() {
+      const [directory, mirror] = [newDirectory(), newDirectory()]
+      const s = await running('a', on(directory), true)
+      for (const name of ['00000001.log', 'bookmark', 'identity', 'log-end']) {
+        cpSync(join(directory, name), join(mirror, name))
+        await s.apply('a')
+      }
+      await s.stop('a')
+      s.start('a', on(mirror))
+      await s.stopsWith('a', 'corrupt-log')
+      for (const line of ['verify', 'inspect', 'recover --unsafe-new-cluster new --yes --data'])
+        expect(await typed(`${line} ${mirror}`)).toContain('lacks its latest writes')
+      s.start('a', on(mirror))
       await s.have(1)
     },
   },
@@ -174,7 +192,7 @@ export const disks: Remedy[] = [
   },
   {
     title: 'a server with a new id replaces one with a damaged file',
-    advice: { 'error corrupt-log': 'add another one with a new id and an empty directory' },
+    advice: { 'error corrupt-log': 'give it a new id and a new directory' },
     async follow() {
       const directory = newDirectory()
       const s = await running('abc', (id) => (id === 'c' ? on(directory) : {}), true)
@@ -191,7 +209,8 @@ export const disks: Remedy[] = [
   {
     title: 'a single server with a damaged file gets its data from a backup that is whole',
     advice: {
-      'error corrupt-log': 'Without other servers, restore a backup',
+      'error corrupt-log': '#a-damaged-log',
+      'trouble A damaged log': 'Restore a backup',
       'error invalid-backup': 'Use another backup',
     },
     async follow() {
