@@ -8,6 +8,7 @@ import {
   type FileRow,
 } from './damages.ts'
 import type { Injection } from './disk.ts'
+import { HANDLINGS } from './handlings.ts'
 import type { Crash } from './image.ts'
 import type { MachineName } from './machines.ts'
 import { SHARED_DAMAGES } from './sharedDamages.ts'
@@ -101,7 +102,12 @@ export function fileCells(machine: MachineName): FileCell[] {
         .filter((damage) => !without.includes(damage))
         .map((damage) => cellOf(damage, file))
     }
-    const wholes = ['none', ...Object.keys(DIRECTORY_DAMAGES)].map((damage) => cellOf(damage))
+    const handlings = Object.keys(HANDLINGS).filter(
+      (name) => who !== 'leader' && (when !== 'running' || HANDLINGS[name]!.alsoWhileRunning),
+    )
+    const wholes = ['none', ...Object.keys(DIRECTORY_DAMAGES), ...handlings].map((damage) =>
+      cellOf(damage),
+    )
     return [...wholes, ...(Object.keys(FILES) as FileName[]).flatMap(cellsOf)]
   })
 }

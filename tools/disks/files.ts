@@ -1,9 +1,10 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { historyOf, type FileCell, type Place } from './cells.ts'
 import { Cluster, copy } from './cluster.ts'
 import { DAMAGES, DIRECTORY_DAMAGES, FILES, PAGE_DAMAGES, type Damage } from './damages.ts'
 import { Experiment, Hang, hasHealed, textOf } from './experiment.ts'
+import { handle, HANDLINGS } from './handlings.ts'
 import type { Keys } from './journal.ts'
 import type { Outcome } from './outcome.ts'
 
@@ -50,7 +51,8 @@ class Situation {
     const damaged = cell.who === 'two' ? [victim, other] : [victim]
     for (const n of damaged) {
       await experiment.check(cluster.at(n))
-      if (cell.damage === 'older') copy(cluster.directoryOf(n), `${cluster.directoryOf(n)}.earlier`)
+      if (['older', 'copy-in-passes'].includes(cell.damage))
+        copy(cluster.directoryOf(n), `${cluster.directoryOf(n)}.earlier`)
     }
     if (cell.when === 'crashed') await cluster.stop(third)
     await experiment.write(cluster.at(victim), 3)
@@ -60,6 +62,14 @@ class Situation {
     if (!damaged.every((n) => this.#damage(n))) experiment.missed = 'the damage changes nothing'
     else if (cell.who === 'two') await this.#judgeTwo()
     else await this.#judgeOne()
+    if (cell.damage in HANDLINGS && damaged.some((n) => this.#hasSetAside(n)))
+      experiment.violate('heals-without-damage', 'its own files were sound')
+  }
+
+  #hasSetAside(n: number): boolean {
+    const directory = this.cluster.directoryOf(n)
+    const folders = [directory, `${directory}.real`].filter((folder) => existsSync(folder))
+    return folders.some((folder) => readdirSync(folder).some((name) => name.includes('damaged')))
   }
 
   /** Returns whether it has changed the file. */
@@ -68,7 +78,8 @@ class Situation {
     const directory = this.cluster.directoryOf(n)
     if (file === undefined) {
       const wholes: Partial<Record<string, (directory: string) => void>> = DIRECTORY_DAMAGES
-      wholes[damage]?.(directory)
+      if (damage in HANDLINGS) handle(damage, directory, `${this.old}/${n}`)
+      else wholes[damage]?.(directory)
       return true
     }
     const name = FILES[file].find(directory)
