@@ -1,5 +1,5 @@
-import { linkSync, openSync, statSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { linkSync, mkdirSync, openSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { expect, it } from 'vitest'
 import { poolFileSystem } from '../../../adapters/disk/fileSystem.ts'
 import type { IoThrottle } from '../../../adapters/storage/file/snapshots/ioThrottle.ts'
@@ -15,9 +15,10 @@ it.each([
   ['stays whole for a copy that has a hard link to it', true],
 ])('a replaced snapshot %s', async (_, isLinked) => {
   const [file, size] = [join(directory(), 'snapshot-1.snap'), 2 << 20]
+  mkdirSync(dirname(file), { recursive: true })
   writeFileSync(file, Buffer.alloc(size))
   if (isLinked) linkSync(file, `${file}.copy`)
-  const snapshot = { file, size, start: 4_096, fd: openSync(file, 'r+') }
-  await truncateGradually(poolFileSystem, snapshot as unknown as OpenSnapshot, throttle)
+  const snapshot = { file, size, header: 4_096, fd: openSync(file, 'r+') }
+  await truncateGradually(poolFileSystem, snapshot as OpenSnapshot, throttle)
   expect(statSync(file).size === size).toBe(isLinked)
 })
