@@ -100,6 +100,7 @@ export const EXCEPTIONS = {
   'extensions/coordination/client/schedule.ts': ['Date'],
   'extensions/coordination/client/timetable.ts': ['Date'],
   // Waits for a real file, also in worker threads, which do not load RxJS.
+  'adapters/machine/sqlite/closeRecord.ts': ['performance'],
   'adapters/machine/sqlite/scans.ts': ['performance', 'setTimeout'],
   'adapters/machine/sqlite/waits.ts': ['performance'],
   // These files copy, compare and encode dates, and read no clock.
