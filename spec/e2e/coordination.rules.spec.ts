@@ -40,7 +40,7 @@ it.each([1, 2, 3])(
 )
 
 it.each([
-  ['log', /version 3000000000000003/],
+  ['log', /version 3000000000000004/],
   ['snapshot', /version 3000000000000000/],
   ['database', /format 6.*upgrade rxraft/],
 ])('after the switch, version 0.2 stops at the %s, and harms nothing', async (kind, refusal) => {

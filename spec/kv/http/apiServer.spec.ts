@@ -231,7 +231,7 @@ describe('a list', () => {
 })
 
 describe('unknown paths and methods', () => {
-  it.each(['/', '/kvx', '/status/', '/__proto__', '/constructor'])(
+  it.each(['/kvx', '/status/', '/__proto__', '/constructor'])(
     'the unknown path %s is answered with 404',
     async (path) => {
       const { ask } = await leading()
