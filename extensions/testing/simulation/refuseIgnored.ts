@@ -2,9 +2,14 @@ import { checkNames } from '../../../lib/options/names.ts'
 import { ConfigError } from '../../../lib/protocol/errors.ts'
 import type { NodeId } from '../../../lib/protocol/types.ts'
 import { refuseUnknownNames } from '../arguments.ts'
-import { survivable } from './faults/chaos.ts'
+import { survivable, type ChaosOptions } from './faults/chaos.ts'
 import type { FaultEvent, FaultKind } from './faults/faults.ts'
-import type { Simulation } from './simulate.ts'
+
+interface Given {
+  readonly workload?: object
+  readonly administration?: object
+  readonly faults?: object
+}
 
 const OF_PRESETS = ['nodes', 'seed', 'duration', 'trace']
 
@@ -20,7 +25,7 @@ const ENDINGS: readonly FaultKind[] = [
 
 /** Throws `ConfigError` for whatever a run would ignore, and so pass without. */
 export function refuseIgnored(
-  simulation: Simulation,
+  simulation: Given,
   preset: string | undefined,
   ids: readonly NodeId[],
 ): void {
@@ -36,7 +41,7 @@ export function refuseIgnored(
   const types = [...survivable, 'wipeDisk']
   if (!Array.isArray(faults)) {
     checkNames('chaos', faults, true)
-    for (const kind of ('kinds' in faults && faults.kinds) || [])
+    for (const kind of (faults as Partial<ChaosOptions>).kinds ?? [])
       checkAmong('faults.kinds', kind, types)
     return
   }
