@@ -54,6 +54,8 @@ export interface Edit {
   readonly lone: Outcome | Outcomes
   /** Default: as in `cluster`. */
   readonly onNewDisks?: Outcome
+  /** Once all replicas have it, the way back is an edit that stops. */
+  readonly isOneWay?: boolean
   /** The past ends with a booking without a name, which the old code fails. */
   readonly hasFailure?: boolean
   /** Replicas that each build their state from `initial` differ. */

@@ -139,12 +139,15 @@ async function allAtOnceAndBack(deployment: Deployment): Promise<void> {
   for (const id of deployment.ids) {
     if (servers.at(id).code === before) continue
     const replica = await deployment.restart(id, before)
-    if (isSound || replica.wasReady) expectReady(replica)
+    if ((isSound && !cell.edit.isOneWay) || replica.wasReady) expectReady(replica)
     else await followAdvice(deployment, id)
   }
-  if (!isSound) servers.warnings.length = 0
+  // A replica that still has the release stops at a command that only the old code knows.
+  for (const id of deployment.ids)
+    if (!isSound && servers.at(id).error) await followAdvice(deployment, id)
+  if (!isSound || cell.edit.isOneWay) servers.warnings.length = 0
   if (deployment.ids.every((id) => servers.at(id).code === after)) {
-    // A database keeps what the release has written, and a `fingerprint` changes no data.
+    // A database keeps what the release has written, and a hook changes no data.
     expect(outcomeOf({ ...cell, rollout: 'lone' })).toMatch(/unnoticed|works/)
     return expectRebuild(deployment, after)
   }

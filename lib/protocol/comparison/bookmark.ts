@@ -44,12 +44,12 @@ const alone = (index: Index): Range => [index, index]
 export const lastRunIn = (report?: Report): Index =>
   Math.max(report?.applied ?? 0, report?.replay?.lastRun ?? 0)
 
-/** What has succeeded on a peer: since its start, and by its bookmark. */
-export function pastsIn(report?: Report): readonly Past[] {
+/** What has succeeded on a peer: since its start, and by its bookmark. An unchecked replay stops no running server. */
+export function pastsIn({ catchUp }: State, report?: Report): readonly Past[] {
   if (report === undefined) return []
   const { outcomes, replay } = report
   const own = { after: outcomes.base, index: lastRunIn(report), others: outcomes.failed.map(alone) }
-  return replay?.past ? [own, replay.past] : [own]
+  return [replay && catchUp === 'done' ? [] : own, replay?.past ?? []].flat()
 }
 
 /** Ranges in one note. */

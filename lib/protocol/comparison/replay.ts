@@ -129,7 +129,7 @@ function findLoss(state: State): ReplayFailed | undefined {
   const doubts = state.comparison.replay.doubts.filter((it) => !isLossAccepted(state, it))
   const own = { peer: undefined, doubt: past && firstSuccess(past, doubts) }
   const others = [...state.comparison.peers].flatMap(([peer, { report }]) =>
-    pastsIn(report).map((known) => ({ peer, doubt: firstSuccess(known, doubts) })),
+    pastsIn(state, report).map((known) => ({ peer, doubt: firstSuccess(known, doubts) })),
   )
   const [first] = [own, ...others]
     .flatMap(({ peer, doubt }) => (doubt === undefined ? [] : [{ ...doubt, peer }]))

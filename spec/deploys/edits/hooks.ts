@@ -41,6 +41,7 @@ export const HOOK_EDITS: readonly Edit[] = [
   {
     label: 'adds `snapshot` and `restore`',
     after: IN_PIECES,
+    isOneWay: true,
     ...WORKS,
     remedy: 'you can go back only until the new code takes a snapshot',
   },
