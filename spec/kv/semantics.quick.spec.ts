@@ -52,9 +52,7 @@ describe('HTTP semantics', () => {
     await put('a/../b', 'dots')
     expect((await ask(`${url}/kv/a/../b?consistency=stale`)).text).toBe('dots')
     expect((await ask('HTTP://store.example/healthz')).status).toBe(200)
-    expect((await ask('http://store.example?x')).json).toMatchObject({
-      message: 'unknown path /',
-    })
+    expect((await ask('http://store.example?x')).status).toBe(302)
   })
 })
 
