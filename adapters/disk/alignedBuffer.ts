@@ -6,38 +6,14 @@ export const alignUp = (bytes: number): number => Math.ceil(bytes / BLOCK) * BLO
 
 export const alignDown = (bytes: number): number => bytes - (bytes % BLOCK)
 
-const WASM_PAGE = 64 * 1024
+/** Allocates at least `length` zeros, in whole blocks. They may begin anywhere, because all bytes pass through a slot. */
+export const allocBlocks = (length: number): Buffer => Buffer.alloc(alignUp(length))
 
-/** The part of the API in use: TypeScript declares it for browsers only. */
-declare const WebAssembly: {
-  readonly Memory: new (size: { initial: number; maximum?: number; shared?: true }) => {
-    readonly buffer: ArrayBuffer
-  }
-}
+type Growable = new (length: number, options: { maxByteLength: number }) => SharedArrayBuffer
 
 /**
- * Allocates at least `length` zeros that begin on a block border, as direct writes require.
- *
- * Only WebAssembly memory has that alignment in Node.js. Without WebAssembly the system refuses direct
- * writes, and the storage does not use them.
+ * Allocates shared memory that begins on a block border, as direct writes require: a buffer that may grow gets pages of
+ * its own. So does the memory of WebAssembly, but that reserves 10 GB of addresses.
  */
-export function allocAligned(length: number): Buffer {
-  try {
-    const { buffer } = new WebAssembly.Memory({ initial: Math.ceil(length / WASM_PAGE) })
-    return Buffer.from(buffer)
-  } catch {
-    return Buffer.alloc(alignUp(length))
-  }
-}
-
-/** Like {@link allocAligned}, for several threads. */
-export function allocShared(length: number): Uint8Array {
-  const pages = Math.ceil(length / WASM_PAGE)
-  try {
-    return new Uint8Array(
-      new WebAssembly.Memory({ initial: pages, maximum: pages, shared: true }).buffer,
-    )
-  } catch {
-    return new Uint8Array(new SharedArrayBuffer(length))
-  }
-}
+export const allocAligned = (length: number): Uint8Array =>
+  new Uint8Array(new (SharedArrayBuffer as Growable)(length, { maxByteLength: length }), 0, length)

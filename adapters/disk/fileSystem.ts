@@ -1,13 +1,13 @@
 import { constants } from 'node:fs'
 import { dirname } from 'node:path'
-import { alignDown, BLOCK, allocAligned, alignUp } from './alignedBuffer.ts'
+import { alignDown, BLOCK, allocBlocks, alignUp } from './alignedBuffer.ts'
+import { alignedPool, canAlign } from './alignedPool.ts'
 import {
   ask,
   codeOf,
   identify,
   isMissing,
   isNoSuchFile,
-  pool,
   readText,
   thisThread,
   type Caller,
@@ -53,8 +53,8 @@ export interface FileSystem {
   /** Overwrites the beginning of a file, and does not sync. */
   overwrite(fd: number, text: string): Promise<void>
 
-  /** Creates `path` and its missing parents. Resolves with the first directory that was missing. Only `path` gets `mode`. */
-  makeDirectory(path: string, mode?: number): Promise<string | undefined>
+  /** Creates `path` and its missing parents. Only this user may enter them. Resolves with the first one that was missing. */
+  makeDirectory(path: string): Promise<string | undefined>
   list(directory: string): Promise<string[]>
   readFile(path: string): Promise<Buffer>
   /** Also reads files that have no size, such as those in `/proc`. */
@@ -101,12 +101,12 @@ export const fileSystemOn = (caller: Caller): FileSystem => ({
   // Windows lacks the flag, and macOS leaves the data in the drive's cache. `datasync` works on both.
   durableFlag: process.platform === 'linux' ? constants.O_DSYNC : 0,
   // The log is read only at the next start. Caching its pages would cost memory and copies for nothing.
-  directFlag: process.platform === 'linux' ? constants.O_DIRECT : 0,
+  directFlag: process.platform === 'linux' && canAlign() ? constants.O_DIRECT : 0,
   write: (fd, bytes, offset, length, position, done, followUp) =>
     caller.call('write', [fd, bytes, offset, length, position], done, followUp),
   datasync: (fd, done, followUp) => caller.call('fdatasync', [fd], done, followUp),
   overwrite: (fd, text) => ask(caller, 'write', fd, text, 0),
-  makeDirectory: (path, mode) => makeDirectory(caller, path, mode),
+  makeDirectory: (path) => makeDirectory(caller, path),
   list: (directory) => ask(caller, 'readdir', directory),
   readFile: (path) => readFile(caller, path),
   readText: (path) => readText(caller, path),
@@ -141,7 +141,7 @@ export const nodeFileSystem = fileSystemOn(logThread)
 export const backgroundFileSystem = fileSystemOn(backgroundThread)
 
 /** For tools that no node waits for. */
-export const poolFileSystem = fileSystemOn(pool)
+export const poolFileSystem = fileSystemOn(alignedPool)
 
 /** Skips all waiting for the disk: a power loss may lose what was written. */
 export const withoutSync = (files: FileSystem): FileSystem => ({
@@ -193,7 +193,7 @@ async function preallocate(
   directFlag: number,
 ): Promise<void> {
   const fd = await ask<number>(caller, 'open', path, O_WRONLY | O_CREAT | O_TRUNC | directFlag)
-  zeros ??= allocAligned(ZEROS_BYTES)
+  zeros ??= allocBlocks(ZEROS_BYTES)
   try {
     for (let at = 0; at < size;) {
       // Begin with a single block, the shortest write of the log. Disks with larger sectors refuse it with
@@ -219,18 +219,17 @@ async function readFile(caller: Caller, path: string): Promise<Buffer> {
   }
 }
 
+/** A log has every command in plain text. */
+export const OWNER_ONLY = 0o700
+
 /** Creates one level at a time: Node's recursive `mkdir` never ends below `/proc` or a deleted directory. */
-async function makeDirectory(
-  caller: Caller,
-  path: string,
-  wantedMode = 0o777,
-): Promise<string | undefined> {
+async function makeDirectory(caller: Caller, path: string): Promise<string | undefined> {
   const parent = dirname(path)
   const hasParent =
     parent === path || (await ask(caller, 'stat', parent).then(Boolean, () => false))
   const first = hasParent ? undefined : await makeDirectory(caller, parent)
   try {
-    await ask(caller, 'mkdir', path, wantedMode)
+    await ask(caller, 'mkdir', path, OWNER_ONLY)
     return first ?? path
   } catch (error) {
     const { mode } = await ask<Stats>(caller, 'stat', path).catch((failure: unknown) => {

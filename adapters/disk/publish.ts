@@ -45,13 +45,9 @@ export async function replaceFile(
 }
 
 /** Creates the directory and its missing parents, durably. */
-export async function makeDirectory(
-  files: FileSystem,
-  directory: string,
-  mode?: number,
-): Promise<void> {
+export async function makeDirectory(files: FileSystem, directory: string): Promise<void> {
   const path = resolve(directory)
-  const first = await files.makeDirectory(path, mode)
+  const first = await files.makeDirectory(path)
   if (first === undefined) return
   const parent = dirname(resolve(first))
   const steps = relative(parent, path).split(sep)

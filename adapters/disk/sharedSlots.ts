@@ -1,4 +1,4 @@
-import { allocShared } from './alignedBuffer.ts'
+import { allocAligned } from './alignedBuffer.ts'
 import type { CallName, Done } from './calls.ts'
 
 /** The most that one call reads or writes. Untouched pages cost no memory. */
@@ -45,7 +45,7 @@ export class SharedSlots {
   }
 
   #add(): number {
-    const slot = allocShared(SLOT_BYTES)
+    const slot = allocAligned(SLOT_BYTES)
     this.introduce(slot)
     return this.#slots.push(slot) - 1
   }

@@ -37,12 +37,15 @@ export class Shortage {
   }
 }
 
-export const spaceNotice = (directory: string, isShort: boolean): Notice => ({
+/** One more MiB is for the small files, and for the file system itself. */
+const roomFor = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20) + 1} MiB are free`
+
+export const spaceNotice = (directory: string, isShort: boolean, needed?: number): Notice => ({
   type: 'notice',
   source: 'storage',
   code: isShort ? 'no-space' : 'space-again',
   message: isShort
-    ? `the disk of ${directory} is full: new entries wait until there is space`
+    ? `the disk of ${directory} is full: new entries wait until ${needed === undefined ? 'there is space' : roomFor(needed)}`
     : `the disk of ${directory} has space again`,
 })
 

@@ -1,6 +1,8 @@
 import type { Worker } from 'node:worker_threads'
-import { pool, type Caller, type CallName, type Done, type FollowUp } from './calls.ts'
+import { alignedPool } from './alignedPool.ts'
+import type { Caller, CallName, Done, FollowUp } from './calls.ts'
 import { SharedSlots } from './sharedSlots.ts'
+import { hasRoomForThread, startHelper } from './startThread.ts'
 import { Mailbox, PROGRAM, type Answer, type Outcome } from './threadProgram.ts'
 
 /** A thread without open files ends after so much idle time, which frees about 10 MB. */
@@ -55,7 +57,7 @@ export class DiskThread implements Caller {
     if (opener?.running.hasDied) return queueMicrotask(() => done(diedError(name), undefined as T))
     const thread = name === 'close' ? opener?.thread : this
     const running = thread && (thread.#running ??= thread.#start())
-    if (running === undefined) return pool.call(name, args, done, followUp)
+    if (running === undefined) return alignedPool.call(name, args, done, followUp)
     const [shared, finish] = running.slots.share(name, args, done as Done<unknown>)
     const call = { name, args, done: done as Done<unknown>, followUp, finish }
     running.mailbox.send(name, shared, !running.pending.some(hasFollowUp), followUp)
@@ -105,7 +107,7 @@ export class DiskThread implements Caller {
     if (running.hasStarted) running.hasDied = true
     else this.#failedAt = performance.now()
     for (const { name, args, done, followUp } of running.pending.splice(0)) {
-      if (!running.hasStarted) pool.call(name, args, done, followUp)
+      if (!running.hasStarted) alignedPool.call(name, args, done, followUp)
       else done(diedError(name, cause), undefined)
     }
   }
@@ -133,13 +135,9 @@ const diedError = (name: CallName, cause?: unknown): Error =>
 function createWorker(mailbox: SharedArrayBuffer): Worker {
   if (process.versions.deno !== undefined)
     throw new Error('the threads of Deno share no descriptors')
-  const threads = process.getBuiltinModule('node:worker_threads')
-  return new threads.Worker(PROGRAM, {
-    eval: true,
+  if (!hasRoomForThread()) throw new Error('the process has too few addresses left')
+  return startHelper(PROGRAM, {
     workerData: mailbox,
-    // The application's loaders and agents would run again in the thread.
-    execArgv: [],
-    env: {},
     resourceLimits: { maxYoungGenerationSizeMb: 1 },
   })
 }

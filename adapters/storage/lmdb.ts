@@ -1,9 +1,10 @@
 import { join } from 'node:path'
 import type * as Lmdb from 'lmdb'
 import { Observable, type Subscriber } from 'rxjs'
-import { ConfigError, messageOf } from '../../lib/protocol/errors.ts'
+import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { DiskEvent } from '../../lib/protocol/storage.ts'
 import type { Storage } from '../../lib/types/adapterTypes.ts'
+import { messageWithFlag } from '../permissions.ts'
 import { checkNode } from '../runtime.ts'
 import type { KeyValueStore, StoreWrite } from './custom/keyValueStore.ts'
 import { storageOn } from './custom/storageOn.ts'
@@ -50,7 +51,7 @@ function loadLibrary(): typeof Lmdb {
   try {
     return load('lmdb') as typeof Lmdb
   } catch (error) {
-    const [reason] = messageOf(error).split('\n')
+    const [reason] = messageWithFlag(error).split('\n')
     throw new ConfigError('the package lmdb', reason, 'installed: npm install lmdb')
   }
 }

@@ -3,17 +3,31 @@ import type { Codec } from '../codec.ts'
 import { heapBytes } from '../support/memory.ts'
 import { limit, MAX_MEMORY } from './memory.ts'
 
-/** The state needs the heap too, and a schema, `apply` and each subscriber have a copy of a command. */
-const SHARE = 8
+/** The caller, a schema, `apply` and a subscriber can each have a copy of a command at the same time. */
+const COPIES = 4
+
+/** What a process with an empty state needs. */
+const IDLE_BYTES = 16 * 2 ** 20
+
+/** One part in this many of the heap is for commands that wait. */
+const WAITING_SHARE = 8
 
 const REMEDY =
   ', or give every server more memory: the limit follows its heap (--max-old-space-size) and its container'
 
 let known: number | undefined
+let largest: number | undefined
+const heap = (): number => (known ??= heapBytes())
+
+/** The memory that decoded commands may hold together. More than that only delays the next one. */
+export const waitingMemory = (): number => Math.min(MAX_MEMORY, Math.floor(heap() / WAITING_SHARE))
 
 /** The memory that a new command may take in this thread, once it is decoded. */
 export const commandMemory = (): number =>
-  (known ??= Math.min(MAX_MEMORY, Math.floor(heapBytes() / SHARE)))
+  (largest ??= Math.max(
+    waitingMemory(),
+    Math.min(MAX_MEMORY, Math.floor((heap() - IDLE_BYTES) / COPIES)),
+  ))
 
 /** Calls `run` with `commandMemory` as the limit of the default codec, which an application's codec may call. */
 export function withinHeap<A, R>(run: (value: A) => R, value: A): R {

@@ -34,7 +34,9 @@ export class NoSpace extends RaftError {
   override readonly retryable = true
 
   constructor() {
-    super('the disk is full, and nothing was written to it: free some space, then try again')
+    super(
+      'the disk is full, and nothing was written to it: free some space, then try again. By default, the log needs 17 MiB',
+    )
   }
 }
 

@@ -1,6 +1,6 @@
 import { rangeDecoder, type Codec } from '../../lib/codec.ts'
 import { decoded } from '../../lib/codec/decode.ts'
-import { commandMemory } from '../../lib/codec/heap.ts'
+import { waitingMemory } from '../../lib/codec/heap.ts'
 import type { Index } from '../../lib/protocol/types.ts'
 
 /** A smaller command takes about as much memory as its commit, and is not counted. */
@@ -11,7 +11,7 @@ const SMALL_MEMORY = 1024
  * bytes, and decodes them when its `command` is read.
  */
 export class DecodedCommands<C> {
-  readonly budget = commandMemory() / 4
+  readonly budget = waitingMemory() / 4
   /** What the latest command takes, roughly. */
   memory = 0
   readonly #decode: Required<Codec<C>>['decodeWithin']

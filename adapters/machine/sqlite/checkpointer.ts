@@ -1,5 +1,15 @@
-import { Worker } from 'node:worker_threads'
+import { hasRoomForThread, startHelper } from '../../disk/startThread.ts'
+import { isThere } from '../../disk/blocking.ts'
+import { messageWithFlag } from '../../permissions.ts'
 import { Calls } from './calls.ts'
+import {
+  BEGIN_READ,
+  checkpointsHere,
+  SETTINGS,
+  type Request,
+  type Row,
+  type Thread,
+} from './checkpointsHere.ts'
 import type { Driver } from './drivers.ts'
 import { messageOf } from './errors.ts'
 import { findingIn, INDEXES, INTEGRITY_CHECK } from './integrity.ts'
@@ -9,12 +19,6 @@ import type { Waits } from './waits.ts'
 import type { Frames } from './walFile.ts'
 
 type Mode = 'passive' | 'truncate'
-type Row = Readonly<Record<string, unknown>>
-/** Answers with rows, or with the message of an error. */
-type Thread = Calls<
-  readonly [action: 'start' | 'close' | 'all' | 'read' | 'end', sql?: string],
-  Row[] | string
->
 
 /** A text instead of a file, so that the bundle of an application contains it. `read` and `end` use a second connection. */
 const PROGRAM = `
@@ -23,7 +27,7 @@ const library = require(workerData.module)
 const connect = () => new (library.DatabaseSync ?? library)(workerData.path)
 const database = connect()
 let reader
-database.exec('pragma busy_timeout = 20; pragma synchronous = normal; pragma checkpoint_fullfsync = on')
+database.exec('${SETTINGS}')
 const actions = {
   start() {},
   close: () => void (reader?.close(), database.close()),
@@ -31,7 +35,7 @@ const actions = {
   read(sql) {
     reader ??= connect()
     if (sql) return reader.prepare(sql).all()
-    reader.exec('pragma busy_timeout = 1000; pragma ignore_check_constraints = on; begin; select 1 from sqlite_schema limit 0')
+    reader.exec('${BEGIN_READ}')
   },
   end: () => void reader.exec('rollback'),
 }
@@ -88,7 +92,7 @@ export class Checkpointer {
   }
 
   /** After any error the connection may be of no use, as one that SQLite has opened for reading only. */
-  async #call(...request: Parameters<Thread['call']>[0]): Promise<Row[]> {
+  async #call(...request: Request): Promise<Row[]> {
     const thread = (this.#thread ??= await this.#start())
     const reply = await thread.call(request).catch(messageOf)
     if (typeof reply !== 'string') return reply
@@ -102,19 +106,26 @@ export class Checkpointer {
 
   /** Without descriptors, Node.js and the drivers fail with many errors, such as that of a missing module. */
   async #start(): Promise<Thread> {
-    const workerData = { module: this.driver.module, path: this.path }
+    const { module } = this.driver
+    // A deploy may have removed the folder of this release, and a new thread would load the driver from there.
+    const canLoad = module.startsWith('node:') || isThere(module)
+    if (!canLoad || !hasRoomForThread()) return checkpointsHere(this.driver, this.path)
+    const workerData = { module, path: this.path }
+    // Only Yarn's loader has to run again, because it finds the driver's own packages.
+    const env = { ...process.env, ...(process.versions.pnp === undefined && { NODE_OPTIONS: '' }) }
     let thread: Thread | undefined
     try {
-      thread = new Calls(
-        new Worker(PROGRAM, { eval: true, workerData, execArgv: ['--no-warnings'] }),
-      )
+      thread = new Calls<Request, Row[] | string>(startHelper(PROGRAM, { workerData, env }))
       await thread.call(['start'])
       return thread
     } catch (cause) {
       await thread?.close()
-      throw new Error(`cannot start a thread to checkpoint ${this.path}: ${messageOf(cause)}`, {
-        cause,
-      })
+      throw new Error(
+        `cannot start a thread to checkpoint ${this.path}: ${messageWithFlag(cause)}`,
+        {
+          cause,
+        },
+      )
     }
   }
 

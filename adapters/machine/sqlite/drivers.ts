@@ -1,7 +1,7 @@
 import { hashUnordered } from '../../../lib/protocol/comparison/hashValue.ts'
 import { ConfigError } from '../../../lib/protocol/errors.ts'
+import { messageWithFlag } from '../../permissions.ts'
 import { Unsupported } from '../../runtime.ts'
-import { messageOf } from './errors.ts'
 import type { DriverName, SqlValue } from './types.ts'
 
 /** The part of a SQLite library that the machine uses. */
@@ -95,7 +95,7 @@ export function loadDriver(wanted?: DriverName): Driver {
       checkVersion(driver.connect(':memory:'))
       return driver
     } catch (error) {
-      reasons.push(`${name}: ${messageOf(error).split('\n')[0]}`)
+      reasons.push(`${name}: ${messageWithFlag(error).split('\n')[0]}`)
     }
   }
   throw new Unsupported(

@@ -5,6 +5,7 @@ import { factsOf, isThere, textIn, writeDurably } from '../../disk/blocking.ts'
 import { nodeFileSystem as files, readIfThere, removeIfThere } from '../../disk/fileSystem.ts'
 import { realFile } from '../../disk/links.ts'
 import { syncDirectory } from '../../disk/publish.ts'
+import { messageWithFlag } from '../../permissions.ts'
 import { Unsupported } from '../../runtime.ts'
 import { DRIVER_NAMES, loadDriver, type Driver } from './drivers.ts'
 import { DatabaseDamaged, messageOf } from './errors.ts'
@@ -17,7 +18,9 @@ function lastDriverOf(path: string): DriverName | undefined {
     const recorded = textIn(`${real}-driver`) ?? textIn(`${path}-driver`)
     return DRIVER_NAMES.find((name) => name === recorded)
   } catch (cause) {
-    throw new StorageError(`cannot read which driver ${path} has: ${messageOf(cause)}`, { cause })
+    throw new StorageError(`cannot read which driver ${path} has: ${messageWithFlag(cause)}`, {
+      cause,
+    })
   }
 }
 

@@ -14,10 +14,11 @@ import type {
 import { nodeFileSystem } from '../../disk/fileSystem.ts'
 import { realFile } from '../../disk/links.ts'
 import { makeDirectory } from '../../disk/publish.ts'
+import { messageWithFlag } from '../../permissions.ts'
 import { sealStaged } from './copies.ts'
 import { DatabaseFile } from './databaseFile.ts'
 import { buildOf } from './drivers.ts'
-import { DatabaseDamaged, messageOf, SqlError } from './errors.ts'
+import { DatabaseDamaged, SqlError } from './errors.ts'
 import { isCorruption } from './faults.ts'
 import { discard, driverFor, lastDiscarded, recordDriver } from './localFiles.ts'
 import { lock } from './lock.ts'
@@ -175,7 +176,7 @@ function tryUpgrade(
 
 function openingError(path: string, cause: unknown): Error {
   if (cause instanceof RaftError) return cause
-  const message = `cannot open the database ${path}: ${messageOf(cause)}`
+  const message = `cannot open the database ${path}: ${messageWithFlag(cause)}`
   return new (isCorruption(cause) ? DatabaseDamaged : StorageError)(message, { cause })
 }
 

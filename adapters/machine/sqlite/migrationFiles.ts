@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { bytesIn, factsOf, isThere, namesIn } from '../../disk/blocking.ts'
-import { messageOf } from './errors.ts'
+import { messageWithFlag } from '../../permissions.ts'
 import { partsOf } from './downParts.ts'
 import { guessedParts, markersIn } from './earlierDownParts.ts'
 import {
@@ -42,7 +42,11 @@ export function migrationsIn(folder: string | URL): string[] {
       partsOf(text, layoutOf(name, undoFiles, journal !== undefined)),
     ).map((migration, i) => withOtherTexts(migration, prior[i]!, earlier[i] ?? prior[i]!))
   } catch (error) {
-    throw new ConfigError('folder', String(folder), `a folder of .sql files (${messageOf(error)})`)
+    throw new ConfigError(
+      'folder',
+      String(folder),
+      `a folder of .sql files (${messageWithFlag(error)})`,
+    )
   }
 }
 
@@ -89,7 +93,7 @@ function namesInJournal(folder: string): string[] | undefined {
     const { entries } = JSON.parse(readText(path)) as { entries: { tag: string }[] }
     return entries.map(({ tag }) => `${tag}.sql`)
   } catch (cause) {
-    throw new Error(`${path} is no journal of drizzle-kit: ${messageOf(cause)}`, { cause })
+    throw new Error(`${path} is no journal of drizzle-kit: ${messageWithFlag(cause)}`, { cause })
   }
 }
 

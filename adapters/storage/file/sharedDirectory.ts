@@ -5,6 +5,7 @@ import { ConfigError, CorruptLog, DirectoryLocked } from '../../../lib/protocol/
 import {
   backgroundFileSystem,
   nodeFileSystem as files,
+  OWNER_ONLY,
   readIfThere,
   removeIfThere,
 } from '../../disk/fileSystem.ts'
@@ -21,7 +22,6 @@ const PROCESSES = 'rxraft-processes'
 const PLACE = /^replica-([1-9]\d{0,5})$/
 const PORT_FILE = /^(\d+)-(\d+)$/
 
-const OWNER_ONLY = 0o700
 const LOCK_RETRY_MS = 20
 const LOCK_ATTEMPTS = 1_000
 
@@ -68,7 +68,7 @@ export class SharedDirectory<T> {
   /** Creates what is missing, closes it to other users, and resolves with the secret of its processes. */
   open(): Promise<string> {
     return this.#failing(async () => {
-      await makeDirectory(files, this.path, OWNER_ONLY)
+      await makeDirectory(files, this.path)
       await this.#makeFolder()
       const secret =
         (await this.#awaitSecret()) ?? (await this.#offerSecret(randomBytes(32).toString('hex')))
@@ -101,7 +101,7 @@ export class SharedDirectory<T> {
 
   /** Creates the folder of a place if it is missing. */
   add(number: number): Promise<void> {
-    return this.#failing(() => makeDirectory(files, this.pathOf(number), OWNER_ONLY))
+    return this.#failing(() => makeDirectory(files, this.pathOf(number)))
   }
 
   /** The paths of folders that have the files of a server. */
@@ -139,7 +139,7 @@ export class SharedDirectory<T> {
 
   /** Creates the folder of the processes if it is missing, and closes it to other users. */
   async #makeFolder(): Promise<void> {
-    await makeDirectory(files, this.#processes, OWNER_ONLY)
+    await makeDirectory(files, this.#processes)
     // Windows has no such modes: a folder inherits the access list of its parent.
     const user = process.geteuid?.()
     if (user === undefined) return

@@ -1,10 +1,5 @@
 import { Observable, type Subscriber } from 'rxjs'
-import {
-  DirectoryLocked,
-  messageOf,
-  RaftError,
-  StorageError,
-} from '../../../lib/protocol/errors.ts'
+import { DirectoryLocked, RaftError, StorageError } from '../../../lib/protocol/errors.ts'
 import type { DiskEvent, DiskRequest, Save } from '../../../lib/protocol/storage.ts'
 import type { SnapshotMeta } from '../../../lib/protocol/types.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
@@ -12,6 +7,7 @@ import { waitForDescriptors } from '../../disk/waitForDescriptors.ts'
 import { descriptorNotice, Shortage, spaceNotice } from '../../disk/shortage.ts'
 import type { FileSystem } from '../../disk/fileSystem.ts'
 import { makeDirectory } from '../../disk/publish.ts'
+import { messageWithFlag } from '../../permissions.ts'
 import { lockDirectory } from './lock.ts'
 import { openLog, type OpenLog, type Owner } from './log/open.ts'
 import type { LoadedLog } from './log/readLog.ts'
@@ -100,14 +96,16 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
     }
   }
 
-  /** Opening rewrites the last segment. On a full disk it waits for space, until the node unsubscribes. */
+  /** If opening needs a new segment on a full disk, it waits for space, until the node unsubscribes. */
   async #open(unsubscribed: Promise<void>): Promise<OpenLog | undefined> {
     const { directory, segmentSize, options, subscriber } = this
     const files = this.#files
     if (subscriber.closed) return undefined
     const closing = new AbortController()
     void unsubscribed.then(() => closing.abort())
-    const notify = (isShort: boolean): void => subscriber.next(spaceNotice(directory, isShort))
+    // After a crash, the start also keeps a copy of a torn segment.
+    const notify = (isShort: boolean): void =>
+      subscriber.next(spaceNotice(directory, isShort, 2 * segmentSize))
     const space = new Shortage('space', notify, closing.signal)
     return space.wait(async () =>
       openLog(files, directory, segmentSize, options, await options.handover?.takeLog()),
@@ -136,8 +134,8 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
     this.#completeWhenIdle()
   }
 
-  onSpaceChange(isShort: boolean): void {
-    this.subscriber.next(spaceNotice(this.directory, isShort))
+  onSpaceChange(isShort: boolean, needed: number): void {
+    this.subscriber.next(spaceNotice(this.directory, isShort, needed))
     this.subscriber.next({ type: 'space', isShort })
   }
 
@@ -180,5 +178,7 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
 
 export function asRaftError(error: unknown, directory: string): RaftError {
   if (error instanceof RaftError) return error
-  return new StorageError(`the log in ${directory} failed: ${messageOf(error)}`, { cause: error })
+  return new StorageError(`the log in ${directory} failed: ${messageWithFlag(error)}`, {
+    cause: error,
+  })
 }

@@ -45,7 +45,7 @@ export async function startAll(file: string, directory: string): Promise<DemoSer
     await assertFree(peer)
     await assertFree(http.slice('http://'.length))
   }
-  mkdirSync(directory, { recursive: true })
+  mkdirSync(directory, { recursive: true, mode: 0o700 })
   return DEMO_MEMBERS.map((member) => start(member, file, directory))
 }
 

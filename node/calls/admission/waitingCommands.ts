@@ -1,5 +1,5 @@
 import { first, Observable, Subject } from 'rxjs'
-import { commandMemory } from '../../../lib/codec/heap.ts'
+import { waitingMemory } from '../../../lib/codec/heap.ts'
 import { Overloaded, Stopped } from '../../../lib/protocol/errors.ts'
 import { Fifo } from '../../../lib/protocol/support/fifo.ts'
 
@@ -43,7 +43,7 @@ export class WaitingCommands {
     this.#hasRefused ||=
       this.#places.length >= maxOpenProposals ||
       this.#bytes > maxUncommittedBytes ||
-      this.#memory > commandMemory()
+      this.#memory > waitingMemory()
     if (this.#hasRefused)
       throw new Overloaded('too many commands wait for their schema or version: try again later')
   }

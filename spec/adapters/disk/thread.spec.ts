@@ -2,8 +2,9 @@ import { once } from 'node:events'
 import { mkdirSync, readFileSync } from 'node:fs'
 import type { Worker } from 'node:worker_threads'
 import { describe, expect, it, vi } from 'vitest'
+import { alignedPool } from '../../../adapters/disk/alignedPool.ts'
 import { append, writeAll } from '../../../adapters/disk/append.ts'
-import { ask, pool } from '../../../adapters/disk/calls.ts'
+import { ask } from '../../../adapters/disk/calls.ts'
 import {
   fileSystemOn,
   O_CREAT,
@@ -25,7 +26,7 @@ function directory(): string {
 
 describe.each([
   ['a thread', new DiskThread()],
-  ['the pool', pool],
+  ['the pool', alignedPool],
 ])('on %s', (_, caller) => {
   const files = fileSystemOn(caller)
 
@@ -140,4 +141,17 @@ it('after a thread has died, calls on its files fail, and others work', async ()
   await expect(ask(thread, 'close', fd)).rejects.toThrow(died)
   expect(await ask(thread, 'readdir', directory())).toEqual([])
   expect(thread.usesPool).toBe(false)
+})
+
+it.each([
+  ['a thread', new DiskThread()],
+  ['the pool', alignedPool],
+])('%s writes and reads directly, wherever the bytes begin', async (_, caller) => {
+  const files = fileSystemOn(caller)
+  const fd = await files.open(`${directory()}/direct`, O_RDWR | O_CREAT | files.directFlag)
+  const [bytes, found] = [Buffer.alloc(8_195, 'abc').subarray(3), Buffer.alloc(8_193).subarray(1)]
+  await promisify((done) => writeAll(files, fd, bytes, 0, done))
+  await files.readFull(fd, found, 0)
+  await files.close(fd)
+  expect(found.equals(bytes)).toBe(true)
 })

@@ -1,9 +1,9 @@
 import { existsSync, symlinkSync, writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { Checkpointer } from '../../../adapters/machine/sqlite/checkpointer.ts'
-import type { Driver } from '../../../adapters/machine/sqlite/drivers.ts'
+import { loadDriver, type Driver } from '../../../adapters/machine/sqlite/drivers.ts'
 import { Waits } from '../../../adapters/machine/sqlite/waits.ts'
-import { temporaryPath } from './support.ts'
+import { drivers, opened, TABLE, temporaryPath } from './support.ts'
 
 /** The first checkpoint fails as SQLite's does under a quota. The disk has space again once its connection closes. */
 const LIBRARY = `
@@ -28,5 +28,18 @@ it.skipIf(!existsSync('/dev/full')).each([
   if (isFull) symlinkSync('/dev/full', `${path}-probe`)
   const checkpointer = new Checkpointer({ module } as Driver, path, new Waits(path))
   expect(await checkpointer.run('passive').catch(String)).toEqual(expected)
+  await checkpointer.close()
+})
+
+it.each(drivers)('%s checkpoints and checks after a deploy has removed its code', async (name) => {
+  const { path, transact } = await opened(name)
+  await transact(TABLE)
+  const driver = { ...loadDriver(name), module: `${path}.removed.js` }
+  const checkpointer = new Checkpointer(driver, path, new Waits(path))
+  const { log, checkpointed } = await checkpointer.run('passive')
+  expect([log > 0, checkpointed]).toEqual([true, log])
+  expect(await (await checkpointer.beginCheck()).finding).toBeUndefined()
+  await transact('insert into t values (1, 1)')
+  expect(await checkpointer.run('truncate')).toMatchObject({ busy: 0, log: 0 })
   await checkpointer.close()
 })

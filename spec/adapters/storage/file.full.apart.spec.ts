@@ -115,7 +115,7 @@ describe('a disk that is full', () => {
     expect(again.batches.length).toBeGreaterThan(0)
   })
 
-  it('a storage waits for disk space while it opens the log, and finds all entries [bug 59][F20]', async () => {
+  it('a storage opens its log on a full disk, saves a vote, and names the space that it needs [bug 59][F20]', async () => {
     const { disk, files } = filling()
     const path = directory()
     const before = run(fileStorage(files, path, SEGMENT))
@@ -127,10 +127,15 @@ describe('a disk that is full', () => {
     disk.isFull = true
     const node = run(fileStorage(files, path, SEGMENT))
     await expect.poll(() => codesOf(node)).toEqual(['no-space'])
-    disk.isFull = false
     expect(entriesOf((await node.restored()).batches)).toEqual(logAfter(saves))
-    expect(codesOf(node)).toEqual(['no-space', 'space-again'])
+    expect(node.notices[0]!.message).toContain('until 2 MiB are free')
+    const elected = save(1, 2, 'b', batch(4, 2, ['y']))
+    await oneByOne(node, [elected])
+    disk.isFull = false
+    await expect.poll(() => codesOf(node)).toEqual(['no-space', 'space-again'])
     node.stop()
+    const { vote, batches } = await reopen(fileStorage(nodeFileSystem, path, SEGMENT))
+    expect([vote, entriesOf(batches)]).toEqual(['b', logAfter([...saves, elected])])
   })
 
   it('a torn file is backed up only once, however often a full disk delays the start [F14][F20]', async () => {

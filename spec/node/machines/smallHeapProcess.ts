@@ -87,6 +87,18 @@ const cases: Record<string, () => Promise<unknown>> = {
     const encoded = msgpack().encode(command)
     return new Promise((applied, failed) => node.submit(command, { applied, failed }, { encoded }))
   },
+  'the largest command': async () => {
+    const rows = Array.from({ length: 95_000 }, () => ({}))
+    const [own] = await Promise.all([
+      node.apply({ type: 'add', rows }),
+      firstValueFrom(node.commits$).then(Boolean),
+    ])
+    return (
+      own +
+      (await node.apply({ type: 'checked', rows })) +
+      (await client.apply({ type: 'add', rows }))
+    )
+  },
   'a replay': async () => {
     const before = await node.read({ type: 'total' })
     running.unsubscribe()

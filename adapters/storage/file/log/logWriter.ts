@@ -33,8 +33,8 @@ import {
 export interface LogWriterObserver {
   /** These saves, in order, would survive a power loss. */
   onDurable(saves: readonly Save[]): void
-  /** The disk is full, or has space again. */
-  onSpaceChange(isShort: boolean): void
+  /** The disk is full, or has space again. Writes go on with `needed` bytes. */
+  onSpaceChange(isShort: boolean, needed: number): void
   /** The writer has stopped. */
   onError(error: unknown): void
 }
@@ -64,6 +64,8 @@ export class LogWriter {
   readonly #closing = new AbortController()
   /** Waits for space. Meanwhile the log uses the rest of its preallocated segment. */
   readonly #space: Shortage
+  /** Of the latest preallocation. */
+  #wantedSize = 0
 
   readonly #state: LogState
   readonly #directory: string
@@ -103,7 +105,7 @@ export class LogWriter {
     this.#buffer = new PageWriter(log.content)
     this.#space = new Shortage(
       'space',
-      (isShort) => observer.onSpaceChange(isShort),
+      (isShort) => observer.onSpaceChange(isShort, this.#wantedSize),
       this.#closing.signal,
     )
     this.#nextSegment = this.#preallocateNext()
@@ -369,6 +371,7 @@ export class LogWriter {
 
   /** Preallocates a segment. On failure it frees the space that was taken. */
   async #preallocate(number: number, size: number, prepare = prepareSegment): Promise<number> {
+    this.#wantedSize = size
     try {
       return await prepare(this.files, this.#directory, number, size)
     } catch (error) {

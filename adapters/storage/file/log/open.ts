@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { basename, join } from 'node:path'
 import { WrongCluster, WrongServer } from '../../../../lib/protocol/errors.ts'
+import { isFull } from '../../../../lib/protocol/errors/lackOf.ts'
 import type { Notice, Loaded } from '../../../../lib/protocol/storage.ts'
 import type { NodeId } from '../../../../lib/protocol/types.ts'
 import type { LogState } from '../../log.ts'
@@ -13,9 +14,11 @@ import { readLog, type LoadedLog, type SegmentSummary, type Torn } from './readL
 import {
   createSegment,
   decodeHeader,
+  discardPrepared,
   encodeHeader,
   isSegmentDraft,
   prepareSegment,
+  rewriteInPlace,
   type SegmentHeader,
 } from './segment.ts'
 import { isSnapshotDraft } from '../snapshots/snapshotFile.ts'
@@ -56,7 +59,8 @@ export interface OpenLog {
  * Reads the log and prepares it for appends.
  *
  * Always rewrites the last segment. After a crash or a failed write, its content may exist in the page cache
- * only, and a later fsync would not write it to disk. Rewriting also cuts off a torn tail.
+ * only, and a later fsync would not write it to disk. Rewriting also cuts off a torn tail. On a full disk, a sound
+ * segment stays in its place, so that the server can vote and answer reads.
  *
  * A log without a cluster gets the cluster of `owner`.
  */
@@ -84,14 +88,26 @@ export async function openLog(
   if (identity !== undefined && cluster !== found.cluster) {
     await writeIdentity(files, directory, { ...identity, cluster })
   }
-  const directFlag = await prepareSegment(files, directory, number, segmentSize)
+  const isSound = torn === undefined && cluster === found.cluster
+  const canStay = isSound && (segments.at(-1)?.size ?? 0) >= segmentSize
+  const prepared = await prepareSegment(files, directory, number, segmentSize).catch(
+    async (error: unknown) => {
+      await discardPrepared(files, directory, number)
+      if (!isFull(error) || !canStay) throw error
+      return undefined
+    },
+  )
+  const directFlag = prepared ?? 0
   // Preallocate first: on a full disk each attempt would otherwise leave one more backup.
   const notices = torn === undefined ? [] : [await backupTornSegment(files, directory, torn)]
   const end = await LogEndFile.open(files, directory)
   let fd: number | undefined
   let snapshot: OpenSnapshot | undefined
   try {
-    fd = await createSegment(files, directory, number, content, directFlag)
+    fd =
+      prepared === undefined
+        ? await rewriteInPlace(files, directory, number)
+        : await createSegment(files, directory, number, content, directFlag)
     await end.save({ logId, segment: number, sequence })
     snapshot = await removeLeftovers(files, found, directFlag)
   } catch (error) {

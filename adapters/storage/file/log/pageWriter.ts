@@ -1,4 +1,4 @@
-import { alignDown, allocAligned, alignUp } from '../../../disk/alignedBuffer.ts'
+import { alignDown, alignUp } from '../../../disk/alignedBuffer.ts'
 
 /** Initial size of the buffer: enough for the records of a moderate load. */
 const INITIAL_BYTES = 1 << 20
@@ -7,10 +7,7 @@ const INITIAL_BYTES = 1 << 20
 const MAX_KEPT_BYTES = 8 << 20
 
 /** Returns a plain array, because views of a `Buffer` cost several times as much. */
-function allocate(length: number): Uint8Array {
-  const aligned = allocAligned(length)
-  return new Uint8Array(aligned.buffer, aligned.byteOffset, aligned.length)
-}
+const allocate = (length: number): Uint8Array => new Uint8Array(alignUp(length))
 
 /**
  * Buffer of the next write, in whole blocks. It begins with the existing bytes of the block where the last

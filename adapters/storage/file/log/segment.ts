@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { CorruptLog, UnknownFormat } from '../../../../lib/protocol/errors.ts'
-import { BLOCK, alignUp, allocAligned } from '../../../disk/alignedBuffer.ts'
+import { BLOCK, alignUp } from '../../../disk/alignedBuffer.ts'
 import { appendAll } from '../../../disk/append.ts'
 import { O_RDONLY, O_RDWR, type FileSystem } from '../../../disk/fileSystem.ts'
-import { replaceFile, draftOf } from '../../../disk/publish.ts'
+import { replaceFile, draftOf, syncDirectory } from '../../../disk/publish.ts'
 import { readU64, writeU64 } from '../../../../lib/protocol/support/integers.ts'
 
 /**
@@ -111,9 +111,7 @@ export function encodeHeader(header: SegmentHeader): Buffer {
  * leaves the old header or the new one.
  */
 export function rewriteHeader(files: FileSystem, fd: number, header: SegmentHeader): Promise<void> {
-  const block = allocAligned(SEGMENT_HEADER).subarray(0, SEGMENT_HEADER)
-  block.set(encodeHeader(header))
-  return appendAll(files, fd, block)
+  return appendAll(files, fd, encodeHeader(header))
 }
 
 /** Throws `CorruptLog` or `UnknownFormat`. */
@@ -191,6 +189,29 @@ export async function prepareSparseSegment(
   const fd = await files.open(draftPath(directory, number), O_RDWR)
   await files.truncate(fd, alignUp(size)).finally(() => files.close(fd))
   return directFlag
+}
+
+/**
+ * Writes a segment's own bytes over it, durably, which needs no space. A crash leaves each sector as it was. Resolves with
+ * a descriptor for appends.
+ */
+export async function rewriteInPlace(
+  files: FileSystem,
+  directory: string,
+  number: number,
+): Promise<number> {
+  const path = join(directory, segmentName(number))
+  const bytes = await files.readFile(path)
+  const fd = await files.open(path, O_RDWR | files.durableFlag)
+  try {
+    await appendAll(files, fd, bytes)
+    // The last process may have ended between a rename and its sync.
+    await syncDirectory(files, directory)
+    return fd
+  } catch (error) {
+    await files.close(fd)
+    throw error
+  }
 }
 
 /** Deletes a preallocated segment that is not needed. Opening the log would delete it, too. */

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { CorruptLog, UnknownFormat } from '../../../../lib/protocol/errors.ts'
 import type { SnapshotMeta } from '../../../../lib/protocol/types.ts'
-import { allocAligned } from '../../../disk/alignedBuffer.ts'
+import { allocBlocks } from '../../../disk/alignedBuffer.ts'
 import { readU64, writeU64 } from '../../../../lib/protocol/support/integers.ts'
 import { REMEDY } from '../log/segment.ts'
 
@@ -55,7 +55,7 @@ export const isSnapshotDraft = (name: string): boolean => /^snapshot-\d+\.snap\.
 export function encodeSnapshotHeader({ logId, meta }: SnapshotHeader): Buffer {
   const text = Buffer.from(JSON.stringify(meta))
   const length = Math.ceil((META_OFFSET + text.length) / HEADER_UNIT) * HEADER_UNIT
-  const header = allocAligned(length).subarray(0, length)
+  const header = allocBlocks(length).subarray(0, length)
   MAGIC.copy(header)
   header.writeUInt32LE(FORMAT_VERSION, 12)
   header.writeBigUInt64LE(logId, 16)

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { crc32 } from 'node:zlib'
 import type { SnapshotMeta } from '../../../../lib/protocol/types.ts'
-import { allocAligned, alignUp } from '../../../disk/alignedBuffer.ts'
+import { allocBlocks, alignUp } from '../../../disk/alignedBuffer.ts'
 import { O_RDONLY, type FileSystem } from '../../../disk/fileSystem.ts'
 import {
   corrupt,
@@ -69,7 +69,7 @@ const READ_BYTES = 4 * CHUNK_BYTES
  * in use. A new buffer for each read would cause frequent garbage collections of a leader's whole heap.
  */
 export class ChunkReader {
-  #buffers = [allocAligned(READ_BYTES), allocAligned(READ_BYTES)] as const
+  #buffers = [allocBlocks(READ_BYTES), allocBlocks(READ_BYTES)] as const
   /** The last read, and its position in the file. */
   #bytes: Buffer = Buffer.alloc(0)
   #position = 0

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import type { SnapshotMeta } from '../../../../lib/protocol/types.ts'
 import { unobserved } from '../../../unobserved.ts'
 import { writeAll } from '../../../disk/append.ts'
-import { allocAligned, alignUp } from '../../../disk/alignedBuffer.ts'
+import { allocBlocks, alignUp } from '../../../disk/alignedBuffer.ts'
 import { O_RDWR, O_CREAT, O_TRUNC, promisify, type FileSystem } from '../../../disk/fileSystem.ts'
 import { draftOf, publish } from '../../../disk/publish.ts'
 import type { IoThrottle } from './ioThrottle.ts'
@@ -57,8 +57,8 @@ export class SnapshotWriter {
   ) {
     this.#position = header
     this.#writeBytes = throttle === undefined ? UNTHROTTLED_BYTES : CHUNK_BYTES
-    this.#chunks = allocAligned(this.#writeBytes + TRAILER)
-    this.#spare = allocAligned(this.#writeBytes + TRAILER)
+    this.#chunks = allocBlocks(this.#writeBytes + TRAILER)
+    this.#spare = allocBlocks(this.#writeBytes + TRAILER)
   }
 
   /** With a throttle, the writer rests after each chunk. */

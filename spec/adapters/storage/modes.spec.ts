@@ -1,0 +1,30 @@
+import { chmodSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { file, lockDirectory, SharedDirectory } from 'rxraft/storage/file'
+import { lmdb } from 'rxraft/storage/lmdb'
+import { expect, it } from 'vitest'
+import { reopen } from '../../../extensions/testing/laws/storage/run.ts'
+import { fillDirectory } from '../../../kv/cli/directory/restore.ts'
+import { newDirectory } from '../../extensions/replica/support.ts'
+import { opened } from '../machine/support.ts'
+
+const CREATORS: Record<string, (directory: string) => Promise<unknown>> = {
+  'file()': (directory) => reopen(file(directory, { segmentSize: 1 << 16 })),
+  'lmdb()': (directory) => reopen(lmdb(directory)),
+  'sqlite()': (directory) => opened('libsql', join(directory, 'app.db')),
+  'lockDirectory()': (directory) => lockDirectory(directory).then((unlock) => unlock()),
+  sameHost: (directory) => new SharedDirectory(directory, String).open(),
+  'a restore': (directory) => fillDirectory(directory, () => Promise.resolve()),
+}
+
+it.skipIf(process.platform === 'win32').each(Object.entries(CREATORS))(
+  '%s creates private directories, and leaves the mode of an existing one',
+  async (_, create) => {
+    const existing = newDirectory()
+    chmodSync(existing, 0o775)
+    await create(existing)
+    await create(join(existing, 'a/b'))
+    const modes = ['.', 'a', 'a/b'].map((name) => statSync(join(existing, name)).mode & 0o777)
+    expect(modes).toEqual([0o775, 0o700, 0o700])
+  },
+)
