@@ -23,6 +23,7 @@ import { engine, on } from '../operators/engine/engine.ts'
 import { markedHistory } from './calls/history.ts'
 import type { MachineDriver } from './machines/driver.ts'
 import { reducerDriver } from './machines/reducer/reducerDriver.ts'
+import { reportLevel } from './versions/reportLevel.ts'
 import type { CommandResult } from './machines/common/sessions.ts'
 import type { QueryOptions, RaftNode } from '../lib/types/node.ts'
 import type { WithTypes } from '../lib/types/calls.ts'
@@ -129,6 +130,7 @@ function assemble<S, C, R, Q, A>(
     ),
     on('all', sealWhenReady(needsNoSeal, scheduler)),
     secondCluster(scheduler),
+    on('snapshots', reportLevel(options.storage, () => driver.facts().seal)),
   ]
   const watchers = [identityNotices(scheduler), differenceNotices(scheduler)]
   const lastTime = () => driver.facts().stamp?.[1].now ?? 0

@@ -1,4 +1,4 @@
-import { defer } from 'rxjs'
+import { defer, Subject } from 'rxjs'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { Storage } from '../../lib/types/adapterTypes.ts'
 import { checkNode } from '../runtime.ts'
@@ -170,7 +170,9 @@ function storageIn(directory: string, options: FileOptions, handover?: Handover)
     throw new ConfigError('server', server, "the server's id, such as 'a'")
   }
   const synced = (files: FileSystem) => (unsafeNoFsync ? withoutSync(files) : files)
+  const level$ = new Subject<number>()
   const settings = {
+    level$,
     cluster,
     server,
     keepSegments,
@@ -182,7 +184,7 @@ function storageIn(directory: string, options: FileOptions, handover?: Handover)
     defer(() => fileStorage(synced(nodeFileSystem), path(), segmentSize, settings)(request$))
   return Object.assign(
     withBookmarkFile(storage, path, { syncer: unsafeNoFsync ? undefined : logThread }),
-    { describe: () => ({ directory: path(), usesThreadPool: logThread.usesPool }) },
+    { describe: () => ({ directory: path(), usesThreadPool: logThread.usesPool }), onLevel: (level: number) => level$.next(level) },
   )
 }
 

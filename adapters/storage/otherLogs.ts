@@ -16,7 +16,7 @@ const hasKeysOfLevel = (name: string): boolean => /^\d+\.(log|ldb|sst)$/.test(na
 /** An application may keep a database of its own beside the log. Only one with keys of a log counts. */
 const HAS_LOG: Record<StorageName, (directory: string, names: readonly string[]) => boolean> = {
   file: (directory, names) =>
-    names.some((name) => isSegment(name) || /^snapshot-\d+\.snap$/.test(name)) ||
+    names.some((name) => isSegment(name) || /^snapshot-\d+\.(snap|state)$/.test(name)) ||
     (names.includes('identity') && contains(`${directory}/identity`, '"initialMembers"')),
   lmdb: (directory, names) =>
     names.includes('data.mdb') && contains(`${directory}/data.mdb`, 'raft/state'),

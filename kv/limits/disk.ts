@@ -21,8 +21,8 @@ async function storedBytes(directory: string): Promise<number> {
   const names = await readdir(directory)
   const segments = names.filter((name) => /^\d+\.log$/.test(name))
   const snapshots = names
-    .filter((name) => name.endsWith('.snap'))
-    .sort((a, b) => a.length - b.length || (a < b ? -1 : 1))
+    .filter((name) => /^snapshot-\d+\.(snap|state)$/.test(name))
+    .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
   const counted = [...segments, ...snapshots.slice(-1)]
   const files = await Promise.all(counted.map((name) => stat(join(directory, name))))
   return files.reduce((sum, { size }) => sum + size, 0)

@@ -25,6 +25,7 @@ const LEVELS = {
   downPartsByMarkers: 4,
   // Release 0.6.
   everySqlSpelling: 5,
+  snapshotsNamedState: 5,
 } as const
 
 /** The highest level of this release. */

@@ -67,6 +67,11 @@ export interface Bookmarked {
   readonly keepReplaced?: (backup: AsyncIterable<Uint8Array>) => Promise<string>
 }
 
+/** A storage may have this method, to learn which releases can no longer run. `Object.assign(wrapper, storage)` passes it on. */
+export interface Levelled {
+  readonly onLevel?: (level: number) => void
+}
+
 /** A storage or a transport may have this method. `Object.assign(wrapper, adapter)` passes it on. */
 export interface Described {
   readonly describe?: () => AdapterFacts

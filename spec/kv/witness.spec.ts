@@ -140,7 +140,7 @@ class Servers {
   /** Everything on the disk of a server. */
   bytesOf(id: string): string {
     const directory = join(this.data, id)
-    const files = readdirSync(directory).filter((name) => /\.(log|snap)$/.test(name))
+    const files = readdirSync(directory).filter((name) => /\.(log|snap|state)$/.test(name))
     return files.map((name) => readFileSync(join(directory, name), 'latin1')).join('')
   }
 

@@ -32,7 +32,7 @@ export const FILES = {
     without: ['older'],
   },
   'log-end': { find: named(/^log-end$/) },
-  snapshot: { find: named(/\.snap$/) },
+  snapshot: { find: named(/\.(snap|state)$/) },
   identity: { find: named(/^identity$/), only: 'table', without: ['older'] },
   'replica.json': { find: named(/^replica\.json$/), only: 'table', without: ['older'] },
   failures: { find: named(/^failures$/), only: 'table' },
@@ -96,6 +96,10 @@ export const DIRECTORY_DAMAGES = {
   'replace-by-copy'(directory) {
     const script = 'cp -a "$0" "$0.copy" && rm -r "$0" && mv "$0.copy" "$0" && sleep 0.1'
     execFileSync('sh', ['-c', script, directory])
+  },
+  /** What `jest -u` does to each folder of its project. */
+  'update-test-snapshots'(directory) {
+    for (const name of readdirSync(directory)) if (name.endsWith('.snap')) rmSync(`${directory}/${name}`)
   },
   'add-dated-log': (directory) => writeFileSync(`${directory}/20261230.log`, 'listening\n'),
 } as const satisfies Record<string, (directory: string) => void>

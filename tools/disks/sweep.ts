@@ -164,7 +164,7 @@ export class Sweep {
  */
 function keyOf({ machine, chapter }: OfChapter, { name, step, call }: Site): string {
   const { disks, isDamaged, sameHost }: Chapter = CHAPTERS[chapter]
-  const isOfMachine = /\.snap|\.db/.test(call.path)
+  const isOfMachine = /snapshot-|\.db/.test(call.path)
   // With `sameHost`, the calls that choose a place count in each chapter, and repeated calls only in its folder.
   if (sameHost) {
     const isOfChoice = step === 'start' && (call.name === 'list' || call.name === 'read')

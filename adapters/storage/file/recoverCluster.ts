@@ -227,7 +227,7 @@ async function backupFiles(files: FileSystem, directory: string): Promise<string
 /** Identity, failures, the log's end, the bookmark, complete segments and snapshots, and backups of torn segments. */
 const isBackedUp = (name: string): boolean =>
   ([IDENTITY_FILE, FAILURES_FILE, LOG_END_FILE, 'bookmark'].includes(name) ||
-    /\.(log|snap|broken)$/.test(name)) &&
+    /\.(log|snap|state|broken)$/.test(name)) &&
   !isSegmentDraft(name) &&
   !isSnapshotDraft(name)
 

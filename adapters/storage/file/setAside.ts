@@ -3,6 +3,7 @@ import { readIfThere, type FileSystem } from '../../disk/fileSystem.ts'
 import { publish, replaceFile, syncDirectory } from '../../disk/publish.ts'
 import { listWithoutLookalikes, segmentName, segmentNumbers } from './log/segment.ts'
 import { decodeRecord, encodeRecord } from './replicaRecord.ts'
+import { snapshotNames } from './snapshots/snapshotFile.ts'
 
 const REPORT_FILE = 'damage.json'
 
@@ -18,8 +19,6 @@ export interface DamageReport {
 const FOLDER = /^damaged-([1-9]\d{0,8})$/
 const UNFINISHED_FOLDER = /^damaged-[1-9]\d{0,8}\.new$/
 
-const isSnapshot = (name: string): boolean => /^snapshot-\d+\.snap$/.test(name)
-
 /** All other files that belong to one id. The rest is the lock, or belongs to the application. */
 const LEFTOVERS =
   /^(\d{8,}\.log(\.new|(\.\d+)?\.broken)|snapshot-\d+\.snap\.new|kept|bookmark|disk-lost|(failures|log-end|replica\.json)(\.new)?|identity\.new)$/
@@ -29,7 +28,7 @@ const LEFTOVERS =
  * has an id. So the log goes from its beginning, and `identity` goes last.
  */
 const inOrderOfMove = (names: readonly string[]): string[] => [
-  ...names.filter(isSnapshot),
+  ...snapshotNames(names),
   ...segmentNumbers(names).map(segmentName),
   ...names.filter((name) => LEFTOVERS.test(name)),
   ...names.filter((name) => name === 'identity'),

@@ -1,5 +1,6 @@
 import { Observable, type Subscriber } from 'rxjs'
 import { DirectoryLocked, RaftError, StorageError } from '../../../lib/protocol/errors.ts'
+import { allows } from '../../../lib/protocol/levels.ts'
 import type { DiskEvent, DiskRequest, Save } from '../../../lib/protocol/storage.ts'
 import type { SnapshotMeta } from '../../../lib/protocol/types.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
@@ -19,6 +20,8 @@ interface Options extends Owner {
   /** For snapshots and deletions, so that no append waits behind them. Default: the log's file system. */
   readonly background?: FileSystem
   readonly handover?: Handover | undefined
+  /** The level of the cluster, as far as the node has applied its log. */
+  readonly level$?: Observable<number>
 }
 
 /** The lock and the log of a directory that was read before its node existed. Each can be taken once. */
@@ -160,6 +163,9 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
     const [files, background, { keepSegments }] = [this.#files, this.#background, this.options]
     const writer = new LogWriter(files, this.segmentSize, log, this, keepSegments, background)
     const snapshots = new SnapshotStore(background, log, this)
+    this.subscriber.add(this.options.level$?.subscribe((level) => {
+      if (allows(level, 'snapshotsNamedState')) snapshots.useLatestEnding()
+    }))
     this.subscriber.next(log.loaded)
     for (const notice of log.notices) this.subscriber.next(notice)
     if (this.subscriber.closed) return [writer, snapshots]

@@ -27,7 +27,7 @@ export const fillDirectory = <T>(data: string, fill: (draft: string) => Promise<
  */
 async function serverFiles(directory: string): Promise<string[]> {
   const names = await readdir(directory)
-  return [/^snapshot-\d+\.snap$/, /^identity$/, /^00\d{6}\.log$/].flatMap((kind) =>
+  return [/^snapshot-\d+\.(snap|state)$/, /^identity$/, /^00\d{6}\.log$/].flatMap((kind) =>
     names.filter((name) => kind.test(name)),
   )
 }

@@ -30,6 +30,7 @@ interface AdmissionContext<C> extends Pick<RaftNode<never, never>, 'readIndex'> 
     readonly steps$: Observable<unknown>
     readonly drain$: Observable<void>
     readonly ending$: Observable<void>
+    readonly failure?: ErrorOptions | undefined
   }
   readonly driver: { version(): number }
   readonly settings: WaitingLimits & {
@@ -54,7 +55,7 @@ export class Admission<C> {
     private readonly context: AdmissionContext<C>,
   ) {
     this.waiting = new WaitingCommands(context.settings)
-    context.core.ending$.subscribe(() => this.waiting.stop())
+    context.core.ending$.subscribe(() => this.waiting.stop(context.core.failure))
   }
 
   /** Returns the command for the log, unless it must wait or is refused. Never throws. */

@@ -82,9 +82,9 @@ export class WaitingCommands {
     signal$.pipe(first()).subscribe({ next: resume, error: resume })
   }
 
-  stop(): void {
+  stop(failure?: ErrorOptions): void {
     this.#isStopped = true
-    for (const { fail } of [...this.#places]) fail(new Stopped('none'))
+    for (const { fail } of [...this.#places]) fail(new Stopped('none', failure))
   }
 
   #releaseFirst(): void {

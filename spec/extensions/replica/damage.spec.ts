@@ -10,7 +10,7 @@ import { kept, newDirectory } from './support.ts'
 it('replicas heal each kind of damage, keep their old files, and give up at the third in a day', async () => {
   const { nodes, directories, notices, start, whole } = await trio(() => ({ snapshotTailBytes: 0 }))
   const damages: [number, (directory: string) => void][] = [
-    [1, (directory) => flip(fileIn(directory, /\.snap$/), 4096 + 32)],
+    [1, (directory) => flip(fileIn(directory, /\.(snap|state)$/), 4096 + 32)],
     [2, (directory) => flip(join(directory, 'identity'), 20)],
     [1, (directory) => flip(join(directory, 'replica.json'), 10)],
     [2, (directory) => rmSync(join(directory, 'identity'))],

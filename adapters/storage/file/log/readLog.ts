@@ -10,7 +10,7 @@ import type { FileSystem } from '../../../disk/fileSystem.ts'
 import { IDENTITY_FILE, readIdentity } from '../identity.ts'
 import { LOG_END_FILE, readLogEnd, type LogEnd } from './logEnd.ts'
 import { decodeBody, readRecord, type Content, type LogRecord } from './record.ts'
-import { snapshotIndexes, snapshotName } from '../snapshots/snapshotFile.ts'
+import { endingOf, snapshotName, snapshotNames } from '../snapshots/snapshotFile.ts'
 import { openSnapshot, type SnapshotSummary } from '../snapshots/snapshotReader.ts'
 import {
   decodeHeader,
@@ -88,7 +88,7 @@ export async function readCopiedLog(files: FileSystem, directory: string): Promi
   const names = await listWithoutLookalikes(files, directory)
   // This comes first, because a running node moves it.
   const end = names.includes(LOG_END_FILE) ? await readLogEnd(files, directory) : undefined
-  const snapshots = snapshotIndexes(names).map((index) => join(directory, snapshotName(index)))
+  const snapshots = snapshotNames(names).map((name) => join(directory, name))
   const newest = snapshots.pop()
   const snapshot = newest === undefined ? undefined : await readSummary(files, newest)
   const numbers = segmentNumbers(names)
@@ -129,7 +129,7 @@ function findShortfall(directory: string, log: LoadedLog, end: LogEnd): Shortfal
 async function readSummary(files: FileSystem, path: string): Promise<SnapshotSummary> {
   const { fd, ...summary } = await openSnapshot(files, path)
   await files.close(fd)
-  if (path.endsWith(snapshotName(summary.meta.index))) return summary
+  if (path.endsWith(snapshotName(summary.meta.index, endingOf(path)))) return summary
   throw corrupt(path, 0, `the file holds the snapshot through entry ${summary.meta.index}`)
 }
 

@@ -33,7 +33,7 @@ export const REMEDY_FOR_END = `Nothing was changed. The log lacks its latest wri
 /** The reader cannot tell a lost first segment from one that a lost snapshot had replaced. */
 export const REMEDY_FOR_START =
   'Nothing was changed. A server deletes the log files that its snapshot covers, so what is lost may be ' +
-  `the newest snapshot (*.snap) or a later log file. ${REPLACE}`
+  `the newest snapshot (snapshot-*) or a later log file. ${REPLACE}`
 
 /** First block of a segment. */
 export interface SegmentHeader {

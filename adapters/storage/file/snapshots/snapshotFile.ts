@@ -41,13 +41,18 @@ export interface SnapshotTrailer {
   readonly checksum: number
 }
 
-export const snapshotName = (index: number): string => `snapshot-${index}.snap`
+/** `jest -u` deletes each `*.snap` that it does not know, but releases up to 0.5 read no other name. */
+export type Ending = 'snap' | 'state'
 
-/** Indexes of the complete snapshots among these files, in order. */
-export function snapshotIndexes(names: readonly string[]): number[] {
-  const found = names.flatMap((name) => /^snapshot-([1-9]\d{0,15})\.snap$/.exec(name)?.[1] ?? [])
-  return found.map(Number).sort((a, b) => a - b)
-}
+export const snapshotName = (index: number, ending: Ending): string => `snapshot-${index}.${ending}`
+
+export const endingOf = (name: string): Ending => (name.endsWith('.state') ? 'state' : 'snap')
+
+const indexIn = (name: string): number => Number(/^snapshot-([1-9]\d{0,15})\.(snap|state)$/.exec(name)?.[1])
+
+/** The complete snapshots among these files, the newest last. A copy in two passes can have one under both names. */
+export const snapshotNames = (names: readonly string[]): string[] =>
+  names.filter((name) => indexIn(name) > 0).sort((a, b) => indexIn(a) - indexIn(b) || (a < b ? -1 : 1))
 
 /** Whether the file is an unfinished snapshot. */
 export const isSnapshotDraft = (name: string): boolean => /^snapshot-\d+\.snap\.new$/.test(name)

@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { CorruptLog, messageOf } from '../../../../lib/protocol/errors.ts'
 import type {
@@ -23,6 +24,7 @@ import { checkSnapshot } from './checkSnapshot.ts'
 import { truncateGradually } from './truncateGradually.ts'
 import type { OpenLog } from '../log/open.ts'
 import { IoThrottle } from './ioThrottle.ts'
+import { endingOf, snapshotName, type Ending } from './snapshotFile.ts'
 import { SnapshotWriter, type SnapshotLocation } from './snapshotWriter.ts'
 import { ChunkReader, type OpenSnapshot } from './snapshotReader.ts'
 
@@ -37,9 +39,11 @@ export interface SnapshotStoreObserver {
   onError(error: unknown): void
 }
 
+type Task = ReadChunk | WriteChunk | { readonly type: 'rename' }
+
 /** Writes and reads snapshots chunk by chunk, while the log is written. */
 export class SnapshotStore {
-  readonly #waiting: (ReadChunk | WriteChunk)[] = []
+  readonly #waiting: Task[] = []
   #working: Promise<void> | undefined
   #isStopped = false
   readonly #throttle = new IoThrottle()
@@ -54,6 +58,7 @@ export class SnapshotStore {
   readonly #state: OpenLog['state']
   readonly #readers = new Map<NodeId, ChunkReader>()
   #newest: OpenSnapshot | undefined
+  #ending: Ending
   /** Resolves when the previous snapshots are deleted. */
   #removed = Promise.resolve()
 
@@ -71,6 +76,7 @@ export class SnapshotStore {
     this.#location = { directory, logId, directFlag }
     this.#state = state
     this.#newest = snapshot
+    this.#ending = endingOf(snapshot?.file ?? '')
   }
 
   /** Whether all requests are answered. */
@@ -78,7 +84,14 @@ export class SnapshotStore {
     return this.#working === undefined
   }
 
-  push(request: ReadChunk | WriteChunk): void {
+  /** Also renames the present snapshot: a server that has received one learns the level only from its content. */
+  useLatestEnding(): void {
+    if (this.#ending === 'state') return
+    this.#ending = 'state'
+    this.push({ type: 'rename' })
+  }
+
+  push(request: Task): void {
     if (this.#isStopped) return
     this.#waiting.push(request)
     this.#working ??= this.#work()
@@ -103,7 +116,7 @@ export class SnapshotStore {
         request = this.#waiting.shift()
       ) {
         const events =
-          request.type === 'readChunk' ? await this.#read(request) : await this.#write(request)
+          await this.#run(request)
         if (this.#isStopped) return
         for (const event of events) this.observer.onEvent(event)
       }
@@ -112,6 +125,19 @@ export class SnapshotStore {
     } catch (error) {
       this.#fail(error)
     }
+  }
+
+  #run(task: Task): Promise<(ChunkRead | ChunkRefused | ChunkWritten | Notice)[]> {
+    if (task.type === 'rename') return this.#rename().then(() => [])
+    return task.type === 'readChunk' ? this.#read(task) : this.#write(task)
+  }
+
+  /** A start reads either name, so this needs no sync, and a failure leaves the rest to the next snapshot. */
+  async #rename(): Promise<void> {
+    const newest = this.#newest
+    if (newest === undefined || endingOf(newest.file) === this.#ending) return
+    const file = join(this.#location.directory, snapshotName(newest.meta.index, this.#ending))
+    this.#newest = await this.files.rename(newest.file, file).then(() => ({ ...newest, file }), () => newest)
   }
 
   async #read(request: ReadChunk): Promise<(ChunkRead | Notice)[]> {
@@ -167,18 +193,18 @@ export class SnapshotStore {
     await writer.add(chunk.bytes)
     if (!chunk.isLast) return true
     if (!isComplete(draft, chunk)) return false
-    const snapshot = await writer.finish(draft.checksum)
+    const snapshot = await writer.finish(draft.checksum, this.#ending)
     if (snapshot.file === this.#newest?.file) await this.#replace(this.#newest, writer)
-    else await writer.publish()
+    else await writer.publish(snapshot.file)
     this.#commitSnapshot(snapshot)
     return true
   }
 
   /** Windows refuses a rename onto an open file. Once that is closed there is no way back, so a full disk means waiting. */
-  async #replace({ fd }: OpenSnapshot, writer: SnapshotWriter): Promise<void> {
+  async #replace({ fd, file }: OpenSnapshot, writer: SnapshotWriter): Promise<void> {
     this.#newest = undefined
     await this.files.close(fd)
-    await writer.publish((step) => this.#space.wait(step))
+    await writer.publish(file, (step) => this.#space.wait(step))
   }
 
   #commitSnapshot(snapshot: OpenSnapshot): void {

@@ -14,6 +14,7 @@ import {
   encodeChunk,
   snapshotName,
   TRAILER,
+  type Ending,
 } from './snapshotFile.ts'
 import type { OpenSnapshot } from './snapshotReader.ts'
 
@@ -91,8 +92,8 @@ export class SnapshotWriter {
     }
   }
 
-  /** Makes the bytes durable. The result has the name that {@link publish} gives the file. */
-  async finish(checksum: number): Promise<OpenSnapshot> {
+  /** Makes the bytes durable. The result has the name for {@link publish}. */
+  async finish(checksum: number, ending: Ending): Promise<OpenSnapshot> {
     const { files, fd, meta, header } = this
     const { directory, logId } = this.location
     if (this.#filled > CHUNK_HEADER) this.#completeChunk()
@@ -105,15 +106,14 @@ export class SnapshotWriter {
     await this.#write(end, position)
     await files.truncate(fd, position + length + TRAILER)
     await files.sync(fd)
-    const file = join(directory, snapshotName(meta.index))
+    const file = join(directory, snapshotName(meta.index, ending))
     return { file, logId, meta, size, checksum, header, fd }
   }
 
   /** Gives the finished file its name, durably. `attempt` runs each step, and may repeat it. */
-  publish(attempt?: (step: () => Promise<void>) => Promise<void>): Promise<void> {
+  publish(file: string, attempt?: (step: () => Promise<void>) => Promise<void>): Promise<void> {
     const { files, meta } = this
     const { directory } = this.location
-    const file = join(directory, snapshotName(meta.index))
     return publish(files, draftPath(directory, meta), file, attempt)
   }
 
@@ -157,4 +157,4 @@ export class SnapshotWriter {
 }
 
 const draftPath = (directory: string, { index }: SnapshotMeta): string =>
-  draftOf(join(directory, snapshotName(index)))
+  draftOf(join(directory, snapshotName(index, 'snap')))

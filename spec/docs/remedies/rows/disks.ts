@@ -156,7 +156,7 @@ export const disks: Remedy[] = [
   {
     title:
       'a server that lacks its snapshot asks for that, and not only for a file that it has deleted',
-    advice: { 'error corrupt-log': 'the newest snapshot (*.snap)' },
+    advice: { 'error corrupt-log': 'the newest snapshot (snapshot-*)' },
     async follow() {
       const [directory, mirror] = [newDirectory(), newDirectory()]
       const machine = { initial: 0, apply: (count: number) => [count + 1, count + 1] }
@@ -166,7 +166,7 @@ export const disks: Remedy[] = [
       await s.until(() => !readdirSync(directory).includes('00000001.log'))
       await s.stop('a')
       cpSync(directory, mirror, { recursive: true })
-      const snapshot = readdirSync(directory).find((name) => name.endsWith('.snap'))!
+      const snapshot = readdirSync(directory).find((name) => /^snapshot-\d+\.(snap|state)$/.test(name))!
       rmSync(join(directory, snapshot))
       s.start('a')
       await s.stopsWith('a', 'corrupt-log')
@@ -181,7 +181,7 @@ export const disks: Remedy[] = [
     async follow() {
       const directory = newDirectory()
       const s = await running('a', { snapshotTailBytes: 0, ...on(directory) }, true)
-      damage(join(directory, `snapshot-${await s.done(s.node('a').snapshot())}.snap`))
+      damage(join(directory, `snapshot-${await s.done(s.node('a').snapshot())}.state`))
       s.start('b', on(newDirectory()))
       await s.change({ voters: ['b'] })
       await s.logs('a', 'snapshot-lost')

@@ -1,0 +1,3 @@
+// What a server with files needs, for bundles with earlier releases.
+export { raft } from 'rxraft'
+export { file } from 'rxraft/storage/file'
