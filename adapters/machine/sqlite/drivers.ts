@@ -82,6 +82,9 @@ export const DRIVER_NAMES: readonly DriverName[] = ['node:sqlite', 'better-sqlit
 const loader = () =>
   process.getBuiltinModule('node:module').createRequire(import.meta.url || __filename)
 
+/** A deploy may remove a package that is in use. */
+const packages: Partial<Record<DriverName, Driver>> = {}
+
 /** Loads the driver of this name, or else the first one that works. */
 export function loadDriver(wanted?: DriverName): Driver {
   if (wanted !== undefined && !DRIVER_NAMES.includes(wanted)) {
@@ -90,7 +93,7 @@ export function loadDriver(wanted?: DriverName): Driver {
   const reasons: string[] = []
   for (const name of wanted === undefined ? DRIVER_NAMES : [wanted]) {
     try {
-      const driver = name === 'node:sqlite' ? builtinDriver() : packageDriver(name)
+      const driver = name === 'node:sqlite' ? builtinDriver() : (packages[name] ??= packageDriver(name))
       // A package can be installed without its binary, which only the first connection loads.
       checkVersion(driver.connect(':memory:'))
       return driver

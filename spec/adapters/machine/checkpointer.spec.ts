@@ -31,6 +31,10 @@ it.skipIf(!existsSync('/dev/full')).each([
   await checkpointer.close()
 })
 
+it('a driver is looked up only once, because a deploy may remove it', () => {
+  expect(loadDriver('libsql')).toBe(loadDriver('libsql'))
+})
+
 it.each(drivers)('%s checkpoints and checks after a deploy has removed its code', async (name) => {
   const { path, transact } = await opened(name)
   await transact(TABLE)
