@@ -130,7 +130,10 @@ function assemble<S, C, R, Q, A>(
     ),
     on('all', sealWhenReady(needsNoSeal, scheduler)),
     secondCluster(scheduler),
-    on('snapshots', reportLevel(options.storage, () => driver.facts().seal)),
+    on(
+      'snapshots',
+      reportLevel(options.storage, () => driver.facts().seal),
+    ),
   ]
   const watchers = [identityNotices(scheduler), differenceNotices(scheduler)]
   const lastTime = () => driver.facts().stamp?.[1].now ?? 0

@@ -184,7 +184,10 @@ function storageIn(directory: string, options: FileOptions, handover?: Handover)
     defer(() => fileStorage(synced(nodeFileSystem), path(), segmentSize, settings)(request$))
   return Object.assign(
     withBookmarkFile(storage, path, { syncer: unsafeNoFsync ? undefined : logThread }),
-    { describe: () => ({ directory: path(), usesThreadPool: logThread.usesPool }), onLevel: (level: number) => level$.next(level) },
+    {
+      describe: () => ({ directory: path(), usesThreadPool: logThread.usesPool }),
+      onLevel: (level: number) => level$.next(level),
+    },
   )
 }
 

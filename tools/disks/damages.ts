@@ -99,7 +99,8 @@ export const DIRECTORY_DAMAGES = {
   },
   /** What `jest -u` does to each folder of its project. */
   'update-test-snapshots'(directory) {
-    for (const name of readdirSync(directory)) if (name.endsWith('.snap')) rmSync(`${directory}/${name}`)
+    for (const name of readdirSync(directory))
+      if (name.endsWith('.snap')) rmSync(`${directory}/${name}`)
   },
   'add-dated-log': (directory) => writeFileSync(`${directory}/20261230.log`, 'listening\n'),
 } as const satisfies Record<string, (directory: string) => void>

@@ -93,7 +93,8 @@ export function loadDriver(wanted?: DriverName): Driver {
   const reasons: string[] = []
   for (const name of wanted === undefined ? DRIVER_NAMES : [wanted]) {
     try {
-      const driver = name === 'node:sqlite' ? builtinDriver() : (packages[name] ??= packageDriver(name))
+      const driver =
+        name === 'node:sqlite' ? builtinDriver() : (packages[name] ??= packageDriver(name))
       // A package can be installed without its binary, which only the first connection loads.
       checkVersion(driver.connect(':memory:'))
       return driver

@@ -163,9 +163,11 @@ class FileStorageRun implements LogWriterObserver, SnapshotStoreObserver {
     const [files, background, { keepSegments }] = [this.#files, this.#background, this.options]
     const writer = new LogWriter(files, this.segmentSize, log, this, keepSegments, background)
     const snapshots = new SnapshotStore(background, log, this)
-    this.subscriber.add(this.options.level$?.subscribe((level) => {
-      if (allows(level, 'snapshotsNamedState')) snapshots.useLatestEnding()
-    }))
+    this.subscriber.add(
+      this.options.level$?.subscribe((level) => {
+        if (allows(level, 'snapshotsNamedState')) snapshots.useLatestEnding()
+      }),
+    )
     this.subscriber.next(log.loaded)
     for (const notice of log.notices) this.subscriber.next(notice)
     if (this.subscriber.closed) return [writer, snapshots]

@@ -18,7 +18,11 @@ async function onFiles() {
     snapshotTailBytes: 0,
   })
   const snapshotOf = (id: string): string =>
-    join(root, id, readdirSync(join(root, id)).find((name) => /^snapshot-\d+\.(snap|state)$/.test(name)) ?? '')
+    join(
+      root,
+      id,
+      readdirSync(join(root, id)).find((name) => /^snapshot-\d+\.(snap|state)$/.test(name)) ?? '',
+    )
   return { s: await running('abc', options, true), root, snapshotOf }
 }
 

@@ -48,11 +48,14 @@ export const snapshotName = (index: number, ending: Ending): string => `snapshot
 
 export const endingOf = (name: string): Ending => (name.endsWith('.state') ? 'state' : 'snap')
 
-const indexIn = (name: string): number => Number(/^snapshot-([1-9]\d{0,15})\.(snap|state)$/.exec(name)?.[1])
+const indexIn = (name: string): number =>
+  Number(/^snapshot-([1-9]\d{0,15})\.(snap|state)$/.exec(name)?.[1])
 
 /** The complete snapshots among these files, the newest last. A copy in two passes can have one under both names. */
 export const snapshotNames = (names: readonly string[]): string[] =>
-  names.filter((name) => indexIn(name) > 0).sort((a, b) => indexIn(a) - indexIn(b) || (a < b ? -1 : 1))
+  names
+    .filter((name) => indexIn(name) > 0)
+    .sort((a, b) => indexIn(a) - indexIn(b) || (a < b ? -1 : 1))
 
 /** Whether the file is an unfinished snapshot. */
 export const isSnapshotDraft = (name: string): boolean => /^snapshot-\d+\.snap\.new$/.test(name)

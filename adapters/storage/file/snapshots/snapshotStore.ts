@@ -115,8 +115,7 @@ export class SnapshotStore {
         request !== undefined;
         request = this.#waiting.shift()
       ) {
-        const events =
-          await this.#run(request)
+        const events = await this.#run(request)
         if (this.#isStopped) return
         for (const event of events) this.observer.onEvent(event)
       }
@@ -137,7 +136,10 @@ export class SnapshotStore {
     const newest = this.#newest
     if (newest === undefined || endingOf(newest.file) === this.#ending) return
     const file = join(this.#location.directory, snapshotName(newest.meta.index, this.#ending))
-    this.#newest = await this.files.rename(newest.file, file).then(() => ({ ...newest, file }), () => newest)
+    this.#newest = await this.files.rename(newest.file, file).then(
+      () => ({ ...newest, file }),
+      () => newest,
+    )
   }
 
   async #read(request: ReadChunk): Promise<(ChunkRead | Notice)[]> {

@@ -25,10 +25,11 @@ async function filesOf({ data }: FactSources): Promise<Partial<Facts>> {
   if (data === undefined) return {}
   const names = await readdir(data)
   const statsOf = async (kind: RegExp) =>
-    Promise.all(
-      names.filter((name) => kind.test(name)).map(async (name) => stat(join(data, name))),
-    )
-  const [segments, snapshots] = await Promise.all([statsOf(/\.log$/), statsOf(/^snapshot-\d+\.(snap|state)$/)])
+    Promise.all(names.filter((name) => kind.test(name)).map(async (name) => stat(join(data, name))))
+  const [segments, snapshots] = await Promise.all([
+    statsOf(/\.log$/),
+    statsOf(/^snapshot-\d+\.(snap|state)$/),
+  ])
   const newest = snapshots.sort((a, b) => b.mtimeMs - a.mtimeMs)[0]
   return {
     stored: rounded([...segments, ...snapshots].reduce((sum, { size }) => sum + size, 0)),

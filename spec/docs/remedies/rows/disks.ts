@@ -166,7 +166,9 @@ export const disks: Remedy[] = [
       await s.until(() => !readdirSync(directory).includes('00000001.log'))
       await s.stop('a')
       cpSync(directory, mirror, { recursive: true })
-      const snapshot = readdirSync(directory).find((name) => /^snapshot-\d+\.(snap|state)$/.test(name))!
+      const snapshot = readdirSync(directory).find((name) =>
+        /^snapshot-\d+\.(snap|state)$/.test(name),
+      )!
       rmSync(join(directory, snapshot))
       s.start('a')
       await s.stopsWith('a', 'corrupt-log')
