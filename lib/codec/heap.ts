@@ -6,8 +6,8 @@ import { limit, MAX_MEMORY } from './memory.ts'
 /** The caller, a schema, `apply` and a subscriber can each have a copy of a command at the same time. */
 const COPIES = 4
 
-/** What a process with an empty state needs. */
-const IDLE_BYTES = 16 * 2 ** 20
+/** What a process with a small state needs. */
+const IDLE_BYTES = 24 * 2 ** 20
 
 /** One part in this many of the heap is for commands that wait. */
 const WAITING_SHARE = 8

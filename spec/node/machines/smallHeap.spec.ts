@@ -21,12 +21,12 @@ it('a server with a small heap refuses one large command, and lives through many
   expect(
     await outcomesOf((program, values) => ['--max-old-space-size=40', program, ...values]),
   ).toEqual([
-    'apply: refused above 6 MiB',
-    'propose: refused above 6 MiB',
-    'submit: refused above 6 MiB',
-    'a schema: refused above 6 MiB',
-    'a client: refused above 6 MiB',
-    'a question: refused above 1.5 MiB',
+    'apply: refused above 5 MiB',
+    'propose: refused above 5 MiB',
+    'submit: refused above 5 MiB',
+    'a schema: refused above 5 MiB',
+    'a client: refused above 5 MiB',
+    'a question: refused above 1.25 MiB',
     'many callers: 12',
     'history: 12',
     'commitsFrom: 12',
@@ -36,7 +36,7 @@ it('a server with a small heap refuses one large command, and lives through many
     'many calls of a client: 12',
     'a slow schema: overloaded',
     'an entry of a larger server: 1500',
-    'the largest command: 285000',
+    'the largest command: 240000',
     'a replay: true',
     'a database: 12',
   ])
@@ -51,5 +51,12 @@ it('a worker thread has the limit of its own heap', async () => {
       `new worker_threads.Worker(${JSON.stringify(program)}, ${JSON.stringify(options)})`,
     ]
   })
-  expect(outcomes).toEqual(['apply: refused above 6 MiB'])
+  expect(outcomes).toEqual(['apply: refused above 5 MiB'])
+})
+
+it('a heap of 128 MiB takes 420,000 empty objects: with a subscriber, with a schema, and from a client', async () => {
+  const only = 'the largest command'
+  expect(
+    await outcomesOf((program, values) => ['--max-old-space-size=128', program, ...values, only]),
+  ).toEqual([`${only}: ${3 * 420_000}`])
 })

@@ -88,7 +88,8 @@ const cases: Record<string, () => Promise<unknown>> = {
     return new Promise((applied, failed) => node.submit(command, { applied, failed }, { encoded }))
   },
   'the largest command': async () => {
-    const rows = Array.from({ length: 95_000 }, () => ({}))
+    // Alone, this case has a heap of 128 MiB.
+    const rows = Array.from({ length: only === undefined ? 80_000 : 420_000 }, () => ({}))
     const [own] = await Promise.all([
       node.apply({ type: 'add', rows }),
       firstValueFrom(node.commits$).then(Boolean),
