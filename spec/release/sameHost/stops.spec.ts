@@ -43,6 +43,7 @@ it.for([
   { way: 'a signal' },
   { way: 'the signal of PM2_KILL_SIGNAL', env: { PM2_KILL_SIGNAL: 'SIGHUP' } },
   { way: 'a signal that `npm start` repeats', script: 'npm -- start' },
+  { way: 'a signal to npm and its shell', script: 'npm -- run shell' },
   { way: 'a message by flag', script: BY_FLAG, last: [] },
   { way: 'a message by variable', env: BY_VARIABLE, script: 'block.js', last: [] },
   {
@@ -62,7 +63,7 @@ it.for([
   const { env, script = 'block.js -i 1', options = '', more = '', last = ['exit 0'] } = row
   const folder = folderWith(programWith(options, more))
   onTestFinished(() => remove(folder))
-  const scripts = { start: 'exec node block.js' }
+  const scripts = { start: 'exec node block.js', shell: 'node block.js' }
   const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as object
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ ...manifest, scripts }))
   writeFileSync(join(folder, 'journal'), '')
