@@ -1,4 +1,4 @@
-import { fstatSync, readdirSync, readFileSync } from 'node:fs'
+import { fstatSync, linkSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { nodeFileSystem, type FileSystem } from '../../../adapters/disk/fileSystem.ts'
@@ -136,6 +136,21 @@ describe('a disk that is full', () => {
     node.stop()
     const { vote, batches } = await reopen(fileStorage(nodeFileSystem, path, SEGMENT))
     expect([vote, entriesOf(batches)]).toEqual(['b', logAfter([...saves, elected])])
+  })
+
+  it('a start on a full disk waits instead of changing a copy by hard links', async () => {
+    const { disk, files } = filling()
+    const path = directory()
+    await saveAll(fileStorage(files, path, SEGMENT), appends(1, 100))
+    linkSync(join(path, '00000001.log'), `${path}.copy`)
+    const copied = readFileSync(`${path}.copy`)
+    disk.isFull = true
+    const node = run(fileStorage(files, path, SEGMENT))
+    await expect.poll(() => codesOf(node)).toEqual(['no-space'])
+    disk.isFull = false
+    await oneByOne(node, [save(1, 2, 'b')])
+    node.stop()
+    expect(readFileSync(`${path}.copy`).equals(copied)).toBe(true)
   })
 
   it('a torn file is backed up only once, however often a full disk delays the start [F14][F20]', async () => {

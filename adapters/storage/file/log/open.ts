@@ -93,7 +93,7 @@ export async function openLog(
   const prepared = await prepareSegment(files, directory, number, segmentSize).catch(
     async (error: unknown) => {
       await discardPrepared(files, directory, number)
-      if (!isFull(error) || !canStay) throw error
+      if (!isFull(error) || !canStay || (await isShared(files, segments.at(-1)!.file))) throw error
       return undefined
     },
   )
@@ -131,6 +131,12 @@ export async function openLog(
     segments,
     snapshot,
   }
+}
+
+/** Appends to a file with hard links would change a copy too. */
+async function isShared(files: FileSystem, path: string): Promise<boolean> {
+  const fd = await files.open(path, O_RDWR)
+  return (await files.countLinks(fd).finally(() => files.close(fd))) > 1
 }
 
 /** Throws `WrongCluster` or `WrongServer`. */
