@@ -67,18 +67,16 @@ const attempt = (node: CallContext, known: () => Index, from: NodeId): Observabl
     filter((index) => index === node.state.snapshots.latest?.index),
   )
 
-/** A majority that has lost the state of its last stop may be the side that is wrong. */
+/** A majority that has lost the state of its last stop, or has failed what succeeded here, may be the wrong side. */
 function chooseSource(state: State, equal: readonly NodeId[]): NodeId {
   const voters = fullVoters(state.members)
   const isMajority = 2 * voters.filter((id) => equal.includes(id)).length > voters.length
   const reportOf = (id: NodeId) => peerOf(state, id).report
   const source = equal.find((id) => reportOf(id)?.isServing)
-  if (isMajority && source && !equal.some((id) => reportOf(id)?.hasChanged)) return source
-  throw new ConfigError(
-    'from',
-    undefined,
-    'the server whose state is right, because no majority settles that',
-  )
+  const hasSuccess = state.comparison.difference?.own === 'succeeded'
+  const mayBeWrong = hasSuccess || equal.some((id) => reportOf(id)?.hasChanged)
+  if (isMajority && source && !mayBeWrong) return source
+  throw new ConfigError('from', undefined, 'a server whose state you know to be right')
 }
 
 function checkSource(state: State, from: NodeId): NodeId {

@@ -3,7 +3,7 @@ import type { RaftError } from 'rxraft'
 import { expect } from 'vitest'
 import { expectReady, type Deployment } from './deployment.ts'
 
-type Step = (deployment: Deployment, id: string, named: string) => Promise<void>
+type Step = (deployment: Deployment, id: string) => Promise<void>
 
 const undo: Step = async (it, id) => {
   const code = it.servers.at(id).code === it.after ? it.before : it.after
@@ -16,10 +16,7 @@ const STEPS: readonly (readonly [RegExp, Step])[] = [
   [/Put (its handler|the earlier value|`snapshot` and `restore`) back/, undo],
   [/undo the edit/, undo],
   [/start it with code that has version/, undo],
-  [
-    /Start it again with the code that runs on ([\w ]+)/,
-    async (it, id, peer) => expectReady(await it.restart(id, it.servers.at(peer).code)),
-  ],
+  [/Undo the change of the code: on this server if it has just got one/, undo],
   [
     /stop all, and then start them with the earlier code/,
     async (it) => (await it.restartAll(it.before)).forEach(expectReady),
@@ -27,15 +24,12 @@ const STEPS: readonly (readonly [RegExp, Step])[] = [
 ]
 
 /** An error names one next step. */
-export function stepIn({ message }: Error): readonly [RegExp, Step] {
+export function stepIn({ message }: Error): Step {
   const found = STEPS.filter(([words]) => words.test(message))
   expect(found, message).toHaveLength(1)
   expect(message).not.toMatch(/repair|delete|accept the loss/)
-  return found[0]!
+  return found[0]![1]
 }
 
-export function followAdvice(deployment: Deployment, id: string): Promise<void> {
-  const error = deployment.servers.at(id).error as RaftError
-  const [words, step] = stepIn(error)
-  return step(deployment, id, words.exec(error.message)![1]!)
-}
+export const followAdvice: Step = (deployment, id) =>
+  stepIn(deployment.servers.at(id).error as RaftError)(deployment, id)

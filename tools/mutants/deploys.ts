@@ -58,7 +58,7 @@ export const deploys: readonly Mutant[] = [
     known: [],
     defect: 'Voters that differ from each other stop a start.',
     file: 'lib/protocol/comparison/votes.ts',
-    find: 'findMismatch(a, b) !== undefined',
+    find: "findMismatch(a, b)?.reason === 'handler'",
     replace: 'false',
     setting: CHECK,
   },

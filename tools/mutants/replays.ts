@@ -173,7 +173,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     name: 'strict-takes-another-state',
     defect: 'A strict server only warns when its replay reaches another state.',
     file: 'lib/protocol/comparison/replay.ts',
-    find: 'config.isStrict === true && missedHash !== undefined',
+    find: 'config.isStrict === true',
     replace: 'false',
     setting: alone({ bugs: CHANGING, rules: REDUCER, settings: { strict: true } }),
   },

@@ -115,7 +115,7 @@ function continueRun(turn: Turn, run: AuditRun): Turn {
     const reason = `after entry ${run.index}, its rows differ from those on ${verdict.others.join(', ')}`
     if (verdict.isOutvoted && !hasRunOtherCode(state))
       return condemn(ended, { reason, isOutvoted: true })
-    const message = `this server keeps its database, although ${reason}: find the sound one with node.promises.verify() and your own queries, and call node.promises.repair() on the others`
+    const message = `this server keeps its database, although ${reason}: find the sound one with node.promises.verify() and your own queries, and call node.promises.repair({ from: its id }) on the others`
     return warn(saveAudit(ended, { isNew: undefined }), 'databases-differ', message)
   }
   const reason = own ? 'the others are down, or have copies of the same' : NO_HASH

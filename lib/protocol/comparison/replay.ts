@@ -70,11 +70,11 @@ export function compareHash(turn: Turn, { value, manifest }: Omit<HashAt, keyof 
   if (hash === undefined) return compared
   const mismatch = manifest && hash.manifest && findMismatch(manifest, hash.manifest)
   if (mismatch === undefined && (value === hash.value || value === UNHASHED)) return compared
-  const missedHash = isAccepted(turn.state, hash.index) ? undefined : hash
-  const stops = config.isStrict === true && missedHash !== undefined
-  const error = new ReplayDiffers(hash.index, directory, { ...mismatch, goesOn: !stops })
-  if (stops) throw error
-  return setReplay(compared, { missedHash, warning: { code: error.code, message: error.message } })
+  if (isAccepted(turn.state, hash.index))
+    return warn(compared, 'loss-accepted', 'an option accepts another state than at the last stop')
+  const error = new ReplayDiffers(hash.index, directory, { ...mismatch, goesOn: !config.isStrict })
+  if (config.isStrict === true) throw error
+  return warn(setReplay(compared, { missedHash: hash }), error.code, error.message)
 }
 
 /** Runs at the end of every turn. Throws `ReplayFailed`. */

@@ -8,6 +8,7 @@ import { read } from '../log.ts'
 import { fullVoters } from '../members.ts'
 import { reachedGoal } from '../reads.ts'
 import { lacksSpace, peerOf, type State } from '../state.ts'
+import { findOtherInitial } from '../state/manifest.ts'
 import { isReplayUnchecked, type Check, type StartCheck } from '../state/replay.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Index } from '../types.ts'
@@ -25,7 +26,7 @@ import {
 import { isAccepted } from './acceptance.ts'
 import { copyState, haveInherited, mayCopy } from './newcomer.ts'
 import { findUnguardedPart } from './newParts.ts'
-import { areAlike, voteOf, type Objection } from './votes.ts'
+import { areAlike, manifestsOf, voteOf, type Objection } from './votes.ts'
 import { lastKnown, setReplay, warn } from './replay.ts'
 
 /**
@@ -96,7 +97,7 @@ function countVotes(turn: Turn, start: StartCheck): Turn {
   const support = (one: Objection) =>
     objections.filter((it) => it.isFatal || areAlike(state, one, it))
   const isOutvoted = objections.some((one) => isMajority(support(one).length))
-  const { absent } = state.comparison.replay
+  const { absent, missedHash } = state.comparison.replay
   const silent = time < ANSWER_MS ? having('silent').filter((id) => !absent.includes(id)) : []
   const awaited = time < MANIFEST_MS && !lacksSpace(state) ? having('awaited') : []
   const open = [...silent, ...awaited]
@@ -110,7 +111,8 @@ function countVotes(turn: Turn, start: StartCheck): Turn {
   if (!isConfirmed && needsCopy(state, aboutData)) return copyState(turn, errorOf(state, aboutData))
   const ended = setReplay(turn, { start: undefined })
   if (isOutvoted) return outvoted(ended, objections)
-  if (aboutData.length > 0)
+  // Another state than at the stop has its warning, which names the way back.
+  if (aboutData.length > 0 && !missedHash)
     return warn(ended, 'replay-differs', errorOf(state, aboutData, true).message)
   if (time >= MANIFEST_MS && !isConfirmed) return warn(ended, 'replay-unconfirmed', UNCONFIRMED)
   const [part] = voters.flatMap((id) => findUnguardedPart(state, id) ?? [])
@@ -125,7 +127,10 @@ const sinceMissing = ({ config }: State, part: string): string =>
 /** Only two processes with the same `initial` show that it is a constant, which this code has changed. */
 function needsCopy(state: State, objections: readonly Objection[]): boolean {
   const [first, ...rest] = objections
-  const mayVary = first?.reason === 'initial' && !rest.some((it) => areAlike(state, first, it))
+  const [own, other] = first && state.comparison.inherited === 0 ? manifestsOf(state, first.id) : []
+  const hasOther =
+    first?.reason === 'initial' || Boolean(own && other && findOtherInitial(own, other))
+  const mayVary = hasOther && !rest.some((it) => areAlike(state, first!, it))
   return mayCopy(state) && (mayVary || haveInherited(state, idsOf(objections)))
 }
 
@@ -157,7 +162,7 @@ function errorOf(state: State, objections: readonly Objection[], goesOn = false)
   const isRollback =
     accepted !== undefined &&
     !missedHash &&
-    peers.every((id) => peerOf(state, id).report!.hasChanged)
+    peers.some((id) => peerOf(state, id).report!.hasChanged)
   const finding = { ...objections[0], ...(isRollback && { reason: 'rollback' as const }) }
   return new ReplayDiffers(lastKnown(state), directory, { ...finding, peers, goesOn })
 }

@@ -96,6 +96,6 @@ function findUnreadable(own: Manifest, other: Manifest): string | undefined {
 /** Voters that also differ from each other have differed before this start, and no release would equal them all. */
 export function areAlike(state: State, one: Objection, other: Objection): boolean {
   const [a, b] = [one, other].map(({ id, isCertain }) => isCertain && manifestsOf(state, id)[1])
-  if (!a || !b || findMismatch(a, b) !== undefined) return false
+  if (!a || !b || findMismatch(a, b)?.reason === 'handler') return false
   return one.reason !== 'initial' || findOtherInitial(a, b) === undefined
 }

@@ -77,9 +77,8 @@ export class MigrationChanged extends RaftError {
   ) {
     super(
       `migration ${name} of this server's code is not the one that ` +
-        (index === undefined
-          ? 'its database has had: undo the edit, and add a new migration. If you have added a file before it, rename that so that it comes last. If the database is wrong, move it away'
-          : `entry ${index} names: undo the edit. If that entry succeeded nowhere, start all servers with the option failEntries: [${index}]`),
+        `${index === undefined ? 'its database has had' : `entry ${index} names`}: undo the edit, and add a new migration. ` +
+        'For other cases, see docs/guide/deploying.md#a-server-stops-at-its-start',
     )
   }
 }

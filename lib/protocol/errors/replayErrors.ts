@@ -40,7 +40,7 @@ export class ReplayFailed extends RaftError {
 
 /** Why the state of a starting server differs: each reason with its cause, and its one next step. */
 const REASONS = {
-  handler: ['this code treats old commands differently'],
+  handler: ['old commands have had other effects'],
   initial: [
     'this code has another `initial`',
     'Put the earlier value back into `initial`, as a constant',
@@ -102,7 +102,7 @@ function wayBack(peers: readonly NodeId[], goesOn: boolean): string {
     return 'Stop all servers that run this code, and then start them with the earlier code'
   return goesOn
     ? 'Call node.promises.verify() to see which servers differ'
-    : `Start it again with the code that runs on ${peers.join(', ')}`
+    : `Undo the change of the code: on this server if it has just got one, and otherwise on ${peers.join(', ')} together`
 }
 
 /** This code cannot restore a snapshot that other code has taken. The node stops, and its data stays as it was. */

@@ -81,10 +81,11 @@ export function firstOther(
   return found && [...found, values.get(found[0])!]
 }
 
-/** Compares the data of two states, and prefers a certain mismatch. */
+/** Compares the data of two states, and prefers a certain mismatch that `initial` does not explain. */
 export function findMismatch(own: Manifest, other: Manifest): Mismatch | undefined {
   const found = pairsOf(own.parts, other.parts).flatMap(([a, b]) => mismatchOf(a, b) ?? [])
-  return found.find(({ isCertain }) => isCertain) ?? found[0]
+  const certain = found.filter(({ isCertain }) => isCertain)
+  return certain.find(({ reason }) => reason === 'handler') ?? certain[0] ?? found[0]
 }
 
 /** Names a field that both sides have in `initial`, with other values. */
@@ -106,7 +107,7 @@ function mismatchOf(own?: PartManifest, other?: PartManifest): Mismatch | undefi
   const havePieces = own?.pieces !== undefined && other?.pieces !== undefined
   if (havePieces && own.pieces === other.pieces) return undefined
   const pairs = otherFields(own?.fields ?? [], other?.fields ?? [], havePieces || !own || !other)
-  const pair = pairs.find(hasOtherInitial) ?? pairs.find((it) => !isDropped(it)) ?? pairs[0]
+  const pair = pairs.find((it) => !hasOtherInitial(it) && !isDropped(it)) ?? pairs[0]
   const where = pathOf((own ?? other)!.name, pair?.[0] ?? pair?.[1])
   if (pair && isDropped(pair)) return { where, reason: 'dropped', isCertain: false }
   const reason = pair && hasOtherInitial(pair) ? 'initial' : 'handler'

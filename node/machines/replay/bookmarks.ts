@@ -112,7 +112,9 @@ export class Bookmarks {
   }
 
   #onState(state: State): void {
-    const { warning } = state.comparison.replay
+    // A start that the voters may yet stop has one message, at its end.
+    const { replay } = state.comparison
+    const warning = replay.start ? undefined : replay.warning
     if (warning !== undefined && warning !== this.#reported)
       this.settings.notices.report(warning.code, warning.message)
     this.#reported = warning

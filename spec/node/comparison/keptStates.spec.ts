@@ -67,7 +67,7 @@ it.each([
   ['SQLite', database],
 ])('a repair of %s keeps a backup, which a second repair leaves alone', async (_, code) => {
   const { c, start, kept } = await diverged(code)
-  await c.promises.repair()
+  await c.promises.repair({ from: 'b' })
   expect(await c.read(null)).toBe(1)
   await c.promises.repair({ from: 'a' })
   const storage = memory()
@@ -78,6 +78,6 @@ it.each([
 it('a repair that cannot write its backup changes nothing', async () => {
   const { c, kept } = await diverged(reducer)
   mkdirSync(`${kept(1)}.new`)
-  await expect(c.promises.repair()).rejects.toThrow('cannot keep a backup')
+  await expect(c.promises.repair({ from: 'b' })).rejects.toThrow('cannot keep a backup')
   await expect(c.read(null)).rejects.toMatchObject({ code: 'diverged' })
 })

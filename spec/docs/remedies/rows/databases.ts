@@ -150,7 +150,9 @@ export const databases: Remedy[] = [
   },
   {
     title: 'servers whose databases differ without a majority are repaired from the sound one',
-    advice: { 'notice databases-differ': 'call node.promises.repair() on the others' },
+    advice: {
+      'notice databases-differ': 'call node.promises.repair({ from: its id }) on the others',
+    },
     async follow() {
       const { s, paths, deploy } = await withDatabases('abc')
       for (const id of 'abc') await compact(s, id)
@@ -306,7 +308,7 @@ export const databases: Remedy[] = [
   },
   {
     title: 'a server whose database has had the wrong migration builds a new one',
-    advice: { 'error migration-changed': 'If the database is wrong, move it away' },
+    advice: { 'error migration-changed': 'For other cases, see' },
     async follow() {
       const other = await withDatabases('a', { random: () => 0.5 })
       await other.deploy('a', (path) => database(path, 'update t set v = 3'))

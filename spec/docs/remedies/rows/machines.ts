@@ -41,7 +41,7 @@ export const machines: Remedy[] = [
     advice: {
       'error diverged': ['Ask another server', 'repair({ from: its id })'],
       'notice diverged': ['Give all servers the same deterministic code', 'Repair it'],
-      'notice peer-differs': 'repair()',
+      'notice peer-differs': 'Choose the right state',
     },
     async follow() {
       const s = await running('abc', (id) => ({ machine: id === 'c' ? buggy : sum }))

@@ -53,7 +53,7 @@ describe('a start with another state than the voters have', () => {
     expect(servers.outcome('c')).toBe('replay-differs')
     expect(servers.errors.c).toMatchObject({ peers: ['a', 'b'] })
     expect(servers.errors.c!.message).toMatch(
-      /on a, b, in state\.names.*with the code that runs on a, b/,
+      /on a, b, in state\.names.*Undo the change of the code/,
     )
     servers.start(first, 'c')
     expect([servers.outcome('c'), servers.warnings]).toEqual(['ready', []])

@@ -171,6 +171,18 @@ describe('what has rolled out can be rebuilt:', () => {
     expect(servers.outcome('d')).toBe('replay-differs')
   })
 
+  it('another `initial` in each process hides no release that changes old results', () => {
+    const at = (born: number, by = 1) => ({
+      initial: { born, sum: 0 },
+      apply: (it: { sum: number }) => [{ ...it, sum: it.sum + by }, 'ok'],
+    })
+    const servers = new Servers(at(0))
+    for (const [i, id] of [...'abc'].entries()) servers.start(at(i), id)
+    servers.apply(ADD)
+    servers.start(at(3, 2), 'c')
+    expect(servers.errors.c?.message).toContain('in state.sum')
+  })
+
   it.each(['with', 'without'])('another `initial` in each process grows %s a snapshot', (has) => {
     const at = (createdAt: number) => ({
       initial: { createdAt },
@@ -227,11 +239,25 @@ describe('advice is safe:', () => {
     expect(servers.state('c')).toBe(state)
   })
 
-  it('an error has one next step, and a page for the rest', () => {
+  it.each([
+    ['takes the success of the majority', 'c'],
+    ['never drops the only success by itself', 'ab'],
+  ])('a repair %s', (_, failing) => {
+    const servers = new Servers(good)
+    servers.start(release({ add: () => expect.unreachable() }), failing)
+    servers.apply(ADD)
+    servers.cluster.pass(1_000)
+    const result = servers.finish(servers.cluster.node('c').repair())
+    expect(result instanceof Error).toBe(failing === 'ab')
+  })
+
+  it('an error has one next step, and a page for the rest', async () => {
     const servers = used(good)
+    await servers.stop('c')
     servers.start(bad, 'c')
+    expect(servers.warnings).toEqual([])
     expect(servers.errors.c?.message.split('. ').slice(2)).toEqual([
-      'Start it again with the code that runs on a, b',
+      'Undo the change of the code: on this server if it has just got one, and otherwise on a, b together',
       expect.stringMatching(/^For other cases, see docs\/guide\/deploying\.md/),
     ])
   })
