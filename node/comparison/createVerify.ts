@@ -51,10 +51,9 @@ export function createVerify(
       const complete$ = polling(node, scheduler, () => ticketFor(run)).pipe(
         // Lets the other calls of this turn join.
         subscribeOn(scheduler),
-        filter(({ members }) => {
-          const lacking = fullMembers(members).filter((id) => hashOf(id) === undefined)
-          return ownHash(run) !== undefined && lacking.length === 0
-        }),
+        filter(({ members, config }) =>
+          [config.id, ...fullMembers(members)].map(hashOf).every(Boolean),
+        ),
       )
       return merge(deadline(timeout, scheduler), complete$).pipe(
         take(1),

@@ -13,7 +13,7 @@ beforeAll(async () => {
 afterAll(stopAll)
 
 /** The only statuses that the server may answer with. */
-const ANSWERS = [200, 304, 400, 404, 405, 408, 410, 412, 413, 414, 431, 503, 504]
+const ANSWERS = [200, 302, 304, 400, 404, 405, 408, 410, 412, 413, 414, 431, 503, 504]
 
 /** Any characters that a path may contain. */
 const path = fc

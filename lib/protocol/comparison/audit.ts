@@ -12,7 +12,7 @@ import { addHash, hashAt } from './compare.ts'
 import { condemn, handleFinding, replaceIfDamaged, saveAudit, setAudit } from './damage.ts'
 import { warn } from './replay.ts'
 import { otherFullMembers } from './lostState.ts'
-import { awaitContact, beginPoll, isDue, poll, setPoll, waited } from './poll.ts'
+import { askNow, awaitContact, beginPoll, isDue, poll, setPoll, waited } from './poll.ts'
 import { verdictOn } from './verdict.ts'
 
 /**
@@ -113,7 +113,8 @@ function continueRun(turn: Turn, run: AuditRun): Turn {
   const { isNew } = ended.state.comparison.audit.saved
   if (verdict !== undefined && verdict.others.length > 0) {
     const reason = `after entry ${run.index}, its rows differ from those on ${verdict.others.join(', ')}`
-    if (verdict.isOutvoted && !hasRunOtherCode(state))
+    // Only an operator decides between servers whose commands have had different effects.
+    if (verdict.isOutvoted && state.comparison.difference === undefined)
       return condemn(ended, { reason, isOutvoted: true })
     const message = `this server keeps its database, although ${reason}: find the sound one with node.promises.verify() and your own queries, and call node.promises.repair({ from: its id }) on the others`
     return warn(saveAudit(ended, { isNew: undefined }), 'databases-differ', message)
@@ -121,9 +122,6 @@ function continueRun(turn: Turn, run: AuditRun): Turn {
   const reason = own ? 'the others are down, or have copies of the same' : NO_HASH
   return isNew ? goOn(ended, reason) : ended
 }
-
-/** Only an operator decides between servers whose commands have had different effects. */
-const hasRunOtherCode = ({ comparison }: State): boolean => comparison.difference !== undefined
 
 function hashIn(state: State, run: AuditRun, id: NodeId): readonly [NodeId, StateHash][] {
   const hash = hashAt(state, id, run.ticket)
@@ -157,7 +155,7 @@ export function handleAudit(turn: Turn, event: AuditEvent): Turn {
       // Without its run, the hash may be that of a database which a copy has replaced.
       const value = runs.some((run) => run.ticket === ticket) ? event.hash.value : UNHASHED
       const ended = runs.map((run) => (run.ticket === ticket ? { ...run, hashedAt: at } : run))
-      const due = setPoll(setAudit(turn, { runs: ended }), 'audit', { askedAt: -Infinity })
+      const due = askNow(setAudit(turn, { runs: ended }), 'audit')
       return addHash(due, { ...event.hash, value, source: saved.source })
     }
   }

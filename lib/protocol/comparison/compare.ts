@@ -1,3 +1,4 @@
+import { uses } from '../behaviours.ts'
 import { fullMembers, fullVoters, hasVote } from '../members.ts'
 import { isStateless } from '../witnesses.ts'
 import { transferIfOutvoted } from '../leadership/transfer.ts'
@@ -103,7 +104,7 @@ export function handleReport(before: Turn, from: NodeId, report: Report): Turn {
   const found = compareWith(turn, from, report)
   // A state that is not checked yet leads to no finding on either side, so that a rollback has nothing to undo.
   if (isUnchecked(state.comparison.replay)) return addAnswer(turn, from, found)
-  if (report.replay !== undefined) return updatePeer(turn, from, { askedAt })
+  if (report.replay && uses(state.config, 'startCheck')) return updatePeer(turn, from, { askedAt })
   const judged = judge(updatePeer(turn, from, { askedAt, ...found }))
   return found.outcomes.agreed < peer.outcomes.agreed ? ask(judged, [from]) : judged
 }

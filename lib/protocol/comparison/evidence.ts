@@ -12,10 +12,8 @@ import {
 
 /** What a server has found out about its own state goes to its disk, so that a restart forgets nothing of it. */
 
-export function evidenceOf(
-  server: NodeId,
-  { difference, peers }: Comparison,
-): Evidence | undefined {
+export function evidenceOf(server: NodeId, comparison: Comparison): Evidence | undefined {
+  const { difference, peers } = comparison
   const findings = [...peers].map(([id, peer]) => [id, eachFinding(peer, timeless)] as const)
   return difference && { server, difference, findings }
 }

@@ -48,12 +48,8 @@ export function compareChanges(
   const version = firstChanged(own.versionHashes, other.versionHashes)
   if (version !== undefined) {
     const name = ({ versionHashes }: Changes) => `${version} (${versionHashes[version - 1]!})`
-    return differs({
-      kind: 'migration',
-      index: Math.max(1, last),
-      own: name(own),
-      other: name(other),
-    })
+    const index = Math.max(1, last)
+    return differs({ kind: 'migration', index, own: name(own), other: name(other) })
   }
   // A machine without `changes` has only its upgrades to compare.
   if (own.latest.length + other.latest.length === 0) return { agreed: last }

@@ -25,6 +25,8 @@ export function setPoll(turn: Turn, name: Name, change: Partial<Poll>): Turn {
 export const beginPoll = (turn: Turn, name: Name): Turn =>
   setPoll(turn, name, { since: turn.at, askedAt: -Infinity })
 
+export const askNow = (turn: Turn, name: Name): Turn => setPoll(turn, name, { askedAt: -Infinity })
+
 export const waited = ({ state, at }: Turn, name: Name): Millis =>
   at - state.comparison.polls[name].since
 

@@ -4,13 +4,13 @@ import { termAt } from '../log.ts'
 import { fullMembers } from '../members.ts'
 import { releaseChecked, setOutcomes } from '../results.ts'
 import { leaderOf, peerOf, type State } from '../state.ts'
-import { UNHASHED } from '../state/comparison.ts'
+import { UNHASHED, type Peer } from '../state/comparison.ts'
 import { findMismatch } from '../state/manifest.ts'
 import { isReplayUnchecked, type Doubt, type HashAt, type Replay } from '../state/replay.ts'
 import { update, type Turn } from '../turn.ts'
 import type { Index, NodeId, Position } from '../types.ts'
 import { firstSuccess, lastRunIn, pastsIn } from './bookmark.ts'
-import { ANSWER_MS, awaitContact, beginPoll, poll, servingPeers, waited } from './poll.ts'
+import { ANSWER_MS, askNow, awaitContact, poll, servingPeers, setPoll, waited } from './poll.ts'
 import { isAccepted, isLossAccepted } from './acceptance.ts'
 import { copyState, haveInherited, mayCopy } from './newcomer.ts'
 
@@ -46,7 +46,7 @@ export function addDoubts(before: Turn, { index, outcomes, doubts }: DoubtedEven
     ...doubts.filter(isNamed).map((it) => it.type),
   ])
   const turn = acceptLoss(setOutcomes(before, outcomes), doubts.filter(isExcused))
-  return setReplay(replay.doubts.length > 0 ? turn : beginPoll(turn, 'doubts'), {
+  return setReplay(replay.doubts.length > 0 ? turn : setPoll(turn, 'doubts', { since: turn.at }), {
     lastRun: index,
     doubts: replay.doubts.concat(doubts.filter((doubt) => !isExcused(doubt))),
     ...(types.size > 0 && { lostTypes: [...types] }),
@@ -98,13 +98,14 @@ function passBookmark(turn: Turn): Turn {
 /** A server that knows of a success also waits for its peers: they may need its report. */
 function resolveDoubts(before: Turn): Turn {
   const { state } = before
-  const { replay, repair } = state.comparison
+  const { replay, repair, polls } = state.comparison
   if (repair?.loss && replay.start?.isCopying) return copyState(before, repair.loss.error)
   const loss = findLoss(state)
   const last = loss?.index ?? replay.doubts.at(-1)!.index
   const peers = peersOf(state)
-  const behind = peers.filter((id) => lastRunIn(peerOf(state, id).report) < last)
-  const turn = loss === undefined ? awaitContact(before, 'doubts') : before
+  const behind = peers.filter((id) => lastRunIn(reportInCheck(peerOf(state, id))) < last)
+  const due = polls.doubts.askedAt < polls.doubts.since ? askNow(before, 'doubts') : before
+  const turn = loss === undefined ? awaitContact(due, 'doubts') : due
   if (behind.some((id) => !replay.absent.includes(id)) && waited(turn, 'doubts') < ANSWER_MS)
     return poll(turn, 'doubts', behind)
   if (loss && mayCopy(state) && haveInherited(state, servingPeers(state)))
@@ -117,6 +118,10 @@ function resolveDoubts(before: Turn): Turn {
   return releaseChecked(setReplay(turn, { doubts: [], absent, ...(warning && { warning }) }))
 }
 
+/** A report from outside the check leaves out the failures on which both have agreed. */
+const reportInCheck = ({ report, askedAt }: Peer) =>
+  report?.askedAt === askedAt ? undefined : report
+
 /** The log of a new server may not name its leader yet. */
 function peersOf(state: State): readonly NodeId[] {
   const known = new Set([...fullMembers(state.members), leaderOf(state) ?? state.config.id])
@@ -128,8 +133,11 @@ function findLoss(state: State): ReplayFailed | undefined {
   const { past, directory } = state.comparison.replay
   const doubts = state.comparison.replay.doubts.filter((it) => !isLossAccepted(state, it))
   const own = { peer: undefined, doubt: past && firstSuccess(past, doubts) }
-  const others = [...state.comparison.peers].flatMap(([peer, { report }]) =>
-    pastsIn(state, report).map((known) => ({ peer, doubt: firstSuccess(known, doubts) })),
+  const others = [...state.comparison.peers].flatMap(([peer, it]) =>
+    pastsIn(state, reportInCheck(it)).map((known) => ({
+      peer,
+      doubt: firstSuccess(known, doubts),
+    })),
   )
   const [first] = [own, ...others]
     .flatMap(({ peer, doubt }) => (doubt === undefined ? [] : [{ ...doubt, peer }]))

@@ -15,12 +15,12 @@ import type { Index } from '../types.ts'
 import { isStateless } from '../witnesses.ts'
 import {
   ANSWER_MS,
+  askNow,
   awaitContact,
   beginPoll,
   isDue,
   ownCheck,
   poll,
-  setPoll,
   waited,
 } from './poll.ts'
 import { isAccepted } from './acceptance.ts'
@@ -59,7 +59,7 @@ export function addCheck(before: Turn, { index, manifest }: Check): Turn {
   const others = before.state.comparison.checks.filter((check) => check.index !== index)
   const checks = [...others, { index, ...(manifest && { manifest }) }].slice(-MAX_MANIFESTS)
   const turn = update(before, { comparison: { checks } })
-  return manifest && !ownCheck(before.state) ? setPoll(turn, 'start', { askedAt: -Infinity }) : turn
+  return manifest && !ownCheck(before.state) ? askNow(turn, 'start') : turn
 }
 
 /** Runs at the end of every turn. Throws `ReplayDiffers`. */
@@ -138,7 +138,7 @@ function requestCheck(before: Turn, start: StartCheck): Turn {
   if (ownCheck(before.state) || (start.after !== undefined && !isDue(before, 'start')))
     return before
   const after = lastPassed(before.state, start)
-  const turn = setPoll(before, 'start', { askedAt: -Infinity })
+  const turn = askNow(before, 'start')
   return requestControl(setReplay(turn, { start: { ...start, after } }), { type: 'check', after })
 }
 

@@ -34,7 +34,11 @@ export interface Comparison {
   /** For a storage that has no place of its own for it. */
   readonly bookmark?: string | undefined
   /** The findings on disk, and what they were made of. */
-  readonly saved: Partial<Pick<Comparison, 'peers' | 'difference' | 'repairedAt' | 'bookmark'>> & {
+  readonly saved: {
+    readonly peers: ReadonlyMap<NodeId, Peer>
+    readonly difference?: Difference | undefined
+    readonly repairedAt: Index
+    readonly bookmark?: string | undefined
     readonly audit?: SavedAudit
     readonly text?: string | undefined
   }
@@ -148,13 +152,14 @@ export interface Repair {
 export const NO_FINDING: Finding = { agreed: 0 }
 export const NO_FINDINGS = { outcomes: NO_FINDING, fingerprints: NO_FINDING, changes: NO_FINDING }
 export const UNKNOWN_PEER: Peer = { level: 0, askedAt: -Infinity, ...NO_FINDINGS }
+const NO_PEERS: Comparison['peers'] = new Map()
 const NO_POLL: Poll = { since: Infinity, askedAt: -Infinity }
 
 export const NO_COMPARISON: Comparison = {
   outcomes: NO_OUTCOMES,
   hashes: [],
   checks: [],
-  peers: new Map(),
+  peers: NO_PEERS,
   polls: Object.fromEntries(POLLS.map((name) => [name, NO_POLL])) as Comparison['polls'],
   isAlert: false,
   difference: undefined,
@@ -165,7 +170,7 @@ export const NO_COMPARISON: Comparison = {
   replay: NO_REPLAY,
   lists: { areKnown: false, answered: [], others: [] },
   audit: NO_AUDIT,
-  saved: {},
+  saved: { peers: NO_PEERS, repairedAt: 0, audit: NO_AUDIT.saved },
   readers: new Map(),
 }
 

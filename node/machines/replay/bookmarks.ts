@@ -89,7 +89,7 @@ export class Bookmarks {
     )
     const hashes$ = steps.about('results').pipe(
       tap(({ state }) => this.#onState(state)),
-      map(({ state }) => isAtHash(state)),
+      map(({ state }) => state.comparison.replay.hash?.index === state.appliedIndex),
       distinctUntilChanged(),
       filter(Boolean),
       mergeMap(() => this.#hashLike(this.#state!.comparison.replay.hash!)),
@@ -194,6 +194,3 @@ function missedHashOf({ comparison, snapshots }: State): HashAt | undefined {
   const { missedHash } = comparison.replay
   return missedHash && missedHash.index > (snapshots.latest?.index ?? 0) ? missedHash : undefined
 }
-
-const isAtHash = ({ comparison, appliedIndex }: State): boolean =>
-  comparison.replay.hash?.index === appliedIndex

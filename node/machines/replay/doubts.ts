@@ -1,25 +1,18 @@
 import { uses } from '../../../lib/protocol/behaviours.ts'
 import { lastIndexOf } from '../../../lib/protocol/batch.ts'
 import { isReplayed } from '../../../lib/protocol/comparison/replay.ts'
-import type { AppliedBatch, DoubtedEvent } from '../../../lib/protocol/events.ts'
+import type { AppliedEvent, DoubtedEvent } from '../../../lib/protocol/events.ts'
 import type { State } from '../../../lib/protocol/state.ts'
-import type { Outcomes } from '../../../lib/protocol/state/outcomes.ts'
 import type { Doubt } from '../../../lib/protocol/state/replay.ts'
-import type { Index, Millis } from '../../../lib/protocol/types.ts'
+import type { Index } from '../../../lib/protocol/types.ts'
 import { findLack } from '../../../lib/protocol/support/findLack.ts'
 import { typeOf } from '../../../lib/support/commandRules.ts'
 import type { Applied } from '../../../lib/types/node.ts'
 
-interface Results {
-  readonly at: Millis
-  readonly batches: readonly AppliedBatch[]
-  readonly outcomes: Outcomes
-}
-
 /** Returns the event for the commands that have failed in a replay, or that the machine lacks. */
 export function findDoubts(
   state: State,
-  { at, batches, outcomes }: Results,
+  { at, batches, outcomes }: Pick<Required<AppliedEvent>, 'at' | 'batches' | 'outcomes'>,
   isSaved: (index: Index) => boolean = () => false,
 ): DoubtedEvent | undefined {
   const list = uses(state.config, 'commandLists') ? state.config.machine?.commands : undefined

@@ -64,7 +64,7 @@ describe.each<[string, (directory: string) => () => Storage]>([
     await run(first, storage(), { commands: [booking('1A')], isOrderly: false })
     const error = await run(renamed, storage())
     expect(error).toMatchObject(failed)
-    expect(String(error)).toContain(`delete ${directory},`)
+    expect(String(error)).toContain(`nothing in ${directory}.`)
     expect(await run(first, storage(), sale)).toEqual(BOTH)
     expect(await run(changed, storage())).toMatchObject({ code: 'replay-differs' })
     expect(await run(first, storage())).toEqual(BOTH)
@@ -74,7 +74,9 @@ describe.each<[string, (directory: string) => () => Storage]>([
 it('the directory that the error names can be deleted', async () => {
   const directory = newDirectory()
   await run(first, file(directory, small), sale)
-  const [, named] = /delete (.*?), with/.exec(String(await run(renamed, file(directory, small))))!
+  const [, named] = /nothing in (.*?)\. Start/.exec(
+    String(await run(renamed, file(directory, small))),
+  )!
   rmSync(named!, { recursive: true })
   expect(await run(renamed, file(directory, small))).toEqual({})
 })
