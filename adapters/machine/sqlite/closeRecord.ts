@@ -72,18 +72,20 @@ export async function compareWithClose(path: string): Promise<SinceClose | undef
 
 /**
  * Throws for a write to the same file that did not move the node's rows, as each write of a node does. Returns the
- * doubt that no checksum has settled.
+ * doubt that is left: another file may be an edited copy, but also an older one, or that of another server.
  */
 export async function checkUntouched(
   path: string,
   rows: readonly DurableRow[],
   { position, bytes }: SinceClose,
 ): Promise<string | undefined> {
-  const found = rows.length > 0 && position === positionOf(path, rows) ? bytes : 'same'
-  if (found === 'other') recordDamage(path, `${FOREIGN_WRITE} while the node was stopped`)
+  const found = rows.length > 0 ? bytes : 'same'
+  const isProven = found === 'other' && position === positionOf(path, rows)
+  if (isProven) recordDamage(path, `${FOREIGN_WRITE} while the node was stopped`)
   await files.remove(closeRecordOf(path))
   await syncDirectory(files, dirname(path))
-  if (found === 'other') await checkNoDamage(path)
+  if (isProven) await checkNoDamage(path)
+  if (found === 'other') return `${path} was replaced or edited since its last stop`
   return found === 'unknown'
     ? `${path} has a new modification time, and its last stop left no checksum of the whole file`
     : undefined

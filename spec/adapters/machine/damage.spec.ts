@@ -81,6 +81,21 @@ describe.each(drivers)('the files of %s', (driver) => {
     await expect(machine.open()).rejects.toThrow('another program wrote to it')
   })
 
+  it.each([
+    ['no doubt as an equal', 'select 1', 1, false],
+    ['a doubt as an edited', 'update t set id = 2', 2, true],
+    ["a doubt as another server's", "update _rxraft set value = x'00'", 1, true],
+  ])('open with %s copy', async (_, sql, id, hasDoubt) => {
+    const source = await withRow()
+    await source.machine.close()
+    runOutside(source.path, `${sql}; pragma wal_checkpoint(truncate)`)
+    const copy = temporaryPath()
+    for (const ending of ['', '-closed']) copyFileSync(source.path + ending, copy + ending)
+    touch(copy)
+    const { machine, ids } = await opened(driver, copy)
+    expect([await ids(), machine.openFindings?.doubt !== undefined]).toEqual([[id], hasDoubt])
+  })
+
   it('open with a doubt after a new time, if they were too large to read at the stop', async () => {
     const { machine, path, transact } = await withRow()
     await transact('update t set v = zeroblob(2e6)')
