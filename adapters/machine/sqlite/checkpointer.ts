@@ -120,6 +120,8 @@ export class Checkpointer {
       return thread
     } catch (cause) {
       await thread?.close()
+      // Node.js starts no thread once a deploy has removed the working directory.
+      if (/ENOENT.*uv_cwd/.test(messageOf(cause))) return checkpointsHere(this.driver, this.path)
       throw new Error(
         `cannot start a thread to checkpoint ${this.path}: ${messageWithFlag(cause)}`,
         {
