@@ -103,7 +103,7 @@ function countVotes(turn: Turn, start: StartCheck): Turn {
   const open = [...silent, ...awaited]
   const isConfirmed = votes.includes('agrees')
   // Empty servers that start together could outvote the only one with the state.
-  const needsVote = mayCopy(state) && !isConfirmed && objections.length === 0
+  const needsVote = start.isNew && !isConfirmed && objections.length === 0
   if (!isOutvoted && open.length > 0 && (needsVote || isMajority(objections.length + open.length)))
     return poll(awaited.length > 0 ? requestCheck(turn, start) : turn, 'start', open)
   // During a rollback, some voters still have the new code.
