@@ -232,9 +232,14 @@ async function makeDirectory(caller: Caller, path: string): Promise<string | und
     await ask(caller, 'mkdir', path, OWNER_ONLY)
     return first ?? path
   } catch (error) {
-    const { mode } = await ask<Stats>(caller, 'stat', path).catch((failure: unknown) => {
+    const { mode } = await ask<Stats>(caller, 'stat', path).catch(async (failure: unknown) => {
+      if (codeOf(error) !== 'EEXIST') throw error
       // That the directory exists is no cause of a failure.
-      throw codeOf(error) === 'EEXIST' && !isNoSuchFile(failure) ? failure : error
+      if (!isNoSuchFile(failure)) throw failure
+      const target = await ask<string>(caller, 'readlink', path).catch(() => undefined)
+      if (target === undefined) throw error
+      const message = `${path} is a link to ${target}, which does not exist: mount its volume, or create that directory`
+      throw Object.assign(new Error(message), { code: 'EEXIST' })
     })
     if ((mode & constants.S_IFMT) === constants.S_IFDIR) return first
     throw error

@@ -56,7 +56,9 @@ describe.each(
   it('does not begin empty if the link leads nowhere', async () => {
     const { root, shared, release } = deployed()
     rmSync(shared, { recursive: true })
-    await expect(start(join(release, 'data')).then((node) => node.apply(1))).rejects.toThrow()
+    await expect(start(join(release, 'data')).then((node) => node.apply(1))).rejects.toThrow(
+      'is a link to ../shared, which does not exist',
+    )
     expect(readdirSync(root)).toEqual(['release'])
   })
 })
