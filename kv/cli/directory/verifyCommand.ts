@@ -24,6 +24,8 @@ export function addVerifyCommand(program: Command, io: Io, exit: (status: number
     })
 }
 
+const SCOPE = "This does not check a machine's database, such as SQLite's"
+
 function summary(directory: string, { inspection }: Verification): string {
   if (inspection?.logId === undefined) return `${directory} holds no log`
   const { segments, snapshot, torn, shortfall, entries } = inspection
@@ -31,10 +33,10 @@ function summary(directory: string, { inspection }: Verification): string {
   const kept = snapshot === undefined ? 'no snapshot' : `a snapshot of ${snapshot.size} bytes`
   const end = torn === undefined ? '' : `; ${torn.file} is torn at offset ${torn.offset}`
   const content = `segments ${segments.length}, records ${records}, ${kept}${end}`
-  if (shortfall === undefined) return `${directory} is in order: ${content}`
+  if (shortfall === undefined) return `${directory} is in order: ${content}. ${SCOPE}`
   const last = Math.max(entries?.last ?? 0, snapshot?.index ?? 0)
   return [
-    `${directory} is sound up to entry ${last}: ${content}`,
+    `${directory} is sound up to entry ${last}: ${content}. ${SCOPE}`,
     `It ${describeShortfall(shortfall)}.`,
     'No server starts on it. If it is all that is left, `rxraft recover` makes a new cluster from it, without those writes.',
   ].join('\n')

@@ -83,7 +83,7 @@ describe('rxraft inspect', () => {
 describe('rxraft verify', () => {
   it('verify says if everything is in order', async () => {
     const { code, out, err } = await rxraft('verify', good)
-    const said = `${good} is in order: segments 1, records 2, a snapshot of 1000 bytes\n`
+    const said = `${good} is in order: segments 1, records 2, a snapshot of 1000 bytes. This does not check a machine's database, such as SQLite's\n`
     expect({ code, out, err }).toEqual({ code: 0, out: said, err: '' })
     const { problems } = JSON.parse((await rxraft('verify', good, '--json')).out) as object & {
       problems: unknown
