@@ -49,6 +49,14 @@ export const spaceNotice = (directory: string, isShort: boolean, needed?: number
     : `the disk of ${directory} has space again`,
 })
 
+/** A replica's record takes one block, far less than new entries need. */
+export const recordNotice = (directory: string, isShort: boolean): Notice => ({
+  ...spaceNotice(directory, isShort),
+  ...(isShort && {
+    message: `the disk of ${directory} is full: this replica waits until 1 MiB is free`,
+  }),
+})
+
 export const descriptorNotice = (directory: string, isShort: boolean): Notice => ({
   type: 'notice',
   source: 'storage',

@@ -11,6 +11,8 @@ const PAUSE_PER_TRY = 3
 const SILENT_MS = 250
 /** Descriptors and space can become free between a failure and their count, so one such failure proves nothing. */
 const MAX_UNEXPLAINED = 4
+/** Even a start writes the WAL and its index. */
+const NEEDED = 'SQLite needs 1 MiB, plus room for the rows that it has yet to write'
 
 interface Repetition {
   /** Ends this wait, as the stop of the node ends all. */
@@ -72,7 +74,8 @@ export class Waits {
       repetition.undo?.(error)
       if (lacks !== undefined && performance.now() - begun >= SILENT_MS) {
         const { entry } = error as Pick<DurableShortage, 'entry'>
-        this.#report(key, { lacks, reason: messageOf(error), entry })
+        const reason = lacks === 'space' ? `${messageOf(error)}. ${NEEDED}` : messageOf(error)
+        this.#report(key, { lacks, reason, entry })
       }
       return Math.min(FIRST_DELAY_MS * 2 ** (failures - 1), MAX_DELAY_MS) + PAUSE_PER_TRY * took
     }

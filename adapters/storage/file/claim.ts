@@ -4,7 +4,7 @@ import { DirectoryLocked, type DiskLost } from '../../../lib/protocol/errors.ts'
 import type { Notice } from '../../../lib/protocol/storage.ts'
 import { removeIfThere, type FileSystem } from '../../disk/fileSystem.ts'
 import { makeDirectory } from '../../disk/publish.ts'
-import { descriptorNotice, Shortage, spaceNotice } from '../../disk/shortage.ts'
+import { descriptorNotice, recordNotice, Shortage } from '../../disk/shortage.ts'
 import { callHere } from '../../disk/calls.ts'
 import { waitForDescriptors } from '../../disk/waitForDescriptors.ts'
 import { examine, LOSS_FILE, type Examination, type Findings, type Loss } from './findings.ts'
@@ -71,12 +71,12 @@ export class Claim<T> implements Handover {
     const { directory } = this
     return new Observable((subscriber) => {
       const ending = new AbortController()
-      const shortage = (resource: 'space' | 'descriptors', noticeOf: typeof spaceNotice) =>
+      const shortage = (resource: 'space' | 'descriptors', noticeOf: typeof recordNotice) =>
         new Shortage(resource, (is) => subscriber.next(noticeOf(directory, is)), ending.signal)
       const files = waitForDescriptors(this.files, shortage('descriptors', descriptorNotice))
       const write = () => writeRecord(files, directory, record)
       this.#writing = this.#writing
-        .then(() => (subscriber.closed ? undefined : shortage('space', spaceNotice).wait(write)))
+        .then(() => (subscriber.closed ? undefined : shortage('space', recordNotice).wait(write)))
         .then(
           () => subscriber.complete(),
           (error: unknown) => subscriber.error(asRaftError(error, directory)),

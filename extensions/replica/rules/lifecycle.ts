@@ -1,6 +1,6 @@
 import type { NodeId } from 'rxraft'
 import { leadOf } from './healing.ts'
-import type { Lead, Profile } from './profile.ts'
+import type { Lead, Profile, Votes } from './profile.ts'
 import { leaderlessFor, save, type ReplicaState } from './state.ts'
 import { isInLatestLookup, listedAddresses, running } from './survey.ts'
 import { isMember } from './view.ts'
@@ -33,6 +33,10 @@ export function noteIdentity(state: ReplicaState): ReplicaState {
   return identity === state.saved.belongsTo ? state : save(state, { belongsTo: identity })
 }
 
+const staysAlone = ({ view: { members }, saved }: ReplicaState, noted: Votes): boolean =>
+  members.learners.length === 0 &&
+  [members, noted].every(({ voters, outgoing }) => [...voters, ...outgoing].join() === saved.id)
+
 /** Rule 22: the record says which places a quorum needs. */
 export function noteVotes(state: ReplicaState): ReplicaState {
   const { members, last } = state.view
@@ -40,6 +44,8 @@ export function noteVotes(state: ReplicaState): ReplicaState {
   const { votes } = state.saved
   const isNoted = votes?.index === index && votes.term === last.term
   if (!state.settings.isSameHost || isNoted || last.index === 0) return state
+  // No other place learns of a lone member's terms, and an unchanged record lets it start on a full disk.
+  if (votes !== undefined && staysAlone(state, votes)) return state
   return save(state, { votes: { voters, outgoing, index, term: last.term } })
 }
 

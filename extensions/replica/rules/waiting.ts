@@ -218,7 +218,7 @@ function forLeader(state: ReplicaState): Waiting {
 /** Without a leader on one host. Lookups, addresses and secrets are nothing that a user could correct there. */
 function forProcesses(state: ReplicaState): Waiting {
   if (leaderlessFor(state) < QUORUM_MS)
-    return waiting('no-leader', 'the cluster has no leader', NOTHING)
+    return waiting('no-leader', 'the cluster has no leader', 'If that lasts, check the disk')
   if (state.shortfall === undefined)
     return waiting(
       'no-leader',

@@ -63,7 +63,11 @@ describe.each(drivers)('a database of %s without space', (driver) => {
     limit(300)
     await apply(SMALL, 2)
     const applying = apply(LARGE, 3)
-    expect(await nextReport()).toMatchObject({ lacks: 'space', entry: 3 })
+    expect(await nextReport()).toMatchObject({
+      lacks: 'space',
+      entry: 3,
+      reason: expect.stringContaining('needs 1 MiB') as string,
+    })
     expect(walBytes()).toBe(before)
     expect(count()).toBe(0)
     limit(10_000)

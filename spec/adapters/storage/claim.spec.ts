@@ -149,6 +149,7 @@ it.each([
   isShort = true
   const codes$ = claimed.save({ id: 'a' }).pipe(
     tap(() => (isShort = false)),
+    tap((notice) => expect(notice.message.includes('1 MiB')).toBe(notice.code === 'no-space')),
     map((notice) => notice.code),
     toArray(),
   )

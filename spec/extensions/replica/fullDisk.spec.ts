@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Saved } from '../../../extensions/replica/rules/profile.ts'
-import { Fleet, formed, isReady, type Host } from '../../../tools/sim/replicas/fleet.ts'
+import { Fleet, formed, isReady, waitingOf, type Host } from '../../../tools/sim/replicas/fleet.ts'
 
 const spaceCodes = ({ notices }: Host): string[] =>
   notices.map(({ code }) => code).filter((code) => code.includes('space'))
@@ -30,4 +30,27 @@ it('no cluster begins with a reservation that is not on disk', async () => {
   host.refuses = undefined
   await fleet.whole()
   await fleet.verify()
+})
+
+const LONE = { isSameHost: true, bootstrap: 1 }
+
+it('a lone process of sameHost starts again without space for a new record', async () => {
+  const fleet = new Fleet(1)
+  const host = fleet.start(fleet.create(), LONE)
+  await fleet.whole(undefined, 1)
+  fleet.kill(host)
+  fleet.move(host)
+  host.refuses = (saved) => saved !== host.saved
+  fleet.start(host, LONE)
+  await fleet.run(5_000)
+  expect([isReady(host), spaceCodes(host)]).toEqual([true, []])
+})
+
+it('a process of sameHost that cannot save its votes points to the disk', async () => {
+  const fleet = new Fleet(1)
+  const host = fleet.create()
+  host.refuses = ({ votes }) => votes !== undefined
+  fleet.start(host, LONE)
+  await fleet.run(10_000)
+  expect(waitingOf(host)?.remedy).toContain('check the disk')
 })
