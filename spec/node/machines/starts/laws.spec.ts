@@ -1,4 +1,5 @@
 // The laws of docs/internals/replay.md. The sweep of deploys tries them with each edit.
+import { filter, pipe } from 'rxjs'
 import { defineMachine } from 'rxraft'
 import { describe, expect, it } from 'vitest'
 import { Servers } from './servers.ts'
@@ -149,7 +150,20 @@ describe('what has rolled out can be rebuilt:', () => {
 
   it('two new voters do not outvote a lone server', () => {
     const servers = rolledOut('a')
-    servers.join(mended, 'bc', {}, 'voters')
+    const { cluster } = servers
+    // They hear each other, and have their votes, before they get its reports.
+    let isHeard = false
+    for (const id of 'bc') {
+      const transport = pipe(
+        cluster.join(id),
+        filter((it) => isHeard || !('from' in it) || it.from !== 'a' || it.message.term > 0),
+      )
+      servers.start(mended, id, { transport }, 0)
+    }
+    servers.finish(cluster.node('a').change({ voters: ['b', 'c'] }))
+    cluster.pass(800)
+    isHeard = true
+    cluster.pass(3_000)
     expect(states(servers)).toEqual([1, 1, 1])
     expect(servers.codes().sort()).toEqual(['b state-copied', 'c state-copied'])
   })
