@@ -16,7 +16,13 @@ export { optionCheck } from '../../lib/options/optionCheck.ts'
 export type { ProposeResult } from './connect/requests.ts'
 export { Closed, Failed, Refused, Rejected, type Happened, type Proposed } from './deprecated.ts'
 export type { Client, Committed, ConnectOptions } from './connect/connect.ts'
-export type { AwaitableClient, ClientFor, ClientOf, TypedClient } from './connect/typedClient.ts'
+export type {
+  AwaitableClient,
+  ClientFor,
+  ClientOf,
+  LiveClient,
+  TypedClient,
+} from './connect/typedClient.ts'
 export {
   ClientClosed,
   ServerError,

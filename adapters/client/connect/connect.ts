@@ -7,6 +7,7 @@ import type { DurableMachine } from '../../../lib/types/durableMachine.ts'
 import type { Machine } from '../../../lib/types/machine.ts'
 import type { TcpOptions } from '../../transport/tcp/settings.ts'
 import { Announcement } from './announcements.ts'
+import { liveQuery } from './liveQuery.ts'
 import { RequestRouter } from './requestRouter.ts'
 import { allCommands, watchLog, exposedTopic } from './watchLog.ts'
 import type { WebSocketConstructor } from './webSocketConnector.ts'
@@ -18,7 +19,7 @@ import {
   type ProposeResult,
 } from './requests.ts'
 import { resolveEndpoints, type ParseEndpoint } from './endpoint.ts'
-import type { Client, Committed } from './typedClient.ts'
+import type { Client, Committed, LiveClient } from './typedClient.ts'
 import { withBoundary } from './withBoundary.ts'
 import { checkNames } from '../../../lib/options/names.ts'
 
@@ -99,7 +100,7 @@ export function createClient<S, C, R, Q, A>(
   const queries = request<Q>('question')
   const values = request<unknown>('what')
   const { router, deadlines, scheduler } = createRouter(options, values, createParser)
-  const client: Client<C, R, Q, A> = {
+  const client: Client<C, R, Q, A> & LiveClient<Q, A> = {
     propose: (command, given = {}) => {
       const { timeout = defaultTimeout, project = sameValue } = given
       const bytes = tryEncode(codec, command)
@@ -122,6 +123,11 @@ export function createClient<S, C, R, Q, A>(
         if (refusal !== undefined) subscriber.error(refusal)
         return limit
       })
+    },
+    liveQuery: (question, isEqual) => {
+      const bytes = tryEncode(queries, question)
+      if (bytes instanceof RaftError) return throwError(() => bytes)
+      return liveQuery({ router, deadlines, values, timeout: defaultTimeout }, bytes, isEqual)
     },
     ...watchMethods(router, codec, values),
     close: () => {

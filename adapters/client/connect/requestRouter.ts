@@ -1,4 +1,4 @@
-import { interval, Subscription } from 'rxjs'
+import { interval, Subject, Subscription } from 'rxjs'
 import { Overloaded, Timeout, type RaftError } from '../../../lib/protocol/errors.ts'
 import type { Deadlines } from '../../../lib/support/deadlines.ts'
 import { Fifo } from '../../../lib/protocol/support/fifo.ts'
@@ -45,6 +45,7 @@ const MAX_DISCOVERED_SERVERS = 64
 
 /** Sends requests to the leader: keeps a connection to each server, and finds out which one leads. */
 export class RequestRouter implements ConnectionOwner, RequestOwner {
+  readonly closed$ = new Subject<void>()
   readonly #servers = new Map<string, ServerConnection>()
   readonly #queue = new Fifo<PendingRequest>()
   #resent: PendingRequest[] = []
@@ -78,6 +79,10 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
         for (const server of this.#servers.values()) server.checkHeartbeat()
       }),
     )
+  }
+
+  get servers(): ServerConnection[] {
+    return [...this.#servers.values()]
   }
 
   start(): void {
@@ -157,6 +162,7 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
     }, handlers.filter(isPendingRequest))
     for (const waiter of this.#connectionWaiters.removeAll()) waiter.complete()
     for (const handler of handlers) handler.dropped?.()
+    this.closed$.next()
   }
 
   /** A connection is open, or its server has told who leads. */

@@ -80,6 +80,19 @@ export interface AwaitableClient<C, R, Q, A> {
   read(query: Q, options?: ReadOptions): Promise<A>
 }
 
+/** The live queries of a client. Your own implementations and mocks of `Client` do not need them. */
+export interface LiveClient<Q, A> {
+  /**
+   * Emits the result of a query, and then each one that differs by `isEqual` (default: by content). It may skip
+   * results, but never goes back to an older one, even at another server. The Observable is cold, and completes when
+   * the client is closed.
+   *
+   * Errors with `Timeout` or `Unreachable` if it finds no server that is up to date within the client's `timeout`,
+   * and with `InvalidRequest`, `ServerError` and `AuthenticationFailed`.
+   */
+  liveQuery(query: Q, isEqual?: (a: A, b: A) => boolean): Observable<A>
+}
+
 /** The client of a defined machine: a {@link Client} that knows the result of each command and query. */
 export interface TypedClient<C extends Call, Q extends Call> extends Omit<
   Client<C['logged'], never, never, never>,
@@ -108,13 +121,18 @@ export interface TypedClient<C extends Call, Q extends Call> extends Omit<
     query: Checked<G, Q['input']>,
     options?: QueryOptions,
   ): Observable<ResultFor<Q, G>>
+  /** See {@link LiveClient.liveQuery}. Cold. */
+  liveQuery<G extends Q['input']>(
+    query: Checked<G, Q['input']>,
+    isEqual?: (a: ResultFor<Q, G>, b: ResultFor<Q, G>) => boolean,
+  ): Observable<ResultFor<Q, G>>
 }
 
 /** What `connect()` returns: `T` has the types of a defined machine, and the other parameters those of a plain one. */
 export type ClientFor<T, C, R, Q, A> = IfTyped<
   T,
   TypedClient<AsTypes<T>['commands'], AsTypes<T>['queries']>,
-  Client<C, R, Q, A> & AwaitableClient<C, R, Q, A>
+  Client<C, R, Q, A> & AwaitableClient<C, R, Q, A> & LiveClient<Q, A>
 >
 
 /** The client of a machine. */

@@ -11,6 +11,8 @@ export const REQUEST = {
   watch: 6,
   secret: 7,
   sessionFor: 8,
+  liveQuery: 9,
+  more: 10,
 } as const
 
 /**
@@ -22,7 +24,7 @@ export const KEEP_ORDER = 0
 export const IDENTITY = 0
 
 /**
- * A server that knows the requests `secret` and `sessionFor` begins with a `session` response of this number. Earlier
+ * A server that knows the requests from `secret` on begins with a `session` response of this number. Earlier
  * servers close the connection at those requests, and earlier clients ignore the response.
  */
 export const WANTS_SECRET = 0

@@ -29,7 +29,7 @@ export type RequestKind = 'command' | 'query' | 'commits' | 'watch'
 export interface Allow<C = unknown, Q = unknown> {
   /** Decides about `apply` and `propose`. It gets the command as the client sent it, before any schema. */
   readonly command?: (command: C, caller: Caller) => Permission
-  /** Decides about `read` and `query`. */
+  /** Decides about `read` and `query`, and about each answer of `liveQuery`. */
   readonly query?: (query: Q, caller: Caller) => Permission
   /** Decides about `commits`, which shows the commands of everybody. */
   readonly commits?: (caller: Caller) => Permission

@@ -1,4 +1,4 @@
-import { filter, take, type Subscription, type Unsubscribable } from 'rxjs'
+import { filter, take, type Observable, type Subscription, type Unsubscribable } from 'rxjs'
 import { innerOf } from '../../../lib/boundary/operatorRows.ts'
 import { isRaftError, messageOf, NotLeader, Overloaded } from '../../../lib/protocol/errors.ts'
 import type { Index, Members, Term } from '../../../lib/protocol/types.ts'
@@ -18,11 +18,12 @@ import { ClientSessions, NO_SESSION } from './clientSessions.ts'
 import { decodePiece } from './decodePiece.ts'
 import { encodeAnswer } from './encodeAnswer.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
+import { LiveSender } from './liveSender.ts'
 import { LogTailer } from './logTailer.ts'
 import { Permissions } from './permissions.ts'
 import { ProposalCallback, type ResponseSink } from './reply.ts'
 import type { RequestMemory } from './requestMemory.ts'
-import { readRequest, type ClientRequest } from './requestTable.ts'
+import { NO_BYTES, readRequest, type ClientRequest } from './requestTable.ts'
 import type { Recipient, ResponseBudget } from './responseBudget.ts'
 import { Responses } from './responses.ts'
 import { tailCommits, tailTopic, type StreamTarget } from './streams.ts'
@@ -42,6 +43,7 @@ export interface Listener<C, R, Q, A> {
   readonly checks: Checks
   readonly batch: BatchPerTurn
   readonly budget: ResponseBudget
+  readonly answersTo: (query: Q) => Observable<A>
 }
 
 /** Serves one client. */
@@ -130,7 +132,8 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
 
   /** Lets the watches go on after they have waited for the client, or for memory. */
   pumpWatches(): void {
-    for (const [, request] of this.#requests) if (request instanceof LogTailer) request.pump()
+    for (const [, request] of this.#requests)
+      if (request instanceof LogTailer || request instanceof LiveSender) request.pump()
   }
 
   get unsent(): number {
@@ -229,6 +232,10 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
         return this.#propose(request)
       case 'query':
         return this.#query(request)
+      case 'liveQuery':
+        return this.#liveQuery(request)
+      case 'more':
+        return this.#more(id)
       case 'commits':
         return this.#stream(id, (target) => tailCommits(node, number, target))
       case 'watch':
@@ -334,7 +341,20 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     this.#responses.answer(id, encoded)
   }
 
-  #stream(id: number, tail: (target: StreamTarget) => LogTailer<unknown>): undefined {
+  #liveQuery(request: ClientRequest): undefined {
+    const answers$ = this.listener.answersTo(request.value as Q)
+    // Its bytes would keep the whole frame in memory.
+    const again = { ...request, bytes: NO_BYTES }
+    const check = (): Decision => this.#permissions.decide(again)
+    this.#stream(request.id, (target) => new LiveSender(answers$, check, target))
+  }
+
+  #more(id: number): undefined {
+    const request = this.#requests.get(id)
+    if (request instanceof LiveSender) request.onMore()
+  }
+
+  #stream(id: number, tail: (target: StreamTarget) => LogTailer<unknown> | LiveSender): undefined {
     let hasFailed = false
     const fail = (error: unknown): void => {
       hasFailed = true

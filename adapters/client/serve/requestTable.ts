@@ -23,6 +23,8 @@ export const REQUESTS: Readonly<Record<RequestType, Row>> = {
   sessionFor: { needs: 'command', piece: 'command', keepsOrder: false },
   propose: { needs: 'command', field: 'number', piece: 'command', keepsOrder: true },
   query: { needs: 'query', field: 'consistency', piece: 'question', keepsOrder: false },
+  liveQuery: { needs: 'query', piece: 'question', keepsOrder: false },
+  more: { needs: 'nothing', keepsOrder: false },
   commits: { needs: 'commits', field: 'number', keepsOrder: false },
   // A watch for new events must begin before the commands that follow it.
   watch: { needs: 'watch', field: 'number', piece: 'topic', keepsOrder: true },
@@ -53,7 +55,7 @@ export interface ClientRequest {
 const TYPES: (RequestType | undefined)[] = []
 for (const type of Object.keys(REQUEST) as RequestType[]) TYPES[REQUEST[type]] = type
 
-const NO_BYTES = new Uint8Array(0)
+export const NO_BYTES = new Uint8Array(0)
 
 /** Reads the next request of a frame, or returns what is wrong with it. */
 export function readRequest(items: ByteReader, head: FrameHead): ClientRequest | string {

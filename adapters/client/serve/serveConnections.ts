@@ -15,6 +15,7 @@ import { ClientHandler } from './clientHandler.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
 import { HangUpDetector } from './hangUps.ts'
 import type { ListenerConfig } from './listenerConfig.ts'
+import { liveAnswers } from './liveAnswers.ts'
 import { createPools, RequestMemory } from './requestMemory.ts'
 import { resolveAllow, type Policy } from './resolveAllow.ts'
 import { ResponseBudget } from './responseBudget.ts'
@@ -77,7 +78,8 @@ function run<C, R, Q, A>(
   if (policy.warning !== undefined) log.report('commits-open', policy.warning)
   const checks = new Checks(policy, scheduler, reportCheck)
   const budget = new ResponseBudget(scheduler)
-  const listener = { node, options, checks, budget, batch: batchPerTurn() }
+  const answersTo = liveAnswers(node, scheduler)
+  const listener = { node, options, checks, budget, answersTo, batch: batchPerTurn() }
   const pools = createPools()
   const handlers = new Set<ClientHandler<C, R, Q, A>>()
   let isOutvoted = false

@@ -11,7 +11,7 @@ describe('a malformed client frame ends its connection and no other', () => {
     ['bytes that are no frame', () => new Uint8Array(64), 'unknown version 0'],
     ['a frame out of place', () => frame('open'), 'unexpected frame of type open from a client'],
     ['a message without a session', () => frame('message'), 'a head of 0 bytes'],
-    ['an item of an unknown kind', () => message([9, 1, 0, 0, 0]), 'unknown request type 9'],
+    ['an item of an unknown kind', () => message([99, 1, 0, 0, 0]), 'unknown request type 99'],
     ['an item that is cut off', () => message([2, 1, 0]), 'an item is incomplete'],
     [
       'a command without a name',

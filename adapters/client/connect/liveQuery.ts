@@ -1,0 +1,144 @@
+import {
+  distinctUntilChanged,
+  map,
+  Observable,
+  takeUntil,
+  type Subscriber,
+  type Unsubscribable,
+} from 'rxjs'
+import type { Codec } from '../../../lib/codec.ts'
+import { Timeout, type RaftError } from '../../../lib/protocol/errors.ts'
+import type { Deadlines } from '../../../lib/support/deadlines.ts'
+import { REQUEST } from '../protocol/codes.ts'
+import { ServerError, Unreachable } from '../protocol/errors.ts'
+import type { ConnectionWaiter } from './connectionWaiters.ts'
+import { describeServers } from './describeServers.ts'
+import type { RequestRouter } from './requestRouter.ts'
+import type { ServerConnection } from './serverConnection.ts'
+
+/** What the live queries of a client share. */
+interface Context {
+  readonly router: RequestRouter
+  readonly deadlines: Deadlines
+  readonly values: Codec<unknown>
+  /** Milliseconds that a live query may be without a server. */
+  readonly timeout: number
+}
+
+/** Emits the answer to a question, and then each one that differs, from any server that is up to date. */
+export function liveQuery<A>(
+  context: Context,
+  question: Uint8Array,
+  isEqual?: (a: A, b: A) => boolean,
+): Observable<A> {
+  const decode = (bytes: Uint8Array) => context.values.decode(bytes) as A
+  return new Observable<Uint8Array>((subscriber) => {
+    const subscription = new LiveSubscription(context, question, subscriber)
+    subscriber.add(subscription)
+    subscription.connect()
+  }).pipe(
+    takeUntil(context.router.closed$),
+    // It keeps the bytes, because a subscriber may change its answer.
+    distinctUntilChanged(
+      typeof isEqual === 'function' ? (a, b) => isEqual(decode(a), decode(b)) : isSameBytes,
+    ),
+    map(decode),
+  )
+}
+
+const isSameBytes = (a: Uint8Array, b: Uint8Array): boolean =>
+  a.length === b.length && a.every((byte, i) => byte === b[i])
+
+class LiveSubscription implements ConnectionWaiter, Unsubscribable {
+  readonly canWait = true
+  /** The servers that have refused since the last answer, the latest one last. */
+  readonly #refusals = new Map<ServerConnection, string>()
+  /** Set while no server answers. */
+  #deadline: Unsubscribable | undefined
+  #stopWaiting: (() => void) | undefined
+  #stopAttempt: (() => void) | undefined
+
+  constructor(
+    private readonly context: Context,
+    private readonly question: Uint8Array,
+    private readonly subscriber: Subscriber<Uint8Array>,
+  ) {}
+
+  connect(): void {
+    if (this.subscriber.closed) return
+    const { router, deadlines, timeout } = this.context
+    this.#deadline ??= deadlines.set(timeout, this)
+    this.#stopWaiting = router.waitForConnection(this)
+  }
+
+  onConnection(preferred: ServerConnection): void {
+    if (this.subscriber.closed) return
+    const server = this.#choose(preferred)
+    if (server === undefined) return this.#connectLater()
+    const id = server.send({
+      write: (writer, id) => {
+        writer.item(REQUEST.liveQuery, id, 0)
+        writer.writeBytes(this.question)
+      },
+      received: (bytes) => {
+        this.#deadline?.unsubscribe()
+        this.#deadline = undefined
+        this.#refusals.clear()
+        server.write({ write: (writer) => writer.item(REQUEST.more, id, 0) }, id)
+        this.subscriber.next(bytes.slice())
+      },
+      failed: (error) => {
+        if (!error.retryable && !isFromWitness(error)) return this.fail(error)
+        this.#refusals.delete(server)
+        this.#refusals.set(server, error.message)
+        this.#connectLater()
+      },
+      dropped: () => this.connect(),
+    })
+    this.#stopAttempt = () => server.cancel(id)
+  }
+
+  onDeadline(): void {
+    const { router, timeout } = this.context
+    const reason = describeServers(router.servers, (server) =>
+      knowsLiveQueries(server)
+        ? this.#refusals.get(server)
+        : 'runs rxraft 0.5 or earlier, which has no liveQuery for clients: upgrade it',
+    )
+    const isConnected = router.servers.some(({ isOpen }) => isOpen)
+    this.fail(isConnected ? new Timeout(timeout, 'none', reason) : new Unreachable(timeout, reason))
+  }
+
+  fail(error: RaftError): void {
+    this.subscriber.error(error)
+  }
+
+  complete(): void {
+    this.subscriber.complete()
+  }
+
+  unsubscribe(): void {
+    this.#deadline?.unsubscribe()
+    this.#stopWaiting?.()
+    this.#stopAttempt?.()
+  }
+
+  /** Tries the servers in turn, so that one that keeps refusing does not hide the others. */
+  #choose(preferred: ServerConnection): ServerConnection | undefined {
+    const untried = [preferred, ...this.context.router.servers].filter(
+      (server) => !this.#refusals.has(server),
+    )
+    return [...untried, ...this.#refusals.keys()].find(knowsLiveQueries)
+  }
+
+  #connectLater(): void {
+    this.#stopAttempt = this.context.router.schedule(() => this.connect())
+  }
+}
+
+/** They came in one release with the owners of sessions. An earlier server would close the connection. */
+const knowsLiveQueries = ({ isOpen, knowsOwners }: ServerConnection): boolean =>
+  isOpen && knowsOwners
+
+const isFromWitness = (error: RaftError): boolean =>
+  error instanceof ServerError && error.kind === 'no-state'

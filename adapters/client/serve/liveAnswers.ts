@@ -1,0 +1,47 @@
+import {
+  catchError,
+  concatWith,
+  defer,
+  ignoreElements,
+  repeat,
+  share,
+  switchMap,
+  takeUntil,
+  throwError,
+  timer,
+  type Observable,
+  type SchedulerLike,
+} from 'rxjs'
+import { boundaryOf } from '../../../lib/boundary/boundary.ts'
+import { innerOf } from '../../../lib/boundary/operatorRows.ts'
+import { Stopped } from '../../../lib/protocol/errors.ts'
+import type { RaftNode } from '../../../lib/types/node.ts'
+
+/** Milliseconds in which a server must confirm that it is up to date, and between two confirmations. */
+const CONFIRM_MS = 3_000
+
+/**
+ * Creates the live queries of a listener. Each begins with a linearizable read, so no server can have given a newer
+ * answer before. Unlike an index from the client, that also works after a restore. They error, so that the client
+ * goes elsewhere, when this server lags, is cut off or stops.
+ */
+export function liveAnswers<C, R, Q, A>(
+  node: RaftNode<C, R, Q, A>,
+  scheduler: SchedulerLike,
+): (query: Q) => Observable<A> {
+  const confirmed$ = defer(() => innerOf(node, 'readIndex')({ timeout: CONFIRM_MS }))
+  const behind$ = timer(CONFIRM_MS, scheduler).pipe(
+    switchMap(() => confirmed$),
+    repeat(),
+    ignoreElements(),
+    share(),
+  )
+  return (query) =>
+    confirmed$.pipe(
+      switchMap(() => innerOf(node, 'liveQuery')(query)),
+      takeUntil(behind$),
+      concatWith(throwError(() => new Stopped('none'))),
+      // The failure of a node is not the error of the query, and may quote the data of others.
+      catchError((error: unknown) => throwError(() => boundaryOf(node)?.refusal({}) ?? error)),
+    )
+}

@@ -1,0 +1,81 @@
+import { Subscription, type Observable } from 'rxjs'
+import type { Decision, Refusal } from './checks.ts'
+import { encodeAnswer } from './encodeAnswer.ts'
+import type { StreamTarget } from './streams.ts'
+
+interface Held {
+  readonly answer: unknown
+}
+
+/**
+ * Sends the answers of a live query, one at a time and each after a check. A browser reads its socket however slow
+ * its page is, so the client has to ask for the next one.
+ */
+export class LiveSender {
+  readonly #subscription = new Subscription()
+  /** The latest answer, until its check begins. */
+  #latest: Held | undefined
+  /** The answer that has passed its check, until there is room for it. */
+  #allowed: Held | undefined
+  #phase: 'first' | 'wanted' | 'sending' | 'sent' = 'first'
+
+  constructor(
+    answers$: Observable<unknown>,
+    private readonly check: () => Decision,
+    private readonly target: StreamTarget,
+  ) {
+    const next = (answer: unknown): void => {
+      this.#latest = { answer }
+      this.pump()
+    }
+    this.#subscription.add(answers$.subscribe({ next, error: (error) => this.#fail(error) }))
+  }
+
+  /** The client has handled the last answer. */
+  onMore(): void {
+    if (this.#phase === 'sent') this.#phase = 'wanted'
+    this.pump()
+  }
+
+  /** Call it when the client may have room again. */
+  pump(): void {
+    if (this.#subscription.closed) return
+    if (this.#allowed !== undefined) return this.#send(this.#allowed)
+    const [held, phase] = [this.#latest, this.#phase]
+    if (held === undefined || phase === 'sending' || phase === 'sent') return
+    this.#latest = undefined
+    this.#phase = 'sending'
+    // The check of the request counts for the first answer.
+    const decision = phase === 'first' ? undefined : this.check()
+    if (decision instanceof Promise) void decision.then((refusal) => this.#onDecided(held, refusal))
+    else this.#onDecided(held, decision)
+  }
+
+  unsubscribe(): void {
+    this.#subscription.unsubscribe()
+  }
+
+  #onDecided(held: Held, refusal: Refusal): void {
+    if (refusal !== undefined) return this.#fail(refusal)
+    this.#allowed = held
+    this.pump()
+  }
+
+  #send({ answer }: Held): void {
+    const { id, responses, isFull } = this.target
+    if (isFull()) return
+    this.#allowed = undefined
+    this.#phase = 'sent'
+    try {
+      responses.event(id, 0, encodeAnswer(responses.codec, answer), true)
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  #fail(error: unknown): void {
+    if (this.#subscription.closed) return
+    this.unsubscribe()
+    this.target.fail(error)
+  }
+}
