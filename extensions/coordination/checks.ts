@@ -1,5 +1,12 @@
 import { ConfigError } from 'rxraft'
-import { RULES, type Command, type CommandType, type Query, type QueryType } from './protocol.ts'
+import {
+  NO_NEXT,
+  RULES,
+  type Command,
+  type CommandType,
+  type Query,
+  type QueryType,
+} from './protocol.ts'
 
 /** Throws `ConfigError` for an invalid value. */
 export type Check = (value: unknown, name: string) => void
@@ -214,13 +221,72 @@ const COMMANDS_03 = {
 /** What version 0.3 accepts. It ignores later fields. */
 export const command03 = byType(COMMANDS_03)
 
-const command = byType<CommandType>({
+const COMMANDS_05 = {
   ...COMMANDS_03,
   add: both(COMMANDS_03.add, fields({ jobs: listOf(fields(onceFields)) })),
   fire: both(COMMANDS_03.fire, fields({ add: optional(fields({ job: fields(onceFields) })) })),
   upgrade: fields({ rules: oneOf(...Object.values(RULES)) }),
   removeByOnce: fields({ name, once: name }),
   refund: fields({ name, per: rateFields.per, cost: count, window: count }),
+}
+
+/** What versions 0.4 and 0.5 accept. */
+export const command05 = byType(COMMANDS_05)
+
+/** One command copies the values of hundreds of schedules into their jobs. */
+const MAX_SCHEDULE_BYTES = 16 * 1024
+
+const time = whole(0, NO_NEXT)
+const scheduleAddress = { name, schedule: name }
+
+const interval = both(
+  expecting(
+    "a cron expression such as '0 3 * * *', or { every: milliseconds }",
+    (value) => Object.keys(Object(value) as object).join() === 'every',
+  ),
+  fields({
+    every: expecting(
+      `whole milliseconds from 100 to ${MAX_DURATION}`,
+      (value) => Number.isInteger(value) && Number(value) >= 100 && Number(value) <= MAX_DURATION,
+    ),
+  }),
+)
+
+export const timing = fields({
+  when: (value, field) => (typeof value === 'string' ? name : interval)(value, field),
+  timeZone: name,
+  missed: oneOf('skip', 'once', 'all'),
+  missedAfter: duration(100),
+  overlap: oneOf('skip', 'wait', 'allow'),
+})
+
+const scheduledJob = both(job, (sent) => {
+  const { length } = (sent as { value: Uint8Array }).value
+  if (length <= MAX_SCHEDULE_BYTES) return
+  const expected = `at most ${MAX_SCHEDULE_BYTES} bytes in a schedule: store an id instead`
+  throw new ConfigError('the size of the value', length, expected)
+})
+
+const maxRunning = expecting(
+  'a whole number from 1 on, or Infinity for no limit. To start no job, call pause()',
+  (value) => value === Infinity || (Number.isSafeInteger(value) && Number(value) >= 1),
+)
+
+const advance = both(array, fields({ 0: time, 1: count, 2: time, 3: time, 4: flag }))
+
+const command = byType<CommandType>({
+  ...COMMANDS_05,
+  setMaxRunning: fields({ name, maxRunning }),
+  setSchedule: fields({
+    ...scheduleAddress,
+    timing,
+    job: scheduledJob,
+    after: optional(time),
+    next: time,
+  }),
+  deleteSchedule: fields({ ...scheduleAddress, removeJobs: flag }),
+  runSchedule: fields({ ...scheduleAddress, at: time }),
+  advanceSchedules: fields({ at: time, advances: listOf(advance) }),
 })
 
 const page = fields({ name, state, limit: whole(1, 10_000), offset: optional(count) })
@@ -241,6 +307,14 @@ const query = byType<QueryType>({
   jobsAfter: both(page, fields({ after: cursor })),
   holder: fields({ name, kind }),
   shared: fields({ name }),
+  storedSchedule: fields(scheduleAddress),
+  storedSchedules: fields({
+    name,
+    limit: whole(1, 10_000),
+    after: optional(text(0, MAX_NAME_LENGTH)),
+  }),
+  hasSchedules: object,
+  dueSchedules: fields({ now: time, from: listOf(count) }),
   origins: object,
   space: object,
   surplus: object,

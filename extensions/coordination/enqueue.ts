@@ -1,16 +1,7 @@
 import { ConfigError, type PartContext } from 'rxraft'
-import { createNameCheck } from './client/options.ts'
+import { callerOf, checkNames } from './inCommand.ts'
 import { newJob } from './newJob.ts'
-import {
-  needsThirdRules,
-  PART,
-  RULES,
-  type Command,
-  type JobOptions,
-  type Result,
-} from './protocol.ts'
-
-const checkNames = /* @__PURE__ */ createNameCheck(false)
+import { needsThirdRules, RULES, type Command, type JobOptions } from './protocol.ts'
 
 /**
  * Adds a job from within `apply`, and returns its id. The job and the command are one transaction: if the command
@@ -33,11 +24,7 @@ export function enqueue<T>(
   value: T,
   options?: JobOptions,
 ): number {
-  if (context?.callService === undefined) {
-    const expected =
-      'the third argument of apply, in a machine of combine({ app, ...coordination })'
-    throw new ConfigError('the context of enqueue', context, expected)
-  }
+  const call = callerOf(context, 'enqueue')
   checkNames('enqueue', options)
   const { now } = context
   const wallClock = (): number => {
@@ -49,11 +36,16 @@ export function enqueue<T>(
     )
   }
   const jobs = [newJob({ wallClock }, value, options)]
-  const command: Command = { type: 'add', name: queue, jobs, ...(now !== undefined && { at: now }) }
-  // Earlier rules would drop these options, and no server with only those rules can apply this command.
-  if (jobs.some(needsThirdRules)) context.callService(PART, { type: 'upgrade', rules: RULES.third })
-  else if (now === undefined && (options?.jitter ?? options?.maxLosses) !== undefined) {
-    context.callService(PART, { type: 'upgrade', rules: RULES.first })
+  const command: Command<'add'> = {
+    type: 'add',
+    name: queue,
+    jobs,
+    ...(now !== undefined && { at: now }),
   }
-  return (context.callService(PART, command) as Result<'add'>).value[0]!
+  // Earlier rules would drop these options, and no server with only those rules can apply this command.
+  if (jobs.some(needsThirdRules)) call({ type: 'upgrade', rules: RULES.third })
+  else if (now === undefined && (options?.jitter ?? options?.maxLosses) !== undefined) {
+    call({ type: 'upgrade', rules: RULES.first })
+  }
+  return call(command)[0]!
 }

@@ -4,7 +4,7 @@
 export const PART = 'coordination'
 
 /** The rules that the command `upgrade` switches to. Those of version 0.2 have no number. */
-export const RULES = { first: 1, second: 2, third: 3 } as const
+export const RULES = { first: 1, second: 2, third: 3, fourth: 4 } as const
 
 /** At most `max` in a window of `per` ms. */
 export interface Rate {
@@ -49,6 +49,54 @@ export interface NewJob extends Omit<JobOptions, 'runAt'> {
 /** Earlier rules ignore these options. */
 export const needsThirdRules = ({ onceUntil, replace }: NewJob): boolean =>
   onceUntil !== undefined || replace === true
+
+/** A cron expression, or the multiples of an interval in ms, counted from 1970. */
+export type When = string | { readonly every: number }
+
+/** What decides the firings of a stored schedule. */
+export interface Timing {
+  readonly when: When
+  readonly timeZone: string
+  readonly missed: 'skip' | 'once' | 'all'
+  readonly missedAfter: number
+  readonly overlap: 'skip' | 'wait' | 'allow'
+}
+
+/** The options that a stored schedule gives to each of its jobs. */
+export type ScheduledJobOptions = Omit<JobOptions, 'once' | 'onceUntil' | 'replace' | 'runAt'>
+
+export const MAX_SCHEDULES = 1_000_000
+/** The `next` of a stored schedule until a server has worked it out. */
+export const UNPLANNED = 0
+/** The `next` of a stored schedule that names no later time: the last time that a `Date` can have. */
+export const NO_NEXT = 8.64e15
+
+export interface EncodedSchedule {
+  readonly name: string
+  readonly timing: Timing
+  readonly job: NewJob
+  /** The time from which `next` was worked out. Absent after a command without a clock has set the timing. */
+  readonly after: number | undefined
+  readonly next: number
+  /** The due time of the latest job. */
+  readonly last: number | undefined
+}
+
+/** What a server needs to advance a stored schedule. */
+export interface DueSchedule extends Omit<EncodedSchedule, 'job' | 'last'> {
+  readonly queue: string
+  readonly number: number
+  readonly firedUpTo: number
+}
+
+/** Moves the schedule that has this `next` and `number`. If it fires, `after` is the due time. */
+export type Advance = readonly [
+  was: number,
+  number: number,
+  after: number,
+  next: number,
+  fires: boolean,
+]
 
 /** How an attempt ended: with a result if the job is done. */
 export interface Report {
@@ -132,6 +180,10 @@ export interface JobInfo<T = unknown, R = unknown, P = unknown> {
   readonly dueAt?: number
   /** The option `once` of the job. Only `get` and `jobs` give it. */
   readonly once?: string
+  /** The stored schedule that has added the job. */
+  readonly schedule?: string
+  /** The time for which that schedule has added it, in ms since 1970. */
+  readonly due?: number
   /** Its place in a list of `jobs`, for the option `after`. */
   readonly cursor?: string
 }
@@ -203,6 +255,7 @@ export type TakenJob = readonly [
   key: string | undefined,
   trace?: string | undefined,
   isLastAttempt?: boolean,
+  due?: number,
 ]
 
 /** The jobs that a queue has in each state. */
@@ -211,6 +264,10 @@ export interface QueueInfo extends Readonly<Record<JobState, number>> {
   /** All jobs that were ever done, including those that the queue no longer keeps. */
   readonly completed: number
   readonly isPaused: boolean
+  /** The limit of `setMaxRunning`. Absent without one. */
+  readonly maxRunning?: number
+  /** The number of stored schedules. Absent without any. */
+  readonly schedules?: number
   /** When the oldest job at the head of a priority or behind a key was added, in ms since 1970. */
   readonly oldestAddedAt?: number
   /** Since when a job could have started. Its delay does not count, and neither does a pause of the queue while it lasts. */
@@ -294,13 +351,21 @@ interface JobAddress extends Named {
   readonly id: number
 }
 
+/** `name` is the queue. */
+interface ScheduleAddress extends Named {
+  readonly schedule: string
+}
+
 /** The fields and the result of each command. */
 interface Commands {
   /** Timers up to the number `restored` come from a backup. */
   tick: [Omit<Clock, 'wakeAt'> & { term: number; restored?: number }, undefined]
   renew: [{ session: SessionInfo }, { held: number[]; waiting: number[]; removed?: number[] }]
-  /** The result has the fences that the session still had. */
-  release: [{ session: SessionInfo; fences: readonly number[] }, number[] | undefined]
+  /** The result has the fences that the session still had. No rule reads `wantsRules`: see `server/upgrade.ts`. */
+  release: [
+    { session: SessionInfo; fences: readonly number[]; wantsRules?: number },
+    number[] | undefined,
+  ]
   acquire: [Named & { kind: LockKind; session: SessionInfo }, { fence: number; isHeld: boolean }]
   /** With `marksKnown`, the id of a job that `once` has swallowed is negative. No rule reads `taker`: see `takers.ts`. */
   add: [Named & Dated & { jobs: readonly NewJob[]; marksKnown?: boolean; taker?: string }, number[]]
@@ -371,6 +436,19 @@ interface Commands {
   deleteShared: [Named, boolean]
   deleteLimit: [Named & { isPrefix: boolean }, Portion]
   listen: [Named, undefined]
+  setMaxRunning: [Named & { maxRunning: number }, undefined]
+  /** `after` and `next` count only for a new timing. The result is false if the queue has `MAX_SCHEDULES` others. */
+  setSchedule: [
+    ScheduleAddress & Pick<EncodedSchedule, 'timing' | 'job' | 'after' | 'next'>,
+    boolean,
+  ]
+  deleteSchedule: [ScheduleAddress & { removeJobs: boolean }, boolean]
+  runSchedule: [ScheduleAddress & { at: number }, number | undefined]
+  /** The result names a schedule whose time a wrong clock has used up. */
+  advanceSchedules: [
+    { at: number; advances: readonly Advance[] },
+    Pick<DueSchedule, 'queue' | 'name' | 'firedUpTo'> | undefined,
+  ]
 }
 
 export type ReportedState = 'done' | 'delayed' | 'failed'
@@ -392,6 +470,15 @@ interface Queries {
   ]
   holder: [Named & { kind: LockKind }, { lock: LockInfo | undefined }]
   shared: [Named, Versioned]
+  storedSchedule: [ScheduleAddress, { schedule: EncodedSchedule | undefined }]
+  storedSchedules: [Named & { limit: number; after?: string | undefined }, EncodedSchedule[]]
+  /** Whether the cluster has any stored schedule. */
+  hasSchedules: [object, boolean]
+  /** The first schedules that are `ahead` of this clock, the first `due` ones from a `next` and `number` on, and the first later time. */
+  dueSchedules: [
+    { now: number; from: readonly number[] },
+    { ahead: DueSchedule[]; due: DueSchedule[]; wakeAt: number },
+  ]
   /** Of all sessions. */
   origins: [object, Origin[]]
   /** The largest first. */

@@ -81,12 +81,15 @@ export function withCoordination(
   }
 }
 
-const STORING = ['add', 'set', 'limit']
+const STORING = ['add', 'set', 'limit', 'setSchedule', 'runSchedule']
 
 const FOR_SERVERS: Partial<Record<string, string>> = {
   tick: 'only servers set the time',
   upgrade: 'only servers switch the rules',
   gone: 'only servers report deaths',
+  advanceSchedules: 'only servers fire schedules',
+  dueSchedules: 'only servers fire schedules',
+  hasSchedules: 'only servers fire schedules',
   origins: 'only servers list processes',
   space: 'only servers measure their space',
   surplus: 'only servers measure their space',

@@ -140,6 +140,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'job-blocks-itself': quoting(INCIDENT, 'a job has added a duplicate of itself'),
   'schedule-backlog': quoting(INCIDENT, 'the firings of a schedule pile up behind a slow run'),
   'schedule-name-shared': quoting(INCIDENT, 'two schedules of this process have the same name'),
+  'schedule-unreadable': quoting(INCIDENT, 'this server lacks the time zone of a schedule'),
   'schedule-ahead': quoting(
     INCIDENT,
     'a wall clock was ahead, and has used up the times of a schedule',

@@ -23,6 +23,8 @@ export interface Job<T> extends Held {
   readonly attempt: number
   /** An error of this attempt fails the job for good. Absent until every member runs 0.4 or later. */
   readonly isLastAttempt?: boolean
+  /** The time for which a stored schedule has added the job, even if it runs late. Absent in other jobs. */
+  readonly due?: Date
   /** The trace that was stored with the job, if any. */
   readonly trace?: string
   /** Stores how far the job has come. A value replaces an earlier one that is not sent yet. The job keeps the last. */
@@ -222,6 +224,7 @@ class RunningJob<T> implements Job<T> {
   readonly key: string | undefined
   readonly progress: Job<T>['progress']
   declare readonly signal: AbortSignal
+  declare readonly due?: Date
   declare readonly trace?: string
   declare readonly isLastAttempt?: boolean
   readonly #source: Pick<Attempt<T, unknown>, 'controller'>
@@ -231,6 +234,7 @@ class RunningJob<T> implements Job<T> {
     this.value = source.value as T
     if (source.taken[5] !== undefined) this.trace = source.taken[5]
     if (source.taken[6] !== undefined) this.isLastAttempt = source.taken[6]
+    if (source.taken[7] !== undefined) this.due = new Date(source.taken[7])
     this.progress = (value) => source.setProgress(value)
     this.#source = source
     Object.defineProperty(this, 'signal', RunningJob.#signal)

@@ -59,7 +59,7 @@ import { inSubscriberContext } from './context.ts'
 import { CHECK_RETRY_DELAY, hasCheckFailed, retryFailedChecks } from './failedChecks.ts'
 import { warnOnce } from './options.ts'
 import { presenceOf, type CoordinationClient, type Presence } from './presence.ts'
-import { firstProbes, laterProbes, PROBE } from './rules.ts'
+import { firstProbes, laterProbes, PROBE, quickProbes, untilUpgraded } from './rules.ts'
 import type { Offer } from './takers.ts'
 import { createWindow } from './window.ts'
 
@@ -111,6 +111,7 @@ export class Link {
   /** The first commands wait for this. */
   #probed$: Observable<unknown> | undefined
   #isProbeAnswered = false
+  #fourthProbes$: Observable<Result> | undefined
   /** The latest refusal, while the machine has not reached the version that brings coordination. */
   #pending: Error | undefined
 
@@ -181,15 +182,38 @@ export class Link {
   }
 
   /** Subscribes to a call that earlier rules lack, once the cluster has the wanted ones. */
-  afterUpgrade<T>(call: Observable<T>, wanted: number = RULES.first): Observable<T> {
+  afterUpgrade<T>(
+    call: Observable<T>,
+    wanted: number = RULES.first,
+    probes?: Observable<Result>,
+  ): Observable<T> {
     return defer(() => {
       if (this.rules >= wanted) return call
       let error: Error = new Timeout(this.timeout, 'none')
-      const probe$ = this.#probe().pipe(tap(() => (error = oldRules(wanted))))
-      return laterProbes(probe$, this.timeout, this.scheduler, wanted).pipe(
+      const probes$ = (probes ?? laterProbes(this.#probe(), this.scheduler)).pipe(
+        tap(() => (error = oldRules(wanted))),
+      )
+      return untilUpgraded(probes$, timer(this.timeout, this.scheduler), wanted).pipe(
         concatMap(() => (this.rules >= wanted ? call : throwError(() => error))),
       )
     })
+  }
+
+  /** Like `afterUpgrade`, for the rules that a cluster gets only when a call asks for them. */
+  withFourthRules<T>(call: Observable<T>): Observable<T> {
+    this.#fourthProbes$ ??= quickProbes(
+      this.#probe({ ...PROBE, wantsRules: RULES.fourth }),
+      this.scheduler,
+    )
+    const call$ = this.afterUpgrade(call, RULES.fourth, this.#fourthProbes$)
+    return call$.pipe(
+      catchError((error: unknown) => {
+        if (!(error instanceof Error && FOURTH_COMMANDS.test(error.message))) throw error
+        // The cluster was restored from a backup with earlier rules, or has begun anew.
+        this.rules = RULES.first
+        return call$
+      }),
+    )
   }
 
   /** Repeats a command until its task is done, and emits the sum of its counts. */
@@ -323,8 +347,8 @@ export class Link {
     )
   }
 
-  #probe(): Observable<Result> {
-    return defer(() => this.#propose(PROBE, Infinity)).pipe(
+  #probe(probe = PROBE): Observable<Result> {
+    return defer(() => this.#propose(probe, Infinity)).pipe(
       retry({
         delay: (error: Error) => {
           this.#pending = isPending(error) ? error : undefined
@@ -421,7 +445,7 @@ const isFull = (error: unknown): boolean =>
 const oldRules = (wanted: number): ConfigError =>
   new ConfigError(
     "the version of the cluster's coordination",
-    wanted === RULES.first ? '0.2' : '0.3 or earlier',
+    wanted === RULES.first ? '0.2' : `${wanted === RULES.fourth ? '0.5' : '0.3'} or earlier`,
     'a later one for this call: upgrade every member, and start or remove those that are down',
   )
 
@@ -441,11 +465,16 @@ const explainWatchError = (error: unknown): unknown =>
 /** How `rxraft serve` of version 0.1.0 refuses commands, queries and topics of coordination. */
 const KEYS_ONLY = /a key should be a text|should be 'get' or 'list'|a prefix should be a string/
 
+/** How earlier rules refuse the commands of the fourth. */
+const FOURTH_COMMANDS = /^.{0,80}?type is "(setMaxRunning|(set|run|delete)Schedule)"/
+
 const explainOldServer = catchError<unknown, never>((error: unknown) => {
   if (isRaftError(error) && error.message.includes('type is "laterJobs"'))
     throw oldRules(RULES.first)
   if (isRaftError(error) && error.message.includes('type is "jobByOnce"'))
     throw oldRules(RULES.third)
+  if (isRaftError(error) && error.message.includes('type is "storedSchedule'))
+    throw oldRules(RULES.fourth)
   if (!isRaftError(error) || !KEYS_ONLY.test(error.message)) throw error
   throw new ConfigError('the version of rxraft serve', '0.1', '0.2 or later on every member')
 })

@@ -37,6 +37,7 @@ import { toPromise, untilAborted, type AbortOptions, type Work } from './calls.t
 import { usingName } from './namesakes.ts'
 import type { Producer } from './producer.ts'
 import { firings, type Firing, type ScheduleOptions } from './schedule.ts'
+import { createStoredSchedules, type StoredSchedules } from './storedSchedules.ts'
 import { Timetable } from './timetable.ts'
 import { decodeValue } from './values.ts'
 import { work } from './work.ts'
@@ -52,7 +53,7 @@ export interface AddOptions extends JobOptions, AbortOptions {
 export type JobName = number | { readonly once: string }
 
 /** Jobs with values of type `T` and results of type `R`. */
-export interface Queue<T, R = unknown> {
+export interface Queue<T, R = unknown> extends StoredSchedules<T> {
   /** Resolves with the id of the job once a majority of the servers has it on disk. */
   add(value: T, options?: AddOptions): Promise<number>
   /** Like `add` with `once`, and tells whether the job is new. Before the first result of a process, a later `add` may overtake it. */
@@ -119,11 +120,13 @@ export interface Queue<T, R = unknown> {
   retryAll(options?: AbortOptions): Promise<number>
   /** Removes all jobs that are in a state, and resolves with their number. */
   removeAll(state: JobState, options?: AbortOptions): Promise<number>
-  /** Removes all jobs, counts and `once` texts, and resolves with the number of jobs. No id is used again. */
+  /** Removes all jobs, schedules, counts, `once` texts and `maxRunning`, and resolves with the number of jobs. No id is used again. */
   delete(options?: AbortOptions): Promise<number>
   /** No worker starts a job until `resume`. Running jobs go on. */
   pause(options?: AbortOptions): Promise<void>
   resume(options?: AbortOptions): Promise<void>
+  /** No job starts while this many run in the whole cluster. A lower limit aborts nothing, and `Infinity` removes it. */
+  setMaxRunning(maxRunning: number, options?: AbortOptions): Promise<void>
 }
 
 type Adding<T> = Pick<Queue<T>, 'add' | 'addOnce' | 'addAll' | 'repeat'>
@@ -192,6 +195,7 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
   const { link, name } = context
   return {
     ...createAdding(context, producer),
+    ...createStoredSchedules(context),
     work: (handle, options) => work(context, handle, options),
     events$: defer(() => eventsOf(context)),
     async result(id, options) {
@@ -235,10 +239,17 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
     delete: (options) => toPromise(link.sendAll({ type: 'deleteQueue', name }), options),
     pause: (options) => toPromise(link.send({ type: 'pause', name, isPaused: true }), options),
     resume: (options) => toPromise(link.send({ type: 'pause', name, isPaused: false }), options),
+    setMaxRunning: async (max, options) => toPromise(setMaxRunning(context, max), options),
   }
 }
 
-const isByOnce = (job: JobName): job is Exclude<JobName, number> =>
+function setMaxRunning({ link, name }: QueueContext, maxRunning: number): Observable<undefined> {
+  const command = { type: 'setMaxRunning', name, maxRunning } as const
+  check.checkCommand(command)
+  return link.withFourthRules(link.send(command))
+}
+
+export const isByOnce = (job: JobName): job is Exclude<JobName, number> =>
   typeof job === 'object' && job !== null
 
 const removeJob = ({ link, name }: QueueContext, id: JobName): Observable<boolean> =>

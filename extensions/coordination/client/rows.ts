@@ -40,6 +40,12 @@ const QUEUE: BoundaryRows<Queue<unknown>> = {
   delete: promise(0),
   pause: promise(0),
   resume: promise(0),
+  setMaxRunning: promise(1),
+  setSchedule: promise(3),
+  getSchedule: promise(1),
+  schedules: promise(0),
+  runSchedule: promise(1),
+  deleteSchedule: promise(1),
 }
 
 const SHARED: BoundaryRows<Shared<unknown>> = {

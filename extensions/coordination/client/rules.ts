@@ -18,7 +18,7 @@ import {
 import type { Command, Result } from '../protocol.ts'
 
 /** Changes nothing, in any version. Its result names the rules, and it makes the servers switch if they can. */
-export const PROBE: Command = {
+export const PROBE: Command<'release'> = {
   type: 'release',
   session: { id: '-', label: '-', timeout: 1000 },
   fences: [],
@@ -28,7 +28,7 @@ export const PROBE: Command = {
 const FIRST_DELAYS = [0, 0, 0, 10, 30, 100]
 const LATER_DELAY = 250
 
-const untilUpgraded = (
+export const untilUpgraded = (
   probes: Observable<Result>,
   end$: Observable<unknown>,
   wanted: number,
@@ -61,15 +61,17 @@ export const firstProbes = (
     wanted,
   ).pipe(share())
 
-/** Emits after the switch, or after `ms`. */
 export const laterProbes = (
   probe: Observable<Result>,
-  ms: number,
   scheduler: SchedulerLike,
-  wanted: number,
-): Observable<unknown> =>
-  untilUpgraded(
-    probe.pipe(repeat({ delay: () => timer(LATER_DELAY, scheduler) })),
-    timer(ms, scheduler),
-    wanted,
+): Observable<Result> => probe.pipe(repeat({ delay: () => timer(LATER_DELAY, scheduler) }))
+
+/** Servers switch to the fourth rules right after the first probe. Calls share these probes, and so keep their order. */
+export const quickProbes = (
+  probe: Observable<Result>,
+  scheduler: SchedulerLike,
+): Observable<Result> =>
+  probe.pipe(
+    repeat({ delay: (count) => timer(FIRST_DELAYS[count] ?? LATER_DELAY, scheduler) }),
+    share(),
   )

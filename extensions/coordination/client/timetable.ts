@@ -1,6 +1,7 @@
 import { Cron } from 'croner'
 import { ConfigError } from 'rxraft'
 import * as check from '../checks.ts'
+import type { Timing } from '../protocol.ts'
 
 export interface TimetableOptions {
   /** An IANA time zone, such as `Europe/Berlin`. Default: `UTC`, whatever the zone of the host. */
@@ -22,6 +23,7 @@ export class Timetable {
   constructor(
     readonly expression: string,
     { timeZone = 'UTC', missed = 'once', missedAfter = 10_000 }: TimetableOptions,
+    next?: Next,
   ) {
     check.name(expression, 'expression')
     check.oneOf('skip', 'once', 'all')(missed, 'missed')
@@ -29,12 +31,16 @@ export class Timetable {
     this.timeZone = timeZone
     this.#missed = missed
     this.#missedAfter = missedAfter
-    this.next = nextOf(expression, timeZone)
+    this.next = next ?? nextOf(expression, timeZone)
   }
 
   /** Like `next`, but leaves out the missed firings that are not wanted. */
   nextWanted(after: number, now: number): number | undefined {
-    const next = this.next(after)
+    return this.wantedFrom(this.next(after), now)
+  }
+
+  /** The first wanted firing from this one on. */
+  wantedFrom(next: number | undefined, now: number): number | undefined {
     const missedUpTo = now - this.#missedAfter
     if (next === undefined || next > missedUpTo || this.#missed === 'all') return next
     return this.#missed === 'skip' ? this.next(missedUpTo) : this.#latest(next, missedUpTo)
@@ -51,6 +57,18 @@ export class Timetable {
     }
     return latest
   }
+}
+
+/** The times of a stored schedule. Throws `ConfigError` if this process cannot work them out. */
+export function timetableOf(timing: Timing): Timetable {
+  const { when } = timing
+  if (typeof when === 'string') return new Timetable(when, timing)
+  const { every } = when
+  return new Timetable(
+    `every ${every} ms`,
+    timing,
+    (after) => (Math.floor(after / every) + 1) * every,
+  )
 }
 
 type Next = (after: number) => number | undefined

@@ -1,5 +1,5 @@
 import type { PartContext } from 'rxraft'
-import { checkCommand, command03 } from '../checks.ts'
+import { checkCommand, command03, command05 } from '../checks.ts'
 import { RULES, type Command, type CommandType, type Result, type ResultOf } from '../protocol.ts'
 import { loseJob, releaseJob, setProgress } from './attempts.ts'
 import { changeAll, deleteQueue } from './bulk.ts'
@@ -19,6 +19,7 @@ import { age, expire, trim } from './retention.ts'
 import { fire, schedule, unschedule } from './schedules.ts'
 import { checkSession, markGone, renew } from './sessions.ts'
 import { deleteShared, setShared } from './shared.ts'
+import { advanceSchedules, deleteSchedule, runSchedule, setSchedule } from './storedSchedules.ts'
 import type { Claim, Tables, TimerSubject } from './tables.ts'
 import { tick } from './timers.ts'
 import { Transaction } from './transaction.ts'
@@ -32,7 +33,8 @@ export function applyCommand(tables: Tables, command: Command, context: PartCont
   if (!tx.isUpgraded && context.now !== undefined)
     applyRule(tx, { type: 'upgrade', rules: RULES.first })
   const isCurrent = tx.isUpgraded || command?.type === 'upgrade'
-  if (tx.hasThirdRules || command?.type === 'upgrade') checkCommand(command)
+  if (tx.hasFourthRules || command?.type === 'upgrade') checkCommand(command)
+  else if (tx.hasThirdRules) command05(command, 'command')
   else if (isCurrent) command03(command, 'command')
   return tx.finish(applyRule(tx, isCurrent ? command : asVersion02(command)))
 }
@@ -59,6 +61,8 @@ const RULE_OF: { [T in CommandType]: (tx: Transaction, command: Command<T>) => R
   retryAll: changeAll,
   removeAll: changeAll,
   pause: (tx, { name, isPaused }) => void (tx.queue(name).isPaused = isPaused),
+  setMaxRunning: (tx, { name, maxRunning }) =>
+    void (tx.queue(name).maxRunning = maxRunning < Infinity ? maxRunning : undefined),
   deleteQueue: (tx, { name }) => deleteQueue(tx, name),
   limit,
   refund,
@@ -68,6 +72,10 @@ const RULE_OF: { [T in CommandType]: (tx: Transaction, command: Command<T>) => R
   schedule,
   fire,
   unschedule: (tx, { name }) => unschedule(tx, name),
+  setSchedule,
+  deleteSchedule,
+  runSchedule,
+  advanceSchedules,
 }
 
 function onTimer(tx: Transaction, subject: TimerSubject): void {

@@ -3,6 +3,7 @@
 import type { Command, Portion, ResultOf } from '../protocol.ts'
 import { idsIn, jobsIn, waitingByPriority } from './jobs.ts'
 import { removeJob, retryJob } from './queues.ts'
+import { replaceSchedule } from './storedSchedules.ts'
 import type { JobRow, StoredState, Tables } from './tables.ts'
 import { cancelTimer } from './timers.ts'
 import { PORTION, queueOf, type Transaction } from './transaction.ts'
@@ -32,6 +33,10 @@ const STATES = ['blocked', 'waiting', 'delayed', 'running', 'failed', 'done'] as
 
 export function deleteQueue(tx: Transaction, name: string): Portion {
   const { tables } = tx
+  // Schedules go first, or they would add further jobs.
+  const schedules = tables.storedSchedules.scan([name], PORTION)
+  for (const schedule of schedules) replaceSchedule(tx, schedule, undefined)
+  if (schedules.length === PORTION) return { count: 0, hasMore: true }
   let count = 0
   for (const state of STATES) {
     const ids = idsIn(tables, name, state, PORTION - count)

@@ -122,7 +122,7 @@ function count(queue: QueueRow, job: JobRow, by: 1 | -1): void {
 
 const shownState = ({ state }: JobRow): JobState => (state === 'blocked' ? 'waiting' : state)
 
-const isUnfinished = (job: JobRow | undefined): job is JobRow =>
+export const isUnfinished = (job: JobRow | undefined): job is JobRow =>
   job !== undefined && job.state !== 'done' && job.state !== 'failed'
 
 /** Adds, changes or removes a job. The only function that changes a job's state. */
@@ -132,9 +132,9 @@ export function replaceJob(
   before: JobRow | undefined,
   after: JobRow | undefined,
 ): void {
-  const { jobs, jobOrder, keyOrder, claims } = tx.tables
+  const { jobs, jobOrder, claims } = tx.tables
   const { name } = queue
-  const { id, key, attempt, isObserved } = (after ?? before)!
+  const { id, attempt, isObserved, firing } = (after ?? before)!
   if (before !== undefined) {
     count(queue, before, -1)
     jobOrder.delete(orderOf(name, before))
@@ -155,13 +155,40 @@ export function replaceJob(
     const state = after === undefined ? 'removed' : shownState(after)
     if (state !== (before && shownState(before))) tx.publishEvent(name, { id, state, attempt })
   }
+  if (firing !== undefined) {
+    if (before === undefined) tx.tables.scheduledJobs.set([name, firing.schedule, id], id)
+    if (after === undefined) tx.tables.scheduledJobs.delete([name, firing.schedule, id])
+  }
+  if (after === undefined && processOf(tx, before!) !== undefined) keepRemoved(tx, queue, before!)
+  else trackKey(tx, name, before, after)
+}
+
+function trackKey(
+  tx: Transaction,
+  name: string,
+  before: JobRow | undefined,
+  after: JobRow | undefined,
+): void {
+  const { id, key } = (after ?? before)!
   if (key === undefined || isUnfinished(before) === isUnfinished(after)) return
-  if (isUnfinished(after)) return keyOrder.set([name, key, after.order], id)
-  const { session, fence, order } = before!
-  const isKept =
-    after === undefined && session !== undefined && processOf(tx, before!) !== undefined
-  if (!isKept) return freeKey(tx, name, key, order)
-  claims.set([session, 'removed', fence], { kind: 'removed', name, fence, session, key, order })
+  if (isUnfinished(after)) tx.tables.keyOrder.set([name, key, after.order], id)
+  else freeKey(tx, name, key, before!.order)
+}
+
+/** The handler of a removed job still runs, so its key and its slot stay taken. */
+function keepRemoved({ tables }: Transaction, { name, maxRunning }: QueueRow, job: JobRow): void {
+  const { fence, key, order } = job
+  const session = job.session!
+  if (maxRunning !== undefined) tables.keptSlots.set([name, fence], true)
+  else if (key === undefined) return
+  tables.claims.set([session, 'removed', fence], {
+    kind: 'removed',
+    name,
+    fence,
+    session,
+    key,
+    order,
+  })
 }
 
 /** The process that runs a job. Those of version 0.2 have no name. */
@@ -173,7 +200,10 @@ export function releaseRemoved(
   { name, fence, session, key, order }: RemovedJob,
 ): void {
   tx.tables.claims.delete([session, 'removed', fence])
-  freeKey(tx, name, key, order)
+  // An open queue wakes its workers if the command frees a slot.
+  if (tx.tables.queues.get([name])?.maxRunning !== undefined) tx.queue(name)
+  if (tx.hasFourthRules) tx.tables.keptSlots.delete([name, fence])
+  if (key !== undefined) freeKey(tx, name, key, order)
 }
 
 function freeKey(tx: Transaction, name: string, key: string, order: number): void {
@@ -212,5 +242,5 @@ export function describeJob(tables: Tables, job: JobRow): EncodedJob {
   const info = { id, state, value, key, priority, attempt, holder, progress, result, error }
   const { addedAt, startedAt, finishedAt, failure } = job
   if ((addedAt ?? startedAt ?? finishedAt ?? failure) === undefined) return info
-  return { ...info, addedAt, startedAt, finishedAt, encodedFailure: failure }
+  return { ...info, addedAt, startedAt, finishedAt, encodedFailure: failure, ...job.firing }
 }

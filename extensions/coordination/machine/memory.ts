@@ -1,9 +1,17 @@
 import type { Machine, Service } from 'rxraft'
 import sortedBtree from 'sorted-btree'
-import type { Command, Query, QueryResult, Result, Versioned } from '../protocol.ts'
+import type {
+  Command,
+  EncodedSchedule,
+  Query,
+  QueryResult,
+  Result,
+  Versioned,
+} from '../protocol.ts'
 import { applyCommand } from './apply.ts'
 import { sizeOf } from './jobs.ts'
 import { answerQuery } from './query.ts'
+import { sizeOfSchedule } from './scheduleQueries.ts'
 import { inDatabase } from './sqlite.ts'
 import {
   createTables,
@@ -126,6 +134,7 @@ type Piece = readonly [table: TableName, rows: readonly (readonly [Key, unknown]
 
 function bytesOf(table: TableName, row: unknown): number {
   if (table === 'jobs') return sizeOf(row as JobRow)
+  if (table === 'storedSchedules') return sizeOfSchedule(row as EncodedSchedule)
   return table === 'shared' ? (row as Versioned).value!.length : 0
 }
 

@@ -18,13 +18,14 @@ import {
   waitingByPriority,
 } from './jobs.ts'
 import { idByOnce } from './once.ts'
+import { dueSchedules, findSchedule, listSchedules } from './scheduleQueries.ts'
 import { sharedOf } from './shared.ts'
 import { grows, spaceUses, surplus } from './space.ts'
 import type { JobRow, Key, QueueRow, Tables } from './tables.ts'
 import { dueOf } from './timers.ts'
-import { countersOf, hasWork, queueOf } from './transaction.ts'
+import { countersOf, freeSlots, hasWork, queueOf } from './transaction.ts'
 
-/** A list of jobs ends after about this many bytes, so that it fits into a response. */
+/** A list ends after about this many bytes, so that it fits into a response. */
 const MAX_LIST_BYTES = 1024 * 1024
 /** The search for the oldest job looks at this many priorities. */
 const MAX_PRIORITIES = 100
@@ -41,8 +42,8 @@ export function answerQuery(tables: Tables, query: Query): QueryResult {
     case 'job':
       return findJob(tables, query.name, query.id)
     case 'jobByOnce': {
-      const { clock, rules } = countersOf(tables)
-      const state = { tables, clock, hasThirdRules: rules === RULES.third }
+      const { clock, rules = 0 } = countersOf(tables)
+      const state = { tables, clock, hasThirdRules: rules >= RULES.third }
       return findJob(tables, query.name, idByOnce(state, query.name, query.once))
     }
     case 'jobs':
@@ -53,6 +54,14 @@ export function answerQuery(tables: Tables, query: Query): QueryResult {
       return { lock: listLocks(tables, [query.kind, query.name])[0] }
     case 'shared':
       return sharedOf(tables, query.name)
+    case 'storedSchedule':
+      return findSchedule(tables, query)
+    case 'storedSchedules':
+      return listSchedules(tables, query, MAX_LIST_BYTES)
+    case 'hasSchedules':
+      return tables.schedulesByNext.scan([], 1).length > 0
+    case 'dueSchedules':
+      return dueSchedules(tables, query)
     case 'origins':
       return tables.sessions
         .scan([])
@@ -88,9 +97,14 @@ function describeQueue(tables: Tables, queue: QueueRow): QueueInfo {
   const waitingSince = earliest(heads.map(({ readyAt, addedAt }) => readyAt ?? addedAt))
   // While the window of a worker's limit is open, the jobs may wait for its end.
   const isUnattended =
-    hasWork(queue) && running === 0 && tables.windows.get(['rate', name]) === undefined
+    hasWork(queue) &&
+    running === 0 &&
+    freeSlots(tables, queue) > 0 &&
+    tables.windows.get(['rate', name]) === undefined
   return {
     ...{ name, waiting: waiting + blocked, delayed, running, done, failed, completed, isPaused },
+    ...(queue.maxRunning && { maxRunning: queue.maxRunning }),
+    ...(queue.schedules && { schedules: queue.schedules }),
     ...(oldestAddedAt < Infinity && { oldestAddedAt }),
     ...(waitingSince < Infinity && !isPaused && { waitingSince }),
     ...(isUnattended && { isUnattended }),

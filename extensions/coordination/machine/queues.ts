@@ -15,7 +15,13 @@ import { dueJobs, setTimerAfter } from './timers.ts'
 import { copyBytes, type Transaction, type Writable } from './transaction.ts'
 import { without } from './version02.ts'
 
-export function addJob(tx: Transaction, queue: QueueRow, job: NewJob, at?: number): number {
+export function addJob(
+  tx: Transaction,
+  queue: QueueRow,
+  job: NewJob,
+  at?: number,
+  firing?: JobRow['firing'],
+): number {
   const { key, once, delay = 0 } = job
   const { name } = queue
   const known = once === undefined ? undefined : idByOnce(tx, name, once)
@@ -30,6 +36,7 @@ export function addJob(tx: Transaction, queue: QueueRow, job: NewJob, at?: numbe
   const row = rowOf(job, { id, state, order: ++queue.lastOrder, addedAt: at })
   if (tx.hasSecondRules && isTrace(job.trace)) row.trace = job.trace
   if (tx.hasThirdRules && job.onceUntil !== undefined) row.onceUntil = job.onceUntil
+  if (firing !== undefined) row.firing = firing
   replaceJob(
     tx,
     queue,

@@ -3,6 +3,7 @@
 import type { Command, JobState, QueryResult, SpaceUse } from '../protocol.ts'
 import { idsAt, jobsIn, sizeOf } from './jobs.ts'
 import { windowOf } from './limits.ts'
+import { sizeOfSchedule } from './scheduleQueries.ts'
 import { isBusy } from './schedules.ts'
 import type { QueueRow, Tables } from './tables.ts'
 import { countersOf, queueOf } from './transaction.ts'
@@ -16,7 +17,11 @@ const MAX_USES = 10
 /** Locks and running jobs end with their processes, and done jobs with the retention, so they do not count. */
 export function grows(tables: Tables, command: Command): boolean {
   const { type } = command
-  if (type === 'add') return true
+  if (type === 'add' || type === 'runSchedule') return true
+  if (type === 'setSchedule') {
+    const known = tables.storedSchedules.get([command.name, command.schedule])
+    return command.job.value.length > (known?.job.value.length ?? -1)
+  }
   if (type === 'set')
     return command.value.length > (tables.shared.get([command.name])?.value?.length ?? -1)
   if (type === 'limit')
@@ -28,7 +33,7 @@ export function grows(tables: Tables, command: Command): boolean {
   }
   const isIdleWorker = type === 'work' && command.reports.length === 0
   return (
-    (isIdleWorker || type === 'pause' || type === 'listen') &&
+    (isIdleWorker || type === 'pause' || type === 'listen' || type === 'setMaxRunning') &&
     tables.queues.get([command.name]) === undefined
   )
 }
@@ -47,10 +52,16 @@ function useOfState(tables: Tables, queue: QueueRow, state: JobState): SpaceUse 
   return { kind, queue: queue.name, count, bytes: Math.round((bytes / (jobs.length || 1)) * count) }
 }
 
+function useOfSchedules(tables: Tables, { name, schedules: count = 0 }: QueueRow): SpaceUse {
+  const rows = count === 0 ? [] : tables.storedSchedules.scan([name], SAMPLE)
+  const { kind, bytes } = useOf('schedules', rows, sizeOfSchedule)
+  return { kind, queue: name, count, bytes: Math.round((bytes / (rows.length || 1)) * count) }
+}
+
 const usesOfQueue = (tables: Tables, queue: QueueRow): SpaceUse[] =>
-  (['waiting', 'delayed', 'running', 'done', 'failed'] as const).map((state) =>
-    useOfState(tables, queue, state),
-  )
+  (['waiting', 'delayed', 'running', 'done', 'failed'] as const)
+    .map((state) => useOfState(tables, queue, state))
+    .concat(useOfSchedules(tables, queue))
 
 export function spaceUses(tables: Tables): SpaceUse[] {
   const { queues, shared, timers, schedules } = tables

@@ -1,5 +1,7 @@
 import type {
   Clock,
+  DueSchedule,
+  EncodedSchedule,
   JobState,
   LockKind,
   OnceUntil,
@@ -60,6 +62,26 @@ interface Rows {
   shared: Versioned
   /** `[name]` */
   schedules: ScheduleRow
+  /** `[queue, name]` */
+  storedSchedules: StoredScheduleRow
+  /** `[next, number]` */
+  schedulesByNext: ScheduleEntry
+  /** `[after, number]`, to find the schedules that a wrong clock has moved ahead. */
+  schedulesByAfter: ScheduleEntry
+  /** `[queue, schedule, id]`: the id of each job that a stored schedule has added. */
+  scheduledJobs: number
+  /** `[queue, fence]`: removed jobs that count for `maxRunning` until their handlers end. */
+  keptSlots: true
+}
+
+export type ScheduleEntry = readonly [queue: string, name: string]
+
+/** Each new timing draws a new `number`. */
+export interface StoredScheduleRow extends EncodedSchedule, DueSchedule {
+  /** Times before `firedUpTo` that have not fired. */
+  readonly gaps: readonly Gap[]
+  /** 0 before the first job. */
+  readonly lastJobId: number
 }
 
 export interface ScheduleRow extends ScheduleInfo {
@@ -94,6 +116,11 @@ export const TABLE_NAMES: readonly TableName[] = [
   'schedules',
   'laneOrder',
   'timerStarts',
+  'storedSchedules',
+  'schedulesByNext',
+  'schedulesByAfter',
+  'scheduledJobs',
+  'keptSlots',
 ]
 
 export function createTables(create: (name: TableName) => Table<unknown>): Tables {
@@ -171,13 +198,13 @@ export type Claim =
   | { readonly kind: 'job'; readonly name: string; readonly fence: number; readonly id: number }
   | RemovedJob
 
-/** Keeps the key of a removed job taken until its handler has ended. */
+/** Keeps the key and the slot of a removed job taken until its handler has ended. */
 export interface RemovedJob {
   readonly kind: 'removed'
   readonly name: string
   readonly fence: number
   readonly session: string
-  readonly key: string
+  readonly key: string | undefined
   readonly order: number
 }
 
@@ -201,6 +228,9 @@ export interface QueueRow extends Record<StoredState, number> {
   totals?: QueueTotals
   hasListeners?: boolean
   lostAt?: number | undefined
+  maxRunning?: number | undefined
+  /** The number of its stored schedules. */
+  schedules?: number
 }
 
 export interface JobRow {
@@ -240,4 +270,6 @@ export interface JobRow {
   readonly trace?: string | undefined
   /** Under the third rules. */
   readonly onceUntil?: OnceUntil
+  /** For the job of a stored schedule. */
+  readonly firing?: { readonly schedule: string; readonly due: number }
 }

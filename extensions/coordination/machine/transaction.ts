@@ -37,6 +37,15 @@ export const queueOf = (tables: Tables, name: string): Readonly<QueueRow> =>
 
 export const hasWork = (queue: QueueRow): boolean => queue.waiting > 0 && !queue.isPaused
 
+/** How many jobs `maxRunning` lets start. */
+export const freeSlots = (
+  { keptSlots }: Tables,
+  { name, maxRunning, running }: QueueRow,
+): number =>
+  maxRunning === undefined
+    ? Infinity
+    : Math.max(0, maxRunning - running - keptSlots.scan([name], maxRunning).length)
+
 const suspectsIn = ({ suspects = 0, isPaused }: QueueRow): number => (isPaused ? 0 : suspects)
 
 export const hasOrdinaryWork = (queue: QueueRow): boolean =>
@@ -46,6 +55,13 @@ export const hasOrdinaryWork = (queue: QueueRow): boolean =>
 function wakesWorkers(before: QueueRow, after: QueueRow): boolean {
   const [had, has] = [suspectsIn(before), suspectsIn(after)]
   return (hasOrdinaryWork(after) && !hasOrdinaryWork(before)) || has > had || (had > 0 && has === 0)
+}
+
+interface OpenQueue {
+  readonly before: QueueRow
+  /** It had no free slot before the command. */
+  readonly wasAtLimit: boolean
+  readonly draft: QueueRow
 }
 
 /** One command at work. Counters and queues change with every job, so `finish` writes them once. */
@@ -58,7 +74,7 @@ export class Transaction {
   #fence: number
   readonly #before: Counters
   readonly #changes: Change[] = []
-  readonly #queues = new Map<string, { readonly before: QueueRow; readonly draft: QueueRow }>()
+  readonly #queues = new Map<string, OpenQueue>()
 
   constructor(
     readonly tables: Tables,
@@ -81,7 +97,12 @@ export class Transaction {
 
   /** False while servers of version 0.3 may apply the same log. */
   get hasThirdRules(): boolean {
-    return this.counters.rules === RULES.third
+    return (this.counters.rules ?? 0) >= RULES.third
+  }
+
+  /** False while servers of version 0.5 may apply the same log. */
+  get hasFourthRules(): boolean {
+    return (this.counters.rules ?? 0) >= RULES.fourth
   }
 
   /** Never below the index, so fences skip ahead with the log of a recovered cluster. */
@@ -95,7 +116,7 @@ export class Transaction {
     if (known !== undefined) return known.draft
     const before = queueOf(this.tables, name)
     const draft = { ...before }
-    this.#queues.set(name, { before, draft })
+    this.#queues.set(name, { before, draft, wasAtLimit: freeSlots(this.tables, before) === 0 })
     return draft
   }
 
@@ -127,9 +148,10 @@ export class Transaction {
   }
 
   finish(value: Result['value']): Result {
-    for (const { before, draft } of this.#queues.values()) {
+    for (const { before, draft, wasAtLimit } of this.#queues.values()) {
       this.tables.queues.set([draft.name], draft)
-      if (wakesWorkers(before, draft)) this.publish('queue', draft.name, true)
+      const hasNewSlot = wasAtLimit && hasWork(draft) && freeSlots(this.tables, draft) > 0
+      if (hasNewSlot || wakesWorkers(before, draft)) this.publish('queue', draft.name, true)
     }
     const { clock, counters } = this
     const hasNewClock = clock !== counters.clock

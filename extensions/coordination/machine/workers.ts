@@ -9,7 +9,13 @@ import { endDueDelays } from './queues.ts'
 import { retain } from './retention.ts'
 import { markHolding, touchSession } from './sessions.ts'
 import type { JobRow, QueueRow } from './tables.ts'
-import { hasOrdinaryWork, hasWork, type Transaction, type Writable } from './transaction.ts'
+import {
+  freeSlots,
+  hasOrdinaryWork,
+  hasWork,
+  type Transaction,
+  type Writable,
+} from './transaction.ts'
 
 /** A command takes no further job after this many jobs, or bytes of values. */
 const MAX_JOBS = 1024
@@ -25,10 +31,14 @@ export function work(tx: Transaction, command: Command<'work'>): ResultOf<'work'
   const states = reports.map((report) => finish(tx, queue, command, report, tally))
   retain(tx, queue, command)
   if (limit !== undefined) shortenWindow(tx, ['rate', name], limit)
-  const allowed = limit === undefined ? Infinity : leftInWindow(tx, ['rate', name], limit)
+  const slots = freeSlots(tx.tables, queue)
+  const allowed = Math.min(
+    slots,
+    limit === undefined ? Infinity : leftInWindow(tx, ['rate', name], limit),
+  )
   const most = Math.min(command.take, allowed, MAX_JOBS)
   endDueDelays(tx, queue, most)
-  const count = Math.min(most, shareOf(queue, command))
+  const count = Math.min(most, shareOf(queue, command, slots))
   const jobs = count > 0 && hasWork(queue) ? take(tx, queue, command, count, tally) : []
   if (limit !== undefined) useWindow(tx, ['rate', name], limit, jobs.length)
   if (reports.length + jobs.length > 0) addTotals(tx, queue, tally)
@@ -44,13 +54,16 @@ export function work(tx: Transaction, command: Command<'work'>): ResultOf<'work'
 function shareOf(
   { waiting, suspects = 0, idle = [] }: QueueRow,
   { wants, session, reports, skipsSuspects }: Command<'work'>,
+  slots: number,
 ): number {
   if (wants === undefined) return waiting
   if (wants === 'weak' || wants === 'strong') return suspects
   if (suspects > 0 && skipsSuspects !== true) return 0
-  if (wants === 'all' || reports.length > 0) return waiting - suspects
+  const ready = waiting - suspects
+  // A worker that refilled its own slots would keep all that `maxRunning` allows.
+  if (wants === 'all' || (reports.length > 0 && ready <= slots)) return ready
   const line = idle.includes(session.id) ? idle : [...idle, session.id]
-  return Math.ceil((waiting - suspects - line.indexOf(session.id)) / line.length)
+  return Math.ceil((Math.min(ready, slots) - line.indexOf(session.id)) / line.length)
 }
 
 function lineAfter(
@@ -123,7 +136,8 @@ function take(
 }
 
 function takenJob({ hasThirdRules }: Transaction, job: JobRow): TakenJob {
-  const { id, fence, attempt, value, key, trace } = job
+  const { id, fence, attempt, value, key, trace, firing } = job
+  if (firing) return [id, fence, attempt, value, key, trace, isLastAttempt(job), firing.due]
   if (hasThirdRules) return [id, fence, attempt, value, key, trace, isLastAttempt(job)]
   const fields = [id, fence, attempt, value, key] as const
   return trace === undefined ? fields : [...fields, trace]

@@ -23,6 +23,7 @@ import { Observers } from '../observers.ts'
 import {
   isForPart,
   PART,
+  RULES,
   type Command,
   type Result,
   type Topic,
@@ -33,17 +34,18 @@ import { DeathWatch } from './deaths.ts'
 import { risks, type Risk } from './majority.ts'
 import { ignoreError, readLocal, type CoordinationNode } from './node.ts'
 import { RetentionWatch } from './retentions.ts'
+import { ScheduleDriver } from './scheduleDriver.ts'
 import { removeSurplus } from './surplus.ts'
 import { Timekeeper } from './timekeeper.ts'
 import { describeTroubles } from './troubles.ts'
-import { upgradeRules } from './upgrade.ts'
+import { upgradeOnRequest, upgradeRules } from './upgrade.ts'
 
 /** Changes that wait for a slow client, at most. After more, the client reads the state again. */
 const MAX_BUFFERED = 1024
 
 export const topicKey = ({ type, name }: Topic): string => `${type}:${name}`
 
-/** Follows the commits of a node until it stops: keeps the time, reports deaths, and notifies observers of topics. */
+/** Follows the commits of a node until it stops: keeps the time, fires stored schedules, reports deaths, and notifies observers of topics. */
 class Server {
   /** Emits when the node stops, and errors when it fails. */
   readonly stopped$: Observable<unknown>
@@ -57,6 +59,8 @@ class Server {
   readonly #rules$ = new BehaviorSubject(0)
   readonly #troubles$ = new Subject<Trouble>()
   readonly #timekeeper: Timekeeper
+  readonly #schedules: ScheduleDriver
+  readonly #fourthWanted$ = new Subject<void>()
   #hasAskedForRules = false
 
   constructor(private readonly node: CoordinationNode) {
@@ -76,7 +80,13 @@ class Server {
       .pipe(switchMap(() => readLocal(node, 'clock')))
       .subscribe((clock) => timekeeper.onRead(clock))
     restored$.subscribe(() => this.#observers.notifyAll(null))
-    ignoreError(removeSurplus(node).pipe(takeUntil(this.stopped$))).subscribe()
+    this.#schedules = new ScheduleDriver(node, this.time$)
+    const tasks = [
+      removeSurplus(node),
+      this.#schedules.run(),
+      upgradeOnRequest(node, this.#rules$, this.#fourthWanted$),
+    ]
+    for (const task$ of tasks) ignoreError(task$.pipe(takeUntil(this.stopped$))).subscribe()
     // The last lines must come while `trace$` is still open.
     const end$ = node.tools?.ending$ ?? this.stopped$
     ignoreError(this.#troubles$.pipe(describeTroubles(node.scheduler, end$))).subscribe(
@@ -97,6 +107,7 @@ class Server {
       for (const { command, result } of commit.nested ?? [commit]) {
         // An earlier release lets these commands reach the main part before `since`.
         if (!isForPart(command) || !isResult(result)) continue
+        this.#noteRules(command[1] as Command, result, commit.isReplay === true)
         this.#onCommit(command[1] as Command, result)
         // The rules of version 0.2 neither check a retention nor store it.
         if (result.rules) retentions.onCommand(command[1] as Command, commit.isReplay === true)
@@ -105,13 +116,22 @@ class Server {
     })
   }
 
-  #onCommit(command: Command, { clock, changes = [], rules = 0 }: Result): void {
-    if (rules !== this.#rules$.value) this.#rules$.next(rules)
+  #noteRules(command: Command, { rules = 0 }: Result, isReplay: boolean): void {
+    const isNew = rules !== this.#rules$.value
+    if (isNew) this.#rules$.next(rules)
+    const isAsked = command.type === 'release' && command.wantsRules === RULES.fourth && !isReplay
+    // A command of the application switches the rules itself, and the seal must follow.
+    if (rules >= RULES.fourth ? isNew : isAsked) this.#fourthWanted$.next()
     // A cluster that never uses coordination gets no entry of it.
     if (!this.#hasAskedForRules) {
       this.#hasAskedForRules = true
       ignoreError(upgradeRules(this.node, this.#rules$).pipe(takeUntil(this.stopped$))).subscribe()
     }
+  }
+
+  #onCommit(command: Command, { clock, changes = [] }: Result): void {
+    if (command.type === 'setSchedule' || command.type === 'advanceSchedules')
+      this.#schedules.onChange()
     if (clock !== undefined) this.#timekeeper.onClock(clock)
     const origin = 'session' in command && command.session?.origin
     if (origin) this.deaths.onCommandOf(origin)

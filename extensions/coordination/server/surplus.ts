@@ -30,7 +30,7 @@ export const removeSurplus = (node: CoordinationNode): Observable<unknown> =>
   )
 
 /** Emits only changes, because each step has a new status. */
-const fullness = ({ status$ }: CoordinationNode): Observable<boolean> =>
+export const fullness = ({ status$ }: CoordinationNode): Observable<boolean> =>
   ignoreError(
     status$?.pipe(
       distinctUntilChanged((a, b) => isAnyFull(a) === isAnyFull(b)),

@@ -1,0 +1,128 @@
+import { concatMap, throwError, timeout, type Observable } from 'rxjs'
+import { Timeout } from 'rxraft'
+import * as check from '../checks.ts'
+import {
+  newSchedule,
+  tooManySchedules,
+  type DeleteScheduleOptions,
+  type StoredScheduleOptions,
+} from '../newSchedule.ts'
+import {
+  NO_NEXT,
+  UNPLANNED,
+  type EncodedSchedule,
+  type ScheduledJobOptions,
+  type Timing,
+  type When,
+} from '../protocol.ts'
+import { toPromise, type AbortOptions } from './calls.ts'
+import type { Link } from './link.ts'
+import { timetableOf } from './timetable.ts'
+import { decodeValue } from './values.ts'
+import type { QueueContext } from './workTypes.ts'
+
+/** A stored schedule with its options. Times are milliseconds since 1970. */
+export interface StoredSchedule<T = unknown> extends Timing, ScheduledJobOptions {
+  readonly name: string
+  readonly value: T
+  /** The due time of its latest job. */
+  readonly last: number | undefined
+  /** Absent if the expression names no later time. */
+  readonly next: number | undefined
+}
+
+/** The calls of a queue for schedules that live in the cluster. */
+export interface StoredSchedules<T> {
+  /**
+   * Creates or replaces a schedule that adds a job with this value at each of its times, whether or not this process
+   * still runs. With the same `when` and `timeZone`, it keeps its next firing. Rejects with `ConfigError`.
+   */
+  setSchedule(
+    name: string,
+    when: When,
+    value: T,
+    options?: StoredScheduleOptions & AbortOptions,
+  ): Promise<void>
+  getSchedule(name: string, options?: AbortOptions): Promise<StoredSchedule<T> | undefined>
+  /** Lists the schedules behind the name `after`: at most `limit` (default 100), and about 1 MiB. The page after the last is empty. */
+  schedules(
+    options?: AbortOptions & { readonly after?: string | undefined; readonly limit?: number },
+  ): Promise<StoredSchedule<T>[]>
+  /**
+   * Adds the job of a schedule now, and moves no firing. Resolves with its id, or with that of the unfinished job if
+   * `overlap` skips this one. Resolves with `undefined` if there is no such schedule.
+   */
+  runSchedule(name: string, options?: AbortOptions): Promise<number | undefined>
+  /** No job is added after this. Resolves with false if there is no such schedule. */
+  deleteSchedule(name: string, options?: DeleteScheduleOptions & AbortOptions): Promise<boolean>
+}
+
+export function createStoredSchedules<T>({ link, name }: QueueContext): StoredSchedules<T> {
+  const decode = (schedule: EncodedSchedule) => decodeSchedule<T>(schedule, link.clock.now())
+  return {
+    async setSchedule(schedule, when, value, options = {}) {
+      const command = newSchedule(name, schedule, when, value, options)
+      const { next } = timetableOf(command.timing)
+      const send = (after: number) => link.send({ ...command, after, next: next(after) ?? NO_NEXT })
+      if (!(await toPromise(whenReady(link, send), options))) throw tooManySchedules(name)
+    },
+    async getSchedule(schedule, options) {
+      const found = await toPromise(link.query({ type: 'storedSchedule', name, schedule }), options)
+      return found.schedule && decode(found.schedule)
+    },
+    async schedules(options = {}) {
+      const { after, limit = 100 } = options
+      return (
+        await toPromise(link.query({ type: 'storedSchedules', name, after, limit }), options)
+      ).map(decode)
+    },
+    async runSchedule(schedule, options) {
+      check.name(schedule, 'name')
+      const send = (at: number) => link.send({ type: 'runSchedule', name, schedule, at })
+      return toPromise(whenReady(link, send), options)
+    },
+    async deleteSchedule(schedule, options = {}) {
+      const { removeJobs = false } = options
+      check.name(schedule, 'name')
+      const send = () => link.send({ type: 'deleteSchedule', name, schedule, removeJobs })
+      return toPromise(whenReady(link, send), options)
+    },
+  }
+}
+
+/** Waits for the rules, and for the time of the servers. All changes wait alike, so they keep their order. */
+function whenReady<R>(link: Link, send: (now: number) => Observable<R>): Observable<R> {
+  const { clock, scheduler, timeout: first } = link
+  return link.withFourthRules(
+    clock.checked().pipe(
+      timeout({ first, scheduler, with: () => throwError(() => new Timeout(first, 'none')) }),
+      concatMap(() => send(Math.floor(clock.now()))),
+    ),
+  )
+}
+
+function decodeSchedule<T>(schedule: EncodedSchedule, now: number): StoredSchedule<T> {
+  const { name, timing, job, last } = schedule
+  // On a server, the timing belongs to the state.
+  const when = typeof timing.when === 'string' ? timing.when : { ...timing.when }
+  return {
+    name,
+    ...timing,
+    when,
+    ...job,
+    value: decodeValue<T>(job.value),
+    last,
+    next: nextOf(schedule, now),
+  }
+}
+
+/** A server plans a schedule only a moment after a command has set it. */
+function nextOf({ next, after, timing }: EncodedSchedule, now: number): number | undefined {
+  if (next !== UNPLANNED) return next === NO_NEXT ? undefined : next
+  try {
+    return timetableOf(timing).next(after ?? now)
+  } catch {
+    // This process lacks the time zone, and must still list the schedule.
+    return undefined
+  }
+}

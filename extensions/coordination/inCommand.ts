@@ -1,0 +1,94 @@
+// Changes that a command of the application makes. What they refuse is a format: each replay must refuse the same.
+
+import { ConfigError, type PartContext } from 'rxraft'
+import { createNameCheck } from './client/options.ts'
+import { isByOnce, type JobName } from './client/queue.ts'
+import { timetableOf } from './client/timetable.ts'
+import {
+  newSchedule,
+  tooManySchedules,
+  type DeleteScheduleOptions,
+  type StoredScheduleOptions,
+} from './newSchedule.ts'
+import {
+  PART,
+  RULES,
+  type Command,
+  type CommandType,
+  type Result,
+  type ResultOf,
+  type When,
+} from './protocol.ts'
+import { checkListedZone } from './timeZones.ts'
+
+export const checkNames = /* @__PURE__ */ createNameCheck(false)
+
+/** Returns the function that applies commands of coordination within the running one. */
+export function callerOf(context: PartContext, name: string) {
+  if (context?.callService === undefined) {
+    const expected =
+      'the third argument of apply, in a machine of combine({ app, ...coordination })'
+    throw new ConfigError(`the context of ${name}`, context, expected)
+  }
+  return <T extends CommandType>(
+    command: Command<T> & { type: T },
+    rules?: number,
+  ): ResultOf<T> => {
+    // A command cannot wait for the switch, and a server without these rules cannot run its code.
+    if (rules !== undefined) context.callService!(PART, { type: 'upgrade', rules })
+    return (context.callService!(PART, command) as Result<T>).value
+  }
+}
+
+/**
+ * Like `queue.setSchedule`, from within `apply`. If the command throws, neither has an effect. Throws `ConfigError`.
+ *
+ * ```ts
+ * const monitors = defineMachine({
+ *   initial: [] as string[],
+ *   commands: {
+ *     add(urls, { url }: { url: string }, context) {
+ *       setSchedule(context, 'checks', url, { every: 60_000 }, { url })
+ *       return [[...urls, url], undefined]
+ *     },
+ *   },
+ * })
+ * ```
+ */
+export function setSchedule<T>(
+  context: PartContext,
+  queue: string,
+  name: string,
+  when: When,
+  value: T,
+  options: StoredScheduleOptions = {},
+): void {
+  const call = callerOf(context, 'setSchedule')
+  checkNames('setSchedule', options)
+  const command = newSchedule(queue, name, when, value, options)
+  checkListedZone(command.timing.timeZone)
+  // Throws for a wrong expression. In UTC, that depends only on the pinned version of croner.
+  timetableOf({ ...command.timing, timeZone: 'UTC' })
+  if (!call({ ...command, after: context.now }, RULES.fourth)) throw tooManySchedules(queue)
+}
+
+/** Like `queue.deleteSchedule`, from within `apply`. Returns false if there is no such schedule. */
+export function deleteSchedule(
+  context: PartContext,
+  queue: string,
+  name: string,
+  options: DeleteScheduleOptions = {},
+): boolean {
+  const call = callerOf(context, 'deleteSchedule')
+  checkNames('deleteSchedule', options)
+  const { removeJobs = false } = options
+  return call({ type: 'deleteSchedule', name: queue, schedule: name, removeJobs }, RULES.fourth)
+}
+
+/** Like `queue.remove`, from within `apply`. Returns false if there is no such job. */
+export function removeJob(context: PartContext, queue: string, job: JobName): boolean {
+  const call = callerOf(context, 'removeJob')
+  return isByOnce(job)
+    ? call({ type: 'removeByOnce', name: queue, once: job.once }, RULES.third)
+    : call({ type: 'remove', name: queue, id: job })
+}

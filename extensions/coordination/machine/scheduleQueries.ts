@@ -1,0 +1,70 @@
+import {
+  MAX_SKEW,
+  NO_NEXT,
+  type DueSchedule,
+  type EncodedSchedule,
+  type Query,
+  type QueryResult,
+} from '../protocol.ts'
+import type { ScheduleEntry, StoredScheduleRow, Tables } from './tables.ts'
+
+/** A command advances at most this many schedules, so that none takes long. */
+const MAX_DUE = 256
+
+/** The bytes and characters that users have put into a schedule. */
+export const sizeOfSchedule = ({ name, job, timing: { when } }: EncodedSchedule): number =>
+  name.length +
+  job.value.length +
+  (job.key?.length ?? 0) +
+  (job.trace?.length ?? 0) +
+  (typeof when === 'string' ? when.length : 0)
+
+const show = ({ name, timing, job, after, next, last }: StoredScheduleRow): EncodedSchedule => ({
+  name,
+  timing,
+  job,
+  after,
+  next,
+  last,
+})
+
+export function findSchedule(
+  tables: Tables,
+  { name, schedule }: Query<'storedSchedule'>,
+): QueryResult<'storedSchedule'> {
+  const row = tables.storedSchedules.get([name, schedule])
+  return { schedule: row && show(row) }
+}
+
+export function listSchedules(
+  tables: Tables,
+  { name, limit, after }: Query<'storedSchedules'>,
+  maxBytes: number,
+): EncodedSchedule[] {
+  let bytes = 0
+  // A longer key sorts directly behind its beginning.
+  return tables.storedSchedules
+    .scan([name], limit, after ? [name, after, 0] : [name])
+    .filter((row) => (bytes += sizeOfSchedule(row)) <= maxBytes)
+    .map(show)
+}
+
+export function dueSchedules(
+  { storedSchedules, schedulesByNext, schedulesByAfter }: Tables,
+  { now, from }: Query<'dueSchedules'>,
+): QueryResult<'dueSchedules'> {
+  const read = (key: ScheduleEntry): DueSchedule => {
+    const { queue, name, number, timing, after, next, firedUpTo } = storedSchedules.get(key)!
+    return { queue, name, number, timing, after, next, firedUpTo }
+  }
+  const firstFrom = (key: readonly number[]): number =>
+    schedulesByNext.scan([], 1, key).map(read)[0]?.next ?? NO_NEXT
+  const due: DueSchedule[] = []
+  for (const key of schedulesByNext.scan([], firstFrom(from) <= now ? MAX_DUE : 0, from)) {
+    const schedule = read(key)
+    if (schedule.next > now) break
+    due.push(schedule)
+  }
+  const ahead = schedulesByAfter.scan([], MAX_DUE, [now + MAX_SKEW]).map(read)
+  return { ahead, due, wakeAt: firstFrom([now + 1]) }
+}

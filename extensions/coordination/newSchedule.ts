@@ -1,0 +1,75 @@
+import { ConfigError } from 'rxraft'
+import * as check from './checks.ts'
+import type { TimetableOptions } from './client/timetable.ts'
+import { newJob } from './newJob.ts'
+import {
+  MAX_SCHEDULES,
+  UNPLANNED,
+  type Command,
+  type ScheduledJobOptions,
+  type When,
+} from './protocol.ts'
+
+/** Options of `setSchedule`. */
+export interface StoredScheduleOptions extends TimetableOptions, ScheduledJobOptions {
+  /** What a firing does while the latest job of this schedule is unfinished: nothing, wait in line, or run beside it. Default: `skip`; with `missed: 'all'`, `wait`. */
+  readonly overlap?: 'skip' | 'wait' | 'allow'
+}
+
+/** Options of `deleteSchedule`. */
+export interface DeleteScheduleOptions {
+  /** Also removes the jobs that the schedule has added, in any state, and aborts those that run. Default: `false`. */
+  readonly removeJobs?: boolean
+}
+
+/** Throws `ConfigError`. The caller checks the expression and the time zone, and adds the times. */
+export function newSchedule(
+  queue: string,
+  name: string,
+  when: When,
+  value: unknown,
+  options: StoredScheduleOptions,
+): Command<'setSchedule'> {
+  check.name(name, 'name')
+  check.object(options, 'options')
+  const { timeZone = 'UTC', missed = 'once', missedAfter = 10_000 } = options
+  // Missed firings come together, so `skip` would drop all but the first.
+  const { overlap = missed === 'all' ? 'wait' : 'skip' } = options
+  const timing = { when, timeZone, missed, missedAfter, overlap }
+  check.timing(timing, 'options')
+  if (typeof when !== 'string') {
+    if (timeZone !== 'UTC')
+      throw new ConfigError(
+        'timeZone',
+        timeZone,
+        'left out beside `every`: for a local time, give a cron expression',
+      )
+    timing.when = { every: when.every }
+  } else if (when.includes(':')) {
+    // The library would take this for a single date, which engines parse differently.
+    throw new ConfigError(
+      'expression',
+      when,
+      "a cron expression such as '0 3 * * *'. For a single run, add a job with runAt",
+    )
+  }
+  const job = newJob({ wallClock: () => 0 }, value, { ...options, runAt: undefined })
+  const command = {
+    type: 'setSchedule',
+    name: queue,
+    schedule: name,
+    timing,
+    job,
+    after: undefined,
+    next: UNPLANNED,
+  } as const
+  check.checkCommand(command)
+  return command
+}
+
+export const tooManySchedules = (queue: string): ConfigError =>
+  new ConfigError(
+    `the number of schedules in the queue ${JSON.stringify(queue)}`,
+    MAX_SCHEDULES + 1,
+    `at most ${MAX_SCHEDULES}: delete one, or use a second queue`,
+  )

@@ -1,0 +1,200 @@
+import {
+  BehaviorSubject,
+  combineLatest,
+  concatMap,
+  EMPTY,
+  filter,
+  first,
+  ignoreElements,
+  map,
+  merge,
+  NEVER,
+  of,
+  repeat,
+  retry,
+  startWith,
+  switchMap,
+  take,
+  takeUntil,
+  tap,
+  timer,
+  type Observable,
+} from 'rxjs'
+import { wallClock } from '../ambient.ts'
+import { createAlarms } from '../client/alarms.ts'
+import { CheckedClock } from '../client/clock.ts'
+import {
+  NO_NEXT,
+  PART,
+  type Advance,
+  type DueSchedule,
+  type QueryResult,
+  type ResultOf,
+} from '../protocol.ts'
+import { advanceOf, rewind } from './advances.ts'
+import { ignoreError, readLocal, submitTo, type CoordinationNode } from './node.ts'
+import { fullness } from './surplus.ts'
+
+/** A follower acts only if the leader is this many ms late, as when the leader does not coordinate, or lacks a zone. */
+const STANDBY_DELAY = 500
+/** Milliseconds before another attempt, after an error. */
+const RETRY_DELAY = 250
+/** Milliseconds between two looks at the schedules that this server has passed. */
+const PASSED_DELAY = 5000
+/** Time zones are slow, so a plan ends after this many ms, and heartbeats get their turn. */
+const MAX_PLANNING = 10
+/** Each customer's schedule may have the same problem. */
+const MAX_WARNINGS = 100
+
+interface Plan {
+  readonly advances: readonly Advance[]
+  /** When to look again if there is nothing to advance. */
+  readonly wakeAt: number
+}
+
+/** Waits for the first stored schedule, by the wall clock of most servers, and proposes the firings that are due. */
+export class ScheduleDriver {
+  readonly #clock: CheckedClock
+  readonly #alarm: (time: number) => Observable<never>
+  /** Whether a schedule has changed since the latest plan began. */
+  readonly #isStale$ = new BehaviorSubject(false)
+  readonly #changed$ = this.#isStale$.pipe(filter(Boolean))
+  readonly #warnings = new Set<string>()
+
+  constructor(
+    private readonly node: CoordinationNode,
+    majority$: Observable<number>,
+  ) {
+    const { scheduler, tools } = node
+    this.#alarm = createAlarms(scheduler)
+    this.#clock = new CheckedClock({
+      wall: () => wallClock(scheduler),
+      monotonic: () => scheduler.now(),
+      majority$,
+      warn: (message) => tools?.report('clock-outvoted', message),
+    })
+  }
+
+  onChange(): void {
+    this.#isStale$.next(true)
+  }
+
+  /** Begins anew with each leader and each restored snapshot. Cold. */
+  run(): Observable<unknown> {
+    const { node } = this
+    const used$ = merge(readLocal(node, 'hasSchedules').pipe(filter(Boolean)), this.#changed$).pipe(
+      take(1),
+    )
+    return combineLatest([node.leader$, ignoreError(node.restored$).pipe(startWith(0))]).pipe(
+      switchMap(([leader]) =>
+        leader === undefined
+          ? EMPTY
+          : used$.pipe(concatMap(() => this.#drive(leader.id === node.id))),
+      ),
+    )
+  }
+
+  #drive(isLeader: boolean): Observable<never> {
+    const { scheduler } = this.node
+    let isDriving = isLeader
+    let awaited: Advance | undefined
+    const follow = ({ advances, wakeAt }: Plan): Observable<unknown> => {
+      const [head] = advances
+      const isLeft = head?.[0] === awaited?.[0] && head?.[1] === awaited?.[1]
+      isDriving = isLeader || (head !== undefined && (isDriving || isLeft))
+      awaited = head
+      if (head === undefined) return this.#sleep(wakeAt)
+      return isDriving ? this.#propose(advances) : timer(STANDBY_DELAY, scheduler)
+    }
+    return this.#plan([]).pipe(
+      concatMap(follow),
+      repeat(),
+      retry({ delay: () => timer(RETRY_DELAY, scheduler) }),
+      ignoreElements(),
+    )
+  }
+
+  #sleep(until: number): Observable<never> {
+    const alarm$ = until === NO_NEXT ? NEVER : this.#alarm(until + this.#clock.error)
+    return alarm$.pipe(takeUntil(this.#changed$))
+  }
+
+  /** Reads on behind the schedules that this server must pass, so that they block no other. */
+  #plan(from: readonly number[]): Observable<Plan> {
+    return this.#read(from).pipe(
+      concatMap(({ now, isFull, ahead, due, wakeAt }) => {
+        const advances = ahead.map((schedule) => rewind(schedule, now))
+        const deadline = this.node.scheduler.now() + MAX_PLANNING
+        let last: DueSchedule | undefined
+        for (last of due) {
+          // Only the jobs of the other schedules can pile up.
+          if (!isFull || last.timing.overlap === 'skip') advances.push(...this.#advance(last, now))
+          if (this.node.scheduler.now() > deadline) break
+        }
+        if (advances.length === 0 && last !== undefined)
+          return this.#plan([last.next, last.number + 1])
+        return of({
+          advances,
+          wakeAt: Math.min(wakeAt, from.length > 0 ? now + PASSED_DELAY : NO_NEXT),
+        })
+      }),
+    )
+  }
+
+  #read(from: readonly number[]) {
+    const { node } = this
+    return timer(0, node.scheduler).pipe(
+      concatMap(() => this.#clock.checked()),
+      concatMap(() => fullness(node).pipe(first(null, false))),
+      concatMap((isFull) => {
+        if (from.length === 0) this.#isStale$.next(false)
+        const now = Math.floor(this.#clock.now())
+        return node
+          .query([PART, { type: 'dueSchedules', now, from }], {
+            consistency: 'stale',
+            timeout: Infinity,
+          })
+          .pipe(map((found) => ({ ...(found as QueryResult<'dueSchedules'>), now, isFull })))
+      }),
+    )
+  }
+
+  #advance(schedule: DueSchedule, now: number): Advance[] {
+    try {
+      return [advanceOf(schedule, now)]
+    } catch (error) {
+      this.#warn('schedule-unreadable', unreadable(schedule, error as Error))
+      return []
+    }
+  }
+
+  #propose(advances: readonly Advance[]): Observable<unknown> {
+    return submitTo(this.node, {
+      type: 'advanceSchedules',
+      at: Math.floor(this.#clock.now()),
+      advances,
+    }).pipe(
+      map(({ value }) => value as ResultOf<'advanceSchedules'>),
+      tap((schedule) => schedule && this.#warn('schedule-ahead', usedUp(schedule))),
+    )
+  }
+
+  #warn(code: string, message: string): void {
+    if (this.#warnings.has(message) || this.#warnings.size >= MAX_WARNINGS) return
+    this.#warnings.add(message)
+    this.node.tools?.report(code, message)
+  }
+}
+
+type Named = NonNullable<ResultOf<'advanceSchedules'>>
+
+const titleOf = ({ queue, name }: Named): string =>
+  `the schedule ${JSON.stringify(name)} of the queue ${JSON.stringify(queue)}`
+
+const unreadable = (schedule: Named, { message }: Error): string =>
+  `this server cannot fire ${titleOf(schedule)}, because ${message}. ` +
+  'Upgrade Node.js on this server, or call setSchedule with a timing that it knows'
+
+const usedUp = (schedule: Named): string =>
+  `${titleOf(schedule)} adds no job for the times up to ${new Date(schedule.firedUpTo).toISOString()} that a wrong wall clock has fired early. ` +
+  'To fire them again, call deleteSchedule, then setSchedule'
