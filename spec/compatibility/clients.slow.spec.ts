@@ -21,12 +21,12 @@ async function libraryOf(release: Release): Promise<Library> {
   return (await import(pathToFileURL(bundle).href)) as Library
 }
 
-function clientOf({ connect }: Library, servers: readonly string[]) {
+function clientOf({ connect }: Library, servers: readonly string[], timeout = 60_000) {
   const client = connect({
     servers,
     cluster: 'shop',
     machine: counter,
-    timeout: 60_000,
+    timeout,
     scheduler: steadyScheduler,
   })
   onTestFinished(() => client.close())
@@ -99,7 +99,7 @@ async function clusterOf05() {
     nodes[i] = start(i, today, options)
     await lead(i)
   }
-  return { old, addresses, nodes, upgrade }
+  return { old, addresses, nodes, upgrade, lead }
 }
 
 it.each([
@@ -140,4 +140,22 @@ it('without `oldSession`, a client leaves the session that a server of 0.5 has o
   const before = await traces(nodes[0]!)
   expect(await add(1)).toBe('counted to 2')
   expect((await traces(nodes[0]!)).sessions).toBe(before.sessions + 1)
+})
+
+it('a live query says that servers of 0.5 lack it, and runs on the first upgraded one', async () => {
+  const { addresses, upgrade, lead } = await clusterOf05()
+  const impatient = clientOf(today, addresses, 500).client
+  await impatient.read('', { timeout: 60_000 })
+  await expect(firstValueFrom(impatient.liveQuery(''))).rejects.toThrow(
+    'runs rxraft 0.5 or earlier, which has no liveQuery for clients: upgrade it',
+  )
+  const { client, add } = clientOf(today, addresses)
+  const answers: number[] = []
+  client.liveQuery('').subscribe((count) => answers.push(count))
+  await upgrade(0, {})
+  await eventually(() => answers.length > 0)
+  await lead(1)
+  await add(1)
+  await eventually(() => answers.length > 1)
+  expect(answers).toEqual([0, 1])
 })

@@ -3,10 +3,11 @@ import type { Mutant } from './mutant.ts'
 const TABLE = { spec: 'spec/adapters/client/allow.spec.ts' }
 const CHECKS = { spec: 'spec/adapters/client/allow.checks.spec.ts' }
 const SESSIONS = { spec: 'spec/adapters/client/allow.sessions.spec.ts' }
+const LIVE = { spec: 'spec/adapters/client/client.liveQuery.spec.ts' }
 
 const serve = (name: string): string => `adapters/client/serve/${name}.ts`
 
-/** Defects in the four laws by which a client gets only what it was allowed. */
+/** Defects in the four laws by which a client gets only what it was allowed, and in its live queries. */
 export const clients: readonly Mutant[] = [
   {
     name: 'client-1-any-owner',
@@ -124,5 +125,23 @@ export const clients: readonly Mutant[] = [
     find: 'if (!this.#breakOrder(error)) return',
     replace: 'if (!this.#breakOrder(error) || id >= 0) return',
     setting: CHECKS,
+  },
+  {
+    name: 'client-live-goes-back',
+    known: [],
+    defect: 'A server that lags answers a live query.',
+    file: serve('liveAnswers'),
+    find: '{ timeout: CONFIRM_MS }',
+    replace: "{ timeout: CONFIRM_MS, consistency: 'stale' }",
+    setting: LIVE,
+  },
+  {
+    name: 'client-live-checked-once',
+    known: [],
+    defect: 'A live query goes on after the rights of its user have ended.',
+    file: serve('liveSender'),
+    find: "phase === 'first' ? undefined : this.check()",
+    replace: 'undefined as Decision',
+    setting: LIVE,
   },
 ]

@@ -17,6 +17,7 @@ import { http } from './http.ts'
 import { idle } from './idle.ts'
 import { jobs } from './jobs.ts'
 import { largeValues } from './largeValues.ts'
+import { liveQueries } from './liveQueries.ts'
 import { machine } from './machine.ts'
 import { metrics } from './metrics.ts'
 import { replicas } from './replicas.ts'
@@ -80,6 +81,7 @@ export const suites: readonly Suite[] = [
   restart,
   streams,
   subscriber,
+  liveQueries,
   idle,
   metrics,
   http,

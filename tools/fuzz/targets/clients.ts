@@ -23,7 +23,7 @@ import { message } from '../../../lib/codec.ts'
 import { SAMPLE_STATE } from '../sampleState.ts'
 import { ALONE, joinParts, partsOf, type Target } from '../target.ts'
 
-const KINDS = ['propose', 'query', 'watch'] as const
+const KINDS = ['propose', 'query', 'watch', 'liveQuery'] as const
 type Kind = (typeof KINDS)[number]
 
 const codec = message<unknown>('answer')
@@ -39,6 +39,7 @@ const SEEDS: readonly (readonly (readonly [Kind, unknown])[])[] = [
   [['propose', Table.from([[1, { id: 1 }]])]],
   [
     ['watch', 'k'],
+    ['liveQuery', { type: 'get', key: 'key' }],
     ['propose', PUT],
     ['query', { type: 'list', prefix: '', after: '', limit: 1, bytes: 9 }],
     ['propose', ['delete', 'key', 'present']],
@@ -79,7 +80,7 @@ export const clients: Target = {
     try {
       const [node, options] = server % 2 === 0 ? startApplication(running) : startStore(running)
       const send = await connectTo(node, options, running)
-      for (const part of parts) await send(KINDS[(part[0] ?? 0) % 3]!, part.subarray(1))
+      for (const part of parts) await send(KINDS[(part[0] ?? 0) % KINDS.length]!, part.subarray(1))
       deepStrictEqual(await send('propose', msgpack().encode(PUT)), RESPONSE.applied)
       await firstValueFrom(node.snapshot())
     } finally {
@@ -149,7 +150,7 @@ async function connectTo(node: Server[0], options: Server[1], running: Subscript
       writer.item(REQUEST[kind], ++id, 9)
       if (kind === 'query') writer.u8(0)
       if (payload !== undefined) {
-        writer.u53(kind === 'propose' ? id : 0)
+        if (kind !== 'liveQuery') writer.u53(kind === 'propose' ? id : 0)
         writer.writeBytes(payload)
       }
       waiting.set(id, resolve)
