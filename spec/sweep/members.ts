@@ -38,6 +38,11 @@ const addJob = ({ peerCoordinator }: World) => peerCoordinator.queue('jobs').add
 const doJob = ({ peerCoordinator }: World) =>
   firstValueFrom(peerCoordinator.queue('jobs').work(({ value }) => Promise.resolve(value)))
 
+const YEARLY = '0 3 1 7 *'
+const storeSchedule = ({ peerCoordinator }: World) =>
+  peerCoordinator.queue('jobs').setSchedule('report', YEARLY, put())
+const storedSchedule = { args: () => ['report'], prepare: storeSchedule }
+
 /** Leaves the position of a consumer in the log. */
 const consumeOnce = ({ cluster }: World) =>
   lastValueFrom(cluster.nodes[0]!.consume('old', noop).pipe(takeUntil(timer(70))), {
@@ -275,6 +280,12 @@ const ROWS: Record<OwnerName, Rows> = {
     delete: promise,
     pause: promise,
     resume: promise,
+    setMaxRunning: { ...promise, args: () => [3] },
+    setSchedule: { ...promise, args: () => ['report', YEARLY, put()] },
+    getSchedule: { ...promise, ...storedSchedule },
+    runSchedule: { ...promise, ...storedSchedule },
+    deleteSchedule: { ...promise, ...storedSchedule },
+    schedules: { ...promise, prepare: storeSchedule },
   },
   lock: {
     hold: { kind: 'call', ...HOLD, ...everywhere },
