@@ -1,6 +1,7 @@
 import { applications } from './applications.ts'
 import { audits } from './audits.ts'
 import { clients } from './clients.ts'
+import { schedules } from './schedules.ts'
 import { checks } from './checks.ts'
 import { deploys } from './deploys.ts'
 import { disks } from './disks.ts'
@@ -58,4 +59,5 @@ export const mutants: readonly Mutant[] = [
   ...facts,
   ...replicas,
   ...clients,
+  ...schedules,
 ]

@@ -7,7 +7,7 @@ const ORDER: Readonly<Record<string, string>> = {
   guide:
     'getting-started concepts commands state-machines time-and-random combining snapshots streams live-views projections outbox reads retries playground maturity hosting replicas processes lifecycle scaling deploying migrating-state divergence nest nest-schedule clients browser threads tools hot-reload raft adapters custom-storage custom-transport',
   'guide/coordination':
-    'queues workers failures deduplication order states cleanup heavy-jobs schedules locks leaders limits shared semantics migration',
+    'queues workers failures deduplication order states cleanup heavy-jobs schedules stored-schedules locks leaders limits shared semantics migration',
   'guide/tables': 'tables pagination changes expiry',
   'guide/sqlite': 'sqlite drizzle jobs import worker',
   'guide/testing': 'testing faults promises machines',

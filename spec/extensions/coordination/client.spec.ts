@@ -65,6 +65,22 @@ describe('clients of rxraft/client', () => {
     await eventually(() => [flags, worker, schedule].every(({ isComplete }) => isComplete))
   })
 
+  it('set schedules and limits, also after a cluster without them has taken the place of theirs', async () => {
+    const { join, listen, serving } = await setUp()
+    const queue = join().queue('q')
+    await queue.setMaxRunning(1)
+    serving.unsubscribe()
+    await setUp(true, listen)
+    await eventually(async () => (await queue.counts()).maxRunning === undefined)
+    await queue.setSchedule('x', { every: 100 }, 'ann')
+    expect(await firstValueFrom(queue.work(({ due }) => +due! % 100))).toMatchObject({
+      value: 'ann',
+      result: 0,
+    })
+    expect(await queue.schedules()).toMatchObject([{ name: 'x', value: 'ann' }])
+    expect(await queue.deleteSchedule('x')).toBe(true)
+  })
+
   it('keep their workers, locks and views when the first check of each request throws', async () => {
     const failed = new Set<string>()
     const failOnce = (kind: string) => (sent: unknown) => {

@@ -67,7 +67,29 @@ export function randomCommand(
     next: 1,
     process: session.id,
   }
-  if (countersOf(state.tables).rules === 3 && random() < 0.05) {
+  const { rules = 0 } = countersOf(state.tables)
+  if (rules >= 4 && random() < 0.25) {
+    const address = { name, schedule: pick(...NAMES) }
+    const overlap = pick('skip' as const, 'wait' as const, 'allow' as const)
+    const timing = {
+      when: pick(...NAMES),
+      timeZone: 'UTC',
+      missed: 'once',
+      missedAfter: 100,
+      overlap,
+    } as const
+    const advances = state.tables.storedSchedules
+      .scan([])
+      .map(({ next, number }) => [next, number, at, at + 1, pick(true, false)] as const)
+    return pick<Command>(
+      { type: 'setSchedule', ...address, timing, job: job(), after: pick(at, undefined), next: at },
+      { type: 'deleteSchedule', ...address, removeJobs: pick(true, false) },
+      { type: 'runSchedule', ...address, at },
+      { type: 'advanceSchedules', at, advances },
+      { type: 'setMaxRunning', name, maxRunning: pick(1, 3, Infinity) },
+    )
+  }
+  if (rules >= 3 && random() < 0.05) {
     const window = state.tables.timers.get(['limit', name, limit.per])?.number ?? 0
     return pick<Command>(
       { type: 'removeByOnce', name, once: name },

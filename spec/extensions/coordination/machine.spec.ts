@@ -26,7 +26,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
 const piecesOf = (state: CoordinationState) => [...machine.snapshot(state)]
 
 describe('the machine of coordination', () => {
-  const history = randomHistory(1, 1200, 200, 400, 600)
+  const history = randomHistory(1, 1800, 200, 400, 600, 1200)
 
   it('gives the same results on SQLite as in memory', async () => {
     const durable = sqlite(join(folder, 'same.db'), sqliteCoordination)
@@ -67,6 +67,9 @@ describe('the machine of coordination', () => {
       for (const { id } of state.tables.jobs.scan([name])) apply({ type: 'remove', name, id })
     for (const name of NAMES)
       for (const type of ['unschedule', 'deleteShared'] as const) apply({ type, name })
+    for (const name of NAMES)
+      for (const schedule of NAMES)
+        apply({ type: 'deleteSchedule', name, schedule, removeJobs: false })
     for (let i = 0; i < 20; i++) apply(tickOf(state, 10_000))
     expect(piecesOf(state).map(([table]) => table)).toEqual(['counters', 'queues'])
     expect(state.tables.queues.scan([])).toMatchObject(

@@ -1,4 +1,4 @@
-import { BehaviorSubject, lastValueFrom, merge, NEVER } from 'rxjs'
+import { BehaviorSubject, firstValueFrom, lastValueFrom, merge, NEVER } from 'rxjs'
 import { combine } from 'rxraft'
 import {
   coordinate,
@@ -7,6 +7,7 @@ import {
   type CoordinateOptions,
 } from 'rxraft/coordination'
 import { expect } from 'vitest'
+import { newSchedule } from '../../../../extensions/coordination/newSchedule.ts'
 import { duringTest } from '../../../support/duringTest.ts'
 import { gotError, outcomeOf, type Remedy } from '../remedy.ts'
 import { Servers, type Options } from '../servers.ts'
@@ -264,6 +265,21 @@ export const jobs: Remedy[] = [
       await s.done(shop.unschedule('x'))
       await s.until(() => firings > 1)
       schedule.unsubscribe()
+    },
+  },
+  {
+    title: 'a stored schedule whose zone the servers lack fires with another zone',
+    advice: { 'notice schedule-unreadable': 'call setSchedule with a timing that it knows' },
+    async follow() {
+      const { s, shop } = await coordinating()
+      const [queue, when] = [shop.queue('q'), '* * * * * *']
+      await s.done(queue.deleteSchedule('x'))
+      // As a client with later data of time zones would send it.
+      const sent = newSchedule('q', 'x', when, 1, { timeZone: 'Mars/Base' })
+      await s.done(s.node('a').apply(['coordination', sent]))
+      await s.logs('a', 'schedule-unreadable')
+      await s.done(queue.setSchedule('x', when, 2, { timeZone: 'Europe/Berlin' }))
+      expect(await s.done(firstValueFrom(queue.work(() => 0)))).toMatchObject({ value: 2 })
     },
   },
   {
