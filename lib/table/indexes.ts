@@ -6,7 +6,7 @@ import type { Key } from './types.ts'
 // An index is a tree from the pair `[value, key]` to the row. In a compound index, the value is a list of keys.
 
 /** Returns `undefined` for a row that is not in the index. */
-function pairOf(fields: Fields, key: TreeKey, row: unknown): TreeKey | undefined {
+export function pairOf(fields: Fields, key: TreeKey, row: unknown): TreeKey | undefined {
   if (typeof row !== 'object' || row === null) return undefined
   const value = typeof fields === 'string' ? valueOf(row, fields) : valuesOf(row, fields)
   return value === undefined ? undefined : [value, key]

@@ -15,11 +15,13 @@ import { isInstance } from '../protocol/support/values.ts'
 import { btrees, fewChanges } from './btree.ts'
 import { ChangeFeed } from './changeFeed.ts'
 import { NO_ROWS, ROWS_PER_SLICE } from './changes.ts'
+import type { Table } from './publicTable.ts'
 import type { AnyRows } from './sideBySide.ts'
 import { describe, toKey, type TreeKey } from './keys.ts'
+import { LivePages } from './livePages.ts'
 import { beginsWithoutRows, withoutPlaceholder } from './placeholder.ts'
 import { isSameRow } from './sameRow.ts'
-import type { Key, RowChange } from './types.ts'
+import type { Key, Page, RowChange } from './types.ts'
 
 /** The streams of a table. They compare rows by content, and end as their source does. */
 export interface Rows<K, V> {
@@ -29,6 +31,21 @@ export interface Rows<K, V> {
   readonly changes$: Observable<RowChange<K, V>>
   /** Emits the present row, and then each change of it. `undefined` stands for no row. */
   row(key: K): Observable<V | undefined>
+}
+
+/** What `rowsOf` returns. Unlike `Rows`, it needs the exact types of the table. */
+export interface PagedRows<K extends Key, V> extends Rows<K, V> {
+  /**
+   * Emits `pageOf` the range that `select` returns: at once, and whenever that page changes. `select` must depend only on
+   * its table. If it throws, only this subscriber gets the error.
+   *
+   * ```ts
+   * orders.page((table) => table.by('user', 'ada', { limit: 10 })).subscribe(({ rows }) => render(rows))
+   * ```
+   */
+  page<PageKey, Row>(
+    select: (table: Table<K, V>) => IterableIterator<[PageKey, Row]>,
+  ): Observable<Page<PageKey, Row>>
 }
 
 /**
@@ -41,15 +58,17 @@ export interface Rows<K, V> {
  * seats.all$.subscribe(({ key, before, after }) => console.log(key, before, after))
  * ```
  *
- * Before the upgrade that brings the table, the source may emit a `Map`, or `undefined` for no rows. `all$` and
- * `changes$` pause on the `scheduler` while they read thousands of rows.
+ * Before the upgrade that brings the table, the source may emit a `Map`, or `undefined` for no rows. `all$`,
+ * `changes$` and `page` pause on the `scheduler` while they read thousands of rows.
  */
 export function rowsOf<K extends Key, V>(
   source$: Observable<ReadonlyMap<K, V> | undefined>,
   scheduler: SchedulerLike = asyncScheduler,
-): Rows<K, V> {
+): PagedRows<K, V> {
   const tables$ = source$.pipe(map(toRows))
-  const watched = new WatchedRows(withoutPlaceholder(tables$))
+  const present$ = withoutPlaceholder(tables$)
+  const watched = new WatchedRows(present$)
+  const pages = new LivePages(present$, scheduler)
   const feed = new ChangeFeed(tables$, scheduler, watched)
   // A source with `startWith(undefined)` asks for the present rows, also for a late subscriber.
   const changes$ = defer(() =>
@@ -59,6 +78,12 @@ export function rowsOf<K extends Key, V>(
     all$: feed.all$ as Observable<RowChange<K, V>>,
     changes$: changes$ as Observable<RowChange<K, V>>,
     row: (key) => watched.row(toKey(key)) as Observable<V | undefined>,
+    page(select) {
+      if (typeof select === 'function') return pages.page(select) as Observable<never>
+      throw new TypeError(
+        `page got ${describe(select)}: expected a function, such as (table) => table.range({ limit: 10 })`,
+      )
+    },
   }
 }
 

@@ -243,6 +243,13 @@ export function tableOf(indexes: unknown, entries: Iterable<readonly [unknown, u
   return new Table(layout, rows, sums, trees)
 }
 
+/** Lets a `Map` be read as a table with any index. It freezes and hashes no row, so it must not become a state. */
+export function viewOfMap(map: ReadonlyMap<unknown, unknown>): Table {
+  const rows = currentTrees().create()
+  for (const [key, row] of map) rows.set(toKey(key), row)
+  return new Table(layoutOf([], true), rows, NO_SUMS)
+}
+
 /** Collects rows that come in the order of their keys. It copies nothing, because no table has its trees yet. */
 export class TableLoader {
   readonly #layout: Layout

@@ -33,7 +33,7 @@ export const EXEMPTIONS: readonly Exemption[] = [
       'its work gets no signal, so a service that is a promise could never end, and would hold every stop to its timeout',
   },
   {
-    member: /^rows\.row$/,
+    member: /^rows\.(row|page)$/,
     habit: /^(await without subscribe|surplus argument)$/,
     fault: /^says nothing$/,
     reason: 'rowsOf takes any Observable of tables, so it knows no node that could warn',

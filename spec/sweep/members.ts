@@ -10,6 +10,7 @@ import {
   takeUntil,
   timer,
 } from 'rxjs'
+import type { Table } from 'rxraft/table'
 import type { Observable, OperatorFunction } from 'rxjs'
 import type { Feed } from 'rxraft'
 import type { Handler, Member, MemberRow } from './member.ts'
@@ -101,6 +102,8 @@ const OPERATING: Rows = {
   forgetConsumer: { kind: 'call', args: () => ['old'], prepare: consumeOnce },
 }
 
+const firstRows = (table: Table<string, unknown>) => table.range({ limit: 10 })
+
 const asPromises = (rows: Rows): Rows =>
   Object.fromEntries(Object.entries(rows).map(([key, row]) => [key, { ...row, kind: 'promise' }]))
 
@@ -170,6 +173,7 @@ const ROWS: Record<OwnerName, Rows> = {
   feed: { run: { kind: 'service', ...handler, holdsStop: true } },
   rows: {
     row: { kind: 'view', args: () => ['key'], isBorrowed: true, needsReducer: true },
+    page: { kind: 'view', args: () => [firstRows], isBorrowed: true, needsReducer: true },
     all$: { kind: 'events', isBorrowed: true, needsReducer: true },
     changes$: { kind: 'events', isBorrowed: true, needsReducer: true },
   },

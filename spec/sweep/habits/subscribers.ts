@@ -86,7 +86,7 @@ export const subscribers: Habits = {
     begin: (cell) => void cell.watch(cell.open(), { next: once(() => cell.world.disconnect()) }),
   },
   'selector throws': {
-    when: (it) => emits(it) && it.member.key === 'select',
+    when: (it) => emits(it) && ['select', 'page'].includes(it.member.key),
     begin(cell) {
       const seen = cell.watch(cell.open({ changeArgs: (args) => args.with(0, raise) }))
       const checkBystander = bystander(cell)
