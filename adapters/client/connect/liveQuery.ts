@@ -37,12 +37,12 @@ export function liveQuery<A>(
     subscriber.add(subscription)
     subscription.connect()
   }).pipe(
-    takeUntil(context.router.closed$),
     // It keeps the bytes, because a subscriber may change its answer.
     distinctUntilChanged(
       typeof isEqual === 'function' ? (a, b) => isEqual(decode(a), decode(b)) : isSameBytes,
     ),
     map(decode),
+    takeUntil(context.router.closed$),
   )
 }
 

@@ -45,7 +45,8 @@ const MAX_DISCOVERED_SERVERS = 64
 
 /** Sends requests to the leader: keeps a connection to each server, and finds out which one leads. */
 export class RequestRouter implements ConnectionOwner, RequestOwner {
-  readonly closed$ = new Subject<void>()
+  readonly #closed$ = new Subject<void>()
+  readonly closed$ = this.#closed$.asObservable()
   readonly #servers = new Map<string, ServerConnection>()
   readonly #queue = new Fifo<PendingRequest>()
   #resent: PendingRequest[] = []
@@ -162,7 +163,7 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
     }, handlers.filter(isPendingRequest))
     for (const waiter of this.#connectionWaiters.removeAll()) waiter.complete()
     for (const handler of handlers) handler.dropped?.()
-    this.closed$.next()
+    this.#closed$.next()
   }
 
   /** A connection is open, or its server has told who leads. */

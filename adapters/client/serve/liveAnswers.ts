@@ -3,10 +3,10 @@ import {
   concatWith,
   defer,
   ignoreElements,
+  mergeWith,
   repeat,
   share,
   switchMap,
-  takeUntil,
   throwError,
   timer,
   type Observable,
@@ -39,8 +39,8 @@ export function liveAnswers<C, R, Q, A>(
   return (query) =>
     confirmed$.pipe(
       switchMap(() => innerOf(node, 'liveQuery')(query)),
-      takeUntil(behind$),
       concatWith(throwError(() => new Stopped('none'))),
+      mergeWith(behind$),
       // The failure of a node is not the error of the query, and may quote the data of others.
       catchError((error: unknown) => throwError(() => boundaryOf(node)?.refusal({}) ?? error)),
     )

@@ -28,7 +28,9 @@ export class LiveSender {
       this.#latest = { answer }
       this.pump()
     }
-    this.#subscription.add(answers$.subscribe({ next, error: (error) => this.#fail(error) }))
+    this.#subscription.add(
+      answers$.subscribe({ next, error: (error: unknown) => this.#fail(error) }),
+    )
   }
 
   /** The client has handled the last answer. */
