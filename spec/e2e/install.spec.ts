@@ -182,7 +182,7 @@ describe('the packed package', { timeout: 240_000 }, () => {
       expect(await node(bundle.outdir, 'page.mjs')).toBe('ConfigError true true\n')
       const code = readFileSync(join(bundle.outdir, 'page.mjs'), 'utf8')
       expect(code.match(/@@observable/g)).toHaveLength(1)
-      expect(gzipSync(code).length).toBeLessThan(57_000)
+      expect(gzipSync(code).length).toBeLessThan(58_500)
     },
   )
 

@@ -59,7 +59,9 @@ class WatchSubscription<T> implements ConnectionWaiter {
   #next: Index
   /** The identity of the cluster in whose log `#next` is a position. */
   #cluster: unknown
-  stop = (): void => undefined
+  #stopWaiting: (() => void) | undefined
+  /** An open connection starts the attempt before `waitForConnection` returns. */
+  #stopAttempt: (() => void) | undefined
 
   constructor(
     private readonly router: RequestRouter,
@@ -77,7 +79,12 @@ class WatchSubscription<T> implements ConnectionWaiter {
 
   /** Waits for a connection. */
   connect(): void {
-    this.stop = this.router.waitForConnection(this)
+    this.#stopWaiting = this.router.waitForConnection(this)
+  }
+
+  stop(): void {
+    this.#stopWaiting?.()
+    this.#stopAttempt?.()
   }
 
   onConnection(server: ServerConnection): void {
@@ -101,12 +108,12 @@ class WatchSubscription<T> implements ConnectionWaiter {
       },
       identified: () => void this.#staysInCluster(server),
       failed: (error: RaftError) => {
-        if (error.retryable) this.stop = this.router.schedule(() => this.connect())
+        if (error.retryable) this.#stopAttempt = this.router.schedule(() => this.connect())
         else this.subscriber.error(error)
       },
       dropped: () => this.connect(),
     })
-    this.stop = () => server.cancel(id)
+    this.#stopAttempt = () => server.cancel(id)
   }
 
   /** Fails at a server of another cluster, where the same index would skip events in silence. */

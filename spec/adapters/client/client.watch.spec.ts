@@ -36,6 +36,13 @@ describe('a watch', () => {
     expect(commits.map(({ ok }) => ok)).toEqual([true, false, true])
   })
 
+  it('a watch that has ended frees its place on the server', async () => {
+    const client = (await TestCluster.open('a', { maxRequests: 1 })).client()
+    await proposeAll(client, [1])
+    await firstValueFrom(client.commits(1))
+    expect(await client.read('count')).toBe(1)
+  })
+
   it('a watch emits past events first, then new ones', async () => {
     const client = (await TestCluster.open('a')).client()
     await proposeAll(client, [1, 2, 3])
