@@ -192,4 +192,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Jobs of {{ or $labels.queue "other queues" }} in {{ $labels.job }} have waited for more than 15 minutes.'
-          description: Run `rxraft jobs list QUEUE`, and look for a job that hangs. Otherwise add workers, or raise their concurrency or limit.
+          description: Run `rxraft jobs list QUEUE`, and look for a job that hangs. Otherwise add workers, or raise their concurrency, their limit or the queue's maxRunning.

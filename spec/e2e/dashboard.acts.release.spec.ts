@@ -168,6 +168,46 @@ describe.skipIf(lacksBrowser)('acts in the dashboard', () => {
     )
   })
 
+  it('an operator pages, runs and deletes stored schedules, and a reader only sees them', async () => {
+    const address = `${httpOf('a').replace('http', 'ws')}/clients`
+    const client = connect({
+      cluster: 'rxraft',
+      servers: [address],
+      token: tokens.admin,
+      WebSocket,
+    })
+    onTestFinished(() => client.close())
+    const checks = coordinate(client).queue('public/checks')
+    const odd = '--<i>a/../b</i>&\x1b'
+    const names = [odd, ...Array.from({ length: 24 }, (_, i) => `user-${10 + i}`)]
+    await Promise.all(names.map((name) => checks.setSchedule(name, '0 3 29 2 *', { page: '<b>' })))
+    await checks.setMaxRunning(3)
+
+    const page = await open('#jobs')
+    await page.getByRole('row', { name: /^public\/checks .* 3 25$/ }).waitFor()
+    await button(page, 'public/checks').click()
+    await button(page, 'Next').click()
+    await shows(page, 'user-33')
+    expect(await button(page, 'Next').isDisabled()).toBe(true)
+    await button(page, 'Back').click()
+    const row = page.locator('.schedule-rows tr', { hasText: String.raw`--<i>a/../b</i>&\x1b` })
+    await row.getByRole('button', { name: 'Run' }).click()
+    await shows(page, 'rxraft schedules run -- public/checks')
+    await answer(page, 'Run schedule')
+    await button(page, 'Waiting').click()
+    await page.getByRole('row', { name: /^1 waiting .* --<i>a/ }).waitFor()
+    await row.getByRole('button', { name: 'Delete' }).click()
+    await answer(page, 'Delete schedule')
+    expect(await checks.getSchedule(odd)).toBeUndefined()
+
+    const looking = await open('#jobs', tokens.reader)
+    await button(looking, 'public/checks').click()
+    await field(looking, 'Schedules after').fill('user-3')
+    await shows(looking, 'user-33')
+    expect(await looking.locator('.schedule-rows button').count()).toBe(0)
+    await checks.delete()
+  })
+
   it('a visitor who may only look sees the keys of the token, and no acts', async () => {
     const page = await open('#keys', tokens.reader)
     const acts = page.getByRole('button', {

@@ -142,6 +142,41 @@ describe('coordination through rxraft serve', () => {
     )
   })
 
+  it('the command line pages, runs and deletes stored schedules of any name, and shows limits', async () => {
+    const { open, cli, url } = await served()
+    const queue = open().shop.queue('q')
+    const schedules = (verb: string, ...args: string[]) =>
+      rxraft('schedules', verb, '--servers', url, 'q', ...args)
+    expect((await schedules('run', 'ann')).err).toContain('has no stored schedule "ann"')
+    const names = ['\x1b[2J\n', '--json', '..', '<i>a/b</i> &+%#?', '字'.repeat(1024)]
+    for (const name of names) await queue.setSchedule(name, { every: 1e12 }, { n: 1n })
+    await queue.setMaxRunning(3)
+    expect((await cli('queues')).out).toMatch(/Done +Max running +Schedules\nq( +0){5} +3 +5\n/)
+    expect(await (await fetch(`${url}/metrics`)).text()).toContain(
+      'rxraft_jobs_schedules{queue="q"} 5',
+    )
+    expect((await cli('schedules', '--prefix', 'q')).err).toContain('schedules list QUEUE')
+    const first = await schedules('list', '--limit=1')
+    expect(first.out).toMatch(/^\\x1b\[2J\S+ +every 1000000000 s +never +in .* \{"n":"1"\}$/m)
+    expect(first.err).toContain(String.raw`--after=$'\u001b[2J\u000a'`)
+    expect((await schedules('list', '--prefix=a')).code).toBe(2)
+    expect((await cli('schedules', '--after=a')).code).toBe(2)
+    for (const bad of ['', 'queue=q&limit=10001', `queue=q&after=${'a'.repeat(1025)}`])
+      expect((await ask(url, `/schedules?${bad}`)).status).toBe(400)
+
+    for (const [i, name] of names.entries()) {
+      const page = await schedules('list', `--after=${names[i - 1] ?? ''}`, '--limit=1', '--json')
+      expect(JSON.parse(page.out)).toMatchObject([{ name, overlap: 'skip' }])
+      expect(page.err === '').toBe(name === names.at(-1))
+      const ran = await schedules('run', '--', name)
+      expect(ran.out).toContain(`has job ${i + 1}`)
+      expect(await schedules('run', '--', name)).toEqual(ran)
+    }
+    for (const name of names) expect((await schedules('delete', '--', name)).code).toBe(0)
+    expect(await queue.schedules()).toEqual([])
+    expect((await cli('jobs', 'list', 'q', '--state=waiting')).out).toMatch(/^3 +waiting .* \.\.$/m)
+  })
+
   it('the role and the prefix of a token limit what it may do with which names', async () => {
     const directory = temporary()
     const file = join(directory, 'access')
@@ -191,6 +226,38 @@ describe('coordination through rxraft serve', () => {
     )
     expect((await using(reader, 'jobs', 'retry', 'shop/mails', '1')).err).toContain('this requires')
     expect((await using(writer, 'jobs', 'remove', 'shop/mails', '1')).code).toBe(0)
+
+    // The prefix applies to the queue, whatever the name of the schedule.
+    const [own, seen] = [shop.queue('shop/mails'), looking.queue('shop/mails')]
+    const calls: [role: string, call: (queue: typeof own) => Promise<unknown>][] = [
+      ['write', (queue) => queue.setMaxRunning(2)],
+      ['write', (queue) => queue.deleteSchedule('shop/a')],
+      ['write', (queue) => queue.setSchedule('shop/a', { every: 1e12 }, 1)],
+      ['write', (queue) => queue.runSchedule('shop/a')],
+      ['read', (queue) => queue.getSchedule('shop/a')],
+      ['read', (queue) => queue.schedules()],
+    ]
+    for (const [role, call] of calls) {
+      await call(own)
+      await expect(call(foreign)).rejects.toThrow('this requires')
+      if (role === 'read') await call(seen)
+      else await expect(call(seen)).rejects.toThrow('this requires')
+    }
+    await expect(propose({ type: 'advanceSchedules', at: 1, advances: [] })).rejects.toThrow(
+      'only servers',
+    )
+    for (const type of ['dueSchedules', 'hasSchedules']) {
+      const answer$ = client.query(['coordination', { type, now: 1, from: [] }])
+      await expect(firstValueFrom(answer$)).rejects.toThrow('only servers')
+    }
+    for (const [verb, ...name] of [['list'], ['run', 'shop/a'], ['delete', 'shop/a']] as const) {
+      const send = (token: string, queue: string) => using(token, 'schedules', verb, queue, ...name)
+      expect((await send(writer, 'bank/mails')).err).toContain('this requires')
+      expect((await send(reader, 'shop/mails')).err).toMatch(
+        verb === 'list' ? /^$/ : 'this requires',
+      )
+      expect((await send(writer, 'shop/mails')).code).toBe(0)
+    }
   })
 
   it('a backup contains jobs and shared values, and the restored cluster keeps their time and raises fences', async () => {
@@ -213,8 +280,9 @@ describe('coordination through rxraft serve', () => {
   })
 
   it('a server at its limit refuses new jobs, and lets workers finish the others', async () => {
-    const { open, cli } = await served(temporary(), { maxDisk: 4_000_000 })
+    const { open, cli, url } = await served(temporary(), { maxDisk: 4_000_000 })
     const mails = open().shop.queue('mails')
+    await mails.setSchedule('old', { every: 1e12 }, 1)
     const refusal = await eventually(() =>
       mails.add(new Uint8Array(200_000)).then(
         () => undefined,
@@ -222,6 +290,13 @@ describe('coordination through rxraft serve', () => {
       ),
     )
     expect(refusal).toMatchObject({ kind: 'over-limit', outcome: 'none' })
+    await mails.setSchedule('old', { every: 1e12 }, 1)
+    const full = { kind: 'over-limit' }
+    await expect(mails.setSchedule('new', { every: 1e12 }, 1)).rejects.toMatchObject(full)
+    await expect(mails.runSchedule('old')).rejects.toMatchObject(full)
+    const post = { method: 'POST', headers: { 'content-type': 'application/json' } }
+    expect((await fetch(`${url}/schedules/run?queue=mails&name=old`, post)).status).toBe(507)
+    expect(await mails.deleteSchedule('old')).toBe(true)
     expect((await cli('status')).out).toMatch(/; memory .*, disk .* of 4\.0 MB/)
     expect(await firstValueFrom(mails.work(() => of('sent')))).toMatchObject({
       id: 1,

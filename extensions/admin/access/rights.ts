@@ -43,6 +43,15 @@ const READABLE = [
   '/overview/own',
 ]
 
+const OF_QUEUES = [
+  '/jobs',
+  '/jobs/retry',
+  '/jobs/retry-all',
+  '/jobs/remove-all',
+  '/schedules',
+  '/schedules/run',
+]
+
 /**
  * Rights that a request requires. `undefined` if everybody may send it. An unknown path requires
  * `admin`.
@@ -53,7 +62,7 @@ export function needOf(method: string, { path, params }: Target): Need | undefin
   if (path.startsWith('/kv/')) {
     return { role: isRead ? 'read' : 'write', keys: keyOf(path.slice('/kv/'.length)) }
   }
-  if (['/jobs', '/jobs/retry', '/jobs/retry-all', '/jobs/remove-all'].includes(path)) {
+  if (OF_QUEUES.includes(path)) {
     return { role: isRead ? 'read' : 'write', keys: params.get('queue') ?? '' }
   }
   if (!isRead) return { role: 'admin' }

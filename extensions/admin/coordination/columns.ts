@@ -1,4 +1,10 @@
-import type { JobInfo, LockInfo, QueueInfo, ScheduleInfo } from 'rxraft/coordination'
+import type {
+  JobInfo,
+  LockInfo,
+  QueueInfo,
+  ScheduleInfo,
+  StoredSchedule,
+} from 'rxraft/coordination'
 import { capitalize, formatClock, formatCount, formatDuration } from '../overview/view/format.ts'
 
 // The tables of the command line and the dashboard, so that both agree in every word.
@@ -14,6 +20,12 @@ export interface JobList {
   readonly more: boolean
 }
 
+/** Body of `GET /schedules`. A `next` of 0 means that no server has worked it out yet. */
+export interface ScheduleList {
+  readonly schedules: readonly StoredSchedule[]
+  readonly more: boolean
+}
+
 export type Column<T> = readonly [heading: string, cell: (row: T, now: number) => string]
 
 export const QUEUE_COLUMNS: readonly Column<QueueInfo>[] = [
@@ -23,6 +35,18 @@ export const QUEUE_COLUMNS: readonly Column<QueueInfo>[] = [
     (queue) => formatCount(state === 'done' ? queue.completed : queue[state]),
   ]),
 ]
+
+/** These come last, and only where they are in use, so that no column changes its place. */
+export const extraQueueColumns = (queues: readonly QueueInfo[]): Column<QueueInfo>[] =>
+  queues.some(({ maxRunning, schedules }) => maxRunning ?? schedules)
+    ? [
+        ['Max running', ({ maxRunning }) => (maxRunning ? formatCount(maxRunning) : '-')],
+        ['Schedules', ({ schedules = 0 }) => formatCount(schedules)],
+      ]
+    : []
+
+export const extraJobColumns = (jobs: readonly JobInfo[]): Column<JobInfo>[] =>
+  jobs.some(({ schedule }) => schedule) ? [['Schedule', ({ schedule = '' }) => schedule]] : []
 
 /** A queue with the jobs that it has finished in a second, lately. */
 export type QueueRow = QueueInfo & { readonly rate?: number | undefined }
@@ -45,12 +69,27 @@ export const AGE_COLUMN: Column<JobInfo> = ['Age', ({ addedAt }, now) => formatA
 export const SCHEDULE_COLUMNS: readonly Column<ScheduleInfo>[] = [
   ['Schedule', ({ name }) => name],
   ['When', ({ expression, timeZone }) => `${expression} ${timeZone}`],
-  ['Last firing', ({ last }, now) => (last ? `${formatDuration(now - last)} ago` : 'never')],
-  [
-    'Next firing',
-    ({ next }, now) => (next ? `${formatWait(next - now)}, at ${formatClock(next)}` : 'never'),
-  ],
+  ['Last firing', ({ last }, now) => formatLast(last, now)],
+  ['Next firing', ({ next }, now) => formatNext(next, now)],
 ]
+
+export const STORED_SCHEDULE_COLUMNS: readonly Column<StoredSchedule>[] = [
+  ['Schedule', ({ name }) => name],
+  [
+    'When',
+    ({ when, timeZone }) =>
+      typeof when === 'string' ? `${when} ${timeZone}` : `every ${when.every / 1000} s`,
+  ],
+  ['Last job', ({ last }, now) => formatLast(last, now)],
+  ['Next firing', ({ next }, now) => (next === 0 ? 'not known yet' : formatNext(next, now))],
+  ['Value', ({ value }) => shortJson(value)],
+]
+
+const formatLast = (last: number | undefined, now: number): string =>
+  last ? `${formatDuration(now - last)} ago` : 'never'
+
+const formatNext = (next: number | undefined, now: number): string =>
+  next ? `${formatWait(next - now)}, at ${formatClock(next)}` : 'never'
 
 /** Milliseconds after its time from which a firing probably has no subscriber. */
 const OVERDUE = 5_000

@@ -75,6 +75,12 @@ function familiesOf(groups: readonly Group[], now: number): Family[] {
       help: 'Jobs that wait in a queue where some could start, and none runs.',
       samples: samples(({ isUnattended, waiting }) => (isUnattended ? waiting : 0)),
     },
+    {
+      name: 'rxraft_jobs_schedules',
+      type: 'gauge',
+      help: 'Stored schedules.',
+      samples: samples(({ schedules }) => schedules),
+    },
     ...COUNTERS.map(([name, help, read]): Family => ({
       name: `rxraft_jobs_${name}_total`,
       type: 'counter',

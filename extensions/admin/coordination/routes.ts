@@ -8,6 +8,7 @@ import type {
   CoordinationResult,
   JobFailure,
   JobInfo,
+  StoredSchedule,
 } from 'rxraft/coordination'
 import { sendLarge } from '../http/outflow.ts'
 import { choiceParam, integerParam, queryOptionsOf } from '../http/parameters.ts'
@@ -21,6 +22,7 @@ import { JOB_STATES } from './columns.ts'
 
 export interface JobServices {
   readonly node: AnyNode
+  readonly limits?: { refusal(): Error | undefined } | undefined
 }
 
 export const jobRoutes = (services: JobServices): Routes =>
@@ -30,6 +32,8 @@ export const jobRoutes = (services: JobServices): Routes =>
     '/jobs/retry': { POST: changeJob('retry') },
     '/jobs/retry-all': { POST: changeAll('retry') },
     '/jobs/remove-all': { POST: changeAll('remove') },
+    '/schedules': { GET: listSchedules, DELETE: changeSchedule('deleteSchedule') },
+    '/schedules/run': { POST: changeSchedule('runSchedule') },
   })
 
 /** Queues, schedules and locks. Without a prefix, all that the client may read. */
@@ -121,6 +125,46 @@ const changeAll =
 /** Milliseconds for each command of a bulk change: less than a client waits. */
 const PORTION_TIMEOUT = 3000
 
+async function listSchedules(
+  service: JobServices,
+  { params, response }: RequestContext,
+): Promise<undefined> {
+  const name = nameIn(params, 'queue')
+  const limit = integerParam(params.get('limit'), 'limit', 1, 10_000) ?? 100
+  const after = params.get('after') ? nameIn(params, 'after') : ''
+  const list = (page: { limit: number; after: string }) =>
+    ask<'storedSchedules'>(service, STALE, { type: 'storedSchedules', name, ...page })
+  await ask<'counts'>(service, params, { type: 'counts', name })
+  return sendLarge(response, async () => {
+    const rows = await list({ limit, after })
+    const more = rows.length > 0 && (await list({ limit: 1, after: rows.at(-1)!.name })).length > 0
+    return json(200, { schedules: decodeSchedules(service.node, rows), more })
+  })
+}
+
+const changeSchedule =
+  (type: 'runSchedule' | 'deleteSchedule') =>
+  async (service: JobServices, { params }: RequestContext): Promise<HttpReply> => {
+    const [queue, name] = [nameIn(params, 'queue'), nameIn(params, 'name')]
+    const address = { name: queue, schedule: name }
+    const missing = () =>
+      refuse(404, 'not-found', `the queue "${queue}" has no stored schedule "${name}"`)
+    // A stored schedule proves that all members know the command.
+    const found = await ask<'storedSchedule'>(service, params, {
+      type: 'storedSchedule',
+      ...address,
+    })
+    if (found.schedule === undefined) throw missing()
+    const isRun = type === 'runSchedule'
+    const refusal = isRun && service.limits?.refusal()
+    if (refusal) throw refusal
+    const command = { type, ...address, ...(isRun ? { at: Date.now() } : { removeJobs: false }) }
+    const result: unknown = await service.node.apply(['coordination', command])
+    const { value } = result as CoordinationResult<typeof type>
+    if (!value) throw missing()
+    return json(200, { queue, name, ...(isRun && { id: value }) })
+  }
+
 const ask = async <T extends CoordinationQuery['type']>(
   service: JobServices,
   params: URLSearchParams,
@@ -146,9 +190,9 @@ const codec = msgpack<unknown>()
 const listMemory = (): number => Math.min(64 * 2 ** 20, getHeapStatistics().heap_size_limit / 16)
 
 /** Shows bytes that are malformed or take too much memory as they are, so that an operator can remove their job. */
-function decodeJobs({ tools }: AnyNode, jobs: CoordinationQueryResult<'jobs'>): JobInfo[] {
+function listDecoder({ tools }: AnyNode) {
   let left = listMemory()
-  const decode = (bytes: Uint8Array | undefined): unknown => {
+  return (bytes: Uint8Array | undefined): unknown => {
     if (bytes === undefined || bytes.length === 0) return undefined
     try {
       const memory = tools.memoryOf(bytes)
@@ -159,6 +203,25 @@ function decodeJobs({ tools }: AnyNode, jobs: CoordinationQueryResult<'jobs'>): 
       return plain(bytes)
     }
   }
+}
+
+/** The `next` of a schedule that names no later time. */
+const LAST_DATE = 8.64e15
+
+function decodeSchedules(
+  node: AnyNode,
+  rows: CoordinationQueryResult<'storedSchedules'>,
+): StoredSchedule[] {
+  const decode = listDecoder(node)
+  return rows.map(({ name, timing, job, last, next }) => ({
+    ...{ name, ...timing, ...job, last },
+    value: decode(job.value),
+    next: next < LAST_DATE ? next : undefined,
+  }))
+}
+
+function decodeJobs(node: AnyNode, jobs: CoordinationQueryResult<'jobs'>): JobInfo[] {
+  const decode = listDecoder(node)
   return jobs.map(({ encodedFailure, ...job }) => ({
     ...job,
     failure: decode(encodedFailure) as JobFailure | undefined,

@@ -38,6 +38,8 @@ const OF_WRITES: Readonly<Record<string, readonly string[]>> = {
   'POST /jobs/retry': ['queue', 'id'],
   'POST /jobs/retry-all': ['queue'],
   'POST /jobs/remove-all': ['queue', 'state'],
+  'POST /schedules/run': ['queue', 'name'],
+  'DELETE /schedules': ['queue', 'name'],
 }
 
 /**

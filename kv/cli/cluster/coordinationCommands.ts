@@ -1,14 +1,18 @@
 import { Option, type Command } from 'commander'
 import type { JobState, Overview } from 'rxraft/coordination'
 import {
+  extraJobColumns,
+  extraQueueColumns,
   JOB_COLUMNS,
   JOB_STATES,
   LOCK_COLUMNS,
   QUEUE_COLUMNS,
   SCHEDULE_COLUMNS,
   SHOWN_STATES,
+  STORED_SCHEDULE_COLUMNS,
   type Column,
   type JobList,
+  type ScheduleList,
 } from '../../../extensions/admin/coordination/columns.ts'
 import {
   HttpError,
@@ -24,14 +28,14 @@ import {
 } from '../cliClient.ts'
 import type { Io } from '../io.ts'
 import { parseInteger, parseWith } from '../optionParsers.ts'
-import { printable } from '../../../extensions/admin/printable.ts'
+import { printable, shellWord } from '../../../extensions/admin/printable.ts'
 
 /** Adds the commands that show what programs do with `rxraft/coordination`. */
 export function addCoordinationCommands(program: Command, io: Io): void {
   const addTable = <K extends keyof Overview>(
     name: K,
     description: string,
-    columns: readonly Column<Overview[K][number]>[],
+    columnsOf: (rows: Overview[K]) => readonly Column<Overview[K][number]>[],
   ) =>
     clientCommand(program, name, description)
       .option('--prefix <prefix>', 'only names with this prefix', '')
@@ -42,15 +46,20 @@ export function addCoordinationCommands(program: Command, io: Io): void {
           { prefix: flags.prefix },
           flags,
         )
-        print(io, flags, overview[name], (rows) => formatTable(columns, rows))
+        print(io, flags, overview[name], (rows) => formatTable(columnsOf(rows), rows))
       })
-  addTable('queues', 'list queues with the counts of their jobs', QUEUE_COLUMNS)
+  addTable('queues', 'list queues with the counts of their jobs', (queues) => [
+    ...QUEUE_COLUMNS,
+    ...extraQueueColumns(queues),
+  ])
   const jobs = program.command('jobs').description('list, retry and remove the jobs of a queue')
   addList(jobs, io)
   addChanges(jobs, io)
   addBulkChanges(jobs, io)
-  addTable('schedules', 'list schedules with their last and next firing', SCHEDULE_COLUMNS)
-  addTable('locks', 'list locks and leaders with their holders', LOCK_COLUMNS)
+  const schedules = program.command('schedules').description('list, run and delete schedules')
+  addScheduleList(schedules, io)
+  addScheduleChanges(schedules, io)
+  addTable('locks', 'list locks and leaders with their holders', () => LOCK_COLUMNS)
 }
 
 interface ListFlags extends ClientCommandOptions {
@@ -71,7 +80,7 @@ function addList(jobs: Command, io: Io): void {
         states.map((state) => ask<JobList>('GET', '/jobs', { queue, state, ...page }, flags)),
       )
       const all = lists.flatMap((list) => list.jobs)
-      print(io, flags, all, () => formatTable(JOB_COLUMNS, all))
+      print(io, flags, all, () => formatTable([...JOB_COLUMNS, ...extraJobColumns(all)], all))
       if (lists.some(({ more }) => more))
         io.err('there are more jobs: a list ends at --limit, or at 1 MiB. Go on with --offset\n')
     })
@@ -129,6 +138,65 @@ function addBulkChanges(jobs: Command, io: Io): void {
     .action(change('/jobs/remove-all', 'removed'))
 }
 
+interface ScheduleFlags extends ClientCommandOptions {
+  readonly prefix: string
+  readonly after: string
+  readonly limit: number
+}
+
+function addScheduleList(schedules: Command, io: Io): void {
+  const listCronJobs = async (flags: ScheduleFlags) => {
+    const overview = await ask<Overview>('GET', '/coordination', { prefix: flags.prefix }, flags)
+    print(io, flags, overview.schedules, (rows) => formatTable(SCHEDULE_COLUMNS, rows))
+    if (overview.queues.some((queue) => queue.schedules))
+      io.err(
+        'queues have stored schedules too: see rxraft queues, and rxraft schedules list QUEUE\n',
+      )
+  }
+  const listStored = async (queue: string, flags: ScheduleFlags) => {
+    const params = { queue, after: flags.after, limit: String(flags.limit) }
+    const list = await ask<ScheduleList>('GET', '/schedules', params, flags)
+    print(io, flags, list.schedules, (rows) => formatTable(STORED_SCHEDULE_COLUMNS, rows))
+    if (list.more)
+      io.err(
+        `there are more schedules: go on with --after=${shellWord(list.schedules.at(-1)!.name)}\n`,
+      )
+  }
+  const description = 'list cron jobs, or the stored schedules of a queue; the default'
+  clientCommand(schedules, 'list [queue]', description, { isDefault: true })
+    .option('--prefix <prefix>', 'without a queue: only names with this prefix', '')
+    .option('--after <name>', 'with a queue: only names after this one', '')
+    .addOption(
+      integerOption('--limit <n>', 'with a queue: most schedules, up to 10000').default(100),
+    )
+    .action((queue: string | undefined, flags: ScheduleFlags, command: Command) => {
+      for (const flag of queue === undefined ? ['after', 'limit'] : ['prefix']) {
+        if (command.getOptionValueSource(flag) === 'cli')
+          command.error(
+            `error: --${flag} works only ${queue === undefined ? 'with' : 'without'} a queue`,
+          )
+      }
+      return queue === undefined ? listCronJobs(flags) : listStored(queue, flags)
+    })
+}
+
+function addScheduleChanges(schedules: Command, io: Io): void {
+  clientCommand(schedules, 'run <queue> <name>', 'add the job of a stored schedule now').action(
+    async (queue: string, name: string, flags: ClientCommandOptions) => {
+      const result = await ask<{ id: number }>('POST', '/schedules/run', { queue, name }, flags)
+      print(io, flags, result, ({ id }) => `schedule ${printable(name)} has job ${id}`)
+    },
+  )
+  clientCommand(
+    schedules,
+    'delete <queue> <name>',
+    'delete a stored schedule; its jobs stay',
+  ).action(async (queue: string, name: string, flags: ClientCommandOptions) => {
+    const result = await ask('DELETE', '/schedules', { queue, name }, flags)
+    print(io, flags, result, () => `schedule ${printable(name)} is deleted`)
+  })
+}
+
 async function ask<T>(
   method: HttpRequest['method'],
   path: string,
@@ -141,7 +209,7 @@ async function ask<T>(
     )
   } catch (cause) {
     if (!(cause instanceof HttpError && cause.code === 'unknown-path')) throw cause
-    if (path.endsWith('-all'))
+    if (path.endsWith('-all') || path.startsWith('/schedules'))
       throw new Error('the server is too old for this command: upgrade it', { cause })
     throw new Error(
       'the server runs version 0.1, which has no jobs, schedules or locks: upgrade it',

@@ -1,5 +1,5 @@
-import { filter, NEVER, throwError } from 'rxjs'
-import type { JobInfo } from 'rxraft/coordination'
+import { filter, NEVER, Subject, take, throwError } from 'rxjs'
+import type { JobInfo, QueueInfo } from 'rxraft/coordination'
 import { expect, it } from 'vitest'
 import { JOB_COLUMNS } from '../../../extensions/admin/coordination/columns.ts'
 import { troubleWith } from '../../../extensions/admin/coordination/trouble.ts'
@@ -51,6 +51,41 @@ it('a lost attempt and a missing worker show, but not a delay or a pause', async
     'No worker takes 1 job in video.',
     'Jobs in video lost their workers in the last hour.',
   ])
+})
+
+it('a queue at its maxRunning lacks no worker, also while a removed job keeps the slot', async () => {
+  const { a, b, pass, settle, trouble } = watched()
+  const calls = a.queue('calls')
+  await settle(calls.setMaxRunning(1))
+  await settle(calls.addAll([{ value: 1 }, { value: 2 }]))
+  pass(11_000)
+  expect(await trouble()).toEqual(['No worker takes 2 jobs in calls.'])
+  record(b.queue('calls').work(() => new Promise(() => undefined), { concurrency: 2 }))
+  pass(20_000)
+  expect(await trouble()).toEqual([])
+  await settle(calls.remove(1))
+  expect(await settle(calls.counts())).toMatchObject({ running: 0, waiting: 1 })
+  expect(await trouble()).toEqual([])
+})
+
+it('a queue lacks no worker while its only slot passes from one worker to the next', async () => {
+  const { a, b, pass, settle, servers, now } = watched()
+  const calls = a.queue('calls')
+  await settle(calls.setMaxRunning(1))
+  const ends$ = new Subject<void>()
+  for (const it of [a, b]) record(it.queue('calls').work(() => ends$.pipe(take(1))))
+  await settle(calls.addAll([1, 2, 3, 4, 5].map((value) => ({ value }))))
+  pass(20_000)
+  const counts = record(
+    servers.node('a').liveQuery(['coordination', { type: 'counts', name: 'calls' }]),
+  )
+  for (let i = 0; i < 4; i++) {
+    pass(1000)
+    ends$.next()
+  }
+  pass(1000)
+  expect(counts.values.at(-1)).toMatchObject({ completed: 4 })
+  expect(troubleWith(counts.values as QueueInfo[], now())).toEqual([])
 })
 
 it('long waits show, with a few names', () => {

@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks'
 import type { Overview } from 'rxraft/coordination'
 import { printable } from '../../printable.ts'
 import {
+  extraQueueColumns,
   LOCK_COLUMNS,
   PACE_COLUMNS,
   QUEUE_COLUMNS,
@@ -13,18 +14,19 @@ import {
 import { capitalize, formatCount } from '../../overview/view/format.ts'
 import type { PageProps } from '../types.ts'
 import { QueueJobs } from './QueueJobs.tsx'
+import { QueueSchedules } from './QueueSchedules.tsx'
 import { cellsOf, Table } from './Table.tsx'
 import { usePolled } from './usePolled.ts'
 import { useRates } from './useRates.ts'
 
 const MAX_ROWS = 200
-const COLUMNS = [...QUEUE_COLUMNS, ...PACE_COLUMNS]
 
 /** Queues, schedules and locks. The row of a queue opens in place, with its jobs. */
 export function JobsPage(props: PageProps) {
   const { health, at } = props.view
   const { value, failure } = usePolled<Overview>(props.connection, '/coordination')
   const queues = useRates(value?.queues)
+  const queueColumns = [...QUEUE_COLUMNS, ...PACE_COLUMNS, ...extraQueueColumns(queues)]
   const [opened, open] = useState('')
   const alert = health.level === 'outage' ? health.headline : failure
   const section = <T,>(
@@ -39,7 +41,9 @@ export function JobsPage(props: PageProps) {
         {rows.slice(0, MAX_ROWS).map(draw)}
       </Table>
       <small>
-        {rows.length === 0 && `No ${name}. Programs make them with rxraft/coordination.`}
+        {name === 'schedules' && queues.some((queue) => queue.schedules)
+          ? 'Open a queue to see its stored schedules. '
+          : rows.length === 0 && `No ${name}. Programs make them with rxraft/coordination.`}
         {rows.length > MAX_ROWS && `There are more: see rxraft ${name}.`}
       </small>
     </section>
@@ -55,9 +59,10 @@ export function JobsPage(props: PageProps) {
             {printable(QUEUE_COLUMNS[0]![1](queue, at))}
           </button>
         </td>
-        {cellsOf(COLUMNS.slice(1), queue, at)}
+        {cellsOf(queueColumns.slice(1), queue, at)}
       </tr>
       {queue.name === opened && <QueueJobs {...props} queue={queue} />}
+      {queue.name === opened && queue.schedules && <QueueSchedules {...props} queue={queue.name} />}
     </Fragment>
   )
   return (
@@ -70,7 +75,7 @@ export function JobsPage(props: PageProps) {
       {value && (
         <>
           <h1>{headlineOf(value)}</h1>
-          {section('queues', COLUMNS, queues, queueRow)}
+          {section('queues', queueColumns, queues, queueRow)}
           {section('schedules', SCHEDULE_COLUMNS, value.schedules)}
           {section('locks', LOCK_COLUMNS, value.locks)}
         </>

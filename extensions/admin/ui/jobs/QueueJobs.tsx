@@ -1,14 +1,18 @@
 import { useState } from 'preact/hooks'
 import type { JobInfo, JobState, QueueInfo } from 'rxraft/coordination'
-import { AGE_COLUMN, JOB_COLUMNS, JOB_STATES, type JobList } from '../../coordination/columns.ts'
+import {
+  AGE_COLUMN,
+  extraJobColumns,
+  JOB_COLUMNS,
+  JOB_STATES,
+  type JobList,
+} from '../../coordination/columns.ts'
 import { capitalize, formatCount } from '../../overview/view/format.ts'
 import { Question } from '../acts/Question.tsx'
 import { post, requestJson } from '../acts/requests.ts'
 import type { Connection, PageProps } from '../types.ts'
 import { cellsOf, Table } from './Table.tsx'
 import { usePolled } from './usePolled.ts'
-
-const COLUMNS = [...JOB_COLUMNS, AGE_COLUMN]
 
 interface Asked {
   readonly verb: 'retry' | 'remove'
@@ -25,6 +29,7 @@ export function QueueJobs({
   const [state, setState] = useState<JobState>(failed > 0 ? 'failed' : 'running')
   const [asked, ask] = useState<Asked | undefined>(undefined)
   const { value } = usePolled<JobList>(connection, '/jobs', { queue, state })
+  const columns = [...JOB_COLUMNS, AGE_COLUMN, ...extraJobColumns(value?.jobs ?? [])]
   const button = (verb: Asked['verb'], job: JobInfo) =>
     visitor.role !== 'read' && (
       <button class="button" onClick={() => ask({ verb, job })}>
@@ -44,10 +49,10 @@ export function QueueJobs({
             <RetryAll {...{ queue, failed, connection }} />
           )}
         </div>
-        <Table class="job-rows" columns={COLUMNS}>
+        <Table class="job-rows" columns={columns}>
           {value?.jobs.map((job) => (
             <tr key={job.id}>
-              {cellsOf(COLUMNS, job, view.at)}
+              {cellsOf(columns, job, view.at)}
               <td class="buttons">
                 {job.state === 'failed' && button('retry', job)}
                 {button('remove', job)}
