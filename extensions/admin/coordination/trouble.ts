@@ -12,10 +12,7 @@ const MAX_NAMED = 3
 /** Sentences about the queues that need an operator. None if all is well. */
 export function troubleWith(queues: readonly QueueInfo[], now: number): string[] {
   const waitOf = ({ waitingSince = now }: QueueInfo): number => now - waitingSince
-  // No job runs while a slot passes to the next worker, however long the jobs have waited for it.
-  const mayPassSlot = ({ maxRunning, totals }: QueueInfo) => maxRunning && totals?.started
-  const lacksWorker = (queue: QueueInfo) =>
-    queue.isUnattended && !mayPassSlot(queue) && waitOf(queue) > UNATTENDED
+  const lacksWorker = (queue: QueueInfo) => queue.isUnattended && waitOf(queue) > UNATTENDED
   const sentence = (
     isAffected: (queue: QueueInfo) => unknown,
     say: (names: string, affected: QueueInfo[]) => string,

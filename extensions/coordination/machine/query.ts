@@ -94,7 +94,9 @@ function describeQueue(tables: Tables, queue: QueueRow): QueueInfo {
   const heads = waiting > 0 ? headsOf(tables, name) : []
   const behindKeys = blocked > 0 ? jobsIn(tables, name, 'blocked', 1) : []
   const oldestAddedAt = earliest([...heads, ...behindKeys].map(({ addedAt }) => addedAt))
-  const waitingSince = earliest(heads.map(({ readyAt, addedAt }) => readyAt ?? addedAt))
+  const readySince = earliest(heads.map(({ readyAt, addedAt }) => readyAt ?? addedAt))
+  // No job runs while the only slot passes to the next worker.
+  const waitingSince = running === 0 ? Math.max(readySince, queue.freedAt ?? 0) : readySince
   // While the window of a worker's limit is open, the jobs may wait for its end.
   const isUnattended =
     hasWork(queue) &&

@@ -12,7 +12,11 @@ import type { ScheduleEntry, StoredScheduleRow, Tables } from './tables.ts'
 const MAX_DUE = 256
 
 /** The bytes and characters that users have put into a schedule. */
-export const sizeOfSchedule = ({ name, job, timing: { when } }: EncodedSchedule): number =>
+export const sizeOfSchedule = ({
+  name,
+  job,
+  timing: { when },
+}: Pick<EncodedSchedule, 'name' | 'job' | 'timing'>): number =>
   name.length +
   job.value.length +
   (job.key?.length ?? 0) +

@@ -20,7 +20,7 @@ export function grows(tables: Tables, command: Command): boolean {
   if (type === 'add' || type === 'runSchedule') return true
   if (type === 'setSchedule') {
     const known = tables.storedSchedules.get([command.name, command.schedule])
-    return command.job.value.length > (known?.job.value.length ?? -1)
+    return !known || sizeOfSchedule({ ...command, name: known.name }) > sizeOfSchedule(known)
   }
   if (type === 'set')
     return command.value.length > (tables.shared.get([command.name])?.value?.length ?? -1)

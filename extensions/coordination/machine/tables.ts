@@ -229,6 +229,8 @@ export interface QueueRow extends Record<StoredState, number> {
   hasListeners?: boolean
   lostAt?: number | undefined
   maxRunning?: number | undefined
+  /** When a worker last freed a slot of `maxRunning`. */
+  freedAt?: number | undefined
   /** The number of its stored schedules. */
   schedules?: number
 }

@@ -31,6 +31,7 @@ export function work(tx: Transaction, command: Command<'work'>): ResultOf<'work'
   const states = reports.map((report) => finish(tx, queue, command, report, tally))
   retain(tx, queue, command)
   if (limit !== undefined) shortenWindow(tx, ['rate', name], limit)
+  if (queue.maxRunning !== undefined && reports.length > 0) queue.freedAt = command.at
   const slots = freeSlots(tx.tables, queue)
   const allowed = Math.min(
     slots,

@@ -69,11 +69,11 @@ it('a queue at its maxRunning lacks no worker, also while a removed job keeps th
 })
 
 it('a queue lacks no worker while its only slot passes from one worker to the next', async () => {
-  const { a, b, pass, settle, servers, now } = watched()
+  const { a, b, pass, settle, servers, now, trouble } = watched()
   const calls = a.queue('calls')
   await settle(calls.setMaxRunning(1))
   const ends$ = new Subject<void>()
-  for (const it of [a, b]) record(it.queue('calls').work(() => ends$.pipe(take(1))))
+  const workers = [a, b].map((it) => record(it.queue('calls').work(() => ends$.pipe(take(1)))))
   await settle(calls.addAll([1, 2, 3, 4, 5].map((value) => ({ value }))))
   pass(20_000)
   const counts = record(
@@ -86,6 +86,9 @@ it('a queue lacks no worker while its only slot passes from one worker to the ne
   pass(1000)
   expect(counts.values.at(-1)).toMatchObject({ completed: 4 })
   expect(troubleWith(counts.values as QueueInfo[], now())).toEqual([])
+  for (const worker of workers) worker.stop()
+  pass(11_000)
+  expect(await trouble()).toEqual(['No worker takes 1 job in calls.'])
 })
 
 it('long waits show, with a few names', () => {
