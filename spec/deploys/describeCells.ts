@@ -20,6 +20,8 @@ export function deploymentFor(cell: Cell): Deployment {
 
 /** Adds a test for each cell. Its name has the form that the variable `DEPLOYS` takes. */
 export function describeCells(cells: readonly Cell[]): void {
-  for (const cell of cells)
+  // Each restart of libsql collects garbage, which discards the optimized code that the other cells gain from.
+  const rankOf = ({ kind }: Cell) => Number(kind === 'SQLite')
+  for (const cell of [...cells].sort((a, b) => rankOf(a) - rankOf(b)))
     it(`${outcomeOf(cell)}: ${labelOf(cell)}`, () => expectLaw(deploymentFor(cell)))
 }
