@@ -5,6 +5,12 @@ import type { Mutant } from './mutant.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
+/** To compile the sources takes longer than most specs do. */
+const CACHE = [
+  '--experimental.fsModuleCache',
+  `--experimental.fsModuleCachePath=${root}data/modules`,
+]
+
 interface Results {
   readonly numTotalTests: number
   readonly testResults: readonly {
@@ -20,7 +26,7 @@ export async function huntInSpec(
 ): Promise<Catch | null> {
   const args = ['node_modules/vitest/vitest.mjs', 'run', spec, '--bail=1', '--reporter=json']
   const env = { ...process.env, MUTANT: mutant ? JSON.stringify(mutant) : '' }
-  const child = startNode(args, { cwd: root, env })
+  const child = startNode([...args, ...CACHE], { cwd: root, env })
   const { signal } = await child.endWithin(limit * 1000)
   if (signal !== null) throw new Error(`no result within ${limit} s`)
   const line = child.stdout.split('\n').find((it) => it.startsWith('{"num')) ?? '{}'
