@@ -2,6 +2,8 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 /** Specs that take long for their size, the longest first. */
 const LONGEST = [
+  '/sweep/sweep.release',
+  '/release/sameHost/under',
   '/release/installFromGit',
   '/release/site',
   '/e2e/install',

@@ -1,13 +1,12 @@
 // Real pm2 and a real primary process of node:cluster, behind the same calls.
-import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { onTestFinished } from 'vitest'
 import { startNode, type Child } from '../../../tools/rig/child.ts'
 import { blocksOf, commandsOf } from '../../docs/blocks.ts'
+import { execute } from '../../e2e/npm.ts'
 
 const PAGE = 'docs/guide/processes.md'
 
@@ -35,13 +34,21 @@ interface Pm2 extends Supervisor {
   readonly call: (line: string) => Promise<string>
 }
 
+let installed: Promise<string> | undefined
+
+/** Returns the path of the program. A call through npx would cost a second more each time. */
+async function installPm2(): Promise<string> {
+  const { stdout } = await execute('npx', ['--yes', '-p', 'pm2@6.0.14', '-c', 'command -v pm2'])
+  return stdout.trim()
+}
+
 export const pm2 = (folder: string, given: NodeJS.ProcessEnv, flags = ''): Pm2 => {
   const home = join(folder, 'pm2')
   const offline = { PM2_DISABLE_VERSION_CHECK: 'true', PM2_DISCRETE_MODE: 'true' }
   const env = { ...given, ...offline, PM2_HOME: home }
   const call = async (line: string): Promise<string> => {
-    const args = ['--yes', 'pm2@6.0.14', ...line.split(' ')]
-    return (await promisify(execFile)('npx', args, { cwd: folder, env })).stdout
+    const program = await (installed ??= installPm2())
+    return (await execute(program, line.split(' '), { cwd: folder, env })).stdout
   }
   const commands = blocksOf(PAGE).flatMap(commandsOf)
   const asOnPage = async (verb: string, count = 0, more = ''): Promise<void> => {

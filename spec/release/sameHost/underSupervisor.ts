@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { expectEachEvent } from './events.ts'
 import { Host } from './host.ts'
-import { nodeCluster, pm2, programOf } from './supervisors.ts'
+import { programOf, type CreateSupervisor } from './supervisors.ts'
 
-const APP = programOf('app.mjs')
+export const APP = programOf('app.mjs')
 
 const ON_SQLITE = APP.replace('combine(coordination)', "sqlite('data/app.db', sqliteCoordination)")
   .replace('coordinate, coordination', 'coordinate, sqliteCoordination')
@@ -32,14 +32,8 @@ const IN_NEST = `
   app.enableShutdownHooks()
   const [node, coordinator] = [app.get(RAFT_NODE), app.get(RAFT_COORDINATOR)]`
 
-it('the whole program has fewer than 15 lines', () => {
-  expect(APP.split('\n').length).toBeLessThan(15)
-})
-
-describe.each([
-  ['pm2', pm2],
-  ['node:cluster', nodeCluster],
-])('under %s', { timeout: 600_000 }, (_, create) => {
+/** These tests mostly wait, so each supervisor has a spec of its own, and the two run side by side. */
+export function testUnder(create: CreateSupervisor): void {
   it.each([
     [1, 'a reducer', APP],
     [2, 'a reducer', APP],
@@ -75,31 +69,4 @@ describe.each([
     if (count === 1)
       expect(host.supervisor.output()).toContain('This process has no vote, and ends')
   })
-})
-
-it(
-  'a single server gets the option by pm2 reload, and keeps its data',
-  { timeout: 300_000 },
-  async () => {
-    const host = await Host.of(pm2, APP.replace('sameHost', 'handleSignals'))
-    await host.goesThrough(() => host.supervisor.start(1), 1)
-    host.deploy(APP)
-    await host.goesThrough(() => host.supervisor.reload(), 1)
-    await host.goesThrough(() => host.supervisor.scale(3), 3)
-    await host.expectLaws()
-    host.expectNoRepeats()
-  },
-)
-
-it(
-  'with --shutdown-with-message, one process is enough after a stop',
-  { timeout: 300_000 },
-  async () => {
-    const flags = ' --shutdown-with-message --kill-timeout 3000'
-    const host = await Host.of((folder, env) => pm2(folder, env, flags))
-    const { supervisor } = host
-    await host.goesThrough(() => supervisor.start(3), 3)
-    await host.goesThrough(() => supervisor.stop().then(() => supervisor.start(1)), 1)
-    await host.expectLaws()
-  },
-)
+}
