@@ -10,6 +10,7 @@ import { structuredCodec } from '../../lib/codec.ts'
 import { resultsOf, SERIES, textOf, type Series } from '../../tools/sim/values/versions.ts'
 import { importWithDriver } from '../e2e/oldSqlite.ts'
 import { newDirectory } from '../extensions/replica/support.ts'
+import { steadyTime } from '../support/steadyScheduler.ts'
 import * as today from './tableResults.ts'
 
 const PROGRAM = fileURLToPath(new URL('tableResults.ts', import.meta.url))
@@ -69,7 +70,12 @@ describe.each(Object.entries(SERIES))('results with %s', (_, series) => {
 
   it('return from an installed snapshot', async () => {
     const net = network()
-    const place = (id: string) => ({ id, storage: memory(), transport: net.join(id) })
+    const place = (id: string) => ({
+      id,
+      storage: memory(),
+      transport: net.join(id),
+      ...steadyTime,
+    })
     const a = start(series, { ...place('a'), members: ['a'] })
     const session = await fill(a)
     const next = vi.fn()

@@ -47,6 +47,12 @@ threads.Worker = class extends threads.Worker {
   }
 }
 
+// The clock moves only between turns: after a write that seemed slow, a stopped clock would keep the disk late for good.
+const realNow = performance.now.bind(performance)
+let now = realNow()
+const clock = setInterval(() => (now = realNow()), 1)
+performance.now = () => now
+
 const last: Machine<string, string, null> = { initial: '', apply: (_, value) => [value, null] }
 const peers = Object.fromEntries(ports.map((port, i) => [`s${i}`, `127.0.0.1:${port}`]))
 const nodes = Object.entries(peers).map(([id, listen]) =>
@@ -71,8 +77,11 @@ await Promise.all(nodes.map((node) => node.ready()))
 await Promise.all(nodes.map((node) => node.apply(VALUE)))
 
 // No heartbeat and no other periodic work falls due from here on, however slow the host is.
-const now = performance.now()
-performance.now = () => now
+clearInterval(clock)
+// The timers that sync the bookmark and find a disk late ask no clock, and each would wake a thread.
+const realTimeout = setTimeout
+globalThis.setTimeout = ((work: () => void, ms = 0) =>
+  realTimeout(work, ms < 100 ? ms : PATIENCE_MS)) as typeof setTimeout
 
 const leaderId = (await firstValueFrom(nodes[0]!.leader$))!.id
 const follower = nodes.find(({ id }) => id !== leaderId)!

@@ -143,7 +143,7 @@ export const WAYS = {
   repair: async (journey) => {
     await journey.gather()
     const b = await journey.addB()
-    await lastValueFrom(b.repair({ from: 'a' }))
+    await lastValueFrom(b.repair({ from: 'a', timeout: 100_000 }))
     return b
   },
   'fetched database': async (journey) => {
