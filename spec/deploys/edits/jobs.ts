@@ -1,11 +1,12 @@
-import { coordination, enqueue } from 'rxraft/coordination'
+import type { PartContext } from 'rxraft'
+import { coordination, deleteSchedule, enqueue, removeJob, setSchedule } from 'rxraft/coordination'
 import type { Database } from 'rxraft/machine/sqlite'
 import { insert, migrated, NEXT_VERSION } from '../database.ts'
-import type { AnyMachine, Edit, Feature } from '../edit.ts'
-import { addJob, countJobs, waiting } from '../jobs.ts'
+import type { AnyMachine, Edit, Feature, Release } from '../edit.ts'
+import { addJob, countJobs, FOURTH_RULES, scheduleCalls, waiting } from '../jobs.ts'
 import { book, reducers, type Booking, type Context, type State } from '../reducers.ts'
 import { combined, FIRST, WITH_CANCEL, wrapped } from '../releases.ts'
-import { booksWith, FAILS, UPGRADE, WORKS } from './common.ts'
+import { booksWith, FAILS, RESTART, UPGRADE, WORKS } from './common.ts'
 
 const besideJobs = (app: AnyMachine, options: object = {}) =>
   combined({ app, ...coordination }, { main: 'app', ...options })
@@ -18,9 +19,36 @@ const addsJob = (queue: string): Feature => ({
   answer: waiting(1),
 })
 
-/** From this version on, a booking adds a job to the queue that it names as its note. */
-function mail(since: number, { note }: Booking, context: Context): void {
-  if (context.version >= since && note !== undefined) enqueue(context as never, note, 'ticket')
+/** From the next version on, a booking acts on the queue that it names as its note. */
+function onBooking(act: (context: PartContext, queue: string) => unknown): Release {
+  function actFrom(since: number, { note }: Booking, context: Context): void {
+    if (context.version >= since && note !== undefined) act(context as never, note)
+  }
+  return {
+    ...wrapped(
+      reducers({
+        version: 1,
+        commands: {
+          book: (state: State, booking: Booking, context: Context) => {
+            actFrom(1, booking, context)
+            return book(state, booking, context)
+          },
+        },
+      }),
+      besideJobs,
+    ),
+    ...wrapped(
+      migrated(NEXT_VERSION, {
+        commands: {
+          book: (db: Database, booking: Booking, context: Context) => {
+            actFrom(2, booking, context)
+            return insert(db, booking, context)
+          },
+        },
+      }),
+      besideJobs,
+    ),
+  }
 }
 
 export const JOB_EDITS: readonly Edit[] = [
@@ -70,31 +98,7 @@ export const JOB_EDITS: readonly Edit[] = [
   {
     label: 'lets a command `enqueue` a job, from the next version on',
     before: WITH_JOBS,
-    after: {
-      ...wrapped(
-        reducers({
-          version: 1,
-          commands: {
-            book: (state: State, booking: Booking, context: Context) => {
-              mail(1, booking, context)
-              return book(state, booking, context)
-            },
-          },
-        }),
-        besideJobs,
-      ),
-      ...wrapped(
-        migrated(NEXT_VERSION, {
-          commands: {
-            book: (db: Database, booking: Booking, context: Context) => {
-              mail(2, booking, context)
-              return insert(db, booking, context)
-            },
-          },
-        }),
-        besideJobs,
-      ),
-    },
+    after: onBooking((context, queue) => enqueue(context, queue, 'ticket')),
     traffic: { bookings: 'plain', hasJobs: true },
     feature: (seat) => ({
       ...addsJob(seat),
@@ -102,6 +106,37 @@ export const JOB_EDITS: readonly Edit[] = [
     }),
     ...WORKS,
     remedy: UPGRADE,
+  },
+  {
+    label: 'lets a command set or delete a schedule, or remove a job',
+    before: WITH_JOBS,
+    after: onBooking((context, queue) => {
+      setSchedule(context, queue, 'kept', '0 3 * * *', 1, { timeZone: 'Europe/Berlin' })
+      setSchedule(context, queue, 'deleted', { every: 60_000 }, 2)
+      deleteSchedule(context, queue, 'deleted')
+      removeJob(context, queue, 1)
+    }),
+    traffic: { bookings: 'plain', hasJobs: true },
+    feature: (seat) => ({
+      commands: [addJob(seat), addJob(seat), { type: 'book', seat, name: 'ada', note: seat }],
+      query: countJobs(seat),
+      answer: { ...waiting(1), schedules: 1 },
+    }),
+    ...WORKS,
+    remedy: 'as for `enqueue`',
+  },
+  {
+    label: 'begins to call `queue.setSchedule` or `setMaxRunning`',
+    before: WITH_JOBS,
+    after: WITH_JOBS,
+    traffic: { bookings: 'plain', hasJobs: true },
+    feature: (queue) => ({
+      commands: [FOURTH_RULES, ...scheduleCalls(queue)],
+      query: countJobs(queue),
+      answer: { ...waiting(1), schedules: 1, maxRunning: 3 },
+    }),
+    ...WORKS,
+    remedy: RESTART,
   },
   {
     label: 'removes coordination that has had jobs',
