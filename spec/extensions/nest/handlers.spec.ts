@@ -2,8 +2,15 @@ import { Controller, Inject, Injectable, Scope, type Provider } from '@nestjs/co
 import { LazyModuleLoader } from '@nestjs/core'
 import { of } from 'rxjs'
 import { combine, type CommitWithResult, type FollowedCommit } from 'rxraft'
-import { coordination, type Firing, type Job } from 'rxraft/coordination'
-import { Consumer, RaftModule, Schedule, Worker, type RaftTestOptions } from 'rxraft/nest'
+import { coordination, type Coordinator, type Firing, type Job } from 'rxraft/coordination'
+import {
+  Consumer,
+  InjectCoordinator,
+  RaftModule,
+  Schedule,
+  Worker,
+  type RaftTestOptions,
+} from 'rxraft/nest'
 import { describe, expect, it } from 'vitest'
 import { compile, counter, machine, moduleOf, start } from './apps.ts'
 
@@ -69,6 +76,31 @@ describe('a decorated method', () => {
     await expect(run('fail')).rejects.toThrow('no paper')
     expect(lines).toContainEqual(expect.stringMatching(/^job \d+ of fail has failed: no paper$/))
     expect(await coordinator.queue('replaced').jobs('waiting')).toHaveLength(1)
+  })
+
+  it('gets `due` from a schedule that a provider stores while the application starts', async () => {
+    const jobs: Job<string>[] = []
+    class Monitors {
+      readonly checks
+      constructor(@InjectCoordinator() coordinator: Coordinator) {
+        this.checks = coordinator.queue<string>('checks')
+      }
+      async onModuleInit(): Promise<void> {
+        await this.checks.setMaxRunning(1)
+        await this.checks.setSchedule('shop', { every: 1000 }, '/health')
+      }
+      @Worker('checks')
+      check(job: Job<string>): void {
+        jobs.push(job)
+      }
+    }
+    const { module, lines } = await start({ imports, providers: [Monitors] })
+    const { checks } = module.get(Monitors)
+    await expect.poll(() => jobs[0]?.value).toBe('/health')
+    expect(Number(jobs[0]!.due) % 1000).toBe(0)
+    expect(await checks.counts()).toMatchObject({ maxRunning: 1, schedules: 1 })
+    expect(await checks.deleteSchedule('shop')).toBe(true)
+    expect([await checks.schedules(), lines]).toEqual([[], []])
   })
 
   it("logs a failure so that a user's text begins no line, whatever it throws", async () => {
