@@ -21,6 +21,7 @@ export const USAGE = `npm run bench -- [SUITE…] [options]
   --bytes N[,N…]  sizes of the values that these clients write (default 64,4096)
   --megabytes N[,N…]  sizes of the large databases of \`machine\` (default 100,2000)
   --jobs N[,N…]   numbers of jobs of \`backlog\` (default 100000,1000000)
+  --schedules N   number of stored schedules of \`schedules\` (default 100000)
   --rows N[,N…]   numbers of rows of \`application\`, \`table\` and \`table-restart\` (default 1000,100000,1000000)
   --entries N     number of commands of \`flat\` (default 10000000)
   --json FILE     also write the results to this file
@@ -54,6 +55,7 @@ export function parse(args: string[]): Options | undefined {
       bytes: { type: 'string' },
       megabytes: { type: 'string' },
       jobs: { type: 'string' },
+      schedules: { type: 'string' },
       rows: { type: 'string', default: '1000,100000,1000000' },
       entries: { type: 'string', default: '10000000' },
       json: { type: 'string' },
@@ -81,6 +83,7 @@ export function parse(args: string[]): Options | undefined {
     bytes: wholeNumbers('--bytes', values.bytes ?? (values.quick ? '64' : '64,4096')),
     megabytes: wholeNumbers('--megabytes', values.megabytes ?? (values.quick ? '20' : '100,2000')),
     jobs: wholeNumbers('--jobs', values.jobs ?? (values.quick ? '10000' : '100000,1000000')),
+    schedules: wholeNumber('--schedules', values.schedules ?? (values.quick ? '1000' : '100000')),
     rows: wholeNumbers('--rows', values.rows),
     entries: wholeNumber('--entries', values.entries),
     command: commandOf(tokens),

@@ -37,6 +37,8 @@ export interface Effort {
   readonly megabytes: readonly number[]
   /** Numbers of jobs of `backlog`. */
   readonly jobs: readonly number[]
+  /** Number of stored schedules of `schedules`. */
+  readonly schedules: number
   /** Numbers of rows of `application`, `table` and `table-restart`. */
   readonly rows: readonly number[]
   /** Number of commands of `flat`. */

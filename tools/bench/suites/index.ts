@@ -22,6 +22,7 @@ import { machine } from './machine.ts'
 import { metrics } from './metrics.ts'
 import { replicas } from './replicas.ts'
 import { restart } from './restart.ts'
+import { schedules } from './schedules.ts'
 import { snapshot } from './snapshot.ts'
 import { soak } from './soak.ts'
 import { streams } from './streams.ts'
@@ -105,6 +106,7 @@ export const suites: readonly Suite[] = [
   flat,
   soak,
   jobs,
+  schedules,
   backlog,
   churn,
   growth,

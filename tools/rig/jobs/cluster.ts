@@ -10,6 +10,8 @@ export interface ServerConfig {
   readonly peers: Readonly<Record<string, string>>
   readonly clients: Readonly<Record<string, string>>
   readonly directory: string
+  /** Keeps the state in SQLite. */
+  readonly isDatabase?: boolean
   readonly options: {
     snapshotEntries?: number
     snapshotTailBytes?: number
@@ -34,6 +36,7 @@ export async function startCluster(
   {
     size = 3,
     started = Infinity,
+    isDatabase = false,
     nodeArgs = [] as readonly string[],
     program = new URL('server.ts', import.meta.url),
   } = {},
@@ -44,7 +47,14 @@ export async function startCluster(
   const addresses = async () =>
     Object.fromEntries((await freePorts(size)).map((port, i) => [ids[i]!, `127.0.0.1:${port}`]))
   const [peers, clients] = [await addresses(), await addresses()]
-  const configOf = (id: string): ServerConfig => ({ id, peers, clients, directory, options })
+  const configOf = (id: string): ServerConfig => ({
+    id,
+    peers,
+    clients,
+    directory,
+    isDatabase,
+    options,
+  })
   const servers = ids.slice(0, started).map((id) => {
     const config = JSON.stringify(configOf(id))
     return new Daemon(process.execPath, [...nodeArgs, script, config], join(directory, `${id}.log`))
