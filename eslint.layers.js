@@ -99,6 +99,8 @@ export const EXCEPTIONS = {
   'extensions/coordination/client/clock.ts': ['Date'],
   'extensions/coordination/client/schedule.ts': ['Date'],
   'extensions/coordination/client/timetable.ts': ['Date'],
+  'extensions/coordination/client/attempt.ts': ['Date'],
+  'extensions/coordination/server/scheduleDriver.ts': ['Date'],
   // Waits for a real file, also in worker threads, which do not load RxJS.
   'adapters/machine/sqlite/closeRecord.ts': ['performance'],
   'adapters/machine/sqlite/scans.ts': ['performance', 'setTimeout'],

@@ -47,7 +47,7 @@ function start(app: unknown) {
   const machine = combine({ app: app as typeof reducer, ...coordination }, { main: 'app' })
   const node: RaftNode<unknown, unknown, unknown, unknown> = raft({
     id: 'a',
-    machine: machine as never,
+    machine,
     strict: true,
     log: false,
   })
