@@ -1,0 +1,29 @@
+/* global document, location, FormData, SERVERS */
+import { retry, tap } from 'rxjs'
+import { connect } from 'rxraft/client'
+
+const [user, token] = location.hash.slice(1).split('/')
+const client = connect({ servers: SERVERS, cluster: 'monitor', token })
+const [form, output, table] = document.querySelectorAll('form, output, table')
+const report = (refusal = '') => (output.textContent = refusal.message ?? refusal)
+
+form.onsubmit = (event) => {
+  event.preventDefault()
+  const { name, url, seconds } = Object.fromEntries(new FormData(form))
+  const command = { type: event.submitter.value, user, name, url, seconds: Number(seconds) }
+  client.apply(command).then(report, report)
+}
+
+function show(monitors) {
+  table.replaceChildren()
+  for (const [, { name, url, seconds, status = 'waiting', due }] of monitors) {
+    const row = table.insertRow()
+    // `append` takes a string as text, never as HTML.
+    for (const cell of [name, url, `${seconds} s`, status, due?.toLocaleString() ?? ''])
+      row.insertCell().append(cell)
+  }
+}
+
+const monitors$ = client.liveQuery({ type: 'list', user })
+const showError = (error) => table.replaceChildren(error.message)
+monitors$.pipe(tap({ error: showError }), retry({ delay: 1000 })).subscribe(show)

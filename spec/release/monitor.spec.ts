@@ -1,0 +1,244 @@
+// Runs examples/monitor by the commands of its README, on free ports.
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Page } from 'playwright-core'
+import { firstValueFrom } from 'rxjs'
+import { connect } from 'rxraft/client'
+import { afterAll, expect, it, onTestFinished } from 'vitest'
+import { WebSocket } from 'ws'
+import { Child } from '../../tools/rig/child.ts'
+import { eventually } from '../../tools/rig/eventually.ts'
+import { freePorts } from '../../tools/rig/ports.ts'
+import { lacksBrowser, shows, useBrowser } from '../e2e/browser/dashboard.ts'
+import { execute, node } from '../e2e/npm.ts'
+import { httpServer, portOf } from '../e2e/recipes/support.ts'
+import { forTest } from '../support/forTest.ts'
+import { packed } from '../support/packed.ts'
+import { removeDirectory } from '../support/removeDirectory.ts'
+
+const readme = readFileSync('examples/monitor/README.md', 'utf8')
+const [INSTALL, CONFIGURE, START] = [...readme.matchAll(/```sh\n(.*?)```/gs)].map((it) => it[1]!)
+const ALL = [1, 2, 3]
+const MARKUP = '<b>shop</b>'
+
+const open = useBrowser()
+const root = mkdtempSync(join(tmpdir(), 'rxraft-monitor-'))
+afterAll(() => removeDirectory(root))
+
+async function shell(cwd: string, script: string, variables = {}): Promise<string> {
+  const env = { ...process.env, ...variables }
+  return (await execute('bash', ['-ec', script], { cwd, env })).stdout
+}
+
+async function installed(): Promise<string> {
+  const folder = mkdtempSync(join(root, 'app-'))
+  await shell(folder, INSTALL!.replace('PATH/TO/rxraft.tgz', (await packed()).path), {
+    NODE_EXTRA_CA_CERTS: process.env['REGISTRY_CA_CERTS'],
+    npm_config_prefer_offline: 'true',
+    npm_config_audit: 'false',
+  })
+  return folder
+}
+
+/** A site that records its checks. */
+async function startTarget() {
+  const checks: { path: string; due: number }[] = []
+  const server = httpServer(({ url, headers }, response) => {
+    checks.push({ path: url!, due: Date.parse(String(headers['x-check-due'])) })
+    if (url === '/moved') response.writeHead(302, { location: '/followed' })
+    if (url !== '/silent') response.end()
+  })
+  const duesOf = (path: string) => checks.filter((it) => it.path === path).map((it) => it.due)
+  async function nextCheck(path: string): Promise<void> {
+    const now = Date.now()
+    await eventually(() => duesOf(path).some((due) => due > now), `a check of ${path}`)
+  }
+  const repeats = () =>
+    checks.map(({ path, due }) => `${path} ${due}`).filter((it, i, all) => all.indexOf(it) < i)
+  return { origin: `http://127.0.0.1:${await portOf(server)}`, duesOf, nextCheck, repeats }
+}
+
+async function startServers(cwd: string, target: string) {
+  const ports = await freePorts(6)
+  const data = mkdtempSync(join(root, 'data-'))
+  const relocated = (text: string) =>
+    text
+      .replace(/([37])50([123])/g, (_, kind, n) => `${ports[n - 1 + (kind === '7' ? 3 : 0)]}`)
+      .replace('DATA=data', `DATA=${data}`)
+  const variables = await shell(
+    cwd,
+    `${relocated(CONFIGURE!)}node -p 'JSON.stringify(process.env)'`,
+  )
+  const env = JSON.parse(variables) as Record<string, string>
+  env['TARGETS'] = target
+  const children = new Map<number, Child>()
+  const host = (n: number) => `127.0.0.1:${ports[n - 1]}`
+  const headers = { authorization: `Bearer ${env['RXRAFT_TOKEN']}` }
+  const admin = (n: number, path: string) => fetch(`http://${host(n)}/raft${path}`, { headers })
+  const ask = async <T>(n: number, path: string) => (await (await admin(n, path)).json()) as T
+
+  async function start(n: number): Promise<void> {
+    const command = relocated(/DATA=.*(?=&)/.exec(START!)![0].replaceAll('$n', `${n}`))
+    const child = forTest(new Child('bash', ['-c', `exec env ${command}`], { cwd, env }))
+    children.set(n, child)
+    const isReady = async () => (await admin(n, '/readyz').catch(() => undefined))?.ok
+    await child.until(isReady, `server ${n}`)
+  }
+
+  async function findLeader(): Promise<number | undefined> {
+    const statuses = await Promise.all(ALL.map((n) => ask<{ role: string }>(n, '/status')))
+    return ALL.find((n) => statuses[n - 1]!.role === 'leader')
+  }
+
+  await Promise.all(ALL.map(start))
+  env['BOOTSTRAP'] = 'false'
+  return {
+    data,
+    env,
+    host,
+    start,
+    stop: (n: number, signal: NodeJS.Signals) => children.get(n)!.end(signal),
+    leader: () => eventually(findLeader, 'a leader'),
+    pageOf: (user: string, n: number) =>
+      open(`http://${host(n)}/#${user}/${env[user.toUpperCase()]}`),
+    rxraft: (args: string) =>
+      shell(cwd, `node_modules/.bin/rxraft ${args}`, {
+        ...env,
+        RXRAFT_SERVERS: `http://${host(1)}/raft`,
+      }),
+  }
+}
+
+async function save(page: Page, name: string, url: string): Promise<void> {
+  await page.getByLabel('Name').fill(name)
+  await page.getByLabel('URL').fill(url)
+  await page.getByLabel('Seconds').fill('1')
+  await page.getByText('Add or change').click()
+}
+
+async function remove(page: Page, name: string): Promise<void> {
+  await page.getByLabel('Name').fill(name)
+  await page.getByText('Delete').click()
+}
+
+/** Waits until the page lists exactly these names, each with its status. */
+const lists = (page: Page, statuses: Record<string, string>) =>
+  expect
+    .poll(() => page.locator('td:nth-child(1), td:nth-child(4)').allTextContents(), {
+      interval: 100,
+    })
+    .toEqual(Object.entries(statuses).flat())
+
+const LEFTOVERS = `
+import { coordinate } from 'rxraft/coordination'
+import { replica } from 'rxraft/replica'
+import { machine } from './machine.ts'
+const node = await replica({ machine, directory: 'copy', cluster: 'copy' })
+const checks = coordinate(node).queue('checks')
+const jobs = ['waiting', 'delayed', 'running', 'done', 'failed'].map((state) => checks.jobs(state))
+console.log(JSON.stringify((await Promise.all([checks.schedules(), ...jobs])).flat()))
+await node.leave()
+`
+
+it('the monitor has fewer than 150 lines', async () => {
+  expect(Number(await shell('examples/monitor', 'cat *.ts *.js *.html | wc -l'))).toBeLessThan(150)
+})
+
+it.skipIf(lacksBrowser)(
+  'from a clone, the monitor keeps users to their own list and the allowed hosts',
+  async () => {
+    const target = await startTarget()
+    const { env, host, pageOf } = await startServers('examples/monitor', target.origin)
+    const page = await pageOf('ann', 1)
+    for (const name of ['silent', 'moved']) await save(page, name, `${target.origin}/${name}`)
+    await save(page, MARKUP, target.origin)
+    await lists(page, { [MARKUP]: 'up', moved: 'down (302)', silent: 'down (no answer)' })
+    expect(target.duesOf('/followed')).toEqual([])
+    await save(page, 'unlisted', `http://${host(1)}`)
+    await shows(page, 'this host is not allowed')
+
+    function clientOf(token: string) {
+      const servers = ALL.map((n) => `ws://${host(n)}/clients`)
+      const client = connect<unknown, unknown, unknown>({
+        servers,
+        cluster: 'monitor',
+        token,
+        WebSocket,
+      })
+      onTestFinished(() => client.close())
+      return client
+    }
+    const bob = clientOf(env['BOB']!)
+    const own = { type: 'save', user: 'bob', name: 'moved', url: target.origin, seconds: 86_400 }
+    const refusals = await Promise.allSettled([
+      firstValueFrom(bob.liveQuery({ type: 'list', user: 'ann' })),
+      firstValueFrom(bob.commits(1)),
+      bob.apply({ ...own, user: 'ann' }),
+      bob.apply({ ...own, user: 'ann', type: 'delete' }),
+      bob.apply({ ...own, type: 'record', due: new Date(), status: 'up' }),
+      bob.apply([
+        'coordination',
+        { type: 'deleteSchedule', name: 'checks', schedule: 'ann/moved' },
+      ]),
+    ])
+    expect(refusals).toMatchObject(refusals.map(() => ({ reason: { name: 'InvalidRequest' } })))
+    await expect(clientOf('wrong').apply(own)).rejects.toThrow('log in first')
+    await expect(bob.apply({ ...own, seconds: 0 })).rejects.toThrow('seconds')
+    const saves = Array.from({ length: 21 }, (_, i) => bob.apply({ ...own, name: `${i}` }))
+    expect((await Promise.all(saves)).filter(Boolean)).toEqual(['you can have at most 20 monitors'])
+  },
+)
+
+it.skipIf(lacksBrowser)(
+  'from the package, the monitor survives kill -9 of the leader, a rolling deploy and a restore',
+  async () => {
+    const [app, target] = await Promise.all([installed(), startTarget()])
+    const { data, start, stop, leader, pageOf, rxraft } = await startServers(app, target.origin)
+    // These pages stay open to the end, without a reload.
+    const [ann, bob] = await Promise.all([pageOf('ann', await leader()), pageOf('bob', 2)])
+    await save(ann, 'shop', `${target.origin}/shop`)
+    await save(bob, 'blog', `${target.origin}/blog`)
+    await lists(ann, { shop: 'up' })
+    await lists(bob, { blog: 'up' })
+
+    // The crash comes while a check is under way.
+    await save(bob, 'slow', `${target.origin}/silent`)
+    await target.nextCheck('/silent')
+    const killed = await leader()
+    await stop(killed, 'SIGKILL')
+    await save(ann, 'shop', `${target.origin}/moved`)
+    await lists(ann, { shop: 'down (302)' })
+    await Promise.all([start(killed), target.nextCheck('/silent')])
+    await remove(bob, 'slow')
+
+    const program = join(app, 'server.ts')
+    writeFileSync(program, readFileSync(program, 'utf8').replace("'up'", "'online'"))
+    for (const n of ALL) {
+      expect(await stop(n, 'SIGTERM')).toEqual({ code: 0, signal: null })
+      await Promise.all([start(n), target.nextCheck('/blog')])
+    }
+    await lists(bob, { blog: 'online' })
+    expect(Math.max(...target.duesOf('/shop'))).toBeLessThan(Math.min(...target.duesOf('/moved')))
+
+    await rxraft('backup before.backup')
+    await remove(bob, 'blog')
+    await save(bob, 'later', `${target.origin}/later`)
+    await lists(bob, { later: 'online' })
+    await Promise.all(ALL.map((n) => stop(n, 'SIGKILL')))
+    expect(target.repeats()).toEqual([])
+    rmSync(data, { recursive: true })
+    await rxraft(`restore before.backup --data ${data}/1`)
+    await Promise.all(ALL.map(start))
+    await target.nextCheck('/blog')
+    await lists(bob, { blog: 'online' })
+    await lists(ann, { shop: 'down (302)' })
+
+    await Promise.all([remove(ann, 'shop'), remove(bob, 'blog')])
+    await Promise.all([lists(ann, {}), lists(bob, {})])
+    await rxraft('backup after.backup')
+    await rxraft('restore after.backup --data copy --cluster copy')
+    writeFileSync(join(app, 'leftovers.js'), LEFTOVERS)
+    expect(await node(app, '--import', 'tsx', 'leftovers.js')).toBe('[]\n')
+  },
+)
