@@ -160,7 +160,7 @@ it.skipIf(lacksBrowser)(
 
     function clientOf(token: string) {
       const servers = ALL.map((n) => `ws://${host(n)}/clients`)
-      const client = connect<unknown, unknown, unknown>({
+      const client = connect({
         servers,
         cluster: 'monitor',
         token,
