@@ -23,6 +23,7 @@ export { expectLeader } from './marbles/expectLeader.ts'
 export { expectStream } from './marbles/expectStream.ts'
 export { cuts, network } from './marbles/network.ts'
 export { slowDisks } from './marbles/slowDisks.ts'
+export { productionCluster } from './productionCluster.ts'
 export { seeded } from './seeded.ts'
 export * from './simulation/index.ts'
 

@@ -77,9 +77,7 @@ ${code}`,
   // A server runs until its supervisor stops it.
   terminated: (code) => `process.env.PORT = '0'\n${code}\nprocess.kill(process.pid, 'SIGTERM')`,
   marbles: (code) => `import { deepStrictEqual } from 'node:assert'
-import { map } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
-import { cluster, expectLeader, expectStream } from 'rxraft/testing'
 ${code.match(IMPORT)?.join('\n') ?? ''}
 new TestScheduler(deepStrictEqual).run(({ hot }) => {${code.replace(IMPORT, '')}\n})`,
 }
