@@ -100,7 +100,7 @@ const MAX_SEGMENT = 1 << 30
  *
  * Throws `ConfigError`, and `Unsupported` on Node.js before 20.16.
  *
- * The bytes are documented in docs/reference/file-format.md.
+ * The bytes are documented in docs/internals/file-format.md.
  *
  * @param directory The path, absolute or relative to the working directory at the first start, which also resolves its links.
  */

@@ -10,7 +10,7 @@ import { malformed, type Malformed } from '../net/frame.ts'
 
 /**
  * Encodes a message in two parts: a head with its fields, and a body with the bytes of its batches, as they
- * are. docs/reference/peer-protocol.md is the specification.
+ * are. docs/internals/peer-protocol.md is the specification.
  *
  * The format is written by hand and not in MessagePack: it is as fast with all checks, and each message has
  * exactly one encoding.

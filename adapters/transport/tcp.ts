@@ -28,7 +28,7 @@ const PROBE_MS = 500
 
 /**
  * Connects the servers of a cluster by TCP, with one connection for each pair. Connections to other machines
- * need TLS 1.3. docs/reference/peer-protocol.md specifies the protocol.
+ * need TLS 1.3. docs/internals/peer-protocol.md specifies the protocol.
  *
  * ```
  * outbound   --a-----b--c--|        messages to others

@@ -1,4 +1,4 @@
-// A coordinator for node-cron. See docs/guide/recipes/node-cron.md.
+// A coordinator for node-cron. See docs/guide/recipes.md#run-node-cron-jobs-on-only-one-replica.
 import type { RunCoordinator } from 'node-cron'
 import type { Expiring } from './expiring.ts'
 

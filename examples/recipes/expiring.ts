@@ -1,4 +1,4 @@
-// Rows that expire, as a part for `combine`. See docs/guide/recipes/expiring.md.
+// Rows that expire, as a part for `combine`. See docs/guide/recipes.md#keys-that-expire-ttl.
 import { defineMachine, type PartOf } from 'rxraft'
 import { Table } from 'rxraft/table'
 

@@ -1,4 +1,4 @@
-// A store for Keyv. See docs/guide/recipes/cache.md.
+// A store for Keyv. See docs/guide/recipes.md#a-shared-cache-with-keyv.
 import type { Expiring } from './expiring.ts'
 
 /** Keyv sets the `namespace` of its store, so give each Keyv a store of its own. */

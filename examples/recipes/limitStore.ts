@@ -1,4 +1,4 @@
-// A store for express-rate-limit. See docs/guide/recipes/rate-limit.md.
+// A store for express-rate-limit. See docs/guide/recipes.md#rate-limit-logins-with-express-rate-limit.
 import type { Store } from 'express-rate-limit'
 import type { Expiring } from './expiring.ts'
 

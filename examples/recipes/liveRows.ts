@@ -1,4 +1,4 @@
-// A row of a table as server-sent events. See docs/guide/recipes/live-page.md.
+// A row of a table as server-sent events. See docs/guide/recipes.md#a-live-page-with-server-sent-events.
 import type { ServerResponse } from 'node:http'
 import { concatMap, EMPTY, endWith, interval, map, startWith, switchMap, take } from 'rxjs'
 import type { Observable } from 'rxjs'

@@ -1,4 +1,4 @@
-// All recipes in one application, beside a machine of its own. See docs/guide/recipes/README.md.
+// All recipes in one application, beside a machine of its own. See docs/guide/recipes.md.
 import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'

@@ -1,4 +1,4 @@
-// A store for express-session. See docs/guide/recipes/sessions.md.
+// A store for express-session. See docs/guide/recipes.md#login-sessions-with-express-session.
 import session, { type SessionData } from 'express-session'
 import { filter, switchMap, take, type Observable } from 'rxjs'
 import { rowsOf } from 'rxraft/table'

@@ -1,4 +1,4 @@
-// An adapter for socket.io. See docs/guide/recipes/socket-io.md.
+// An adapter for socket.io. See docs/guide/recipes.md#broadcasts-and-pubsub-with-socketio.
 import { randomUUID } from 'node:crypto'
 import { BehaviorSubject, filter, first, firstValueFrom, merge, switchMap, timer } from 'rxjs'
 import { defineMachine, type PartOf } from 'rxraft'

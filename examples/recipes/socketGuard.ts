@@ -1,4 +1,4 @@
-// Keeps a visitor's input from ending a server of socket.io. See docs/guide/recipes/socket-io.md.
+// Keeps a visitor's input from ending a server of socket.io. See docs/guide/recipes.md#broadcasts-and-pubsub-with-socketio.
 import type { EventEmitter } from 'node:events'
 import type { Namespace, Server } from 'socket.io'
 

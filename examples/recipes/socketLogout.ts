@@ -1,4 +1,4 @@
-// Ends the sockets of a session with that session. See docs/guide/recipes/sessions.md.
+// Ends the sockets of a session with that session. See docs/guide/recipes.md#login-sessions-with-express-session.
 import { setImmediate } from 'node:timers/promises'
 import type { Request } from 'express'
 import type { Server, Socket } from 'socket.io'

@@ -264,7 +264,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   readonly maxConsumerLagBytes?: number
   /**
    * Client sessions that the cluster remembers. When this server opens another, the least recently used one goes.
-   * Raise it if you have more clients. See docs/guide/retries.md.
+   * Raise it if you have more clients. See docs/guide/commands.md#retries-and-timeouts.
    * Range: 1 to 1,000,000. Default: 10,000.
    */
   readonly maxSessions?: number
@@ -318,7 +318,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   readonly acceptLossUpTo?: number
   /**
    * The time that a leader writes into the log for a machine with `clock`, in milliseconds since 1970. See
-   * docs/guide/time-and-random.md.
+   * docs/guide/state-machines.md#dates-and-random-numbers-in-commands.
    * Default: `Date.now`, or the time of `scheduler` if you set one.
    */
   readonly now?: () => number

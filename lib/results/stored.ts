@@ -1,4 +1,4 @@
-// Each result can have its own version of a table, so stored results share their tables: see docs/reference/file-format.md.
+// Each result can have its own version of a table, so stored results share their tables: see docs/internals/file-format.md.
 import { decode } from '../codec/decode.ts'
 import { encode } from '../codec/encode.ts'
 import { partsOfTable } from '../codec/tables.ts'

@@ -13,7 +13,7 @@ import { parseHeader } from './parseHeader.ts'
 import { InvalidBackup } from '../../lib/protocol/errors/backupErrors.ts'
 import type { BackupHeader, BackupSource, BackupSummary, ReadBackupOptions } from './types.ts'
 
-// The bytes of a backup, as docs/reference/file-format.md describes them.
+// The bytes of a backup, as docs/internals/file-format.md describes them.
 
 /** Version 0.2 takes each backup of format 1 for a store, so other machines have format 2. */
 const STORE_LINE = 'rxraft backup 1\n'

@@ -15,7 +15,7 @@ const executablePath = findChromium()
 const isSkipped = executablePath === undefined && process.env['CI'] === undefined
 
 const saved = (name: string): string =>
-  blocksOf('docs/guide/browser.md').find(({ marks }) => marks.includes(name))!.code
+  blocksOf('docs/guide/clients.md').find(({ marks }) => marks.includes(name))!.code
 
 /** What a visitor could type into the console. */
 const ATTEMPTS = `Promise.all([

@@ -42,7 +42,7 @@ const TUTORIAL_MACHINE = blocksOf('docs/guide/getting-started.md').find(
   (block) => savedAs(block) === 'machine.ts',
 )!.code
 
-const WORKER_MODULE = blocksOf('docs/guide/sqlite/worker.md').find(({ marks }) =>
+const WORKER_MODULE = blocksOf('docs/guide/sqlite.md').find(({ marks }) =>
   marks.includes('notes.mjs'),
 )!.code
 

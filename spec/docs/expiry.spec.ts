@@ -12,7 +12,7 @@ import { blocksOf } from './blocks.ts'
 
 type Holds = Table<string, { until: number }>
 
-const { code } = blocksOf('docs/guide/tables/expiry.md')[0]!
+const { code } = blocksOf('docs/guide/tables.md')[0]!
 const between = (from: string, to: string) => code.slice(code.indexOf(from), code.indexOf(to))
 
 function evaluate(source: string, scope: object): unknown {

@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Timetable } from '../../extensions/coordination/client/timetable.ts'
 import { createWorld, record } from '../extensions/coordination/world.ts'
 
-const PAGE = readFileSync('docs/guide/coordination/migration.md', 'utf8')
+const PAGE = readFileSync('docs/guide/migration.md', 'utf8')
 
 /** The code beside the cell that begins with `theirs`. */
 function counterpart(theirs: string): string {

@@ -50,7 +50,7 @@ describe('damaged directories', () => {
   test('a flipped byte in the middle of the log is refused, with file and offset [F15] [bug 33]', async () => {
     const { id, data } = await killedFollower()
     const { path, end } = lastWritten(data)
-    // The log file begins with a header of 4 KiB (docs/reference/file-format.md).
+    // The log file begins with a header of 4 KiB (docs/internals/file-format.md).
     flipByte(path, 4096 + Math.floor((end - 4096) / 2))
 
     const server = servers.start(id)

@@ -7,7 +7,7 @@ import { forTest } from '../support/forTest.ts'
 
 /** The module `node.ts`, as the guide shows it for a server that reloads its modules. */
 export const RECIPE = /```ts\n(\/\/ node\.ts\n[^`]*)```/.exec(
-  readFileSync('docs/guide/hot-reload.md', 'utf8'),
+  readFileSync('docs/guide/tools.md', 'utf8'),
 )![1]!
 
 /** A module that books the seat of a request, if it has one, and lists all seats. */

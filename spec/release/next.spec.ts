@@ -22,7 +22,7 @@ const ROUTE = `
   export const GET = async ({ url }) => new Response(await handle(url))`
 
 const [, FIRST_CALL, ITS_MODULE] = /In a Next\.js page, first call `(.*?)` of `(.*?)`/.exec(
-  readFileSync('docs/guide/hot-reload.md', 'utf8'),
+  readFileSync('docs/guide/tools.md', 'utf8'),
 )!
 
 const PAGE = `

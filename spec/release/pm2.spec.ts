@@ -28,7 +28,7 @@ const replicaProgram = (ports: readonly number[]): string => `
   server.listen(process.env.PORT, '127.0.0.1')
   node.onStop(() => server.close())`
 
-const PAGE = 'docs/reference/fixed-members.md'
+const PAGE = 'docs/reference/replicas.md'
 
 const ON_THE_PAGE = blocksOf(PAGE)
   .flatMap(commandsOf)

@@ -8,7 +8,7 @@ import type { SessionHeader } from './serverConnection.ts'
  */
 const MAX_OUTSTANDING = 16_384
 
-/** The session in which servers recognise this client's commands (docs/guide/retries.md). */
+/** The session in which servers recognise this client's commands (docs/guide/commands.md#retries-and-timeouts). */
 export class ClientSession extends SessionWindow implements SessionHeader {
   /** A server has refused a command for that reason. */
   hasExpired = false

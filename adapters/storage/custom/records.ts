@@ -5,7 +5,7 @@ import { crc32 } from '../../../lib/support/crc32.ts'
 import { CODE_OF_KIND, KIND_OF_CODE } from '../../bytes/entryKinds.ts'
 import type { KeyValueStore, StoredPair } from './keyValueStore.ts'
 
-// Keys and values of a storage in a database. docs/reference/file-format.md lists them.
+// Keys and values of a storage in a database. docs/internals/file-format.md lists them.
 
 /** The changes of one write. A later change of a key replaces an earlier one. */
 export type Changes = Map<string, Uint8Array | undefined>

@@ -116,7 +116,7 @@ export function serverHandshake<P extends HandshakePeer>(
 
 /**
  * The server with the smaller id opens the connection, whichever dialled, and numbers it. So both ends agree
- * which of two connections is the newer (docs/reference/peer-protocol.md).
+ * which of two connections is the newer (docs/internals/peer-protocol.md).
  */
 function open<P extends HandshakePeer>(
   connection: Connection,

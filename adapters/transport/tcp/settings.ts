@@ -48,7 +48,7 @@ export interface TcpOptions extends StrictOption {
   readonly maxUnknownPeers?: number
   /**
    * Returns the reply to a probe of `prober`, of at most 16 KiB, or `undefined` to hang up. `replica()` uses both.
-   * See docs/reference/peer-protocol.md#probes. Default: probes are refused.
+   * See docs/internals/peer-protocol.md#probes. Default: probes are refused.
    */
   readonly answerProbe?: (text: string) => string | undefined
   /** @deprecated Use `unknownPeers`. */

@@ -183,7 +183,7 @@ function certificateReader<CA extends string | undefined>(
 }
 
 const KEEP_SECRET =
-  '. If running servers use this file, see docs/reference/older-releases.md#files-that-05-misread'
+  '. If running servers use this file, see docs/operate/upgrades.md#files-that-05-misread'
 
 const secretIn = (option: string, path: string, fail: Fail): string =>
   orFail(

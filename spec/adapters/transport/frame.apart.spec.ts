@@ -181,9 +181,9 @@ describe('frames of an unknown sender', () => {
   })
 })
 
-describe('docs/reference/peer-protocol.md', () => {
+describe('docs/internals/peer-protocol.md', () => {
   const page = readFileSync(
-    new URL('../../../docs/reference/peer-protocol.md', import.meta.url),
+    new URL('../../../docs/internals/peer-protocol.md', import.meta.url),
     'utf8',
   )
 

@@ -9,7 +9,7 @@ import type { Suite } from '../suite.ts'
 
 const VISITORS = 4
 
-/** The bound of docs/store/limits.md, in MB. */
+/** The bound of docs/store/operating.md, in MB. */
 const BOUND = 600
 
 export const churn: Suite = {

@@ -11,7 +11,7 @@ import { isZero, SECTOR } from '../sectors.ts'
 
 /**
  * A record is what one write appends: a header, parts (ballot, reset, batches of entries) and a trailer.
- * docs/reference/file-format.md documents the bytes.
+ * docs/internals/file-format.md documents the bytes.
  */
 export const RECORD_HEADER = 48
 const RECORD_TRAILER = 8

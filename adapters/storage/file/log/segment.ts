@@ -8,7 +8,7 @@ import { replaceFile, draftOf, syncDirectory } from '../../../disk/publish.ts'
 import { readU64, writeU64 } from '../../../../lib/protocol/support/integers.ts'
 
 /**
- * Versions of the format: see docs/reference/file-format.md. A segment has the lowest one that can express
+ * Versions of the format: see docs/internals/file-format.md. A segment has the lowest one that can express
  * it.
  */
 const OLDEST_VERSION = 1

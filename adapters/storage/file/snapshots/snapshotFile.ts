@@ -7,7 +7,7 @@ import { REMEDY } from '../log/segment.ts'
 
 /**
  * A snapshot file has a header, chunks of equal length (the last may be shorter) and a trailer.
- * docs/reference/file-format.md documents the bytes.
+ * docs/internals/file-format.md documents the bytes.
  */
 export const CHUNK_BYTES = 256 * 1024
 export const CHUNK_HEADER = 32
