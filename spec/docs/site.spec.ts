@@ -7,7 +7,7 @@ import { placeOf } from '../../tools/playground/model/link.ts'
 import { readyOf } from '../../tools/playground/model/ready.ts'
 import { deadLinks } from '../../tools/site/deadLinks.ts'
 import { homePage } from '../../tools/site/home.ts'
-import { sidebarOf } from '../../tools/site/navigation.ts'
+import { sidebarsOf } from '../../tools/site/navigation.ts'
 import { collectPages } from '../../tools/site/pages.ts'
 
 function folderWith(files: Readonly<Record<string, string>>): string {
@@ -39,7 +39,9 @@ it('the site makes pages of linked sources and folders, and leaves code as it is
 })
 
 it('the site finds the target of each link in the manual, and begins with the tutorial', () => {
-  expect(sidebarOf(collectPages('.'))[0]!.items[0]!.link).toBe('/docs/guide/getting-started.md')
+  expect(sidebarsOf(collectPages('.'))['/'][0]!.items[0]!.link).toBe(
+    '/docs/guide/getting-started.md',
+  )
 })
 
 it('on the site, the links of the concepts open the scenarios that they name', () => {
@@ -92,13 +94,26 @@ it('the site finds built links to a missing page or heading, or outside its path
   )
 })
 
-it('the sidebar puts unknown pages and folders after the known ones', () => {
-  const paths = ['extra/one', 'guide/added', 'guide/reads', 'guide/getting-started']
-  const sidebar = sidebarOf(new Map(paths.map((path) => [`docs/${path}.md`, `# ${path}`])))
-  expect(sidebar.map(({ text, items }) => [text, ...items.map((item) => item.text)])).toEqual([
-    ['Guide', 'guide/getting-started', 'guide/reads', 'guide/added'],
-    ['Extra', 'extra/one'],
-  ])
+it("the users' sidebar puts unknown pages after the known ones, and has no internals", () => {
+  const paths = ['extra/one', 'guide/added', 'guide/tools', 'internals/laws', 'guide/concepts']
+  const sidebars = sidebarsOf(new Map(paths.map((path) => [`docs/${path}.md`, `# ${path}`])))
+  expect(sidebars['/'].map(({ text, items }) => [text, ...items.map((item) => item.text)])).toEqual(
+    [
+      ['Start', 'guide/concepts'],
+      ['Production', 'guide/tools', 'guide/added'],
+      ['More', 'extra/one'],
+    ],
+  )
+  expect(sidebars['/docs/internals/']).toMatchObject([{ items: [{ text: 'internals/laws' }] }])
+})
+
+it("the table of contents has the pages of the users' sidebar, in its order", () => {
+  const listed = [
+    ...String(collectPages('.').get('docs/index.md')).matchAll(/^(?:\d+\.|-) \[.*\]\(\.(.*)\)/gm),
+  ]
+  expect(listed.map(([, path]) => `/docs${path}`)).toEqual(
+    sidebarsOf(collectPages('.'))['/'].flatMap(({ items }) => items.map(({ link }) => link)),
+  )
 })
 
 it('`npm install` fetches no generator of the site', () => {

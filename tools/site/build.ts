@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { deadLinks } from './deadLinks.ts'
 import { homePage } from './home.ts'
-import { sidebarOf } from './navigation.ts'
+import { sidebarsOf } from './navigation.ts'
 import { collectPages } from './pages.ts'
 
 const PAGES = 'tools/site/pages'
@@ -46,7 +46,7 @@ run(
 )
 write('public/icon.svg', readFileSync('tools/site/icon.svg'))
 write('public/font-licence.txt', readFileSync('extensions/admin/ui/fonts/LICENSE.txt'))
-write('site.json', JSON.stringify({ base, version, description, sidebar: sidebarOf(files) }))
+write('site.json', JSON.stringify({ base, version, description, sidebar: sidebarsOf(files) }))
 
 // VitePress has a package of its own, so that `npm install` of rxraft never fetches it.
 run('npm install --include=dev --ignore-scripts --no-audit --no-fund --no-save', 'tools/site')

@@ -32,8 +32,11 @@ export const miniSearch = {
     fuzzy: (word: string): number => (word.length < 5 ? 0 : word.length < 8 ? 1 : 2),
     weights: { fuzzy: 0.2, prefix: 0.375 },
     boost: { title: 3, titles: 1, text: 2 },
-    // The long tables of these pages match some words of almost any question.
-    boostDocument: (id: string): number =>
-      /\/docs\/(reference|internals)\/|\/(CHANGELOG|CONTRIBUTING)\./.test(id) ? 0.5 : 1,
+    boostDocument: (id: string): number => {
+      // Pages for contributors come after all others.
+      if (/\/docs\/internals\/|\/CONTRIBUTING\./.test(id)) return 1e-6
+      // The long tables and lists of these pages match some words of almost any question.
+      return /\/docs\/(reference\/|#)|\/CHANGELOG\./.test(id) ? 0.5 : 1
+    },
   },
 }

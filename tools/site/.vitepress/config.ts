@@ -10,7 +10,7 @@ const { base, version, description, sidebar } = JSON.parse(
   base: string
   version: string
   description: string
-  sidebar: DefaultTheme.SidebarItem[]
+  sidebar: DefaultTheme.SidebarMulti
 }
 
 export default defineConfig({
