@@ -43,12 +43,14 @@ const metricsOfLeader = (among = [1, 2, 3]): Promise<string> =>
     return all.find((text) => text.includes('\nrxraft_spare_servers 1\n')) ?? false
   })
 
-const [initial = '', joining = ''] = codeIn('store/configuration', 'sh')
+const [initial = '', joining = ''] = codeIn('reference/command-line', 'sh').filter((code) =>
+  code.includes('--config'),
+)
 
 beforeAll(async () => {
   tokens.admin = await folder.run(`${codeIn('store/README', 'sh')[1]}\ncat admin.token`)
   tokens.read = await folder.run('rxraft token create --role read --access-file access.txt')
-  folder.write('rxraft.toml', own(codeIn('store/configuration', 'toml')[0]!))
+  folder.write('rxraft.toml', own(codeIn('reference/command-line', 'toml')[0]!))
   for (const [i, id] of ['a', 'b', 'c'].entries()) {
     servers.push(start(initial.replaceAll(/\ba\b/g, id).replaceAll('001', `00${i + 1}`)))
   }

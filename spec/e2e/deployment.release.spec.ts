@@ -50,7 +50,7 @@ test(
     const unit = readFileSync('kv/deploy/rxraft.service', 'utf8')
     const [, variable, command] = /^Environment=(.*)\nExecStart=(.*)/m.exec(unit)!
     for (const [i, id] of ['a', 'b', 'c'].entries()) {
-      const config = codeIn('store/systemd', 'toml')[0]!
+      const config = codeIn('store/README', 'toml')[0]!
         .replace('/var/lib/rxraft', id)
         .replaceAll(/"a(?=[".])/g, `"${id}`)
         .replaceAll('"10.0.0.1', `"10.0.0.${i + 1}`)

@@ -49,7 +49,7 @@ export class Folder {
   }
 }
 
-/** The code blocks of a page, such as `store/systemd`. */
+/** The code blocks of a page, such as `store/README`. */
 export const codeIn = (page: string, language: string): string[] =>
   blocksOf(`docs/${page}.md`)
     .filter((block) => block.language === language)

@@ -11,19 +11,26 @@ type Entry = readonly [Key, text: string]
 
 const read = (path: string): string => readFileSync(path, 'utf8')
 
+/** A page from one of its headings on. */
+function pageFrom(page: string, heading: string): string {
+  const [, rest] = read(`docs/${page}.md`).split(`${heading}\n`)
+  if (rest === undefined) throw new Error(`docs/${page}.md lacks the heading "${heading}"`)
+  return rest
+}
+
 const found = (text: string, pattern: RegExp): string[] =>
   [...text.matchAll(pattern)].map(([, first]) => first!)
 
 /** The rows of a page's tables whose header matches, as cells. */
-const rowsOf = (page: string, header: RegExp): string[][] =>
-  found(read(`docs/${page}.md`), /((?:^\|.*\n)+)/gm)
+const rowsOf = (text: string, header: RegExp): string[][] =>
+  found(text, /((?:^\|.*\n)+)/gm)
     .filter((table) => header.test(table.split('\n')[0]!))
     .flatMap((table) => table.trim().split('\n').slice(2))
     .map((row) => row.split('|').slice(1, -1))
     .map((cells) => cells.map((cell) => cell.trim()))
 
 const codesOf = (kind: Kind | Reason, page: string, header: RegExp, column = 0): Entry[] =>
-  rowsOf(page, header).flatMap((cells) =>
+  rowsOf(read(`docs/${page}.md`), header).flatMap((cells) =>
     found(cells[column]!, /`([\w-]+)`/g).map((code): Entry => [`${kind} ${code}`, cells.join(' ')]),
   )
 
@@ -33,7 +40,7 @@ function troubles(page: string): Entry[] {
     const name = /^\d$/.test(symptom!) ? `exit code ${symptom}` : symptom!.split(/: |, `/)[0]!
     return [`trouble ${name}`, rest.join(' ')]
   })
-  const sections = found(read(`docs/${page}.md`), /^### ((?:.*\n(?!##))+.*)/gm)
+  const sections = found(page, /^### ((?:.*\n(?!##))+.*)/gm)
   return [...rows, ...sections.map((text): Entry => [`trouble ${text.split('\n')[0]}`, text])]
 }
 
@@ -45,8 +52,8 @@ export const manual: ReadonlyMap<Key, string> = [
   ...codesOf('change-refused', 'operate/members', /ChangeRefused/),
   ...codesOf('notice', 'reference/log-events', /^\| event/),
   ...codesOf('waiting', 'guide/replicas', /^\| `code`/),
-  ...troubles('operate/troubleshooting'),
-  ...troubles('store/troubleshooting'),
+  ...troubles(read('docs/operate/troubleshooting.md')),
+  ...troubles(pageFrom('store/operating', '## Troubleshoot the store')),
 ].reduce((all, [key, text]) => all.set(key, (all.get(key) ?? '') + text), new Map<Key, string>())
 
 /** The headlines of `rxraft status` and the dashboard, with `…` for what varies. Outages go by their cause. */

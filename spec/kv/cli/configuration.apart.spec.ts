@@ -121,7 +121,7 @@ describe('the sources of a configuration', () => {
     })
   })
 
-  const json = blocksOf('docs/store/README.md').find((it) => it.language === 'json')!.code
+  const json = blocksOf('docs/reference/command-line.md').find((it) => it.language === 'json')!.code
 
   it.each([
     ['the JSON of the docs', json, 'rxraft.json'],

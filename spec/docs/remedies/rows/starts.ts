@@ -57,7 +57,7 @@ export const starts: Remedy[] = [
     title: 'a wrong setting is corrected and checked, and `config check` shows which one counts',
     advice: {
       'trouble exit code 2': 'Correct the setting, and run [`rxraft config check`]',
-      'trouble it ignores a setting': "`rxraft config check` shows each setting's origin",
+      'trouble a server ignores a setting': "`rxraft config check` shows each setting's origin",
     },
     async follow() {
       const stores = await Stores.open()
