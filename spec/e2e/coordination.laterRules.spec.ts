@@ -6,7 +6,8 @@ import * as database from 'rxraft/machine/sqlite'
 import { file } from 'rxraft/storage/file'
 import { network } from 'rxraft/transport/memory'
 import { firstValueFrom, lastValueFrom } from 'rxjs'
-import { expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { newSchedule } from '../../extensions/coordination/newSchedule.ts'
 import { temporaryPath } from '../adapters/machine/support.ts'
 import { randomHistory, sessionOf, tickOf, value } from '../extensions/coordination/commands.ts'
 import { record } from '../extensions/coordination/world.ts'
@@ -24,8 +25,16 @@ const V03 = {
   engine: await load<typeof engine>('operators/main.ts', '620b42d'),
   parts: await load<typeof today>('coordination/index.ts', '620b42d'),
 }
+const V05 = {
+  engine: await load<typeof engine>('node/main.ts', '0.5'),
+  parts: await load<typeof today>('extensions/coordination/index.ts', '0.5'),
+}
 /** By the latest rules that each release has. */
-const MACHINES = { 1: OLD.parts.coordination.coordination, 2: V03.parts.coordination.coordination }
+const MACHINES = {
+  1: OLD.parts.coordination.coordination,
+  2: V03.parts.coordination.coordination,
+  3: V05.parts.coordination.coordination,
+}
 const [machine, own] = [OLD.parts.coordination.coordination, today.coordination.coordination]
 const codec = engine.msgpack<unknown>()
 const bytesOf = (value: unknown) => Buffer.from(codec.encode(value)).toString('latin1')
@@ -35,12 +44,14 @@ it.each([
   [1, 2],
   [2, 3],
   [2, 4],
+  [3, 5],
+  [3, 6],
 ] as const)(
   "under the rules %i, today's commands give the bytes of their release: seed %i",
   (rules, seed) => {
     const machine = MACHINES[rules]
     let state = machine.initial
-    for (const entry of randomHistory(seed, 1500, ...[100, 200].slice(0, rules))) {
+    for (const entry of randomHistory(seed, 1500, ...[100, 200, 300].slice(0, rules))) {
       const [next, result] = machine.apply(state, entry.command, entry)
       state = next
       expect(bytesOf(entry.result)).toBe(bytesOf(result))
@@ -51,7 +62,7 @@ it.each([
   },
 )
 
-it.each([1, 2] as const)('so does a backlog of timers: rules %i', (rules) => {
+it.each([1, 2, 3] as const)('so does a backlog of timers: rules %i', (rules) => {
   const machine = MACHINES[rules]
   let [theirs, ours, index] = [machine.initial, own.initial, 0]
   const apply = (command: today.CoordinationCommand) => {
@@ -78,12 +89,13 @@ it.each([1, 2] as const)('so does a backlog of timers: rules %i', (rules) => {
   }
 })
 
-it('the second rules refuse and ignore what 0.3 does', () => {
+it.each([1, 2, 3] as const)('the rules %i refuse and ignore what their release does', (rules) => {
   const outcomeOf = (machine: typeof own, command: object) => {
     const context = { index: 1, term: 1 }
-    const [state] = machine.apply(machine.initial, { type: 'upgrade', rules: 2 }, context)
+    const [state] = machine.apply(machine.initial, { type: 'upgrade', rules }, context)
     try {
-      return machine.apply(state, command as today.CoordinationCommand, context)[1]
+      const [next, result] = machine.apply(state, command as today.CoordinationCommand, context)
+      return bytesOf([result, ...machine.snapshot(next)])
     } catch (error) {
       return String(error)
     }
@@ -92,8 +104,16 @@ it('the second rules refuse and ignore what 0.3 does', () => {
     { type: 'removeByOnce', name: 'q', once: 'x' },
     { type: 'refund', name: 'l', per: 1, cost: 1, window: 1 },
     { type: 'add', name: 'q', jobs: [{ value, onceUntil: 7, replace: 7 }] },
+    { type: 'add', name: 'q', jobs: [{ value, schedule: 's', due: 1 }] },
+    { type: 'release', session: sessionOf('s'), fences: [], wantsRules: 4 },
+    { type: 'release', session: sessionOf('s'), fences: [], wantsRules: 'x' },
+    { type: 'setMaxRunning', name: 'q', maxRunning: 1 },
+    newSchedule('q', 's', { every: 1000 }, 1, {}),
+    { type: 'runSchedule', name: 'q', schedule: 's', at: 1 },
+    { type: 'deleteSchedule', name: 'q', schedule: 's', removeJobs: false },
+    { type: 'advanceSchedules', at: 1, advances: [] },
   ])
-    expect(outcomeOf(own, command)).toEqual(outcomeOf(MACHINES[2], command))
+    expect(outcomeOf(own, command)).toEqual(outcomeOf(MACHINES[rules], command))
 })
 
 it.each([7, '', 'x'.repeat(2000)])('no rules refuse a trace that 101af34 ignores: %#', (trace) => {
@@ -220,4 +240,80 @@ it('beside a server of 0.3 the later calls are refused without an effect, and wo
   await queue.add('second', { once, replace: true })
   expect(await queue.jobs('waiting')).toMatchObject([{ value: 'second' }])
   expect([await queue.remove({ once }), await early.refund()]).toEqual([true, false])
+})
+
+const YEARLY = '0 3 1 7 *'
+
+/** Its command sets a schedule only with today's release, and has no version that would stop 0.5. */
+function applicationOf(release: typeof NEW, path: string, isDatabase: boolean) {
+  const watch = (context: object): void => {
+    if (release === NEW) today.setSchedule(context as engine.PartContext, 'q', 's', YEARLY, 1)
+  }
+  const app = isDatabase
+    ? database.sqlite(path, { migrations: [], apply: (_, __, context) => watch(context) })
+    : release.engine.defineMachine({
+        initial: 0,
+        commands: { watch: (count, _, context) => [count + 1, watch(context)] },
+      })
+  return release.engine.combine({ app: app as never, ...release.parts.coordination })
+}
+
+type Server = ReturnType<typeof start>
+
+const FIRST_USES = {
+  setSchedule: ({ shop }: Server) => shop.queue('q').setSchedule('s', YEARLY, 1),
+  setMaxRunning: ({ shop }: Server) => shop.queue('q').setMaxRunning(1),
+  'setSchedule in a command and its seal': async ({ node }: Server) => {
+    await node.apply(['app', { type: 'watch' }])
+    // The seal follows such a command, so only a later entry is behind it.
+    await rulesOf(node)
+  },
+}
+
+describe.each([
+  ['log', /a later rxraft.*upgrade rxraft/],
+  ['snapshot', /a later rxraft.*upgrade rxraft/],
+  ['database', /format 6.*upgrade rxraft/],
+])('back on the %s of an upgraded server, 0.5', (kind, refusal) => {
+  async function upgradeAnd(use: (server: Server) => Promise<unknown>) {
+    const path = temporaryPath()
+    const on = (release: typeof NEW) =>
+      start(release, path, false, { machine: applicationOf(release, path, kind === 'database') })
+    const first = on(V05)
+    await first.shop.queue('q').add('kept')
+    await eventually(async () => (await rulesOf(first.node)) === 3)
+    await first.node.stop()
+
+    const upgraded = on(NEW)
+    await upgraded.shop.queue('q').add('later')
+    await use(upgraded)
+    if (kind === 'snapshot') await lastValueFrom(upgraded.node.snapshot())
+    await upgraded.node.stop()
+    return on
+  }
+  const JOBS = [{ value: 'kept' }, { value: 'later' }]
+
+  it('runs if schedules were only read', async () => {
+    const on = await upgradeAnd(({ shop }) =>
+      Promise.all([shop.queue('q').schedules(), shop.queue('q').getSchedule('s')]),
+    )
+    const { node, shop } = on(V05)
+    expect(await shop.queue('q').jobs('waiting')).toMatchObject(JOBS)
+    expect(await rulesOf(node)).toBe(3)
+  })
+
+  it.each(Object.entries(FIRST_USES))('stops after %s, and harms nothing', async (name, use) => {
+    const on = await upgradeAnd(use)
+    const rolledBack = on(V05)
+    await expect(rulesOf(rolledBack.node)).rejects.toThrow()
+    await eventually(() => rolledBack.status.error !== undefined)
+    expect(String(rolledBack.status.error)).toMatch(refusal)
+    await rolledBack.node.stop()
+
+    const queue = on(NEW).shop.queue('q')
+    expect(await queue.jobs('waiting')).toMatchObject(JOBS)
+    expect(await queue.counts()).toMatchObject(
+      name === 'setMaxRunning' ? { maxRunning: 1 } : { schedules: 1 },
+    )
+  })
 })

@@ -31,8 +31,8 @@ const REQUIRE =
  */
 export async function released(module: string, release: Release = '0.1'): Promise<string> {
   const sources = sourcesOf(release)
-  const isMoved = module === 'kv/cli.ts' && !existsSync(join(sources, module))
-  const entry = resolve(sources, isMoved ? 'cli/index.ts' : module)
+  const places = module === 'kv/cli.ts' ? [module, 'cli/index.ts', 'kv/cli/index.ts'] : []
+  const entry = resolve(sources, places.find((it) => existsSync(join(sources, it))) ?? module)
   const bundle = join(sources, `${basename(entry)}-${hashOf(entry)}.mjs`)
   if (existsSync(bundle)) return bundle
   const outfile = join(sources, `${randomUUID()}.mjs`)
