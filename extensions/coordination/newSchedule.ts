@@ -9,6 +9,7 @@ import {
   type ScheduledJobOptions,
   type When,
 } from './protocol.ts'
+import { checkListedZone } from './timeZones.ts'
 
 /** Options of `setSchedule`. */
 export interface StoredScheduleOptions extends TimetableOptions, ScheduledJobOptions {
@@ -33,7 +34,7 @@ export function newSchedule(
   check.name(name, 'name')
   check.object(options, 'options')
   const { timeZone = 'UTC', missed = 'once', missedAfter = 10_000 } = options
-  // Missed firings come together, so `skip` would drop all but the first.
+  // Missed firings come together, so `skip` would drop all but one.
   const { overlap = missed === 'all' ? 'wait' : 'skip' } = options
   const timing = { when, timeZone, missed, missedAfter, overlap }
   check.timing(timing, 'options')
@@ -45,14 +46,16 @@ export function newSchedule(
         'left out beside `every`: for a local time, give a cron expression',
       )
     timing.when = { every: when.every }
-  } else if (when.includes(':')) {
-    // The library would take this for a single date, which engines parse differently.
+  } else if (when.includes(':') || when.trim().split(/\s+/).length > 6) {
+    // The library would take a date, which engines parse differently, or a year, which may be over.
     throw new ConfigError(
       'expression',
       when,
-      "a cron expression such as '0 3 * * *'. For a single run, add a job with runAt",
+      "a cron expression of five or six fields, such as '0 3 * * *'. For a single run, add a job with runAt",
     )
   }
+  // `Intl` also takes offsets on some servers, and abbreviations: BST for Bangladesh.
+  if (!timeZone.includes('/')) checkListedZone(timeZone)
   const job = newJob({ wallClock: () => 0 }, value, { ...options, runAt: undefined })
   const command = {
     type: 'setSchedule',

@@ -256,6 +256,7 @@ export type TakenJob = readonly [
   trace?: string | undefined,
   isLastAttempt?: boolean,
   due?: number,
+  schedule?: string,
 ]
 
 /** The jobs that a queue has in each state. */

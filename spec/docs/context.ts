@@ -60,7 +60,6 @@ const IMPORT = /^import .*$/gm
 /** An example with one of these marks continues an earlier one. Each function adds what the page leaves out. */
 const SURROUNDINGS: Readonly<Record<string, (code: string) => string>> = {
   machine: withMachine,
-  counter: (code) => README_HELLO.replace(/.*$/, (lastLine) => `${code}\n${lastLine}`),
   seats: (code) => `${TUTORIAL_MACHINE}\n${withReplica(code)}`,
   booked: (code) => `${TUTORIAL_MACHINE}
 const earlier = await replica({ machine, directory: 'data' })

@@ -25,6 +25,8 @@ export interface Job<T> extends Held {
   readonly isLastAttempt?: boolean
   /** The time for which a stored schedule has added the job, even if it runs late. Absent in other jobs. */
   readonly due?: Date
+  /** The name of that schedule. */
+  readonly schedule?: string
   /** The trace that was stored with the job, if any. */
   readonly trace?: string
   /** Stores how far the job has come. A value replaces an earlier one that is not sent yet. The job keeps the last. */
@@ -225,6 +227,7 @@ class RunningJob<T> implements Job<T> {
   readonly progress: Job<T>['progress']
   declare readonly signal: AbortSignal
   declare readonly due?: Date
+  declare readonly schedule?: string
   declare readonly trace?: string
   declare readonly isLastAttempt?: boolean
   readonly #source: Pick<Attempt<T, unknown>, 'controller'>
@@ -235,6 +238,7 @@ class RunningJob<T> implements Job<T> {
     if (source.taken[5] !== undefined) this.trace = source.taken[5]
     if (source.taken[6] !== undefined) this.isLastAttempt = source.taken[6]
     if (source.taken[7] !== undefined) this.due = new Date(source.taken[7])
+    if (source.taken[8] !== undefined) this.schedule = source.taken[8]
     this.progress = (value) => source.setProgress(value)
     this.#source = source
     Object.defineProperty(this, 'signal', RunningJob.#signal)

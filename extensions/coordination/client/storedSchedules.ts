@@ -27,7 +27,7 @@ export interface StoredSchedule<T = unknown> extends Timing, ScheduledJobOptions
   readonly value: T
   /** The due time of its latest job. */
   readonly last: number | undefined
-  /** Absent if the expression names no later time. */
+  /** Its next time. Absent if no process could work that out. */
   readonly next: number | undefined
 }
 
@@ -46,7 +46,10 @@ export interface StoredSchedules<T> {
   getSchedule(name: string, options?: AbortOptions): Promise<StoredSchedule<T> | undefined>
   /** Lists the schedules behind the name `after`: at most `limit` (default 100), and about 1 MiB. The page after the last is empty. */
   schedules(
-    options?: AbortOptions & { readonly after?: string | undefined; readonly limit?: number },
+    options?: AbortOptions & {
+      readonly after?: string | null | undefined
+      readonly limit?: number
+    },
   ): Promise<StoredSchedule<T>[]>
   /**
    * Adds the job of a schedule now, and moves no firing. Resolves with its id, or with that of the unfinished job if
@@ -73,7 +76,10 @@ export function createStoredSchedules<T>({ link, name }: QueueContext): StoredSc
     async schedules(options = {}) {
       const { after, limit = 100 } = options
       return (
-        await toPromise(link.query({ type: 'storedSchedules', name, after, limit }), options)
+        await toPromise(
+          link.query({ type: 'storedSchedules', name, after: after ?? '', limit }),
+          options,
+        )
       ).map(decode)
     },
     async runSchedule(schedule, options) {

@@ -43,11 +43,11 @@ export class Timetable {
   wantedFrom(next: number | undefined, now: number): number | undefined {
     const missedUpTo = now - this.#missedAfter
     if (next === undefined || next > missedUpTo || this.#missed === 'all') return next
-    return this.#missed === 'skip' ? this.next(missedUpTo) : this.#latest(next, missedUpTo)
+    return this.#missed === 'skip' ? this.next(missedUpTo) : this.latest(next, missedUpTo)
   }
 
-  /** Bisects with `next`, so that both agree around a change of daylight saving time. */
-  #latest(first: number, upTo: number): number {
+  /** The last time from `first` up to a time. Bisects with `next`, so that both agree around a change of daylight saving time. */
+  latest(first: number, upTo: number): number {
     let [latest, end] = [first, upTo]
     while (latest < end) {
       const middle = Math.floor((latest + end) / 2)

@@ -104,7 +104,8 @@ export function runSchedule(
 ): number | undefined {
   const old = tx.tables.storedSchedules.get([name, schedule])
   if (old === undefined) return undefined
-  const row = withJob(tx, old, at, at)
+  // Handlers take `due` as an idempotency key, so two runs in one millisecond must differ.
+  const row = withJob(tx, old, Math.max(at, (old.last ?? 0) + 1), at)
   replaceSchedule(tx, old, row)
   return row.lastJobId
 }
@@ -150,7 +151,8 @@ function withJob(tx: Transaction, row: Row, due: number, at: number): Row {
     timing: { overlap },
   } = row
   if (overlap === 'skip' && isUnfinished(tx.tables.jobs.get([queue, row.lastJobId]))) return row
-  const job = overlap === 'wait' ? { key: `schedule:${name}`, ...row.job } : row.job
+  // The key also keeps a job apart from a removed one, and from that of a deleted schedule.
+  const job = overlap === 'allow' ? row.job : { key: `schedule:${name}`, ...row.job }
   return {
     ...row,
     last: due,

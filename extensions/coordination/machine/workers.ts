@@ -112,7 +112,11 @@ function take(
   let bytes = 0
   for (const id of nextIds(tx, queue, wants, count)) {
     const job = tx.tables.jobs.get([name, id])!
-    bytes += job.value.length + (job.key?.length ?? 0) + (job.trace?.length ?? 0)
+    bytes +=
+      job.value.length +
+      (job.key?.length ?? 0) +
+      (job.trace?.length ?? 0) +
+      (job.firing?.schedule.length ?? 0)
     if (bytes > MAX_BYTES && taken.length > 0) break
     const fence = tx.nextFence()
     const attempt = job.attempt + 1
@@ -138,7 +142,8 @@ function take(
 
 function takenJob({ hasThirdRules }: Transaction, job: JobRow): TakenJob {
   const { id, fence, attempt, value, key, trace, firing } = job
-  if (firing) return [id, fence, attempt, value, key, trace, isLastAttempt(job), firing.due]
+  if (firing)
+    return [id, fence, attempt, value, key, trace, isLastAttempt(job), firing.due, firing.schedule]
   if (hasThirdRules) return [id, fence, attempt, value, key, trace, isLastAttempt(job)]
   const fields = [id, fence, attempt, value, key] as const
   return trace === undefined ? fields : [...fields, trace]

@@ -20,7 +20,10 @@ export function advanceOf(
   // A clock that was behind has rewound the schedule, which has not missed the years since then.
   if (next < firedUpTo && firedUpTo <= now) return moveTo(firedUpTo)
   const due = timetable.wantedFrom(next, now) ?? NO_NEXT
-  return due <= now ? moveTo(due, true) : moveTo(now)
+  if (due > now) return moveTo(now)
+  // Of the times that are due together, `skip` lets only one run.
+  const isOvertaken = timing.overlap === 'skip' && (timetable.next(due) ?? NO_NEXT) <= now
+  return moveTo(isOvertaken ? timetable.latest(due, now) : due, true)
 }
 
 /** For a schedule that a wrong clock has moved ahead. The machine knows which of its times have fired. */

@@ -94,7 +94,7 @@ it('a client does not ask a follower while another server leads whose address is
   await expect(firstValueFrom(client.propose(1))).rejects.toMatchObject({
     code: 'unreachable',
     outcome: 'none',
-    message: `no leader within 200 ms: ${address}: says that ${id} leads`,
+    message: `no leader within 200 ms: ${address}: says that ${id} leads. This client has no address of the leader: list every server in \`servers\`, or give the servers \`addressOf\``,
   })
 })
 

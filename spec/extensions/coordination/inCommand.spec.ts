@@ -96,7 +96,9 @@ describe.each(Object.entries(MACHINES))('a command of %s', (_, create) => {
     const listed: string[] = []
     for (let i = 0; i < 9; i++)
       listed.push(
-        ...(await queue.schedules({ after: listed.at(-1), limit: 1 })).map(({ name }) => name),
+        ...(await queue.schedules({ after: listed.at(-1) ?? null, limit: 1 })).map(
+          ({ name }) => name,
+        ),
       )
     expect(listed.sort()).toEqual(names.sort())
   })
@@ -106,6 +108,8 @@ it.each<[RegExp, ...unknown[]]>([
   [/expression.*61/, 'x', '61 * * * *', 1],
   [/no day that exists/, 'x', '0 0 30 2 *', 1],
   [/runAt/, 'x', '2030-01-01T00:00:00', 1],
+  [/five or six fields/, 'x', '0 0 0 1 1 * 2020', 1],
+  [/timeZone.*BST/, 'x', '0 3 * * *', 1, { timeZone: 'BST' }],
   [/timeZone.*IANA/, 'x', '0 3 * * *', 1, { timeZone: 'Europe/Berln' }],
   [/timeZone.*cron expression/, 'x', { every: 1000 }, 1, { timeZone: 'Europe/Berlin' }],
   [/every.*milliseconds from 100/, 'x', { every: 30 }, 1],
@@ -159,12 +163,12 @@ it('commands accept the same expressions as in 0.6, so an update of croner chang
   const field = () => (random() < 0.7 ? '*' : parts[Math.floor(random() * parts.length)])
   const outcomes = Array.from({ length: 2000 }, (_, i) => {
     try {
-      return setSchedule(context, 'q', 'x', Array.from({ length: 5 + (i % 3) }, field).join(' '), 1)
+      return setSchedule(context, 'q', 'x', Array.from({ length: 5 + (i % 2) }, field).join(' '), 1)
     } catch (error) {
       return String(error)
     }
   })
   expect(createHash('sha256').update(outcomes.join()).digest('hex').slice(0, 16)).toBe(
-    'aeb46128bf7b1b9b',
+    '9299ea0987d64421',
   )
 })

@@ -164,6 +164,47 @@ describe('a stored schedule', () => {
     expect(await seconds()).toEqual(expected.map((time) => Date.parse(`${time}Z`) / 1000))
   })
 
+  it.each(['once', 'skip'] as const)(
+    'runs only the latest of the times of an outage, with missed: %s',
+    async (missed) => {
+      const { queue, on, settle, stopUntil, until } = setUp()
+      await settle(queue.setSchedule('x', EACH_SECOND, 1, { missed }))
+      stopUntil(14_000)
+      const { values } = record(
+        on('a')
+          .queue('q')
+          .work(({ schedule, due }) => `${schedule} ${+due!}`),
+      )
+      until(15_500)
+      expect(values.map(({ result }) => result)).toEqual(['x 14000', 'x 15000'])
+    },
+  )
+
+  it.each<[string, (queue: Queue<unknown>) => Promise<unknown>]>([
+    ['another overlap', (queue) => queue.setSchedule('x', EACH_SECOND, 1, { overlap: 'wait' })],
+    ['a removal of its job', (queue) => queue.remove(1)],
+    [
+      'a deletion and a new start',
+      (queue) => queue.deleteSchedule('x').then(() => queue.setSchedule('x', EACH_SECOND, 1)),
+    ],
+  ])('runs one handler at a time after %s', async (_, change) => {
+    const { queue, settle, until, sleep } = setUp()
+    const handle = vi.fn(() => sleep(HOUR))
+    record(queue.work(handle, { concurrency: 9 }))
+    await settle(queue.setSchedule('x', EACH_SECOND, 1))
+    until(1500)
+    await settle(change(queue))
+    until(3500)
+    expect(handle).toHaveBeenCalledTimes(1)
+  })
+
+  it('gives each of two runs in one millisecond its own due time', async () => {
+    const { queue, settle, seconds } = setUp()
+    await settle(queue.setSchedule('x', { every: HOUR }, 1, ALLOW))
+    await settle(Promise.all([queue.runSchedule('x'), queue.runSchedule('x')]))
+    expect(new Set(await seconds()).size).toBe(2)
+  })
+
   it('runs on request, without moving its times', async () => {
     const { queue, settle } = setUp()
     await settle(queue.setSchedule('x', { every: HOUR }, 1))
