@@ -159,7 +159,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   /**
    * **Same.** The leader answers linearizable queries without a round trip, while no other server can be elected.
    * Needs `checkQuorum`. **Reads can be stale if clocks differ in speed by more than `maxClockDrift`.** See
-   * docs/guide/reads.md#leases-linearizable-reads-without-a-round-trip.
+   * docs/guide/reads.md.
    * Default: `false`.
    */
   readonly leaseReads?: boolean
@@ -169,8 +169,8 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    */
   readonly maxClockDrift?: number
   /**
-   * Saves a timer in each call on a follower, and a round trip in its reads. Set it in every test with a `scheduler`, to
-   * get the behaviour of production. See docs/internals/architecture.md#shortcuts.
+   * Saves a timer in each call on a follower, and a round trip in its reads. `productionCluster` sets it. Set it
+   * yourself if you give `raft()` a `scheduler`, to get the behaviour of production.
    * Default: `true`, or `false` if you set `scheduler`.
    */
   readonly shortcuts?: boolean
@@ -225,7 +225,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   readonly maxOpenQueries?: number
   /**
    * Emits whether this server is short of memory or of disk space. The leader's `status$` then names it in `full`,
-   * so that your program can refuse what needs more. See docs/internals/backpressure.md#memory-and-disk.
+   * so that your program can refuse what needs more. See docs/operate/limits.md.
    * Default: never.
    */
   readonly full$?: Observable<boolean>
@@ -235,13 +235,13 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   /**
    * Takes a snapshot after this many applied entries. Lower it for faster starts and less memory; each snapshot
    * writes the whole state. Without this option and `snapshotBytes`, a reducer's snapshot also waits until the log
-   * is larger than the last one, or has taken a second to apply. See docs/internals/snapshots.md.
+   * is larger than the last one, or has taken a second to apply.
    * Range: 1 or more. Default: 1,000,000.
    */
   readonly snapshotEntries?: number
   /**
    * Takes a snapshot after this many bytes of applied entries. The default is at most 1/16 of the memory.
-   * Range: 1 byte or more. Default: 64 MiB; 4 MiB for a durable machine.
+   * Range: 1 byte or more. Default: 64 MiB; 4 MiB with a database.
    */
   readonly snapshotBytes?: number
   /**
@@ -252,7 +252,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   readonly snapshotTailBytes?: number
   /**
    * Bytes of a snapshot in one message to another server, up to `maxAppendBytes`. Lower it if a chunk delays the heartbeats on a slow link.
-   * Range: 4 KiB to `maxAppendBytes`. Default: what the storage reads at once, about 256 KiB; 1 MiB for a durable machine.
+   * Range: 4 KiB to `maxAppendBytes`. Default: what the storage reads at once, about 256 KiB; 1 MiB with a database.
    */
   readonly snapshotChunkBytes?: number
   /**
@@ -523,7 +523,7 @@ export const DECLARATIONS: {
   slabBytes: { default: 64 * MIB, memoryShare: SLAB_SHARE, check: is.whole(64 * KIB, GIB) },
   snapshotBytes: {
     derive: ({ machine }) => SNAPSHOT_MIB[rules.isDurable(machine) ? 'durable' : 'reducer'] * MIB,
-    shown: `${SNAPSHOT_MIB.reducer} MiB; ${SNAPSHOT_MIB.durable} MiB for a durable machine`,
+    shown: `${SNAPSHOT_MIB.reducer} MiB; ${SNAPSHOT_MIB.durable} MiB with a database`,
     memoryShare: 16,
     check: is.whole(1),
     isCore: true,
@@ -536,7 +536,7 @@ export const DECLARATIONS: {
     flag: ['--snapshot-tail <bytes>', 'size of the log to keep before a snapshot'],
   },
   snapshotChunkBytes: {
-    shown: 'what the storage reads at once, about 256 KiB; 1 MiB for a durable machine',
+    shown: 'what the storage reads at once, about 256 KiB; 1 MiB with a database',
     check: rules.aChunkSize,
     flag: [
       '--snapshot-chunk <bytes>',
