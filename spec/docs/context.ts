@@ -76,7 +76,9 @@ ${code}`,
   // A server runs until its supervisor stops it.
   terminated: (code) => `process.env.PORT = '0'\n${code}\nprocess.kill(process.pid, 'SIGTERM')`,
   marbles: (code) => `import { deepStrictEqual } from 'node:assert'
+import { map } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
+import { cluster, expectLeader, expectStream, productionCluster } from 'rxraft/testing'
 ${code.match(IMPORT)?.join('\n') ?? ''}
 new TestScheduler(deepStrictEqual).run(({ hot }) => {${code.replace(IMPORT, '')}\n})`,
 }

@@ -1,4 +1,4 @@
-// Compiles and runs docs/guide/recipes.md as an application of its reader.
+// Compiles and runs docs/reference/recipes.md as an application of its reader.
 import { once } from 'node:events'
 import { cpSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -101,7 +101,7 @@ it('the recipes run in three replicas of NestJS, as their page shows', async () 
   await npm(app, 'install', '--ignore-scripts', (await packed()).path, ...PACKAGES)
   for (const name of RECIPES)
     cpSync(join(app, `node_modules/rxraft/examples/recipes/${name}.ts`), join(app, `${name}.ts`))
-  for (const block of blocksOf('docs/guide/recipes.md'))
+  for (const block of blocksOf('docs/reference/recipes.md'))
     writeFileSync(join(app, savedAs(block)!), block.code)
   writeFileSync(join(app, 'scores.ts'), SCORES)
   writeFileSync(join(app, 'app.module.ts'), MODULE)

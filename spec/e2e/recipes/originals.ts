@@ -19,10 +19,11 @@ export function declaredMethods(file: string, type: string): string[] {
   return [...body.matchAll(/^(?:\t| {4})(\w+)\??(?:[<(]|: \()/gm)].map(([, name]) => name!)
 }
 
-/** Expects each method of a library to be compared, or to be under "Not supported" on the page. */
-export function expectWhole(page: string, methods: string[], compared: Iterable<string>): void {
-  const text = readFileSync(`docs/guide/recipes/${page}.md`, 'utf8')
-  const section = /^## Not supported$([^]*?)^## /m.exec(text)![1]!
+/** Expects each method of a library to be compared, or to be under "Not supported" for its recipe. */
+export function expectWhole(recipe: string, methods: string[], compared: Iterable<string>): void {
+  const text = readFileSync('docs/reference/recipes.md', 'utf8')
+  const ofRecipe = text.split(/^## /m).find((part) => part.split(/\r?\n/)[0] === recipe)!
+  const section = /^### Not supported$([^]*?)^### /m.exec(ofRecipe)![1]!
   const listed = [...section.matchAll(/`(\w+)(?:\(\))?`/g)].map(([, name]) => name)
   const known = new Set([...compared, ...listed])
   expect(methods).not.toEqual([])

@@ -241,10 +241,10 @@ it('each method of socket.io that reaches an adapter is compared, or listed on t
   // socketAdapter.spec.ts has these, because the adapter in memory lacks them.
   const amongServers = ['serverSideEmit', 'serverSideEmitWithAck']
   const methods = [Namespace, operator.constructor].flatMap(methodsOf)
-  expectWhole('socket-io', methods, [...calls, ...parts, ...amongServers])
+  expectWhole('socket.io', methods, [...calls, ...parts, ...amongServers])
   const ofRemote = methodsOf(remote!.constructor).map((name) => `fetched.${name}`)
-  expectWhole('socket-io', ofRemote, calls)
-  expectWhole('socket-io', methodsOf(Adapter), Object.keys(REACHED_BY))
+  expectWhole('socket.io', ofRemote, calls)
+  expectWhole('socket.io', methodsOf(Adapter), Object.keys(REACHED_BY))
 })
 
 /** The call that reaches each method of an adapter. */

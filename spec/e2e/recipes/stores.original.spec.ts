@@ -89,7 +89,7 @@ const SESSIONS = {
 
 it("the session store answers as express-session's MemoryStore does", async () => {
   const methods = [session.Store, session.MemoryStore].flatMap(methodsOf)
-  expectWhole('sessions', methods, Object.keys(SESSIONS))
+  expectWhole('express-session', methods, Object.keys(SESSIONS))
   await compare(
     anyOf(SESSIONS),
     (rows) => [new SessionStore(rows), new SessionStore(rows)],
@@ -130,7 +130,7 @@ it.each([{}, { ttl: 2500, useKeyPrefix: false }])(
   "the store for Keyv answers as Keyv's Map does, with the options %o",
   async (options) => {
     expectWhole(
-      'cache',
+      'Keyv',
       declaredMethods('keyv/dist/index.d.ts', 'KeyvStoreAdapter'),
       Object.keys(KEYV),
     )
@@ -167,7 +167,7 @@ const LIMITS = {
 
 it("the store for limits answers as express-rate-limit's MemoryStore does", async () => {
   const methods = declaredMethods('express-rate-limit/dist/index.d.ts', 'Store')
-  expectWhole('rate-limit', methods, ['init', ...Object.keys(LIMITS)])
+  expectWhole('express-rate-limit', methods, ['init', ...Object.keys(LIMITS)])
   // MemoryStore sweeps on a timer, which must not run ahead of the clock that `compare` moves.
   vi.useFakeTimers({ toFake: ['setInterval'] })
   onTestFinished(() => void vi.useRealTimers())
