@@ -12,7 +12,7 @@ import { blocksOf } from './blocks.ts'
 
 type Holds = Table<string, { until: number }>
 
-const { code } = blocksOf('docs/guide/tables.md')[0]!
+const { code } = blocksOf('docs/guide/tables.md').find(({ code }) => code.includes('firstDue$'))!
 const between = (from: string, to: string) => code.slice(code.indexOf(from), code.indexOf(to))
 
 function evaluate(source: string, scope: object): unknown {
@@ -26,7 +26,7 @@ const MONTH = 30 * 86_400_000
 function start() {
   const cluster = new VirtualCluster<Holds, unknown, unknown>()
   onTestFinished(cluster.stop)
-  const source = `${between('const machine', 'const node')}return machine`
+  const source = `${between('const machine', 'const firstDue$')}return machine`
   const declared = evaluate(source, { defineMachine, Table }) as Machine<Holds, unknown, unknown>
   const rows = Array.from({ length: 2500 }, (_, i) => [`${i}`, { until: DUE }] as const)
   const initial = Table.from<string, { until: number }>([...rows, ['late', { until: MONTH }]], {
