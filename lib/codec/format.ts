@@ -7,7 +7,7 @@ export const WHOLE_DEPTH = 64
 /** Holes of arrays in one value. Each takes three bytes, and a single item can have billions of holes before it. */
 export const MAX_HOLES = 1_000_000
 
-/** What a value is for. It decides some forms, so that older versions can read them: see docs/reference/codec.md. */
+/** What a value is for. It decides some forms, so that older versions can read them: see docs/internals/value-format.md. */
 export type Purpose =
   /** Enters the log. A value that would not arrive equal is refused. */
   | 'command'
