@@ -30,7 +30,7 @@ function starterOf(files: readonly (readonly [name: string, code: string])[]) {
 
 /** The blocks of a page that the reader saves as files. */
 const filesOf = (page: string) =>
-  blocksOf(`docs/guide/coordination/${page}`)
+  blocksOf(`docs/guide/${page}`)
     .filter(({ marks }) => marks[0]?.endsWith('.mjs'))
     .map(({ marks, code }) => [marks[0]!, code] as const)
 
@@ -43,7 +43,7 @@ const nestProgramOf = (page: string): string =>
   }).code
 
 it('one process of the leader election indexes, also after Ctrl-C and a kill', SLOW, async () => {
-  const start = starterOf(filesOf('leaders.md').map(([name, code]) => [name, code + SHOW_VOTERS]))
+  const start = starterOf(filesOf('locks.md').map(([name, code]) => [name, code + SHOW_VOTERS]))
   const all = [1, 2, 3].map(() => start('indexer.mjs'))
   const running = () => all.filter(({ isRunning }) => isRunning)
   const indexing = () => running().filter(({ stdout }) => stdout.includes('is indexing'))
@@ -82,14 +82,14 @@ it('the worker process finishes its job after SIGTERM, and exits', SLOW, async (
 })
 
 it('the program with a handler in a thread prints what it says, and ends', SLOW, async () => {
-  const files = filesOf('heavy-jobs.md')
+  const files = filesOf('workers.md')
   const child = starterOf(files)('main.mjs')
   expect((await child.exited).code, child.output()).toBe(0)
-  expect(missingLines(expectedLines(files[1]![1]), child.stdout)).toEqual([])
+  expect(missingLines(expectedLines(new Map(files).get('main.mjs')!), child.stdout)).toEqual([])
 })
 
 it('the two processes of the way from @nestjs/schedule print each report once', SLOW, async () => {
-  const start = starterOf([['main.mjs', nestProgramOf('nest-schedule.md')]])
+  const start = starterOf([['main.mjs', nestProgramOf('migration.md')]])
   const both = [start('main.mjs'), start('main.mjs')]
   for (const child of both) await child.until(() => child.stdout.includes('AppModule'), 'the start')
   const reports = () => both.flatMap(({ stdout }) => stdout.match(/report for .*\n/g) ?? [])
