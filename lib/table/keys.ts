@@ -48,5 +48,5 @@ export function describe(value: unknown): string {
   if (Array.isArray(value)) return 'a list'
   if (typeof value !== 'object') return typeof value === 'string' ? 'a text' : `a ${typeof value}`
   const name = (Object.getPrototypeOf(value) as object | null)?.constructor?.name
-  return name === undefined || name === 'Object' ? 'an object' : `an object of the class ${name}`
+  return !name || name === 'Object' ? 'an object' : `an object of the class ${name}`
 }

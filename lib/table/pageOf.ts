@@ -16,7 +16,9 @@ import type { Page } from './types.ts'
 export function pageOf<K, V>(range: IterableIterator<[K, V]>): Page<K, V> {
   const scan = (Object(range) as { readonly [SCAN]?: Scan })[SCAN]
   if (scan === undefined)
-    throw new TypeError(`pageOf got ${describe(range)}: expected what range, by or rangeBy returns`)
+    throw new TypeError(
+      `the source of a page is ${describe(range)}: expected what range, by or rangeBy returns`,
+    )
   const { tree, span, order } = scan
   // An empty first page would have no cursor, and so look like the end.
   if (span.limit === 0) throw new TypeError('`limit` of a page is 0: expected at least 1')

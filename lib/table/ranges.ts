@@ -43,7 +43,9 @@ function checkRange(range: KeyRange<Key>): void {
     throw new TypeError(`a range has no option "${unknown}": expected ${NAMES.join(', ')}`)
   const { limit = Infinity } = range
   if (limit !== Infinity && !(Number.isInteger(limit) && limit >= 0))
-    throw new TypeError(`\`limit\` of a range is ${limit}: expected a whole number from 0 on`)
+    throw new TypeError(
+      `\`limit\` of a range is ${typeof limit === 'number' ? limit : describe(limit)}: expected a whole number from 0 on`,
+    )
 }
 
 /** Returns the first key after all that begin with the prefix. */

@@ -1,11 +1,13 @@
 import {
   concatMap,
+  debounceTime,
   EMPTY,
   exhaustMap,
   filter,
   map,
   merge,
   retry,
+  startWith,
   takeUntil,
   takeWhile,
   timer,
@@ -37,6 +39,8 @@ export function upgradeRules(
 
 /** The level of the release that has brought the fourth rules. */
 const LEVEL_OF_FOURTH = 5
+/** A waiting call asks again within this many ms. One that was refused must not seal the cluster later. */
+const REQUEST_LIFE = 1000
 
 /**
  * Switches to the fourth rules whenever `wanted$` emits. Their seal also ends the way back to 0.5, and changes other
@@ -52,6 +56,13 @@ export const upgradeOnRequest = (
       (node.seal?.(LEVEL_OF_FOURTH) ?? EMPTY).pipe(
         concatMap(() => switchTo(node, inForce$, RULES.fourth)),
         retry({ delay: () => timer(RETRY_DELAY, node.scheduler) }),
+        takeUntil(
+          wanted$.pipe(
+            startWith(true),
+            debounceTime(REQUEST_LIFE, node.scheduler),
+            filter(() => inForce$.value < RULES.fourth),
+          ),
+        ),
       ),
     ),
   )

@@ -128,6 +128,7 @@ describe('a mistake', () => {
     [() => any.range({ lt: NaN }), '`lt` of a range is NaN'],
     [() => any.range({ from: 1 } as never), 'a range has no option "from"'],
     [() => any.range({ limit: -1 }), '`limit` of a range is -1'],
+    [() => any.range({ limit: '2' as never }), '`limit` of a range is a text'],
     [() => any.range({ prefix: 1 as never }), '`prefix` of a range is a number'],
     [() => Table.from({ a: 1 } as never), 'Table.from got an object'],
     [() => Table.from(['ab'] as never), 'Table.from got a text in place of a pair'],
