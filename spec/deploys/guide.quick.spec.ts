@@ -2,15 +2,15 @@ import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { guideTable } from './guideTable.ts'
 
-const GUIDE = new URL('../../docs/guide/deploying.md', import.meta.url)
+const PAGE = new URL('../../docs/reference/deploy-checks.md', import.meta.url)
 
 const withoutPadding = (table: string): string =>
   table.replace(/ +/g, ' ').replace(/(?<=\| )-+(?= \|)/g, '-')
 
-it('the guide on deploying has the table of all edits', () => {
+it('the reference on deploys has the table of all edits', () => {
   const table = guideTable()
   const [head] = table.split('\n')
-  const blocks = readFileSync(GUIDE, 'utf8').split(/\n{2,}/)
+  const blocks = readFileSync(PAGE, 'utf8').split(/\n{2,}/)
   const found = blocks.map(withoutPadding).find((block) => block.startsWith(head!))
-  expect(found?.trim(), `put this table into the guide, and format it:\n\n${table}\n\n`).toBe(table)
+  expect(found?.trim(), `put this table into the page, and format it:\n\n${table}\n\n`).toBe(table)
 })

@@ -12,7 +12,7 @@ function textOf(given: Outcome | Outcomes, { after }: Edit): string {
   return [usually, ...exceptions].filter(Boolean).join('; ')
 }
 
-/** The table of edits for docs/guide/deploying.md, without padding. */
+/** The table of edits for docs/reference/deploy-checks.md, without padding. */
 export function guideTable(): string {
   const rows = EDITS.map((edit) => [
     edit.label,

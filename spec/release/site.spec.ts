@@ -47,7 +47,7 @@ describe.skipIf(lacksBrowser)('the site, below a path as on GitHub Pages', () =>
   })
 
   it.each([
-    ['Is this library stable enough to use in production?', 'guide/maturity.html'],
+    ['Is this library stable enough to use in production?', 'guide/hosting.html#is-rxraft-ready'],
     ['my cron job runs twice on Heroku with two dynos', 'guide/hosting.html#cron-jobs-on-heroku'],
     ['Can I back up by copying the data folder?', 'operate/backups.html#is-a-copy'],
     ['Why do my data directories keep growing?', 'operate/limits.html#the-log-or-data'],

@@ -9,7 +9,7 @@ import { hasVote, isMember } from './view.ts'
 
 /** What a replica waits for. It may serve calls meanwhile: see `isReady$`. */
 export interface Waiting {
-  /** A stable name. docs/guide/replicas.md explains each. */
+  /** A stable name. docs/reference/replicas.md explains each. */
   readonly code:
     | 'bootstrapping'
     | 'catching-up'

@@ -7,7 +7,7 @@ import { MIGRATION_EDITS } from './migrations.ts'
 import { PART_EDITS } from './parts.ts'
 import { TABLE_EDITS } from './tables.ts'
 
-/** In the order of the table in docs/guide/deploying.md. */
+/** In the order of the table in docs/reference/deploy-checks.md. */
 export const EDITS: readonly Edit[] = [
   ...COMMAND_EDITS,
   ...FIELD_EDITS,

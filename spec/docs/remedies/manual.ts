@@ -51,7 +51,7 @@ export const manual: ReadonlyMap<Key, string> = [
   ...codesOf('transfer-failed', 'reference/errors', /TransferFailed/),
   ...codesOf('change-refused', 'operate/members', /ChangeRefused/),
   ...codesOf('notice', 'reference/log-events', /^\| event/),
-  ...codesOf('waiting', 'guide/replicas', /^\| `code`/),
+  ...codesOf('waiting', 'reference/replicas', /^\| `code`/),
   ...troubles(read('docs/operate/troubleshooting.md')),
   ...troubles(pageFrom('store/operating', '## Troubleshoot the store')),
 ].reduce((all, [key, text]) => all.set(key, (all.get(key) ?? '') + text), new Map<Key, string>())

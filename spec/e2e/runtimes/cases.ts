@@ -161,7 +161,7 @@ export async function expectNoLoss(
 
 /** Runs the manual's three servers in threads. */
 export async function expectThreadsToCount(cwd: string, runtime: Runtime) {
-  const blocks = blocksOf('docs/guide/threads.md')
+  const blocks = blocksOf(PAGE)
   const { code } = blocks.find(({ marks }) => marks.includes('threads.mjs'))!
   writeFileSync(join(cwd, 'threads.mjs'), code)
   onTestFinished(() => remove(join(cwd, 'threads')))
