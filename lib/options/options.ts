@@ -312,7 +312,7 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
   /**
    * **Same.** Starts in spite of `ReplayFailed` and `ReplayDiffers`, which name the value. **The state loses the commands
    * that the code cannot replay**: those up to this entry, and at the first start later ones of the same type. See
-   * docs/guide/deploying.md#accept-a-loss.
+   * docs/reference/deploy-checks.md#accept-a-loss.
    * Range: 0 or more. Default: 0.
    */
   readonly acceptLossUpTo?: number

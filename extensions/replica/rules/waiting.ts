@@ -230,7 +230,7 @@ function forProcesses(state: ReplicaState): Waiting {
     return waiting(
       'no-quorum',
       'the cluster has no quorum, because the places of most voters are deleted or empty',
-      `Put their files back. Only if those are lost for good, restore a backup, or go on with ${lostQuorum(state)?.best ?? state.saved.id}, which has the most complete log of the running processes: see docs/guide/processes.md#lost-places`,
+      `Put their files back. Only if those are lost for good, restore a backup, or go on with ${lostQuorum(state)?.best ?? state.saved.id}, which has the most complete log of the running processes: see docs/reference/replicas.md#lost-places`,
     )
   return waiting(
     'no-quorum',

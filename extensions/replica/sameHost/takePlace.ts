@@ -101,6 +101,6 @@ function checkOneCluster(places: readonly Place[]): void {
   const other = others.find(({ identity }) => identity !== one!.identity)
   if (other === undefined) return
   throw new StorageError(
-    `${one!.path} and ${other.path} have the data of different clusters, as after a restore or a recovery. Nothing was changed. Go on with one place alone: see docs/guide/processes.md#lost-places`,
+    `${one!.path} and ${other.path} have the data of different clusters, as after a restore or a recovery. Nothing was changed. Go on with one place alone: see docs/reference/replicas.md#lost-places`,
   )
 }

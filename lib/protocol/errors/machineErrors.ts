@@ -78,7 +78,7 @@ export class MigrationChanged extends RaftError {
     super(
       `migration ${name} of this server's code is not the one that ` +
         `${index === undefined ? 'its database has had' : `entry ${index} names`}: undo the edit, and add a new migration. ` +
-        'For other cases, see docs/guide/deploying.md#a-server-stops-at-its-start',
+        'For other cases, see docs/reference/deploy-checks.md#a-server-stops-at-its-start',
     )
   }
 }

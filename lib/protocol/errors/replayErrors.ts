@@ -121,7 +121,7 @@ export class SnapshotUnreadable extends RaftError {
   }
 }
 
-const PAGE = 'docs/guide/deploying.md#a-server-stops-at-its-start'
+const PAGE = 'docs/reference/deploy-checks.md#a-server-stops-at-its-start'
 
 const stops = (directory: string | undefined): string =>
   `This server stops, and has changed nothing${directory === undefined ? '' : ` in ${directory}`}`

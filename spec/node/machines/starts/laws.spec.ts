@@ -272,7 +272,7 @@ describe('advice is safe:', () => {
     expect(servers.warnings).toEqual([])
     expect(servers.errors.c?.message.split('. ').slice(2)).toEqual([
       'Undo the change of the code: on this server if it has just got one, and otherwise on a, b together',
-      expect.stringMatching(/^For other cases, see docs\/guide\/deploying\.md/),
+      expect.stringMatching(/^For other cases, see docs\/reference\/deploy-checks\.md/),
     ])
   })
 })
