@@ -52,8 +52,8 @@ describe.skipIf(lacksBrowser)('the site, below a path as on GitHub Pages', () =>
     ['Can I back up by copying the data folder?', 'operate/backups.html#is-a-copy'],
     ['Why do my data directories keep growing?', 'operate/limits.html#the-log-or-data'],
     ['How do I encrypt traffic between nodes with TLS?', 'operate/security.html#encrypt'],
-    ['distribted locks', 'guide/coordination/locks.html#distributed-locks'],
-    ['how to debou', 'guide/coordination/deduplication.html'],
+    ['distribted locks', 'guide/locks.html#distributed-locks'],
+    ['how to debou', 'guide/deduplication.html'],
   ])('the first result for "%s" is in %s', async (question, answer) => {
     const page = await ask(question)
     const first = page.getByRole('listbox').getByRole('link').first()
