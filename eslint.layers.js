@@ -51,7 +51,7 @@ const IN_TOPICS = TOPICS.map((topic) => `./lib/protocol/${topic}/*`)
 
 /** The layers of `node/`, from the top down. None imports from one above it. */
 const NODE = [
-  ['raft.ts', 'main.ts', 'byHand.ts'],
+  ['raft.ts', 'main.ts', 'internal.ts', 'byHand.ts'],
   ['backup/', 'comparison/', 'streams/', 'versions/', 'secondCluster.ts'],
   ['calls/'],
   ['machines/'],
@@ -221,7 +221,7 @@ export const layers = [
   ...['extensions/coordination/', 'extensions/replica/'].map((path) =>
     imports([path], ['*', `./${path}*`], { refuse: FILES }),
   ),
-  imports(['examples/'], ['*', './examples/*']),
+  imports(['examples/'], ['*', './examples/*'], { refuse: ['rxraft/internal'] }),
   imports(
     ['extensions/opentelemetry/'],
     ['rxjs', 'rxraft*', '@opentelemetry/api', './extensions/opentelemetry/*'],

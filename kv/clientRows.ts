@@ -1,5 +1,4 @@
-import type { BoundaryRow, BoundaryRows } from 'rxraft'
-import { boundaryOf, optionCheck } from 'rxraft/client'
+import { type BoundaryRow, type BoundaryRows, boundaryOf, optionCheck } from 'rxraft/internal'
 
 /** Milliseconds between the attempts of a call that keeps failing, as in `rxraft/client`. */
 const RETRY_PAUSE = 50

@@ -1,6 +1,5 @@
 import { catchError, firstValueFrom, map, type Observable, type ObservedValueOf } from 'rxjs'
 import {
-  boundaryOf,
   CommandTooLarge,
   ConfigError,
   connect as connectTo,
@@ -9,6 +8,7 @@ import {
   type ConnectOptions,
   type LogEvent,
 } from 'rxraft/client'
+import { boundaryOf } from 'rxraft/internal'
 import type { Consistency, Index } from 'rxraft'
 import { withBoundary } from './clientRows.ts'
 import { commandCodec, resultCodec } from './store/codec.ts'

@@ -22,7 +22,7 @@ export type {
   Saved,
   WriteChunk,
 } from '../lib/protocol/storage.ts'
-export { isCaughtUp, isReady, NotCaughtUp } from '../lib/protocol/reads.ts'
+export { NotCaughtUp } from '../lib/protocol/reads.ts'
 export { SessionExpired, type Session } from '../lib/protocol/requests/sessions.ts'
 export type { Answer, SnapshotChunk, Step } from '../lib/protocol/turn.ts'
 export type {
@@ -44,14 +44,7 @@ export type {
   Term,
 } from '../lib/protocol/types.ts'
 export type { Role, State } from '../lib/protocol/state.ts'
-export type {
-  AdapterFacts,
-  Bookmarked,
-  BookmarkPlace,
-  Described,
-  Storage,
-  Transport,
-} from '../lib/types/adapterTypes.ts'
+export type { AdapterFacts, Storage, Transport } from '../lib/types/adapterTypes.ts'
 export { bytes, msgpack, NotReplicable, Undecodable, type Codec } from '../lib/codec.ts'
 export { combine } from './combine/combine.ts'
 export { partsOf, type NodePart, type PartOf, type PlainPart } from './combine/partsOf.ts'
@@ -88,10 +81,7 @@ export type {
 } from '../lib/types/typedNode.ts'
 export type * from '../lib/types/durableMachine.ts'
 export type { ApplyContext, Clock, Machine, NestedCommit } from '../lib/types/machine.ts'
-export { Boundary, boundaryOf } from '../lib/boundary/boundary.ts'
-export type { Row as BoundaryRow, RowsOf as BoundaryRows } from '../lib/boundary/row.ts'
-export * from '../lib/options/optionCheck.ts'
-export { RAFT_OPTION_NAMES } from '../lib/options/names.ts'
+export type { StrictOption } from '../lib/options/optionCheck.ts'
 export { commandsIn } from './machines/commandsIn.ts'
 export type * from '../lib/types/comparison.ts'
 export type * from '../lib/types/deprecated.ts'
@@ -120,11 +110,7 @@ export type {
   Trace,
 } from '../lib/types/node.ts'
 export type { DurableRaftOptions, RaftOptions } from '../lib/options/options.ts'
-export { levelOf } from './notices/codes.ts'
-export { warnings as defaultLog } from './notices/warnings.ts'
 export { whyLeaderless } from './notices/whyLeaderless.ts'
-export { printable } from '../lib/support/printable.ts'
-export { stopMessages, stopSignals } from './calls/stopRequests.ts'
 export { raft, raft$ } from './raft.ts'
 export { contextOf } from './streams/contexts.ts'
 export { ConsumerBehind } from './streams/consumerBehind.ts'
@@ -134,3 +120,39 @@ export { restoreCluster } from './backup/restoreCluster.ts'
 export * from '../lib/protocol/errors/backupErrors.ts'
 export { verifyBackup } from './backup/format.ts'
 export type * from './backup/types.ts'
+
+// Releases have exported these names, so they stay.
+export {
+  /** @deprecated A helper for rxraft's own entry points. */
+  Boundary,
+  /** @deprecated A helper for rxraft's own entry points. */
+  boundaryOf,
+  /** @deprecated A helper for rxraft's own entry points. */
+  defaultLog,
+  /** @deprecated A helper for rxraft's own entry points. */
+  isCaughtUp,
+  /** @deprecated A helper for rxraft's own entry points. */
+  isReady,
+  /** @deprecated A helper for rxraft's own entry points. */
+  levelOf,
+  /** @deprecated A helper for rxraft's own entry points. */
+  optionCheck,
+  /** @deprecated A helper for rxraft's own entry points. */
+  printable,
+  /** @deprecated A helper for rxraft's own entry points. */
+  RAFT_OPTION_NAMES,
+  /** @deprecated A helper for rxraft's own entry points. */
+  type Bookmarked,
+  /** @deprecated A helper for rxraft's own entry points. */
+  type BookmarkPlace,
+  /** @deprecated A helper for rxraft's own entry points. */
+  type BoundaryRow,
+  /** @deprecated A helper for rxraft's own entry points. */
+  type BoundaryRows,
+  /** @deprecated A helper for rxraft's own entry points. */
+  type Described,
+  /** @deprecated A helper for rxraft's own entry points. */
+  type OptionCheck,
+  /** @deprecated A helper for rxraft's own entry points. */
+  type OptionNames,
+} from './internal.ts'

@@ -12,7 +12,6 @@ export {
 } from '../../lib/protocol/errors.ts'
 export { SessionExpired } from '../../lib/protocol/requests/sessions.ts'
 export { bytes, msgpack, NotReplicable, Undecodable, type Codec } from '../../lib/codec.ts'
-export { optionCheck } from '../../lib/options/optionCheck.ts'
 export type { ProposeResult } from './connect/requests.ts'
 export { Closed, Failed, Refused, Rejected, type Happened, type Proposed } from './deprecated.ts'
 export type { Client, Committed, ConnectOptions } from './connect/connect.ts'
@@ -34,4 +33,3 @@ export {
 export type { WebSocketConstructor } from './connect/webSocketConnector.ts'
 export type { LogEvent } from './serve/logTailer.ts'
 export type { WebSocketLike } from './protocol/webSocketStream.ts'
-export { boundaryOf } from '../../lib/boundary/boundary.ts'

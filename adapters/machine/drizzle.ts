@@ -7,7 +7,8 @@ import {
   type DrizzleConfig,
 } from 'drizzle-orm'
 import { BaseSQLiteDatabase } from 'drizzle-orm/sqlite-core'
-import { ConfigError, optionCheck } from 'rxraft'
+import { ConfigError } from 'rxraft'
+import { optionCheck } from 'rxraft/internal'
 import type { Database, ReadonlyDatabase } from 'rxraft/machine/sqlite'
 import { DeterministicDialect } from './drizzle/dialect.ts'
 import { createSession } from './drizzle/session.ts'

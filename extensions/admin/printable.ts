@@ -1,4 +1,4 @@
-import { printable } from 'rxraft'
+import { printable } from 'rxraft/internal'
 
 export { printable }
 

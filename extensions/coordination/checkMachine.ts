@@ -1,7 +1,8 @@
 // Keeps the commands of coordination from a machine without it, whose `apply` might store them as its own.
 
 import { catchError, defer, lastValueFrom, map, of, throwError, type Observable } from 'rxjs'
-import { boundaryOf, ConfigError, isRaftError, type NodeTools } from 'rxraft'
+import { ConfigError, isRaftError, type NodeTools } from 'rxraft'
+import { boundaryOf } from 'rxraft/internal'
 import { PART, EMPTY_CLOCK, type Clock } from './protocol.ts'
 
 interface Node {

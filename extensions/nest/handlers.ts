@@ -1,6 +1,7 @@
 import { Logger } from '@nestjs/common'
 import { tap, type Observable } from 'rxjs'
-import { ConfigError, messageOf, partsOf, printable } from 'rxraft'
+import { ConfigError, messageOf, partsOf } from 'rxraft'
+import { printable } from 'rxraft/internal'
 import { checkCoordination, type AttemptResult } from 'rxraft/coordination'
 import type { Handler } from './discover.ts'
 import { combinedOf, type Server } from './server.ts'

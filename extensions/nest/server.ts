@@ -1,6 +1,7 @@
 import { Logger } from '@nestjs/common'
 import type { Observable } from 'rxjs'
-import { combine, ConfigError, defaultLog, type Machine } from 'rxraft'
+import { combine, ConfigError, type Machine } from 'rxraft'
+import { defaultLog } from 'rxraft/internal'
 import { admin, type Admin } from 'rxraft/admin'
 import { coordinate, coordination, type Coordinator } from 'rxraft/coordination'
 import {

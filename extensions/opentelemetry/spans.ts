@@ -5,7 +5,8 @@ import {
   type Tracer,
   type TracerProvider,
 } from '@opentelemetry/api'
-import { isRaftError, messageOf, optionCheck } from 'rxraft'
+import { isRaftError, messageOf } from 'rxraft'
+import { optionCheck } from 'rxraft/internal'
 
 /** Options of `traced` and `jobTracer`. */
 export interface TracingOptions {

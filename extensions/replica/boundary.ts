@@ -1,4 +1,5 @@
-import { boundaryOf, type BoundaryRow, type BoundaryRows, type RaftNode } from 'rxraft'
+import type { RaftNode } from 'rxraft'
+import { boundaryOf, type BoundaryRow, type BoundaryRows } from 'rxraft/internal'
 import { checkNames } from './checks.ts'
 import type { ReplicaCalls, ReplicaNode } from './node.ts'
 

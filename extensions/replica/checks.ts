@@ -1,4 +1,5 @@
-import { ConfigError, optionCheck, RAFT_OPTION_NAMES } from 'rxraft'
+import { ConfigError } from 'rxraft'
+import { optionCheck, RAFT_OPTION_NAMES } from 'rxraft/internal'
 
 export const MAX_VOTERS = 15
 

@@ -17,8 +17,6 @@ import {
   type Observable,
 } from 'rxjs'
 import {
-  boundaryOf,
-  defaultLog,
   DiskLost,
   raft,
   type Envelope,
@@ -27,6 +25,7 @@ import {
   type RaftOptions,
   type Transport,
 } from 'rxraft'
+import { boundaryOf, defaultLog } from 'rxraft/internal'
 import { peerAddress } from './addresses.ts'
 import { createCalls } from './calls.ts'
 import { leavingOnSignal } from './leave.ts'

@@ -1,5 +1,5 @@
 import { noop, type Observable } from 'rxjs'
-import { boundaryOf } from 'rxraft'
+import { boundaryOf } from 'rxraft/internal'
 import { checkCount, checkNames } from './checks.ts'
 import type { LeaveOptions, ReplicaNode } from './node.ts'
 

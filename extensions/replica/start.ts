@@ -16,13 +16,13 @@ import {
 } from 'rxjs'
 import {
   ConfigError,
-  defaultLog,
   Stopped,
   type NodeId,
   type Notice,
   type Storage,
   type Transport,
 } from 'rxraft'
+import { defaultLog } from 'rxraft/internal'
 import { file, type FileOptions } from 'rxraft/storage/file'
 import { PASSED_ON } from './checks.ts'
 import { createReplica } from './createReplica.ts'

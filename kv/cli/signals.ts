@@ -1,5 +1,5 @@
 import { defer, fromEvent, merge } from 'rxjs'
-import { stopMessages, stopSignals } from 'rxraft'
+import { stopMessages, stopSignals } from 'rxraft/internal'
 
 /** Emits when the process is asked to stop. */
 export const stopSignal$ = defer(() =>

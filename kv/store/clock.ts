@@ -1,5 +1,6 @@
 import { switchMap } from 'rxjs'
-import { boundaryOf, type Applied, type Term } from 'rxraft'
+import type { Applied, Term } from 'rxraft'
+import { boundaryOf } from 'rxraft/internal'
 import type { Command, Result, StoreNode } from './types.ts'
 
 /**

@@ -8,8 +8,8 @@ const CATCHABLE = /^SIG(?!KILL|STOP)/
 
 /** pm2 gives each process a channel. Asking for that first spares Deno a permission for variables. */
 const pm2Variables = (): Readonly<Record<string, string | undefined>> | undefined =>
-  globalThis.process?.send !== undefined && globalThis.process.env.pm_id !== undefined
-    ? globalThis.process.env
+  globalThis.process?.send !== undefined && globalThis.process?.env.pm_id !== undefined
+    ? globalThis.process?.env
     : undefined
 
 /** The signals that ask this process to stop. For rxraft's own entry points: it may change in any release. */

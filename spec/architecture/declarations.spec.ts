@@ -1,7 +1,10 @@
+import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import ts from 'typescript'
 import { expect, it } from 'vitest'
-import { LIBRARY } from '../../tools/build/entries.ts'
+import { importNameOf, LIBRARY } from '../../tools/build/entries.ts'
+import { isDeprecated } from '../../tools/build/standing.ts'
+import { exportsIn, isValue } from './surface.ts'
 
 const declarationOf = (entry: string): string => `dist/${entry}.d.cts`
 const program = ts.createProgram(Object.keys(LIBRARY).map(declarationOf), {
@@ -10,20 +13,27 @@ const program = ts.createProgram(Object.keys(LIBRARY).map(declarationOf), {
 })
 const checker = program.getTypeChecker()
 
-const isValue = (symbol: ts.Symbol): boolean =>
-  !symbol.declarations?.some(ts.isTypeOnlyExportDeclaration) &&
-  ((symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol).flags &
-    ts.SymbolFlags.Value) !==
-    0
-
 it.each(Object.entries(LIBRARY))(
   'the built types of %s declare exactly its values',
   async (entry, source) => {
-    const module = checker.getSymbolAtLocation(program.getSourceFile(declarationOf(entry))!)!
-    const declared = checker
-      .getExportsOfModule(module)
-      .filter(isValue)
+    const declared = exportsIn(program, declarationOf(entry))
+      .filter((it) => isValue(checker, it))
       .map(({ name }) => name)
     expect(declared.sort()).toEqual(Object.keys((await import(resolve(source))) as object).sort())
+  },
+)
+
+const lists = readFileSync('spec/architecture/surface.txt', 'utf8').split('\n\n')
+
+it.each(Object.keys(LIBRARY))(
+  'the built types of %s mark exactly its deprecated names',
+  (entry) => {
+    const list = lists.find((it) => it.startsWith(`${importNameOf(entry)}\n`))!
+    const marked = exportsIn(program, declarationOf(entry)).filter((it) =>
+      isDeprecated(checker, it),
+    )
+    expect(new Set(marked.map(({ name }) => name))).toEqual(
+      new Set(list.match(/\S+(?= \(deprecated\))/g)),
+    )
   },
 )

@@ -1,4 +1,4 @@
-// Writes the API reference. Fails if it lacks an export, or if a comment links to nothing.
+// Writes the API reference. Fails if it lacks a public export, or if a comment links to nothing.
 // The site passes its own folder, `--manual URL` for the way back, and `--index FILE` for the page to
 // which it appends all exports, so that its search finds them.
 
@@ -16,7 +16,8 @@ import {
   type ProjectReflection,
   type Reflection,
 } from 'typedoc'
-import { LIBRARY } from './entries.ts'
+import { importNameOf, LIBRARY } from './entries.ts'
+import { standingOf } from './standing.ts'
 
 const { values, positionals } = parseArgs({
   options: { index: { type: 'string' }, manual: { type: 'string' } },
@@ -24,12 +25,11 @@ const { values, positionals } = parseArgs({
 })
 const [out = 'docs/api'] = positionals
 
-/** The name under which programs import each source. */
-const IMPORT_NAMES = new Map(
-  Object.entries(LIBRARY).map(([name, source]) => [
-    resolve(source),
-    name === 'index' ? 'rxraft' : `rxraft/${name}`,
-  ]),
+/** The entry points that get a page, by their sources. */
+const ENTRIES = new Map(
+  Object.entries(LIBRARY)
+    .filter(([name]) => name !== 'internal')
+    .map(([name, source]) => [resolve(source), name]),
 )
 
 /** What each entry point is for, from the manual's table. */
@@ -40,7 +40,7 @@ const PURPOSES = new Map(
 )
 
 const typedoc = await Application.bootstrap({
-  entryPoints: Object.values(LIBRARY),
+  entryPoints: Object.values(LIBRARY).filter((source) => ENTRIES.has(resolve(source))),
   tsconfig: 'tools/build/tsconfig.docs.json',
   readme: 'none',
   includeVersion: true,
@@ -60,16 +60,27 @@ const typedoc = await Application.bootstrap({
   validation: { notExported: false },
 })
 
-/** What each entry point exports, according to the compiler. */
+/** The public exports of each entry point, according to the compiler. */
 const exported = new Map<DeclarationReflection, string[]>()
 
 typedoc.converter.on(Converter.EVENT_CREATE_DECLARATION, (context, entry) => {
   if (!entry.kindOf(ReflectionKind.Module)) return
   const symbol = context.getSymbolFromReflection(entry)!
-  entry.name = IMPORT_NAMES.get(resolve(symbol.valueDeclaration!.getSourceFile().fileName))!
+  const key = ENTRIES.get(resolve(symbol.valueDeclaration!.getSourceFile().fileName))!
+  entry.name = importNameOf(key)
   entry.comment = new Comment([{ kind: 'text', text: PURPOSES.get(entry.name) ?? '' }])
-  const names = context.checker.getExportsOfModule(symbol).map(({ name }) => name)
+  const names = context.checker
+    .getExportsOfModule(symbol)
+    .filter((it) => standingOf(context.checker, key, it) === 'public')
+    .map(({ name }) => name)
   exported.set(entry, names)
+})
+
+typedoc.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
+  for (const [entry, names] of exported) {
+    const others = entry.children?.filter(({ name }) => !names.includes(name)) ?? []
+    for (const item of others) project.removeReflection(item)
+  }
 })
 
 const isType = (item: Reflection): boolean =>

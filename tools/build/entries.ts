@@ -25,7 +25,12 @@ export const LIBRARY: Readonly<Record<string, string>> = {
   'client/websocket': 'adapters/client/websocket.ts',
   kv: 'kv/connect.ts',
   testing: 'extensions/testing/index.ts',
+  internal: 'node/internal.ts',
 }
+
+/** The name under which programs import an entry point. */
+export const importNameOf = (entry: string): string =>
+  entry === 'index' ? 'rxraft' : `rxraft/${entry}`
 
 /** These entry points must get the same copy of a peer as the application, whether that uses `import` or `require`. */
 export const BOTH_FORMATS: readonly string[] = ['machine/drizzle', 'nest']

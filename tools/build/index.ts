@@ -3,6 +3,7 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { posix } from 'node:path'
 import { build } from 'tsup'
 import { DECLARATIONS, writeDeclarations } from './declarations.ts'
+import { withDeprecatedExports } from './deprecatedExports.ts'
 import { withoutDocComments } from './docComments.ts'
 import { BOTH_FORMATS, LIBRARY, PAGES } from './entries.ts'
 import { licences } from './licences.ts'
@@ -37,7 +38,11 @@ for (const name of Object.keys(LIBRARY)) {
   const main = name === 'index' ? '' : "import 'rxraft'\n"
   const bundle = readFileSync(`dist/${name}.d.cts`, 'utf8')
   const source = readFileSync(DECLARATIONS[name]!, 'utf8')
-  writeFileSync(`dist/${name}.d.cts`, withTypeOnlyExports(bundle, source) + main)
+  const types = withDeprecatedExports(
+    withTypeOnlyExports(bundle, source),
+    readFileSync(LIBRARY[name]!, 'utf8'),
+  )
+  writeFileSync(`dist/${name}.d.cts`, types + main)
   writeFileSync(`dist/${name}.d.ts`, text + main)
 }
 for (const name of BOTH_FORMATS) {

@@ -28,10 +28,7 @@ export async function pageFiles(folder: string): Promise<ReadonlyMap<string, Uin
     // The build of RxJS with classes is smaller.
     conditions: ['es2015'],
     charset: 'utf8',
-    alias: {
-      rxraft: './lib/support/printable.ts',
-      'rxraft/metrics': './node/metrics/spareServers.ts',
-    },
+    alias: { 'rxraft/internal': './node/internal.ts' },
     // Ignore the paths of tsconfig.json. The page uses nothing else of the library.
     tsconfigRaw: {},
   })

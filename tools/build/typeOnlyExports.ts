@@ -1,6 +1,6 @@
 import ts from 'typescript'
 
-const exportsOf = (text: string): ts.ExportSpecifier[] =>
+export const exportsOf = (text: string): ts.ExportSpecifier[] =>
   ts
     .createSourceFile('types.d.ts', text, ts.ScriptTarget.Latest, true)
     .statements.filter(ts.isExportDeclaration)

@@ -1,4 +1,5 @@
-import { ConfigError, optionCheck } from 'rxraft'
+import { ConfigError } from 'rxraft'
+import { optionCheck } from 'rxraft/internal'
 
 /** Options of {@link admin}. */
 export interface AdminOptions {

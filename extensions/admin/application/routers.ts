@@ -1,6 +1,6 @@
 import { getHeapStatistics } from 'node:v8'
 import { share, Subscription, takeUntil, type Observable } from 'rxjs'
-import { boundaryOf } from 'rxraft'
+import { boundaryOf } from 'rxraft/internal'
 import type { Guard } from '../access/guard.ts'
 import type { AnyNode } from '../anyNode.ts'
 import { latestOf } from '../currentStatus.ts'

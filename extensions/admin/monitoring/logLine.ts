@@ -1,4 +1,5 @@
-import { levelOf, type NodeId, type Notice, type NoticeLevel, type Term } from 'rxraft'
+import type { NodeId, Notice, NoticeLevel, Term } from 'rxraft'
+import { levelOf } from 'rxraft/internal'
 
 /** Something that a server reports to its operator. Each notice of the library is one. */
 export interface LogLine extends Pick<Notice, 'level' | 'summary'> {

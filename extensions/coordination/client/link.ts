@@ -31,7 +31,8 @@ import {
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
-import { Boundary, boundaryOf, ConfigError, isRaftError, Timeout, type StopTask } from 'rxraft'
+import { ConfigError, isRaftError, Timeout, type StopTask } from 'rxraft'
+import { Boundary, boundaryOf } from 'rxraft/internal'
 import { afterPromises, isVirtual, wallClock } from '../ambient.ts'
 import { checkMachine, isChecked } from '../checkMachine.ts'
 import { checkCommand, checkQuery } from '../checks.ts'

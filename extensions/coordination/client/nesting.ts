@@ -2,7 +2,7 @@
 
 import type { AsyncLocalStorage } from 'node:async_hooks'
 import { Subscription } from 'rxjs'
-import type { Boundary } from 'rxraft'
+import type { Boundary } from 'rxraft/internal'
 import { runtime } from '../ambient.ts'
 import type { LockKind } from '../protocol.ts'
 import type { Link } from './link.ts'

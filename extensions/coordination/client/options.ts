@@ -1,6 +1,6 @@
 // Finds options that would be ignored without a word.
 
-import { optionCheck } from 'rxraft'
+import { optionCheck } from 'rxraft/internal'
 
 export const JOB_OPTIONS = [
   'key',

@@ -1,6 +1,6 @@
 // One row for each member of a coordinator, and of what it returns.
 
-import type { BoundaryRow, BoundaryRows } from 'rxraft'
+import type { BoundaryRow, BoundaryRows } from 'rxraft/internal'
 import { RETRY_DELAY } from './link.ts'
 import type { Leadership, Lock, LockPromises } from './lock.ts'
 import type { CheckNames } from './options.ts'

@@ -1,5 +1,5 @@
 import { from, observable, type Observer, type Subscription } from 'rxjs'
-import type { Boundary } from 'rxraft'
+import type { Boundary } from 'rxraft/internal'
 import { isObservableInput, type Work } from './calls.ts'
 
 export interface RunObserver<T> extends Observer<T> {

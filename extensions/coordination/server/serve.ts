@@ -16,7 +16,8 @@ import {
   tap,
   type Observable,
 } from 'rxjs'
-import { boundaryOf, ConfigError } from 'rxraft'
+import { ConfigError } from 'rxraft'
+import { boundaryOf } from 'rxraft/internal'
 import type { LogEvent, WatchSource } from 'rxraft/client/server'
 import * as check from '../checks.ts'
 import { Observers } from '../observers.ts'

@@ -1,13 +1,5 @@
-import {
-  isCaughtUp,
-  isReady,
-  type Index,
-  type Members,
-  type Millis,
-  type NodeId,
-  type Position,
-  type State,
-} from 'rxraft'
+import type { Index, Members, Millis, NodeId, Position, State } from 'rxraft'
+import { isCaughtUp, isReady } from 'rxraft/internal'
 
 /** What the rules need of the engine's state. */
 export interface View {

@@ -11,7 +11,8 @@ import {
   take,
   tap,
 } from 'rxjs'
-import { stopMessages, stopSignals, type Notice } from 'rxraft'
+import type { Notice } from 'rxraft'
+import { stopMessages, stopSignals } from 'rxraft/internal'
 import { leavingOnSignal } from '../leave.ts'
 import type { Companion } from '../loop.ts'
 import type { ReplicaOptions } from '../options.ts'

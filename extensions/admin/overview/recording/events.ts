@@ -7,7 +7,8 @@ import {
   throttleTime,
   type Observable,
 } from 'rxjs'
-import { levelOf, type Notice } from 'rxraft'
+import type { Notice } from 'rxraft'
+import { levelOf } from 'rxraft/internal'
 import { safeMessage } from '../../monitoring/logLine.ts'
 import { isRepeated } from '../../monitoring/logLines.ts'
 import type { Facts, ServerEvent, Time } from '../report.ts'

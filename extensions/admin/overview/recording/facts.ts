@@ -13,7 +13,8 @@ import {
   type Observable,
 } from 'rxjs'
 import { whyLeaderless, type NodeId, type Notice, type Peer, type Step } from 'rxraft'
-import { isGood, type Metrics } from 'rxraft/metrics'
+import type { Metrics } from 'rxraft/metrics'
+import { isGood } from 'rxraft/internal'
 import { currentStatus, latestOf } from '../../currentStatus.ts'
 import { listedMembers } from '../../memberList.ts'
 import type { MeasuredLimits } from '../../limitUsage.ts'

@@ -1,4 +1,4 @@
-import { spareServers as countSpare } from 'rxraft/metrics'
+import { spareServers as countSpare } from 'rxraft/internal'
 import type { Health, MarbleView, QuorumView, Sentence } from '../view.ts'
 import { blockedConsumersOf } from './consumers.ts'
 import {

@@ -1,5 +1,5 @@
 import type { NodeId, Term } from 'rxraft'
-import { isGood } from 'rxraft/metrics'
+import { isGood } from 'rxraft/internal'
 import type { MemberInfo } from '../../memberList.ts'
 import {
   historyOf,
