@@ -78,9 +78,9 @@ describe('the package', () => {
     rmSync(cwd, { recursive: true })
   })
 
-  it('pins msgpackr, which writes the stored bytes, and sorted-btree, whose nodes tables use, and lets users update the other libraries', () => {
+  it('pins croner, which decides what a command refuses, msgpackr, which writes the stored bytes, and sorted-btree, whose nodes tables use, and lets users update the other libraries', () => {
     const pinned = Object.entries(manifest.dependencies).filter(([, range]) => /^\d/.test(range))
-    expect(pinned.map(([name]) => name)).toEqual(['msgpackr', 'sorted-btree'])
+    expect(pinned.map(([name]) => name)).toEqual(['croner', 'msgpackr', 'sorted-btree'])
   })
 
   it('installs beside any NestJS, because npm refuses an optional peer of another version', () => {
