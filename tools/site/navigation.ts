@@ -30,7 +30,7 @@ const GROUPS = [
   [
     'Reference',
     'reference',
-    'exports node options machines replicas deploy-checks tables sqlite coordination adapters errors command-line http-api metrics log-events runtimes',
+    'exports node options machines replicas deploy-checks tables sqlite coordination recipes adapters errors command-line http-api metrics log-events runtimes',
   ],
   ['For contributors', 'internals', 'architecture vocabulary laws'],
 ] as const
