@@ -98,7 +98,9 @@ async function measureRxraft(setup: Setup, isDatabase: boolean): Promise<Measure
       count('while setting', 'elections', stored.term - last.term)
       await sleep(IDLE_SECONDS * 1000)
       last = await mark()
-      count(`idle for ${IDLE_SECONDS} s`, 'entries', last.index - stored.index - 1)
+      // A database has a clock, so the mark comes with an entry for its time.
+      const own = isDatabase ? 2 : 1
+      count(`idle for ${IDLE_SECONDS} s`, 'entries', last.index - stored.index - own)
     })
     count('while firing', 'elections', (await mark()).term - last.term)
     return [...measured, ...counts]
