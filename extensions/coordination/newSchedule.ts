@@ -23,6 +23,9 @@ export interface DeleteScheduleOptions {
   readonly removeJobs?: boolean
 }
 
+/** A name such as `@daily`, or five or six fields. */
+const FIELDS = /^(@\w+|[^\s:]+(\s+[^\s:]+){4,5})$/
+
 /** Throws `ConfigError`. The caller checks the expression and the time zone, and adds the times. */
 export function newSchedule(
   queue: string,
@@ -46,7 +49,7 @@ export function newSchedule(
         'left out beside `every`: for a local time, give a cron expression',
       )
     timing.when = { every: when.every }
-  } else if (when.includes(':') || when.trim().split(/\s+/).length > 6) {
+  } else if (!FIELDS.test(when.trim())) {
     // The library would take a date, which engines parse differently, or a year, which may be over.
     throw new ConfigError(
       'expression',

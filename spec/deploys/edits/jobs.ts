@@ -114,11 +114,11 @@ export const JOB_EDITS: readonly Edit[] = [
       setSchedule(context, queue, 'kept', '0 3 * * *', 1, { timeZone: 'Europe/Berlin' })
       setSchedule(context, queue, 'deleted', { every: 60_000 }, 2)
       deleteSchedule(context, queue, 'deleted')
-      removeJob(context, queue, 1)
+      removeJob(context, queue, enqueue(context, queue, 3))
     }),
     traffic: { bookings: 'plain', hasJobs: true },
     feature: (seat) => ({
-      commands: [addJob(seat), addJob(seat), { type: 'book', seat, name: 'ada', note: seat }],
+      commands: [addJob(seat), { type: 'book', seat, name: 'ada', note: seat }],
       query: countJobs(seat),
       answer: { ...waiting(1), schedules: 1 },
     }),

@@ -108,6 +108,7 @@ it.each<[RegExp, ...unknown[]]>([
   [/expression.*61/, 'x', '61 * * * *', 1],
   [/no day that exists/, 'x', '0 0 30 2 *', 1],
   [/runAt/, 'x', '2030-01-01T00:00:00', 1],
+  [/five or six fields/, 'x', 'daily', 1],
   [/five or six fields/, 'x', '0 0 0 1 1 * 2020', 1],
   [/timeZone.*BST/, 'x', '0 3 * * *', 1, { timeZone: 'BST' }],
   [/timeZone.*IANA/, 'x', '0 3 * * *', 1, { timeZone: 'Europe/Berln' }],
