@@ -26,7 +26,9 @@ describe('the mutants', () => {
   })
 
   test.each(mutants)('$name is made from the engine as it is, and compiles', async (mutant) => {
-    expect(mutant.file).toMatch(/^(lib|operators|node|adapters|extensions\/replica)\//)
+    expect(mutant.file).toMatch(
+      /^(lib|operators|node|adapters|extensions\/(replica|coordination))\//,
+    )
     const source = readFileSync(mutant.file, 'utf8')
     expect(await compiled(plant(mutant, source))).not.toBe(await compiled(source))
   })

@@ -299,7 +299,7 @@ describe('the fields of `initial`', () => {
 
   it('cannot be renamed', () => {
     const servers = deployed(first, withFields({ places: '' }, 'places'))
-    expect(servers.errors.a?.message).toMatch(/state\.seats.*state\.places.*deploying\.md/)
+    expect(servers.errors.a?.message).toMatch(/state\.seats.*state\.places.*deploy-checks\.md/)
   })
 })
 
