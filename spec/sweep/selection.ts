@@ -29,14 +29,14 @@ function matching(pattern: string): Selection {
 const PAIR_STRIDE = 3
 const HABIT_STRIDE = 7
 
-/** Some habits act only on a member like this one, so the sample has it in each state. */
-const ALWAYS = 'node.consume'
+/** Some habits act only on members like these, so the sample has them in each state. */
+const ALWAYS = ['node.consume', 'schedule.run']
 
 function sample(): Selection {
   const counts = new Map<NamedHabit, number>()
   return {
     hasPair: (member, state) =>
-      member.name === ALWAYS ||
+      ALWAYS.includes(member.name) ||
       // With `sameHost`, a cell costs several times as much.
       (!state.sameHost && (MEMBERS.indexOf(member) + STATES.indexOf(state)) % PAIR_STRIDE === 0),
     hasHabit(habit) {
