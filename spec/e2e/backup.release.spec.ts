@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { readdirSync, writeFileSync } from 'node:fs'
+import { readdirSync, writeFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { BackupSummary } from 'rxraft'
@@ -117,7 +117,9 @@ test(
     await ask(a.http, '/kv/greeting', { method: 'PUT', body: 'hello' })
     const [peer, http] = await freePorts(2)
     const shell = { cwd: servers.data, env: { ...process.env, RXRAFT_SERVERS: a.http } }
-    const blocks = ['operate', 'store'].flatMap((folder) => blocksOf(`docs/${folder}/backups.md`))
+    const store = 'docs/store/operating.md'
+    const [section] = /^## Back up[^]*?^## /m.exec(readFileSync(store, 'utf8'))!
+    const blocks = [...blocksOf('docs/operate/backups.md'), ...blocksOf(store, section)]
     for (const { code } of blocks.filter((it) => it.language === 'sh')) {
       const script = code
         .replaceAll(/:([78])101/g, (_, kind) => `:${kind === '7' ? peer : http}`)

@@ -67,7 +67,7 @@ const MISTAKES: readonly (readonly [string, string, Request, Request])[] = [
   ],
   [
     'bad-request',
-    'its headers are too large',
+    'has headers that are too large',
     put('/kv/y', { big: 'x'.repeat(100_000) }),
     put('/kv/y'),
   ],
