@@ -2,6 +2,7 @@ import { ConfigError } from '../../lib/protocol/errors.ts'
 import { checkNames } from '../../lib/options/names.ts'
 import { applyOf, commandTable, lastSince, queryOf, queryTable } from './handlers.ts'
 import type {
+  AnyClock,
   AnyResult,
   Calls,
   ContextWith,
@@ -63,7 +64,7 @@ export function defineMachine<
     Q & QueryHandlers<NoInfer<S>, NoInfer<R>>,
     HasClock
   >,
-): DefinedMachine<S, ReducerCalls<H>, Calls<Q>>
+): DefinedMachine<S, ReducerCalls<H>, Calls<Q>, S, AnyClock<HasClock>>
 export function defineMachine(options: object): object {
   checkNames('defineMachine', options, true)
   const definition = Object(options) as MachineDefinition<unknown, unknown, unknown, boolean>

@@ -7,6 +7,7 @@ import type { Call } from '../../lib/types/calls.ts'
 import type { ApplyContext, Machine } from '../../lib/types/machine.ts'
 import { applyOf, commandTable, lastSince, queryOf, queryTable } from './handlers.ts'
 import type {
+  AnyClock,
   AnyResult,
   Calls,
   ContextWith,
@@ -21,14 +22,18 @@ import type {
 } from './types.ts'
 
 /** What `defineUpgrade` takes. Write `upgrade` before the handlers: TypeScript infers their state from it. */
-export interface UpgradeDefinition<Old, New, Commands, Queries, HasClock> extends StateOptions<
-  NoInfer<New>,
-  HasClock
-> {
+export interface UpgradeDefinition<
+  Old,
+  New,
+  Commands,
+  Queries,
+  HasClock,
+  HadClock = false,
+> extends StateOptions<NoInfer<New>, HasClock> {
   /** The version that brings the new state. It is above that of the previous machine. */
   readonly version: number
   /** Turns the last state of the previous machine into the new one: see `Machine.upgrade`. */
-  readonly upgrade: (state: Old, context: ContextWith<NoInfer<HasClock>>) => New
+  readonly upgrade: (state: Old, context: ContextWith<NoInfer<AnyClock<HasClock, HadClock>>>) => New
   /** A handler for each earlier command, which keeps its fields and its schema, and those of new commands. */
   readonly commands: Commands
   /** A handler for each earlier query, and those of new queries. */
@@ -63,24 +68,38 @@ export function defineUpgrade<
   Old,
   New,
   Schemas,
-  H extends ReducerHandlers<New, HasClock, NoInfer<R>, SchemasIn<H>, C>,
+  H extends ReducerHandlers<New, AnyClock<HasClock, HadClock>, NoInfer<R>, SchemasIn<H>, C>,
   R extends AnyResult,
   Queries = Record<never, never>,
   HasClock extends boolean = false,
+  HadClock = boolean,
 >(
-  previous: DefinedMachine<S, C, Q, Old>,
+  previous: DefinedMachine<S, C, Q, Old, HadClock>,
   options: UpgradeDefinition<
     NoInfer<Old>,
     New,
     H &
-      ReducerHandlers<NoInfer<New>, NoInfer<HasClock>, NoInfer<R>, Schemas, NoInfer<C>> &
+      ReducerHandlers<
+        NoInfer<New>,
+        NoInfer<AnyClock<HasClock, HadClock>>,
+        NoInfer<R>,
+        Schemas,
+        NoInfer<C>
+      > &
       NoInfer<Readonly<Record<NameOf<C>, unknown>>>,
     Queries &
       QueryHandlers<NoInfer<New>, NoInfer<R>> &
       EarlierQueries<NoInfer<New>, NoInfer<Q>, NoInfer<R>>,
-    HasClock
+    HasClock,
+    HadClock
   >,
-): DefinedMachine<S | New, Merged<C, ReducerCalls<H>>, Merged<Q, Calls<Queries>>, New>
+): DefinedMachine<
+  S | New,
+  Merged<C, ReducerCalls<H>>,
+  Merged<Q, Calls<Queries>>,
+  New,
+  AnyClock<HasClock, HadClock>
+>
 export function defineUpgrade(given: object, options: object): object {
   checkNames('defineUpgrade', options, true)
   const [previous, next] = [given as Previous, Object(options) as Next]

@@ -117,14 +117,23 @@ interface Named<K> {
 }
 
 /** What `defineMachine` returns: an ordinary machine with the types of its calls. `Latest` is the state of its last version. */
-export interface DefinedMachine<S, C extends Call, Q extends Call, Latest = S>
+export interface DefinedMachine<S, C extends Call, Q extends Call, Latest = S, HasClock = boolean>
   extends
     Machine<S, C['logged'], C['result'], Q['input'], Q['result']>,
     Typed<MachineTypes<S, C, Q>> {
   query(state: S, query: Q['input']): Q['result']
   /** Carries `Latest` to `defineUpgrade`. The property has no value. */
   readonly '~latest'?: Latest
+  /** Carries `HasClock` too, and has no value. As a method, it lets machines with and without a clock replace each other. */
+  '~clock'?(hasClock: HasClock): void
 }
+
+/** `true` if this version or an earlier one surely has a clock. */
+export type AnyClock<Own, Earlier = false> = [Own] extends [true]
+  ? true
+  : [Earlier] extends [true]
+    ? true
+    : boolean
 
 /** What both `defineMachine` and `defineUpgrade` take. */
 export interface StateOptions<S, HasClock> extends Pick<

@@ -256,3 +256,30 @@ compiles('plain machines keep their types, and mocks need nothing new', async ()
   ): { readonly [K in keyof P]: NodePart<P[K]> } => partsOf(node as never, combine(parts))
   return [plain, servers, partsIn]
 })
+
+compiles('an upgrade keeps the clock of every earlier version, and invents none', () => {
+  const plain = defineMachine({ initial: 0, commands: { tick: (n) => [n, n] } })
+  const timed = defineMachine({ initial: 0, clock: true, commands: { tick: (n) => [n, n] } })
+  const second = defineUpgrade(timed, {
+    version: 1,
+    upgrade: (n, { now }) => n + now,
+    commands: { tick: (n, _, { now }) => [n + now, n] },
+  })
+  defineUpgrade(second, {
+    version: 2,
+    upgrade: (n) => n,
+    commands: { tick: (n, _, { random }) => [n + random(), n] },
+  })
+  defineUpgrade(plain, {
+    version: 1,
+    upgrade: (n) => n,
+    commands: {
+      tick: (n, _, context) => {
+        expectTypeOf(context).not.toExtend<{ now: number }>()
+        return [n, n]
+      },
+    },
+  })
+  const swapped: [typeof plain, typeof timed] = [timed, plain]
+  return swapped
+})
