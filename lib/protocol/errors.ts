@@ -311,7 +311,9 @@ function show(value: unknown): string {
   if (typeof value === 'string') return `"${value}"`
   if (typeof value === 'function') return 'a function'
   try {
-    return (typeof value === 'object' ? JSON.stringify(value) : undefined) ?? String(value)
+    const json = typeof value === 'object' ? JSON.stringify(value) : undefined
+    // The JSON of an invalid date is `null`.
+    return json === undefined || json === 'null' ? String(value) : json
   } catch {
     return 'an object'
   }

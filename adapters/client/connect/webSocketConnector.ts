@@ -37,8 +37,9 @@ export function webSocketConnector(
     if (typeof text !== 'string' || !/^wss?:/i.test(text)) return undefined
     const { href, protocol } = checkUrl(text, config)
     if (Socket === undefined) {
-      const shown = 'missing: this runtime has none of its own'
-      throw new ConfigError('WebSocket', shown, 'a class, such as that of the package ws')
+      const expected =
+        'an option of connect(), because this runtime has no such class: pass that of the package ws'
+      throw new ConfigError('WebSocket', undefined, expected)
     }
     const connect = () =>
       openWebSocket(href, Socket, more, config).pipe(

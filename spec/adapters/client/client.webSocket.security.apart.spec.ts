@@ -178,7 +178,9 @@ describe('an address', () => {
     onTestFinished(() => void vi.unstubAllGlobals())
     const options = { servers: (await TestCluster.open('a')).addresses, cluster: 'shop' }
     vi.stubGlobal('WebSocket', undefined)
-    expect(() => connect(options)).toThrow('WebSocket is "missing: this runtime has none')
+    expect(() => connect(options)).toThrow(
+      /^WebSocket is undefined: .* option of connect.* package ws$/,
+    )
     vi.stubGlobal('WebSocket', WebSocket)
     const client = connect(options)
     expect(await firstValueFrom(client.propose(2))).toMatchObject({ result: 'counted to 2' })

@@ -17,6 +17,13 @@ describe('a job', () => {
     )
   })
 
+  it('is refused with an invalid date, which the error does not call null', async () => {
+    const { a, settle } = createWorld()
+    await expect(settle(a.queue('q').add(1, { runAt: new Date('soon') }))).rejects.toThrow(
+      'runAt is Invalid Date: it should be a valid Date',
+    )
+  })
+
   it('counts downtime towards runAt, up to a day for each restart', async () => {
     const { a, on, crash, restart, now, pass, settle } = createWorld()
     await settle(
