@@ -1,5 +1,6 @@
 import type { Subscription } from 'rxjs'
 import type { RaftOptions } from '../../lib/options/options.ts'
+import { isRaftError } from '../../lib/protocol/errors.ts'
 import type { RaftNode } from '../../lib/types/node.ts'
 import { stopMessages, stopSignals } from './stopRequests.ts'
 
@@ -48,9 +49,23 @@ function exitWhenIdle(): void {
   AbortSignal.timeout(CLEANUP_MS).addEventListener('abort', exitNow)
 }
 
+/** The stop rejects calls that wait, as in a top-level `await node.ready()`. That must not cut the shutdown short. */
+function onUncaught(error: unknown): void {
+  if (isCancelledByStop(error) || globalThis.process.listenerCount('uncaughtException') > 1) return
+  console.error(error)
+  globalThis.process.exit(1)
+}
+
+const isCancelledByStop = (error: unknown): boolean =>
+  isRaftError(error) &&
+  error.code === 'stopped' &&
+  error.outcome === 'none' &&
+  error.cause === undefined
+
 function endAll(exit: () => void): void {
   if (isExiting) return
   isExiting = true
+  globalThis.process.prependListener('uncaughtException', onUncaught)
   void Promise.allSettled([...endings].map(async (end) => await end())).then((results) => {
     for (const result of results) {
       if (result.status === 'fulfilled') continue
