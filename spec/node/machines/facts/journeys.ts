@@ -1,7 +1,19 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
-import { filter, firstValueFrom, ignoreElements, lastValueFrom, merge, NEVER, retry } from 'rxjs'
+import {
+  concatMap,
+  filter,
+  firstValueFrom,
+  ignoreElements,
+  lastValueFrom,
+  NEVER,
+  repeat,
+  retry,
+  take,
+  takeUntil,
+  type Observable,
+} from 'rxjs'
 import { restoreCluster, type ApplyContext, type RaftNode, type RequestId } from 'rxraft'
 import { existingDatabase, type Database, type SqliteContext } from 'rxraft/machine/sqlite'
 import { recoverCluster } from 'rxraft/storage/file'
@@ -78,7 +90,7 @@ export class Journey {
       now: () => NOW,
       fingerprintEntries: 2,
       snapshotTailBytes: 0,
-      // Then only the journey changes the leader, also on a busy machine.
+      // Then a busy machine changes the leader less often.
       checkQuorum: false,
       proposeTimeout: 100_000,
       queryTimeout: 100_000,
@@ -117,9 +129,23 @@ export class Journey {
     const a = this.node('a')
     await lastValueFrom(a.snapshot())
     const b = await this.start('b', { library })
-    await lastValueFrom(a.change({ voters: ['b'] }).pipe(untilDone()))
+    await this.asLeader(a, a.change({ voters: ['b'] }).pipe(untilDone()))
     await b.ready()
     return b
+  }
+
+  /** Resolves with the last value of `work$`. A pause of the process can cause an election, so the other server keeps handing over. */
+  asLeader<T>(node: Node, work$: Observable<T>): Promise<T> {
+    const other = this.#nodes.has('b') ? this.node(node.id === 'a' ? 'b' : 'a') : undefined
+    const handOver$ = other?.transfer(node.id).pipe(untilDone(), repeat({ delay: 20 })) ?? NEVER
+    return lastValueFrom(
+      node.status$.pipe(
+        filter(({ role }) => role === 'leader'),
+        take(1),
+        concatMap(() => work$),
+        takeUntil(handOver$.pipe(ignoreElements())),
+      ),
+    )
   }
 
   async restore(options: object): Promise<Node> {
@@ -183,11 +209,3 @@ export const WAYS = {
 
 /** A server may be too slow to catch up within an election timeout. */
 const untilDone = <T>() => retry<T>({ delay: 20 })
-
-export function lead(journey: Journey, node: Node): Promise<unknown> {
-  const transfer$ =
-    node.id === 'b' ? journey.node('a').transfer('b').pipe(untilDone(), ignoreElements()) : NEVER
-  return firstValueFrom(
-    merge(node.status$.pipe(filter(({ role }) => role === 'leader')), transfer$),
-  )
-}

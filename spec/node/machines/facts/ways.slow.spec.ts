@@ -3,23 +3,26 @@ import { join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import {
   catchError,
+  concat,
   filter,
+  first,
   firstValueFrom,
-  lastValueFrom,
   map,
   noop,
   of,
+  retry,
+  takeUntil,
   takeWhile,
   toArray,
 } from 'rxjs'
 import type { RaftError } from 'rxraft'
-import { beforeAll, describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { LATEST_LEVEL } from '../../../../lib/protocol/levels.ts'
 import type { Facts } from '../../../../node/machines/common/facts.ts'
 import { temporaryDirectories } from '../../../adapters/storage/directories.ts'
 import { released } from '../../../../tools/rig/released.ts'
 import { levelOf } from '../../../support/levelOf.ts'
-import { Journey, lead, NOW, WAYS, type Kind, type Library, type Node } from './journeys.ts'
+import { Journey, NOW, WAYS, type Kind, type Library, type Node } from './journeys.ts'
 
 // Every fact against every way on which a state travels. docs/internals/facts.md has the same table.
 
@@ -55,7 +58,6 @@ async function look(journey: Journey, node: Node): Promise<Seen> {
   const inLog = (command: string) =>
     typeof log === 'string' ? log : log.filter((it) => it.command === command).map(({ ok }) => ok)
   const seal = levelOf(node)
-  await lead(journey, node)
   const retry$ = node.propose('again', { request: journey.request })
   const outbox$ = node.consume('mailer', noop, { results: true, includeFailed: true }).pipe(
     takeWhile(({ command }) => command !== 'next'),
@@ -63,7 +65,9 @@ async function look(journey: Journey, node: Node): Promise<Seen> {
     toArray(),
   )
   return {
-    sessions: await lastValueFrom(retry$).then((last) => 'result' in last && last.result, codeOf),
+    sessions: await journey
+      .asLeader(node, retry$)
+      .then((last) => 'result' in last && last.result, codeOf),
     owner: journey.owned && node.tools?.ownerOf?.(journey.owned),
     skipped: inLog('once'),
     failed: inLog('throws'),
@@ -72,7 +76,10 @@ async function look(journey: Journey, node: Node): Promise<Seen> {
     switchedAt: followed.type === 'commit' && [followed.version, followed.now],
     stamp: next.split(' ')[2],
     consumers,
-    outbox: await lastValueFrom(outbox$.pipe(catchError((error: unknown) => of(codeOf(error))))),
+    outbox: await journey.asLeader(
+      node,
+      outbox$.pipe(catchError((error: unknown) => of(codeOf(error)))),
+    ),
     outcomes: comparison.outcomes.failed.includes(journey.failedAt),
     fingerprints: fingerprints.taken.some(({ index }) => index < journey.failedAt + 10),
     changes: comparison.changes && [
@@ -173,7 +180,23 @@ describe.each(rows)('%s: %s', (kind, way) => {
     ...(kind === 'reducer' && { changes: undefined }),
     ...LOST[way](kind),
   }
-  it.each(Object.keys(WHOLE) as (keyof Seen)[])('%s', async (fact) => {
-    expect((await journeys.get(`${kind} ${way}`)!)[fact]).toEqual(expected[fact])
+  // A journey that hangs then costs one timeout, and not one for each fact.
+  let seen: Seen
+  beforeAll(async () => {
+    seen = await journeys.get(`${kind} ${way}`)!
+  }, 300_000)
+  it.each(Object.keys(WHOLE) as (keyof Seen)[])('%s', (fact) => {
+    expect(seen[fact]).toEqual(expected[fact])
   })
+})
+
+it('a journey gets the leadership back after an election', async () => {
+  const journey = new Journey('reducer', newDirectory())
+  onTestFinished(() => journey.stop())
+  await journey.gather()
+  const b = await journey.addB()
+  const lost$ = b.status$.pipe(filter(({ role }) => role !== 'leader'))
+  const lose$ = b.transfer('a').pipe(retry({ delay: 20 }), takeUntil(lost$))
+  const back$ = b.status$.pipe(first(({ role }) => role === 'leader'))
+  expect(await journey.asLeader(b, concat(lose$, back$))).toMatchObject({ leader: 'b' })
 })
