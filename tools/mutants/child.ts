@@ -6,7 +6,9 @@ import type { Catch, Hunt } from './hunt.ts'
  * it ends without a result: a mutant that hangs or breaks the simulator itself proves nothing.
  */
 export async function hunting(module: string, hunt: Hunt, limit: number): Promise<Catch | null> {
-  const args = ['--input-type=module', '-', JSON.stringify(hunt)]
+  // Simulated clusters allocate much, so a large young generation saves them garbage collections.
+  const heap = ['--min-semi-space-size=64', '--max-semi-space-size=64']
+  const args = [...heap, '--input-type=module', '-', JSON.stringify(hunt)]
   const child = startNode(args)
   child.process.stdin!.on('error', () => undefined) // a child that dies early says why on stderr
   child.process.stdin!.end(module)
