@@ -57,10 +57,7 @@ function onUncaught(error: unknown): void {
 }
 
 const isCancelledByStop = (error: unknown): boolean =>
-  isRaftError(error) &&
-  error.code === 'stopped' &&
-  error.outcome === 'none' &&
-  error.cause === undefined
+  isRaftError(error) && error.code === 'stopped' && error.cause === undefined
 
 function endAll(exit: () => void): void {
   if (isExiting) return

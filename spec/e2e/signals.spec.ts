@@ -29,6 +29,12 @@ const BUG = `await node.ready().catch(() => { throw new Error('a bug') })`
 describe('a signal while the program waits for its cluster', () => {
   it.each([
     ['is no crash at the top level', 'await node.ready()', 0, /^cleaned up\n$/],
+    [
+      'is no crash in a call with an unknown outcome',
+      'await node.promises.seal(5)',
+      0,
+      /^cleaned up\n$/,
+    ],
     ['is no crash in an async function', 'void node.ready()', 0, /^cleaned up\n$/],
     [
       'still rejects the call',
