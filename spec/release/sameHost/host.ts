@@ -14,6 +14,7 @@ const JOURNAL = `
   import { filter, take } from 'rxjs'
 
   const note = (kind, value) => appendFileSync('journal', JSON.stringify({ kind, value, pid: process.pid }) + '\\n')
+  const describe = (error) => [error, 'in', node.id, 'after', process.uptime(), 's'].join(' ')
   const jobs = coordinator.queue('jobs')
   jobs.work(({ value }) => note('ran', value), { concurrency: 10 }).subscribe()
   coordinator.schedule('tick', '* * * * * *').subscribe(({ due }) => note('fired', due))
@@ -22,7 +23,7 @@ const JOURNAL = `
   void node.ready().then(() => note('ready'), () => {})
   const server = createServer(({ url }, response) => {
     response.setHeader('connection', 'close')
-    jobs.add(url.slice(1)).then(() => response.end(), (error) => response.writeHead(503).end(error.code))
+    jobs.add(url.slice(1)).then(() => response.end(), (error) => response.writeHead(503).end(describe(error)))
   })
   server.listen(process.env.PORT, '127.0.0.1')
   node.onStop(() => server.close())`
