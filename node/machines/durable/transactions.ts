@@ -109,6 +109,11 @@ export class Transactions<C> {
       machine.fingerprint!(),
     )
     const fingerprint = addFingerprint(journal.facts, toFingerprint(index, value))
+    // A quiet cluster has no next transaction, and a server that has lost this fingerprint cannot break a tie.
+    const rows = journal.finish(open.last)
+    yield* callMachine(`commit the fingerprint of entry ${index}`, index + 1, () =>
+      machine.commit(rows),
+    )
     return [...applied.slice(0, -1), { ...last, fingerprints: [fingerprint] }]
   }
 

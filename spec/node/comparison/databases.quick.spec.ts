@@ -2,6 +2,7 @@ import { Diverged } from 'rxraft'
 import { expect, it } from 'vitest'
 import { delayed } from '../../../extensions/testing/simulation/durable/databaseFaults.ts'
 import { SimulatedDatabase } from '../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
+import { losesLastFingerprint } from '../machines/durable/losesLastFingerprint.ts'
 import { repaired, Servers, type Sum } from './servers.ts'
 
 const set = (value: string) => ({ type: 'append', key: 'k', value }) as never
@@ -41,7 +42,11 @@ it('a quiet server compares an earlier fingerprint if a restart has cost it the 
   let isFaulty = true
   const mended = { ...c!, fingerprint: () => (isFaulty ? 'another' : c!.fingerprint!()) }
   for (const id of 'abc') servers.stop(id)
-  for (const [id, machine] of Object.entries({ a, b, c: mended }))
+  for (const [id, machine] of Object.entries({
+    a,
+    b,
+    c: { ...mended, ...losesLastFingerprint(mended) },
+  }))
     servers.start(machine as unknown as Sum, id)
   for (const value of 'wxyz') servers.apply(set(value))
   expect(servers.status('c').difference).toBeDefined()

@@ -234,7 +234,7 @@ function* restartFromSnapshot({ stage, operator, subscribers }: ClusterRun): Scr
   yield* catchUp(stage)
   const id = stage.chance.pick(stage.memberIds)
   const taken = () => stage.stateOf(id)!.fingerprints.taken.map(({ index }) => index)
-  // A database stores a fingerprint with its next transaction.
+  // A crash can cost a database the fingerprint of its last entry.
   const before = taken().findLast((index) => index < stage.model.last) ?? 0
   yield* stage.succeed('snapshot()', () => nodeOf(stage, id).snapshot())
   operator.restart(id)

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest'
 import type { DurableStore } from '../../../../extensions/testing/simulation/durable/simulatedDatabase.ts'
 import { ASK_MS } from '../../../../lib/protocol/state/comparison.ts'
 import { append, Servers } from './support.ts'
+import { losesLastFingerprint } from './losesLastFingerprint.ts'
 
 // A copy of a database is newer than its snapshot, and can lack the fingerprint of its last entry.
 
@@ -42,21 +43,25 @@ it("a starting server asks for another check if its copy of a database has passe
   expect((await statusOf(b)).isReady).toBe(true)
 })
 
+const passFingerprint = async (a: Parameters<typeof statusOf>[0]): Promise<void> => {
+  do await a.append('x')
+  while ((await statusOf(a)).appliedIndex % FINGERPRINT_ENTRIES !== 0)
+}
+
+const garbles = (machine: DurableStore): Partial<DurableStore> => ({
+  apply: (entries) => machine.apply(entries.map((it) => ({ ...it, command: append('?') }))),
+})
+
 it('a repair ends a difference at a fingerprint that its source has lost in a restart', async () => {
   const { servers, a, b, c } = started([...'abc'])
-  const passFingerprint = async (): Promise<void> => {
-    do await a.append('x')
-    while ((await statusOf(a)).appliedIndex % FINGERPRINT_ENTRIES !== 0)
-  }
-  const garbles = (machine: DurableStore): Partial<DurableStore> => ({
-    apply: (entries) => machine.apply(entries.map((it) => ({ ...it, command: append('?') }))),
-  })
-  await passFingerprint()
+  a.start(losesLastFingerprint)
+  await servers.advance(1_000)
+  await passFingerprint(a)
   await a.append('x')
   await servers.advance(100)
   c.start(garbles)
   await servers.advance(100)
-  await passFingerprint()
+  await passFingerprint(a)
   a.start()
   await servers.advance(1_000)
   await servers.settle(lastValueFrom(a.node.transfer('b')))
@@ -66,4 +71,20 @@ it('a repair ends a difference at a fingerprint that its source has lost in a re
   await servers.settle(lastValueFrom(c.node.repair({ from: 'a' })))
   await servers.advance(3 * ASK_MS)
   for (const server of [a, b, c]) expect((await statusOf(server)).isReady).toBe(true)
+})
+
+it('a server that restarts right after a fingerprint still confirms the sound side', async () => {
+  const { servers, a, b, c } = started([...'abc'])
+  await passFingerprint(a)
+  await a.append('x')
+  await servers.advance(100)
+  c.start(garbles)
+  await servers.advance(100)
+  await passFingerprint(a)
+  a.start()
+  await servers.advance(1_000)
+  await servers.settle(lastValueFrom(a.node.transfer('b')))
+  await servers.advance(2_000)
+  const statuses = await Promise.all([a, b, c].map(statusOf))
+  expect(statuses.map(({ isReady }) => isReady)).toEqual([true, true, false])
 })
