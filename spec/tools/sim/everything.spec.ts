@@ -9,7 +9,7 @@ it('a run with everything on keeps all promises, through deploys and a restore',
 })
 
 /** Few schedules reach this case. Without shortcuts a schedule stays the same, because marble tests keep their columns. */
-const RARE = { pause: 94, settings: { shortcuts: false } }
+const RARE = { pause: 71, settings: { shortcuts: false } }
 
 it.each([
   ['a deadly commit fails when the only voter replays it', 710_230, 'deadlyCommit', {}],
