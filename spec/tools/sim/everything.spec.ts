@@ -14,6 +14,7 @@ const RARE = { pause: 71, settings: { shortcuts: false } }
 it.each([
   ['a deadly commit fails when the only voter replays it', 710_230, 'deadlyCommit', {}],
   ['the only database that is left differs', 720_003, 'chooseLastState', RARE],
+  ['a repair copies commits that only a failed database knows', 1_600_143, 'repair', {}],
 ])('a cluster recovers when %s', async (_, seed, fault, change) => {
   const preset = { ...presets.everything, ...change }
   const { violations, faults } = await simulateEverything(

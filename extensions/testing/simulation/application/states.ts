@@ -23,6 +23,9 @@ const RECHECK_MS = 5
 /** How new a state has to be. */
 type Age = { readonly at: Index } | { readonly atLeast: Index }
 
+const lastEntryOf = (books: Partial<Books>): Index =>
+  Math.max(0, ...Object.values(books).map(lastIndexIn))
+
 /** Compares every state and result with the model. They may differ only where a fault has struck a machine. */
 export class States {
   /** The struck entries whose effect a snapshot has carried to another server. */
@@ -30,6 +33,8 @@ export class States {
   readonly outcomes: Outcomes
   readonly #differences: Differences
   readonly #reducer: BooksReducer
+  /** The last entry that a database has had when a server opened or received it. */
+  #lastStored: Index = 0
 
   constructor(private readonly stage: Stage) {
     this.#differences = new Differences(stage)
@@ -41,10 +46,12 @@ export class States {
   /** Checks a state that a server gives to the application. */
   served(id: NodeId, what: string, books: Partial<Books>, age: Age): void {
     // A machine can apply an entry before the model gets the step that commits it.
-    this.stage.cluster.clock.after(0, () => {
-      const wrong = this.check(id, what, books, age).filter((index) => !this.spread.has(index))
-      this.#differences.checkUnknown(id, what, wrong)
-    })
+    this.stage.cluster.clock.after(0, () =>
+      this.#whenModelHas(books, () => {
+        const wrong = this.check(id, what, books, age).filter((index) => !this.spread.has(index))
+        this.#differences.checkUnknown(id, what, wrong)
+      }),
+    )
     this.#differences.checkSilent(id, what)
   }
 
@@ -60,8 +67,7 @@ export class States {
   /** Returns the struck entries at which the state differs. */
   check(id: NodeId, what: string, books: Partial<Books>, age: Age): readonly Index[] {
     const { model } = this.stage
-    const last =
-      'at' in age ? age.at : Math.max(age.atLeast, ...Object.values(books).map(lastIndexIn))
+    const last = 'at' in age ? age.at : Math.max(age.atLeast, lastEntryOf(books))
     return PARTS.filter((part) => part in books).flatMap((part) => {
       const differences = model.differences(part, books[part]!, last)
       const wrong = differences.find((index) => !model.struck.has(index))
@@ -110,13 +116,22 @@ export class States {
   }
 
   #onRestored(id: NodeId, books: Books, index: Index, failed: readonly Index[] = []): void {
-    const { application, cluster, model, world } = this.stage
-    // A database that fails stops its server before the model gets the step that commits these entries.
-    if (
-      Object.values(books).some((text) => lastIndexIn(text) > model.last) &&
-      world.rules.isDurable
-    )
-      return void cluster.clock.after(RECHECK_MS, () => this.#onRestored(id, books, index, failed))
+    if (this.stage.world.rules.isDurable)
+      this.#lastStored = Math.max(this.#lastStored, lastEntryOf(books))
+    this.#whenModelHas(books, () => this.#checkSnapshot(id, books, index, failed))
+  }
+
+  /** A database that fails stops its server before the model gets the step that commits its last entries. */
+  #whenModelHas(books: Partial<Books>, check: () => void): void {
+    const { cluster, model } = this.stage
+    const last = lastEntryOf(books)
+    if (model.last < last && last <= this.#lastStored)
+      cluster.clock.after(RECHECK_MS, () => this.#whenModelHas(books, check))
+    else check()
+  }
+
+  #checkSnapshot(id: NodeId, books: Books, index: Index, failed: readonly Index[]): void {
+    const { application, model, world } = this.stage
     // A database may be ahead of its snapshot.
     const age = world.rules.isDurable ? { atLeast: index } : { at: index }
     const wrong = this.check(id, 'the snapshot', books, age)
