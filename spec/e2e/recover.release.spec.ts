@@ -46,9 +46,12 @@ describe('rxraft recover', () => {
     servers.startAll()
     await servers.leader()
     const all = [...servers.running.values()]
-    const last = await Promise.all(Array.from({ length: 50 }, (_, i) => put(all, `k${i}`, `v${i}`)))
-    for (const server of all) await whenApplied(server, Math.max(...last))
-    for (const id of 'abc') await servers.stop(id, 'SIGKILL')
+    await Promise.all(Array.from({ length: 50 }, (_, i) => put(all, `k${i}`, `v${i}`)))
+    // A server can apply a commit before its own disk has it, but without c the quorum needs the disk of a.
+    await servers.stop('c', 'SIGKILL')
+    await servers.leader()
+    await put([...servers.running.values()], 'on', 'disk')
+    for (const id of 'ab') await servers.stop(id, 'SIGKILL')
     // The disks of b and c are lost. The disk of b appears again later.
     renameSync(directoryOf('b'), directoryOf('b.found'))
     rmSync(directoryOf('c'), { recursive: true })
