@@ -37,7 +37,8 @@ test(
   { timeout: 120_000 },
   async () => {
     const args = ['--segment', '65536', '--snapshot-entries', '100', '--snapshot-tail', '1']
-    const server = servers.start('a', { founders: ['a'], descriptors: 64, args })
+    // An idle server has 36 descriptors on Node.js 24, and reserves 24 more.
+    const server = servers.start('a', { founders: ['a'], descriptors: 80, args })
     await servers.leader()
     const put = writer(server)
     expect(await put('first', '1')).toBe(200)
