@@ -14,6 +14,7 @@ const COMMITS = {
   '620b42d': '620b42d',
   '0.4': '59fc775',
   '0.5': '2ad06f1',
+  '0.6': '9463fa0',
 } as const
 
 export type Release = keyof typeof COMMITS
