@@ -1,5 +1,6 @@
 import { Compacted, type Members, type NodeId } from 'rxraft'
 import type { Allow, Permission, ServeClientsOptions, WatchSource } from 'rxraft/client/server'
+import { ONLY_READS } from 'rxraft/internal'
 import type { FindMissingRight } from '../access/clientRights.ts'
 import { memberAddressesOf } from '../../extensions/admin/addresses.ts'
 import { resultCodec } from '../store/codec.ts'
@@ -12,7 +13,7 @@ import { currentIndex } from '../../extensions/admin/currentStatus.ts'
 export interface ClientService extends Required<
   Pick<ServeClientsOptions<Command, Query, Result>, 'addressOf' | 'results' | 'watch'>
 > {
-  readonly allow: Required<Allow<Command, Query>>
+  readonly allow: Required<Allow<Command, Query>> & { readonly [ONLY_READS]: true }
 }
 
 /** Maximum number of changes to read at once. The changes of one entry are never split. */
@@ -34,6 +35,7 @@ export const clientService = (
 ): ClientService => ({
   addressOf: (id: NodeId, members: Members) => memberAddressesOf(members, id)?.clients,
   allow: {
+    [ONLY_READS]: true,
     command: (command, caller) =>
       findCommandFault(command, maxValueBytes) ??
       lackOf(caller, { role: 'write', keys: command[1] as string }) ??

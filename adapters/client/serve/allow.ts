@@ -24,7 +24,8 @@ export type RequestKind = 'command' | 'query' | 'commits' | 'watch'
 
 /**
  * What clients may do. A kind of request without a function is refused. A function may be async. If it throws, rejects
- * or takes over 5 s, the server refuses that one request, and logs why.
+ * or takes over 5 s, the server refuses that one request, and logs why. What a function writes into its command, query
+ * or topic counts: use that to set the logged-in user.
  */
 export interface Allow<C = unknown, Q = unknown> {
   /** Decides about `apply` and `propose`. It gets the command as the client sent it, before any schema. */

@@ -1,4 +1,4 @@
-import type { SchedulerLike } from 'rxjs'
+import type { SchedulerLike, Unsubscribable } from 'rxjs'
 import { isRaftError, messageOf, type RaftError } from '../../../lib/protocol/errors.ts'
 import { isPending } from '../../../lib/support/commandRules.ts'
 import { Deadlines } from '../../../lib/support/deadlines.ts'
@@ -32,7 +32,7 @@ export class Checks {
   readonly #deadlines: Deadlines
 
   constructor(
-    private readonly policy: Policy,
+    readonly policy: Policy,
     readonly scheduler: SchedulerLike,
     /** Logs a check that has failed. */
     private readonly report: (message: string) => void,
@@ -53,6 +53,11 @@ export class Checks {
     }
   }
 
+  /** Calls `onDeadline` when the time for a check has passed. */
+  afterTimeout(onDeadline: () => void): Unsubscribable {
+    return this.#deadlines.set(CHECK_TIMEOUT, { onDeadline })
+  }
+
   /** A timer for a check that hangs would keep the process alive. */
   stop(): void {
     this.#deadlines.stop()
@@ -61,7 +66,7 @@ export class Checks {
   #await(name: Name, answer: PromiseLike<unknown>): Promise<Refusal> {
     return new Promise((resolve) => {
       const onDeadline = (): void => resolve(this.#failed(name, `took over ${CHECK_TIMEOUT} ms`))
-      const deadline = this.#deadlines.set(CHECK_TIMEOUT, { onDeadline })
+      const deadline = this.afterTimeout(onDeadline)
       void Promise.resolve(answer)
         .then((value) => this.#read(name, value))
         .catch((error: unknown) => this.#threw(name, error))

@@ -13,17 +13,19 @@ import { ByteReader } from '../protocol/byteReader.ts'
 import { ResultLost } from '../protocol/errors.ts'
 import { isRetryableForClient } from '../protocol/errorCodec.ts'
 import type { Caller } from './allow.ts'
+import { fixedQuery, writableQuery } from './checkedQuery.ts'
 import type { Checks, Decision, Refusal } from './checks.ts'
 import { ClientSessions, NO_SESSION } from './clientSessions.ts'
 import { decodePiece } from './decodePiece.ts'
 import { encodeAnswer } from './encodeAnswer.ts'
+import { FirstCommand } from './firstCommand.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
 import { LiveSender } from './liveSender.ts'
 import { LogTailer } from './logTailer.ts'
 import { Permissions } from './permissions.ts'
 import { ProposalCallback, type ResponseSink } from './reply.ts'
 import type { RequestMemory } from './requestMemory.ts'
-import { NO_BYTES, readRequest, type ClientRequest } from './requestTable.ts'
+import { readRequest, type ClientRequest } from './requestTable.ts'
 import type { Recipient, ResponseBudget } from './responseBudget.ts'
 import { Responses } from './responses.ts'
 import { tailCommits, tailTopic, type StreamTarget } from './streams.ts'
@@ -62,6 +64,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   })
   readonly #sessions: ClientSessions
   readonly #permissions: Permissions
+  readonly #first: FirstCommand
   readonly #nodeStreams: Subscription
   readonly #results: Codec<R>
   readonly #maxRequests: number
@@ -84,6 +87,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     const { node, options, checks } = listener
     this.#sessions = new ClientSessions(node, checks, caller, name)
     this.#permissions = new Permissions(checks, this.#sessions, caller)
+    this.#first = new FirstCommand(checks, memory)
     this.#responses.session(WANTS_SECRET, { index: 0, term: 0 })
     this.#results = options.results ?? message('result')
     this.#maxRequests = options.maxRequests ?? 16_384
@@ -157,6 +161,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
       if (hasHungUp && request instanceof LogTailer) request.source.onHangUp?.()
     }
     this.#requests.clear()
+    this.#first.drop()
     this.memory.releaseAll()
   }
 
@@ -215,7 +220,12 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     if (request.type === 'propose' && this.#order === 'broken') return this.#outOfOrder(request)
     if (this.#waiting.isFull)
       return new Overloaded(`${MAX_WAITING} requests of this client wait for their checks already`)
+    const checked = this.#first.takeFor(request)
     const refusal = decodePiece(request, this.listener.node, this.#responses.codec, this.memory)
+    if (checked !== undefined) {
+      request.value = checked.value
+      request.isChecked = true
+    }
     return refusal ?? this.#permissions.decide(request)
   }
 
@@ -256,11 +266,19 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   }
 
   #propose({ id, head, number, bytes, value }: ClientRequest): undefined {
-    this.listener.node.submit(value as C, new ProposalCallback<R>(this, id, value), {
-      request: { session: head.session, sequence: number, lowest: head.lowest },
-      encoded: bytes,
-      ordered: this.#order !== 'none',
-    })
+    const { node, checks } = this.listener
+    const request = { session: head.session, sequence: number, lowest: head.lowest }
+    const ordered = this.#order !== 'none'
+    // The bytes lack what a check has written.
+    const options = checks.policy.mayWrite.command
+      ? { request, ordered }
+      : { request, ordered, encoded: bytes }
+    try {
+      node.submit(value as C, new ProposalCallback<R>(this, id, value), options)
+    } catch (error) {
+      // A check can write what the codec refuses.
+      this.failed(id, error)
+    }
   }
 
   applied(id: number, result: R, index: Index, term: Term): void {
@@ -305,8 +323,8 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     // Nothing cancels it: the entry is written anyway, and must count towards the limit.
     this.#sessions.open().subscribe({
       next: (session) => {
+        if (request.type === 'sessionFor' && !this.isClosed) this.#first.keep(request)
         this.#release(id)
-        this.#permissions.onSessionOpened(request)
         this.#responses.session(id, session)
       },
       error: (error: unknown) => {
@@ -342,11 +360,11 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   }
 
   #liveQuery(request: ClientRequest): undefined {
-    const answers$ = this.listener.answersTo(request.value as Q)
-    // Its bytes would keep the whole frame in memory.
-    const again = { ...request, bytes: NO_BYTES }
-    const check = (): Decision => this.#permissions.decide(again)
-    this.#stream(request.id, (target) => new LiveSender(answers$, check, target))
+    const { answersTo, checks } = this.listener
+    const query = checks.policy.mayWrite.query
+      ? writableQuery(request, this.#permissions, this.#responses.codec)
+      : fixedQuery(request, this.#permissions)
+    this.#stream(request.id, (target) => new LiveSender((it) => answersTo(it as Q), query, target))
   }
 
   #more(id: number): undefined {

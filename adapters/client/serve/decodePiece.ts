@@ -19,6 +19,8 @@ export function decodePiece<C>(
   const isCommand = row.piece === 'command'
   if (isCommand && bytes.length > tools?.maxCommandBytes)
     return new CommandTooLarge(bytes.length, tools.maxCommandBytes)
+  // Later checks need these bytes without their frame, and the first could change them through a binary value.
+  if (request.type === 'liveQuery') request.bytes = new Uint8Array(bytes)
   try {
     request.value = memory.decode(isCommand ? codec : values, bytes, row.piece, id)
   } catch (error) {

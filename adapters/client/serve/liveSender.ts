@@ -1,5 +1,6 @@
-import { Subscription, type Observable } from 'rxjs'
-import type { Decision, Refusal } from './checks.ts'
+import { startWith, Subject, Subscription, switchMap, type Observable } from 'rxjs'
+import type { CheckedQuery } from './checkedQuery.ts'
+import type { Refusal } from './checks.ts'
 import { encodeAnswer } from './encodeAnswer.ts'
 import type { StreamTarget } from './streams.ts'
 
@@ -13,6 +14,7 @@ interface Held {
  */
 export class LiveSender {
   readonly #subscription = new Subscription()
+  readonly #changed$ = new Subject<void>()
   /** The latest answer, until its check begins. */
   #latest: Held | undefined
   /** The answer that has passed its check, until there is room for it. */
@@ -20,14 +22,18 @@ export class LiveSender {
   #phase: 'first' | 'wanted' | 'sending' | 'sent' = 'first'
 
   constructor(
-    answers$: Observable<unknown>,
-    private readonly check: () => Decision,
+    answersTo: (query: unknown) => Observable<unknown>,
+    private readonly query: CheckedQuery,
     private readonly target: StreamTarget,
   ) {
     const next = (answer: unknown): void => {
       this.#latest = { answer }
       this.pump()
     }
+    const answers$ = this.#changed$.pipe(
+      startWith(undefined),
+      switchMap(() => answersTo(query.value())),
+    )
     this.#subscription.add(
       answers$.subscribe({ next, error: (error: unknown) => this.#fail(error) }),
     )
@@ -47,8 +53,9 @@ export class LiveSender {
     if (held === undefined || phase === 'sending' || phase === 'sent') return
     this.#latest = undefined
     this.#phase = 'sending'
-    // The check of the request counts for the first answer.
-    const decision = phase === 'first' ? undefined : this.check()
+    // The check that has left this query counts for its first answer.
+    if (phase === 'first') return this.#allow(held)
+    const decision = this.query.check()
     if (decision instanceof Promise) void decision.then((refusal) => this.#onDecided(held, refusal))
     else this.#onDecided(held, decision)
   }
@@ -59,6 +66,14 @@ export class LiveSender {
 
   #onDecided(held: Held, refusal: Refusal): void {
     if (refusal !== undefined) return this.#fail(refusal)
+    if (!this.query.hasChanged()) return this.#allow(held)
+    // The answers so far belong to a query that the check no longer allows.
+    this.#latest = undefined
+    this.#phase = 'first'
+    this.#changed$.next()
+  }
+
+  #allow(held: Held): void {
     this.#allowed = held
     this.pump()
   }

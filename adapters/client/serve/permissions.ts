@@ -1,5 +1,5 @@
 import type { Caller, RequestKind } from './allow.ts'
-import { CHECK_TIMEOUT, type Checks, type Decision } from './checks.ts'
+import type { Checks, Decision } from './checks.ts'
 import type { ClientSessions } from './clientSessions.ts'
 import type { ClientRequest } from './requestTable.ts'
 
@@ -7,8 +7,6 @@ type Step = (request: ClientRequest, kind: RequestKind) => Decision
 
 /** The one place that decides whether a client gets what it asks for. */
 export class Permissions {
-  /** The command for which a session was opened. The client sends it again in that session. */
-  #first: { readonly bytes: Uint8Array; readonly until: number } | undefined
   readonly #steps: readonly Step[] = [
     (request, kind) => this.#checkRelease(request, kind),
     (request, kind) => this.#checkKind(request, kind),
@@ -34,12 +32,6 @@ export class Permissions {
     return undefined
   }
 
-  /** A check may count its calls, so it must not see the first command of a session twice. */
-  onSessionOpened({ type, bytes }: ClientRequest): void {
-    if (type !== 'sessionFor') return
-    this.#first = { bytes, until: this.checks.scheduler.now() + CHECK_TIMEOUT }
-  }
-
   #checkRelease({ type }: ClientRequest, kind: RequestKind): Decision {
     const isOld = !this.sessions.hasSecret || type === 'session'
     return isOld ? this.checks.ask('oldClient', kind, this.caller) : undefined
@@ -48,14 +40,7 @@ export class Permissions {
   #checkKind(request: ClientRequest, kind: RequestKind): Decision {
     if (kind === 'commits') return this.checks.ask(kind, this.caller)
     // An old client shows no command yet.
-    if (request.type === 'session' || this.#wasAllowed(request)) return undefined
+    if (request.type === 'session' || request.isChecked) return undefined
     return this.checks.ask(kind, request.value, this.caller)
-  }
-
-  #wasAllowed({ type, bytes }: ClientRequest): boolean {
-    const first = this.#first
-    if (first === undefined || type !== 'propose') return false
-    this.#first = undefined
-    return this.checks.scheduler.now() <= first.until && Buffer.compare(first.bytes, bytes) === 0
   }
 }

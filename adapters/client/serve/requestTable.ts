@@ -47,9 +47,12 @@ export interface ClientRequest {
   /** The sequence number of a command, or the index at which a stream begins. */
   readonly number: number
   readonly consistency: Consistency
-  readonly bytes: Uint8Array
-  /** What the bytes contain, once they are decoded. */
+  /** What the client has sent. */
+  bytes: Uint8Array
+  /** What the bytes contain, once they are decoded. A check may write into it. */
   value: unknown
+  /** Whether `value` is that of an earlier request, whose check has allowed it. */
+  isChecked: boolean
 }
 
 const TYPES: (RequestType | undefined)[] = []
@@ -72,5 +75,5 @@ export function readRequest(items: ByteReader, head: FrameHead): ClientRequest |
   if (items.isBroken) return 'an item is incomplete'
   if (type === 'propose' && (head.session.index === 0 || head.lowest > number))
     return 'a command without a session or with a wrong sequence number'
-  return { type, row, id, head, number, consistency, bytes, value: undefined }
+  return { type, row, id, head, number, consistency, bytes, value: undefined, isChecked: false }
 }

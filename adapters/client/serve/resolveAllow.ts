@@ -1,11 +1,14 @@
 import { ConfigError, isRaftError } from '../../../lib/protocol/errors.ts'
 import { isPending } from '../../../lib/support/commandRules.ts'
+import { ONLY_READS } from '../../../lib/support/onlyReads.ts'
 import type { Allow, Permission } from './allow.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
 
 /** The options of a listener in one form. */
 export interface Policy {
   readonly allow: Allow
+  /** Whether a check of the application gets such a value, and so can write into it. */
+  readonly mayWrite: Readonly<Record<'command' | 'query', boolean>>
   /** A function of `allow`, as the user has named it. */
   readonly nameOf: (name: keyof Allow) => string
   /** What the options leave open, although they restrict something else. */
@@ -41,7 +44,9 @@ export function resolveAllow<C, Q, R>(given: ClientHandlerOptions<C, Q, R>): Pol
     throw new ConfigError(old, 'given together with `allow`', `moved to allow.${name}`)
   }
   checkAllow(allow)
-  return { allow, nameOf: (name) => `allow.${name}`, warning: undefined }
+  const onlyReads = ONLY_READS in allow
+  const mayWrite = { command: !onlyReads, query: !onlyReads }
+  return { allow, mayWrite, nameOf: (name) => `allow.${name}`, warning: undefined }
 }
 
 function checkAllow(allow: unknown): void {
@@ -63,7 +68,11 @@ function fromDeprecated(options: Options): Policy {
     commits: ({ request }) => permissionOf(() => options.checkCommits?.(request)),
   }
   const names: Partial<Record<keyof Allow, string>> = DEPRECATED
-  return { allow, nameOf: (name) => names[name] ?? name, warning: warningOf(options) }
+  const mayWrite = {
+    command: options.checkCommand !== undefined,
+    query: options.checkQuestion !== undefined,
+  }
+  return { allow, mayWrite, nameOf: (name) => names[name] ?? name, warning: warningOf(options) }
 }
 
 /** A deprecated check returns a fault, or `undefined` for none. */
