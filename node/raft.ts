@@ -38,6 +38,7 @@ import { Peers } from './calls/peers.ts'
 import { observeCall } from './calls/observeCall.ts'
 import { observeChange } from './calls/observeChange.ts'
 import type { DurableRaftOptions, RaftOptions } from '../lib/options/options.ts'
+import { createAcknowledge } from './calls/proposals/createAcknowledge.ts'
 import { createApply } from './calls/proposals/createApply.ts'
 import { createPropose, createSession } from './calls/proposals/createPropose.ts'
 import { createSubmit } from './calls/proposals/createSubmit.ts'
@@ -171,6 +172,7 @@ function assemble<S, C, R, Q, A>(
         maxCommandBytes: settings.maxCommandBytes,
         openSession: (owner) => createSession(core, limits, settings.proposeTimeout, owner),
         ownerOf: (session) => driver.facts().sessions.ownerOf(session),
+        acknowledge: createAcknowledge(core, () => driver.facts().sessions, scheduler),
       },
       work,
     ),

@@ -45,6 +45,8 @@ export interface NodeTools {
   openSession(owner: string): Observable<Session>
   /** The owner of a session. Empty if an earlier release has opened it, and `undefined` if this server does not know it. */
   ownerOf(session: Session): string | undefined
+  /** The owner has the results of its session below this number, so servers may drop them. Only a leader acts on it. */
+  acknowledge(session: Session, lowest: number): void
   /** The steps of `trace$` alone. A subscriber starts none of the timers and checks behind notices. */
   readonly steps$: Observable<Step>
   /** Sends a few kilobytes through the transport, outside the log. They may be lost, late or repeated. */

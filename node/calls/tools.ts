@@ -25,6 +25,7 @@ export const createTools = (
     maxCommandBytes,
     openSession,
     ownerOf,
+    acknowledge,
   }: Pick<
     NodeTools,
     | 'askMachine'
@@ -35,6 +36,7 @@ export const createTools = (
     | 'maxCommandBytes'
     | 'openSession'
     | 'ownerOf'
+    | 'acknowledge'
   >,
   work: Pick<Work, 'finish' | 'viewEnd$'>,
 ): NodeTools => ({
@@ -47,6 +49,7 @@ export const createTools = (
   maxCommandBytes,
   openSession,
   ownerOf,
+  acknowledge,
   memoryOf: (bytes) => withinHeap(() => memoryOf(bytes, 0, bytes.length, 'value'), undefined),
   steps$: core.steps$,
   send: (to, bytes) => void core.request({ type: 'datagramWanted', to, bytes }),

@@ -12,7 +12,11 @@ import { forTest } from '../support/forTest.ts'
 import type { Settings } from './busyReplica.ts'
 import { released } from '../../tools/rig/released.ts'
 
-const PROGRAMS = { '620b42d': 'busyReplicaOf03.ts', '0.4': 'busyReplicaOf04.ts' }
+const PROGRAMS = {
+  '620b42d': 'busyReplicaOf03.ts',
+  '0.4': 'busyReplicaOf04.ts',
+  '0.6': 'busyReplicaOf04.ts',
+}
 type Release = keyof typeof PROGRAMS
 
 /** Writes the same program twice: bundled with a release, and on the built package. */
@@ -110,10 +114,15 @@ it.each(['reducer', 'SQLite'] as const)(
 /** The default of `fingerprintEntries`. */
 const FINGERPRINT_ENTRIES = 1_024
 
-it.each(['table', 'SQLite'] as const)(
-  'replicas of 0.4 with jobs and a consumer upgrade under load, past two fingerprints at each step: %s',
-  async (kind) => {
-    const running = await shop(kind, '0.4')
+it.each([
+  ['0.4', 'table'],
+  ['0.4', 'SQLite'],
+  ['0.6', 'table'],
+  ['0.6', 'SQLite'],
+] as const)(
+  'replicas of %s with jobs and a consumer upgrade under load, past two fingerprints at each step: %s',
+  async (release, kind) => {
+    const running = await shop(kind, release)
     const replicas = [0, 1, 2].map((i) => running.start(i, 'old'))
     const consumed = () => (running.all('index').at(-1) as number | undefined) ?? 0
     async function expectEqualUnderLoad(): Promise<void> {

@@ -71,7 +71,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
     name: 'placeholder-as-result',
     defect: 'Sessions keep an empty placeholder instead of the result.',
     file: 'node/machines/durable/pendingCommands.ts',
-    find: 'fill(entryResults[result.index - batch.index]!, result)',
+    find: 'fill(entryResults[result.index - batch.index] as CommandResult, result)',
     replace: 'fill(entryResults[result.index - batch.index]!, { ok: true, result: {} })',
   },
   {

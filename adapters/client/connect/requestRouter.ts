@@ -78,6 +78,7 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
     this.#ticks.add(
       ticks$.subscribe(() => {
         for (const server of this.#servers.values()) server.checkHeartbeat()
+        this.#leader?.acknowledge(this.#session)
       }),
     )
   }
@@ -153,6 +154,7 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#ticks.unsubscribe()
+    this.#leader?.acknowledge(this.#session)
     for (const server of this.#servers.values()) server.stop()
     const handlers = [...this.#servers.values()].flatMap((server) => server.recallAll())
     this.#failAll((request) => {

@@ -171,8 +171,8 @@ export class PendingProposal<R> implements PendingRequest {
   /** Returns whether the command has to be sent again. */
   #isRetryable(error: RaftError): boolean {
     this.isInFlight = false
-    if (error instanceof SessionExpired) return this.#expired(error)
-    if (error instanceof ResultLost) {
+    if (error instanceof SessionExpired && !error.wasApplied) return this.#expired(error)
+    if (error instanceof ResultLost || error instanceof SessionExpired) {
       this.#finish(error)
       return false
     }

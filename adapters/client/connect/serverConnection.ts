@@ -19,7 +19,7 @@ import {
 import { ByteReader } from '../protocol/byteReader.ts'
 import { decodeError } from '../protocol/errorCodec.ts'
 import type { ClientConfig } from './clientConfig.ts'
-import { FrameWriter } from '../protocol/frameWriter.ts'
+import { frameWithoutItems, FrameWriter } from '../protocol/frameWriter.ts'
 import type { ConnectedServer, Endpoint } from './endpoint.ts'
 
 /** Who leads, as a server says. */
@@ -103,6 +103,7 @@ export class ServerConnection {
   #writer = new FrameWriter(REQUEST_HEADER_BYTES)
   /** The session of the commands in the open frame. */
   #session: SessionHeader | undefined
+  #acknowledged = NO_SESSION
   #isFlushing = false
   #isInOrder = false
   #nextId = 1
@@ -190,6 +191,17 @@ export class ServerConnection {
     this.write({ write: (writer, id) => writer.item(REQUEST.cancel, id, 0) }, KEEP_ORDER)
   }
 
+  /** Says which results have arrived, in a frame without items. Servers up to 0.6 ignore it. */
+  acknowledge({ index, term, lowest }: SessionHeader = NO_SESSION): void {
+    if (
+      lowest === 0 ||
+      (index === this.#acknowledged.index && lowest === this.#acknowledged.lowest)
+    )
+      return
+    this.#acknowledged = { index, term, lowest }
+    this.#connection?.write(frameWithoutItems(index, term, lowest))
+  }
+
   /** Returns all requests in flight, and ignores their answers from now on. */
   recallAll(): RequestHandler[] {
     const handlers = [...this.#handlers].map(([, handler]) => handler)
@@ -233,6 +245,7 @@ export class ServerConnection {
     this.#keepAlive = new KeepAlive(connection)
     this.failure = undefined
     this.knowsOwners = false
+    this.#acknowledged = NO_SESSION
     this.#writer = new FrameWriter(REQUEST_HEADER_BYTES)
     this.#session = undefined
     this.#isInOrder = false

@@ -71,7 +71,7 @@ function detailsOf(error: RaftError): readonly unknown[] {
     case 'compacted':
       return [index, firstIndex]
     case 'session-expired':
-      return [session]
+      return [session, 'wasApplied' in error && error.wasApplied === true]
     case 'rejected':
       return [reason, 'hasCheckFailed' in error && error.hasCheckFailed === true]
     case 'not-replicable':
@@ -126,7 +126,7 @@ function createError(
     case 'compacted':
       return new Compacted(Number(first), Number(second))
     case 'session-expired':
-      return new SessionExpired(Number(first), 'unknown')
+      return new SessionExpired(Number(first), 'unknown', second === true)
     case 'rejected':
       return new InvalidRequest(String(first), 'none', second === true)
     case 'not-replicable':

@@ -8,6 +8,13 @@ export const SLAB_BYTES = 64 * 1024
 
 const FRAME_BYTES = SLAB_BYTES / 2
 
+export function frameWithoutItems(...head: readonly number[]): Uint8Array {
+  const bytes = new Uint8Array(HEADER_BYTES + 8 * head.length)
+  head.forEach((number, i) => writeU64(bytes, HEADER_BYTES + 8 * i, number))
+  writeHeader(bytes, 0, bytes.length, 'message')
+  return bytes
+}
+
 /** Collects the items of one turn of the event loop in one frame. */
 export class FrameWriter {
   #slab = new Arena(SLAB_BYTES)

@@ -175,7 +175,9 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     if (head.length !== REQUEST_HEADER_BYTES) return malformed(`a head of ${head.length} bytes`)
     const headBytes = head.slice()
     this.listener.batch(() => {
-      const fault = this.connection.isOpen ? this.#read(new ByteReader(headBytes), body) : undefined
+      // A client acknowledges its last results as it closes.
+      const isWanted = this.connection.isOpen || body.length === 0
+      const fault = isWanted ? this.#read(new ByteReader(headBytes), body) : undefined
       if (fault) this.connection.close(new ConnectionFailure('bad-frame', fault.reason))
     })
   }
@@ -194,6 +196,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
       lowest: headReader.u53(),
     }
     if (headReader.isBroken) return malformed('an item is incomplete')
+    if (body.length === 0) this.#sessions.acknowledge(head)
     for (const items = new ByteReader(body); !items.isAtEnd;) {
       const request = readRequest(items, head)
       const fault = typeof request === 'string' ? request : this.#onRequest(request)

@@ -7,6 +7,7 @@ import type { RaftNode } from '../../../lib/types/node.ts'
 import type { NodeTools } from '../../../lib/types/toolTypes.ts'
 import type { Caller } from './allow.ts'
 import { CHECK_TIMEOUT, type Checks, type Decision, type Refusal } from './checks.ts'
+import type { FrameHead } from './requestTable.ts'
 
 /** A connection opens at most this many sessions in `PERIOD` ms. Those that have expired do not count. */
 export const MAX_SESSIONS = 16
@@ -19,7 +20,7 @@ export const NO_SESSION: Session = { index: 1, term: 0 }
 
 type Node = Pick<RaftNode<never, never>, 'readIndex' | 'session'> & {
   /** A node from an earlier copy of this package knows no owners. */
-  readonly tools?: Partial<Pick<NodeTools, 'openSession' | 'ownerOf'>>
+  readonly tools?: Partial<Pick<NodeTools, 'openSession' | 'ownerOf' | 'acknowledge'>>
 }
 
 /** Opens the sessions of one client, and keeps it out of all others. */
@@ -85,6 +86,11 @@ export class ClientSessions {
       })
     }
     return decision
+  }
+
+  /** Ignores the session of another, whose results a client must not drop. */
+  acknowledge({ session, lowest }: FrameHead): void {
+    if (this.#ownerOf(session) === this.#owner) this.node.tools?.acknowledge?.(session, lowest)
   }
 
   /** The refusal of a session, if it is known by now. */

@@ -108,12 +108,16 @@ export class SessionExpired extends RaftError {
   constructor(
     readonly session: Index,
     override readonly outcome: Outcome,
+    /** The command has succeeded, and only its result is gone. The outcome is `unknown`, since a new call would repeat it. */
+    readonly wasApplied = false,
   ) {
     super(
-      `session ${session} has expired: ` +
-        (outcome === 'none'
-          ? 'the command did not take effect'
-          : 'its outcome is unknown for good'),
+      wasApplied
+        ? 'the command was applied, but its result is no longer kept: read the state, and do not send the command again'
+        : `session ${session} has expired: ` +
+            (outcome === 'none'
+              ? 'the command did not take effect'
+              : 'its outcome is unknown for good'),
     )
     this.retryable = outcome === 'none'
   }

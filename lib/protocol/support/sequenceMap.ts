@@ -76,6 +76,13 @@ export class SequenceMap<T> {
     this.removeBelow(Infinity)
   }
 
+  /** Faster than the iterator. `visit` may replace values, but must not add or remove any. */
+  forEach(visit: (value: T, key: number) => void): void {
+    for (let at = this.#head; at < this.#keys.length; at++) {
+      if (this.#values[at] !== REMOVED) visit(this.#values[at] as T, this.#keys[at]!)
+    }
+  }
+
   /** A value that is removed during the iteration may still come. */
   *[Symbol.iterator](): Iterator<readonly [number, T]> {
     const [keys, values] = [this.#keys, this.#values]

@@ -2,7 +2,7 @@ import { CommandFailed } from '../../../lib/protocol/errors.ts'
 import { SessionExpired } from '../../../lib/protocol/requests/sessions.ts'
 import type { AppliedBatch } from '../../../lib/protocol/events.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
-import type { AppliedRequests } from '../../machines/common/deduplication.ts'
+import type { AppliedRequests, EntryResult } from '../../machines/common/deduplication.ts'
 import type { CommandResult } from '../../machines/common/sessions.ts'
 import type { SubmitObserver } from '../../../lib/types/node.ts'
 import { callSafely, reportUnhandledError } from '../../../lib/support/report.ts'
@@ -19,14 +19,17 @@ export const entryResultsOf = (
     ? (applied as AppliedRequests<never, never>).entryResults
     : (applied.results as readonly CommandResult[])
 
-/** Notifies the observer of the entry at `entryIndex`. Without a result, the session of the request has expired. */
+/** Notifies the observer of the entry at `entryIndex`. Without a result, its session has expired or has dropped it. */
 export function notifyResult<R>(
   observer: SubmitObserver<R>,
-  result: CommandResult | undefined,
+  result: EntryResult,
   entryIndex: Index,
 ): void {
-  if (result === undefined)
-    return notifyFailure(observer, new SessionExpired(entryIndex, 'unknown'))
+  if (typeof result !== 'object')
+    return notifyFailure(
+      observer,
+      new SessionExpired(entryIndex, 'unknown', result === 'succeeded'),
+    )
   const { index, term } = result
   try {
     if (result.ok) observer.applied(result.result as R, index, term)

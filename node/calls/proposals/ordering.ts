@@ -287,7 +287,9 @@ export class Ordering<C, R> implements AttemptObserver<R> {
 function isWorthRetrying<R>(command: OrderedCommand<R>, error: Error): boolean {
   if (command.stage === 'proposed') return !(error instanceof Stopped)
   if (error instanceof SessionExpired) {
-    return command.session !== undefined && command.unknownOutcome === undefined
+    return (
+      !error.wasApplied && command.session !== undefined && command.unknownOutcome === undefined
+    )
   }
   return error instanceof Superseded || error instanceof Overtaken || error instanceof Unanswered
 }

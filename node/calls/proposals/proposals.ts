@@ -12,6 +12,10 @@ import {
 import type { ProposeEvent } from '../../../lib/protocol/events.ts'
 import { acceptsProposals } from '../../../lib/protocol/leader.ts'
 import {
+  encodeAcknowledgement,
+  type Acknowledgement,
+} from '../../../lib/protocol/requests/acknowledgements.ts'
+import {
   encodeOwner,
   SERVER_OWNER,
   type RequestHeader,
@@ -142,6 +146,15 @@ export class Proposals<C, R> {
     if (!this.#prepareBatch('request', 0, observer)) return
     this.#builder.addRequest(limits, encodeOwner(owner))
     this.#addObserver(observer as SubmitObserver<unknown>)
+  }
+
+  /** Adds an entry for whose outcome nobody waits. */
+  acknowledge(acknowledgement: Acknowledgement): void {
+    const payload = encodeAcknowledgement(acknowledgement)
+    if (this.#refusal !== undefined || !this.#prepareBatch('request', payload.length, NOBODY))
+      return
+    this.#builder.add(payload)
+    this.#addObserver(NOBODY)
   }
 
   /** Proposes an empty entry with a payload for the engine, in a batch of its own. */
@@ -287,5 +300,7 @@ export class Proposals<C, R> {
     this.emit({ type: 'proposed', ticket, kind, count, bytes, within, isForwarded })
   }
 }
+
+const NOBODY: SubmitObserver<unknown> = { applied: () => undefined, failed: () => undefined }
 
 const NO_BATCH: SentBatch<never> = { observers: [], bytes: 0 }

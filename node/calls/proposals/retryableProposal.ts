@@ -116,7 +116,8 @@ export class RetryableProposal<C, R> {
       committed: (index, term) => observer.committed?.(index, term),
       applied: (result, index, term) => this.#onApplied(result, index, term, observer),
       failed: (error) => {
-        if (!(error instanceof SessionExpired)) return this.#onFailed(error, observer)
+        if (!(error instanceof SessionExpired) || error.wasApplied)
+          return this.#onFailed(error, observer)
         this.#onSessionExpired(observer, isLast)
       },
     }
@@ -142,7 +143,8 @@ export class RetryableProposal<C, R> {
     // Another attempt knows the outcome of the command.
     if (this.#replay !== undefined) return this.#replay(observer)
     this.#isRefused = error instanceof RaftError && error.retryable && error.outcome === 'none'
-    if (error instanceof CommandFailed) this.#finish((later) => later.failed(error))
+    if (error instanceof CommandFailed || error instanceof SessionExpired)
+      this.#finish((later) => later.failed(error))
     else if (!(error instanceof RaftError) || error.outcome === 'unknown') {
       this.#mayHaveApplied = true
     } else this.#releaseUnlessNeeded()

@@ -1,4 +1,5 @@
 import { mapPayloads, type Batch } from '../../../lib/protocol/batch.ts'
+import { readAcknowledgement } from '../../../lib/protocol/requests/acknowledgements.ts'
 import {
   SESSION_HEADER_BYTES,
   readOwner,
@@ -14,16 +15,19 @@ import type { SkippedEntries } from './skippedEntries.ts'
 /** An applied batch of requests. `results` has only the requests that were applied here for the first time. */
 export interface AppliedRequests<C, R> extends AppliedBatch {
   readonly results: readonly Applied<C, R>[]
-  /**
-   * The result of each entry, from this or an earlier entry with the same request id. `undefined` if it is forgotten.
-   */
-  readonly entryResults: readonly (CommandResult | undefined)[]
+  readonly entryResults: readonly EntryResult[]
 }
+
+/**
+ * The result of an entry, or of an earlier one with the same request id. `succeeded` if only that is left of it, and
+ * `undefined` if nothing is.
+ */
+export type EntryResult = CommandResult | 'succeeded' | undefined
 
 export function upgradeFailureIn(applied: AppliedBatch): { readonly error: unknown } | undefined {
   if (applied.batch.kind !== 'noop') return undefined
   const result = (applied as Partial<AppliedRequests<never, never>>).entryResults?.[0]
-  return result?.ok === false ? result : undefined
+  return typeof result === 'object' && !result.ok ? result : undefined
 }
 
 /** Applies the command in `bytes` from `start` to `end`. */
@@ -44,17 +48,22 @@ export function applyRequests<C, R>(
   const { term } = batch
   const reader = new RequestReader()
   const results: Applied<C, R>[] = []
-  const entryResults = mapPayloads(batch, (bytes, start, end, index): CommandResult | undefined => {
+  const entryResults = mapPayloads(batch, (bytes, start, end, index): EntryResult => {
     const request = reader.read(bytes, start, end)
-    if (request !== undefined && !('session' in request)) {
+    if (request === undefined) {
+      const acknowledgement = readAcknowledgement(bytes, start, end)
+      if (acknowledgement !== undefined) sessions.acknowledge(acknowledgement)
+      return void skipped.add(index)
+    }
+    if (!('session' in request)) {
       const session = { index, term }
       sessions.open(session, request, readOwner(bytes, start, end))
       return { index, term, ok: true, result: session }
     }
-    const known = request ? sessions.lookup(request, index) : 'expired'
-    if (request === undefined || known !== 'first') {
+    const known = sessions.lookup(request, index)
+    if (known !== 'first') {
       skipped.add(index)
-      return typeof known === 'string' ? undefined : known
+      return known === 'expired' ? undefined : known
     }
     const outcome = apply(bytes, start + SESSION_HEADER_BYTES, end, index, term)
     shareResult(outcome)

@@ -66,6 +66,7 @@ export function record(
   const { consumers, outbox } = facts
   const failed: Index[] = upgradeFailureIn(applied) ? [batch.index] : []
   for (const { ok, index } of results as readonly CommandResult[]) if (!ok) failed.push(index)
+  facts.sessions.boundResults()
   facts.failed.add(batch.index, failed)
   facts.outcomes = addFailures(facts.outcomes, failed)
   const seal = sealIn(batch)

@@ -9,6 +9,7 @@ import {
   type Unstored,
   type Waiting,
 } from './waiting.ts'
+import { WaitingResults } from './waitingResults.ts'
 
 type Positions = ReadonlyMap<string, Index>
 
@@ -50,6 +51,7 @@ export class Outbox {
   #parcelSize: number
   #recent = new Fifo<Waiting>()
   #recentSize = 0
+  #recentResults = new WaitingResults()
   /** Whether a recent result is an object or a text. */
   #hasReferences = false
   #opened: { readonly parcel: Parcel; readonly batches: readonly Waiting[] } | undefined
@@ -80,6 +82,7 @@ export class Outbox {
     this.added?.push(batch)
     this.#recent.push(batch)
     this.#recentSize += sizeOf(batch)
+    this.#recentResults.add(batch)
     if (this.#base === 0) this.#hasReferences ||= !batch.results.every(isScalar)
   }
 
@@ -100,7 +103,8 @@ export class Outbox {
       if (this.size <= maxBytes) break
       this.#givenUp = slowest + 1
     }
-    if (this.#recentSize >= PARCEL_BYTES) this.#packRecent(level)
+    if (this.#recentSize >= PARCEL_BYTES || this.#recentResults.areTooLarge(this.#recent))
+      this.#packRecent(level)
   }
 
   dropUpTo(index: Index): void {
@@ -110,8 +114,10 @@ export class Outbox {
       this.#parcelSize -= parcels.shift()!.size
       if (parcels.length === 0) this.#opened = undefined
     }
-    while (recent.first !== undefined && lastIndexOf(recent.first) <= index)
+    while (recent.first !== undefined && lastIndexOf(recent.first) <= index) {
       this.#recentSize -= sizeOf(recent.shift()!)
+      this.#recentResults.shift()
+    }
   }
 
   /** The batches with entries after `position`. Read them before the next entry is applied. */
@@ -151,6 +157,7 @@ export class Outbox {
     this.#parcelSize += parcel.size
     this.#recent = new Fifo()
     this.#recentSize = 0
+    this.#recentResults = new WaitingResults()
     this.#hasReferences = false
   }
 }

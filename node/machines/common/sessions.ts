@@ -1,20 +1,17 @@
+import type { Acknowledgement } from '../../../lib/protocol/requests/acknowledgements.ts'
 import type {
   RequestHeader,
   Session,
   SessionLimits,
 } from '../../../lib/protocol/requests/sessions.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
-import { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
-import { isStorable, resultAgain, UNKEPT } from '../../../lib/results/kept.ts'
-import { ResultReader, ResultWriter, type StoredValue } from '../../../lib/results/stored.ts'
+import { KeptResults, type CommandResult, type Dropped, type NumberRanges } from './keptResults.ts'
+import { ResultBudget } from './resultBudget.ts'
 
-/** The result of a command, with the index and term of the entry that was applied. */
-export type CommandResult = { readonly index: Index; readonly term: Term } & (
-  { readonly ok: true; readonly result: unknown } | { readonly ok: false; readonly error: unknown }
-)
+export type { CommandResult }
 
 /** Snapshots contain these fields: do not rename them. */
-interface SessionRecord {
+export interface SavedSession {
   readonly index: Index
   readonly term: Term
   readonly limits: SessionLimits
@@ -22,18 +19,25 @@ interface SessionRecord {
   readonly owner?: string
   /** The last entry with a request of this session. */
   used: Index
-  /** Results below this number are forgotten. */
-  lowest: number
-  /** Results of requests from `lowest` on. */
-  readonly results: Results
+  readonly lowest: number
+  /** Earlier releases write none, and ignore it. */
+  readonly succeeded?: NumberRanges
 }
 
-/** By number. `undefined` for a request that was applied, but whose result a snapshot could not keep. */
-type Results = SequenceMap<CommandResult | undefined>
+export interface SessionWithResults {
+  readonly session: SavedSession
+  readonly results: ReturnType<KeptResults['list']>
+}
+
+interface SessionRecord extends Omit<SavedSession, 'lowest' | 'succeeded'> {
+  readonly results: KeptResults
+}
+
+type RequestId = Pick<RequestHeader, 'session' | 'sequence'>
 
 /**
  * The client sessions. They are a part of the replicated state: only log entries change them, in the order of the log,
- * so they are the same on every server.
+ * so every server applies the same requests.
  */
 export class Sessions {
   /** The least recently used session is first. */
@@ -42,6 +46,7 @@ export class Sessions {
    * The last session in `#records`. Most requests belong to it, because the commands of a client come many at a time.
    */
   #latest: SessionRecord | undefined
+  readonly #budget = new ResultBudget()
 
   get size(): number {
     return this.#records.size
@@ -49,12 +54,11 @@ export class Sessions {
 
   /** Opens a session. If there are too many, the least recently used one goes. */
   open({ index, term }: Session, limits: SessionLimits, owner = ''): void {
-    for (const oldest of this.#records.keys()) {
+    for (const oldest of this.#records.values()) {
       if (this.#records.size < limits.sessions) break
-      this.#records.delete(oldest)
+      this.#remove(oldest)
     }
-    const results: Results = new SequenceMap()
-    this.#add({ index, term, limits, used: index, lowest: 0, results, ...(owner && { owner }) })
+    this.restore({ index, term, limits, used: index, lowest: 0, ...(owner && { owner }) })
   }
 
   /** Empty for a session without an owner, and `undefined` for an unknown one. Does not count as a use. */
@@ -63,27 +67,38 @@ export class Sessions {
     return record?.term === term ? (record.owner ?? '') : undefined
   }
 
-  /** Returns the known result of a request, `first` if it was not applied before, or `expired` if that is forgotten. */
+  /** Returns the known result of a request, what remains of it, or `first` if it was not applied before. */
   lookup(
     { session, sequence, lowest }: RequestHeader,
     index: Index,
-  ): 'first' | 'expired' | CommandResult {
+  ): CommandResult | Dropped | 'first' {
     const record = this.#use(session, index)
     if (record === undefined) return 'expired'
-    dropResultsBelow(record, Math.min(lowest, sequence))
-    if (sequence < record.lowest) return 'expired'
-    return record.results.has(sequence)
-      ? (forRetry(record.results.get(sequence)) ?? 'expired')
-      : 'first'
+    record.results.expireBelow(Math.min(lowest, sequence))
+    return record.results.find(sequence)
   }
 
   /** Stores the result of a request. If the session has too many, the one with the lowest number goes. */
-  storeResult({ session, sequence }: RequestHeader, result: CommandResult): void {
+  storeResult({ session, sequence }: RequestId, result: CommandResult | Dropped): void {
     const record = this.#find(session.index)
     if (record === undefined) return
-    const { results, limits } = record
-    results.set(sequence, result)
-    if (results.size > limits.results) dropResultsBelow(record, (results.lowest ?? 0) + 1)
+    const kept = typeof result === 'string' ? result : this.#budget.add(result)
+    record.results.add(sequence, kept, record.limits.results)
+  }
+
+  /** Drops results beyond the bound in bytes. Call it once the stored results have their values. */
+  boundResults(encodedBytes = 0): void {
+    if (this.#budget.measure(encodedBytes))
+      this.#budget.sweep(Array.from(this.#records.values(), ({ results }) => results))
+  }
+
+  /** Does not count as a use, or a release that skips this entry would let other sessions expire. */
+  acknowledge({ session, lowest }: Acknowledgement): void {
+    this.#find(session)?.results.acknowledge(lowest)
+  }
+
+  bytesFreedBy({ session, lowest }: Acknowledgement): number {
+    return this.#find(session)?.results.bytesBelow(lowest) ?? 0
   }
 
   /** Entries that a recovered cluster skips must not age the sessions. */
@@ -92,12 +107,10 @@ export class Sessions {
   }
 
   /** Returns the result of a request, if this server knows it. Does not count as a use of the session. */
-  find({
-    session,
-    sequence,
-  }: Pick<RequestHeader, 'session' | 'sequence'>): CommandResult | undefined {
+  find({ session, sequence }: RequestId): CommandResult | undefined {
     const record = this.#find(session.index)
-    return record?.term === session.term ? forRetry(record.results.get(sequence)) : undefined
+    const known = record?.term === session.term ? record.results.find(sequence) : undefined
+    return typeof known === 'string' ? undefined : known
   }
 
   /** Whether the session is open, or may have been removed to make space for others. */
@@ -105,18 +118,18 @@ export class Sessions {
     return this.#find(index)?.term === term || this.#records.size >= limits.sessions
   }
 
-  /** Returns the present sessions as pieces of a snapshot. Encodes results only when they are read. */
-  pieces(level: number): Iterable<unknown> {
-    const rows = [...this.#records.values()].map(({ results, ...record }) => ({
-      session: { ...record, count: results.size },
-      results: [...results],
-    }))
-    return toPieces(rows, new ResultWriter(level))
+  /** Returns a copy of the present sessions, for a snapshot. */
+  list(): SessionWithResults[] {
+    return Array.from(this.#records.values(), ({ results, ...record }) => {
+      const { lowest, succeeded } = results
+      const session = { ...record, lowest, ...(succeeded.length > 0 && { succeeded }) }
+      return { session, results: results.list() }
+    })
   }
 
-  /** Adds a session of a snapshot. Call it in the order of `pieces`. */
-  restore(record: Omit<SessionPiece, 'count'>, results: Results): void {
-    this.#add({ ...record, results })
+  /** Adds a session without its results. Call it in the order of `list`. */
+  restore({ lowest, succeeded, ...record }: SavedSession): void {
+    this.#add({ ...record, results: new KeptResults(this.#budget, lowest, succeeded) })
   }
 
   #find(index: Index): SessionRecord | undefined {
@@ -131,113 +144,17 @@ export class Sessions {
   #use({ index, term }: Session, at: Index): SessionRecord | undefined {
     const record = this.#find(index)
     if (record?.term !== term) return undefined
-    const isOver = at - record.used > record.limits.entries
+    if (at - record.used > record.limits.entries) return void this.#remove(record)
     record.used = at
-    if (record === this.#latest && !isOver) return record
+    if (record === this.#latest) return record
     this.#records.delete(index)
-    if (!isOver) this.#add(record)
-    else if (record === this.#latest) this.#latest = undefined
-    return isOver ? undefined : record
-  }
-}
-
-function forRetry(known: CommandResult | undefined): CommandResult | undefined {
-  if (known?.ok !== true) return known
-  const result = resultAgain(known.result)
-  // A database fills in the result later, so a repeated request in the same call needs the same object.
-  if (Object.is(result, known.result)) return known
-  return result === UNKEPT ? undefined : { ...known, result }
-}
-
-function dropResultsBelow(record: SessionRecord, lowest: number): void {
-  if (lowest <= record.lowest) return
-  record.results.removeBelow(lowest)
-  record.lowest = lowest
-}
-
-/** A session in a snapshot. `count` results follow it. */
-type SessionPiece = Omit<SessionRecord, 'results'> & { readonly count: number }
-
-interface ResultPiece extends Pick<StoredValue, 'tables'> {
-  readonly sequence: number
-  readonly index: Index
-  readonly term: Term
-  readonly ok: boolean
-  /** `undefined` for a result that could not be encoded. */
-  readonly value: Uint8Array | undefined
-}
-
-interface SessionWithResults {
-  readonly session: SessionPiece
-  readonly results: readonly (readonly [number, CommandResult | undefined])[]
-}
-
-/** Yields the number of sessions, then each session with its results. */
-function* toPieces(rows: readonly SessionWithResults[], writer: ResultWriter): Generator<unknown> {
-  yield rows.length
-  for (const { session, results } of rows) {
-    yield session
-    for (const [sequence, result] of results) yield toPiece(sequence, result, writer)
-  }
-}
-
-function toPiece(
-  sequence: number,
-  result: CommandResult | undefined,
-  writer: ResultWriter,
-): ResultPiece {
-  if (result === undefined) return { ...UNKNOWN_RESULT, sequence }
-  const { index, term, ok } = result
-  const stored = encodeResult(ok ? result.result : result.error, writer)
-  return { sequence, index, term, ok, value: undefined, ...stored }
-}
-
-const UNKNOWN_RESULT = { index: 0, term: 0, ok: false, value: undefined }
-
-/** Returns `undefined` for a result that cannot be stored: machines may return anything. */
-function encodeResult(value: unknown, writer: ResultWriter): StoredValue | undefined {
-  try {
-    return isStorable(value) ? writer.encode(value) : undefined
-  } catch {
-    return undefined
-  }
-}
-
-function fromPiece(piece: ResultPiece, reader: ResultReader): CommandResult | undefined {
-  const { index, term, ok, value } = piece
-  if (value === undefined) return undefined
-  const found = reader.decode({ ...piece, value })
-  return ok ? { index, term, ok, result: found } : { index, term, ok, error: found }
-}
-
-/** Restores sessions from their pieces. */
-export class SessionReader {
-  readonly sessions = new Sessions()
-  readonly #reader = new ResultReader()
-  #sessionsLeft: number | undefined
-  #resultsLeft = 0
-  #results: Results = new SequenceMap()
-
-  /** Whether all pieces were added. */
-  get isDone(): boolean {
-    return this.#sessionsLeft === 0 && this.#resultsLeft === 0
+    this.#add(record)
+    return record
   }
 
-  add(piece: unknown): void {
-    if (this.#sessionsLeft === undefined) this.#sessionsLeft = piece as number
-    else if (this.#resultsLeft > 0) this.#addResult(piece as ResultPiece)
-    else this.#addSession(piece as SessionPiece)
-  }
-
-  #addSession({ count, ...session }: SessionPiece): void {
-    this.#sessionsLeft!--
-    this.#resultsLeft = count
-    this.#results = new SequenceMap()
-    this.sessions.restore(session, this.#results)
-  }
-
-  #addResult(piece: ResultPiece): void {
-    this.#resultsLeft--
-    this.#results.set(piece.sequence, fromPiece(piece, this.#reader))
+  #remove(record: SessionRecord): void {
+    record.results.expireBelow(Infinity)
+    this.#records.delete(record.index)
+    if (record === this.#latest) this.#latest = undefined
   }
 }

@@ -2,7 +2,7 @@ import { allows } from '../../../lib/protocol/levels.ts'
 import type { Index, SnapshotOrigin } from '../../../lib/protocol/types.ts'
 import type { Facts } from './facts.ts'
 import type { Parcel } from './outbox.ts'
-import { SessionReader } from './sessions.ts'
+import { sessionPieces, SessionReader } from './sessionPieces.ts'
 import { WAYS, type FactsRow, type SavedFacts, type Transaction } from './ways.ts'
 
 // Takes all facts along one way. Nothing else saves or loads a fact, so no way can leave one out.
@@ -41,7 +41,7 @@ export const needsCheckpoint = (facts: Facts, saved: Facts): boolean =>
 /** Returns the present facts as the first pieces of a snapshot. */
 export function piecesOf(facts: Facts, extra: object = {}): Iterable<unknown> {
   const first = withParcelsApart({ ...saveFacts(facts), ...extra })
-  const sessions = facts.sessions.pieces(facts.seal)
+  const sessions = sessionPieces(facts.sessions.list(), facts.seal)
   return (function* () {
     yield* first
     yield* sessions

@@ -270,6 +270,7 @@ export class Journal {
         ? { index, term, command: undefined, ok: false, error: values[next++] }
         : { index, term, command: undefined, ok: true, result: values[next++] },
     )
+    this.facts.sessions.boundResults()
     this.#bytes += batch.count * REQUEST_BYTES
   }
 }

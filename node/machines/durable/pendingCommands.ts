@@ -7,6 +7,7 @@ import type { DecodedCommands } from '../decodedCommands.ts'
 import { appliedWithoutCommand } from '../common/consumerPositions.ts'
 import { applyRequests, type AppliedRequests, type Apply } from '../common/deduplication.ts'
 import type { Veto } from '../common/failEntries.ts'
+import type { CommandResult } from '../common/sessions.ts'
 import type { Journal } from './journal.ts'
 
 const NO_BYTES = new Uint8Array()
@@ -109,7 +110,8 @@ export class PendingCommands<C> {
       if (applied.batch.kind !== 'request') continue
       const requests = applied as AppliedRequests<C, unknown>
       const { entryResults, batch } = requests
-      for (const result of requests.results) fill(entryResults[result.index - batch.index]!, result)
+      for (const result of requests.results)
+        fill(entryResults[result.index - batch.index] as CommandResult, result)
       this.journal.add(requests)
     }
     this.#batches.forEach((applied, i) => this.journal.record(applied, this.#stamps[i]))

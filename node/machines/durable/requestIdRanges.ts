@@ -1,6 +1,10 @@
 import { LENGTH_BYTES, pack, type Batch } from '../../../lib/protocol/batch.ts'
 import { readU32, readU64, writeU64 } from '../../../lib/protocol/support/integers.ts'
 import {
+  encodeAcknowledgement,
+  readAcknowledgement,
+} from '../../../lib/protocol/requests/acknowledgements.ts'
+import {
   encodeOwner,
   readOwner,
   SESSION_HEADER_BYTES,
@@ -16,6 +20,8 @@ export type RequestIdRange = [
   count: number,
   /** Only for an entry that opens a session, whose header has the limits in place of these numbers. */
   owner?: string,
+  /** Its session stands in place of the sequence number. */
+  isAcknowledgement?: true,
 ]
 
 /** The headers of a `request` batch. The commands of a client come many at a time, so there are few ranges. */
@@ -26,8 +32,10 @@ export function rangesOf({ bytes }: Batch): RequestIdRange[] {
     const start = end + LENGTH_BYTES
     end = start + readU32(bytes, end)
     if (end - start < SESSION_HEADER_BYTES) {
-      // No session has term 0, so this request is skipped, like the entry without a header.
-      ranges.push((last = [1, 0, 0, 0, 1]))
+      // No session has term 0, so every release skips this request, like the entry without a header.
+      const found = readAcknowledgement(bytes, start, end)
+      ranges.push(found ? [1, 0, found.session, found.lowest, 1, '', true] : [1, 0, 0, 0, 1])
+      last = undefined
       continue
     }
     const session = readU64(bytes, start)
@@ -50,10 +58,13 @@ export function rangesOf({ bytes }: Batch): RequestIdRange[] {
 
 /** A `request` batch with these headers, and without commands. */
 export function batchOf(index: Index, term: Term, ranges: readonly RequestIdRange[]): Batch {
-  const headers = ranges.flatMap(([session, sessionTerm, sequence, lowest, count, owner]) =>
-    Array.from({ length: count }, (_, i) =>
-      header([session, sessionTerm, sequence + i, lowest], owner),
-    ),
+  const headers = ranges.flatMap(
+    ([session, sessionTerm, sequence, lowest, count, owner, isAcknowledgement]) =>
+      isAcknowledgement
+        ? [encodeAcknowledgement({ session: sequence, lowest })]
+        : Array.from({ length: count }, (_, i) =>
+            header([session, sessionTerm, sequence + i, lowest], owner),
+          ),
   )
   return { index, term, kind: 'request', count: headers.length, bytes: pack(headers) }
 }

@@ -69,7 +69,7 @@ export class SavedFailures {
     if (this.#unsaved.size === 0) return
     // A retry brings the failure to a caller.
     for (const result of entryResults.slice(Math.max(0, lastReplayed + 1 - batch.index))) {
-      if (result !== undefined && this.#unsaved.delete(result.index))
+      if (typeof result === 'object' && this.#unsaved.delete(result.index))
         this.#toSave.push(result.index)
     }
   }

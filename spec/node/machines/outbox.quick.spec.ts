@@ -70,3 +70,11 @@ it.each([
   expect(reader.isDone).toBe(true)
   expect([...reader.facts(4).outbox.after(0)].flatMap((batch) => batch.results)).toEqual(results)
 })
+
+it('waiting results that share their rows stay references, and count as their commands do', () => {
+  const rows = Array.from({ length: 10 }, () => ({ text: 'x'.repeat(2 ** 20) }))
+  const results = Array.from({ length: 100 }, () => [...rows])
+  const outbox = outboxAfter(results, new Map([['mails', 0]]))
+  expect([...outbox.after(0)][0]!.results[0]).toBe(results[0])
+  expect(outbox.size).toBeLessThan(100_000)
+})

@@ -46,7 +46,7 @@ function factsWith(results: readonly unknown[], seal: number, commandBytes = 1):
     const applied = { index: sequence + 2, term: 1, ok: true, result } as const
     const bytes = new Uint8Array(commandBytes)
     const batch = { index: applied.index, term: 1, kind: 'command', count: 1, bytes } as const
-    facts.sessions.storeResult({ session, sequence, lowest: 0 }, applied)
+    facts.sessions.storeResult({ session, sequence }, applied)
     record(facts, { batch, results: [applied] }, undefined, Infinity)
   })
   return facts

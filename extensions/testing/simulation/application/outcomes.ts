@@ -20,7 +20,9 @@ class Past {
   /** The failures among the results of new entries, which may be retries of old ones. */
   newFailures(applied: AppliedBatch): readonly Index[] {
     return entryResultsOf(applied).flatMap((result, i) =>
-      result?.ok === false && applied.batch.index + i > this.lastLoaded ? [result.index] : [],
+      typeof result === 'object' && !result.ok && applied.batch.index + i > this.lastLoaded
+        ? [result.index]
+        : [],
     )
   }
 }

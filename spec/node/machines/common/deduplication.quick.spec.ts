@@ -10,6 +10,7 @@ import { initialConfiguration } from '../../../../lib/protocol/members.ts'
 import { msgpack } from '../../../../lib/codec.ts'
 import { createApplication } from '../../../../node/machines/reducer/application.ts'
 import type { AppliedRequests } from '../../../../node/machines/common/deduplication.ts'
+import type { CommandResult } from '../../../../node/machines/common/sessions.ts'
 import { commands, requests } from '../../../operators/support.ts'
 
 /** Writes words down, and refuses bad ones. */
@@ -52,7 +53,7 @@ const named = (sequence: number, lowest = 0, its = session): RequestHeader => ({
 })
 
 const answersOf = (applied: AppliedBatch) =>
-  (applied as AppliedRequests<string, unknown>).entryResults
+  (applied as AppliedRequests<string, unknown>).entryResults as (CommandResult | undefined)[]
 
 describe('requests', () => {
   it('a request is applied once, and its repetition gets the first result with its index', () => {
@@ -180,7 +181,7 @@ describe('requests', () => {
     app.apply(requests(1, 1, roomy, [named(0), 'x']))
     const other = moved(app)
     const applied = other.apply(requests(3, 1, [named(0), 'x']))
-    expect(applied).toMatchObject({ results: [], entryResults: [undefined] })
+    expect(applied).toMatchObject({ results: [], entryResults: ['succeeded'] })
     expect(moved(other).apply(requests(4, 1, [named(0), 'x']))).toMatchObject({ results: [] })
   })
 })
@@ -278,7 +279,7 @@ it('any requests in any order are applied like in a simple model, with snapshots
           if (cuts.includes(from)) app = moved(app, undefined, 50)
           const batch = requests(from + 1, 1, ...entries.slice(from, from + size))
           const { results, entryResults } = app.apply(batch) as AppliedRequests<string, unknown>
-          firsts.push(...entryResults.map((item) => item?.index))
+          firsts.push(...entryResults.map((item) => (item as CommandResult | undefined)?.index))
           applied.push(...results.map(({ index, command }) => `${index} ${command}`))
         }
         expect(firsts).toEqual(expected(moves))

@@ -7,11 +7,16 @@ import * as today from './bookings.ts'
 const PROGRAM = fileURLToPath(new URL('bookings.ts', import.meta.url))
 const SEATS = ['1A', '2B', '3C']
 
-describe.each(['a table', 'SQLite'] as const)('%s with jobs, written by 0.4', (kind) => {
+describe.each([
+  ['a table', '0.4'],
+  ['SQLite', '0.4'],
+  ['a table', '0.6'],
+  ['SQLite', '0.6'],
+] as const)('%s with jobs, written by %s', (kind, release) => {
   /** One booking is in a snapshot, and one in the log behind it. */
   async function written() {
     const directory = newDirectory()
-    const old = (await importWithDriver<typeof today>(PROGRAM, '0.4')).start(kind, directory)
+    const old = (await importWithDriver<typeof today>(PROGRAM, release)).start(kind, directory)
     await old.book('1A')
     await old.snapshot()
     await old.book('2B')
