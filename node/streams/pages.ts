@@ -5,6 +5,8 @@ import { versionIn } from '../../lib/protocol/entries/upgrades.ts'
 import { commitsIn } from '../machines/commandsIn.ts'
 import { DecodedCommands } from '../machines/decodedCommands.ts'
 import { resultAgain, UNKEPT } from '../../lib/results/kept.ts'
+import { estimateSize } from '../../lib/results/size.ts'
+import { waitingMemory } from '../../lib/codec/heap.ts'
 import { firstReadable } from '../calls/history.ts'
 import { LogContext, type BatchContext } from './contexts.ts'
 import type { Source } from './source.ts'
@@ -90,7 +92,7 @@ export function readOutbox<C>(
 ): Omit<Page<C>, 'needsReset'> {
   const commits: FollowedCommit<C>[] = []
   const commands = new DecodedCommands(source.settings.codec)
-  let [entries, bytes, end] = [0, 0, position]
+  let [entries, bytes, resultBytes, end] = [0, 0, 0, position]
   for (const waiting of source.driver.facts().outbox.after(position)) {
     if (waiting.index > last) break
     if (entries >= PAGE_ENTRIES || bytes >= PAGE_BYTES) return { commits, last: end }
@@ -114,6 +116,9 @@ export function readOutbox<C>(
     if (end < lastIndexOf(waiting)) return { commits, last: end }
     entries += batch.count
     bytes += batch.bytes.length
+    // A page holds the decoded results of each parcel that it reads.
+    if (results) resultBytes += estimateSize(waiting.results, end)
+    if (resultBytes > waitingMemory() / 2) return { commits, last: end }
   }
   return { commits, last }
 }
