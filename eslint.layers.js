@@ -80,6 +80,8 @@ export const EXCEPTIONS = {
   'node/backup/types.ts': ['Date'],
   // Servers on other machines watch this file in real time.
   'adapters/storage/file/livenessFile.ts': ['setTimeout', 'setInterval'],
+  // Other listeners answer in real time, and this timer must not keep the process alive.
+  'adapters/client/serve/sharedSocket.ts': ['setTimeout'],
   // These files look for a real file in real time.
   'adapters/storage/file/log/logWriter.ts': ['performance'],
   'adapters/storage/missingLog.ts': ['performance'],

@@ -107,7 +107,7 @@ export function serveWebSockets<C, R, Q = never, A = never>(
     defer(() => {
       const mayStay = descriptorCheck(config, hooks.report)
       return open(hooks.report, mayStay).pipe(
-        mergeMap((server) => upgradeRequests(server, listener.path, mayStay)),
+        mergeMap((server) => upgradeRequests(server, listener.path, mayStay, hooks.report)),
         acceptWebSockets(node.id, { ...config, ...listener }, hooks),
       )
     }),

@@ -1,5 +1,6 @@
 // Keeps a visitor's input from ending a server of socket.io. See docs/guide/recipes.md#broadcasts-and-pubsub-with-socketio.
 import type { EventEmitter } from 'node:events'
+import type { Duplex } from 'node:stream'
 import type { Namespace, Server } from 'socket.io'
 
 type Listener = (...values: unknown[]) => unknown
@@ -33,6 +34,10 @@ export function guardSockets(
   }
   io._nsps.forEach(guardNamespace)
   io.on('new_namespace', guardNamespace)
-  // Nothing else listens while a middleware of the engine waits, so a reset would end the process.
-  io.httpServer.on('upgrade', (_, socket: EventEmitter) => socket.on('error', () => undefined))
+  io.httpServer.on('upgrade', (_, socket: Duplex) => {
+    // Nothing else listens while a middleware of the engine waits, so a reset would end the process.
+    socket.on('error', () => undefined)
+    // At a wrong path, socket.io closes only its own half of the connection.
+    socket.on('finish', () => socket.listenerCount('data') === 0 && socket.destroy())
+  })
 }

@@ -1,4 +1,4 @@
-import { STATUS_CODES, type IncomingMessage, type Server } from 'node:http'
+import { STATUS_CODES, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { shareWithPage } from '../../extensions/admin/access/memberPages.ts'
 import { Admission } from './admission.ts'
@@ -33,6 +33,8 @@ export function createApiServer(service: ApiServerOptions): Server {
   })
   server.on('upgrade', (request, socket, head) => {
     if (!isWebClient(request)) ignoreUpgrade(server, request, socket, head)
+    // Once the node has stopped, nothing else listens.
+    else if (server.listenerCount('upgrade') === 1) socket.destroy()
   })
   return server.on('clientError', refuseBytes)
 }
@@ -55,9 +57,17 @@ const isWebClient = ({ url }: IncomingMessage): boolean => url?.split('?')[0] ==
 function ignoreUpgrade(
   server: Server,
   request: IncomingMessage,
-  socket: Duplex,
+  socket: Duplex & { readonly _httpMessage?: ServerResponse | null },
   head: Buffer,
 ): void {
+  // Node.js would never send a response that it queues behind one from before the offer.
+  if (socket._httpMessage) {
+    const ignore = (): void => undefined
+    socket.on('error', ignore)
+    return void socket._httpMessage.once('finish', () => {
+      if (socket.writable) ignoreUpgrade(server, request, socket.off('error', ignore), head)
+    })
+  }
   const { method, url, httpVersion, rawHeaders } = request
   const headers = rawHeaders.flatMap((name, i) =>
     i % 2 === 1 || name.toLowerCase() === 'upgrade' ? [] : [`${name}: ${rawHeaders[i + 1]}`],

@@ -41,6 +41,25 @@ describe('a client that offers another protocol', () => {
     socket.resetAndDestroy()
     expect((await ask('/kv/x')).status).toBe(404)
   })
+
+  it('an offer behind a request that is still under way gets its answer in turn', async () => {
+    const { url, put } = await leading()
+    await put('x', 'a value')
+    const socket = connect(Number(new URL(url).port), '127.0.0.1')
+    const get = 'GET /kv/x HTTP/1.1\r\nhost: a\r\n'
+    const offered = `${get}connection: upgrade\r\nupgrade: h2c\r\n\r\n`
+    socket.write(`${get}\r\n${get}\r\n${offered}${offered}${get}connection: close\r\n\r\n`)
+    expect((await socket.toArray()).join('').match(/a value/g)).toHaveLength(5)
+  })
+})
+
+it('a WebSocket is closed while nothing serves clients', async () => {
+  const { url } = await leading()
+  const socket = connect(Number(new URL(url).port), '127.0.0.1')
+  socket.write(
+    'GET /clients HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n',
+  )
+  expect(await socket.toArray()).toEqual([])
 })
 
 it('idle connections are kept longer than load balancers keep theirs, up to 10 minutes', async () => {

@@ -45,6 +45,11 @@ describe.runIf(process.platform === 'linux')('Deno and Bun', () => {
   )
 
   it.each<Runtime>(['Deno', 'Bun'])(
+    "on %s, an upgrade at a wrong path is closed, and the application's own WebSocket is not",
+    async (runtime) => expect(await run(cwd, runtime, 'sharedServer.js')).toContain('1 hello'),
+  )
+
+  it.each<Runtime>(['Deno', 'Bun'])(
     "the guide's servers in three threads count, and end by themselves, on %s",
     (runtime) => expectThreadsToCount(cwd, runtime),
   )

@@ -5,8 +5,10 @@ import { Observable } from 'rxjs'
 import { messageOf } from '../../../lib/protocol/errors.ts'
 import { showAddress, type Address } from '../../net/address.ts'
 import { ListenError } from '../../net/failure.ts'
-import type { Report } from '../../net/notices.ts'
+import { refusal } from '../../net/handshake.ts'
+import { reportFailure, type Report } from '../../net/notices.ts'
 import { toPem } from '../../net/security/credentials.ts'
+import { SharedSocket } from './sharedSocket.ts'
 
 /** An HTTP request that asks for a WebSocket. */
 export interface Upgrade {
@@ -16,33 +18,59 @@ export interface Upgrade {
   readonly head: Uint8Array
 }
 
+/** The path that a listener serves. Other copies of this package read it too. */
+const PATH = Symbol.for('rxraft.upgradePath')
+
 /**
- * Emits requests for a WebSocket at `path`. Answers 503 if `mayStay` returns false, and 404 at other paths,
- * unless the server has another listener that may serve them.
+ * Emits requests for a WebSocket at `path`, unless another listener answers them. Answers 503 if `mayStay` returns
+ * false, and 404 at a path that no listener can serve.
  */
 export function upgradeRequests(
   server: Server,
   path: string,
   mayStay: () => boolean,
+  report: Report,
 ): Observable<Upgrade> {
   return new Observable((subscriber) => {
-    const listener = (request: IncomingMessage, socket: Socket, head: Uint8Array): void => {
-      if (pathOf(request) === path) {
-        if (mayStay()) return subscriber.next({ request, socket, head })
-        return rejectUpgrade(socket, 503, 'too many connections')
-      }
-      if (server.listenerCount('upgrade') === 1) rejectUpgrade(socket, 404, 'not found')
+    const serve = (upgrade: Upgrade, shared: SharedSocket): void => {
+      if (shared.isAnswered) reportFailure(report, 'a client', answeredByAnother(path))
+      else if (subscriber.closed) rejectUpgrade(upgrade.socket, 503, 'this server stops')
+      else if (mayStay()) subscriber.next(upgrade)
+      else rejectUpgrade(upgrade.socket, 503, 'too many connections')
     }
-    server.on('upgrade', listener)
+    const listener = (request: IncomingMessage, socket: Socket, head: Uint8Array): void => {
+      const shared = new SharedSocket(socket)
+      const asked = pathOf(request)
+      const others = server.listeners('upgrade').filter((it) => it !== listener)
+      const paths = others.map((it) => (PATH in it ? it[PATH] : undefined))
+      const decide = (): void => {
+        if (asked === path) return serve({ request, socket, head }, shared)
+        if (paths.includes(asked)) return
+        if (paths.includes(undefined)) shared.closeUnlessTaken()
+        else if (!shared.isAnswered) rejectUpgrade(socket, 404, 'not found')
+      }
+      // The others go first, because `ws` throws in a listener that takes a socket for the second time.
+      if (others.length > 0) queueMicrotask(decide)
+      else decide()
+    }
+    // Ours run before the application's and in the order of their subscriptions, so the first at a path keeps it.
+    const ours = (server.listeners('upgrade') as (typeof listener)[]).filter((it) => PATH in it)
+    for (const it of [Object.assign(listener, { [PATH]: path }), ...ours.reverse()])
+      server.off('upgrade', it).prependListener('upgrade', it)
     subscriber.add(() => server.off('upgrade', listener))
   })
 }
+
+const answeredByAnother = (path: string): Error =>
+  refusal(
+    `another listener for 'upgrade' has answered the request for ${path}: make it leave that path alone, ` +
+      'as with the option `noServer` of ws',
+  )
 
 const pathOf = ({ url = '/' }: IncomingMessage): string => url.split('?')[0]!
 
 /** Answers an upgrade request with an HTTP error, and closes its connection. */
 export function rejectUpgrade(socket: Socket, status: number, reason: string): void {
-  socket.on('error', () => undefined)
   // Do not wait for the client to hang up.
   socket.once('finish', () => socket.destroy())
   const body = `${reason}\n`

@@ -54,3 +54,19 @@ it('a connection that is reset while a middleware waits does not end the process
   client.write(`GET /socket.io/?EIO=4&transport=websocket HTTP/1.1\r\n${headers}\r\n\r\n`)
   expect(await hadError).toBe(true)
 })
+
+it('a connection at a wrong path is closed although its client keeps it open', async () => {
+  const server = httpServer()
+  const io = new Server(server, { destroyUpgradeTimeout: 1 })
+  onTestFinished(() => io.close())
+  guardSockets(io)
+  const client = connect({ port: await portOf(server), host: '127.0.0.1', allowHalfOpen: true })
+  onTestFinished(() => void client.destroy())
+  const hadError = new Promise((resolve) =>
+    server.on('connection', (it) => it.on('close', resolve)),
+  )
+  client.write(
+    'GET /wrong HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n',
+  )
+  expect(await hadError).toBe(false)
+})
