@@ -2,7 +2,7 @@
 import { retry, tap } from 'rxjs'
 import { connect } from 'rxraft/client'
 
-const [user, token] = location.hash.slice(1).split('/')
+const token = location.hash.slice(1)
 const client = connect({ servers: SERVERS, cluster: 'monitor', token })
 const [form, output, table] = document.querySelectorAll('form, output, table')
 const report = (refusal = '') => (output.textContent = refusal.message ?? refusal)
@@ -10,7 +10,7 @@ const report = (refusal = '') => (output.textContent = refusal.message ?? refusa
 form.onsubmit = (event) => {
   event.preventDefault()
   const { name, url, seconds } = Object.fromEntries(new FormData(form))
-  const command = { type: event.submitter.value, user, name, url, seconds: Number(seconds) }
+  const command = { type: event.submitter.value, name, url, seconds: Number(seconds) }
   client.apply(command).then(report, report)
 }
 
@@ -24,6 +24,6 @@ function show(monitors) {
   }
 }
 
-const monitors$ = client.liveQuery({ type: 'list', user })
+const monitors$ = client.liveQuery({ type: 'list' })
 const showError = (error) => table.replaceChildren(error.message)
 monitors$.pipe(tap({ error: showError }), retry({ delay: 1000 })).subscribe(show)

@@ -14,6 +14,8 @@ const isTarget = (url: string) =>
   URL.canParse(url) && TARGETS.split(',').includes(new URL(url).origin)
 // Your login goes here. This stand-in has a fixed token for each user.
 const userOf = (token?: string) => (token && new URLSearchParams(USERS).get(token)) || undefined
+// Replaces the user that a page has sent. Returns false if the token has none, as after a logout.
+const setUser = (sent: { user: unknown }, token?: string) => Boolean((sent.user = userOf(token)))
 
 const place = { directory: DATA, discover: PEERS, listen: LISTEN, secret: SECRET }
 const bootstrap = BOOTSTRAP === 'false' ? false : undefined
@@ -52,10 +54,9 @@ serveWebSockets(node, {
   checkRequest: (request) => (userOf(tokenOf(request)) ? undefined : 'log in first'),
   // A page may do only this, and only in the name of its token's user.
   allow: {
-    query: (query, { token }) =>
-      'type' in query && query.type === 'list' && query.user === userOf(token),
+    query: (query, { token }) => 'type' in query && query.type === 'list' && setUser(query, token),
     command(command, { token }) {
-      if (!('type' in command) || command.user !== userOf(token)) return false
+      if (!('type' in command) || !setUser(command, token)) return false
       if (command.type === 'save') return isTarget(command.url) || 'this host is not allowed'
       return command.type === 'delete'
     },

@@ -18,18 +18,21 @@ const saved = (name: string): string =>
   blocksOf('docs/guide/clients.md').find(({ marks }) => marks.includes(name))!.code
 
 /** What a visitor could type into the console. */
-const ATTEMPTS = `Promise.all([
-  client.read({ type: 'notes', user: 'ann' }),
-  client.apply({ type: 'add', user: 'ann', text: 'forged' }),
+const attemptsAs = (user: string) => `Promise.all([
+  client.read({ type: 'notes', user: ${user} }).then(([first]) => first),
+  client.apply({ type: 'add', user: ${user}, text: 'forged' }),
   ...[client.commits(1), client.watch('ann')].map((events) =>
     new Promise((next, error) => events.subscribe({ next, error }))),
 ].map((call) => call.catch(({ reason }) => reason)))`
 
+const LOGOUT = `
+server.prependListener('request', ({ url }) => url === '/logout' && users.clear())`
+
 it.skipIf(isSkipped)(
-  "the guide's page shows one user's notes, and cannot get another's",
+  "the guide's page shows one user's notes, and gets neither another's nor any after a logout",
   async () => {
     const [port] = await freePorts(1)
-    const folder = folderWith(saved('server.mjs').replaceAll('9502', String(port)))
+    const folder = folderWith(saved('server.mjs').replaceAll('9502', String(port)) + LOGOUT)
     onTestFinished(() => remove(folder))
     writeFileSync(join(folder, 'page.js'), `${saved('page.js')}\nglobalThis.client = client`)
     const bundle = {
@@ -41,7 +44,7 @@ it.skipIf(isSkipped)(
     await build({ ...bundle, absWorkingDir: folder, format: 'esm', preserveSymlinks: true })
     const server = forTest(start(folder))
     const linkOf = (user: string) =>
-      server.until(() => new RegExp(`http\\S+#${user}/\\S+`).exec(server.stdout)?.[0], 'the link')
+      server.until(() => new RegExp(`${user}: (\\S+)`).exec(server.stdout)?.[1], 'the link')
     const browser = await chromium.launch({ executablePath: executablePath! })
     onTestFinished(() => browser.close())
     async function visit(link: string, note?: string) {
@@ -56,17 +59,20 @@ it.skipIf(isSkipped)(
 
     await visit(await linkOf('ann'), '<b>a ring</b>')
     const bob = await visit(await linkOf('bob'), 'a pen')
-    expect(await bob.evaluate(ATTEMPTS)).toEqual([
-      'allow.query refuses it',
-      'allow.command refuses it',
+    expect(await bob.evaluate(attemptsAs("'ann'"))).toEqual([
+      { user: 'bob', text: 'a pen' },
+      'added',
       expect.stringContaining('add a function `commits`'),
       expect.stringContaining('add a function `watch`'),
     ])
-    const forged = await visit((await linkOf('bob')).replace('#bob', '#ann'))
-    await expect.poll(() => forged.textContent('p')).toContain('allow.query refuses it')
-    expect(await forged.locator('li').count()).toBe(0)
+    await expect.poll(() => bob.locator('li').allTextContents()).toEqual(['a pen', 'forged'])
     const ann = await visit(await linkOf('ann'))
     await expect.poll(() => ann.locator('li').allTextContents()).toEqual(['<b>a ring</b>'])
+    await bob.evaluate("fetch('/logout').then(() => {})")
+    for (const user of ["'bob'", 'undefined']) {
+      const [read, write] = await bob.evaluate<unknown[]>(attemptsAs(user))
+      expect([read, write]).toEqual(['log in first', 'log in first'])
+    }
     expect((await server.end('SIGTERM')).code).toBe(0)
     expect(server.stderr).not.toContain('could not finish')
   },

@@ -100,8 +100,7 @@ async function startServers(cwd: string, target: string) {
     start,
     stop: (n: number, signal: NodeJS.Signals) => children.get(n)!.end(signal),
     leader: () => eventually(findLeader, 'a leader'),
-    pageOf: (user: string, n: number) =>
-      open(`http://${host(n)}/#${user}/${env[user.toUpperCase()]}`),
+    pageOf: (user: string, n: number) => open(`http://${host(n)}/#${env[user.toUpperCase()]}`),
     rxraft: (args: string) =>
       shell(cwd, `node_modules/.bin/rxraft ${args}`, {
         ...env,
@@ -171,11 +170,15 @@ it.skipIf(lacksBrowser)(
     }
     const bob = clientOf(env['BOB']!)
     const own = { type: 'save', user: 'bob', name: 'moved', url: target.origin, seconds: 86_400 }
+    await bob.apply({ ...own, user: 'ann' })
+    expect(await firstValueFrom(bob.liveQuery({ type: 'list', user: 'ann' }))).toMatchObject([
+      ['bob/moved', { user: 'bob' }],
+    ])
+    await bob.apply({ ...own, user: 'ann', type: 'delete' })
+    expect(await bob.read({ type: 'list' })).toEqual([])
+    expect(await clientOf(env['ANN']!).read({ type: 'list' })).toHaveLength(3)
     const refusals = await Promise.allSettled([
-      firstValueFrom(bob.liveQuery({ type: 'list', user: 'ann' })),
       firstValueFrom(bob.commits(1)),
-      bob.apply({ ...own, user: 'ann' }),
-      bob.apply({ ...own, user: 'ann', type: 'delete' }),
       bob.apply({ ...own, type: 'record', due: new Date(), status: 'up' }),
       bob.apply([
         'coordination',
