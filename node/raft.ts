@@ -47,6 +47,7 @@ import { RequestIds } from './calls/proposals/requestIds.ts'
 import { createQuery, createReadIndex } from './calls/reads/createQuery.ts'
 import { resolveSettings, sessionLimits } from '../lib/options/settings.ts'
 import { createStreams } from './streams/createStreams.ts'
+import { OpenViews } from './streams/openViews.ts'
 import { snapshotsAfterConsumers } from './streams/snapshotsAfterConsumers.ts'
 import { secondCluster, warnBeforeStop } from './secondCluster.ts'
 import { differenceNotices } from './notices/differenceNotices.ts'
@@ -160,6 +161,7 @@ function assemble<S, C, R, Q, A>(
     notices,
     limits,
     work,
+    views: new OpenViews(core.ending$),
     boundary,
     tools: createTools(
       core,
@@ -187,7 +189,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     (awaited) => upgradeAfter(awaited)(),
     () => isRefusing(),
   )
-  const { settings, driver, core, notices, limits, tools, work } = parts
+  const { settings, driver, core, notices, limits, tools, work, views } = parts
   const { protocol, codec, scheduler, turnScheduler, proposeTimeout, queryTimeout } = settings
   const { proposals, deadlines, state$, notableState$, steps$ } = core
   const find = (request: RequestHeader) => reportable(driver.find(request), core)
@@ -206,7 +208,15 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
   const node: RaftNode<C, R, Q, A, S> = {
     id: protocol.id,
     ...createStreams<S, C, Q, A, R>(
-      { core, driver, settings, handlers: work, shortfalls: new Map(), attemptQueue: new Map() },
+      {
+        core,
+        driver,
+        settings,
+        views,
+        handlers: work,
+        shortfalls: new Map(),
+        attemptQueue: new Map(),
+      },
       defer(() => readIndex()),
     ),
     leader$: notableState$.pipe(leader),

@@ -44,6 +44,7 @@ interface StopContext extends Reporting {
   readonly storage: ClosableStorage
   readonly bookmarks: Pick<Bookmarks, 'beforeStop'>
   readonly work: Work
+  readonly views: { readonly catchUp$: Observable<unknown> }
   readonly admission: { readonly waiting: { readonly isEmpty: boolean } }
 }
 
@@ -108,7 +109,7 @@ const mayTransfer = (core: StopContext['core']): boolean =>
 /** Each phase must end by its share of the time, so that one that hangs leaves time for the others. */
 function close(
   node: Stopping,
-  { core, driver, storage, bookmarks, notices, admission }: StopContext,
+  { core, driver, storage, bookmarks, notices, views, admission }: StopContext,
   options: Required<StopOptions>,
 ): Observable<never> {
   const { scheduler } = node
@@ -161,6 +162,7 @@ function close(
     phase('take a snapshot', 0.8, () =>
       isRunning() && (options.snapshot || core.state.snapshots.isLost) ? node.snapshot() : EMPTY,
     ),
+    phase('update its live views', 0.83, () => views.catchUp$),
     phase('note its state', 0.85, () => (isRunning() ? bookmarks.beforeStop(core.steps$) : EMPTY)),
     close$,
   )

@@ -1,24 +1,29 @@
 import {
   defer,
   delayWhen,
+  EMPTY,
   endWith,
   finalize,
   fromEvent,
+  ignoreElements,
+  interval,
   merge,
   NEVER,
   of,
   takeUntil,
+  takeWhile,
   type Observable,
 } from 'rxjs'
 import type { Index } from '../../lib/protocol/types.ts'
 import type { RunningHandler } from '../calls/runningHandler.ts'
+import { POLL_MS } from '../calls/work.ts'
 import { checkFollow } from './checks.ts'
 import { createFeed, isReader } from './feed.ts'
 import { readView } from './liveViews.ts'
 import { LogPages, resumableAfter } from './pages.ts'
 import { reaches } from './reaches.ts'
 import { lastOf, sequence, settled, type Output, type Sequence } from './sequence.ts'
-import { isReadable, isRepairedAfter, Pace, whileRunning, type Source } from './source.ts'
+import { canRead, isReadable, isRepairedAfter, Pace, whileRunning, type Source } from './source.ts'
 import type { Feed, FollowEvent, FollowOptions } from '../../lib/types/streams.ts'
 
 type Options = FollowOptions & { readonly query?: unknown }
@@ -29,7 +34,9 @@ export function follow<S, C>(source: Source<C>, options: Options = {}): Feed<Fol
   return createFeed((handle) =>
     defer(() => {
       let follower: LogFollower<S, C> | undefined
+      const catchUp$ = defer(() => follower?.whenCaughtUp() ?? EMPTY)
       const viewEnd$ = source.handlers.viewEnd$.pipe(
+        delayWhen(() => catchUp$.pipe(endWith(true))),
         delayWhen(() => follower?.handler?.ended$.pipe(endWith(true)) ?? of(true)),
       )
       return sequence<FollowEvent<S, C>>((output) =>
@@ -37,6 +44,7 @@ export function follow<S, C>(source: Source<C>, options: Options = {}): Feed<Fol
       ).pipe(
         whileRunning(source),
         takeUntil(merge(aborted(options.signal), viewEnd$)),
+        finalize(source.views.add(catchUp$)),
         finalize(() => follower?.handler?.end()),
       )
     }),
@@ -52,6 +60,7 @@ class LogFollower<S, C> {
   readonly #pages: LogPages<C>
   /** The last entry that the subscriber has. */
   #position: Index
+  #awaitsSubscriber = false
   /** Set while a stop would wait for the event in hand. */
   handler: RunningHandler | undefined
 
@@ -73,6 +82,20 @@ class LogFollower<S, C> {
       yield* this.#pace.untilApplied(this.#position + 1)
       yield* this.#nextPage()
     }
+  }
+
+  /** Completes when the subscriber has all that is applied by now, or holds up the feed: it may never ask again. */
+  whenCaughtUp(): Observable<never> {
+    const { core, settings } = this.source
+    if (!canRead(core, 0)) return EMPTY
+    const { appliedIndex } = core.state
+    const lags = (): boolean =>
+      (this.#position < appliedIndex || this.#position === Infinity) &&
+      !this.#awaitsSubscriber &&
+      !this.output.closed &&
+      canRead(core, 0)
+    if (!lags()) return EMPTY
+    return interval(POLL_MS, settings.scheduler).pipe(takeWhile(lags), ignoreElements())
   }
 
   /** The position may come from a server that is ahead of this one, or from another cluster. */
@@ -111,7 +134,9 @@ class LogFollower<S, C> {
 
   *#emit(event: FollowEvent<S, C>): Sequence {
     const { handle } = this
+    this.#awaitsSubscriber = true
     yield* isReader(handle) ? settled(() => handle(event)) : this.#callHandler(event)
+    this.#awaitsSubscriber = false
     this.#position = event.index
     this.output.next(event)
     this.handler?.end()

@@ -14,7 +14,7 @@ import { isReadable, isRepairedAfter, Pace, whileRunning, type Source } from './
 /** A live query rests this many times as long as it took. */
 const REST_FACTOR = 4
 
-/** Reads the state with its index. The machine can be ahead of the node, which has to report that entry first. */
+/** Reads the state with its index. The machine can be ahead of the node, which has to report that entry first, unless it ends. */
 export function* readView<C>(
   source: Source<C>,
   pace: Pace,
@@ -26,7 +26,7 @@ export function* readView<C>(
       map((found) => ('query' in of ? resultView(found) : found)),
     ),
   )
-  yield* pace.untilApplied(view.index)
+  if (!source.core.isStopped) yield* pace.untilApplied(view.index)
   return isRepairedAfter(source, view.index) ? yield* readView(source, pace, of) : view
 }
 

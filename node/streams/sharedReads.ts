@@ -1,18 +1,39 @@
-import { finalize, Observable, share, take } from 'rxjs'
+import {
+  catchError,
+  concat,
+  defer,
+  EMPTY,
+  finalize,
+  Observable,
+  share,
+  shareReplay,
+  take,
+  tap,
+} from 'rxjs'
+import { Stopped } from '../../lib/protocol/errors.ts'
+import type { Index } from '../../lib/protocol/types.ts'
 import type { View } from '../machines/driver.ts'
-import type { Source } from './source.ts'
+import { canRead, type Source } from './source.ts'
+
+/** What the subscribers of one key share. */
+interface Run<V> {
+  readonly views$: Observable<V>
+  /** One read for those that are about to complete, while `views$` may be resting. */
+  last?: { readonly index: Index; readonly view$: Observable<V> }
+}
 
 /** Runs one reader for all subscribers of a key, and keeps nothing of it after the last. */
 export class SharedReads<V extends View> {
-  readonly #runs = new Map<unknown, Observable<V>>()
+  readonly #runs = new Map<unknown, Run<V>>()
 
-  constructor(private readonly source: Pick<Source, 'core' | 'handlers'>) {}
+  constructor(private readonly source: Pick<Source, 'core' | 'handlers' | 'views'>) {}
 
-  /** Emits the views of `reader$` in the order of their indexes, and none from before the subscription. */
+  /** Emits the views of `reader$` in the order of their indexes, none from before the subscription, and the latest before it completes. */
   read(key: unknown, reader$: Observable<V>): Observable<V> {
+    const { core, handlers, views } = this.source
     // By hand, because each operator here would run for each subscriber and change.
     return new Observable((subscriber) => {
-      let first = this.source.core.state.appliedIndex
+      let first = core.state.appliedIndex
       const next = (view: V): void => {
         if (view.index < first) return
         first = view.index + 1
@@ -20,21 +41,39 @@ export class SharedReads<V extends View> {
       }
       const error = (cause: unknown): void => subscriber.error(cause)
       const complete = (): void => subscriber.complete()
-      subscriber.add(this.source.handlers.viewEnd$.subscribe(complete))
-      const joined$ = this.#runs.get(key)
-      const views$ = joined$ ?? this.#start(key, reader$)
-      subscriber.add(views$.subscribe({ next, error, complete }))
+      const joined = this.#runs.get(key)
+      const run = joined ?? this.#start(key, reader$)
+      const catchUp$ = defer(() => (canRead(core, first) ? this.#last(run, reader$) : EMPTY)).pipe(
+        tap(next),
+        catchError((cause: unknown) => {
+          if (!(cause instanceof Stopped)) error(cause)
+          return EMPTY
+        }),
+      )
+      subscriber.add(views.add(catchUp$))
+      subscriber.add(concat(handlers.viewEnd$, catchUp$).subscribe({ complete }))
+      subscriber.add(run.views$.subscribe({ next, error, complete }))
       // The last view may be out of date, or from a server that differs by now, so a newcomer reads once by itself.
-      if (joined$ !== undefined) subscriber.add(reader$.pipe(take(1)).subscribe({ next, error }))
+      if (joined !== undefined) subscriber.add(reader$.pipe(take(1)).subscribe({ next, error }))
     })
   }
 
-  #start(key: unknown, reader$: Observable<V>): Observable<V> {
+  #start(key: unknown, reader$: Observable<V>): Run<V> {
     const forget = (): void => {
-      if (this.#runs.get(key) === views$) this.#runs.delete(key)
+      if (this.#runs.get(key) === run) this.#runs.delete(key)
     }
-    const views$: Observable<V> = reader$.pipe(finalize(forget), share())
-    this.#runs.set(key, views$)
-    return views$
+    const run: Run<V> = { views$: reader$.pipe(finalize(forget), share()) }
+    this.#runs.set(key, run)
+    return run
+  }
+
+  #last(run: Run<V>, reader$: Observable<V>): Observable<V> {
+    const index = this.source.core.state.appliedIndex
+    if (run.last?.index !== index)
+      run.last = {
+        index,
+        view$: reader$.pipe(take(1), shareReplay({ bufferSize: 1, refCount: true })),
+      }
+    return run.last.view$
   }
 }

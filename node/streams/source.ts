@@ -21,6 +21,7 @@ import type { Reporting } from '../notices/notices.ts'
 import type { EngineSettings } from '../../lib/options/settings.ts'
 import type { Handlers } from '../calls/work.ts'
 import type { Hiding } from '../../lib/support/hiddenParts.ts'
+import type { OpenViews } from './openViews.ts'
 import type { Sequence } from './sequence.ts'
 import { isCaughtUp } from '../../lib/protocol/reads.ts'
 
@@ -35,12 +36,20 @@ interface QueuedAttempt {
 export interface Source<C = unknown> {
   readonly core: Pick<
     Core<C, unknown>,
-    'state' | 'state$' | 'notableState$' | 'proposing$' | 'request' | 'inContext'
+    | 'state'
+    | 'failure'
+    | 'isStopped'
+    | 'state$'
+    | 'notableState$'
+    | 'proposing$'
+    | 'request'
+    | 'inContext'
   > & {
     readonly proposals: Pick<Core<C, unknown>['proposals'], 'note'>
     readonly quorumReads: Pick<Core<C, unknown>['quorumReads'], 'submit'>
   }
   readonly handlers: Handlers
+  readonly views: OpenViews
   /** The last error of each consumer that has lacked commits here. */
   readonly shortfalls: Map<string, { readonly position: Index; readonly after: Index }>
   /** The consumers that make a watched attempt here, or wait to, in the order in which they came. */
@@ -55,6 +64,10 @@ export interface Source<C = unknown> {
 
 /** Whether the application may see the state and the commits of this server. */
 export const isReadable = (state: State): boolean => isCaughtUp(state) && !isStateless(state)
+
+/** Whether the entry at `index` can be read without a wait. */
+export const canRead = (core: Source['core'], index: Index): boolean =>
+  core.failure === undefined && isReadable(core.state) && core.state.appliedIndex >= index
 
 /** Whether a repair has replaced the state that this server had at `index`. */
 export const isRepairedAfter = ({ core }: Pick<Source, 'core'>, index: Index): boolean =>
@@ -80,7 +93,8 @@ export class Pace {
   }
 
   get isPauseDue(): boolean {
-    return this.#scheduler.now() - this.#busySince >= MAX_BUSY_MS
+    // The last read of a node that ends would not outlast a pause.
+    return this.#scheduler.now() - this.#busySince >= MAX_BUSY_MS && !this.#core.isStopped
   }
 
   *pause(ms: Millis = 0, until$: Observable<unknown> = NEVER): Sequence {

@@ -3,6 +3,7 @@ import {
   asyncScheduler,
   catchError,
   concatMap,
+  concatWith,
   defer,
   EMPTY,
   endWith,
@@ -257,7 +258,7 @@ export class Link {
   }
 
   /** Asks after each value. Values that arrive meanwhile share the next query. */
-  readLatest<T extends QueryType>(
+  #readLatest<T extends QueryType>(
     query: Query<T> & { type: T },
   ): OperatorFunction<unknown, QueryResult<T>> {
     return (source) =>
@@ -287,10 +288,7 @@ export class Link {
   untilStopped<T>(): MonoTypeOperatorFunction<T> {
     return (source) =>
       inSubscriberContext(
-        source.pipe(
-          catchError((error: unknown) => (isStop(error) ? EMPTY : throwError(() => error))),
-          this.stopped$ === NEVER ? identity : takeUntil(this.stopped$),
-        ),
+        source.pipe(completeAtStop, this.stopped$ === NEVER ? identity : takeUntil(this.stopped$)),
       )
   }
 
@@ -298,6 +296,28 @@ export class Link {
   asView<T>(): MonoTypeOperatorFunction<T> {
     const end$ = 'submit' in this.target ? this.target.tools?.viewEnd$ : undefined
     return pipe(end$ === undefined ? identity : takeUntil<T>(end$), this.untilStopped<T>())
+  }
+
+  /** A view that asks after each change. A stop refuses or ends that query, so the last answer comes from this server's state. */
+  viewOf<T extends QueryType>(
+    query: Query<T> & { type: T },
+  ): OperatorFunction<unknown, QueryResult<T>> {
+    const tools = 'submit' in this.target ? this.target.tools : undefined
+    return (changes$) =>
+      defer(() => {
+        // Before its first answer, this server may still be replaying its log.
+        let hasAnswer = false
+        const last$ = defer(() => {
+          const hasFailed = this.boundary.refusal({})?.cause !== undefined
+          return hasAnswer && !hasFailed && tools ? tools.askMachine([PART, query]) : EMPTY
+        }).pipe(completeAtStop) as Observable<QueryResult<T>>
+        return changes$.pipe(
+          this.#readLatest<T>(query),
+          tap(() => (hasAnswer = true)),
+          this.asView(),
+          concatWith(inSubscriberContext(last$)),
+        )
+      })
   }
 
   /** Offers the next job to a waiting worker of this process. Marble tests must keep their columns, so they get no offer. */
@@ -479,3 +499,6 @@ const explainOldServer = catchError<unknown, never>((error: unknown) => {
   if (!isRaftError(error) || !KEYS_ONLY.test(error.message)) throw error
   throw new ConfigError('the version of rxraft serve', '0.1', '0.2 or later on every member')
 })
+
+const completeAtStop = <T>(source$: Observable<T>): Observable<T> =>
+  source$.pipe(catchError((error: unknown) => (isStop(error) ? EMPTY : throwError(() => error))))

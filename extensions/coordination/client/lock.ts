@@ -129,10 +129,9 @@ const hold = <T>(context: LockContext, work: (held: Held) => Work<T>, wait?: num
 
 const holders = ({ link, kind, name }: LockContext): Observable<Holder | undefined> =>
   link.changes({ type: kind, name }).pipe(
-    link.readLatest({ type: 'holder', kind, name }),
+    link.viewOf({ type: 'holder', kind, name }),
     map(({ lock }) => lock && { holder: lock.holder, fence: lock.fence }),
     distinctUntilChanged((a, b) => a?.fence === b?.fence),
-    link.asView(),
   )
 
 /** One subscription to a lock. */
