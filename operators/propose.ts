@@ -1,5 +1,5 @@
 import { filter } from 'rxjs'
-import { guarded, innerOf } from '../lib/boundary/operatorRows.ts'
+import { guarded, innerOf, timingOf } from '../lib/boundary/operatorRows.ts'
 import type { NotLeader } from '../lib/protocol/errors.ts'
 import { codeOf } from '../lib/protocol/errors/raftError.ts'
 import { drainOf, type DrainSource } from './drainSource.ts'
@@ -44,7 +44,9 @@ export interface ProposeStreamOptions extends InOrderOptions {
  * - with `Overloaded` if more than `buffer` values wait
  * - with `SessionExpired` or `Overtaken` if no server knows any more whether a command was applied
  *
- * After an error, no later value enters the log. Unsubscribing does not remove commands from the log.
+ * An error comes after the results of all earlier values, and waits up to the node's `proposeTimeout` for each. Its
+ * outcome is `none` if no value after the last result takes effect. Otherwise it is `unknown`, and `error.unconfirmed`
+ * says how many of the next values may. Unsubscribing does not remove commands from the log.
  */
 export function propose<C, R>(
   node: Pick<RaftNode<C, R>, 'leader$' | 'submit'> & DrainSource,
@@ -55,19 +57,18 @@ export function propose<C, R>(
   checkNames('propose', options)
   const leader$ = node.leader$.pipe(filter((leader) => leader !== undefined))
   const submitOptions = ordered ? { ordered, forward } : undefined
-  const operator = inOrder<C, R>((subscriber) => {
+  const operator = inOrder<C, R>((scope) => {
     const submitTo = innerOf(node, 'submit')
     const submit = (slot: Slot<C, R>): void => submitTo(slot.value, slot, submitOptions)
     // A later value must not overtake those that wait for a drain.
     const begin = (slot: Slot<C, R>): void =>
       ordered && drain.hasWaiting() ? drain.park(slot) : submit(slot)
-    const drain = retryOn(drainOf(node), begin, subscriber)
-    const leaders = retryOn(leader$, submit, subscriber)
+    const drain = retryOn(drainOf(node), begin, scope)
+    const leaders = retryOn(leader$, submit, scope)
     const recover = (slot: Slot<C, R>, error: unknown): boolean => {
-      if (subscriber.closed) return true
       switch (codeOf(error)) {
         case 'superseded':
-          submit(slot)
+          slot.attempt(submit)
           return true
         case 'overloaded':
           drain.park(slot)
@@ -80,7 +81,7 @@ export function propose<C, R>(
           return false
       }
     }
-    return { begin, recover }
+    return { begin, recover, hasEffects: true, ...timingOf(node, 'propose') }
   }, options)
   return (commands) => guarded('propose', [node, options, ...surplus], operator(commands))
 }

@@ -1,4 +1,4 @@
-import { from, type ObservableInput, type Subscription } from 'rxjs'
+import { from, Subject, takeUntil, tap, type ObservableInput } from 'rxjs'
 import { Overloaded } from '../lib/protocol/errors.ts'
 import { Fifo } from '../lib/protocol/support/fifo.ts'
 
@@ -16,6 +16,7 @@ export interface PullObserver {
   onReadable(): void
   /** All values were read, and no more will come. */
   onEnd(): void
+  /** No more values will come. Those from before the error can still be read. */
   onError(error: unknown): void
 }
 
@@ -54,6 +55,7 @@ function pullIterable<T>(source: Iterable<T>, observer: PullObserver): PullSourc
         iterator = undefined
         observer.onEnd()
       } catch (error) {
+        iterator = undefined
         observer.onError(error)
       }
       return undefined
@@ -120,26 +122,26 @@ function pullPushed<T>(
 ): PullSource<T> {
   const queue = new Fifo<T>()
   let isComplete = false
-  let subscription: Subscription | undefined
+  // Unlike a subscription, this also stops a source that emits during `subscribe`.
+  const stop$ = new Subject<void>()
   return {
     start: () => {
-      subscription = from(source).subscribe({
-        next: (value) => {
-          queue.push(value)
-          if (queue.length > buffer)
-            observer.onError(
-              new Overloaded(
-                `more than ${buffer} values wait: use an iterable, which is read only as fast as results come, or raise \`buffer\``,
-              ),
-            )
-          else observer.onReadable()
-        },
-        error: (error: unknown) => observer.onError(error),
-        complete: () => {
-          isComplete = true
-          if (queue.length === 0) observer.onEnd()
-        },
-      })
+      const complete = (): void => {
+        isComplete = true
+        if (queue.length === 0) observer.onEnd()
+      }
+      const next = (value: T): void => {
+        if (queue.length >= buffer) {
+          throw new Overloaded(
+            `more than ${buffer} values wait: use an iterable, which is read only as fast as results come, or raise \`buffer\``,
+          )
+        }
+        queue.push(value)
+        observer.onReadable()
+      }
+      from(source)
+        .pipe(tap({ next, complete }), takeUntil(stop$))
+        .subscribe({ error: (error: unknown) => observer.onError(error) })
     },
     readNext: () => {
       if (queue.length === 0) return undefined
@@ -147,6 +149,6 @@ function pullPushed<T>(
       if (isComplete && queue.length === 0) observer.onEnd()
       return { value }
     },
-    stop: () => subscription?.unsubscribe(),
+    stop: () => stop$.next(),
   }
 }

@@ -1,4 +1,4 @@
-import { guarded, innerOf } from '../lib/boundary/operatorRows.ts'
+import { guarded, innerOf, timingOf } from '../lib/boundary/operatorRows.ts'
 import { codeOf } from '../lib/protocol/errors/raftError.ts'
 import { drainOf, type DrainSource } from './drainSource.ts'
 import type { QueryOptions, RaftNode } from '../lib/types/node.ts'
@@ -17,7 +17,8 @@ import { checkNames, optionsFor } from '../lib/options/names.ts'
  *
  * Completes when the source has completed and every result is out. Errors with `NotLeader`, `NotCaughtUp` or `Timeout`
  * if the node cannot confirm in time that its state is fresh enough, with `Overloaded` if more than `buffer` values
- * wait, with `NoState` at a witness, with `Stopped`, and with errors of the source and the state machine.
+ * wait, with `NoState` at a witness, with `Stopped`, and with errors of the source and the state machine. An error
+ * comes after the results of all earlier values.
  */
 export function query<Q, A>(
   node: Pick<RaftNode<never, never, Q, A>, 'query'> & DrainSource,
@@ -26,21 +27,22 @@ export function query<Q, A>(
 ): InputOperator<Q, A> {
   checkNames('query', options)
   const queryOptions = optionsFor('node.query', options)
-  const operator = inOrder<Q, A>((subscriber) => {
+  const operator = inOrder<Q, A>((scope) => {
     const begin = (slot: Slot<Q, A>): void => {
       const subscription = innerOf(node, 'query')(slot.value, queryOptions).subscribe({
         next: (answer) => slot.applied(answer),
         error: (error: unknown) => slot.failed(error),
       })
-      subscriber.add(subscription)
+      scope.add(subscription)
     }
-    const drain = retryOn(drainOf(node), begin, subscriber)
+    const drain = retryOn(drainOf(node), begin, scope)
     const recover = (slot: Slot<Q, A>, error: unknown): boolean => {
       if (codeOf(error) !== 'overloaded') return false
       drain.park(slot)
       return true
     }
-    return { begin, recover }
+    const { scheduler, timeout } = timingOf(node, 'query')
+    return { begin, recover, scheduler, timeout: options.timeout ?? timeout }
   }, options)
   return (queries) => guarded('query', [node, options, ...surplus], operator(queries))
 }

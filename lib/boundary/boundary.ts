@@ -25,6 +25,8 @@ export interface Host {
   /** Creates the copier of one subscriber. A client has no state that its values could share. */
   readonly copierOf?: (row: Row) => Copy | undefined
   readonly selfWaits?: SelfWaits
+  /** The default timeouts of commands and queries. */
+  readonly timeouts?: Readonly<Record<'propose' | 'query', Millis>>
 }
 
 /** An object with public members. */
@@ -71,6 +73,11 @@ export class Boundary {
   /** The option `strict` of the node or client. */
   get isStrict(): boolean | undefined {
     return this.host.strict
+  }
+
+  /** For the operators, which wait for calls of the node. */
+  get timing(): Pick<Host, 'scheduler' | 'timeouts'> {
+    return this.host
   }
 
   /** Returns the members as the application gets them. A member without a row does not compile. */

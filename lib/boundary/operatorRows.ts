@@ -1,4 +1,5 @@
-import type { Observable } from 'rxjs'
+import { asyncScheduler, type Observable, type SchedulerLike } from 'rxjs'
+import type { Millis } from '../protocol/types.ts'
 import { boundaryOf, boundMember } from './boundary.ts'
 import type { Row } from './row.ts'
 
@@ -20,6 +21,18 @@ export function guarded<T>(
   const boundary = boundaryOf(values[0])
   boundary?.checkArguments(name, OPERATOR_ROWS[name], values)
   return boundary?.observable(`${name}()`, OPERATOR_ROWS[name], source$) ?? source$
+}
+
+/** A mock of a node has no options. */
+const MOCK_TIMEOUT_MS = 5_000
+
+/** Returns the clock of a node, and the default timeout of one kind of call. */
+export function timingOf(
+  node: object,
+  call: 'propose' | 'query',
+): { readonly scheduler: SchedulerLike; readonly timeout: Millis } {
+  const { scheduler = asyncScheduler, timeouts } = boundaryOf(node)?.timing ?? {}
+  return { scheduler, timeout: timeouts?.[call] ?? MOCK_TIMEOUT_MS }
 }
 
 /** Returns a member of a node for the use of rxraft itself: see `Boundary.inner`. */

@@ -28,6 +28,7 @@ export function createBoundary<C>(
     scheduler,
     strict,
     isRefusing,
+    timeouts: { propose: settings.proposeTimeout, query: settings.queryTimeout },
     failure: () => core.failure,
     isStopped: () => core.isStopped,
     report: (code, message) => notices.report(code, message),

@@ -1,4 +1,4 @@
-import { EMPTY, Subject, timer } from 'rxjs'
+import { EMPTY, noop, range, Subject, tap, timer } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { ConfigError, Overloaded } from '../../lib/protocol/errors.ts'
 import { inOrder, type InOrderOptions, type Slot } from '../../operators/inOrder.ts'
@@ -56,22 +56,22 @@ describe('inOrder', () => {
     })
   })
 
-  it('inOrder errors with a value, and ends the work on the others', () => {
+  it('inOrder errors with a value, and ends the work on later ones', () => {
     marbles(({ hot, cold, expectObservable, expectSubscriptions }) => {
       const source = hot('-a-b-----')
       const slow$ = cold('---------')
       const whole = '     ^---!'
-      const a = '         -^--!'
+      const b = '         ---^!'
       const result = '    ----#'
       const work = inOrder<string, string>((subscriber) => ({
         begin: (slot) => {
-          if (slot.value === 'a') subscriber.add(slow$.subscribe())
-          else timer(1).subscribe(() => slot.failed('error'))
+          if (slot.value === 'b') subscriber.add(slow$.subscribe())
+          else timer(3).subscribe(() => slot.failed('error'))
         },
       }))
       expectObservable(work(source)).toBe(result)
       expectSubscriptions(source.subscriptions).toBe(whole)
-      expectSubscriptions(slow$.subscriptions).toBe(a)
+      expectSubscriptions(slow$.subscriptions).toBe(b)
     })
   })
 
@@ -93,10 +93,10 @@ describe('inOrder', () => {
     })
   })
 
-  it('inOrder errors with its source', () => {
+  it('inOrder errors with its source, after the earlier results', () => {
     marbles(({ hot, expectObservable }) => {
       const source = hot('-a-b-#')
-      const result = '    ---A-#'
+      const result = '    ---A--------(B#)'
       expectObservable(taking({ a: 2, b: 9 })(source)).toBe(result)
     })
   })
@@ -136,16 +136,25 @@ describe('inOrder', () => {
 describe('a source faster than the work', () => {
   it('inOrder lets up to `buffer` values of an Observable wait, and errors beyond that', () => {
     const input$ = new Subject<number>()
-    const taken: number[] = []
+    const taken: Slot<number, number>[] = []
     let error: unknown
-    const work = working<number>(({ value }) => taken.push(value), { concurrency: 2, buffer: 3 })
+    const work = working<number>((slot) => taken.push(slot), { concurrency: 2, buffer: 3 })
     work(input$).subscribe({ error: (thrown: unknown) => (error = thrown) })
     for (let n = 0; n < 5; n++) input$.next(n)
-    expect(taken).toEqual([0, 1])
-    expect(error).toBeUndefined()
+    expect(taken.map(({ value }) => value)).toEqual([0, 1])
+    expect(input$.observed).toBe(true)
     input$.next(5)
+    expect([input$.observed, error]).toEqual([false, undefined])
+    for (const slot of taken) slot.applied(slot.value)
+    expect(taken).toHaveLength(5)
     expect(error).toBeInstanceOf(Overloaded)
-    expect(input$.observed).toBe(false)
+  })
+
+  it('inOrder stops a synchronous source that overflows', () => {
+    let read = 0
+    const work = working<number>(noop, { concurrency: 2, buffer: 3 })
+    work(range(100).pipe(tap(() => read++))).subscribe()
+    expect(read).toBe(6)
   })
 
   it('inOrder reads an iterable only as fast as results leave', () => {

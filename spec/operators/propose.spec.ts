@@ -88,13 +88,29 @@ describe('propose', () => {
   it.each([
     ['CommandFailed', new CommandFailed(1, 'no')],
     ['NotLeader', new NotLeader('b')],
-    ['Stopped', new Stopped('unknown')],
+    ['Stopped', new Stopped('none')],
   ])('propose errors with %s', (_name, error) => {
     const node = new FakeNode()
     let thrown: unknown
     propose(node)(['a', 'b']).subscribe({ error: (item: unknown) => (thrown = item) })
     node.fail(error)
+    node.fail(error)
     expect(thrown).toBe(error)
+  })
+
+  it('propose counts up to the last value that may take effect, in a copy of the error', () => {
+    const node = new FakeNode()
+    const error = new CommandFailed(7, 'no')
+    let thrown: unknown
+    propose(node)([...'abcd']).subscribe({ error: (item: unknown) => (thrown = item) })
+    node.apply()
+    node.fail(error)
+    node.apply()
+    node.fail(error)
+    expect(thrown).toBeInstanceOf(CommandFailed)
+    expect(thrown).toMatchObject({ index: 7, cause: 'no', outcome: 'unknown', unconfirmed: 2 })
+    expect(String(thrown)).toMatch(/^CommandFailed: .*Any of the 2 values after the last result/)
+    expect(error.outcome).toBe('none')
   })
 
   it('propose waits while the node is overloaded, until drain$ emits [bug 52]', () => {
@@ -127,7 +143,8 @@ describe('propose', () => {
     marbles(({ hot, expectObservable }) => {
       const node = new FakeNode()
       expectObservable(propose(node)(EMPTY)).toBe('|')
-      expectObservable(propose(node)(hot('-a-#'))).toBe('---#')
+      timer(5).subscribe(() => node.apply())
+      expectObservable(propose(node)(hot('-a-#'))).toBe('-----(A#)')
     })
   })
 

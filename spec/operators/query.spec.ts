@@ -75,11 +75,13 @@ describe('query', () => {
     marbles(({ hot, expectObservable, expectSubscriptions }) => {
       const source = hot('-a-b-----')
       const whole = '     ^---!'
-      const result = '    ----#'
+      const result = '    ------(A#)'
       const node: Asked = {
         drain$: NEVER,
         query: (question) =>
-          question === 'a' ? NEVER : timer(1).pipe(mergeMap(() => throwError(() => error))),
+          question === 'a'
+            ? timer(5).pipe(map(() => 'A'))
+            : timer(1).pipe(mergeMap(() => throwError(() => error))),
       }
       expectObservable(query(node)(source)).toBe(result, undefined, error)
       expectSubscriptions(source.subscriptions).toBe(whole)
@@ -106,7 +108,7 @@ describe('query', () => {
 
   it('query errors with its source, and when more than `buffer` values wait', () => {
     marbles(({ hot, expectObservable }) => {
-      expectObservable(query(answering(() => 9))(hot('-a-#'))).toBe('---#')
+      expectObservable(query(answering(() => 9))(hot('-a-#'))).toBe('10ms (A#)')
       const bounds = { concurrency: 1, buffer: 1 }
       const flooded$ = query(
         answering(() => 9),
@@ -115,7 +117,7 @@ describe('query', () => {
       const tooMany = new Overloaded(
         'more than 1 values wait: use an iterable, which is read only as fast as results come, or raise `buffer`',
       )
-      expectObservable(flooded$).toBe('-----#', undefined, tooMany)
+      expectObservable(flooded$).toBe('10ms A 8ms (B#)', undefined, tooMany)
     })
   })
 

@@ -13,6 +13,8 @@ export abstract class RaftError extends Error {
   /** The same call can succeed later, without a change. */
   readonly retryable: boolean = false
   readonly outcome: Outcome = 'none'
+  /** From the operator `propose`, with the outcome `unknown`: so many values after the last result may take effect. */
+  declare readonly unconfirmed?: number
 
   constructor(message: string, options?: ErrorOptions) {
     super(message, options)

@@ -2,6 +2,7 @@ import type { Observable } from 'rxjs'
 import { codeOf } from '../../../lib/protocol/errors/raftError.ts'
 import type { RequestHeader } from '../../../lib/protocol/requests/sessions.ts'
 import type { Millis } from '../../../lib/protocol/types.ts'
+import { noteAttempt, type Attempt } from '../../../lib/support/attempt.ts'
 import type { CommandResult } from '../../machines/common/sessions.ts'
 import type { RaftNode, SubmitObserver } from '../../../lib/types/node.ts'
 import { Delayed, type Admission } from '../admission/admission.ts'
@@ -26,18 +27,33 @@ export function createSubmit<C, R>(
 ): RaftNode<C, R>['submit'] {
   type Order = SubmitContext<C, R>['ordered'] | undefined
   type Id = RequestHeader | undefined
-  function send(command: C, to: SubmitObserver<R>, order: Order, id: Id, bytes?: Uint8Array): void {
-    if (order !== undefined) order.submit(command, to, bytes, id)
-    else if (id === undefined) core.proposals.submit(command, to, bytes)
+  /** Returns the attempt of an ordered command, unless that is refused. */
+  function send(
+    command: C,
+    to: SubmitObserver<R>,
+    order: Order,
+    id: Id,
+    bytes?: Uint8Array,
+  ): Attempt | undefined {
+    if (order !== undefined) return order.submit(command, to, bytes, id)
+    if (id === undefined) core.proposals.submit(command, to, bytes)
     else core.proposals.request(command, id, to, bytes)
+    return undefined
   }
   function sendLater(command$: Observable<C>, to: SubmitObserver<R>, order: Order, id: Id): void {
+    let isCancelled = false
+    noteAttempt(to, { withdraw: () => ((isCancelled = true), 'none') })
     const next = (command: C): void => {
-      if (order === undefined) return send(command, to, order, id)
+      if (isCancelled) return
+      if (order === undefined) {
+        noteAttempt(to, undefined)
+        return void send(command, to, order, id)
+      }
       if (to.closed === true) return
       // Later commands may have been refused by now, so a refusal of this one would break the order.
       const wait = (): void => admission.waiting.holdFirst(core.drain$, () => next(command))
-      send(command, exceptOverloaded(to, wait), order, id)
+      const attempt = send(command, exceptOverloaded(to, wait), order, id)
+      if (attempt !== undefined) noteAttempt(to, attempt)
     }
     command$.subscribe({ next, error: (error: unknown) => to.failed(error as Error) })
   }
@@ -60,7 +76,8 @@ export function createSubmit<C, R>(
     )
     if (admitted instanceof Delayed) return sendLater(admitted.command$, observer, order, id)
     // The bytes are those from before the schema.
-    send(admitted, observer, order, id, admitted === command ? encoded : undefined)
+    const attempt = send(admitted, observer, order, id, admitted === command ? encoded : undefined)
+    if (attempt !== undefined) noteAttempt(observer, attempt)
   }
 }
 

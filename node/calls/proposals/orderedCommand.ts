@@ -1,3 +1,4 @@
+import type { Outcome } from '../../../lib/protocol/errors.ts'
 import type { RequestHeader, Session } from '../../../lib/protocol/requests/sessions.ts'
 import type { SequenceOwner, SessionWindow } from '../../../lib/protocol/requests/sessionWindow.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
@@ -72,9 +73,13 @@ export class OrderedCommand<R> implements EncodedRequest<R>, SequenceOwner {
 
   /** Drops the command unless an attempt is under way. Returns whether it certainly has no effect. */
   cancel(): boolean {
-    if (this.stage !== 'waiting') return false
+    return this.withdraw() === 'none'
+  }
+
+  withdraw(): Outcome | undefined {
+    if (this.stage !== 'waiting') return undefined
     this.end()
-    return this.unknownOutcome === undefined
+    return this.unknownOutcome === undefined ? 'none' : 'unknown'
   }
 
   end(): void {

@@ -38,6 +38,7 @@ import { uncaughtDuring } from '../../operators/support.ts'
 import { cluster, raft } from '../../support/production.ts'
 import { bundleCode } from '../../../tools/rig/bundle.ts'
 import { SHOW_ERRORS, startNode } from '../../../tools/rig/child.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 
 type Sum = RaftNode<number, number, 'total', number>
 
@@ -262,9 +263,10 @@ describe('the laws of the streams', () => {
     for (let i = 0; i < 20; i++) fast$.next(1)
     expect(bounded.end).toBeUndefined()
     fast$.next(1)
-    expect(bounded.end).toBeInstanceOf(Overloaded)
     expect(fast$.observed).toBe(false)
     start(idle)
+    expect(await eventually(() => bounded.end)).toBeInstanceOf(Overloaded)
+    expect(bounded.values).toHaveLength(20)
     await elected(idle)
     expect(await resultOf(idle, 3)).toMatchObject({ type: 'applied' })
   })

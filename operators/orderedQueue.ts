@@ -1,0 +1,175 @@
+import {
+  asyncScheduler,
+  type SchedulerLike,
+  type Subscriber,
+  type Subscription,
+  type TeardownLogic,
+} from 'rxjs'
+import { yieldThen } from '../lib/boundary/yieldThen.ts'
+import { isRaftError } from '../lib/protocol/errors.ts'
+import { Fifo } from '../lib/protocol/support/fifo.ts'
+import type { Millis } from '../lib/protocol/types.ts'
+import { OrderedSlot, type Slot, type SlotObserver } from './orderedSlot.ts'
+import type { PullObserver, PullSource } from './pull.ts'
+import { timeoutBefore, withUnconfirmed } from './streamErrors.ts'
+
+export interface OrderedTask<T, U> {
+  readonly begin: (slot: Slot<T, U>) => void
+  /** Returns true if the task will begin the value again. Its result keeps its place. */
+  recover?(slot: Slot<T, U>, error: unknown): boolean
+  /** Whether values change something, so that an error must account for those without a result. */
+  readonly hasEffects?: boolean
+  /** How long an error waits for each earlier result. Default: for ever. */
+  readonly timeout?: Millis
+  readonly scheduler?: SchedulerLike
+}
+
+/** The subscription that a task works for. */
+export interface TaskScope {
+  add(teardown: TeardownLogic): void
+  /** Ends the stream as an error of its source does. */
+  fail(error: unknown): void
+}
+
+/** The first error in the order of the values. */
+interface Failure<T, U> {
+  readonly error: unknown
+  /** The value that has failed. Without one, the error comes after all values. */
+  readonly slot?: OrderedSlot<T, U>
+  /** The later values that could not be cancelled, and have no outcome yet. */
+  readonly open?: Set<OrderedSlot<T, U>>
+}
+
+/** The values in flight, in their order. */
+export class OrderedQueue<T, U> implements PullObserver, SlotObserver<T, U> {
+  readonly #slots = new Fifo<OrderedSlot<T, U>>()
+  readonly #task: OrderedTask<T, U>
+  #values: PullSource<T> | undefined
+  #isBusy = false
+  #hasEnded = false
+  #failure: Failure<T, U> | undefined
+  /** What holds up the error: an earlier value, or the open ones of the failure. */
+  #awaited: OrderedSlot<T, U> | Failure<T, U> | undefined
+  #deadline: Subscription | undefined
+
+  constructor(
+    private readonly subscriber: Subscriber<U>,
+    createTask: (scope: TaskScope) => OrderedTask<T, U>,
+    private readonly concurrency: number,
+  ) {
+    this.#task = createTask({
+      add: (teardown) => subscriber.add(teardown),
+      fail: (error) => this.onError(error),
+    })
+  }
+
+  get closed(): boolean {
+    return this.subscriber.closed
+  }
+
+  start(values: PullSource<T>): void {
+    this.#values = values
+    values.start()
+  }
+
+  /**
+   * Emits results and begins values, as far as it can. One loop does both, because each can cause the other
+   * synchronously.
+   */
+  onReadable(): void {
+    if (this.#isBusy) return
+    this.#isBusy = true
+    while (this.#emitFirst() || this.#beginNext());
+    this.#isBusy = false
+    if (this.#failure !== undefined) this.#errorWhenDue(this.#failure)
+    else if (this.#hasEnded && this.#slots.length === 0) this.subscriber.complete()
+  }
+
+  onEnd(): void {
+    this.#hasEnded = true
+    this.onReadable()
+  }
+
+  onError(error: unknown): void {
+    this.#failure ??= { error }
+    this.#values?.stop()
+    this.onReadable()
+  }
+
+  recover(slot: Slot<T, U>, error: unknown): boolean {
+    return this.#task.recover?.(slot, error) === true
+  }
+
+  onApplied(slot: OrderedSlot<T, U>): void {
+    if (this.#slots.first === slot || this.#failure?.open?.delete(slot)) this.onReadable()
+  }
+
+  onFailed(slot: OrderedSlot<T, U>, error: unknown): void {
+    if (slot.closed) this.#failure?.open?.delete(slot)
+    else {
+      const slots = [...this.#slots]
+      const later = slots.slice(slots.indexOf(slot) + 1)
+      for (const other of later) other.cancel()
+      const open = this.#task.hasEffects ? later.filter(({ stage }) => stage === 'open') : []
+      this.#failure = { error, slot, open: new Set(open) }
+      this.#hasEnded = true
+      this.#values?.stop()
+    }
+    this.onReadable()
+  }
+
+  /** Returns false if the first result is not there yet. */
+  #emitFirst(): boolean {
+    if (this.#slots.first?.stage !== 'applied' || this.closed) return false
+    this.subscriber.next(this.#slots.shift()!.result as U)
+    return true
+  }
+
+  /** Returns false if enough values are in flight, or none is there to begin. */
+  #beginNext(): boolean {
+    if (this.#slots.length >= this.concurrency || this.#hasEnded || this.closed) return false
+    const next = this.#values?.readNext()
+    if (next === undefined) return false
+    // An iterator runs the application's code, which may have stopped the node.
+    if (this.#failure?.slot !== undefined) return true
+    const slot = new OrderedSlot<T, U>(next.value, this)
+    this.#slots.push(slot)
+    slot.attempt(this.#task.begin)
+    return true
+  }
+
+  #errorWhenDue(failure: Failure<T, U>): void {
+    if (this.closed) return
+    const { first } = this.#slots
+    const { scheduler = asyncScheduler, timeout = Infinity } = this.#task
+    const isDue = first === failure.slot
+    if (isDue && !failure.open?.size) return this.#error(failure.error)
+    const awaited = isDue ? failure : first
+    if (this.#awaited === awaited) return
+    this.#awaited = awaited
+    this.#deadline?.unsubscribe()
+    // A node refuses a batch value by value, so the later ones may turn out to have no effect within this turn.
+    if (isDue) return yieldThen(() => this.#error(failure.error), scheduler)
+    if (timeout === Infinity) return
+    this.#deadline = scheduler.schedule(() => this.#onDeadline(timeout), timeout)
+    this.subscriber.add(this.#deadline)
+  }
+
+  #onDeadline(timeout: Millis): void {
+    const { error, slot } = this.#failure!
+    // The error of a value would blame the one after the last result, and a foreign error has no outcome.
+    const isFitting = slot === undefined && (isRaftError(error) || this.#cancelAll() === 0)
+    this.#error(isFitting ? error : timeoutBefore(error, timeout))
+  }
+
+  #error(error: unknown): void {
+    if (!this.closed) this.subscriber.error(withUnconfirmed(error, this.#cancelAll()))
+  }
+
+  /** Returns the number of values from the first without a result to the last that may take effect. */
+  #cancelAll(): number {
+    const slots = this.#task.hasEffects ? [...this.#slots] : []
+    for (const slot of slots) slot.cancel()
+    return slots.findLastIndex(({ stage }) => stage !== 'none') + 1
+  }
+}

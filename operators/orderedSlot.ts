@@ -1,0 +1,69 @@
+import { isRaftError } from '../lib/protocol/errors.ts'
+import { ATTEMPT, type Attempt, type Cancelling } from '../lib/support/attempt.ts'
+import { PASSAGE, type Retrying } from '../lib/support/commandRules.ts'
+
+/** A value in flight. The task calls `applied` or `failed`, once for each attempt. */
+export interface Slot<T, U> extends Cancelling {
+  readonly value: T
+  /** Whether nobody will get the result: the subscriber has left, or an earlier value has failed. */
+  readonly closed: boolean
+  /** Calls `begin`, unless the slot is closed. If that throws, the slot fails. */
+  attempt(begin: (slot: Slot<T, U>) => void): void
+  applied(result: U): void
+  failed(error: unknown): void
+}
+
+export interface SlotObserver<T, U> {
+  readonly closed: boolean
+  /** Returns true if the value begins again. */
+  recover(slot: Slot<T, U>, error: unknown): boolean
+  onApplied(slot: OrderedSlot<T, U>): void
+  onFailed(slot: OrderedSlot<T, U>, error: unknown): void
+}
+
+/** Knows what has become of one value. */
+export class OrderedSlot<T, U> implements Slot<T, U>, Retrying<T> {
+  [PASSAGE]: Retrying<T>[typeof PASSAGE] = undefined;
+  [ATTEMPT]: Attempt | undefined = undefined
+  result: U | undefined
+  /** The last two are the outcomes of a value that has failed or was cancelled. */
+  stage: 'open' | 'applied' | 'none' | 'unknown' = 'open'
+  #isCancelled = false
+
+  constructor(
+    readonly value: T,
+    private readonly queue: SlotObserver<T, U>,
+  ) {}
+
+  get closed(): boolean {
+    return this.#isCancelled || this.queue.closed
+  }
+
+  attempt(begin: (slot: Slot<T, U>) => void): void {
+    if (this.closed) return
+    this[ATTEMPT] = undefined
+    try {
+      begin(this)
+    } catch (error) {
+      this.failed(error)
+    }
+  }
+
+  /** A value that is under way stays open. */
+  cancel(): void {
+    this.#isCancelled = true
+    if (this.stage === 'open') this.stage = this[ATTEMPT]?.withdraw() ?? 'open'
+  }
+
+  applied(result: U): void {
+    this.result = result
+    this.stage = 'applied'
+    this.queue.onApplied(this)
+  }
+
+  failed(error: unknown): void {
+    if (this.stage !== 'open' || (!this.closed && this.queue.recover(this, error))) return
+    this.stage = isRaftError(error) && error.outcome !== 'none' ? 'unknown' : 'none'
+    this.queue.onFailed(this, error)
+  }
+}
