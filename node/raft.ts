@@ -15,6 +15,7 @@ import { createRepair } from './comparison/createRepair.ts'
 import { createSeal, sealWhenReady } from './versions/createSeal.ts'
 import { createVerify } from './comparison/createVerify.ts'
 import { markFailedUpgrades } from './versions/markFailedUpgrades.ts'
+import { markPartVersions } from './versions/markPartVersions.ts'
 import { upgradeWhenReady, type Awaited } from './versions/versions.ts'
 import { Core } from './calls/core.ts'
 import { createReady } from './calls/createReady.ts'
@@ -130,6 +131,7 @@ function assemble<S, C, R, Q, A>(
         ? compareDaily(settings, options.machine)
         : markFailedUpgrades(scheduler),
     ),
+    on('results', markPartVersions(options.machine, driver, scheduler)),
     on('all', sealWhenReady(needsNoSeal, scheduler)),
     secondCluster(scheduler),
     on(

@@ -41,6 +41,8 @@ const BEHAVIOURS = {
   audits: 'isInRealTime',
   /** A snapshot has the form and the hashes of its state. They make it longer. */
   snapshotForms: 'isInRealTime',
+  /** A mark with the versions of the parts follows each upgrade. */
+  partVersionMarks: 'isInRealTime',
   /** A leader's own commands wait until its replay is checked. */
   proposalsAwaitReplay: 'isInRealTime',
   /** A storage without a file for the bookmark saves it while the node runs, and not only at the stop. */

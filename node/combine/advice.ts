@@ -11,7 +11,7 @@ export function adviceFor(parts: Parts, options: AnyOptions): string {
   const conditions = cases.map(
     ({ name, line }) => `If "${name}" already has a version in your cluster, write ${line}. `,
   )
-  return `${conditions.join('')}Otherwise write ${likely}. The wrong line can run an upgrade twice`
+  return `${conditions.join('')}Otherwise write ${likely}`
 }
 
 type Numbers = Pick<AnyOptions, 'since' | 'upgrades'>
@@ -27,7 +27,7 @@ function optionsWithFirst(parts: Parts, name: string, { since = {} }: AnyOptions
   return shift > 0 ? { since: later, upgrades } : { upgrades }
 }
 
-const lineOf = (options: Numbers): string => `\`${fieldsOf(options)}\``
+export const lineOf = (options: Numbers): string => `\`${fieldsOf(options)}\``
 
 const fieldsOf = (record: object): string =>
   Object.entries(record)

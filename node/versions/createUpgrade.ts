@@ -1,4 +1,14 @@
-import { catchError, concat, concatMap, defer, EMPTY, Observable, of, throwError } from 'rxjs'
+import {
+  catchError,
+  concat,
+  concatMap,
+  defer,
+  delayWhen,
+  EMPTY,
+  Observable,
+  of,
+  throwError,
+} from 'rxjs'
 import {
   CommandFailed,
   ConfigError,
@@ -18,6 +28,7 @@ import {
 import { allows } from '../../lib/protocol/levels.ts'
 import type { CallContext } from '../comparison/calls.ts'
 import { askLeader } from './askLeader.ts'
+import { awaitMark } from './markPartVersions.ts'
 import { awaitCode, refuseOldCode, voters, whyUncommitted, type Awaited } from './versions.ts'
 import type { Core } from '../calls/core.ts'
 import type { MachineDriver } from '../machines/driver.ts'
@@ -73,6 +84,7 @@ export const createUpgrade =
             catchError((error: unknown) =>
               isOfLeaderChange(error) ? submit$ : throwError(() => error),
             ),
+            delayWhen(() => awaitMark(machine, driver, core, scheduler)),
           ),
         ),
       )

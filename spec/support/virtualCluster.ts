@@ -16,6 +16,8 @@ export class VirtualCluster<S, C, R, Q = never, A = never> {
   readonly #failures$ = new Subject<Failure>()
   /** Without a subscriber, a failure is an unhandled error. */
   readonly failures$ = this.#failures$.asObservable()
+  /** The `raft` of an earlier release, for the next starts of a server. */
+  readonly releases = new Map<NodeId, typeof raft>()
   readonly #partitions$ = new BehaviorSubject<Partition>(undefined)
   readonly #servers = new Map<NodeId, TestServer<C, R, Q, A, S>>()
   readonly #options = new Map<NodeId, Options<S, C, R, Q, A>>()
@@ -38,7 +40,7 @@ export class VirtualCluster<S, C, R, Q = never, A = never> {
     const storage: Storage = memory()
     const virtual = { scheduler: this.clock, turnScheduler: this.clock, log: false as const }
     const create = () =>
-      raft({
+      (this.releases.get(id) ?? raft)({
         id,
         storage,
         transport: this.#network.join(id),

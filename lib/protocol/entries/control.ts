@@ -12,6 +12,7 @@ const KINDS = {
   check: 'check',
   consumer: 'consumerMark',
   failedUpgrade: 'upgradeMark',
+  partVersions: 'versionsMark',
 } as const
 
 type ControlKind = (typeof KINDS)[keyof typeof KINDS]

@@ -83,6 +83,21 @@ export class MigrationChanged extends RaftError {
   }
 }
 
+/** The options `since` and `upgrades` of `combine` contradict the versions that the parts have had. The node stops. */
+export class PartRenumbered extends RaftError {
+  readonly code = 'part-renumbered'
+
+  constructor(
+    problem: string,
+    /** The entries that have stored those versions. */
+    readonly entries: readonly Index[],
+  ) {
+    super(
+      `this release contradicts the versions stored by entry ${entries.join(' and ')}: ${problem}`,
+    )
+  }
+}
+
 /** An upgrade has failed, in a trial or on every server. The version stays as it was. */
 export class UpgradeRefused extends RaftError {
   readonly code = 'upgrade-refused'

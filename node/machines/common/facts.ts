@@ -12,6 +12,7 @@ import type { TermStamp } from './logClock.ts'
 import { Outbox } from './outbox.ts'
 import { Sessions, type CommandResult } from './sessions.ts'
 import { SkippedEntries } from './skippedEntries.ts'
+import type { StoredVersions } from './storedVersions.ts'
 import { waitingIn } from './waiting.ts'
 
 /**
@@ -25,6 +26,8 @@ export interface Facts {
   failed: FailedEntries
   /** The version in force. */
   version: number
+  /** What the parts had at the latest version with a mark. */
+  partVersions: StoredVersions | undefined
   /** The level in force (`lib/protocol/levels.ts`). */
   seal: number
   /** No later entry has changed the version or the level. */
@@ -45,6 +48,7 @@ export const noFacts = (): Facts => ({
   skipped: new SkippedEntries(),
   failed: new FailedEntries(),
   version: 0,
+  partVersions: undefined,
   seal: 0,
   switchedAt: 0,
   stamp: undefined,

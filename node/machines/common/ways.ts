@@ -15,12 +15,14 @@ import { Outbox, type OutboxPiece } from './outbox.ts'
 import { loadSealed, saveSealed, sealedIn, type SavedVersion } from './sealedVersion.ts'
 import { Sessions } from './sessions.ts'
 import { SkippedEntries, type SkippedEntriesPiece } from './skippedEntries.ts'
+import type { StoredVersions } from './storedVersions.ts'
 import { decodeWaiting, encodeWaiting } from './waiting.ts'
 
 // How each fact travels with a state. docs/internals/facts.md has the same table in words.
 
 /** The facts in a snapshot, a checkpoint or a backup: do not rename the fields. Earlier releases lack some, and ignore them. */
 export interface SavedFacts extends Partial<SkippedEntriesPiece>, SavedVersion {
+  readonly partVersions?: StoredVersions | undefined
   readonly failed?: FailedEntriesPiece
   readonly outcomes?: Outcomes
   readonly stamp?: TermStamp
@@ -99,6 +101,12 @@ export const WAYS: { readonly [Name in keyof Facts]: Ways<Facts[Name]> } = {
     load: (saved) => loadSealed(saved).version,
     row: 'checkpoint',
     restore: (_, origin) => sealedIn(origin).version,
+  },
+  partVersions: {
+    save: ({ partVersions }) => (partVersions ? { partVersions } : {}),
+    load: ({ partVersions }) => partVersions,
+    row: 'checkpoint',
+    restore: (partVersions) => partVersions,
   },
   seal: {
     // It shares its fields with the version.

@@ -23,6 +23,7 @@ import type {
   DurableRow,
 } from '../../../lib/types/durableMachine.ts'
 import { MARKER, matchesMarker } from '../common/marker.ts'
+import { VersionCheck } from '../common/storedVersions.ts'
 import { checkVersion, reportFailedUpgrade } from '../common/versions.ts'
 import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../../lib/options/settings.ts'
@@ -49,6 +50,7 @@ export class Database<C> {
   readonly source: SnapshotSource
   journal = new Journal([], 0)
   readonly #transactions: Transactions<C>
+  readonly #versionCheck: VersionCheck
   #isOpen = false
   /** Why `open` has left the database closed. */
   damage: Error | undefined
@@ -69,6 +71,7 @@ export class Database<C> {
     checks: Checks,
   ) {
     this.#transactions = new Transactions(machine, settings, this.backlog, replay)
+    this.#versionCheck = new VersionCheck(machine, settings.failEntries)
     const { maxAppendBytes, snapshotChunkBytes = Math.min(CHUNK_BYTES, maxAppendBytes) } = settings
     this.source = new SnapshotSource(machine, snapshotChunkBytes, checks)
   }
@@ -160,6 +163,7 @@ export class Database<C> {
     const changed = firstChanged(recorded, hashesBeside(this.machine, recorded))
     if (changed !== undefined)
       throw new MigrationChanged(changed, undefined, versionNames?.[changed - 1])
+    facts.partVersions = this.#versionCheck.checked(facts.partVersions)
     this.journal.recordHashes(versionHashes)
   }
 
@@ -206,6 +210,7 @@ export class Database<C> {
       journal.setCluster(this.#cluster ?? journal.cluster)
       const { outcomes } = journal.facts
       const { version } = journal.facts
+      this.#versionCheck.before(backlog.first!, journal.facts, log)
       const applied = yield* this.#transactions.run(journal)
       const isMigrated = journal.facts.version > version && this.machine.versionHashes !== undefined
       this.#hasUnsaved ||= journal.facts.outcomes !== outcomes || isMigrated

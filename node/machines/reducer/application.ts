@@ -31,6 +31,7 @@ import { withStamp } from './clock.ts'
 import type { Veto } from '../common/failEntries.ts'
 import { fingerprintIndexAfter, toFingerprint } from '../common/fingerprints.ts'
 import { MARKER, matchesMarker } from '../common/marker.ts'
+import type { StoredVersions, VersionCheck } from '../common/storedVersions.ts'
 import { appliedUpgrade, checkVersion, failedUpgrade } from '../common/versions.ts'
 import { reducerOf, type Reduced, type Reducer } from './reducer.ts'
 import { SavedFailures } from './savedFailures.ts'
@@ -65,6 +66,7 @@ export interface Application<Q, A> extends Required<Snapshots> {
 
 interface ApplicationOptions {
   readonly onStateAlone?: (index: Index) => void
+  readonly versionCheck?: VersionCheck
   readonly recordsForms?: boolean
   readonly report?: (code: string, message: string) => void
 }
@@ -176,6 +178,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
 
   #applyOther(batch: Batch): AppliedBatch {
     this.isWitness ||= batch.kind === 'withheld'
+    if (!this.isWitness) this.options.versionCheck?.before(batch, this.#facts, this.failures.log)
     const version = versionIn(batch)
     if (version === undefined || this.isWitness) return appliedWithoutCommand(batch)
     const { index } = batch
@@ -350,7 +353,7 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
       warn: (message) => this.options.report?.('restore-differs', message),
     })
     this.#state = state as S
-    this.#facts = factsReader.facts(mark.index)
+    this.#facts = factsReader.facts(mark.index, { partVersions: restoring.partVersions })
     if (this.#probe().probe !== factsReader.first?.probe) this.#facts.fingerprints = []
     this.isWitness = isWitness
     this.#position = mark
@@ -360,7 +363,11 @@ class AppliedMachine<S, C, R, Q, A> implements Application<Q, A> {
   /** The state begins after the facts, whose version says what shape it has. */
   #readerOf(restoring: RestoringState): StateReader {
     const { mark, factsReader } = restoring
-    return (restoring.reader ??= new StateReader(
+    if (restoring.reader !== undefined) return restoring.reader
+    const { first } = factsReader
+    const stored = first?.partVersions ?? first?.form?.partVersions
+    restoring.partVersions = first && this.options.versionCheck?.checked(stored, this.failures.log)
+    return (restoring.reader = new StateReader(
       machineAt(this.machine, factsReader.version),
       factsReader.first?.form,
       refusalOf(mark),
@@ -387,6 +394,7 @@ const concatAll = <T>(lists: readonly (readonly T[])[]): readonly T[] =>
 /** A state that is being restored. The pieces of the facts come first. */
 interface RestoringState {
   reader?: StateReader
+  partVersions?: StoredVersions | undefined
   readonly mark: Position
   readonly decoder: ChunkDecoder
   readonly factsReader: FactsReader<Extras>

@@ -9,6 +9,7 @@ import {
 } from '../../../lib/protocol/state/manifest.ts'
 import { prototypeOf } from '../../../lib/protocol/support/values.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
+import type { StoredVersions } from '../common/storedVersions.ts'
 import { manifestForSnapshot } from '../manifests/manifests.ts'
 import { hasSameData } from '../manifests/hashData.ts'
 import { fieldsOf, isRecord, partsIn, type Fields, type Leaf } from '../manifests/leaves.ts'
@@ -20,6 +21,8 @@ import type { Origins } from './origins.ts'
 /** What a snapshot or a backup says about its state, and about the code that had it: do not rename the fields. */
 export interface Form extends Manifest {
   readonly declared: readonly Declared[]
+  /** Only from a backup: most have no facts, and even a restore by 0.6 keeps the form. */
+  readonly partVersions?: StoredVersions | undefined
 }
 
 /** What the `initial` of a part has. */

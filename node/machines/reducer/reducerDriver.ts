@@ -27,6 +27,7 @@ import type { EngineSettings, Settings } from '../../../lib/options/settings.ts'
 import { restored } from '../common/restores.ts'
 import { createApplication, type Application } from './application.ts'
 import { saveFacts } from '../common/travel.ts'
+import { VersionCheck } from '../common/storedVersions.ts'
 import { vetoOf } from '../common/failEntries.ts'
 import { checkMutations } from './mutationCheck.ts'
 import { barrierFinder, hashPieces, type Barrier } from '../common/hashes.ts'
@@ -119,6 +120,7 @@ const applicationFor = <S, C, R, Q, A>(settings: Settings<S, C, R, Q, A> & Repor
     settings.maxConsumerLagBytes,
     {
       onStateAlone: reportStateAlone(settings),
+      versionCheck: new VersionCheck(settings.machine, settings.failEntries),
       recordsForms: uses(settings.protocol, 'snapshotForms'),
       report: (code, message) => settings.notices.report(code, message),
     },
@@ -158,13 +160,14 @@ function freeze(
 ): FrozenState {
   const obstacle = findUnrestorable(machine, view.state)
   if (obstacle !== undefined) throw obstacle
+  const own = form()
   return {
     machine: 'reducer',
     index: view.index,
     machineVersion: facts.version,
     waitingAfter: facts.outbox.base,
     facts: saveFacts(facts),
-    form: form(),
+    form: own && { ...own, partVersions: facts.partVersions },
     pieces: pieces(),
   }
 }

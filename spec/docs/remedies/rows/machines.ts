@@ -10,6 +10,7 @@ import {
 import { memory } from 'rxraft/storage/memory'
 import { Table } from 'rxraft/table'
 import { expect } from 'vitest'
+import { pasted, release } from '../../../node/combine/releases.ts'
 import { copy, type Remedy } from '../remedy.ts'
 import { buggy, running, Servers, sum, type Options } from '../servers.ts'
 
@@ -69,6 +70,23 @@ export const machines: Remedy[] = [
       }
       await s.done(s.node('a').upgrade())
       await s.done(s.node('c').apply(['other', 5]))
+      await s.have(1)
+    },
+  },
+  {
+    title: 'a release with a used number gets the missing version, and then the advised line',
+    advice: { 'error part-renumbered': ['with code that has version 1', 'In combine(), write'] },
+    async follow() {
+      const s = await running('a', { machine: next })
+      const options = { main: 'app', since: { other: 1 } }
+      s.start('a', { machine: release({ app: sum, other: sum }, options) })
+      await s.stopsWith('a', 'part-renumbered')
+      const parts = { app: next, other: sum }
+      s.start('a', { machine: release(parts, { ...options, upgrades: { app: [2] } }) })
+      const { message } = await s.stopsWith('a', 'part-renumbered')
+      s.start('a', { machine: release(parts, { ...options, ...pasted(message) }) })
+      await s.leader()
+      await s.done(s.node('a').upgrade())
       await s.have(1)
     },
   },

@@ -40,7 +40,8 @@ async function release(): Promise<Library> {
 const old = await release()
 
 type Way = keyof typeof WAYS
-type Seen = Readonly<Record<keyof Facts | 'owner', unknown>>
+/** Only another release shows the versions of parts: `spec/node/combine/storedVersions.spec.ts` has their ways. */
+type Seen = Readonly<Record<Exclude<keyof Facts, 'partVersions'> | 'owner', unknown>>
 
 const codeOf = (error: unknown) => (error as RaftError).code
 
