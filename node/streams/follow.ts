@@ -89,11 +89,15 @@ class LogFollower<S, C> {
     const { core, settings } = this.source
     if (!canRead(core, 0)) return EMPTY
     const { appliedIndex } = core.state
-    const lags = (): boolean =>
-      (this.#position < appliedIndex || this.#position === Infinity) &&
-      !this.#awaitsSubscriber &&
-      !this.output.closed &&
-      canRead(core, 0)
+    let polledAt: Index | undefined
+    const lags = (): boolean => {
+      // The boundary makes even the fastest loop wait for a turn now and then.
+      const isMoving =
+        !this.#awaitsSubscriber || (isReader(this.handle) && polledAt !== this.#position)
+      polledAt = this.#position
+      const isBehind = polledAt < appliedIndex || polledAt === Infinity
+      return isBehind && isMoving && !this.output.closed && canRead(core, 0)
+    }
     if (!lags()) return EMPTY
     return interval(POLL_MS, settings.scheduler).pipe(takeWhile(lags), ignoreElements())
   }

@@ -184,3 +184,17 @@ it.each(['a', 'b'] as const)(
     expect(holders.values.slice(-2)).toEqual([expect.anything(), undefined])
   },
 )
+
+it('a loop over follow gets every commit before a stop ends it, though that takes many turns', async () => {
+  const node = raft({ id: 'a', machine: account, log: false })
+  node.connect()
+  await Promise.all(Array.from({ length: 3_000 }, () => node.apply(1)))
+  let count = 0
+  let stopped: Promise<void> | undefined
+  for await (const { type } of node.follow({ after: 0 })) {
+    stopped ??= node.stop({ timeout: 60_000 })
+    if (type === 'commit') count++
+  }
+  await stopped
+  expect(count).toBe(3_000)
+})
