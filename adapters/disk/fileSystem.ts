@@ -53,7 +53,7 @@ export interface FileSystem {
   /** Overwrites the beginning of a file, and does not sync. */
   overwrite(fd: number, text: string): Promise<void>
 
-  /** Creates `path` and its missing parents. Only this user may enter them. Resolves with the first one that was missing. */
+  /** Creates `path` for this user alone, and its missing parents with the usual mode. Resolves with the first one that was missing. */
   makeDirectory(path: string): Promise<string | undefined>
   list(directory: string): Promise<string[]>
   readFile(path: string): Promise<Buffer>
@@ -222,14 +222,21 @@ async function readFile(caller: Caller, path: string): Promise<Buffer> {
 /** A log has every command in plain text. */
 export const OWNER_ONLY = 0o700
 
+/** The umask narrows it. A parent may come to hold the files of other users. */
+const USUAL_MODE = 0o777
+
 /** Creates one level at a time: Node's recursive `mkdir` never ends below `/proc` or a deleted directory. */
-async function makeDirectory(caller: Caller, path: string): Promise<string | undefined> {
+async function makeDirectory(
+  caller: Caller,
+  path: string,
+  newMode = OWNER_ONLY,
+): Promise<string | undefined> {
   const parent = dirname(path)
   const hasParent =
     parent === path || (await ask(caller, 'stat', parent).then(Boolean, () => false))
-  const first = hasParent ? undefined : await makeDirectory(caller, parent)
+  const first = hasParent ? undefined : await makeDirectory(caller, parent, USUAL_MODE)
   try {
-    await ask(caller, 'mkdir', path, OWNER_ONLY)
+    await ask(caller, 'mkdir', path, newMode)
     return first ?? path
   } catch (error) {
     const { mode } = await ask<Stats>(caller, 'stat', path).catch(async (failure: unknown) => {

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { join, relative } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import {
   concatMap,
   distinctUntilChanged,
@@ -45,6 +45,7 @@ export async function startAll(file: string, directory: string): Promise<DemoSer
     await assertFree(peer)
     await assertFree(http.slice('http://'.length))
   }
+  mkdirSync(dirname(directory), { recursive: true })
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   return DEMO_MEMBERS.map((member) => start(member, file, directory))
 }

@@ -1,4 +1,4 @@
-import { chmodSync, statSync } from 'node:fs'
+import { chmodSync, mkdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { file, lockDirectory, SharedDirectory } from 'rxraft/storage/file'
 import { lmdb } from 'rxraft/storage/lmdb'
@@ -18,13 +18,14 @@ const CREATORS: Record<string, (directory: string) => Promise<unknown>> = {
 }
 
 it.skipIf(process.platform === 'win32').each(Object.entries(CREATORS))(
-  '%s creates private directories, and leaves the mode of an existing one',
+  '%s creates a private directory with usual parents, and leaves the mode of an existing one',
   async (_, create) => {
     const existing = newDirectory()
     chmodSync(existing, 0o775)
     await create(existing)
     await create(join(existing, 'a/b'))
     const modes = ['.', 'a', 'a/b'].map((name) => statSync(join(existing, name)).mode & 0o777)
-    expect(modes).toEqual([0o775, 0o700, 0o700])
+    mkdirSync(join(existing, 'usual'))
+    expect(modes).toEqual([0o775, statSync(join(existing, 'usual')).mode & 0o777, 0o700])
   },
 )
