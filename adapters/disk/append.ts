@@ -44,7 +44,12 @@ export function writeAll(
   }
   const next = (): void => {
     const rest = length - offset
-    const afterAll = followUp && { fd: followUp.fd, text: followUp.text, after: rest }
+    const afterAll = followUp && {
+      fd: followUp.fd,
+      text: followUp.text,
+      at: followUp.at,
+      after: rest,
+    }
     files.write(fd, bytes, offset, rest, position + offset, onWritten, afterAll)
   }
   next()

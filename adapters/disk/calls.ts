@@ -27,10 +27,12 @@ export type CallName =
 
 export type Done<T = never> = (error: Error | null, result: T) => void
 
-/** A write of `text` to the beginning of a file, which follows a call if that has returned `after`. It reports nothing. */
+/** A write of `text` to a file, which follows a call if that has returned `after`. It reports nothing. */
 export interface FollowUp {
   readonly fd: number
   readonly text: string
+  /** The offset in the file. Default: 0. */
+  readonly at?: number | undefined
   readonly after?: number
 }
 
@@ -109,7 +111,7 @@ export const pool: Caller = {
       functionOf(name)(...args, (error: Error | null, result: T) => {
         // The pool keeps no order.
         if (followUp && !error && result === followUp.after)
-          callHere('write', [followUp.fd, followUp.text, 0])
+          callHere('write', [followUp.fd, followUp.text, followUp.at ?? 0])
         done(error, result)
       })
     } catch (error) {

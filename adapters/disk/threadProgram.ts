@@ -7,8 +7,8 @@ import type { CallName, FollowUp } from './calls.ts'
 /** The integers of the mailbox: the number of the latest call or slot, and that of the call in the mailbox. */
 const [BELL, BOXED] = [0, 1]
 
-/** Where its other parts begin, in bytes: the five arguments of the write with the follow-up's three, and the text. */
-const [NUMBERS_AT, TEXT_AT, MAILBOX_BYTES] = [8, 72, 512]
+/** Where its other parts begin, in bytes: the five arguments of the write with the follow-up's four, and the text. */
+const [NUMBERS_AT, TEXT_AT, MAILBOX_BYTES] = [8, 80, 512]
 
 /** The longest text that is sure to fit, in characters. */
 const MAX_TEXT = (MAILBOX_BYTES - TEXT_AT) >> 2
@@ -18,7 +18,7 @@ export const PROGRAM = `
 const fs = require('node:fs')
 const { parentPort, workerData: mailbox } = require('node:worker_threads')
 const integers = new Int32Array(mailbox, 0, 2)
-const numbers = new Float64Array(mailbox, ${NUMBERS_AT}, 8)
+const numbers = new Float64Array(mailbox, ${NUMBERS_AT}, 9)
 const bytes = Buffer.from(mailbox)
 const line = Buffer.alloc(${MAILBOX_BYTES})
 const slots = []
@@ -37,12 +37,12 @@ function run(name, args, followUp) {
   }
   parentPort.postMessage(typeof result === 'number' ? result : { result })
   try {
-    if (followUp && result === followUp.after) fs.writeSync(followUp.fd, followUp.text, 0)
+    if (followUp && result === followUp.after) fs.writeSync(followUp.fd, followUp.text, followUp.at ?? 0)
   } catch {}
 }
 
 function runBoxed() {
-  const fd = numbers[5], after = numbers[6], length = bytes.copy(line, 0, ${TEXT_AT}, ${TEXT_AT} + numbers[7])
+  const fd = numbers[5], after = numbers[6], at = numbers[8], length = bytes.copy(line, 0, ${TEXT_AT}, ${TEXT_AT} + numbers[7])
   numbers[7] = 0
   let written
   try {
@@ -52,7 +52,7 @@ function runBoxed() {
   }
   parentPort.postMessage(written)
   try {
-    if (written === after) fs.writeSync(fd, line, 0, length, 0)
+    if (written === after) fs.writeSync(fd, line, 0, length, at)
   } catch {}
 }
 
@@ -85,7 +85,7 @@ const fits = ({ length }: string): boolean => length > 0 && length <= MAX_TEXT
 export class Mailbox {
   readonly #memory = new SharedArrayBuffer(MAILBOX_BYTES)
   readonly #integers = new Int32Array(this.#memory, 0, 2)
-  readonly #numbers = new Float64Array(this.#memory, NUMBERS_AT, 8)
+  readonly #numbers = new Float64Array(this.#memory, NUMBERS_AT, 9)
   readonly #text = Buffer.from(this.#memory, TEXT_AT)
   #sent = 0
   readonly worker: Worker
@@ -106,6 +106,7 @@ export class Mailbox {
       this.#numbers[5] = followUp.fd
       this.#numbers[6] = followUp.after
       this.#numbers[7] = this.#text.write(followUp.text)
+      this.#numbers[8] = followUp.at ?? 0
       Atomics.store(this.#integers, BOXED, this.#sent + 1)
     } else this.worker.postMessage([name, args, followUp])
     this.#ring()

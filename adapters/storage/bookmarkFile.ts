@@ -1,8 +1,11 @@
 import { defer, tap } from 'rxjs'
+import { CorruptLog } from '../../lib/protocol/errors.ts'
+import type { Loaded } from '../../lib/protocol/storage.ts'
 import type { Bookmarked, BookmarkPlace, Storage } from '../../lib/types/adapterTypes.ts'
 import { callHere, hasFiles, type Caller } from '../disk/calls.ts'
 import { Lateness } from '../disk/lateness.ts'
 import { NoteFile } from '../disk/noteFile.ts'
+import { BOOKMARK_FILE, findLostEntries, lineOf, textOf } from './bookmarkLine.ts'
 import { writeReplaced } from './replacedStates.ts'
 
 interface Options {
@@ -27,12 +30,15 @@ export function withBookmarkFile(
     defer(() => {
       const disk = new Lateness()
       let file: NoteFile | undefined
-      const open = (): void => {
-        const path = `${directory()}/bookmark${suffix}`
+      const open = (loaded: Loaded): void => {
+        const path = `${directory()}/${BOOKMARK_FILE}${suffix}`
         const content = callHere('readFile', [path]) as Buffer | undefined
+        const text = textOf(content?.toString() ?? '')
+        const loss = findLostEntries(text, loaded)
+        if (loss !== undefined) throw new CorruptLog(directory(), 0, loss, remedyFor(path))
         const opened = (file = new NoteFile(path, syncer, disk))
         place = {
-          text: textOf(content?.toString() ?? ''),
+          text,
           directory: directory(),
           write: (text) => opened.write(lineOf(text)),
           close: () => void opened.close(),
@@ -42,10 +48,10 @@ export function withBookmarkFile(
         tap(({ type }) => type === 'save' && disk.onWrite()),
         storage,
         tap({
-          next: ({ type }) => {
-            if (type === 'saved') disk.onWritten()
+          next: (event) => {
+            if (event.type === 'saved') disk.onWritten()
             // Only a storage that has loaded its log owns the directory.
-            else if (type === 'restored') open()
+            else if (event.type === 'restored') open(event)
           },
           finalize: () => {
             disk.stop()
@@ -60,14 +66,6 @@ export function withBookmarkFile(
   })
 }
 
-/** Its checksum takes a text, which saves each commit a buffer. */
-const zlib = globalThis.process?.getBuiltinModule?.('node:zlib')
-
-const lineOf = (text: string): string => `${zlib.crc32(text)} ${text}\n`
-
-/** The rest of a longer bookmark may follow the line. */
-function textOf(content: string): string | undefined {
-  const [line = ''] = content.split('\n')
-  const text = line.slice(line.indexOf(' ') + 1)
-  return text !== '' && lineOf(text) === `${line}\n` ? text : undefined
-}
+const remedyFor = (bookmark: string): string =>
+  "The log lacks its latest writes, as a copy of a running server's files does. Copy the stopped original again with " +
+  `'rsync -a --checksum --delete'. If it is gone and the cluster has no other server, delete ${bookmark} to start without those writes`

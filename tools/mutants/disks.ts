@@ -70,6 +70,15 @@ export const disks: readonly Mutant[] = [
     setting: END,
   },
   {
+    name: 'log-end-keeps-its-size',
+    known: [],
+    defect: 'After a kill, a copy by size and time skips the end of a log.',
+    file: 'adapters/storage/file/log/logEnd.ts',
+    find: 'this.#noteAt++',
+    replace: 'this.#noteAt',
+    setting: END,
+  },
+  {
     name: 'log-end-unsynced',
     known: [],
     defect: 'After a power cut, the end of a log does not name its newest segment.',

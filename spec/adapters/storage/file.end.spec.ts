@@ -12,6 +12,7 @@ import { lastValueFrom, of } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { nodeFileSystem, type FileSystem } from '../../../adapters/disk/fileSystem.ts'
 import { file, inspect, recoverCluster, verify } from '../../../adapters/storage/file.ts'
+import { readLog } from '../../../adapters/storage/file/log/readLog.ts'
 import { fileStorage } from '../../../adapters/storage/file/storage.ts'
 import { batch, reopen, run, save, saveAll } from '../../../extensions/testing/laws/storage/run.ts'
 import { contentOf, expectUnchanged, released, temporaryDirectories } from './directories.ts'
@@ -22,21 +23,25 @@ const NEWEST = '00000002.log'
 const storageIn = (path: string) => file(path, { segmentSize: SEGMENT })
 const entry = (index: number) => save(index, 1, 'a', batch(index, 1, ['x'.repeat(3_000)]))
 
-/** Returns the directory as a crash after these saves would leave it. */
-async function imageAfter(path: string, saves: Parameters<typeof saveAll>[1]): Promise<string> {
+type Saves = Parameters<typeof saveAll>[1]
+
+/** Returns the directory as a crash after each of these saves would leave it. */
+async function imagesOf(path: string, saves: Saves): Promise<string[]> {
   const node = run(storageIn(path))
+  const images = saves.map(() => directory())
   for (const [i, next] of saves.entries()) {
     node.save$.next(next)
     await node.acknowledged(i + 1)
+    // The thread runs its calls in order.
+    await nodeFileSystem.size(path)
+    cpSync(path, images[i]!, { recursive: true, filter: (name) => !/(lock|\.new)$/.test(name) })
   }
-  // The thread runs its calls in order.
-  await nodeFileSystem.size(path)
-  const image = directory()
-  cpSync(path, image, { recursive: true, filter: (name) => !/(lock|\.new)$/.test(name) })
   node.stop()
   await released(path)
-  return image
+  return images
 }
+
+const imageAfter = async (path: string, saves: Saves) => (await imagesOf(path, saves)).at(-1)!
 
 const path = directory()
 const four = await inspect(await imageAfter(path, [1, 2, 3, 4].map(entry)))
@@ -128,15 +133,58 @@ it.each([
   expect((await verify(at)).problems).toMatchObject([{ file: join(at, NEWEST) }])
 })
 
-it('a second pass that copies only files of another size loses no write in silence', async () => {
-  const from = directory()
-  const to = await imageAfter(from, [entry(1)])
-  await lastValueFrom(of(entry(2)).pipe(storageIn(from)))
-  for (const name of readdirSync(to)) {
-    const [source, target] = [join(from, name), join(to, name)]
-    if (statSync(source).size !== statSync(target).size) cpSync(source, target)
+describe('a second pass that copies only files of another size', () => {
+  function copyBySize(from: string, to: string): void {
+    for (const name of readdirSync(from)) {
+      const [source, target] = [join(from, name), join(to, name)]
+      if (statSync(source).size !== statSync(target, { throwIfNoEntry: false })?.size)
+        cpSync(source, target)
+    }
   }
-  await expect(reopen(storageIn(to))).rejects.toThrow('lacks its latest writes')
+
+  it('loses no write in silence after a stop', async () => {
+    const from = directory()
+    const to = await imageAfter(from, [entry(1)])
+    await lastValueFrom(of(entry(2)).pipe(storageIn(from)))
+    copyBySize(from, to)
+    await expect(reopen(storageIn(to))).rejects.toThrow('lacks its latest writes')
+  })
+
+  it('loses no write in silence after a kill, whenever the first pass was', async () => {
+    const from = directory()
+    const images = [
+      ...(await imagesOf(from, [1, 2].map(entry))),
+      ...(await imagesOf(from, [3, 4, 5, 6, 7, 8].map(entry))),
+    ]
+    for (const [i, killed] of images.entries()) {
+      expect((await inspect(killed)).shortfall).toBeUndefined()
+      for (const to of images.slice(0, i).map(copyOf)) {
+        copyBySize(killed, to)
+        const found = await readLog(nodeFileSystem, to).then(
+          ({ state }) => state.lastIndex,
+          ({ code }: { code: string }) => code,
+        )
+        expect([i + 1, 'corrupt-log']).toContain(found)
+      }
+    }
+  })
+})
+
+it('the file of the end begins anew with each segment, and has the end in its first line after a stop', async () => {
+  const at = directory()
+  const images = await imagesOf(at, [1, 2, 3, 4].map(entry))
+  const [first, , , last] = images.map((image) => statSync(join(image, 'log-end')).size)
+  expect(last).toBe(first)
+  await lastValueFrom(of(entry(5)).pipe(storageIn(at)))
+  expect(readFileSync(join(at, 'log-end'), 'utf8')).toMatch(/^\d+ \w+ 2 5\n/)
+})
+
+it('a note says nothing once an earlier version has written another first line', async () => {
+  const at = copyOf(six)
+  older(five)(at)
+  const [line] = readFileSync(join(five, 'log-end'), 'utf8').split('\n')
+  writeFileSync(join(at, 'log-end'), `${line}\n`, { flag: 'r+' })
+  expect((await reopen(storageIn(at))).batches).toHaveLength(5)
 })
 
 it.each([

@@ -153,7 +153,7 @@ export class LogWriter {
     if (this.#isWriting) await new Promise<void>((done) => (this.#resolveIdle = done))
     await this.#nextSegment.catch(() => undefined)
     await this.#compactor.close()
-    if (isOrderly) await this.#endFile.lengthen().catch(() => undefined)
+    if (isOrderly) await this.#endFile.write(this.#endAt(this.#sequence))
     await this.#closeSegment().finally(() => this.#endFile.close())
     await discardPrepared(this.files, this.#directory, this.#header.number + 1)
   }
@@ -228,7 +228,7 @@ export class LogWriter {
       this.#buffer.advance(length)
       this.#confirmFile(saves, this.#lookForLog(begun))
     }
-    const end = this.#endFile.noteOf(this.#endAt(this.#sequence + 1))
+    const end = this.#endFile.noteOf(this.#sequence + 1)
     append(this.files, this.#fd!, blocks, alignDown(this.#end), onAppended, end)
   }
 
@@ -347,6 +347,7 @@ export class LogWriter {
     this.#savedBallot = undefined
     await this.files.close(previousFd)
     await this.#endFile.save(this.#endAt(this.#sequence))
+    await this.#endFile.dropNotes()
     this.#nextSegment = this.#preallocateNext(this.segmentSize, prepare)
   }
 

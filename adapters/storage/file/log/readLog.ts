@@ -3,6 +3,7 @@ import { lastIndexOf, type Batch } from '../../../../lib/protocol/batch.ts'
 import { CorruptLog, InvariantError } from '../../../../lib/protocol/errors.ts'
 import type { Index } from '../../../../lib/protocol/types.ts'
 import { isInstance } from '../../../../lib/protocol/support/values.ts'
+import { BOOKMARK_FILE, findLostEntries, textOf } from '../../bookmarkLine.ts'
 import { applySave, emptyLogState, truncateAndAppend, type LogState } from '../../log.ts'
 import { refuseOtherLog } from '../../otherLogs.ts'
 import { classifyTail } from './tornWrites.ts'
@@ -86,7 +87,8 @@ export async function readLog(files: FileSystem, directory: string): Promise<Loa
 /** Also accepts a log that lacks its latest writes. No server may run on it in the old cluster: it could vote twice. */
 export async function readCopiedLog(files: FileSystem, directory: string): Promise<LoadedLog> {
   const names = await listWithoutLookalikes(files, directory)
-  // This comes first, because a running node moves it.
+  // These come first, because a running node moves them.
+  const bookmark = names.includes(BOOKMARK_FILE) ? await readBookmark(files, directory) : undefined
   const end = names.includes(LOG_END_FILE) ? await readLogEnd(files, directory) : undefined
   const snapshots = snapshotNames(names).map((name) => join(directory, name))
   const newest = snapshots.pop()
@@ -109,7 +111,22 @@ export async function readCopiedLog(files: FileSystem, directory: string): Promi
   reader.finish(join(directory, segmentName(Math.max(1, first - 1))))
   if (end !== undefined) reader.shortfall ??= findShortfall(directory, reader, end)
   reader.state.identity = await readIdentity(files, directory, reader.cluster)
+  reader.shortfall ??= findShortfallByBookmark(reader, bookmark)
   return reader
+}
+
+/** A server runs without its bookmark too. */
+const readBookmark = (files: FileSystem, directory: string): Promise<string | undefined> =>
+  files.readText(join(directory, BOOKMARK_FILE)).then(textOf, () => undefined)
+
+function findShortfallByBookmark(
+  { state, batches, snapshot, segments }: LoadedLog,
+  bookmark: string | undefined,
+): Shortfall | undefined {
+  const reason = findLostEntries(bookmark, { ...state, batches, snapshot: snapshot?.meta })
+  if (reason === undefined) return undefined
+  const { file, used } = segments.at(-1)!
+  return { file, offset: used, reason }
 }
 
 /** The end of another log says nothing: a restore has replaced that log. */

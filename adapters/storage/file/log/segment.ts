@@ -28,7 +28,7 @@ const REPLACE = `If the other servers have a leader, replace this one: give it a
 
 export const REMEDY = `Nothing was changed. ${REPLACE}`
 
-export const REMEDY_FOR_END = `Nothing was changed. The log lacks its latest writes, as a copy of a running server's files does. ${REPLACE}`
+export const REMEDY_FOR_END = `Nothing was changed. The log lacks its latest writes, as a copy of a running server's files does. If you still have the stopped original, copy it again with 'rsync -a --checksum --delete'. ${REPLACE}`
 
 /** The reader cannot tell a lost first segment from one that a lost snapshot had replaced. */
 export const REMEDY_FOR_START =
