@@ -268,7 +268,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     onStop: (task) => work.add(task),
     stop,
     connect: () => {
-      listenForSignals(wrapped, settings.handleSignals)
+      listenForSignals(wrapped, settings.handleSignals, work.calls)
       return core.connect(driver.released)
     },
   }

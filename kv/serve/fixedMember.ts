@@ -24,6 +24,9 @@ import { engineOptions, fileOptions, guarded, type Launch, type NodeParts } from
 
 type Peers = readonly Member[]
 
+/** A running backup, comparison or repair gets as long as on a replica. */
+const WORK_MS = 20_000
+
 /** Runs a server of a cluster whose members an operator changes. */
 export const asFixedMember =
   (options: ServeOptions, peers: Peers): Launch =>
@@ -50,7 +53,7 @@ export const asFixedMember =
       stop$
         .pipe(
           take(1),
-          switchMap(() => gracefulShutdown(node)),
+          switchMap(() => concat(gracefulShutdown(node), node.tools.finishWork(WORK_MS))),
         )
         .subscribe(subscriber)
       subscriber.add(node.connect())

@@ -351,6 +351,7 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
    * Then new commands and queries fail with `Stopped`, without effect. It finishes the calls under way, transfers the
    * leadership, and releases port, database and directory.
    *
+   * A running `backup`, `verify` or `repair` gets the same time as the tasks.
    * Resolves within `timeout`, even without a majority: the notice `stop-cut-short` then says what is left undone.
    * A second call waits for the first.
    *

@@ -60,7 +60,8 @@ export interface NodeTools {
   readonly ending$: Observable<void>
   /**
    * The first step of `stop()` alone, as `leave()` of a replica needs it. Begins the tasks of `onStop`, pauses the
-   * consumers for good, and completes when that work has ended, or after `timeout`. The node goes on serving calls.
+   * consumers for good, and completes when that work and each running `backup`, `verify` and `repair` have ended,
+   * or after `timeout`. The node goes on serving calls.
    * `transfer` and `change` wait for the commits that consumers have in hand, for half of `timeout` at most. Cold.
    */
   finishWork(timeout: Millis): Observable<never>

@@ -2,27 +2,32 @@ import type { Subscription } from 'rxjs'
 import type { RaftOptions } from '../../lib/options/options.ts'
 import { isRaftError } from '../../lib/protocol/errors.ts'
 import type { RaftNode } from '../../lib/types/node.ts'
+import type { LongCalls } from './longCalls.ts'
 import { stopMessages, stopSignals } from './stopRequests.ts'
 
 /** Kubernetes kills a process 30 s after its signal. */
 const STOP_TIMEOUT_MS = 25_000
 
-/** After pm2's message, a listener of the application has so long for its own cleanup once the nodes have stopped. */
+/** After pm2's message or the last chunk of a backup, the application has so long for its own cleanup once the nodes have stopped. */
 const CLEANUP_MS = 5_000
 
 /** What ends each running node with `handleSignals`. The process exits after the last one. */
-const endings = new Set<() => unknown>()
+const endings = new Set<() => Promise<void>>()
 let isExiting = false
+let hasBackupToStore = false
 let messages: Subscription | undefined
 
 /** Carries out the option `handleSignals`, from this call to the end of the node. */
 export function listenForSignals<C, R, Q, A, S>(
   node: RaftNode<C, R, Q, A, S>,
   handleSignals: NonNullable<RaftOptions<S, C, R>['handleSignals']>,
+  calls: Pick<LongCalls, 'hasDeliveredInStop'>,
 ): void {
   if (handleSignals === false) return
-  const end = (): unknown =>
-    handleSignals === true ? node.stop({ timeout: STOP_TIMEOUT_MS }) : handleSignals(node)
+  const end = async (): Promise<void> => {
+    await (handleSignals === true ? node.stop({ timeout: STOP_TIMEOUT_MS }) : handleSignals(node))
+    hasBackupToStore ||= calls.hasDeliveredInStop
+  }
   if (endings.size === 0) {
     for (const signal of stopSignals()) globalThis.process?.on(signal, onSignal)
     messages = stopMessages().subscribe(() => endAll(exitWhenIdle))
@@ -32,7 +37,7 @@ export function listenForSignals<C, R, Q, A, S>(
 }
 
 /** The listeners outlast the nodes during an exit, because a second signal must not cut it short. */
-function forget(end: () => unknown): void {
+function forget(end: () => Promise<void>): void {
   endings.delete(end)
   if (endings.size > 0 || isExiting) return
   for (const signal of stopSignals()) globalThis.process?.off(signal, onSignal)
@@ -41,7 +46,13 @@ function forget(end: () => unknown): void {
 
 const exitNow = (): void => globalThis.process.exit()
 
-const onSignal = (): void => endAll(exitNow)
+const onSignal = (): void => endAll(() => (hasBackupToStore ? exitAfterBackup() : exitNow()))
+
+function exitAfterBackup(): void {
+  // A top-level `await` that never settles would turn the exit code into 13.
+  globalThis.process.once('beforeExit', exitNow)
+  exitWhenIdle()
+}
 
 function exitWhenIdle(): void {
   globalThis.process.channel?.unref?.()
@@ -63,7 +74,7 @@ function endAll(exit: () => void): void {
   if (isExiting) return
   isExiting = true
   globalThis.process.prependListener('uncaughtException', onUncaught)
-  void Promise.allSettled([...endings].map(async (end) => await end())).then((results) => {
+  void Promise.allSettled([...endings].map((end) => end())).then((results) => {
     for (const result of results) {
       if (result.status === 'fulfilled') continue
       console.error(result.reason)

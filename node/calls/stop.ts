@@ -109,7 +109,7 @@ const mayTransfer = (core: StopContext['core']): boolean =>
 /** Each phase must end by its share of the time, so that one that hangs leaves time for the others. */
 function close(
   node: Stopping,
-  { core, driver, storage, bookmarks, notices, views, admission }: StopContext,
+  { core, driver, storage, bookmarks, notices, views, admission, work }: StopContext,
   options: Required<StopOptions>,
 ): Observable<never> {
   const { scheduler } = node
@@ -119,10 +119,10 @@ function close(
   const phase = (
     task: string,
     share: number,
-    work: () => Observable<unknown>,
+    run: () => Observable<unknown>,
     level = (): NoticeLevel => 'warn',
   ): Observable<never> =>
-    defer(() => work().pipe(ignoreElements(), timeout({ first: left(share), scheduler }))).pipe(
+    defer(() => run().pipe(ignoreElements(), timeout({ first: left(share), scheduler }))).pipe(
       catchError((error: unknown) => {
         const reason = error instanceof TimeoutError ? 'the time was up' : messageOf(error)
         notices.report(
@@ -141,6 +141,7 @@ function close(
   // When all servers stop, the last one has no quorum even for rxraft's own calls. Each caller gets `Stopped`.
   const levelForCalls = (): NoticeLevel => (leaderOf(core.state) === undefined ? 'info' : 'warn')
   const close$ = defer(() => {
+    if (isRunning()) work.abandonCalls('it began too late in the shutdown')
     const closeStorage$ = storage.detach()
     core.disconnect()
     // The directory comes last: the next process waits for it, and then needs the port and the database.

@@ -59,7 +59,7 @@ interface Context {
   readonly boundary: Boundary
   readonly core: Ending
   readonly settings: { readonly heartbeat: Millis }
-  readonly work: Pick<Work, 'afterHandlers'>
+  readonly work: Pick<Work, 'afterHandlers' | 'calls'>
 }
 
 /** The one wrapper of a node: adds `read` and `promises`, and makes each member follow its row of `NODE_ROWS`. */
@@ -72,6 +72,9 @@ export function withBoundary<C, R, Q, A, S>(
     ...bare,
     change: (plan) => work.afterHandlers(bare.change(plan)),
     transfer: (to) => work.afterHandlers(bare.transfer(to)),
+    backup: (how) => work.calls.iterable('node.backup()', bare.backup(how), how?.signal),
+    verify: (how) => work.calls.observable('node.verify()', bare.verify(how)),
+    repair: (how) => work.calls.observable('node.repair()', bare.repair(how)),
     submit(command, observer, options) {
       const refusal = boundary.refusal({ refuses: 'in a stop' })
       return refusal ? observer.failed(refusal) : bare.submit(command, observer, options)

@@ -30,6 +30,7 @@ import { MAX_TIMER_MS } from '../../lib/support/deadlines.ts'
 import type { StopTask } from '../../lib/types/node.ts'
 import { isServer, sparingIdleConnections, whenClosed } from './closingServer.ts'
 import type { Core } from './core.ts'
+import { LongCalls } from './longCalls.ts'
 import { RunningHandler } from './runningHandler.ts'
 
 /** How often a stopping node looks whether its handlers and calls have ended. */
@@ -80,11 +81,12 @@ export function checkStopTimeout(timeout: Millis): void {
   throw new ConfigError('timeout', timeout, `more than 0 and at most ${MAX_TIMER_MS} ms`)
 }
 
-/** What runs on this node, and may finish before it stops: the handlers of consumers and of `follow().run`, and the tasks of `onStop`. */
+/** What runs on this node, and may finish before it stops: the handlers of consumers and of `follow().run`, the tasks of `onStop`, and long calls. */
 export class Work implements Handlers {
   readonly #running = new Map<string, RunningHandler>()
   readonly #following = new Set<RunningHandler>()
   readonly storing = new Set<string>()
+  readonly calls = new LongCalls(() => this.#awaitsHandlers)
   #phase: 'working' | 'finishing' | 'over' = 'working'
   readonly #registered = new Map<Subscription, () => void>()
   readonly #begun = new Map<Subscription, BegunTask>()
@@ -110,6 +112,10 @@ export class Work implements Handlers {
 
   /** Whether a stop waits for work. */
   get isAwaited(): boolean {
+    return this.#awaitsHandlers || (this.#phase === 'finishing' && this.calls.isAwaited)
+  }
+
+  get #awaitsHandlers(): boolean {
     const size = this.#begun.size + this.#running.size + this.#following.size
     return this.#phase === 'finishing' && size > 0
   }
@@ -191,6 +197,7 @@ export class Work implements Handlers {
     const { core, scheduler } = this
     return defer(() => {
       if (!this.isStopping) this.#beginAll(timeout)
+      this.calls.awaitRunning()
       if (!this.isAwaited || !core.isStarted || core.isStopped) return EMPTY
       const abort$ = timer(timeout - Math.min(ABORT_MS, timeout / 10), scheduler).pipe(
         tap(() => this.#onLateTasks()),
@@ -210,6 +217,11 @@ export class Work implements Handlers {
   close(): void {
     this.#phase = 'over'
     this.#abort()
+  }
+
+  /** Reports each long call that still runs, once. */
+  abandonCalls(reason: string): void {
+    for (const title of this.calls.abandon()) this.#report(title, reason)
   }
 
   /** Delays a call that may end the leadership of a finishing node until its consumers are done, for half of its time. */
@@ -270,6 +282,7 @@ export class Work implements Handlers {
       this.#report(`the commit of the consumer "${name}"`, 'the time was up')
     const [following] = this.#following
     if (following !== undefined) this.#report(following.title, 'the time was up')
+    this.abandonCalls('the time was up')
     this.close()
   }
 

@@ -56,3 +56,25 @@ describe('a signal while the program waits for its cluster', () => {
     expect(exit.code).toBe(code)
   })
 })
+
+it('a signal during a backup ends the process only when the program has stored the backup', async () => {
+  const source = `
+    import { setTimeout } from 'node:timers/promises'
+    import { raft, verifyBackup } from 'rxraft'
+    const node = raft({ id: 'a', machine: { initial: 0, apply: (n) => [n, n] }, handleSignals: true })
+    node.connect()
+    const stopping = new Promise((resolve) => node.onStop(resolve))
+    const keepAlive = setInterval(() => {}, 1000)
+    node.onStop(() => clearInterval(keepAlive))
+    const chunks = []
+    for await (const chunk of node.backup()) {
+      if (chunks.push(chunk) === 1) process.kill(process.pid, 'SIGTERM')
+      await stopping
+    }
+    await node.stop()
+    await setTimeout(1)
+    console.log((await verifyBackup(chunks)).server)
+    await new Promise(() => {})`
+  const child = startNode(['--input-type=module', '--eval', source])
+  expect([(await child.exited).code, child.stdout]).toEqual([0, 'a\n'])
+})

@@ -1,0 +1,68 @@
+import { defer, finalize, fromEvent, Subscription, type Observable } from 'rxjs'
+import { checkSignal } from '../../lib/support/abortSignals.ts'
+
+interface LongCall {
+  /** Such as `node.backup()`. */
+  readonly title: string
+  isAwaited: boolean
+}
+
+/** The running calls of `backup`, `verify` and `repair`. They can take long, so a stop gives them the time of its work. */
+export class LongCalls {
+  readonly #running = new Set<LongCall>()
+  #hasDeliveredInStop = false
+
+  /** @param hasOtherWork Whether a stop waits anyway. Only then does it await a new call, so a loop of calls cannot hold it. */
+  constructor(private readonly hasOtherWork: () => boolean) {}
+
+  get isAwaited(): boolean {
+    return [...this.#running].some((call) => call.isAwaited)
+  }
+
+  /** Whether an iterable has ended during a stop. Its reader may still have to sync and rename a file. */
+  get hasDeliveredInStop(): boolean {
+    return this.#hasDeliveredInStop
+  }
+
+  awaitRunning(): void {
+    for (const call of this.#running) call.isAwaited = true
+  }
+
+  /** Forgets the running calls, and returns their titles. */
+  abandon(): ReadonlySet<string> {
+    const titles = new Set([...this.#running].map(({ title }) => title))
+    this.#running.clear()
+    return titles
+  }
+
+  observable<T>(title: string, call$: Observable<T>): Observable<T> {
+    return defer(() => {
+      const call = this.#begin(title)
+      return call$.pipe(finalize(() => this.#running.delete(call)))
+    })
+  }
+
+  iterable<T>(title: string, source: AsyncIterable<T>, signal?: AbortSignal): AsyncIterable<T> {
+    return { [Symbol.asyncIterator]: () => this.#iterate(title, source, signal) }
+  }
+
+  async *#iterate<T>(title: string, source: AsyncIterable<T>, signal?: AbortSignal) {
+    const call = this.#begin(title)
+    const running = new Subscription(() => this.#running.delete(call))
+    try {
+      checkSignal(signal)
+      // A reader that has aborted may never read again.
+      if (signal) running.add(fromEvent(signal, 'abort').subscribe(() => running.unsubscribe()))
+      yield* source
+      this.#hasDeliveredInStop ||= call.isAwaited
+    } finally {
+      running.unsubscribe()
+    }
+  }
+
+  #begin(title: string): LongCall {
+    const call = { title, isAwaited: this.hasOtherWork() }
+    this.#running.add(call)
+    return call
+  }
+}
