@@ -3,13 +3,17 @@ import { appendFileSync, existsSync, readFileSync, statSync, truncateSync } from
 /** Reads a text file in UTF-8 or UTF-16, of which every byte counts. */
 export function readText(path: string): string {
   const bytes = readFileSync(path)
-  try {
-    const text = new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes)
-    if (!isWide(text)) return text
-  } catch {
-    // The error of the decoder names neither the file nor a remedy.
-  }
+  if (isText(bytes)) return textIn(bytes)
   throw new Error(`${path} ${NO_TEXT}`)
+}
+
+/** Whether `textIn` reads these bytes as they were meant. */
+export function isText(bytes: Uint8Array): boolean {
+  try {
+    return !isWide(new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes))
+  } catch {
+    return false
+  }
 }
 
 /** Reads a file whose comments may be in any encoding. Its parser must refuse U+FFFD everywhere else. */
@@ -19,7 +23,7 @@ export function readCommentedText(path: string): string {
   return text
 }
 
-const NO_TEXT = 'is no text in UTF-8, or in UTF-16 with a byte order mark: save it as UTF-8'
+export const NO_TEXT = 'is no text in UTF-8, or in UTF-16 with a byte order mark: save it as UTF-8'
 
 /** UTF-32, and UTF-16 without its mark, decode without an error, but a zero stands beside each letter. */
 const isWide = (text: string): boolean => /^[^]?(\0[^]){3}/.test(text)

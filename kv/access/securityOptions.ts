@@ -21,6 +21,8 @@ export interface SecurityOptions {
   readonly token?: string
   /** Secret of clients that use `rxraft/kv`, at least 16 bytes. */
   readonly clientsSecret?: string
+  /** One for each secret whose file is no text. */
+  readonly secretWarnings?: readonly string[]
   /** Origins of web pages that may connect, besides this server's own. */
   readonly origins?: readonly string[]
   /** Host names of this server in lower case, besides those in the members' addresses. */

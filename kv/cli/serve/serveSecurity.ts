@@ -4,7 +4,7 @@ import { AccessFile } from '../../access/accessFile.ts'
 import type { TlsFiles } from '../../../extensions/admin/http/httpServer.ts'
 import { certificateFiles } from '../../access/certificateFiles.ts'
 import { readToken, tokenFromEnvironment } from '../credentialFlags.ts'
-import { readText } from '../../access/files.ts'
+import { readSecret, type SecretOption } from './secretFiles.ts'
 import type { SecurityOptions } from '../../access/securityOptions.ts'
 import type { MemberAddresses } from '../../../extensions/admin/addresses.ts'
 import { repeatable, parseHost, parseOrigin, parseWith } from '../optionParsers.ts'
@@ -30,6 +30,8 @@ export interface SecurityFlags {
 
 /** Ends the program with an error about the command line. */
 export type Fail = (message: string) => never
+
+type SecretReader = (option: SecretOption, path: string) => string
 
 const SECRET_BYTES = 16
 
@@ -109,10 +111,19 @@ export function checkScheme(
   fail(`option '${option}' has ${http} for this server, but its HTTP port uses TLS: write https://`)
 }
 
-export function toSecurityOptions(flags: SecurityFlags, fail: Fail): SecurityOptions {
+export function toSecurityOptions(
+  flags: SecurityFlags & { readonly data?: string },
+  fail: Fail,
+): SecurityOptions {
   const { clientsSecretFile: file, clientsOrigin: origins, httpHost: hosts, accessFile } = flags
   const token = flags.tokenFile ?? orFail(fail, tokenFromEnvironment)
-  const { tls, ...secret } = peerSecurity(flags, fail)
+  const secretWarnings: string[] = []
+  const secretIn: SecretReader = (option, path) =>
+    orFail(
+      (message) => fail(`option '${option}' cannot be read: ${message}`),
+      () => readSecret(option, path, flags.data, (warning) => secretWarnings.push(warning)),
+    )
+  const { tls, ...secret } = peerSecurity(flags, secretIn, fail)
   const isOpen = flags.httpOpen === true
   const isCertified = flags.httpCa !== undefined
   if (isOpen && (accessFile !== undefined || isCertified)) {
@@ -128,19 +139,21 @@ export function toSecurityOptions(flags: SecurityFlags, fail: Fail): SecurityOpt
     ...(token !== undefined && { token }),
     ...(origins !== undefined && { origins }),
     ...(hosts !== undefined && { hosts }),
-    ...(file !== undefined && { clientsSecret: secretIn('--clients-secret-file', file, fail) }),
+    ...(file !== undefined && { clientsSecret: secretIn('--clients-secret-file', file) }),
+    secretWarnings,
   }
 }
 
 /** How servers authenticate each other: with a secret, with certificates, or not at all. */
 function peerSecurity(
   { secretFile, secondSecretFile, tlsCa: ca, tlsCert: cert, tlsKey: key }: SecurityFlags,
+  secretIn: SecretReader,
   fail: Fail,
 ): Pick<SecurityOptions, 'secret'> & { readonly tls?: TlsFiles<string> } {
   if (secretFile !== undefined) {
-    const secret = secretIn('--secret-file', secretFile, fail)
+    const secret = secretIn('--secret-file', secretFile)
     if (secondSecretFile === undefined) return { secret }
-    const second = secretIn('--second-secret-file', secondSecretFile, fail)
+    const second = secretIn('--second-secret-file', secondSecretFile)
     // The library skips an empty secret in a list, and its error cannot name the flag.
     const short = [secret, second].findIndex((it) => Buffer.byteLength(it) < SECRET_BYTES)
     if (short < 0) return { secret: [secret, second] }
@@ -181,18 +194,6 @@ function certificateReader<CA extends string | undefined>(
   orFail(fail, read)
   return read
 }
-
-const KEEP_SECRET =
-  '. If running servers use this file, see docs/operate/upgrades.md#files-that-05-misread'
-
-const secretIn = (option: string, path: string, fail: Fail): string =>
-  orFail(
-    (message) =>
-      fail(
-        `option '${option}' cannot be read: ${message}${message.includes('UTF-8') ? KEEP_SECRET : ''}`,
-      ),
-    () => readText(path).trim(),
-  )
 
 function orFail<T>(fail: Fail, read: () => T): T {
   try {

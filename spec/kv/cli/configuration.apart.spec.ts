@@ -295,6 +295,18 @@ describe('a file is read as its writer meant it, or refused with the cause', () 
         'as UTF-8',
       )
     })
+
+    it.each(FILES.slice(1, 3))(
+      '%s is only a warning for a server with a log',
+      async (flag, text) => {
+        const given = [saved(TOML), flag, saved(encode(text)), '--data']
+        const beside = (name: string) =>
+          rxraft('config', 'check', ...given, dirname(saved('', name)))
+        expect((await beside('lost+found')).code).toBe(2)
+        const { code, err } = await beside('00000007.log')
+        expect([code, err]).toEqual([0, expect.stringContaining(`'${flag} NEW'`)])
+      },
+    )
   })
 
   it('a comment may have any encoding', async () => {

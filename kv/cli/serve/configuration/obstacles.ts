@@ -22,6 +22,7 @@ export const findDoubts = (options: ServeOptions): string[] =>
     wildcardAddress(options),
     unusableDirectory(options),
     clientsWarning(options),
+    ...(options.secretWarnings ?? []),
     ...(options.accessFile?.warnings ?? []),
   ].filter((doubt) => doubt !== undefined)
 
