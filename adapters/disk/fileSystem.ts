@@ -14,6 +14,7 @@ import {
   type FollowUp,
 } from './calls.ts'
 import { spaceOf, type Blocks } from './freeSpace.ts'
+import { realDirectory } from './links.ts'
 import { backgroundThread, logThread } from './thread.ts'
 import { untilAvailable } from './untilAvailable.ts'
 
@@ -225,6 +226,9 @@ export const OWNER_ONLY = 0o700
 /** The umask narrows it. A parent may come to hold the files of other users. */
 const USUAL_MODE = 0o777
 
+/** The parents that this thread has created. A database below the log's directory may open first, or the other way round. */
+const newParents = new Set<string>()
+
 /** Creates one level at a time: Node's recursive `mkdir` never ends below `/proc` or a deleted directory. */
 async function makeDirectory(
   caller: Caller,
@@ -237,6 +241,7 @@ async function makeDirectory(
   const first = hasParent ? undefined : await makeDirectory(caller, parent, USUAL_MODE)
   try {
     await ask(caller, 'mkdir', path, newMode)
+    if (newMode === USUAL_MODE) newParents.add(realDirectory(path))
     return first ?? path
   } catch (error) {
     const { mode } = await ask<Stats>(caller, 'stat', path).catch(async (failure: unknown) => {
@@ -248,8 +253,11 @@ async function makeDirectory(
       const message = `${path} is a link to ${target}, which does not exist: mount its volume, or create that directory`
       throw Object.assign(new Error(message), { code: 'EEXIST' })
     })
-    if ((mode & constants.S_IFMT) === constants.S_IFDIR) return first
-    throw error
+    if ((mode & constants.S_IFMT) !== constants.S_IFDIR) throw error
+    // A file system without modes refuses the change.
+    if (newMode === OWNER_ONLY && newParents.size > 0 && newParents.delete(realDirectory(path)))
+      await ask(caller, 'chmod', path, OWNER_ONLY).catch(() => undefined)
+    return first
   }
 }
 

@@ -29,3 +29,13 @@ it.skipIf(process.platform === 'win32').each(Object.entries(CREATORS))(
     expect(modes).toEqual([0o775, statSync(join(existing, 'usual')).mode & 0o777, 0o700])
   },
 )
+
+it.skipIf(process.platform === 'win32').each([
+  ['sqlite()', 'file()'],
+  ['file()', 'sqlite()'],
+])('a new parent of %s becomes private if %s keeps its data there', async (inner, outer) => {
+  const data = join(newDirectory(), 'data')
+  await CREATORS[inner]!(join(data, 'inner'))
+  await CREATORS[outer]!(data)
+  expect(statSync(data).mode & 0o777).toBe(0o700)
+})
