@@ -1,5 +1,4 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import { isSegment } from '../../../adapters/storage/otherLogs.ts'
 import { isText, NO_TEXT, textIn } from '../../access/files.ts'
 
 const PAGE = 'docs/operate/upgrades.md#files-that-05-misread'
@@ -34,6 +33,8 @@ export function readSecret(
   }
   return textIn(bytes).trim()
 }
+
+const isSegment = (name: string): boolean => /^0\d{7}\.log$/.test(name)
 
 function hasLog(directory: string | undefined): boolean {
   try {
