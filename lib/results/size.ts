@@ -18,11 +18,11 @@ const MAX_DEPTH = 64
 const MAX_ESTIMATE = 2 ** 32
 
 /** Estimates the memory of a value from a sample. `seed` chooses it, so that errors even out over many results. */
-export const estimateSize = (value: unknown, seed: number): number =>
-  isObject(value) ? Math.min(new Sizer(seed).sizeOf(value), MAX_ESTIMATE) : sizeOfPrimitive(value)
-
-const sizeOfPrimitive = (value: unknown): number =>
-  COST.slot + (typeof value === 'string' ? value.length : 0)
+export function estimateSize(value: unknown, seed = 0): number {
+  if (typeof value === 'string') return COST.slot + value.length
+  if (typeof value !== 'object' || value === null) return COST.slot
+  return Math.min(new Sizer(seed).sizeOf(value), MAX_ESTIMATE)
+}
 
 /** Adds up memory in bytes, and counts each object once. Without a seed, it visits every part. */
 export class Sizer {
@@ -33,7 +33,7 @@ export class Sizer {
   constructor(private readonly seed?: number) {}
 
   sizeOf(value: unknown, depth = 0): number {
-    if (!isObject(value)) return sizeOfPrimitive(value)
+    if (!isObject(value)) return estimateSize(value)
     if (depth > MAX_DEPTH || !this.#isNew(value)) return COST.slot
     try {
       return COST.object + this.#contentOf(value, depth + 1)

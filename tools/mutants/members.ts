@@ -136,7 +136,7 @@ export const members: readonly Mutant[] = [
     known: ['F43', 'F45'],
     defect: 'A command that is repeated with the same request id is applied again.',
     file: 'node/machines/common/deduplication.ts',
-    find: "if (request === undefined || known !== 'first') {",
-    replace: "if (request === undefined || known === 'expired') {",
+    find: "if (known !== 'first') {",
+    replace: "if (known === 'expired') {",
   },
 ]

@@ -37,7 +37,8 @@ export class SequenceMap<T> {
 
   set(key: number, value: T): void {
     const keys = this.#keys
-    const at = this.#lowerBound(key)
+    const isLast = keys.length === 0 || keys[keys.length - 1]! < key
+    const at = isLast ? keys.length : this.#lowerBound(key)
     if (at === keys.length) {
       keys.push(key)
       this.#values.push(value)
@@ -63,10 +64,12 @@ export class SequenceMap<T> {
   }
 
   /** Removes all values with a lower key. */
-  removeBelow(below: number): void {
+  removeBelow(below: number, onRemoved?: (value: T) => void): void {
     const keys = this.#keys
     for (; this.#head < keys.length && keys[this.#head]! < below; this.#head++) {
-      if (this.#values[this.#head] !== REMOVED) this.#size--
+      if (this.#values[this.#head] === REMOVED) continue
+      onRemoved?.(this.#values[this.#head] as T)
+      this.#size--
       this.#values[this.#head] = REMOVED
     }
     this.#compact()

@@ -31,6 +31,8 @@ const MAX_RANGES = 64
  */
 export class KeptResults {
   readonly #results = new SequenceMap<KeptResult | Dropped>()
+  /** Most requests have a higher number, and need no search. */
+  #highest = -1
 
   constructor(
     /** Of all sessions. */
@@ -44,6 +46,7 @@ export class KeptResults {
   /** Returns `first` for a request that has yet to be applied. */
   find(sequence: number): CommandResult | Dropped | 'first' {
     if (sequence < this.lowest) return includes(this.succeeded, sequence) ? 'succeeded' : 'expired'
+    if (sequence > this.#highest) return 'first'
     const kept = this.#results.get(sequence) ?? 'first'
     return typeof kept === 'string' ? kept : forRetry(kept.result!)
   }
@@ -51,15 +54,15 @@ export class KeptResults {
   /** Beyond `limit` requests, the one with the lowest number expires. */
   add(sequence: number, kept: KeptResult | Dropped, limit: number): void {
     this.#results.set(sequence, kept)
-    if (this.#results.size > limit) this.expireBelow(this.#results.lowest! + 1)
+    if (sequence > this.#highest) this.#highest = sequence
+    if (this.#highest - this.lowest >= limit && this.#results.size > limit)
+      this.expireBelow(this.#results.lowest! + 1)
   }
 
   /** Unlike a drop, this also ends the requests that were never applied. */
   expireBelow(lowest: number): void {
     if (lowest <= this.lowest) return
-    const results = this.#results
-    while (results.size > 0 && results.lowest! < lowest)
-      this.#free(results.remove(results.lowest!)!)
+    this.#results.removeBelow(lowest, this.#free)
     this.lowest = lowest
     if (this.succeeded.length > 0) this.succeeded = []
   }
@@ -108,7 +111,7 @@ export class KeptResults {
     this.#results.set(sequence, dropped)
   }
 
-  #free(kept: KeptResult | Dropped): void {
+  readonly #free = (kept: KeptResult | Dropped): void => {
     if (typeof kept === 'string') return
     this.total.bytes -= kept.bytes
     kept.result = undefined
@@ -141,6 +144,3 @@ function forRetry(known: CommandResult): CommandResult | Dropped {
   if (Object.is(result, known.result)) return known
   return result === UNKEPT ? 'succeeded' : { ...known, result }
 }
-
-export const valueOf = (result: CommandResult): unknown =>
-  result.ok ? result.result : result.error

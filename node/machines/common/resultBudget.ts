@@ -1,6 +1,6 @@
 import type { Index } from '../../../lib/protocol/types.ts'
 import { estimateSize } from '../../../lib/results/size.ts'
-import { valueOf, type CommandResult, type KeptResult, type KeptResults } from './keptResults.ts'
+import type { CommandResult, KeptResult, KeptResults } from './keptResults.ts'
 
 /** The results of all sessions together, in memory and in a snapshot. No option, so that it is equal on all servers. */
 export const MAX_RESULT_BYTES = 16 * 1024 * 1024
@@ -28,9 +28,10 @@ export class ResultBudget {
   measure(atLeast: number): boolean {
     for (let kept; (kept = this.#unmeasured.pop()) !== undefined;) {
       if (kept.result === undefined) continue
-      const { index } = kept.result
-      const size = Math.max(atLeast, estimateSize(valueOf(kept.result), index))
-      kept.bytes = RECORD_BYTES + size
+      const { result } = kept
+      const { index } = result
+      const size = estimateSize(result.ok ? result.result : result.error, index)
+      kept.bytes = RECORD_BYTES + Math.max(atLeast, size)
       this.bytes += kept.bytes
       this.#lastIndex = Math.max(this.#lastIndex, index)
     }

@@ -3,7 +3,7 @@ import type { Index, Term } from '../../../lib/protocol/types.ts'
 import { isStorable } from '../../../lib/results/kept.ts'
 import { estimateSize } from '../../../lib/results/size.ts'
 import { ResultReader, ResultWriter, type StoredValue } from '../../../lib/results/stored.ts'
-import { valueOf, type CommandResult, type Dropped } from './keptResults.ts'
+import type { CommandResult, Dropped } from './keptResults.ts'
 import { MAX_RESULT_BYTES } from './resultBudget.ts'
 import { Sessions, type SavedSession, type SessionWithResults } from './sessions.ts'
 
@@ -41,7 +41,7 @@ function toPiece(
   if (typeof result === 'string')
     return { sequence, index: 0, term: 0, ok: result === 'succeeded', value: undefined }
   const { index, term, ok } = result
-  return { sequence, index, term, ok, value: undefined, ...writer.encode(valueOf(result)) }
+  return { sequence, index, term, ok, value: undefined, ...writer.encode(ok ? result.result : result.error) }
 }
 
 /** After one result has not fit, larger ones than this are not tried: each could encode a whole table in vain. */
@@ -58,7 +58,7 @@ class BoundedWriter {
   }
 
   encode(value: unknown): StoredValue | undefined {
-    if (this.#hasOverflowed && estimateSize(value, 0) > SMALL_BYTES) return undefined
+    if (this.#hasOverflowed && estimateSize(value) > SMALL_BYTES) return undefined
     const stored = encodeResult(value, this.#writer)
     if (stored === undefined) return undefined
     const bytes = (stored.tables ?? []).reduce(

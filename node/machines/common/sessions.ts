@@ -74,7 +74,7 @@ export class Sessions {
   ): CommandResult | Dropped | 'first' {
     const record = this.#use(session, index)
     if (record === undefined) return 'expired'
-    record.results.expireBelow(Math.min(lowest, sequence))
+    if (lowest > record.results.lowest) record.results.expireBelow(Math.min(lowest, sequence))
     return record.results.find(sequence)
   }
 
