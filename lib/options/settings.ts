@@ -1,4 +1,4 @@
-import { uses } from '../protocol/behaviours.ts'
+import { ALL_BEHAVIOURS, uses } from '../protocol/behaviours.ts'
 import { initialConfiguration, withPriorities } from '../protocol/members.ts'
 import type { SessionLimits } from '../protocol/requests/sessions.ts'
 import type { MachineTraits, ProtocolConfig } from '../protocol/types.ts'
@@ -41,7 +41,11 @@ export function resolveSettings<S, C, R, Q, A>(
   checkAdapters(given)
   const { random } = given
   const { shortcuts } = filled
-  const switches = { shortcuts, isInRealTime: given.scheduler === undefined || shortcuts }
+  const switches = {
+    shortcuts,
+    isInRealTime: given.scheduler === undefined || shortcuts,
+    hasAllBehaviours: given.scheduler === undefined || (shortcuts && ALL_BEHAVIOURS in options),
+  }
   const choosesSnapshots = (given.snapshotEntries ?? given.snapshotBytes) === undefined
   const mayWaitLonger = given.electionTimeout === undefined
   return {

@@ -1,10 +1,14 @@
 import type { ProtocolConfig } from './types.ts'
 
-type Switches = Pick<ProtocolConfig, 'shortcuts' | 'isInRealTime'>
+type Switches = Pick<ProtocolConfig, 'shortcuts' | 'isInRealTime' | 'hasAllBehaviours'>
+
+/** An option for our own rigs, which test all behaviours in virtual time. */
+export const ALL_BEHAVIOURS: unique symbol = /* @__PURE__ */ Symbol.for('rxraft.allBehaviours')
 
 /**
  * What a node does in production, and leaves out under a `scheduler` of its own, because released marble tests must keep
- * their columns. Each row names the setting that switches it on. The option `shortcuts: true` sets both.
+ * their columns. Each row names the setting that switches it on. The option `shortcuts: true` sets the first two. Marble
+ * tests of 0.6 have drawn those, so later rows need the third.
  */
 const BEHAVIOURS = {
   /** The leader tells idle followers of a commit at once, and they need not reply. */
@@ -41,8 +45,6 @@ const BEHAVIOURS = {
   audits: 'isInRealTime',
   /** A snapshot has the form and the hashes of its state. They make it longer. */
   snapshotForms: 'isInRealTime',
-  /** A mark with the versions of the parts follows each upgrade. */
-  partVersionMarks: 'isInRealTime',
   /** A leader's own commands wait until its replay is checked. */
   proposalsAwaitReplay: 'isInRealTime',
   /** A storage without a file for the bookmark saves it while the node runs, and not only at the stop. */
@@ -56,6 +58,9 @@ const BEHAVIOURS = {
   timedDatabaseSnapshots: 'isInRealTime',
   /** The node chooses how much of the log stays behind a snapshot. */
   automaticTail: 'isInRealTime',
+
+  /** A mark with the versions of the parts follows each upgrade. */
+  partVersionMarks: 'hasAllBehaviours',
 } as const satisfies Record<string, keyof Switches>
 
 /** The only reader of these settings, so that the record above is complete. ESLint checks that. */

@@ -155,6 +155,8 @@ export interface ProtocolConfig {
   readonly isStrict?: boolean
   /** No marble test has drawn this server, so it may send and save more: see `behaviours.ts`. Default false. */
   readonly isInRealTime?: boolean
+  /** Nor has one with `shortcuts`. Default false. */
+  readonly hasAllBehaviours?: boolean
   /** Entry 1 gets no level: marble tests have drawn the seals that follow it. Default false. */
   readonly sealsLater?: boolean
   /**

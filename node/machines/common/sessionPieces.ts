@@ -41,7 +41,14 @@ function toPiece(
   if (typeof result === 'string')
     return { sequence, index: 0, term: 0, ok: result === 'succeeded', value: undefined }
   const { index, term, ok } = result
-  return { sequence, index, term, ok, value: undefined, ...writer.encode(ok ? result.result : result.error) }
+  return {
+    sequence,
+    index,
+    term,
+    ok,
+    value: undefined,
+    ...writer.encode(ok ? result.result : result.error),
+  }
 }
 
 /** After one result has not fit, larger ones than this are not tried: each could encode a whole table in vain. */

@@ -61,6 +61,7 @@ describe('options', () => {
       backsOff: true,
       isAdaptive: false,
       isInRealTime: true,
+      hasAllBehaviours: true,
       isStrict: false,
       lastAcceptedLoss: 0,
       preVote: true,
