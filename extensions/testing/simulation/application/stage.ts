@@ -1,4 +1,5 @@
 import { Subject, type Observable } from 'rxjs'
+import { ALL_BEHAVIOURS } from '../../../../lib/protocol/behaviours.ts'
 import {
   MachineFailed,
   ReplayDiffers,
@@ -114,6 +115,7 @@ export class Stage {
         configure: (given) => ({
           ...given,
           ...this.settings,
+          ...{ [ALL_BEHAVIOURS]: true },
           failEntries: [...this.failEntries],
           acceptLossUpTo: this.acceptedLosses.get(given.id) ?? 0,
           ...(this.hasBookmarks && {

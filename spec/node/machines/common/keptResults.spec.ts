@@ -122,8 +122,8 @@ it('acknowledged results leave nothing in a snapshot, and a request that was lef
 })
 
 it('any log gives the same state as in 0.6, whichever results are dropped and whichever release reads a snapshot', () => {
-  // This counts as 6 MiB, and takes no time to store, because a function cannot be.
-  const large = [() => undefined, TEXT.repeat(6)]
+  // This counts as 6 MiB, and takes no time to store, because a symbol cannot be.
+  const large = [Symbol(), TEXT.repeat(6)]
   const resultOf = (command: string) => (command.endsWith('large') ? large : command)
   const step = fc.record({
     kind: fc.constantFrom('small', 'large', 'large', 'large', 'acknowledge', 'open', 'restart'),
