@@ -76,7 +76,7 @@ export class Boundary {
   }
 
   /** For the operators, which wait for calls of the node. */
-  get timing(): Pick<Host, 'scheduler' | 'timeouts'> {
+  get timing(): { readonly scheduler: SchedulerLike; readonly timeouts?: Host['timeouts'] } {
     return this.host
   }
 
