@@ -7,21 +7,26 @@ interface LongCall {
   isAwaited: boolean
 }
 
+const STORING_MS = 60_000
+
 /** The running calls of `backup`, `verify` and `repair`. They can take long, so a stop gives them the time of its work. */
 export class LongCalls {
   readonly #running = new Set<LongCall>()
-  #hasDeliveredInStop = false
+  #deliveredAt = -Infinity
 
   /** @param hasOtherWork Whether a stop waits anyway. Only then does it await a new call, so a loop of calls cannot hold it. */
-  constructor(private readonly hasOtherWork: () => boolean) {}
+  constructor(
+    private readonly hasOtherWork: () => boolean,
+    private readonly now: () => number,
+  ) {}
 
   get isAwaited(): boolean {
     return [...this.#running].some((call) => call.isAwaited)
   }
 
-  /** Whether an iterable has ended during a stop. Its reader may still have to sync and rename a file. */
-  get hasDeliveredInStop(): boolean {
-    return this.#hasDeliveredInStop
+  /** Whether an iterable has ended so recently that its reader may still have to sync, rename or upload a file. */
+  get hasJustDelivered(): boolean {
+    return this.now() - this.#deliveredAt < STORING_MS
   }
 
   awaitRunning(): void {
@@ -54,7 +59,7 @@ export class LongCalls {
       // A reader that has aborted may never read again.
       if (signal) running.add(fromEvent(signal, 'abort').subscribe(() => running.unsubscribe()))
       yield* source
-      this.#hasDeliveredInStop ||= call.isAwaited
+      this.#deliveredAt = this.now()
     } finally {
       running.unsubscribe()
     }

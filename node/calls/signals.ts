@@ -21,12 +21,12 @@ let messages: Subscription | undefined
 export function listenForSignals<C, R, Q, A, S>(
   node: RaftNode<C, R, Q, A, S>,
   handleSignals: NonNullable<RaftOptions<S, C, R>['handleSignals']>,
-  calls: Pick<LongCalls, 'hasDeliveredInStop'>,
+  calls: Pick<LongCalls, 'hasJustDelivered'>,
 ): void {
   if (handleSignals === false) return
   const end = async (): Promise<void> => {
     await (handleSignals === true ? node.stop({ timeout: STOP_TIMEOUT_MS }) : handleSignals(node))
-    hasBackupToStore ||= calls.hasDeliveredInStop
+    hasBackupToStore ||= calls.hasJustDelivered
   }
   if (endings.size === 0) {
     for (const signal of stopSignals()) globalThis.process?.on(signal, onSignal)

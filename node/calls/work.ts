@@ -86,7 +86,10 @@ export class Work implements Handlers {
   readonly #running = new Map<string, RunningHandler>()
   readonly #following = new Set<RunningHandler>()
   readonly storing = new Set<string>()
-  readonly calls = new LongCalls(() => this.#awaitsHandlers)
+  readonly calls = new LongCalls(
+    () => this.#awaitsHandlers,
+    () => this.scheduler.now(),
+  )
   #phase: 'working' | 'finishing' | 'over' = 'working'
   readonly #registered = new Map<Subscription, () => void>()
   readonly #begun = new Map<Subscription, BegunTask>()

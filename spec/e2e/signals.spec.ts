@@ -57,8 +57,10 @@ describe('a signal while the program waits for its cluster', () => {
   })
 })
 
-it('a signal during a backup ends the process only when the program has stored the backup', async () => {
-  const source = `
+it.each(['during', 'just after'])(
+  'a signal %s a backup ends the process only when the program has stored the backup',
+  async (when) => {
+    const source = `
     import { setTimeout } from 'node:timers/promises'
     import { raft, verifyBackup } from 'rxraft'
     const node = raft({ id: 'a', machine: { initial: 0, apply: (n) => [n, n] }, handleSignals: true })
@@ -66,15 +68,17 @@ it('a signal during a backup ends the process only when the program has stored t
     const stopping = new Promise((resolve) => node.onStop(resolve))
     const keepAlive = setInterval(() => {}, 1000)
     node.onStop(() => clearInterval(keepAlive))
+    const signal = () => (process.kill(process.pid, 'SIGTERM'), stopping)
     const chunks = []
     for await (const chunk of node.backup()) {
-      if (chunks.push(chunk) === 1) process.kill(process.pid, 'SIGTERM')
-      await stopping
+      if (chunks.push(chunk) === 1 && ${when === 'during'}) await signal()
     }
+    if (${when !== 'during'}) await signal()
     await node.stop()
     await setTimeout(1)
     console.log((await verifyBackup(chunks)).server)
     await new Promise(() => {})`
-  const child = startNode(['--input-type=module', '--eval', source])
-  expect([(await child.exited).code, child.stdout]).toEqual([0, 'a\n'])
-})
+    const child = startNode(['--input-type=module', '--eval', source])
+    expect([(await child.exited).code, child.stdout]).toEqual([0, 'a\n'])
+  },
+)
