@@ -11,6 +11,9 @@ const SHARED_BYTES = 4096
 const SAMPLED_PARTS = 32
 const SAMPLED_OBJECTS = 64
 
+/** An estimate of up to so many bytes has seen every part. */
+export const EXACT_BYTES = SAMPLED_PARTS * COST.slot
+
 /** The walk recurses, so it must end before the stack does. */
 const MAX_DEPTH = 64
 

@@ -1,5 +1,5 @@
 import type { Index } from '../../../lib/protocol/types.ts'
-import { estimateSize } from '../../../lib/results/size.ts'
+import { estimateSize, EXACT_BYTES, Sizer } from '../../../lib/results/size.ts'
 import type { CommandResult, KeptResult, KeptResults } from './keptResults.ts'
 
 /** The results of all sessions together, in memory and in a snapshot. No option, so that it is equal on all servers. */
@@ -11,11 +11,15 @@ const BYTES_AFTER_SWEEP = 0.75 * MAX_RESULT_BYTES
 /** What a kept result takes beside its value. */
 const RECORD_BYTES = 96
 
+/** Most results go before so many further batches come. The others are measured whole, because a sample can miss a large part. */
+const ESTIMATED_BATCHES = 16
+
 /** Counts the bytes of all kept results, and chooses those to drop. */
 export class ResultBudget {
   bytes = 0
   /** A database fills in its results after the sessions have got them. */
   readonly #unmeasured: KeptResult[] = []
+  readonly #estimated: KeptResult[][] = []
   #lastIndex: Index = 0
 
   add(result: CommandResult): KeptResult {
@@ -26,16 +30,27 @@ export class ResultBudget {
 
   /** Counts the added results, each as `atLeast` bytes or more. Returns whether the total is beyond the bound. */
   measure(atLeast: number): boolean {
+    let estimated: KeptResult[] | undefined
     for (let kept; (kept = this.#unmeasured.pop()) !== undefined;) {
-      if (kept.result === undefined) continue
       const { result } = kept
-      const { index } = result
-      const size = estimateSize(result.ok ? result.result : result.error, index)
+      if (result === undefined) continue
+      const size = estimateSize(result.ok ? result.result : result.error, result.index)
       kept.bytes = RECORD_BYTES + Math.max(atLeast, size)
       this.bytes += kept.bytes
-      this.#lastIndex = Math.max(this.#lastIndex, index)
+      this.#lastIndex = Math.max(this.#lastIndex, result.index)
+      if (size > EXACT_BYTES && atLeast === 0) (estimated ??= []).push(kept)
     }
+    if (estimated !== undefined && this.#estimated.push(estimated) > ESTIMATED_BATCHES)
+      for (const kept of this.#estimated.shift()!) this.#measureWhole(kept)
     return this.bytes > MAX_RESULT_BYTES
+  }
+
+  #measureWhole(kept: KeptResult): void {
+    const { result } = kept
+    if (result === undefined) return
+    const bytes = RECORD_BYTES + new Sizer().sizeOf(result.ok ? result.result : result.error)
+    this.bytes += bytes - kept.bytes
+    kept.bytes = bytes
   }
 
   /** Drops the results of the highest ranks. Sums by rank take less time than sorting the results. */

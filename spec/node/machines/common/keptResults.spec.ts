@@ -45,6 +45,15 @@ describe('the bound of 16 MiB', () => {
     },
   )
 
+  it.each([
+    ['list', (rows: unknown[]) => rows],
+    ['map', (rows: unknown[]) => new Map(rows.entries())],
+  ])('finds the one large row of a long %s within 16 batches', (_, collect) => {
+    const log = new RequestLog(() => collect(times(1000, (i) => (i === 500 ? TEXT : i))))
+    const sessions = times(80, () => log.visit())
+    expect(sessions.slice(0, -16).filter((it) => isKept(log, it)).length).toBeLessThan(16)
+  })
+
   it('does not say that a command has succeeded whose error it has dropped', () => {
     const log = new RequestLog((command) => {
       if (command === 'bad') throw new Error(TEXT)
