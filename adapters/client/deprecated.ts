@@ -5,7 +5,8 @@ import {
   InvalidRequest,
   ServerError,
 } from './protocol/errors.ts'
-import type { EventPage, LogEvent, WatchSource } from './serve/logTailer.ts'
+import type { LogEvent } from './protocol/logEvent.ts'
+import type { EventPage, WatchSource } from './serve/logTailer.ts'
 
 /** @deprecated Use `AuthenticationFailed`. */
 export const Refused = AuthenticationFailed

@@ -31,5 +31,5 @@ export {
   Unreachable,
 } from './protocol/errors.ts'
 export type { WebSocketConstructor } from './connect/webSocketConnector.ts'
-export type { LogEvent } from './serve/logTailer.ts'
+export type { LogEvent } from './protocol/logEvent.ts'
 export type { WebSocketLike } from './protocol/webSocketStream.ts'

@@ -39,7 +39,8 @@ export { clientDescriptors, type DescriptorOptions } from '../disk/descriptors.t
 export { ResponseBudget, type Recipient } from './serve/responseBudget.ts'
 export type { Allow, Caller, Permission, RequestKind } from './serve/allow.ts'
 export type { Happened, Read, Source } from './deprecated.ts'
-export type { LogEvent, EventPage, WatchSource } from './serve/logTailer.ts'
+export type { LogEvent } from './protocol/logEvent.ts'
+export type { EventPage, WatchSource } from './serve/logTailer.ts'
 
 export interface ServeClientsOptions<C = never, Q = never, R = unknown>
   extends

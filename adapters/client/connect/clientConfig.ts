@@ -1,9 +1,7 @@
 import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { resolveLimits, type ConnectionLimits } from '../../net/limits.ts'
-import { isText } from '../../net/hello.ts'
-import { isValidServerId } from '../../net/security/identity.ts'
 import type { TcpOptions } from '../../transport/tcp/settings.ts'
-import { clientClusterName } from '../protocol/codes.ts'
+import { checkCluster } from '../protocol/checkCluster.ts'
 import { toHex } from '../protocol/hmacAuth.ts'
 
 /** Who a client is, how it proves that, and its limits. */
@@ -39,14 +37,6 @@ export function resolveClientConfig(options: ClientConfigOptions): ClientConfig 
     ...(tls !== undefined && { tls }),
     ...(insecureTrustNetwork !== undefined && { insecureTrustNetwork }),
   }
-}
-
-/** Throws `ConfigError` for a name that no cluster with clients can have. */
-export function checkCluster(cluster: string): void {
-  const longest = `client-${'0'.repeat(32)}`
-  if (isText(clientClusterName(cluster)) && isValidServerId(longest, clientClusterName(cluster)))
-    return
-  throw new ConfigError('cluster', cluster, "a name of at most 180 bytes, such as 'accounts'")
 }
 
 /** Throws `ConfigError` for a malformed token. The error does not show it, because errors end in logs. */

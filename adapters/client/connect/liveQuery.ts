@@ -136,9 +136,8 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
   }
 }
 
-/** They came in one release with the owners of sessions. An earlier server would close the connection. */
-const knowsLiveQueries = ({ isOpen, knowsOwners }: ServerConnection): boolean =>
-  isOpen && knowsOwners
+const knowsLiveQueries = ({ isOpen, capabilities }: ServerConnection): boolean =>
+  isOpen && capabilities.hasLiveQueries
 
 const isFromWitness = (error: RaftError): boolean =>
   error instanceof ServerError && error.kind === 'no-state'

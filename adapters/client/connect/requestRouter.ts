@@ -257,7 +257,7 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
 
   #openSession(server: ServerConnection): void {
     const first = this.#awaitingSession[0]!
-    const { knowsOwners } = server
+    const { knowsOwners } = server.capabilities
     this.#isOpeningSession = true
     server.send({
       write: (writer, id) =>

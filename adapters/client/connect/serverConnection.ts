@@ -8,14 +8,8 @@ import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { malformed, type Frame, type Malformed } from '../../net/frame.ts'
 import { KeepAlive } from '../../net/keepAlive.ts'
-import {
-  IDENTITY,
-  REQUEST,
-  REQUEST_HEADER_BYTES,
-  KEEP_ORDER,
-  RESPONSE,
-  WANTS_SECRET,
-} from '../protocol/codes.ts'
+import { IDENTITY, REQUEST, REQUEST_HEADER_BYTES, KEEP_ORDER, RESPONSE } from '../protocol/codes.ts'
+import { decodeGreeting, GREETING, NO_CAPABILITIES } from '../protocol/greeting.ts'
 import { ByteReader } from '../protocol/byteReader.ts'
 import { decodeError } from '../protocol/errorCodec.ts'
 import type { ClientConfig } from './clientConfig.ts'
@@ -91,8 +85,7 @@ export class ServerConnection {
   leaderInfo: LeaderInfo | undefined
   /** The identity of the server's cluster, once it is known. Earlier versions do not tell it. */
   identity: unknown
-  /** Whether the server knows who owns a session. Versions up to 0.5 do not. */
-  knowsOwners = false
+  capabilities = NO_CAPABILITIES
   /** Why the latest attempt failed. */
   failure: ConnectionFailure | undefined
   readonly #dialling = new Subscription()
@@ -244,7 +237,7 @@ export class ServerConnection {
     this.#attempt = 0
     this.#keepAlive = new KeepAlive(connection)
     this.failure = undefined
-    this.knowsOwners = false
+    this.capabilities = NO_CAPABILITIES
     this.#acknowledged = NO_SESSION
     this.#writer = new FrameWriter(REQUEST_HEADER_BYTES)
     this.#session = undefined
@@ -315,8 +308,8 @@ export class ServerConnection {
   }
 
   #onSession(id: number, index: Index, term: Term): void {
-    if (id !== WANTS_SECRET) return this.#handlers.remove(id)?.opened?.(index, term)
-    this.knowsOwners = true
+    if (id !== GREETING) return this.#handlers.remove(id)?.opened?.(index, term)
+    this.capabilities = decodeGreeting(index)
     const write = (writer: FrameWriter): void => {
       writer.item(REQUEST.secret, id, 0)
       writer.writeBytes(this.config.sessionSecret)

@@ -10,7 +10,7 @@ import type {
   TypesOf,
 } from '../../../lib/types/calls.ts'
 import type { ApplyOptions, Consistency, QueryOptions } from '../../../lib/types/node.ts'
-import type { LogEvent } from '../serve/logTailer.ts'
+import type { LogEvent } from '../protocol/logEvent.ts'
 import type { ProposeResult } from './requests.ts'
 
 /** A command as it stands in the log. */

@@ -7,7 +7,7 @@ import type { RequestRouter } from './requestRouter.ts'
 import { ServerError } from '../protocol/errors.ts'
 import type { ServerConnection } from './serverConnection.ts'
 import type { FrameWriter } from '../protocol/frameWriter.ts'
-import type { LogEvent } from '../serve/logTailer.ts'
+import type { LogEvent } from '../protocol/logEvent.ts'
 
 /** What to watch. */
 export interface WatchRequest<T> {

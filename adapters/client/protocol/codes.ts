@@ -23,12 +23,6 @@ export const KEEP_ORDER = 0
 /** The answer with this number is the cluster's identity. Earlier clients ignore it, as that to a cancelled query. */
 export const IDENTITY = 0
 
-/**
- * A server that knows the requests from `secret` on begins with a `session` response of this number. Earlier
- * servers close the connection at those requests, and earlier clients ignore the response.
- */
-export const WANTS_SECRET = 0
-
 /** Responses of a server: the first byte of each item that it sends. */
 export const RESPONSE = {
   session: 1,

@@ -8,7 +8,8 @@ import { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { frame, type Frame, malformed, type Malformed } from '../../net/frame.ts'
-import { IDENTITY, KEEP_ORDER, REQUEST_HEADER_BYTES, WANTS_SECRET } from '../protocol/codes.ts'
+import { IDENTITY, KEEP_ORDER, REQUEST_HEADER_BYTES } from '../protocol/codes.ts'
+import { encodeGreeting, GREETING } from '../protocol/greeting.ts'
 import { ByteReader } from '../protocol/byteReader.ts'
 import { ResultLost } from '../protocol/errors.ts'
 import { isRetryableForClient } from '../protocol/errorCodec.ts'
@@ -88,7 +89,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     this.#sessions = new ClientSessions(node, checks, caller, name)
     this.#permissions = new Permissions(checks, this.#sessions, caller)
     this.#first = new FirstCommand(checks, memory)
-    this.#responses.session(WANTS_SECRET, { index: 0, term: 0 })
+    this.#responses.session(GREETING, { index: encodeGreeting({ forwards: false }), term: 0 })
     this.#results = options.results ?? message('result')
     this.#maxRequests = options.maxRequests ?? 16_384
     connection.receive = (next) => this.#onFrame(next)

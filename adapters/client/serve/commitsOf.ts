@@ -1,7 +1,8 @@
 import { distinctUntilChanged, map, type Observable } from 'rxjs'
 import type { Index } from '../../../lib/protocol/types.ts'
 import type { Commit, RaftNode } from '../../../lib/types/node.ts'
-import type { LogEvent, WatchSource } from './logTailer.ts'
+import type { LogEvent } from '../protocol/logEvent.ts'
+import type { WatchSource } from './logTailer.ts'
 
 /** Commands read from the log at a time. */
 const PIECE = 256

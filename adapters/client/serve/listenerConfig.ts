@@ -2,7 +2,7 @@ import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { clientDescriptors, descriptorLimit } from '../../disk/descriptors.ts'
 import { resolveLimits, type ConnectionLimits } from '../../net/limits.ts'
 import type { Report } from '../../net/notices.ts'
-import { checkCluster } from '../connect/clientConfig.ts'
+import { checkCluster } from '../protocol/checkCluster.ts'
 
 /** Options of a listener for clients, with defaults filled in. */
 export interface ListenerConfig extends ConnectionLimits {

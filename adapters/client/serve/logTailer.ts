@@ -1,11 +1,6 @@
 import { Subscription, type Observable } from 'rxjs'
 import type { Index } from '../../../lib/protocol/types.ts'
-
-/** An event, with the index of the entry that caused it. */
-export interface LogEvent<T> {
-  readonly index: Index
-  readonly item: T
-}
+import type { LogEvent } from '../protocol/logEvent.ts'
 
 /** Events from an index on, and where to read on. */
 export interface EventPage<T> {

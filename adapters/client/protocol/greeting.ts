@@ -1,0 +1,32 @@
+/**
+ * Since version 0.6, a server begins with a `session` response of this number. Its index has a bit for each
+ * capability that came later. A client ignores the bits that it does not know.
+ */
+export const GREETING = 0
+
+const FORWARDS = 1
+
+/** What a server can do. It closes the connection at a request that it does not know. */
+export interface Capabilities {
+  /** It takes `secret` and `sessionFor`. */
+  readonly knowsOwners: boolean
+  readonly hasLiveQueries: boolean
+  /** As a follower, it forwards commands, sessions and acknowledgements to the leader. */
+  readonly forwards: boolean
+}
+
+/** Servers up to version 0.5 send no greeting. */
+export const NO_CAPABILITIES: Capabilities = {
+  knowsOwners: false,
+  hasLiveQueries: false,
+  forwards: false,
+}
+
+export const encodeGreeting = ({ forwards }: Pick<Capabilities, 'forwards'>): number =>
+  forwards ? FORWARDS : 0
+
+export const decodeGreeting = (bits: number): Capabilities => ({
+  knowsOwners: true,
+  hasLiveQueries: true,
+  forwards: (bits & FORWARDS) !== 0,
+})
