@@ -64,6 +64,8 @@ export function serveStoreClients(
   const keys = clientService(node, changes, maxValueBytes, lackOf, limits)
   const port = {
     cluster,
+    // The limits and the gate decide correctly only on the leader.
+    forward: false,
     ...withCoordination(keys, { node, gate, lackOf, limits }),
     ...(options.maxDescriptors !== undefined && { maxDescriptors: options.maxDescriptors }),
   }

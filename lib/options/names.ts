@@ -18,7 +18,7 @@ const CONNECTION =
 const DIALING = 'tls connectTimeout backoff random'
 
 const SERVING = `listen maxClients maxDescriptors maxRequests addressOf results watch allow checkCommand
-  checkQuestion checkCommits`
+  checkQuestion checkCommits forward`
 
 const NETWORK = 'link partitions$ cuts$ reportsCrashes'
 

@@ -41,11 +41,11 @@ export interface NodeTools {
   readonly maxCommandBytes: number
   /** Estimates the memory that `msgpack()` takes to decode these bytes. Throws for bytes that no client may send. */
   memoryOf(bytes: Uint8Array): number
-  /** Opens a session as `node.session()` does, for a client. `owner` is a short ASCII text that is no secret. Cold. */
+  /** Opens a session as `node.session()` does, for a client, also on a follower. `owner` is a short ASCII text that is no secret. Cold. */
   openSession(owner: string): Observable<Session>
   /** The owner of a session. Empty if an earlier release has opened it, and `undefined` if this server does not know it. */
   ownerOf(session: Session): string | undefined
-  /** The owner has the results of its session below this number, so servers may drop them. Only a leader acts on it. */
+  /** The owner has the results of its session below this number, so servers may drop them. */
   acknowledge(session: Session, lowest: number): void
   /** The steps of `trace$` alone. A subscriber starts none of the timers and checks behind notices. */
   readonly steps$: Observable<Step>

@@ -74,6 +74,9 @@ export class Core<C, R> {
   readonly ordered: Ordering<C, R>
   /** Keeps the order of `apply`, whose commands a follower always forwards. */
   readonly forwarded: Ordering<C, R>
+  /** The same for the commands of clients, which must not use up the limits of `apply`. */
+  readonly relayed: Ordering<C, R>
+  readonly #orderings: readonly Ordering<C, R>[]
   readonly quorumReads: QuorumReads
   readonly indexReads: IndexReads
   readonly #querySemaphore: Semaphore
@@ -112,6 +115,8 @@ export class Core<C, R> {
     const ordering = { sessionLimits: sessionLimits(settings), mayBeOpen, turnScheduler }
     this.ordered = new Ordering(this.proposals, { ...ordering, isForwarded: false })
     this.forwarded = new Ordering(this.proposals, { ...ordering, isForwarded: true })
+    this.relayed = new Ordering(this.proposals, { ...ordering, isForwarded: true })
+    this.#orderings = [this.ordered, this.forwarded, this.relayed]
     this.#querySemaphore = new Semaphore(settings.maxOpenQueries)
     this.indexReads = new IndexReads(this.#querySemaphore)
     this.quorumReads = new QuorumReads(
@@ -185,7 +190,7 @@ export class Core<C, R> {
 
   /** Commands that failed with `Overloaded` before the reducer saw them. */
   get overloaded(): number {
-    return this.proposals.overloaded + this.ordered.overloaded + this.forwarded.overloaded
+    return this.#orderings.reduce((sum, it) => sum + it.overloaded, this.proposals.overloaded)
   }
 
   /** The error for callers while this server differs. It is set before a step answers any of them. */
@@ -260,8 +265,7 @@ export class Core<C, R> {
     this.#steps.next(step, isSkippable, step.applied.length > 0)
     this.proposals.logged.notifyCommitted(step.state)
     for (const batch of step.applied) this.proposals.logged.onApplied(batch)
-    this.ordered.onStep(step)
-    this.forwarded.onStep(step)
+    for (const ordering of this.#orderings) ordering.onStep(step)
     if (leaderOf(step.state) !== undefined) this.quorumReads.retry()
     this.#notifyDrain(step)
     this.#isDelivering = false
@@ -304,7 +308,7 @@ export class Core<C, R> {
   #notifyDrain(step: Step): void {
     // Call `tryDrain` in every step: it also updates the congestion window.
     const haveProposalsDrained = this.proposals.tryDrain(step)
-    const haveOrderingsDrained = this.ordered.tryDrain() || this.forwarded.tryDrain()
+    const haveOrderingsDrained = this.#orderings.some((it) => it.tryDrain())
     if (this.#querySemaphore.tryDrain() || haveProposalsDrained || haveOrderingsDrained) {
       this.#drain$.next()
     }
@@ -322,7 +326,7 @@ export class Core<C, R> {
     )
     this.#isDelivering = false
     this.#ending$.next()
-    const hadCommands = [this.proposals, this.ordered, this.forwarded].some((it) => it.isAwaited)
+    const hadCommands = [this.proposals, ...this.#orderings].some((it) => it.isAwaited)
     this.#end({ cause })
     this.onFailure(cause, hadCommands)
   }
@@ -331,8 +335,7 @@ export class Core<C, R> {
   get #calls(): readonly { readonly isAwaited: boolean; stop(cause?: unknown): void }[] {
     return [
       this.proposals,
-      this.ordered,
-      this.forwarded,
+      ...this.#orderings,
       this.quorumReads,
       this.indexReads,
       this.snapshots,

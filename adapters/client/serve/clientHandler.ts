@@ -3,6 +3,7 @@ import { innerOf } from '../../../lib/boundary/operatorRows.ts'
 import { isRaftError, messageOf, NotLeader, Overloaded } from '../../../lib/protocol/errors.ts'
 import type { Index, Members, Term } from '../../../lib/protocol/types.ts'
 import { message, type Codec } from '../../../lib/codec.ts'
+import { RELAYED } from '../../../lib/support/relayed.ts'
 import type { Leader, RaftNode } from '../../../lib/types/node.ts'
 import { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
 import type { Connection } from '../../net/connection.ts'
@@ -39,6 +40,8 @@ const MAX_UNSENT_BYTES = 4 * 1024 * 1024
 /** Bytes not sent yet at which the server stops reading the log for a client's watches. */
 const WATCH_HIGH_WATER_MARK = 1024 * 1024
 
+const WRITES: readonly ClientRequest['type'][] = ['propose', 'session', 'sessionFor']
+
 /** What all clients of a listener share. */
 export interface Listener<C, R, Q, A> {
   readonly node: RaftNode<C, R, Q, A>
@@ -69,6 +72,8 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   readonly #nodeStreams: Subscription
   readonly #results: Codec<R>
   readonly #maxRequests: number
+  readonly #forwards: boolean
+  #leader: Leader | undefined
   #members: Members | undefined
   /**
    * Whether commands are accepted in order. `broken`: one was refused, and so are all later ones. Clients of
@@ -89,7 +94,6 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     this.#sessions = new ClientSessions(node, checks, caller, name)
     this.#permissions = new Permissions(checks, this.#sessions, caller)
     this.#first = new FirstCommand(checks, memory)
-    this.#responses.session(GREETING, { index: encodeGreeting({ forwards: false }), term: 0 })
     this.#results = options.results ?? message('result')
     this.#maxRequests = options.maxRequests ?? 16_384
     connection.receive = (next) => this.#onFrame(next)
@@ -98,6 +102,9 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
       next: (members) => (this.#members = members),
       error: () => undefined,
     })
+    const isWitness = this.#members?.witnesses.includes(node.id) === true
+    const forwards = (this.#forwards = options.forward !== false && !isWitness)
+    this.#responses.session(GREETING, { index: encodeGreeting({ forwards }), term: 0 })
     const confirmed$ = node.status$.pipe(filter(({ identity }) => identity.isConfirmed))
     this.#nodeStreams.add(
       confirmed$.pipe(take(1)).subscribe({
@@ -222,6 +229,8 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
     if (this.#openRequests > this.#maxRequests)
       return new Overloaded(`${this.#maxRequests} requests of this client are in flight already`)
     if (request.type === 'propose' && this.#order === 'broken') return this.#outOfOrder(request)
+    if (!this.#forwards && !this.#leads && WRITES.includes(request.type))
+      return new NotLeader(this.#leader?.id)
     if (this.#waiting.isFull)
       return new Overloaded(`${MAX_WAITING} requests of this client wait for their checks already`)
     const checked = this.#first.takeFor(request)
@@ -272,11 +281,12 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   #propose({ id, head, number, bytes, value }: ClientRequest): undefined {
     const { node, checks } = this.listener
     const request = { session: head.session, sequence: number, lowest: head.lowest }
-    const ordered = this.#order !== 'none'
+    // Only an ordering forwards.
+    const ordered = this.#order !== 'none' || !this.#leads
     // The bytes lack what a check has written.
     const options = checks.policy.mayWrite.command
-      ? { request, ordered }
-      : { request, ordered, encoded: bytes }
+      ? { request, ordered, [RELAYED]: this.#forwards }
+      : { request, ordered, encoded: bytes, [RELAYED]: this.#forwards }
     try {
       node.submit(value as C, new ProposalCallback<R>(this, id, value), options)
     } catch (error) {
@@ -316,6 +326,10 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
       this.#sessions.knownRefusal(head.session) ??
       new Overloaded('an earlier command was refused, and commands keep their order')
     )
+  }
+
+  get #leads(): boolean {
+    return this.#leader?.id === this.listener.node.id
   }
 
   get isClosed(): boolean {
@@ -421,6 +435,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   }
 
   #sendLeader(leader: Leader | undefined): void {
+    this.#leader = leader
     const { id = '', term = 0 } = leader ?? {}
     const isKnown = leader !== undefined && this.#members !== undefined
     const address = isKnown ? this.listener.options.addressOf?.(id, this.#members!) : undefined

@@ -46,6 +46,11 @@ export interface ClientHandlerOptions<C, Q, R = unknown> {
    * @deprecated Use `allow.commits`.
    */
   readonly checkCommits?: (from?: IncomingMessage) => string | undefined
+  /**
+   * Whether a follower takes commands, and forwards them to the leader. With `false`, this server takes commands only
+   * while it leads: use that if your checks must run on the leader. Default: `true`.
+   */
+  readonly forward?: boolean
   /** Encodes results. Clients need the same codec. Default: `msgpack()`. */
   readonly results?: Codec<R>
   /**

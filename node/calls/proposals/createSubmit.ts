@@ -3,8 +3,9 @@ import { codeOf } from '../../../lib/protocol/errors/raftError.ts'
 import type { RequestHeader } from '../../../lib/protocol/requests/sessions.ts'
 import type { Millis } from '../../../lib/protocol/types.ts'
 import { noteAttempt, type Attempt } from '../../../lib/support/attempt.ts'
+import { RELAYED, type Relaying } from '../../../lib/support/relayed.ts'
 import type { CommandResult } from '../../machines/common/sessions.ts'
-import type { RaftNode, SubmitObserver } from '../../../lib/types/node.ts'
+import type { RaftNode, SubmitObserver, SubmitOptions } from '../../../lib/types/node.ts'
 import { Delayed, type Admission } from '../admission/admission.ts'
 import { validateRequestId } from './createPropose.ts'
 import { notifyCommit, notifyResult } from './notifyObservers.ts'
@@ -15,6 +16,7 @@ interface SubmitContext<C, R> {
   readonly proposals: Pick<Proposals<C, R>, 'submit' | 'request'>
   readonly ordered: Pick<Ordering<C, R>, 'submit'>
   readonly forwarded: Pick<Ordering<C, R>, 'submit'>
+  readonly relayed: Pick<Ordering<C, R>, 'submit'>
   readonly drain$: Observable<void>
 }
 
@@ -57,15 +59,20 @@ export function createSubmit<C, R>(
     }
     command$.subscribe({ next, error: (error: unknown) => to.failed(error as Error) })
   }
+  function orderOf(options: (SubmitOptions & Relaying) | undefined): Order {
+    if (options?.ordered !== true) return undefined
+    if (options[RELAYED] === true) return core.relayed
+    return options.forward === true ? core.forwarded : core.ordered
+  }
   return (command, observer, options) => {
-    const { request, encoded, ordered, forward } = options ?? {}
+    const { request, encoded } = options ?? {}
     const id = request && validateRequestId(request)
     const known = id && find(id)
     if (known !== undefined) {
       notifyCommit(observer, known.index, known.term)
       return notifyResult(observer, known, known.index)
     }
-    const order = ordered !== true ? undefined : forward === true ? core.forwarded : core.ordered
+    const order = orderOf(options)
     const awaitsLeader = order !== undefined
     const admitted = admission.admit(
       command,

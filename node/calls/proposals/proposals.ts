@@ -74,6 +74,8 @@ export class Proposals<C, R> {
   /** The observers of the open batch, one for each command in `#builder`. */
   #observers: SubmitObserver<R>[] = []
   #kind: EntryKind = 'command'
+  /** Whether the open batch has the sessions and acknowledgements of clients, which a follower always forwards. */
+  #isForwarded = false
   /** By ticket. */
   readonly #sent = new Map<number, SentBatch<R>>()
   #ticket: number
@@ -143,7 +145,7 @@ export class Proposals<C, R> {
     owner = SERVER_OWNER,
   ): void {
     if (this.#refusal !== undefined) return this.#refuse(observer, this.#refusal)
-    if (!this.#prepareBatch('request', 0, observer)) return
+    if (!this.#prepareBatch('request', 0, observer, owner !== SERVER_OWNER)) return
     this.#builder.addRequest(limits, encodeOwner(owner))
     this.#addObserver(observer as SubmitObserver<unknown>)
   }
@@ -151,7 +153,7 @@ export class Proposals<C, R> {
   /** Adds an entry for whose outcome nobody waits. */
   acknowledge(acknowledgement: Acknowledgement): void {
     const payload = encodeAcknowledgement(acknowledgement)
-    if (this.#refusal !== undefined || !this.#prepareBatch('request', payload.length, NOBODY))
+    if (this.#refusal !== undefined || !this.#prepareBatch('request', payload.length, NOBODY, true))
       return
     this.#builder.add(payload)
     this.#addObserver(NOBODY)
@@ -262,12 +264,14 @@ export class Proposals<C, R> {
     kind: EntryKind,
     length: number,
     observer: Pick<SubmitObserver<R>, 'failed'>,
+    isForwarded = false,
   ): boolean {
     const { size } = this.#builder
     const hasSpace = size === 0 || size + length <= this.#window.maxBatchBytes
-    if (this.#kind === kind && hasSpace) return true
+    if (this.#kind === kind && this.#isForwarded === isForwarded && hasSpace) return true
     this.#sendBatch()
     this.#kind = kind
+    this.#isForwarded = isForwarded
     if (this.#refusal === undefined) return true
     this.#refuse(observer, this.#refusal)
     return false
@@ -289,7 +293,7 @@ export class Proposals<C, R> {
     this.#observers = []
     this.#window.onSent(batch.bytes)
     if (this.#window.isFull) this.#refuseNewCommands()
-    this.#send(this.#kind, batch)
+    this.#send(this.#kind, batch, this.#isForwarded ? { isForwarded: true } : undefined)
   }
 
   #send(kind: EntryKind, batch: SentBatch<R>, { within, isForwarded }: Conditions = {}): void {
