@@ -93,7 +93,7 @@ export const EXCEPTIONS = {
   // Laws wait for real disks and sockets.
   'extensions/testing/laws/eventually.ts': ['performance', 'setTimeout'],
   'extensions/testing/laws/storage/storageLaws.ts': ['performance'],
-  'extensions/coordination/client/link.ts': ['performance'],
+  'extensions/coordination/client/clientTarget.ts': ['performance'],
   // These files turn given times into dates.
   'adapters/machine/sqlite/clock.ts': ['Date'],
   'adapters/machine/sqlite/commonDates.ts': ['Date'],

@@ -1,6 +1,15 @@
 // Keeps the commands of coordination from a machine without it, whose `apply` might store them as its own.
 
-import { catchError, defer, lastValueFrom, map, of, throwError, type Observable } from 'rxjs'
+import {
+  catchError,
+  concatMap,
+  defer,
+  lastValueFrom,
+  map,
+  of,
+  throwError,
+  type Observable,
+} from 'rxjs'
 import { ConfigError, isRaftError, type NodeTools } from 'rxraft'
 import { boundaryOf } from 'rxraft/internal'
 import { PART, EMPTY_CLOCK, type Clock } from './protocol.ts'
@@ -19,7 +28,7 @@ const keyOf = (target: Target): object | undefined =>
   'submit' in target ? target.tools?.askMachine : boundaryOf(target)
 
 /** A mock has no machine to ask. */
-export function isChecked(target: Target): boolean {
+function isChecked(target: Target): boolean {
   const key = keyOf(target)
   return key === undefined || passed.has(key)
 }
@@ -41,6 +50,14 @@ export function checkMachine(target: Target, timeout = Infinity): Observable<unk
     }),
   )
 }
+
+/** Makes a call once the machine has passed `checkMachine`. */
+export const ifCoordinating = <T>(
+  target: Target,
+  timeout: number,
+  call: () => Observable<T>,
+): Observable<T> =>
+  isChecked(target) ? call() : checkMachine(target, timeout).pipe(concatMap(call))
 
 /**
  * Rejects with `ConfigError` if the machine of a node lacks coordination. It needs no cluster.

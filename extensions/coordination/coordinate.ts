@@ -1,14 +1,14 @@
 import type { SchedulerLike } from 'rxjs'
 import { ConfigError } from 'rxraft'
-import { runtime } from './ambient.ts'
 import * as check from './checks.ts'
 import { toPromise, type AbortOptions } from './client/calls.ts'
+import { clientTarget, type CoordinationClient } from './client/clientTarget.ts'
 import { limit, type LimitOptions, type LimitReceipt } from './client/limit.ts'
 import { Link } from './client/link.ts'
 import { createLeadership, createLock, type Leadership, type Lock } from './client/lock.ts'
+import { nodeTarget } from './client/nodeTarget.ts'
 import { createNameCheck } from './client/options.ts'
 import { COORDINATOR_ROWS, ownerOf } from './client/rows.ts'
-import type { CoordinationClient } from './client/presence.ts'
 import { Producer } from './client/producer.ts'
 import { createTurns } from './client/quarantine.ts'
 import { createQueue, type Queue } from './client/queue.ts'
@@ -105,12 +105,15 @@ export function coordinate(
     )
   }
   checkOptions(options, 'options')
-  const { label = labelOf(target), grace = 30_000, timeout = 10_000, strict = false } = options
+  const { grace = 30_000, timeout = 10_000, strict = false } = options
   const checkNames = createNameCheck(strict)
   checkNames('coordinate', options)
   const { tracer, scheduler } = options
+  const cluster =
+    'submit' in target ? nodeTarget(target, scheduler) : clientTarget(target, scheduler)
+  const { label = cluster.label } = options
   // Only the second rules keep the trace of a job.
-  const link = new Link(target, timeout, scheduler, tracer ? RULES.second : RULES.first)
+  const link = new Link(cluster, timeout, tracer ? RULES.second : RULES.first)
   const session = new Session(link, { ...options, label, grace })
   const coordinator = createCoordinator({
     link,
@@ -147,10 +150,4 @@ function createCoordinator(context: Omit<QueueContext, 'name'>): Coordinator {
       return toPromise(link.query({ type: 'overview', name: options?.prefix ?? '' }), options)
     },
   }
-}
-
-function labelOf(target: CoordinationNode | CoordinationClient): string {
-  if ('submit' in target) return target.id
-  const host = runtime?.getBuiltinModule?.('node:os').hostname()
-  return host === undefined ? 'client' : `${host}:${runtime?.pid}`
 }

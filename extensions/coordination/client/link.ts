@@ -1,6 +1,5 @@
 import {
   asapScheduler,
-  asyncScheduler,
   catchError,
   concatMap,
   concatWith,
@@ -21,21 +20,18 @@ import {
   pipe,
   retry,
   share,
-  Subscription,
-  take,
+  type Subscription,
   takeUntil,
   throwError,
-  timeout,
   timer,
   finalize,
   type MonoTypeOperatorFunction,
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
-import { ConfigError, isRaftError, Timeout, type StopTask } from 'rxraft'
-import { Boundary, boundaryOf } from 'rxraft/internal'
+import { isRaftError, Timeout, type StopTask } from 'rxraft'
+import type { Boundary } from 'rxraft/internal'
 import { afterPromises, isVirtual, wallClock } from '../ambient.ts'
-import { checkMachine, isChecked } from '../checkMachine.ts'
 import { checkCommand, checkQuery } from '../checks.ts'
 import { Observers } from '../observers.ts'
 import {
@@ -53,16 +49,16 @@ import {
   type Topic,
   type Topics,
 } from '../protocol.ts'
-import { submitTo, type CoordinationNode } from '../server/node.ts'
-import { serverOf, topicKey } from '../server/serve.ts'
+import { topicKey } from '../server/serve.ts'
 import { createAlarms } from './alarms.ts'
 import { CheckedClock } from './clock.ts'
 import { inSubscriberContext } from './context.ts'
-import { CHECK_RETRY_DELAY, hasCheckFailed, retryFailedChecks } from './failedChecks.ts'
-import { warnOnce } from './options.ts'
-import { presenceOf, type CoordinationClient, type Presence } from './presence.ts'
+import { CHECK_RETRY_DELAY, hasCheckFailed } from './failedChecks.ts'
+import { lacksFourthRules, oldRules } from './oldServers.ts'
+import type { Presence } from './presence.ts'
 import { firstProbes, laterProbes, PROBE, quickProbes, untilUpgraded } from './rules.ts'
 import type { Offer } from './takers.ts'
+import type { Target } from './target.ts'
 import { createWindow } from './window.ts'
 
 /** Milliseconds before a refused call is made again. */
@@ -73,15 +69,8 @@ const FULL_RETRY_DELAY = 1000
 const PENDING_DELAY = 250
 /** Commands of schedules and workers in flight. Thousands at once would delay renewals and heartbeats. */
 const WINDOW = 128
-/** Topics have no history, and count from here. A client opens watches with an index in bursts that a server can bear. */
-const FIRST_EVENT = 1
 /** A program may repeat a mistake for each of its customers. */
 const MAX_WARNED_NAMES = 10
-
-const monotonicScheduler: SchedulerLike = {
-  now: () => performance.now(),
-  schedule: asyncScheduler.schedule.bind(asyncScheduler),
-}
 
 /** A topic with subscribers. */
 interface OpenTopic {
@@ -94,9 +83,7 @@ interface OpenTopic {
 /** The cluster, whether this process is one of its servers or a client. */
 export class Link {
   readonly scheduler: SchedulerLike
-  /** That of the node or client. A mock of those gets its own. */
   readonly boundary: Boundary
-  /** Emits when the node stops. A closed client shows that by its errors. */
   readonly stopped$: Observable<unknown>
   /** Completes at a time of the wall clock, or when that steps back. */
   readonly alarm: (time: number) => Observable<never>
@@ -118,27 +105,26 @@ export class Link {
   #pending: Error | undefined
 
   constructor(
-    private readonly target: CoordinationNode | CoordinationClient,
+    private readonly target: Target,
     /** Milliseconds for a call that returns a promise. */
     readonly timeout: number,
-    scheduler?: SchedulerLike,
     /** The rules that the first command briefly waits for. */
     rules: number = RULES.first,
   ) {
-    this.scheduler = scheduler ?? ('submit' in target ? target.scheduler : monotonicScheduler)
-    this.boundary = boundaryOf(target) ?? new Boundary({ scheduler: this.scheduler })
+    this.scheduler = target.scheduler
+    this.boundary = target.boundary
     this.alarm = createAlarms(this.scheduler)
     this.clock = new CheckedClock({
       wall: () => this.wallClock(),
-      monotonic: () => ('submit' in target ? target : this).scheduler.now(),
+      monotonic: () => target.monotonicNow(),
       // Only a commit shows that a majority can answer.
-      majority$: defer(() => this.deliver(PROBE)).pipe(concatMap(() => this.#askForTime())),
+      majority$: defer(() => this.deliver(PROBE)).pipe(concatMap(() => target.askForTime())),
       warn: (message) => this.warn('clock-outvoted', message),
     })
-    this.stopped$ = 'submit' in target ? serverOf(target).stopped$ : NEVER
-    this.presence = presenceOf(target, this.scheduler)
+    this.stopped$ = target.stopped$
+    this.presence = target.presence
     this.closed$ = this.presence.state$.pipe(filter((state) => state === 'closed'))
-    if ('submit' in target && serverOf(target).rules >= rules) return
+    if (target.rules >= rules) return
     const hasBegun = () => !this.isPending
     this.#probed$ = firstProbes(
       this.#probe(),
@@ -167,14 +153,14 @@ export class Link {
     return defer(() => {
       checkCommand(command)
       if (this.presence.isNew) this.presence.open()
-      if (this.#probed$ === undefined) return this.#propose(command, ms)
+      if (this.#probed$ === undefined) return this.target.propose(command, ms)
       const deadline = this.scheduler.now() + ms
       return this.#probed$.pipe(
         ms === Infinity ? identity : takeUntil(this.#failIfPending(ms)),
         concatMap(() => {
           // A cluster that had not formed yet still needs its chance before the next command.
           if (this.#isProbeAnswered) this.#probed$ = undefined
-          return this.#propose(
+          return this.target.propose(
             command,
             Math.max(ms / 2, Math.ceil(deadline - this.scheduler.now())),
           )
@@ -210,7 +196,7 @@ export class Link {
     const call$ = this.afterUpgrade(call, RULES.fourth, this.#fourthProbes$)
     return call$.pipe(
       catchError((error: unknown) => {
-        if (!(error instanceof Error && FOURTH_COMMANDS.test(error.message))) throw error
+        if (!lacksFourthRules(error)) throw error
         // The cluster was restored from a backup with earlier rules, or has begun anew.
         this.rules = RULES.first
         return call$
@@ -242,10 +228,7 @@ export class Link {
   query<T extends QueryType>(query: Query<T> & { type: T }): Observable<QueryResult<T>> {
     return defer(() => {
       checkQuery(query)
-      const { target, timeout } = this
-      return this.#ifCoordinating(timeout, () =>
-        this.boundary.inner(target, 'query')([PART, query], { timeout }),
-      ).pipe(explainOldServer)
+      return this.target.query(query, this.timeout)
     }) as Observable<QueryResult<T>>
   }
 
@@ -294,7 +277,7 @@ export class Link {
 
   /** For a stream that only shows the state: it also completes when a stop may be waiting for its response. */
   asView<T>(): MonoTypeOperatorFunction<T> {
-    const end$ = 'submit' in this.target ? this.target.tools?.viewEnd$ : undefined
+    const end$ = this.target.tools?.viewEnd$
     return pipe(end$ === undefined ? identity : takeUntil<T>(end$), this.untilStopped<T>())
   }
 
@@ -302,7 +285,7 @@ export class Link {
   viewOf<T extends QueryType>(
     query: Query<T> & { type: T },
   ): OperatorFunction<unknown, QueryResult<T>> {
-    const tools = 'submit' in this.target ? this.target.tools : undefined
+    const { tools } = this.target
     return (changes$) =>
       defer(() => {
         // Before its first answer, this server may still be replaying its log.
@@ -329,8 +312,7 @@ export class Link {
 
   /** Registers a task with the stop of the node. A client has no such stop. */
   onStop(task: StopTask): Subscription {
-    const { target } = this
-    return ('submit' in target ? target.onStop?.(task) : undefined) ?? Subscription.EMPTY
+    return this.target.onStop(task)
   }
 
   atEndOfTurn(work: () => void): void {
@@ -342,11 +324,8 @@ export class Link {
     return wallClock(this.scheduler)
   }
 
-  /** A client has no notices, so it writes to `stderr`. */
   warn(code: string, message: string): void {
-    const tools = 'submit' in this.target ? this.target.tools : undefined
-    if (tools === undefined) warnOnce(message)
-    else tools.report(code, message)
+    this.target.warn(code, message)
   }
 
   /** Warns once for each queue or schedule. */
@@ -357,19 +336,8 @@ export class Link {
     this.warn(code, message)
   }
 
-  #askForTime(): Observable<number> {
-    if ('submit' in this.target) return serverOf(this.target).time$
-    return this.changes({ type: 'time', name: '-' }).pipe(
-      filter((time) => time !== null),
-      take(1),
-      filter((time) => time !== false),
-      // Servers of version 0.3 refuse the topic.
-      catchError(() => EMPTY),
-    )
-  }
-
   #probe(probe = PROBE): Observable<Result> {
-    return defer(() => this.#propose(probe, Infinity)).pipe(
+    return defer(() => this.target.propose(probe, Infinity)).pipe(
       retry({
         delay: (error: Error) => {
           this.#pending = isPending(error) ? error : undefined
@@ -399,52 +367,16 @@ export class Link {
     return result as Result
   }
 
-  #propose(command: Command, ms: number): Observable<unknown> {
-    const { target, scheduler } = this
-    if (!('submit' in target)) {
-      return this.#ifCoordinating(ms, () =>
-        this.boundary.inner(target, 'propose')([PART, command], { timeout: ms }),
-      ).pipe(
-        map(({ result }) => result),
-        explainOldServer,
-      )
-    }
-    const fail = () => throwError(() => new Timeout(ms, 'unknown'))
-    const node = { submit: this.boundary.inner(target, 'submit') }
-    return this.#ifCoordinating(ms, () => submitTo(node, command)).pipe(
-      ms === Infinity ? identity : timeout({ first: ms, scheduler, with: fail }),
-    )
-  }
-
-  #ifCoordinating<T>(ms: number, call: () => Observable<T>): Observable<T> {
-    return isChecked(this.target) ? call() : checkMachine(this.target, ms).pipe(concatMap(call))
-  }
-
   /** All subscribers of a topic share one request. */
   #open(topic: Topic): OpenTopic {
-    const { target } = this
     const observers = new Observers<number, unknown>()
-    const changes$ =
-      'submit' in target
-        ? serverOf(target).changes(topic)
-        : target.watch([PART, topic], FIRST_EVENT).pipe(
-            // Another cluster has taken the servers' place. A topic needs no history, so it begins again.
-            retry({
-              delay: (error: unknown) =>
-                isRaftError(error) && error.code === 'compacted' ? of(0) : throwError(() => error),
-            }),
-            retryFailedChecks(this.scheduler),
-            map(({ item }) => item),
-            explainOldServer,
-          )
-    const ended$ = changes$.pipe(
+    const ended$ = this.target.changes(topic).pipe(
       tap((change) => {
         if (change === null) observers.notifyAll(null)
         else observers.notify(topic.type === 'job' ? (change as JobChange).id : 0, change)
       }),
       ignoreElements(),
       endWith(true),
-      catchError((error: unknown) => throwError(() => explainWatchError(error))),
       finalize(() => this.#topics.delete(topicKey(topic))),
       share(),
     )
@@ -463,42 +395,9 @@ const isPending = (error: unknown): boolean =>
 const isFull = (error: unknown): boolean =>
   isRaftError(error) && 'kind' in error && error.kind === 'over-limit'
 
-const oldRules = (wanted: number): ConfigError =>
-  new ConfigError(
-    "the version of the cluster's coordination",
-    wanted === RULES.first ? '0.2' : `${wanted === RULES.fourth ? '0.5' : '0.3'} or earlier`,
-    'a later one for this call: upgrade every member, and start or remove those that are down',
-  )
-
 const isStop = (error: unknown): boolean =>
   isRaftError(error) &&
   (error.code === 'closed' || (error.code === 'stopped' && error.cause === undefined))
-
-const explainWatchError = (error: unknown): unknown =>
-  isRaftError(error) && error.message.includes('no topics to watch')
-    ? new ConfigError(
-        'watch of serveClients',
-        undefined,
-        'serveCoordination(node).watch on every server',
-      )
-    : error
-
-/** How `rxraft serve` of version 0.1.0 refuses commands, queries and topics of coordination. */
-const KEYS_ONLY = /a key should be a text|should be 'get' or 'list'|a prefix should be a string/
-
-/** How earlier rules refuse the commands of the fourth. */
-const FOURTH_COMMANDS = /^.{0,80}?type is "(setMaxRunning|(set|run|delete)Schedule)"/
-
-const explainOldServer = catchError<unknown, never>((error: unknown) => {
-  if (isRaftError(error) && error.message.includes('type is "laterJobs"'))
-    throw oldRules(RULES.first)
-  if (isRaftError(error) && error.message.includes('type is "jobByOnce"'))
-    throw oldRules(RULES.third)
-  if (isRaftError(error) && error.message.includes('type is "storedSchedule'))
-    throw oldRules(RULES.fourth)
-  if (!isRaftError(error) || !KEYS_ONLY.test(error.message)) throw error
-  throw new ConfigError('the version of rxraft serve', '0.1', '0.2 or later on every member')
-})
 
 const completeAtStop = <T>(source$: Observable<T>): Observable<T> =>
   source$.pipe(catchError((error: unknown) => (isStop(error) ? EMPTY : throwError(() => error))))

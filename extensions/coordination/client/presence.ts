@@ -1,21 +1,15 @@
-import { BehaviorSubject, map, NEVER, Subject, type Observable, type SchedulerLike } from 'rxjs'
-import { randomName } from '../ambient.ts'
-import { PART, type Topics } from '../protocol.ts'
+import { BehaviorSubject, Subject, type Observable } from 'rxjs'
+import type { Topic, Topics } from '../protocol.ts'
 import type { Risk } from '../server/majority.ts'
-import type { CoordinationNode } from '../server/node.ts'
-import { serverOf } from '../server/serve.ts'
-import { retryFailedChecks } from './failedChecks.ts'
 import { Takers } from './takers.ts'
 
-/** What `coordinate` needs of a client of `rxraft/client`. */
-export interface CoordinationClient {
-  propose(command: unknown, options: { timeout: number }): Observable<{ readonly result: unknown }>
-  query(query: unknown, options: { timeout: number }): Observable<unknown>
-  watch(what: unknown, from?: number): Observable<{ readonly item: unknown }>
-  announce?(what: unknown): void
+export interface PresenceSource {
+  readonly process: string
+  /** The id of the node, if this process is a server. */
+  readonly server: string | undefined
+  readonly risk$: Observable<Risk>
+  watch(topic: Topic<'process'>, isFirst: boolean): Observable<unknown>
 }
-
-type Target = CoordinationNode | CoordinationClient
 
 /** `null`: requests may be missing. */
 type Request = Topics['process'] | null
@@ -24,7 +18,6 @@ type Request = Topics['process'] | null
 export class Presence {
   readonly process: string
   readonly server: string | undefined
-  /** No majority depends on a client. */
   readonly risk$: Observable<Risk>
   readonly takers = new Takers()
   readonly #requests$ = new Subject<Request>()
@@ -35,13 +28,10 @@ export class Presence {
   /** Counts the requests, so that a session finds those that came while it held nothing. */
   requests = 0
 
-  constructor(
-    private readonly target: Target,
-    private readonly scheduler: SchedulerLike,
-  ) {
-    this.process = 'submit' in target ? serverOf(target).deaths.process : randomName()
-    this.server = 'submit' in target ? target.id : undefined
-    this.risk$ = 'submit' in target ? serverOf(target).risk$ : NEVER
+  constructor(private readonly source: PresenceSource) {
+    this.process = source.process
+    this.server = source.server
+    this.risk$ = source.risk$
   }
 
   get isNew(): boolean {
@@ -53,7 +43,7 @@ export class Presence {
     if (state$.value === 'open' || state$.value === 'closed') return
     const isFirst = this.isNew
     state$.next('open')
-    this.#watch(isFirst).subscribe({
+    this.source.watch({ type: 'process', name: this.process }, isFirst).subscribe({
       next: (request) => {
         this.requests++
         this.#requests$.next(request as Request)
@@ -65,24 +55,12 @@ export class Presence {
       },
     })
   }
-
-  #watch(isFirst: boolean): Observable<unknown> {
-    const { target } = this
-    const topic = { type: 'process', name: this.process } as const
-    if ('submit' in target) return serverOf(target).changes(topic)
-    // The leader may be busy or dead when this client dies.
-    if (isFirst) target.announce?.([PART, topic])
-    return target.watch([PART, topic]).pipe(
-      retryFailedChecks(this.scheduler),
-      map(({ item }) => item),
-    )
-  }
 }
 
 const presences = new WeakMap<object, Presence>()
 
-export function presenceOf(target: Target, scheduler: SchedulerLike): Presence {
-  const process = 'submit' in target ? serverOf(target) : target
-  if (!presences.has(process)) presences.set(process, new Presence(target, scheduler))
-  return presences.get(process)!
+/** All coordinators of a server or a client share one presence. */
+export function presenceOf(owner: object, createSource: () => PresenceSource): Presence {
+  if (!presences.has(owner)) presences.set(owner, new Presence(createSource()))
+  return presences.get(owner)!
 }

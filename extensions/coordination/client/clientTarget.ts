@@ -1,0 +1,115 @@
+import {
+  asyncScheduler,
+  catchError,
+  EMPTY,
+  filter,
+  map,
+  NEVER,
+  of,
+  retry,
+  Subscription,
+  take,
+  throwError,
+  type Observable,
+  type SchedulerLike,
+} from 'rxjs'
+import { isRaftError } from 'rxraft'
+import { Boundary, boundaryOf } from 'rxraft/internal'
+import { randomName, runtime } from '../ambient.ts'
+import { ifCoordinating } from '../checkMachine.ts'
+import { PART, type Topic } from '../protocol.ts'
+import { retryFailedChecks } from './failedChecks.ts'
+import { explainRefusals } from './oldServers.ts'
+import { warnOnce } from './options.ts'
+import { presenceOf, type PresenceSource } from './presence.ts'
+import type { Target } from './target.ts'
+
+/** What `coordinate` needs of a client of `rxraft/client`. */
+export interface CoordinationClient {
+  propose(command: unknown, options: { timeout: number }): Observable<{ readonly result: unknown }>
+  query(query: unknown, options: { timeout: number }): Observable<unknown>
+  watch(what: unknown, from?: number): Observable<{ readonly item: unknown }>
+  announce?(what: unknown): void
+}
+
+/** Topics have no history, and count from here. A client opens watches with an index in bursts that a server can bear. */
+const FIRST_EVENT = 1
+
+const monotonicScheduler: SchedulerLike = {
+  now: () => performance.now(),
+  schedule: asyncScheduler.schedule.bind(asyncScheduler),
+}
+
+/** The cluster, as a client reaches it. */
+export function clientTarget(client: CoordinationClient, given?: SchedulerLike): Target {
+  const scheduler = given ?? monotonicScheduler
+  const boundary = boundaryOf(client) ?? new Boundary({ scheduler })
+  const changes = (topic: Topic) => changesOf(client, topic, scheduler)
+  return {
+    // Deno asks for permission to read the name of the host.
+    get label() {
+      const host = runtime?.getBuiltinModule?.('node:os').hostname()
+      return host === undefined ? 'client' : `${host}:${runtime?.pid}`
+    },
+    scheduler,
+    boundary,
+    presence: presenceOf(client, () => presenceSource(client, scheduler)),
+    stopped$: NEVER,
+    rules: 0,
+    monotonicNow: () => scheduler.now(),
+    propose: (command, timeout) =>
+      ifCoordinating(client, timeout, () =>
+        boundary.inner(client, 'propose')([PART, command], { timeout }),
+      ).pipe(
+        map(({ result }) => result),
+        explainRefusals,
+      ),
+    query: (query, timeout) =>
+      ifCoordinating(client, timeout, () =>
+        boundary.inner(client, 'query')([PART, query], { timeout }),
+      ).pipe(explainRefusals),
+    changes,
+    askForTime: () =>
+      changes({ type: 'time', name: '-' }).pipe(
+        filter((time) => time !== null),
+        take(1),
+        filter((time) => typeof time === 'number'),
+        // Servers of version 0.3 refuse the topic.
+        catchError(() => EMPTY),
+      ),
+    onStop: () => Subscription.EMPTY,
+    // A client has no notices, so it writes to `stderr`.
+    warn: (_, message) => warnOnce(message),
+  }
+}
+
+const changesOf = (
+  client: CoordinationClient,
+  topic: Topic,
+  scheduler: SchedulerLike,
+): Observable<unknown> =>
+  client.watch([PART, topic], FIRST_EVENT).pipe(
+    // Another cluster has taken the servers' place. A topic needs no history, so it begins again.
+    retry({
+      delay: (error: unknown) =>
+        isRaftError(error) && error.code === 'compacted' ? of(0) : throwError(() => error),
+    }),
+    retryFailedChecks(scheduler),
+    map(({ item }) => item),
+    explainRefusals,
+  )
+
+const presenceSource = (client: CoordinationClient, scheduler: SchedulerLike): PresenceSource => ({
+  process: randomName(),
+  server: undefined,
+  // No majority depends on a client.
+  risk$: NEVER,
+  watch(topic, isFirst) {
+    // The leader may be busy or dead when this client dies.
+    if (isFirst) client.announce?.([PART, topic])
+    return client.watch([PART, topic]).pipe(
+      retryFailedChecks(scheduler),
+      map(({ item }) => item),
+    )
+  },
+})
