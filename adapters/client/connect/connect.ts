@@ -156,7 +156,7 @@ function watchMethods<C>(
     },
     announce(what) {
       const { write } = exposedTopic(values.encode(what), () => undefined)
-      router.announce(new Announcement((writer, id) => write(writer, id, 0)))
+      router.pool.announce(new Announcement((writer, id) => write(writer, id, 0)))
     },
     watch: (what, from = 0) =>
       watchLog(
@@ -219,6 +219,6 @@ function createRouter<S, C, R, Q, A>(
     deadlines,
     codecs: { results: results, values },
   })
-  router.start()
+  router.pool.start()
   return { router, deadlines, scheduler }
 }

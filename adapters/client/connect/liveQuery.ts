@@ -100,12 +100,12 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
 
   onDeadline(): void {
     const { router, timeout } = this.context
-    const reason = describeServers(router.servers, (server) =>
+    const reason = describeServers(router.pool.servers, (server) =>
       knowsLiveQueries(server)
         ? this.#refusals.get(server)
         : 'runs rxraft 0.5 or earlier, which has no liveQuery for clients: upgrade it',
     )
-    const isConnected = router.servers.some(({ isOpen }) => isOpen)
+    const isConnected = router.pool.servers.some(({ isOpen }) => isOpen)
     this.fail(isConnected ? new Timeout(timeout, 'none', reason) : new Unreachable(timeout, reason))
   }
 
@@ -125,7 +125,7 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
 
   /** Tries the servers in turn, so that one that keeps refusing does not hide the others. */
   #choose(preferred: ServerConnection): ServerConnection | undefined {
-    const untried = [preferred, ...this.context.router.servers].filter(
+    const untried = [preferred, ...this.context.router.pool.servers].filter(
       (server) => !this.#refusals.has(server),
     )
     return [...untried, ...this.#refusals.keys()].find(knowsLiveQueries)

@@ -1,147 +1,107 @@
-import { interval, Subject, Subscription } from 'rxjs'
+import { Subject } from 'rxjs'
 import { Overloaded, Timeout, type RaftError } from '../../../lib/protocol/errors.ts'
 import type { Deadlines } from '../../../lib/support/deadlines.ts'
-import { Fifo } from '../../../lib/protocol/support/fifo.ts'
 import type { ConnectionFailure } from '../../net/failure.ts'
-import { MAX_MISSED_PINGS } from '../../net/keepAlive.ts'
 import { REQUEST } from '../protocol/codes.ts'
 import { ClientClosed, AuthenticationFailed, Unreachable } from '../protocol/errors.ts'
-import {
-  ServerConnection,
-  type RequestHandler,
-  type Codecs,
-  type ConnectionOwner,
-} from './serverConnection.ts'
-import type { Announcement } from './announcements.ts'
+import type { ServerConnection, RequestHandler } from './serverConnection.ts'
 import { ConnectionWaiters, type ConnectionWaiter } from './connectionWaiters.ts'
 import type { ClientConfig } from './clientConfig.ts'
 import { describeServers } from './describeServers.ts'
+import { RequestQueue } from './requestQueue.ts'
 import {
   PendingProposal,
   PendingQuery,
   type PendingRequest,
   type RequestOwner,
 } from './requests.ts'
+import { ServerPool, type PoolOwner, type ServerPoolOptions } from './serverPool.ts'
 import { ClientSession } from './session.ts'
-import type { Endpoint } from './endpoint.ts'
 
-export interface RequestRouterOptions {
-  readonly servers: readonly Endpoint[]
-  /** Reads an address that a server told. Throws `ConfigError` for one that must not be dialled. */
-  readonly locate: (address: string) => Endpoint
+export interface RequestRouterOptions extends ServerPoolOptions {
   readonly maxInFlight: number
   /** Whether commands are applied in the order in which they are submitted. */
   readonly ordered: boolean
   readonly maxWaiting: number
   readonly deadlines: Deadlines
-  readonly codecs: Codecs
 }
 
 /** Milliseconds before a refused request is sent again, unless a new leader is known earlier. */
 const RETRY_DELAY_MS = 50
 
-/** Servers that others told of, at most. */
-const MAX_DISCOVERED_SERVERS = 64
+type SessionState =
+  | { readonly phase: 'none' }
+  | { readonly phase: 'opening'; readonly waiting: PendingProposal<unknown>[] }
+  | { readonly phase: 'open'; readonly current: ClientSession }
 
-/** Sends requests to the leader: keeps a connection to each server, and finds out which one leads. */
-export class RequestRouter implements ConnectionOwner, RequestOwner {
+const NO_SESSION: SessionState = { phase: 'none' }
+
+/** The time between a refusal and the next attempt. */
+interface Backoff {
+  readonly refused: PendingRequest[]
+  /** A command was refused, so later ones wait until it is sent again. */
+  holdsCommands: boolean
+  readonly cancel: () => void
+}
+
+/** Sends requests in their order, and again until each has its answer. */
+export class RequestRouter implements PoolOwner, RequestOwner {
   readonly #closed$ = new Subject<void>()
   readonly closed$ = this.#closed$.asObservable()
-  readonly #servers = new Map<string, ServerConnection>()
-  readonly #queue = new Fifo<PendingRequest>()
-  #resent: PendingRequest[] = []
-  #backoffQueue: PendingRequest[] = []
-  #awaitingSession: PendingProposal<unknown>[] = []
+  readonly pool: ServerPool
+  readonly #queue = new RequestQueue()
   readonly #connectionWaiters = new ConnectionWaiters(
-    () => this.#serverToWatch(),
+    () => this.pool.serverToWatch,
     (resume) => this.schedule(resume),
   )
-  readonly #announcements: Announcement[] = []
-  readonly #ticks = new Subscription()
-  #leader: ServerConnection | undefined
+  #session = NO_SESSION
+  #backoff: Backoff | undefined
   #inFlight = 0
-  #session: ClientSession | undefined
-  #isOpeningSession = false
-  #isRetryScheduled = false
   #ordinal = 0
-  /** A server refused a command. Later commands wait until that one is sent again. */
-  #isPaused = false
   #refusal: AuthenticationFailed | undefined
-  #isClosed = false
 
   constructor(
-    private readonly config: ClientConfig,
+    config: ClientConfig,
     private readonly options: RequestRouterOptions,
   ) {
-    for (const endpoint of options.servers) this.#add(endpoint)
-    const ticks$ = interval(config.idleTimeout / MAX_MISSED_PINGS, config.scheduler)
-    this.#ticks.add(
-      ticks$.subscribe(() => {
-        for (const server of this.#servers.values()) server.checkHeartbeat()
-        this.#leader?.acknowledge(this.#session)
-      }),
-    )
+    this.pool = new ServerPool(config, options, this)
   }
 
-  get servers(): ServerConnection[] {
-    return [...this.#servers.values()]
-  }
-
-  start(): void {
-    for (const server of this.#servers.values()) server.start()
-  }
-
-  /** Queues a request. Returns the error if it cannot be accepted. */
   submit(request: PendingRequest): RaftError | undefined {
-    if (this.#isClosed) return new ClientClosed(request.outcome)
+    if (this.pool.isClosed) return new ClientClosed(request.outcome)
     if (this.#refusal !== undefined) return this.#refusal
     const { maxWaiting } = this.options
     if (this.#queue.length >= maxWaiting) {
       return new Overloaded(`${maxWaiting} requests wait already: try again later`)
     }
     request.ordinal = this.#ordinal++
-    const server = this.#leader
+    const { route } = this.pool
     // The order of queries does not matter.
-    if (
-      this.#isPaused &&
-      server !== undefined &&
-      this.#canSend(server) &&
-      request instanceof PendingQuery
-    ) {
-      this.#send(request, server)
-      return undefined
-    }
-    request.isQueued = true
-    this.#queue.push(request)
+    const overtakes = this.#backoff?.holdsCommands === true && request instanceof PendingQuery
+    if (overtakes && route !== undefined && this.#canSend(route)) this.#send(request, route)
+    else this.#queue.push(request)
     this.#pump()
     return undefined
   }
 
-  /** The error of a request that timed out. */
   timeoutError(request: PendingRequest, ms: number): RaftError {
-    const { outcome, refusal, isInFlight } = request
-    if (outcome === 'unknown' || (isInFlight && request instanceof PendingProposal)) {
-      return new Timeout(ms, 'unknown')
-    }
+    const { outcome, refusal, phase } = request
+    const isCommand = request instanceof PendingProposal
+    if (outcome === 'unknown' || (phase === 'sent' && isCommand)) return new Timeout(ms, 'unknown')
     if (refusal !== undefined) return refusal
-    if (this.#isOpeningSession && request instanceof PendingProposal)
+    if (this.#session.phase === 'opening' && isCommand)
       return new Timeout(ms, 'none', 'the leader has not opened a session for this client yet')
-    return isInFlight
+    return phase === 'sent'
       ? new Timeout(ms, 'none')
-      : new Unreachable(ms, describeServers(this.#servers.values()))
+      : new Unreachable(ms, describeServers(this.pool.servers))
   }
 
   /** Gives the waiter a connection, once. The returned function cancels that. */
   waitForConnection(waiter: ConnectionWaiter): () => void {
-    if (this.#isClosed) waiter.complete()
+    if (this.pool.isClosed) waiter.complete()
     else if (this.#refusal !== undefined) waiter.fail(this.#refusal)
     else return this.#connectionWaiters.add(waiter)
     return () => undefined
-  }
-
-  announce(announcement: Announcement): void {
-    this.#announcements.push(announcement)
-    announcement.update(this.#servers.values())
   }
 
   /** Calls `what` after the retry delay. The returned function cancels that. */
@@ -151,14 +111,11 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
   }
 
   close(): void {
-    if (this.#isClosed) return
-    this.#isClosed = true
-    this.#ticks.unsubscribe()
-    this.#leader?.acknowledge(this.#session)
-    for (const server of this.#servers.values()) server.stop()
-    const handlers = [...this.#servers.values()].flatMap((server) => server.recallAll())
+    if (this.pool.isClosed) return
+    this.ticked()
+    const handlers = this.pool.close()
     this.#failAll((request) => {
-      if (!request.isInFlight) return new ClientClosed(request.outcome)
+      if (request.phase !== 'sent') return new ClientClosed(request.outcome)
       // A retry would otherwise wait for the answer.
       request.lost()
       return new ClientClosed('unknown')
@@ -168,69 +125,59 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
     this.#closed$.next()
   }
 
-  /** A connection is open, or its server has told who leads. */
-  changed(): void {
+  /** Requests of a lost connection go first on the next one, in their order. */
+  recover(handlers: readonly RequestHandler[]): void {
+    this.#restore(handlers)
+    // The answer to the request for a session is lost, too.
+    if (handlers.some(({ opened }) => opened !== undefined))
+      this.#queue.restore(this.#endOpening(NO_SESSION))
+    for (const handler of handlers) handler.dropped?.()
+    this.#pump()
+  }
+
+  resume(): void {
     this.#refusal = undefined
-    const open = [...this.#servers.values()].filter((server) => server.isOpen)
-    const best = open.reduce<ServerConnection['leaderInfo']>(
-      (found, { leaderInfo }) =>
-        leaderInfo!.id !== '' && leaderInfo!.term > (found?.term ?? -1) ? leaderInfo : found,
-      undefined,
-    )
-    if (best !== undefined) this.#addDiscoveredServers(best.address)
-    const leader = open.find((server) => server.isLeading && server.leaderInfo!.term === best?.term)
-    if (leader !== undefined && leader !== this.#leader) {
-      this.#leader = leader
-      const others = [...this.#servers.values()].filter((server) => server !== leader)
-      this.#recover(others.flatMap((server) => server.recallAll()))
-    }
-    for (const announcement of this.#announcements) announcement.update(open)
-    this.#retryQueued()
+    this.#endBackoff()
     this.#connectionWaiters.notify()
   }
 
-  lost(reason: ConnectionFailure, handlers: readonly RequestHandler[]): void {
-    if (this.#isClosed) return
-    if (this.#leader?.isOpen === false) this.#leader = undefined
-    this.#recover(handlers)
-    const servers = [...this.#servers.values()]
-    if (servers.every(({ failure }) => failure?.code === 'peer-refused')) {
-      this.#refusal = new AuthenticationFailed(reason.message, 'none', { cause: reason })
-      this.#refuseAll(reason)
-    }
-    this.#connectionWaiters.notify()
+  refuseAll(cause: ConnectionFailure): void {
+    const refusal = (this.#refusal = new AuthenticationFailed(cause.message, 'none', { cause }))
+    this.#failAll(({ outcome }) => new AuthenticationFailed(cause.message, outcome, { cause }))
+    for (const waiter of this.#connectionWaiters.removeAll()) waiter.fail(refusal)
   }
 
   drained(): void {
     this.#pump()
   }
 
+  ticked(): void {
+    if (this.#session.phase === 'open') this.pool.route?.acknowledge(this.#session.current)
+  }
+
   done(): void {
     this.#inFlight--
-    if (this.#inFlight < this.options.maxInFlight) this.#pump()
+    this.#pump()
   }
 
   refused(request: PendingRequest): void {
     this.#inFlight--
-    if (this.#session?.hasExpired === true) this.#session = undefined
-    if (request instanceof PendingProposal && this.options.ordered) this.#isPaused = true
-    if (request.hasObservers) this.#scheduleRetry(request)
-    else request.abandon()
-    this.#startRetryTimer()
+    if (this.#session.phase === 'open' && this.#session.current.hasExpired)
+      this.#session = NO_SESSION
+    this.#backOff(request)
     this.#pump()
   }
 
   #pump(): void {
-    const server = this.#leader
-    if (server === undefined || this.#isPaused) return
-    while (this.#canSend(server)) {
-      const request = this.#resent.shift() ?? this.#queue.shift()
+    const { route } = this.pool
+    if (route === undefined) return
+    while (this.#backoff?.holdsCommands !== true && this.#canSend(route)) {
+      const request = this.#queue.shift()
       if (request === undefined) return
-      if (!request.hasObservers) {
-        request.isQueued = false
-        request.abandon()
-      } else if (!(request instanceof PendingProposal) || this.#hasSequence(request, server))
-        this.#send(request, server)
+      if (!request.hasObservers) request.abandon()
+      else if (request instanceof PendingProposal && request.session === undefined)
+        this.#sendInSession(request, route)
+      else this.#send(request, route)
     }
   }
 
@@ -240,168 +187,111 @@ export class RequestRouter implements ConnectionOwner, RequestOwner {
 
   #send(request: PendingRequest, server: ServerConnection): void {
     if (request instanceof PendingProposal && this.options.ordered) server.keepOrder()
-    request.isQueued = false
-    request.isInFlight = true
+    request.phase = 'sent'
     this.#inFlight++
     server.send(request)
   }
 
-  /** Returns whether the command has a sequence number. If not, it waits for a session. */
-  #hasSequence(proposal: PendingProposal<unknown>, server: ServerConnection): boolean {
-    if (proposal.session !== undefined) return true
-    if (this.#session !== undefined && proposal.assignSequence(this.#session)) return true
-    this.#awaitingSession.push(proposal)
-    if (this.#session === undefined && !this.#isOpeningSession) this.#openSession(server)
-    return false
+  #sendInSession(proposal: PendingProposal<unknown>, server: ServerConnection): void {
+    const session = this.#session
+    switch (session.phase) {
+      case 'none':
+        return this.#openSession([proposal], server)
+      case 'opening':
+        return void session.waiting.push(proposal)
+      case 'open':
+        return proposal.assignSequence(session.current)
+          ? this.#send(proposal, server)
+          : this.#backOff(proposal)
+    }
   }
 
-  #openSession(server: ServerConnection): void {
-    const first = this.#awaitingSession[0]!
+  #openSession(waiting: PendingProposal<unknown>[], server: ServerConnection): void {
+    const first = waiting[0]!
     const { knowsOwners } = server.capabilities
-    this.#isOpeningSession = true
+    this.#session = { phase: 'opening', waiting }
     server.send({
       write: (writer, id) =>
         knowsOwners ? first.writeSessionRequest(writer, id) : writer.item(REQUEST.session, id, 0),
       opened: (index, term) => {
-        this.#isOpeningSession = false
-        this.#session = new ClientSession(index, term)
-        this.#requeue(this.#awaitingSession.splice(0))
+        const current = new ClientSession(index, term)
+        this.#queue.restore(this.#endOpening({ phase: 'open', current }))
         this.#pump()
       },
       failed: (error) => {
-        if (knowsOwners && !error.retryable && error.outcome === 'none')
-          return this.#refuseFirst(error, server)
-        this.#isOpeningSession = false
+        if (knowsOwners && !error.retryable && error.outcome === 'none') {
+          // Its observers may submit further commands, which line up behind the others.
+          waiting.shift()?.refuse(error)
+          const others = this.#endOpening(NO_SESSION)
+          return others.length > 0 ? this.#openSession(others, server) : undefined
+        }
         if (error.outcome === 'none') first.refusal = error
-        // Later commands must not ask for the session before these.
-        this.#isPaused = this.options.ordered
-        for (const proposal of this.#awaitingSession.splice(0)) this.#scheduleRetry(proposal)
+        for (const proposal of this.#endOpening(NO_SESSION)) this.#backOff(proposal)
       },
     })
   }
 
-  /** The next command that waits for a session may be allowed. */
-  #refuseFirst(error: RaftError, server: ServerConnection): void {
-    // Its observers may submit further commands, which line up behind the others.
-    this.#awaitingSession.shift()?.refuse(error)
-    this.#isOpeningSession = false
-    if (this.#awaitingSession.length > 0) this.#openSession(server)
+  /** Returns the commands that have waited for the session. */
+  #endOpening(next: SessionState): PendingProposal<unknown>[] {
+    if (this.#session.phase !== 'opening') return []
+    const { waiting } = this.#session
+    this.#session = next
+    return waiting
   }
 
-  /** Requests of a lost connection go first on the next one, in their order. */
-  #recover(handlers: readonly RequestHandler[]): void {
-    this.#requeue(this.#recalled(handlers))
-    // The answer to the request for a session is lost, too.
-    if (this.#isOpeningSession && handlers.some(({ opened }) => opened !== undefined)) {
-      this.#isOpeningSession = false
-      this.#requeue(this.#awaitingSession.splice(0))
-    }
-    for (const handler of handlers) handler.dropped?.()
-    this.#pump()
-  }
-
-  /** The requests that still have observers. */
-  #recalled(handlers: readonly RequestHandler[]): PendingRequest[] {
+  /** Queues requests again whose answers will not come. */
+  #restore(handlers: readonly RequestHandler[]): void {
     const requests = handlers.filter(isPendingRequest)
     this.#inFlight -= requests.length
     for (const request of requests) {
       request.lost()
       if (!request.hasObservers) request.abandon()
     }
-    return requests.filter(({ hasObservers }) => hasObservers)
+    this.#queue.restore(requests.filter(({ hasObservers }) => hasObservers))
   }
 
-  #requeue(requests: readonly PendingRequest[]): void {
-    for (const request of requests) request.isQueued = true
-    if (requests.length === 0) return
-    this.#resent = [...requests, ...this.#resent].sort((a, b) => a.ordinal - b.ordinal)
+  #backOff(request: PendingRequest): void {
+    const backoff = (this.#backoff ??= {
+      refused: [],
+      holdsCommands: false,
+      cancel: this.schedule(() => this.#endBackoff()),
+    })
+    backoff.holdsCommands ||= request instanceof PendingProposal && this.options.ordered
+    if (!request.hasObservers) return request.abandon()
+    request.phase = 'queued'
+    backoff.refused.push(request)
   }
 
-  #scheduleRetry(request: PendingRequest): void {
-    request.isQueued = true
-    this.#backoffQueue.push(request)
-    this.#startRetryTimer()
-  }
-
-  #startRetryTimer(): void {
-    if (this.#isRetryScheduled) return
-    this.#isRetryScheduled = true
-    const onDeadline = (): void => {
-      this.#isRetryScheduled = false
-      this.#retryQueued()
-    }
-    this.options.deadlines.set(RETRY_DELAY_MS, { onDeadline })
-  }
-
-  #retryQueued(): void {
-    if (this.#isPaused) this.#recallLater()
-    this.#isPaused = false
-    if (this.#backoffQueue.length > 0) this.#requeue(this.#backoffQueue.splice(0))
+  #endBackoff(): void {
+    const { refused = [], holdsCommands = false, cancel } = this.#backoff ?? {}
+    this.#backoff = undefined
+    cancel?.()
+    if (holdsCommands) this.#recallAfter(refused)
+    this.#queue.restore(refused)
     this.#pump()
   }
 
   /** Servers refuse all commands behind a refused one. Take them back, so that they follow it again. */
-  #recallLater(): void {
-    const first = this.#backoffQueue.reduce((min, { ordinal }) => Math.min(min, ordinal), Infinity)
+  #recallAfter(refused: readonly PendingRequest[]): void {
+    const first = refused.reduce((min, { ordinal }) => Math.min(min, ordinal), Infinity)
     const isLater = (handler: RequestHandler): boolean =>
       handler instanceof PendingProposal && handler.ordinal > first
-    const later = this.#leader?.recall(isLater) ?? []
-    this.#requeue(this.#recalled(later))
-  }
-
-  #serverToWatch(): ServerConnection | undefined {
-    const open = [...this.#servers.values()].filter(({ isOpen }) => isOpen)
-    // A server that knows no leader may be cut off from what is committed.
-    return this.#leader ?? open.find(({ leaderInfo }) => leaderInfo?.id !== '') ?? open[0]
-  }
-
-  #refuseAll(reason: ConnectionFailure): void {
-    this.#failAll(
-      (request) => new AuthenticationFailed(reason.message, request.outcome, { cause: reason }),
-    )
-    for (const waiter of this.#connectionWaiters.removeAll()) waiter.fail(this.#refusal!)
+    this.#restore(this.pool.route?.recall(isLater) ?? [])
   }
 
   #failAll(
     error: (request: PendingRequest) => RaftError,
-    underWay: readonly PendingRequest[] = [],
+    inFlight: readonly PendingRequest[] = [],
   ): void {
-    const queued = [
-      ...this.#resent,
-      ...this.#queue,
-      ...this.#backoffQueue,
-      ...this.#awaitingSession,
-    ]
-    while (this.#queue.shift() !== undefined);
-    this.#resent = []
-    this.#backoffQueue = []
-    this.#awaitingSession = []
-    for (const request of [...underWay, ...queued]) {
+    const refused = this.#backoff?.refused.splice(0) ?? []
+    const queued = [...this.#queue.removeAll(), ...refused, ...this.#endOpening(NO_SESSION)]
+    for (const request of [...inFlight, ...queued]) {
       const reason = error(request)
-      request.isQueued = false
-      request.fail(reason)
       request.abandon()
+      request.fail(reason)
     }
-  }
-
-  #addDiscoveredServers(text: string): void {
-    if (text === '' || this.#servers.size >= this.options.servers.length + MAX_DISCOVERED_SERVERS)
-      return
-    try {
-      this.#add(this.options.locate(text))?.start()
-    } catch {
-      // Ignore an address that must not be dialled: the configured servers may do.
-    }
-  }
-
-  /** Returns the new connection, or `undefined` if there is one to this address already. */
-  #add(endpoint: Endpoint): ServerConnection | undefined {
-    if (this.#servers.has(endpoint.name)) return undefined
-    const server = new ServerConnection(endpoint, this.config, this.options.codecs, this)
-    this.#servers.set(endpoint.name, server)
-    return server
   }
 }
 
-const isPendingRequest = (handlers: RequestHandler): handlers is PendingRequest =>
-  handlers instanceof PendingProposal || handlers instanceof PendingQuery
+const isPendingRequest = (handler: RequestHandler): handler is PendingRequest =>
+  handler instanceof PendingProposal || handler instanceof PendingQuery

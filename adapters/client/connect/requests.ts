@@ -16,16 +16,16 @@ import type { FrameWriter } from '../protocol/frameWriter.ts'
 import type { RequestHandler } from './serverConnection.ts'
 import type { ClientSession } from './session.ts'
 
-/** A request to the leader, until it has an answer. */
+/** `queued`: it waits to be sent. `sent`: an answer may come. `idle`: the router does not have it. */
+type RequestPhase = 'idle' | 'queued' | 'sent'
+
+/** A command or a query, until it has an answer. */
 export interface PendingRequest extends RequestHandler {
   /**
    * Counts requests in the order in which they were submitted. One that is sent again goes before later ones.
    */
   ordinal: number
-  /** Whether it waits to be sent. */
-  isQueued: boolean
-  /** Whether it was sent, and an answer may come. */
-  isInFlight: boolean
+  phase: RequestPhase
   /** Whether anybody waits for the answer. */
   readonly hasObservers: boolean
   readonly outcome: Outcome
@@ -72,8 +72,7 @@ const NO_OBSERVERS: readonly never[] = []
 export class PendingProposal<R> implements PendingRequest {
   session: ClientSession | undefined
   ordinal = 0
-  isQueued = false
-  isInFlight = false
+  phase: RequestPhase = 'idle'
   refusal: RaftError | undefined
   #sequence = -1
   /** Whether an earlier attempt may have taken effect, or may yet. */
@@ -102,19 +101,15 @@ export class PendingProposal<R> implements PendingRequest {
       return false
     }
     this.#observers = this.hasObservers ? [...this.#observers, observer] : [observer]
-    return !this.isInFlight && !this.isQueued
+    return this.phase === 'idle'
   }
 
   removeObserver(observer: ProposalObserver<R>): void {
     if (this.hasObservers) this.#observers = this.#observers.filter((other) => other !== observer)
   }
 
-  /**
-   * Gives the command its sequence number in the session, if it has none. Returns false if the session has
-   * none left.
-   */
+  /** Gives the command its sequence number. Returns false if the session has none left. */
   assignSequence(session: ClientSession): boolean {
-    if (this.session !== undefined) return true
     const sequence = session.allocate(this)
     if (sequence < 0) return false
     this.session = session
@@ -136,25 +131,25 @@ export class PendingProposal<R> implements PendingRequest {
 
   /** The server refuses the command for good, before it has a session. */
   refuse(error: RaftError): void {
-    this.isQueued = false
     this.#finish(error)
   }
 
   /** Nobody waits for the result, and the command is not sent again. */
   abandon(): void {
+    this.phase = 'idle'
     if (!this.#isInDoubt) this.#release()
   }
 
   /** Called by {@link ClientSession} when it needs the sequence number. */
   expire(): boolean {
-    if (this.isInFlight || this.isQueued || this.hasObservers) return false
+    if (this.phase !== 'idle' || this.hasObservers) return false
     this.#end = new SessionExpired(this.session?.index ?? 0, 'unknown')
     return true
   }
 
   /** The command was sent, and no answer will come. */
   lost(): void {
-    this.isInFlight = false
+    this.phase = 'idle'
     this.#isInDoubt = true
   }
 
@@ -170,7 +165,7 @@ export class PendingProposal<R> implements PendingRequest {
 
   /** Returns whether the command has to be sent again. */
   #isRetryable(error: RaftError): boolean {
-    this.isInFlight = false
+    this.phase = 'idle'
     if (error instanceof SessionExpired && !error.wasApplied) return this.#expired(error)
     if (error instanceof ResultLost || error instanceof SessionExpired) {
       this.#finish(error)
@@ -206,7 +201,7 @@ export class PendingProposal<R> implements PendingRequest {
   }
 
   #finish(end: End<R>): void {
-    this.isInFlight = false
+    this.phase = 'idle'
     // A check that has failed has decided nothing, so `retry()` asks again.
     if (!isUndecided(end)) this.#end = end
     this.#release()
@@ -279,8 +274,7 @@ export class ResultSubscription<R, T>
 /** A query. It changes nothing, so it is sent again whenever its answer may be lost. */
 export class PendingQuery<A> implements PendingRequest {
   ordinal = 0
-  isQueued = false
-  isInFlight = false
+  phase: RequestPhase = 'idle'
   refusal: RaftError | undefined
   readonly outcome = 'none'
 
@@ -312,22 +306,22 @@ export class PendingQuery<A> implements PendingRequest {
   }
 
   lost(): void {
-    this.isInFlight = false
+    this.phase = 'idle'
   }
 
   abandon(): void {
-    this.isInFlight = false
+    this.phase = 'idle'
   }
 
   answered(answer: unknown): void {
-    this.isInFlight = false
+    this.phase = 'idle'
     this.subscriber.next(answer as A)
     this.subscriber.complete()
     this.owner.done()
   }
 
   failed(error: RaftError): void {
-    this.isInFlight = false
+    this.phase = 'idle'
     this.refusal = error
     if (error.retryable) return this.owner.refused(this)
     this.subscriber.error(error)

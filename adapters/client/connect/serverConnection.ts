@@ -117,9 +117,13 @@ export class ServerConnection {
     return this.#connection !== undefined && this.leaderInfo !== undefined
   }
 
+  get knowsLeader(): boolean {
+    return this.isOpen && this.leaderInfo!.id !== ''
+  }
+
   /** Whether the server says that it leads. */
   get isLeading(): boolean {
-    return this.isOpen && this.leaderInfo!.id !== '' && this.leaderInfo!.id === this.id
+    return this.knowsLeader && this.leaderInfo!.id === this.id
   }
 
   /** Whether no more requests should be written at the moment. */
@@ -185,7 +189,7 @@ export class ServerConnection {
   }
 
   /** Says which results have arrived, in a frame without items. Servers up to 0.6 ignore it. */
-  acknowledge({ index, term, lowest }: SessionHeader = NO_SESSION): void {
+  acknowledge({ index, term, lowest }: SessionHeader): void {
     if (
       lowest === 0 ||
       (index === this.#acknowledged.index && lowest === this.#acknowledged.lowest)
