@@ -4,12 +4,11 @@ import { innerOf } from '../../../lib/boundary/operatorRows.ts'
 import type { Notice } from '../../../lib/protocol/storage.ts'
 import type { RaftNode, Status } from '../../../lib/types/node.ts'
 import type { Connection } from '../../net/connection.ts'
-import { ConnectionFailure, quote } from '../../net/failure.ts'
-import { refusal } from '../../net/handshake.ts'
+import { ConnectionFailure } from '../../net/failure.ts'
 import { decodeNumber, type Hello } from '../../net/hello.ts'
 import { limitNotices, reportFailure, type Report } from '../../net/notices.ts'
-import { clientClusterName } from '../protocol/codes.ts'
 import { tokenOf } from '../protocol/token.ts'
+import { admitClient } from './admit.ts'
 import { Checks } from './checks.ts'
 import { ClientHandler } from './clientHandler.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
@@ -83,10 +82,8 @@ function run<C, R, Q, A>(
   const pools = createPools()
   const handlers = new Set<ClientHandler<C, R, Q, A>>()
   let isOutvoted = false
-  const admit = (hello: Hello): void => {
-    checkHello(hello, config, handlers.size)
-    if (isOutvoted) throw refusal('the state of this server differs from that of the others')
-  }
+  const admit = (hello: Hello): void =>
+    admitClient(hello, config, { clients: handlers.size, isOutvoted })
   const serve = ({ connection, name, certificate, address, request }: Arrival): void => {
     connection.setFrameLimit(config.maxFrameBytes)
     const memory = new RequestMemory(pools)
@@ -125,15 +122,6 @@ function run<C, R, Q, A>(
   subscriber.add(innerOf(node, 'status$').subscribe({ next: onStatus, error: () => undefined }))
   const ticks$ = interval(idleTimeout, scheduler)
   subscriber.add(ticks$.subscribe(() => handlers.forEach((handler) => handler.checkIdle())))
-}
-
-function checkHello({ cluster: named }: Hello, config: ListenerConfig, count: number): void {
-  const cluster = clientClusterName(config.cluster)
-  if (named !== cluster) {
-    throw refusal(`it asks for cluster ${quote(named)}, and this is ${quote(cluster)}`)
-  }
-  if (count >= config.maxClients)
-    throw refusal(`${config.maxClients} clients are connected already`)
 }
 
 /** Reports why a client was lost or refused. A client that simply disconnects is not worth a notice. */
