@@ -49,6 +49,7 @@ const project = (test: TestUserConfig) => ({
     // Simulated clusters allocate much, so a larger young generation saves them garbage collections.
     execArgv: ['--max-semi-space-size=64'],
     env: { NODE_EXTRA_CA_CERTS: '', REGISTRY_CA_CERTS: certificates },
+    tags: [{ name: 'release', description: 'A variant that only `npm run test:release` runs.' }],
     setupFiles: ['spec/support/setup.ts'],
     // These limits only end what hangs, so they leave room for a busy machine and a slow disk.
     testTimeout: 300_000,

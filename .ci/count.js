@@ -9,6 +9,9 @@ const SHOWN_LINES = 8
 
 const hasFailed = ({ status }) => status === 'failed'
 
+/** Vitest reports these as skipped, but they belong to a tier that this run does not count. */
+const isOfRelease = ({ status, tags }) => status === 'skipped' && tags.includes('release')
+
 function failuresOf(file) {
   const path = relative('.', file.name)
   const tests = file.assertionResults.filter(hasFailed)
@@ -30,6 +33,7 @@ for (const path of process.argv.slice(2)) {
   failures.push(...report.testResults.filter(hasFailed).flatMap(failuresOf))
   passed += report.numPassedTests
   skipped += report.numPendingTests + report.numTodoTests
+  skipped -= report.testResults.flatMap((file) => file.assertionResults).filter(isOfRelease).length
 }
 
 for (const { name, message } of failures.slice(0, SHOWN_FAILURES)) {

@@ -12,6 +12,7 @@ import { importWithDriver } from '../e2e/oldSqlite.ts'
 import { newDirectory } from '../extensions/replica/support.ts'
 import { steadyTime } from '../support/steadyScheduler.ts'
 import * as today from './tableResults.ts'
+import { releaseUnless } from '../support/releaseTier.ts'
 
 const PROGRAM = fileURLToPath(new URL('tableResults.ts', import.meta.url))
 const COMMANDS = 50
@@ -49,8 +50,11 @@ function snapshotBytes(directory: string): number {
   return statSync(join(directory, latest)).size
 }
 
-describe.each(Object.entries(SERIES))('results with %s', (_, series) => {
-  it('return after a restart, and the next snapshot is small too', async () => {
+describe.each(Object.entries(SERIES))('results with %s', (name, series) => {
+  // The sample has each series on one of the three ways.
+  const tierOf = (way: number) => releaseUnless(Object.keys(SERIES).indexOf(name) % 3 === way)
+
+  it('return after a restart, and the next snapshot is small too', tierOf(0), async () => {
     const directory = newDirectory()
     const first = start(series, { storage: file(directory) })
     const session = await fill(first)
@@ -68,7 +72,7 @@ describe.each(Object.entries(SERIES))('results with %s', (_, series) => {
     expect(inStates(snapshotBytes(directory), series)).toBe(2)
   })
 
-  it('return from an installed snapshot', async () => {
+  it('return from an installed snapshot', tierOf(1), async () => {
     const net = network()
     const place = (id: string) => ({
       id,
@@ -87,7 +91,7 @@ describe.each(Object.entries(SERIES))('results with %s', (_, series) => {
     expectResults(await b.consume(COMMANDS), series)
   })
 
-  it('return from a backup', async () => {
+  it('return from a backup', tierOf(2), async () => {
     const first = start(series, { storage: memory() })
     await fill(first)
     const [backup, storage] = [await first.backup(), memory()]

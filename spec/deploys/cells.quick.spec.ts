@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { cellsMatching, labelOf, SAMPLE, WHOLE, type Cell } from './cells.ts'
+import { cellsMatching, labelOf, outcomeOf, SAMPLE, thinOut, WHOLE, type Cell } from './cells.ts'
 
 const pairsIn = (cells: readonly Cell[]) =>
   new Set(
@@ -11,6 +11,16 @@ const pairsIn = (cells: readonly Cell[]) =>
 
 it('the sample has each edit with each state, past and rollout', () => {
   expect(pairsIn(SAMPLE)).toEqual(pairsIn(WHOLE))
+})
+
+it.each<[string, (cell: Cell) => unknown[]]>([
+  ['edit with each outcome', (cell) => [cell.edit.label, outcomeOf(cell)]],
+  ['kind alone and as a part', ({ kind, isPart }) => [kind, isPart]],
+  ['kind with each past', ({ kind, past }) => [kind, past]],
+  ['kind with each rollout', ({ kind, rollout }) => [kind, rollout]],
+])('the thinned sample of the slow tier keeps each %s', (_, pairOf) => {
+  const pairsOf = (cells: readonly Cell[]) => new Set(cells.map((cell) => pairOf(cell).join()))
+  expect(pairsOf(thinOut(SAMPLE))).toEqual(pairsOf(SAMPLE))
 })
 
 it('a pattern selects one cell, or many', () => {

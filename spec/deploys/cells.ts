@@ -44,6 +44,31 @@ export const SAMPLE: readonly Cell[] = EDITS.flatMap((edit, shift) => {
   }))
 })
 
+/** A cell on SQLite costs six times as much as another, so fewer of them have a trait of their own. */
+function traitsOf(cell: Cell): string[] {
+  const { edit, kind, isPart, past, rollout } = cell
+  const outcome = outcomeOf(cell)
+  const ofEdit = kind === 'SQLite' ? [outcome] : [outcome, kind]
+  return [
+    ...ofEdit.map((trait) => `${edit.label}: ${trait}`),
+    ...[outcome, isPart, past, rollout].map((trait) => `${kind}: ${trait}`),
+    `${past}: ${rollout}`,
+  ]
+}
+
+/** Keeps enough cells for each edit with each of its outcomes, and each kind of state in each situation. */
+export function thinOut(cells: readonly Cell[]): Cell[] {
+  const seen = new Set<string>()
+  return sqliteLast(cells).filter((cell) => {
+    const before = seen.size
+    for (const trait of traitsOf(cell)) seen.add(trait)
+    return seen.size > before
+  })
+}
+
+export const sqliteLast = (cells: readonly Cell[]): Cell[] =>
+  cells.toSorted((a, b) => Number(a.kind === 'SQLite') - Number(b.kind === 'SQLite'))
+
 export const labelOf = ({ edit, kind, isPart, past, rollout }: Cell): string =>
   [edit.label.replaceAll('`', ''), isPart ? `${kind} part` : kind, past, rollout].join(' | ')
 

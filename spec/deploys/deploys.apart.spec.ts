@@ -1,8 +1,8 @@
-import { cellsMatching, SAMPLE } from './cells.ts'
+import { cellsMatching, SAMPLE, thinOut } from './cells.ts'
 import { describeCells } from './describeCells.ts'
 
 // Each restart of libsql collects garbage, which takes long in the heap of a shared process.
 // DEPLOYS='adds an index | table part | snapshots | new disks' runs one cell, and DEPLOYS='| SQLite | | lone' many.
 const pattern = process.env['DEPLOYS']
 
-describeCells(pattern === undefined ? SAMPLE : cellsMatching(pattern))
+describeCells(pattern === undefined ? thinOut(SAMPLE) : cellsMatching(pattern))

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it, onTestFinished } from 'vitest'
 import { removeDirectory } from '../support/removeDirectory.ts'
-import { labelOf, outcomeOf, type Cell } from './cells.ts'
+import { labelOf, outcomeOf, sqliteLast, type Cell } from './cells.ts'
 import { Deployment } from './deployment.ts'
 import { expectLaw } from './law.ts'
 
@@ -21,7 +21,6 @@ export function deploymentFor(cell: Cell): Deployment {
 /** Adds a test for each cell. Its name has the form that the variable `DEPLOYS` takes. */
 export function describeCells(cells: readonly Cell[]): void {
   // Each restart of libsql collects garbage, which discards the optimized code that the other cells gain from.
-  const rankOf = ({ kind }: Cell) => Number(kind === 'SQLite')
-  for (const cell of [...cells].sort((a, b) => rankOf(a) - rankOf(b)))
+  for (const cell of sqliteLast(cells))
     it(`${outcomeOf(cell)}: ${labelOf(cell)}`, () => expectLaw(deploymentFor(cell)))
 }

@@ -10,6 +10,7 @@ import {
   whenReady,
 } from './servers.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
+import { RELEASE } from '../support/releaseTier.ts'
 
 /** Real processes with TCP and files. */
 describe('three servers', () => {
@@ -68,7 +69,7 @@ describe('three servers', () => {
     expect(leader.output()).toContain(`transferred leadership to ${next.id}`)
   })
 
-  test('servers take a snapshot when they are stopped, and start from it', async () => {
+  test('servers take a snapshot when they are stopped, and start from it', RELEASE, async () => {
     servers.startAll()
     const leader = await servers.leader()
     const acknowledged: Acknowledged[] = []
@@ -87,7 +88,7 @@ describe('three servers', () => {
     expect((await fetch(`${again.http}/watch?from=${last}`)).status).toBe(410)
   })
 
-  test('servers stop cleanly, and a single one serves no write', async () => {
+  test('servers stop cleanly, and a single one serves no write', RELEASE, async () => {
     servers.startAll()
     await servers.leader()
     expect(await servers.stop('a', 'SIGTERM')).toEqual({ code: 0, signal: null })

@@ -17,6 +17,7 @@ import { exportEverything } from './inferredTypes.ts'
 import { addDriver, emptyApplication, installPackage } from './installed.ts'
 import { node } from './npm.ts'
 import { operateShop } from './operateShop.ts'
+import { itSampled } from '../support/releaseTier.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'rxraft-install-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }))
@@ -142,14 +143,15 @@ describe('the packed package', { timeout: 240_000 }, () => {
     } as const
   }
 
-  it.each([
+  const bundles = [
+    ['esbuild', '.cjs', true],
     ['esbuild', '.mjs', false],
     ['esbuild', '.mjs', true],
-    ['esbuild', '.cjs', true],
     ['Vite', '.mjs', true],
-  ] as const)(
+  ] as const
+  itSampled(bundles, 3)(
     'a server bundled by %s as %s (minified: %s) runs the dashboard, jobs and SQLite',
-    async (tool, extension, minify) => {
+    async ([tool, extension, minify]) => {
       const bundle = { ...bundleOf('server.js', 'notes.js', 'machine.js'), extension, minify }
       await BUNDLERS[tool](bundle)
       addDriver(bundle.outdir)

@@ -16,6 +16,7 @@ import {
 } from '../adapters/machine/support.ts'
 import { runSqliteTest } from '../../tools/nemesis/sqlite/run.ts'
 import { compile } from '../../tools/rig/bundle.ts'
+import { RELEASE } from '../support/releaseTier.ts'
 
 const execute = promisify(execFile)
 
@@ -72,7 +73,7 @@ describe('SQLite in real processes', () => {
     expect(verdict, problems.join('\n')).toBe('clean')
   })
 
-  it('keeps the sum of the example bank under kill -9', async () => {
+  it('keeps the sum of the example bank under kill -9', RELEASE, async () => {
     const env = { ...process.env, PORTS: (await freePorts(3)).join() }
     const program = compile('examples/bank.ts', { rxraft: 'dist' })
     const { stdout } = await execute(process.execPath, [program], { env, timeout: 120_000 })

@@ -27,7 +27,7 @@ function matching(pattern: string): Selection {
 
 /** These keep the sample within 50 s of processor time. */
 const PAIR_STRIDE = 3
-const HABIT_STRIDE = 7
+const HABIT_STRIDE = 21
 
 /** Some habits act only on members like these, so the sample has them in each state. */
 const ALWAYS = ['node.consume', 'schedule.run']

@@ -1,8 +1,8 @@
 import { databases } from '../sim/durable.ts'
 import type { Mutant } from './mutant.ts'
 
-const COPIES = { spec: 'spec/node/machines/durable/copies.quick.spec.ts' }
-const RESTORES = { spec: 'spec/node/machines/durable/restores.quick.spec.ts' }
+const COPIES = { spec: 'spec/node/machines/durable/copies.spec.ts' }
+const RESTORES = { spec: 'spec/node/machines/durable/restores.spec.ts' }
 
 const defects: readonly Omit<Mutant, 'known'>[] = [
   {

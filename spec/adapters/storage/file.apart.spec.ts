@@ -26,6 +26,7 @@ import {
   saveAll,
 } from '../../../extensions/testing/laws/storage/run.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
+import { itOfVariant } from '../../support/releaseTier.ts'
 
 const directory = temporaryDirectories()
 
@@ -36,22 +37,24 @@ describe('file fulfils the contract of a storage', () => {
   storageLaws(it, () => file(directory(), { segmentSize }))
 })
 describe('file without fsync fulfils the contract of a storage', () => {
-  storageLaws(it, () => file(directory(), { unsafeNoFsync: true, segmentSize }))
+  storageLaws(itOfVariant, () => file(directory(), { unsafeNoFsync: true, segmentSize }))
 })
 // Without these flags, as on Windows and macOS, the next three would repeat the first. Two of them use the pool, as Deno does.
 const withFlags = describe.runIf(
   nodeFileSystem.durableFlag !== 0 || nodeFileSystem.directFlag !== 0,
 )
 withFlags('file with a datasync after each write fulfils the contract of a storage', () => {
-  storageLaws(it, () =>
+  storageLaws(itOfVariant, () =>
     fileStorage({ ...poolFileSystem, durableFlag: 0 }, directory(), segmentSize),
   )
 })
 withFlags('file through the page cache fulfils the contract of a storage', () => {
-  storageLaws(it, () => fileStorage({ ...poolFileSystem, directFlag: 0 }, directory(), segmentSize))
+  storageLaws(itOfVariant, () =>
+    fileStorage({ ...poolFileSystem, directFlag: 0 }, directory(), segmentSize),
+  )
 })
 withFlags('file on a system that refuses direct writes fulfils the contract of a storage', () => {
-  storageLaws(it, () =>
+  storageLaws(itOfVariant, () =>
     fileStorage({ ...nodeFileSystem, preallocate: refusingDirect }, directory(), segmentSize),
   )
 })

@@ -26,6 +26,7 @@ import {
   run,
   save,
 } from '../../../extensions/testing/laws/storage/run.ts'
+import { RELEASE } from '../../support/releaseTier.ts'
 
 const directory = temporaryDirectories()
 const open = (path: string) => file(path, { segmentSize: 16 << 10, unsafeNoFsync: true })
@@ -127,12 +128,16 @@ beforeAll(async () => {
 })
 
 describe('a torn tail is cut off', () => {
-  it('a torn tail is cut off wherever a file of unknown size ends within the last record [F14]', async () => {
-    const [start, end] = offsets.slice(-2) as [number, number]
-    const old = Buffer.from(whole)
-    encodeHeader({ ...decodeHeader(whole, FIRST), size: 0 }).copy(old)
-    for (let at = start + 1; at < end; at++) await expectCut(old.subarray(0, at))
-  })
+  it(
+    'a torn tail is cut off wherever a file of unknown size ends within the last record [F14]',
+    RELEASE,
+    async () => {
+      const [start, end] = offsets.slice(-2) as [number, number]
+      const old = Buffer.from(whole)
+      encodeHeader({ ...decodeHeader(whole, FIRST), size: 0 }).copy(old)
+      for (let at = start + 1; at < end; at++) await expectCut(old.subarray(0, at))
+    },
+  )
 
   it('a torn tail is cut off wherever the preallocated zeros begin within the last record [F14]', async () => {
     const [start, end] = offsets.slice(-2) as [number, number]

@@ -16,6 +16,7 @@ import {
   saveAll,
   type Run,
 } from '../../../extensions/testing/laws/storage/run.ts'
+import { itSampled } from '../../support/releaseTier.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10
@@ -182,12 +183,13 @@ describe('a disk that is full', () => {
     await reopen(fileStorage(nodeFileSystem, path, SEGMENT))
   })
 
-  it.each([
+  const refusals = [
     ['ENOSPC', nodeFileSystem.durableFlag],
     ['EDQUOT', 0],
-  ])(
+  ] as const
+  itSampled(refusals, 2)(
     'the storage waits for space wherever the disk refuses an operation with %s, as Btrfs may [F20]',
-    async (code, durableFlag) => {
+    async ([code, durableFlag]) => {
       const saves = appends(8, 3_000)
       const refusedAt = async (nth: number, fate: CallOutcome): Promise<boolean> => {
         const path = directory()

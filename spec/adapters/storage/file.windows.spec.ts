@@ -21,6 +21,7 @@ import {
 import { storageLaws } from '../../../extensions/testing/laws/storage/storageLaws.ts'
 import { released, temporaryDirectories } from './directories.ts'
 import { faulty, systemError, type Change } from './faulty.ts'
+import { itOfVariant } from '../../support/releaseTier.ts'
 
 const directory = temporaryDirectories()
 const SEGMENT = 16 << 10
@@ -54,7 +55,7 @@ function onWindows(path: string) {
 }
 
 describe('file without renames onto open files fulfils the contract of a storage', () => {
-  storageLaws(it, () => fileStorage(likeWindows(nodeFileSystem), directory(), SEGMENT))
+  storageLaws(itOfVariant, () => fileStorage(likeWindows(nodeFileSystem), directory(), SEGMENT))
 })
 
 describe('without renames onto open files', () => {

@@ -3,6 +3,7 @@ import { RaftError } from '../../../lib/protocol/errors.ts'
 import { proposing, type End, type Proposing } from '../../support/faulty/proposing.ts'
 import { retrying } from './retrying.ts'
 import { casesOf, type Part } from '../../support/sweeps.ts'
+import { itSampled } from '../../support/releaseTier.ts'
 
 export function describeForwarding(part: Part): void {
   describe('forwarded proposals while servers crash, restart and are cut off', () => {
@@ -49,7 +50,8 @@ export function describeForwarding(part: Part): void {
       })
     }
 
-    it.each(casesOf(part, seeds))('retried proposals are applied once: seed %i [F43]', (seed) => {
+    const itOfSeeds = itSampled(casesOf(part, seeds), part === 'slow' ? 8 : 1)
+    itOfSeeds('retried proposals are applied once: seed %i [F43]', (seed) => {
       const { answers, written } = retrying(seed, { forward: true })
       const [words] = written
       for (const other of written) expect(other).toEqual(words)

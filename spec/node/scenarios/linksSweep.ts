@@ -6,6 +6,7 @@ import { seeded } from '../../../extensions/testing/index.ts'
 import { journal } from './support.ts'
 import { casesOf, type Part } from '../../support/sweeps.ts'
 import { cluster } from '../../support/production.ts'
+import { RELEASE } from '../../support/releaseTier.ts'
 
 /** When links fail, in ms. By then the cluster has a leader and is idle. */
 const CUT = 100
@@ -118,17 +119,21 @@ export function describeLinks(part: Part): void {
     )
 
     if (part === 'slow') {
-      it('a cluster of five servers finds a leader with a hundred random sets of broken links', () => {
-        for (let seed = 1; seed <= 100; seed++) {
-          const random = seeded(seed)
-          const share = random()
-          check(
-            five,
-            whole.filter(() => random() < share),
-            seed,
-          )
-        }
-      })
+      it(
+        'a cluster of five servers finds a leader with a hundred random sets of broken links',
+        RELEASE,
+        () => {
+          for (let seed = 1; seed <= 100; seed++) {
+            const random = seeded(seed)
+            const share = random()
+            check(
+              five,
+              whole.filter(() => random() < share),
+              seed,
+            )
+          }
+        },
+      )
     }
   })
 }

@@ -6,6 +6,7 @@ import type { NodeId } from '../../../lib/protocol/types.ts'
 import { journal } from './support.ts'
 import { casesOf, type Part } from '../../support/sweeps.ts'
 import { cluster } from '../../support/production.ts'
+import { itSampled } from '../../support/releaseTier.ts'
 
 const WORDS = [...'pqrstuvwxyz']
 /** Time of the first word, in ms. By then there is a leader, even after an earlier loss. */
@@ -70,9 +71,10 @@ export function describeLoss(part: Part): void {
     const kinds = ['append', 'appended', 'heartbeat', 'heartbeatReply', 'any'] as const
     const cases = kinds.flatMap((kind) => [1, 2, 256].map((window) => [kind, window] as const))
 
-    it.each(casesOf(part, cases))(
+    // The sample has each kind with the default window.
+    itSampled(casesOf(part, cases), part === 'slow' ? 3 : 1)(
       'the leader makes up for one lost message of kind %s, with a window of %i',
-      (lost, window) => {
+      ([lost, window]) => {
         const all = write(() => false, window).counts.get(lost)!
         expect(all).toBeGreaterThan(10)
         for (let nth = 1; nth <= all; nth++) {

@@ -11,7 +11,7 @@ import {
   type Observable,
   type SchedulerAction,
 } from 'rxjs'
-import { describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it } from 'vitest'
 import type { Append } from '../../../../lib/protocol/messages.ts'
 import type { Saved } from '../../../../lib/protocol/storage.ts'
 import type { Storage } from '../../../../lib/types/adapterTypes.ts'
@@ -23,6 +23,7 @@ import type { Fault, FaultEvent } from '../../../../extensions/testing/simulatio
 import { shrink } from '../../../../extensions/testing/simulation/shrink.ts'
 import { simulate, type Report } from '../../../../extensions/testing/simulation/simulate.ts'
 import type { StoreOptions } from '../../../../extensions/testing/simulation/workload/store.ts'
+import { itSampled } from '../../../support/releaseTier.ts'
 
 const small = { nodes: 3, seed: 2, duration: 5_000 } as const
 
@@ -38,7 +39,8 @@ describe('a simulation', () => {
     expect(simulate({ ...small, seed: 4 }).hash).not.toBe(one.hash)
   })
 
-  it.each(Array.from({ length: 20 }, (_, i) => i + 1))('seed %i passes', (seed) => {
+  const seeds = Array.from({ length: 20 }, (_, i) => i + 1)
+  itSampled(seeds, 8)('seed %i passes', (seed) => {
     const report = simulate({ nodes: 5, seed, duration: 10_000 })
     expect(report.violations).toEqual([])
     expect(report.elections).toBeGreaterThan(0)
@@ -87,10 +89,14 @@ describe('a simulation', () => {
 })
 
 describe('faults', () => {
+  let quiet: Report
+  beforeAll(() => {
+    quiet = simulate({ ...small, nodes: 5, faults: [] })
+  })
+
   it.each([...survivable, 'wipeDisk' as const])(
     'the fault %s is injected and has an effect',
     (kind) => {
-      const quiet = simulate({ ...small, nodes: 5, faults: [] })
       const isRare = (['flipBit', 'flipSnapshot', 'wipeDisk'] as string[]).includes(kind)
       // A server has to be down for a while before it gets a snapshot.
       const kinds = kind === 'garbleChunk' ? ([kind, 'pause'] as const) : [kind]
