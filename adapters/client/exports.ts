@@ -12,6 +12,7 @@ export {
 } from '../../lib/protocol/errors.ts'
 export { SessionExpired } from '../../lib/protocol/requests/sessions.ts'
 export { bytes, msgpack, NotReplicable, Undecodable, type Codec } from '../../lib/codec.ts'
+export type { ConnectionStatus } from './connect/connectionStatus.ts'
 export type { ProposeResult } from './connect/requests.ts'
 export { Closed, Failed, Refused, Rejected, type Happened, type Proposed } from './deprecated.ts'
 export type { Client, Committed, ConnectOptions } from './connect/connect.ts'
@@ -19,6 +20,7 @@ export type {
   AwaitableClient,
   ClientFor,
   ClientOf,
+  ConnectedClient,
   LiveClient,
   TypedClient,
 } from './connect/typedClient.ts'

@@ -61,7 +61,7 @@ export const OPTION_NAMES = {
   recoverCluster: 'cluster id address dryRun',
   waitForDirectory: 'timeout',
 
-  connect: `servers token WebSocket machine codec results timeout maxInFlight ordered maxWaiting
+  connect: `servers token WebSocket machine codec results timeout maxInFlight ordered maxWaiting discover
     ${CONNECTION} ${DIALING}`,
   'client.propose': 'timeout project',
   'client.apply': 'timeout signal',

@@ -15,6 +15,8 @@ export class Announcement {
       server.send({
         write: this.write,
         received: () => undefined,
+        // Workers and holders of locks announce themselves, and must renew their leases in time.
+        isUrgent: () => true,
         failed: forget,
         dropped: forget,
       })

@@ -1,4 +1,5 @@
 import { ConfigError } from '../../../lib/protocol/errors.ts'
+import { MAX_MISSED_PINGS } from '../../net/keepAlive.ts'
 import { resolveLimits, type ConnectionLimits } from '../../net/limits.ts'
 import type { TcpOptions } from '../../transport/tcp/settings.ts'
 import { checkCluster } from '../protocol/checkCluster.ts'
@@ -13,6 +14,10 @@ export interface ClientConfig
   /** Shows every server that a session belongs to this client. */
   readonly sessionSecret: Uint8Array
   readonly cluster: string
+  /** Milliseconds between two pings, unless the client is idle. */
+  readonly pingInterval: number
+  /** Whether the client pings seldom while nothing waits. */
+  readonly mayRest: boolean
   /** The token that it shows when it opens a WebSocket. */
   readonly token?: string
 }
@@ -21,14 +26,49 @@ export type ClientConfigOptions = Pick<
   ClientConfig,
   'cluster' | 'secret' | 'tls' | 'insecureTrustNetwork'
 > &
-  Partial<ConnectionLimits> & { readonly token?: string | undefined }
+  Partial<ConnectionLimits> & { readonly servers?: readonly string[] } & {
+    readonly token?: string | undefined
+  }
+
+type Timing = Pick<ConnectionLimits, 'connectTimeout' | 'helloTimeout' | 'idleTimeout' | 'backoff'>
+
+const OVER_TCP: Timing = {
+  connectTimeout: 5_000,
+  helloTimeout: 5_000,
+  idleTimeout: 2_000,
+  backoff: [50, 2_000],
+}
+
+/** After failures, Chromium delays a WebSocket by up to 5 s. TCP, TLS and HTTP then take up to four round trips. */
+const OVER_WEB_SOCKETS: Timing = {
+  connectTimeout: 15_000,
+  helloTimeout: 10_000,
+  idleTimeout: 5_000,
+  backoff: [100, 4_000],
+}
+
+function resolveTiming(options: ClientConfigOptions) {
+  const isWeb = String(options.servers).includes('/')
+  const defaults = isWeb ? OVER_WEB_SOCKETS : OVER_TCP
+  return {
+    ...resolveLimits({
+      ...options,
+      connectTimeout: options.connectTimeout ?? defaults.connectTimeout,
+      helloTimeout: options.helloTimeout ?? defaults.helloTimeout,
+      idleTimeout: options.idleTimeout ?? defaults.idleTimeout,
+      backoff: options.backoff ?? defaults.backoff,
+    }),
+    pingInterval: (options.idleTimeout ?? OVER_TCP.idleTimeout) / MAX_MISSED_PINGS,
+    mayRest: isWeb && options.idleTimeout === undefined,
+  }
+}
 
 /** Fills in the defaults. Throws `ConfigError`. */
 export function resolveClientConfig(options: ClientConfigOptions): ClientConfig {
   const { cluster, secret, tls, insecureTrustNetwork, token } = options
   checkCluster(cluster)
   return {
-    ...resolveLimits(options),
+    ...resolveTiming(options),
     id: `client-${randomId()}`,
     sessionSecret: crypto.getRandomValues(new Uint8Array(32)),
     cluster,

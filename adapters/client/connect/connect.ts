@@ -7,6 +7,7 @@ import type { DurableMachine } from '../../../lib/types/durableMachine.ts'
 import type { Machine } from '../../../lib/types/machine.ts'
 import type { TcpOptions } from '../../transport/tcp/settings.ts'
 import { Announcement } from './announcements.ts'
+import { callTimeouts } from './callTimeouts.ts'
 import { liveQuery } from './liveQuery.ts'
 import { RequestRouter } from './requestRouter.ts'
 import { allCommands, watchLog, exposedTopic } from './watchLog.ts'
@@ -19,7 +20,7 @@ import {
   type ProposeResult,
 } from './requests.ts'
 import { resolveEndpoints, type ParseEndpoint } from './endpoint.ts'
-import type { Client, Committed, LiveClient } from './typedClient.ts'
+import type { Client, Committed, ConnectedClient, LiveClient } from './typedClient.ts'
 import { withBoundary } from './withBoundary.ts'
 import { checkNames } from '../../../lib/options/names.ts'
 
@@ -33,17 +34,7 @@ export interface ConnectOptions<
   A = unknown,
 > extends Pick<
   TcpOptions,
-  | 'cluster'
-  | 'tls'
-  | 'insecureTrustNetwork'
-  | 'maxFrameBytes'
-  | 'connectTimeout'
-  | 'helloTimeout'
-  | 'idleTimeout'
-  | 'backoff'
-  | 'random'
-  | 'scheduler'
-  | 'strict'
+  'cluster' | 'tls' | 'insecureTrustNetwork' | 'maxFrameBytes' | 'random' | 'scheduler' | 'strict'
 > {
   /**
    * Addresses at which servers listen to clients, at least one: `HOST:PORT`, or `ws://HOST:PORT/PATH` and `wss://…`,
@@ -73,9 +64,29 @@ export interface ConnectOptions<
   readonly results?: Codec<R>
   /**
    * Milliseconds for a command or a query, all attempts together. Range: above 0 to 2,147,483,647, or `Infinity`.
-   * Default: 10,000.
+   * Default: 10,000, not counting the time in which a slow link connects or carries bytes.
    */
   readonly timeout?: number
+  /** Milliseconds to open a connection. Range: 1 to 600,000. Default: 15,000 for WebSockets, 5,000 for TCP. */
+  readonly connectTimeout?: number
+  /** Milliseconds for the handshake. Range: 10 to 600,000. Default: 10,000 for WebSockets, 5,000 for TCP. */
+  readonly helloTimeout?: number
+  /**
+   * Milliseconds without a byte from a server after which the client connects again. It pings four times in that
+   * time. Range: 20 to 600,000. Default: 2,000 for TCP. For WebSockets 5,000 while a call waits, and otherwise a ping
+   * every 25 s.
+   */
+  readonly idleTimeout?: number
+  /**
+   * The shortest and the longest pause before another attempt to connect, in ms. It doubles, and half of it is random.
+   * Range: 1 to 600,000. Default: `[100, 4000]` for WebSockets, `[50, 2000]` for TCP.
+   */
+  readonly backoff?: readonly [min: number, max: number]
+  /**
+   * Whether the client also connects to the addresses that servers tell with `addressOf`. Turn it off where it cannot
+   * reach those. Default: `true`.
+   */
+  readonly discover?: boolean
   /** Requests that may be in flight at a time. Further ones wait. Range: 1 to 16,384. Default: 1,024. */
   readonly maxInFlight?: number
   /**
@@ -96,29 +107,32 @@ export function createClient<S, C, R, Q, A>(
   createParser: (config: ClientConfig) => ParseEndpoint,
 ): Client<C, R, Q, A> {
   checkNames('connect', options, options.strict)
-  const { timeout: defaultTimeout = 10_000, codec = msgpack<C>() } = options
+  const { codec = msgpack<C>() } = options
   const queries = request<Q>('question')
   const values = request<unknown>('what')
   const { router, deadlines, scheduler } = createRouter(options, values, createParser)
-  const client: Client<C, R, Q, A> & LiveClient<Q, A> = {
+  const timeoutOf = callTimeouts(deadlines, router.pool, options.timeout)
+  const client: Client<C, R, Q, A> & LiveClient<Q, A> & ConnectedClient = {
+    connection$: router.pool.status$,
     propose: (command, given = {}) => {
-      const { timeout = defaultTimeout, project = sameValue } = given
+      const { project = sameValue } = given
+      const timeout = timeoutOf(given.timeout)
       const bytes = tryEncode(codec, command)
       if (bytes instanceof RaftError) return throwError(() => bytes)
       const pending = new PendingProposal<R>(bytes, router)
       return new Observable(
-        (subscriber) =>
-          new ResultSubscription(pending, router, subscriber, project, timeout, deadlines),
+        (subscriber) => new ResultSubscription(pending, router, subscriber, project, timeout),
       )
     },
     query: (question, given = {}) => {
-      const { consistency = 'linearizable', timeout = defaultTimeout } = given
+      const { consistency = 'linearizable' } = given
+      const timeout = timeoutOf(given.timeout)
       const bytes = tryEncode(queries, question)
       if (bytes instanceof RaftError) return throwError(() => bytes)
       return new Observable((subscriber) => {
         const pending = new PendingQuery(bytes, consistency, subscriber, router)
-        const onDeadline = (): void => subscriber.error(router.timeoutError(pending, timeout))
-        const limit = deadlines.set(timeout, { onDeadline })
+        const onDeadline = (): void => subscriber.error(router.timeoutError(pending, timeout.ms))
+        const limit = timeout.deadlines.set(timeout.ms, { onDeadline })
         const refusal = router.submit(pending)
         if (refusal !== undefined) subscriber.error(refusal)
         return limit
@@ -127,7 +141,7 @@ export function createClient<S, C, R, Q, A>(
     liveQuery: (question, isEqual) => {
       const bytes = tryEncode(queries, question)
       if (bytes instanceof RaftError) return throwError(() => bytes)
-      return liveQuery({ router, deadlines, values, timeout: defaultTimeout }, bytes, isEqual)
+      return liveQuery({ router, values, timeout: timeoutOf() }, bytes, isEqual)
     },
     ...watchMethods(router, codec, values),
     close: () => {
@@ -201,7 +215,7 @@ function createRouter<S, C, R, Q, A>(
     maxWaiting = 65_536,
     scheduler = monotonicScheduler,
   } = options
-  const { ordered = true } = options
+  const { ordered = true, discover = true } = options
   const config = resolveClientConfig({ ...options, scheduler })
   if (!(servers?.length > 0) || typeof servers === 'string') {
     throw new ConfigError('servers', servers, "addresses, such as ['127.0.0.1:9001']")
@@ -215,6 +229,7 @@ function createRouter<S, C, R, Q, A>(
     ...resolveEndpoints(createParser(config), servers),
     maxInFlight,
     ordered,
+    discover,
     maxWaiting,
     deadlines,
     codecs: { results: results, values },

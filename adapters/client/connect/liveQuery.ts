@@ -8,21 +8,21 @@ import {
 } from 'rxjs'
 import type { Codec } from '../../../lib/codec.ts'
 import { Timeout, type RaftError } from '../../../lib/protocol/errors.ts'
-import type { Deadlines } from '../../../lib/support/deadlines.ts'
 import { REQUEST } from '../protocol/codes.ts'
-import { ServerError, Unreachable } from '../protocol/errors.ts'
+import { ServerError } from '../protocol/errors.ts'
+import type { CallTimeout } from './callTimeouts.ts'
 import type { ConnectionWaiter } from './connectionWaiters.ts'
 import { describeServers } from './describeServers.ts'
 import type { RequestRouter } from './requestRouter.ts'
 import type { ServerConnection } from './serverConnection.ts'
+import { notConnected } from './timeoutError.ts'
 
 /** What the live queries of a client share. */
 interface Context {
   readonly router: RequestRouter
-  readonly deadlines: Deadlines
   readonly values: Codec<unknown>
-  /** Milliseconds that a live query may be without a server. */
-  readonly timeout: number
+  /** How long a live query may be without a server. */
+  readonly timeout: CallTimeout
 }
 
 /** Emits the answer to a question, and then each one that differs, from any server that is up to date. */
@@ -66,8 +66,8 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
 
   connect(): void {
     if (this.subscriber.closed) return
-    const { router, deadlines, timeout } = this.context
-    this.#deadline ??= deadlines.set(timeout, this)
+    const { router, timeout } = this.context
+    this.#deadline ??= timeout.deadlines.set(timeout.ms, this)
     this.#stopWaiting = router.waitForConnection(this)
   }
 
@@ -93,6 +93,7 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
         this.#refusals.set(server, error.message)
         this.#connectLater()
       },
+      isUrgent: () => this.#deadline !== undefined,
       dropped: () => this.connect(),
     })
     this.#stopAttempt = () => server.cancel(id)
@@ -100,13 +101,13 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
 
   onDeadline(): void {
     const { router, timeout } = this.context
+    if (!router.pool.isConnected) return this.fail(notConnected(router.pool, timeout.ms))
     const reason = describeServers(router.pool.servers, (server) =>
       knowsLiveQueries(server)
         ? this.#refusals.get(server)
         : 'runs rxraft 0.5 or earlier, which has no liveQuery for clients: upgrade it',
     )
-    const isConnected = router.pool.servers.some(({ isOpen }) => isOpen)
-    this.fail(isConnected ? new Timeout(timeout, 'none', reason) : new Unreachable(timeout, reason))
+    this.fail(new Timeout(timeout.ms, 'none', reason))
   }
 
   fail(error: RaftError): void {

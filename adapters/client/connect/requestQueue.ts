@@ -12,6 +12,16 @@ export class RequestQueue {
     return this.#new.length
   }
 
+  get isEmpty(): boolean {
+    return this.length + this.#returned.length === 0
+  }
+
+  /** Removes the first requests while nobody waits for them. They would fill the queue during an outage. */
+  dropAbandoned(): void {
+    while ((this.#returned.at(-1) ?? this.#new.first)?.hasObservers === false)
+      this.shift()!.abandon()
+  }
+
   push(request: PendingRequest): void {
     request.phase = 'queued'
     this.#new.push(request)

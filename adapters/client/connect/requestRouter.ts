@@ -1,13 +1,12 @@
 import { Subject } from 'rxjs'
-import { Overloaded, Timeout, type RaftError } from '../../../lib/protocol/errors.ts'
+import { Overloaded, type RaftError } from '../../../lib/protocol/errors.ts'
 import type { Deadlines } from '../../../lib/support/deadlines.ts'
 import type { ConnectionFailure } from '../../net/failure.ts'
 import { REQUEST } from '../protocol/codes.ts'
-import { ClientClosed, AuthenticationFailed, Unreachable } from '../protocol/errors.ts'
+import { ClientClosed, AuthenticationFailed } from '../protocol/errors.ts'
 import type { ServerConnection, RequestHandler } from './serverConnection.ts'
 import { ConnectionWaiters, type ConnectionWaiter } from './connectionWaiters.ts'
 import type { ClientConfig } from './clientConfig.ts'
-import { describeServers } from './describeServers.ts'
 import { RequestQueue } from './requestQueue.ts'
 import {
   PendingProposal,
@@ -17,6 +16,7 @@ import {
 } from './requests.ts'
 import { ServerPool, type PoolOwner, type ServerPoolOptions } from './serverPool.ts'
 import { ClientSession } from './session.ts'
+import { timeoutError } from './timeoutError.ts'
 
 export interface RequestRouterOptions extends ServerPoolOptions {
   readonly maxInFlight: number
@@ -58,7 +58,6 @@ export class RequestRouter implements PoolOwner, RequestOwner {
   #backoff: Backoff | undefined
   #inFlight = 0
   #ordinal = 0
-  #refusal: AuthenticationFailed | undefined
 
   constructor(
     config: ClientConfig,
@@ -69,8 +68,8 @@ export class RequestRouter implements PoolOwner, RequestOwner {
 
   submit(request: PendingRequest): RaftError | undefined {
     if (this.pool.isClosed) return new ClientClosed(request.outcome)
-    if (this.#refusal !== undefined) return this.#refusal
     const { maxWaiting } = this.options
+    if (this.pool.route === undefined) this.#queue.dropAbandoned()
     if (this.#queue.length >= maxWaiting) {
       return new Overloaded(`${maxWaiting} requests wait already: try again later`)
     }
@@ -80,28 +79,23 @@ export class RequestRouter implements PoolOwner, RequestOwner {
     const overtakes = this.#backoff?.holdsCommands === true && request instanceof PendingQuery
     if (overtakes && route !== undefined && this.#canSend(route)) this.#send(request, route)
     else this.#queue.push(request)
-    this.#pump()
+    if (route === undefined) this.pool.demand()
+    else this.#pump()
     return undefined
   }
 
   timeoutError(request: PendingRequest, ms: number): RaftError {
-    const { outcome, refusal, phase } = request
-    const isCommand = request instanceof PendingProposal
-    if (outcome === 'unknown' || (phase === 'sent' && isCommand)) return new Timeout(ms, 'unknown')
-    if (refusal !== undefined) return refusal
-    if (this.#session.phase === 'opening' && isCommand)
-      return new Timeout(ms, 'none', 'the leader has not opened a session for this client yet')
-    return phase === 'sent'
-      ? new Timeout(ms, 'none')
-      : new Unreachable(ms, describeServers(this.pool.servers))
+    return timeoutError(request, ms, this.pool, this.#session.phase === 'opening')
   }
 
   /** Gives the waiter a connection, once. The returned function cancels that. */
   waitForConnection(waiter: ConnectionWaiter): () => void {
-    if (this.pool.isClosed) waiter.complete()
-    else if (this.#refusal !== undefined) waiter.fail(this.#refusal)
-    else return this.#connectionWaiters.add(waiter)
-    return () => undefined
+    if (this.pool.isClosed) {
+      waiter.complete()
+      return () => undefined
+    }
+    if (!this.pool.isConnected) this.pool.demand()
+    return this.#connectionWaiters.add(waiter)
   }
 
   /** Calls `what` after the retry delay. The returned function cancels that. */
@@ -135,16 +129,21 @@ export class RequestRouter implements PoolOwner, RequestOwner {
     this.#pump()
   }
 
+  hasCalls(): boolean {
+    this.#queue.dropAbandoned()
+    return !this.#queue.isEmpty
+  }
+
   resume(): void {
-    this.#refusal = undefined
     this.#endBackoff()
     this.#connectionWaiters.notify()
   }
 
   refuseAll(cause: ConnectionFailure): void {
-    const refusal = (this.#refusal = new AuthenticationFailed(cause.message, 'none', { cause }))
+    const refusal = new AuthenticationFailed(cause.message, 'none', { cause })
+    const waiters = this.#connectionWaiters.removeAll()
     this.#failAll(({ outcome }) => new AuthenticationFailed(cause.message, outcome, { cause }))
-    for (const waiter of this.#connectionWaiters.removeAll()) waiter.fail(refusal)
+    for (const waiter of waiters) waiter.fail(refusal)
   }
 
   drained(): void {

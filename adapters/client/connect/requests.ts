@@ -8,11 +8,12 @@ import {
 } from '../../../lib/protocol/errors.ts'
 import { SessionExpired } from '../../../lib/protocol/requests/sessions.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
-import type { Deadlines, DeadlineObserver } from '../../../lib/support/deadlines.ts'
+import type { DeadlineObserver } from '../../../lib/support/deadlines.ts'
 import type { Consistency } from '../../../lib/types/node.ts'
 import { CONSISTENCY, REQUEST } from '../protocol/codes.ts'
 import { InvalidRequest, ResultLost, ServerError } from '../protocol/errors.ts'
 import type { FrameWriter } from '../protocol/frameWriter.ts'
+import type { CallTimeout } from './callTimeouts.ts'
 import type { RequestHandler } from './serverConnection.ts'
 import type { ClientSession } from './session.ts'
 
@@ -238,10 +239,9 @@ export class ResultSubscription<R, T>
     private readonly router: RequestOwner,
     private readonly subscriber: Subscriber<T>,
     private readonly project: (proposed: ProposeResult<R>) => T,
-    private readonly timeout: number,
-    deadlines: Deadlines,
+    private readonly timeout: CallTimeout,
   ) {
-    this.#timer = deadlines.set(timeout, this)
+    this.#timer = timeout.deadlines.set(timeout.ms, this)
     const refusal = proposal.addObserver(this) ? router.submit(proposal) : undefined
     if (refusal !== undefined) subscriber.error(refusal)
   }
@@ -262,7 +262,7 @@ export class ResultSubscription<R, T>
   }
 
   onDeadline(): void {
-    this.subscriber.error(this.router.timeoutError(this.proposal, this.timeout))
+    this.subscriber.error(this.router.timeoutError(this.proposal, this.timeout.ms))
   }
 
   unsubscribe(): void {

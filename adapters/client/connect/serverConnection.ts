@@ -1,13 +1,10 @@
-import { concatMap, defer, repeat, retry, Subscription, tap, timer, type Observable } from 'rxjs'
 import type { RaftError } from '../../../lib/protocol/errors.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
 import { rangeDecoder, type Codec } from '../../../lib/codec.ts'
 import { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
-import { backoff } from '../../net/backoff.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { malformed, type Frame, type Malformed } from '../../net/frame.ts'
-import { KeepAlive } from '../../net/keepAlive.ts'
 import { IDENTITY, REQUEST, REQUEST_HEADER_BYTES, KEEP_ORDER, RESPONSE } from '../protocol/codes.ts'
 import { decodeGreeting, GREETING, NO_CAPABILITIES } from '../protocol/greeting.ts'
 import { ByteReader } from '../protocol/byteReader.ts'
@@ -15,6 +12,9 @@ import { decodeError } from '../protocol/errorCodec.ts'
 import type { ClientConfig } from './clientConfig.ts'
 import { frameWithoutItems, FrameWriter } from '../protocol/frameWriter.ts'
 import type { ConnectedServer, Endpoint } from './endpoint.ts'
+import { isAboutThisServer } from '../protocol/errors.ts'
+import { Dialer } from './dialer.ts'
+import { Heartbeat } from './heartbeat.ts'
 
 /** Who leads, as a server says. */
 export interface LeaderInfo {
@@ -38,6 +38,8 @@ export interface RequestHandler {
   readonly progressed?: (index: Index) => void
   /** Called when the server tells the identity of its cluster. */
   readonly identified?: () => void
+  /** Whether a stream needs to know soon of a lost connection. Calls always do. */
+  readonly isUrgent?: () => boolean
   readonly failed: (error: RaftError) => void
   /** Called when no answer will come: the connection is lost, or another server leads. */
   readonly dropped?: () => void
@@ -60,9 +62,14 @@ export interface ConnectionOwner {
   /** The connection is open, or its server has told who leads. */
   readonly changed: () => void
   /** The connection ended, or could not be made. `handlers` are those of the requests in flight on it. */
-  readonly lost: (reason: ConnectionFailure, handlers: readonly RequestHandler[]) => void
+  readonly lost: (handlers: readonly RequestHandler[]) => void
   /** The connection can take more requests. */
   readonly drained: () => void
+  /** The `trouble` of the server has changed. */
+  readonly review: () => void
+  readonly ticked: () => void
+  /** The link to the server has spent these milliseconds connecting, or carrying bytes. */
+  readonly delayed: (server: ServerConnection, ms: number) => void
 }
 
 /** How a server encodes results of commands, and all other values. */
@@ -86,9 +93,13 @@ export class ServerConnection {
   /** The identity of the server's cluster, once it is known. Earlier versions do not tell it. */
   identity: unknown
   capabilities = NO_CAPABILITIES
-  /** Why the latest attempt failed. */
+  /** Why the latest attempt failed, or the latest connection ended. */
   failure: ConnectionFailure | undefined
-  readonly #dialling = new Subscription()
+  /** Whether an attempt has failed since the connection was last open. */
+  isDown = false
+  /** What the server has said of itself in its latest response, if that was a refusal. */
+  #complaint: string | undefined
+  readonly #dialer: Dialer
   readonly #handlers = new SequenceMap<RequestHandler>()
   readonly #readResult: DecodeRange
   readonly #readAnswer: DecodeRange
@@ -100,8 +111,7 @@ export class ServerConnection {
   #isFlushing = false
   #isInOrder = false
   #nextId = 1
-  #keepAlive: KeepAlive | undefined
-  #attempt = 0
+  #heartbeat: Heartbeat | undefined
 
   constructor(
     readonly endpoint: Endpoint,
@@ -111,6 +121,10 @@ export class ServerConnection {
   ) {
     this.#readResult = rangeDecoder(codecs.results)
     this.#readAnswer = rangeDecoder(codecs.values)
+    this.#dialer = new Dialer(endpoint, config, {
+      connected: (server, ms) => this.#establish(server, ms),
+      lost: (reason) => this.#lost(reason),
+    })
   }
 
   get isOpen(): boolean {
@@ -126,6 +140,11 @@ export class ServerConnection {
     return this.knowsLeader && this.leaderInfo!.id === this.id
   }
 
+  /** Why this open server cannot serve at the moment. */
+  get trouble(): string | undefined {
+    return this.knowsLeader ? this.#complaint : 'knows no leader'
+  }
+
   /** Whether no more requests should be written at the moment. */
   get isFull(): boolean {
     const unsent = this.#connection?.socket.writableLength ?? 0
@@ -133,20 +152,31 @@ export class ServerConnection {
   }
 
   start(): void {
-    const { backoff: range, random, scheduler } = this.config
-    const pause = () => timer(backoff(++this.#attempt, range, random), scheduler)
-    const dial$ = defer(() => this.#dial()).pipe(
-      tap({ error: (cause: unknown) => this.#lost(asFailure(cause)) }),
-      retry({ delay: pause }),
-      repeat({ delay: pause }),
-    )
-    this.#dialling.add(dial$.subscribe())
+    this.#dialer.start()
   }
 
   stop(): void {
-    this.#dialling.unsubscribe()
+    this.#dialer.stop()
+    this.#heartbeat?.stop()
     this.#connection?.close(new ConnectionFailure('peer-disconnected', 'the client is closed'))
     this.#connection = undefined
+  }
+
+  /** Dials soon, unless the connection is open or an attempt runs. */
+  hurry(): void {
+    this.#dialer.hurry()
+  }
+
+  /** The network may have changed. An attempt that began on another network would hang until its timeout. */
+  probe(isNewNetwork: boolean): void {
+    if (this.#heartbeat !== undefined) this.#heartbeat.probe()
+    else if (isNewNetwork) this.#dialer.start()
+    else this.hurry()
+  }
+
+  /** Ends the connection, because the address may lead to a better server next time. */
+  leave(reason: string): void {
+    this.#heartbeat?.leave(reason)
   }
 
   send(handler: RequestHandler): number {
@@ -154,6 +184,7 @@ export class ServerConnection {
     this.#nextId = id === 0xffff_ffff ? 1 : id + 1
     this.#handlers.set(id, handler)
     this.write(handler, id)
+    this.#heartbeat?.wake()
     return id
   }
 
@@ -218,29 +249,20 @@ export class ServerConnection {
     return recalled.map(([, handler]) => handler)
   }
 
-  /** Call this four times in each idle timeout. */
-  checkHeartbeat(): void {
-    if (this.#connection === undefined) return
-    this.#keepAlive!.isSilent()
-    // Servers do not ping clients, and close a connection on which nothing arrives.
-    // The number warns the server that this client may hang up though it lives.
-    this.#keepAlive!.ping(this.#keepAlive!.missed)
+  #isUrgent(): boolean {
+    if (!this.config.mayRest || !this.capabilities.asksForPings) return true
+    return [...this.#handlers].some(([, it]) => it.isUrgent?.() ?? it.received === undefined)
   }
 
-  /** Connects, and errors when the connection ends. */
-  #dial(): Observable<never> {
-    return this.endpoint.connect().pipe(
-      tap((server) => this.#establish(server)),
-      concatMap(({ connection }) => connection.end$),
-    )
-  }
-
-  #establish({ connection, id }: ConnectedServer): void {
+  #establish({ connection, id }: ConnectedServer, dialMs: number): void {
     this.id = id
     this.#connection = connection
-    this.#attempt = 0
-    this.#keepAlive = new KeepAlive(connection)
-    this.failure = undefined
+    this.#heartbeat = new Heartbeat(connection, this.config, {
+      isUrgent: () => this.#isUrgent(),
+      ticked: () => this.owner.ticked(),
+      delayed: (ms) => this.owner.delayed(this, ms),
+    })
+    this.owner.delayed(this, dialMs)
     this.capabilities = NO_CAPABILITIES
     this.#acknowledged = NO_SESSION
     this.#writer = new FrameWriter(REQUEST_HEADER_BYTES)
@@ -252,13 +274,15 @@ export class ServerConnection {
   }
 
   #lost(reason: ConnectionFailure): void {
-    this.#connection = this.leaderInfo = this.identity = undefined
+    this.isDown = !this.isOpen
+    this.#heartbeat?.stop()
+    this.#connection = this.#heartbeat = this.leaderInfo = this.identity = undefined
     this.failure = reason
-    this.owner.lost(reason, this.recallAll())
+    this.owner.lost(this.recallAll())
   }
 
   #onFrame({ type, head, body }: Frame): Malformed | void {
-    if (type === 'pong') return undefined
+    if (type === 'pong') return this.#heartbeat?.onPong(head)
     if (type !== 'message') return malformed(`unexpected frame of type ${type} from a server`)
     if (head.length > 0) return malformed(`a head of ${head.length} bytes`)
     const items = new ByteReader(body)
@@ -270,6 +294,7 @@ export class ServerConnection {
   }
 
   #onResponse(code: number, id: number, items: ByteReader): string | undefined {
+    if (this.#complaint !== undefined && isResult(code)) this.#setComplaint(undefined)
     switch (code) {
       case RESPONSE.applied: {
         const index = items.u53()
@@ -333,7 +358,14 @@ export class ServerConnection {
     const error = decodeError(bytes, this.codecs.values)
     if (error === undefined) return 'malformed error'
     this.#handlers.remove(id)?.failed(error)
+    if (isAboutThisServer(error)) this.#setComplaint(error.message)
     return undefined
+  }
+
+  #setComplaint(complaint: string | undefined): void {
+    if (complaint === this.#complaint) return
+    this.#complaint = complaint
+    this.owner.review()
   }
 
   #onLeaderInfo(items: ByteReader): undefined {
@@ -342,6 +374,8 @@ export class ServerConnection {
     const [id, address] = [decoder.decode(items.readBytes()), decoder.decode(items.readBytes())]
     if (items.isBroken) return
     this.leaderInfo = { term, id, address }
+    this.failure = this.#complaint = undefined
+    this.isDown = false
     this.owner.changed()
   }
 
@@ -361,7 +395,5 @@ export class ServerConnection {
   }
 }
 
-const asFailure = (cause: unknown): ConnectionFailure =>
-  cause instanceof ConnectionFailure
-    ? cause
-    : new ConnectionFailure('peer-refused', String(cause), { cause })
+const isResult = (code: number): boolean =>
+  code === RESPONSE.applied || code === RESPONSE.answer || code === RESPONSE.event

@@ -1,14 +1,17 @@
-import { interval, Subscription } from 'rxjs'
+import { distinctUntilChanged, ReplaySubject, Subscription } from 'rxjs'
 import type { ConnectionFailure } from '../../net/failure.ts'
-import { MAX_MISSED_PINGS } from '../../net/keepAlive.ts'
 import type { Announcement } from './announcements.ts'
 import type { ClientConfig } from './clientConfig.ts'
+import type { ConnectionStatus } from './connectionStatus.ts'
+import { describeServers, takesNoCommands } from './describeServers.ts'
 import type { Endpoint } from './endpoint.ts'
+import { pageEvents } from './pageEvents.ts'
+import { Redial } from './redial.ts'
+import { latestLeader, RouteChoice } from './routeChoice.ts'
 import {
   ServerConnection,
   type Codecs,
   type ConnectionOwner,
-  type LeaderInfo,
   type RequestHandler,
 } from './serverConnection.ts'
 
@@ -16,11 +19,14 @@ export interface ServerPoolOptions {
   readonly servers: readonly Endpoint[]
   /** Reads an address that a server told. Throws `ConfigError` for one that must not be dialled. */
   readonly locate: (address: string) => Endpoint
+  readonly discover: boolean
   readonly codecs: Codecs
 }
 
 /** Sends requests through the pool. */
 export interface PoolOwner {
+  /** Whether a command or a query waits for a server. */
+  hasCalls(): boolean
   /** No answer will come to these requests. */
   recover(handlers: readonly RequestHandler[]): void
   /** A server may take what was refused before. */
@@ -35,6 +41,9 @@ export interface PoolOwner {
 /** Servers that others told of, at most. */
 const MAX_DISCOVERED_SERVERS = 64
 
+/** Shorter delays are those of any link. */
+const SLOW_MS = 250
+
 /** Keeps a connection to each address, and chooses the one that gets the requests. */
 export class ServerPool implements ConnectionOwner {
   /** The server that gets commands and queries. */
@@ -42,6 +51,15 @@ export class ServerPool implements ConnectionOwner {
   readonly servers: ServerConnection[] = []
   readonly #announcements: Announcement[] = []
   readonly #running = new Subscription()
+  /** All milliseconds so far in which requests have waited for a slow link. */
+  delay = 0
+  readonly #status$ = new ReplaySubject<ConnectionStatus>(1)
+  readonly status$ = this.#status$.pipe(
+    distinctUntilChanged((a, b) => a.state === b.state && a.reason === b.reason),
+  )
+  readonly #configured: readonly ServerConnection[]
+  readonly #choice: RouteChoice
+  readonly #redial: Redial
 
   constructor(
     private readonly config: ClientConfig,
@@ -49,10 +67,23 @@ export class ServerPool implements ConnectionOwner {
     private readonly owner: PoolOwner,
   ) {
     for (const endpoint of options.servers) this.#add(endpoint)
+    this.#configured = [...this.servers]
+    this.#choice = new RouteChoice(config.scheduler, () => this.changed())
+    this.#redial = new Redial(config, (it) => this.#troubleOf(it))
   }
 
   get isClosed(): boolean {
     return this.#running.closed
+  }
+
+  get isConnected(): boolean {
+    return this.#open.length > 0
+  }
+
+  /** Why the servers refuse this client. One that they told of may be out of its reach. */
+  get refusal(): ConnectionFailure | undefined {
+    const isRefused = this.#configured.every(({ failure }) => failure?.code === 'peer-refused')
+    return isRefused && !this.isConnected ? this.#configured[0]!.failure : undefined
   }
 
   get #open(): ServerConnection[] {
@@ -65,20 +96,22 @@ export class ServerPool implements ConnectionOwner {
   }
 
   start(): void {
-    const ticks$ = interval(this.config.idleTimeout / MAX_MISSED_PINGS, this.config.scheduler)
     this.#running.add(
-      ticks$.subscribe(() => {
-        for (const server of this.servers) server.checkHeartbeat()
-        this.owner.ticked()
-      }),
+      pageEvents().subscribe((event) => this.servers.forEach((it) => it.probe(event === 'online'))),
     )
+    this.review()
     for (const server of [...this.servers]) server.start()
   }
 
   /** Returns the requests that were in flight. */
   close(): RequestHandler[] {
     this.#running.unsubscribe()
+    this.#choice.stop()
+    this.#redial.stop()
+    this.route = undefined
     for (const server of this.servers) server.stop()
+    this.#status$.next(Object.freeze({ state: 'closed', reason: 'the client is closed' }))
+    this.#status$.complete()
     return this.servers.flatMap((server) => server.recallAll())
   }
 
@@ -87,35 +120,78 @@ export class ServerPool implements ConnectionOwner {
     announcement.update(this.servers)
   }
 
+  /** A request finds no server. A refused client asks again, because its user may have logged in since. */
+  demand(): void {
+    if (this.refusal !== undefined) for (const server of this.#configured) server.hurry()
+    this.#redial.review(this.#configured, this.servers)
+  }
+
   changed(): void {
-    const leader = latestLeader(this.#open)
-    if (leader !== undefined) this.#discover(leader.address)
-    this.#routeTo(this.#open.find((it) => it.isLeading && it.leaderInfo!.term === leader?.term))
-    for (const announcement of this.#announcements) announcement.update(this.servers)
+    this.#discover(latestLeader(this.servers)?.address ?? '')
+    this.review()
+    this.#repeatAnnouncements()
     this.owner.resume()
   }
 
-  lost(reason: ConnectionFailure, handlers: readonly RequestHandler[]): void {
+  lost(handlers: readonly RequestHandler[]): void {
     if (this.isClosed) return
     if (this.route?.isOpen === false) this.route = undefined
     this.owner.recover(handlers)
-    if (this.servers.every(({ failure }) => failure?.code === 'peer-refused'))
-      this.owner.refuseAll(reason)
+    this.review()
+    const { refusal } = this
+    if (refusal !== undefined) this.owner.refuseAll(refusal)
+  }
+
+  review(): void {
+    if (this.isClosed) return
+    this.#routeTo(this.#choice.choose(this.servers, this.route))
+    this.#redial.review(this.#configured, this.servers)
+    this.#status$.next(Object.freeze(this.#status()))
+  }
+
+  ticked(): void {
+    this.owner.ticked()
+  }
+
+  delayed(server: ServerConnection, ms: number): void {
+    if (ms >= SLOW_MS && server === (this.serverToWatch ?? server)) this.delay += Math.ceil(ms)
   }
 
   drained(): void {
     this.owner.drained()
   }
 
+  #troubleOf(server: ServerConnection): string | undefined {
+    const lacksRoute = !server.isLeading && !server.capabilities.forwards && this.owner.hasCalls()
+    return server.knowsLeader && lacksRoute ? takesNoCommands(server) : server.trouble
+  }
+
+  #status(): ConnectionStatus {
+    const { servers, refusal } = this
+    if (refusal !== undefined) return { state: 'refused', reason: refusal.message }
+    if (servers.every(({ isDown }) => isDown))
+      return { state: 'offline', reason: describeServers(servers) }
+    if (this.#redial.reason !== undefined) return { state: 'offline', reason: this.#redial.reason }
+    if (this.isConnected) return { state: 'connected' }
+    const loss = servers.find(({ isDown, failure }) => !isDown && failure)?.failure
+    return { state: 'connecting', ...(loss && { reason: loss.message }) }
+  }
+
   #routeTo(route: ServerConnection | undefined): void {
     if (route === undefined || route === this.route) return
     this.route = route
     this.owner.recover(this.servers.flatMap((it) => (it === route ? [] : it.recallAll())))
+    this.#repeatAnnouncements()
+  }
+
+  #repeatAnnouncements(): void {
+    for (const announcement of this.#announcements) announcement.update(this.servers)
   }
 
   #discover(address: string): void {
     const { servers, locate } = this.options
-    if (address === '' || this.servers.length >= servers.length + MAX_DISCOVERED_SERVERS) return
+    if (!this.options.discover || address === '') return
+    if (this.servers.length >= servers.length + MAX_DISCOVERED_SERVERS) return
     try {
       this.#add(locate(address))?.start()
     } catch {
@@ -131,8 +207,3 @@ export class ServerPool implements ConnectionOwner {
     return server
   }
 }
-
-const latestLeader = (open: readonly ServerConnection[]): LeaderInfo | undefined =>
-  open
-    .flatMap(({ knowsLeader, leaderInfo }) => (knowsLeader ? [leaderInfo!] : []))
-    .sort((a, b) => b.term - a.term)[0]

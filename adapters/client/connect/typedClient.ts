@@ -11,6 +11,7 @@ import type {
 } from '../../../lib/types/calls.ts'
 import type { ApplyOptions, Consistency, QueryOptions } from '../../../lib/types/node.ts'
 import type { LogEvent } from '../protocol/logEvent.ts'
+import type { ConnectionStatus } from './connectionStatus.ts'
 import type { ProposeResult } from './requests.ts'
 
 /** A command as it stands in the log. */
@@ -93,11 +94,15 @@ export interface LiveClient<Q, A> {
   liveQuery(query: Q, isEqual?: (a: A, b: A) => boolean): Observable<A>
 }
 
+/** What a client of `connect()` says of its connection. Your own implementations and mocks of `Client` do not need it. */
+export interface ConnectedClient {
+  /** Emits the present state of the connection, and then each change. Hot. It completes after `closed`. */
+  readonly connection$: Observable<ConnectionStatus>
+}
+
 /** The client of a defined machine: a {@link Client} that knows the result of each command and query. */
-export interface TypedClient<C extends Call, Q extends Call> extends Omit<
-  Client<C['logged'], never, never, never>,
-  'propose' | 'query'
-> {
+export interface TypedClient<C extends Call, Q extends Call>
+  extends Omit<Client<C['logged'], never, never, never>, 'propose' | 'query'>, ConnectedClient {
   /** Has the command applied once, and resolves with its result. */
   apply<G extends C['input']>(
     command: Checked<G, C['input']>,
@@ -132,7 +137,7 @@ export interface TypedClient<C extends Call, Q extends Call> extends Omit<
 export type ClientFor<T, C, R, Q, A> = IfTyped<
   T,
   TypedClient<AsTypes<T>['commands'], AsTypes<T>['queries']>,
-  Client<C, R, Q, A> & AwaitableClient<C, R, Q, A> & LiveClient<Q, A>
+  Client<C, R, Q, A> & AwaitableClient<C, R, Q, A> & LiveClient<Q, A> & ConnectedClient
 >
 
 /** The client of a machine. */

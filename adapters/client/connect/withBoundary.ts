@@ -3,9 +3,12 @@ import { Boundary, type Owner } from '../../../lib/boundary/boundary.ts'
 import type { RowsOf } from '../../../lib/boundary/row.ts'
 import { checkNames, type OPTION_NAMES } from '../../../lib/options/names.ts'
 import { answerOf, readOf } from '../../../lib/support/answerOf.ts'
-import type { AwaitableClient, Client, LiveClient } from './typedClient.ts'
+import type { AwaitableClient, Client, ConnectedClient, LiveClient } from './typedClient.ts'
 
-type WholeClient<C, R, Q, A> = Client<C, R, Q, A> & AwaitableClient<C, R, Q, A> & LiveClient<Q, A>
+type WholeClient<C, R, Q, A> = Client<C, R, Q, A> &
+  AwaitableClient<C, R, Q, A> &
+  LiveClient<Q, A> &
+  ConnectedClient
 
 /** One row for each member of a client. */
 const CLIENT_ROWS: RowsOf<WholeClient<never, never, never, never>> = {
@@ -19,6 +22,7 @@ const CLIENT_ROWS: RowsOf<WholeClient<never, never, never, never>> = {
     hasComparer: true,
     instead: 'await client.read() instead',
   },
+  connection$: { kind: 'stream', instead: false },
   commits: { kind: 'stream', takes: 1 },
   watch: { kind: 'stream', takes: 2 },
   announce: { kind: 'plain', takes: 1 },
@@ -30,7 +34,7 @@ const RETRY_PAUSE = 50
 
 /** The one wrapper of a client: adds `apply` and `read`, and makes each member follow its row. */
 export function withBoundary<C, R, Q, A>(
-  client: Client<C, R, Q, A> & LiveClient<Q, A>,
+  client: Client<C, R, Q, A> & LiveClient<Q, A> & ConnectedClient,
   scheduler: SchedulerLike,
   strict: boolean | undefined,
 ): WholeClient<C, R, Q, A> {

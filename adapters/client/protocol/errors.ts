@@ -26,8 +26,9 @@ export class Unreachable extends RaftError {
     readonly after: number,
     reason: string,
     override readonly outcome: Outcome = 'none',
+    missing: 'leader' | 'connection' = 'leader',
   ) {
-    super(`no leader within ${after} ms: ${reason}`)
+    super(`no ${missing} within ${after} ms: ${reason}`)
   }
 }
 
@@ -81,3 +82,9 @@ export class ResultLost extends RaftError {
     super(`the command was applied at index ${index}, and its result cannot be sent: ${reason}`)
   }
 }
+
+/** Whether another server may do better: this one lags, is cut off, stops, or is a witness. */
+export const isAboutThisServer = (error: RaftError): boolean =>
+  ['not-leader', 'timeout', 'stopped', 'no-state'].includes(
+    error instanceof ServerError ? error.kind : error.code,
+  )

@@ -5,6 +5,7 @@
 export const GREETING = 0
 
 const FORWARDS = 1
+const ASKS_FOR_PINGS = 2
 
 /** What a server can do. It closes the connection at a request that it does not know. */
 export interface Capabilities {
@@ -13,6 +14,8 @@ export interface Capabilities {
   readonly hasLiveQueries: boolean
   /** As a follower, it forwards commands, sessions and acknowledgements to the leader. */
   readonly forwards: boolean
+  /** It asks a silent client for a ping before it closes the connection, so clients may ping seldom. */
+  readonly asksForPings: boolean
 }
 
 /** Servers up to version 0.5 send no greeting. */
@@ -20,13 +23,15 @@ export const NO_CAPABILITIES: Capabilities = {
   knowsOwners: false,
   hasLiveQueries: false,
   forwards: false,
+  asksForPings: false,
 }
 
 export const encodeGreeting = ({ forwards }: Pick<Capabilities, 'forwards'>): number =>
-  forwards ? FORWARDS : 0
+  (forwards ? FORWARDS : 0) | ASKS_FOR_PINGS
 
 export const decodeGreeting = (bits: number): Capabilities => ({
   knowsOwners: true,
   hasLiveQueries: true,
   forwards: (bits & FORWARDS) !== 0,
+  asksForPings: (bits & ASKS_FOR_PINGS) !== 0,
 })

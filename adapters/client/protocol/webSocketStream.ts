@@ -13,6 +13,9 @@ export const SUBPROTOCOL = 'rxraft.1'
  */
 export const MESSAGE_BYTES = 64 * 1024
 
+/** Bytes of the longest message that is sent. The other end sees only whole ones: at 128 kbit/s, one a second. */
+const SENT_BYTES = 16 * 1024
+
 /** The part of a WebSocket that is used. Browsers, Node.js 22 and the package `ws` have it. */
 export interface WebSocketLike {
   binaryType: string
@@ -77,8 +80,8 @@ export class WebSocketStream implements SocketLike {
   }
 
   write(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; at += MESSAGE_BYTES) {
-      this.socket.send(bytes.subarray(at, at + MESSAGE_BYTES))
+    for (let at = 0; at < bytes.length; at += SENT_BYTES) {
+      this.socket.send(bytes.subarray(at, at + SENT_BYTES))
     }
     if (this.underlying === undefined && this.writableLength > DRAINED_BYTES) this.#pollForDrain()
   }

@@ -81,7 +81,6 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
    */
   #order: 'none' | 'kept' | 'broken' = 'none'
   #openRequests = 0
-  #received = -1
 
   constructor(
     private readonly connection: Connection,
@@ -119,13 +118,6 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
         error: () => undefined,
       }),
     )
-  }
-
-  /** Call this once in each idle timeout. */
-  checkIdle(): void {
-    const { received } = this.connection
-    if (received !== this.#received) this.#received = received
-    else this.#close('it has been silent for too long')
   }
 
   /**

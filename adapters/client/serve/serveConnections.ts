@@ -18,6 +18,7 @@ import { liveAnswers } from './liveAnswers.ts'
 import { createPools, RequestMemory } from './requestMemory.ts'
 import { resolveAllow, type Policy } from './resolveAllow.ts'
 import { ResponseBudget } from './responseBudget.ts'
+import { checkInterval, SignsOfLife } from './signsOfLife.ts'
 import { batchPerTurn } from './turnBatcher.ts'
 
 /**
@@ -79,6 +80,7 @@ function run<C, R, Q, A>(
   const budget = new ResponseBudget(scheduler)
   const answersTo = liveAnswers(node, scheduler)
   const listener = { node, options, checks, budget, answersTo, batch: batchPerTurn() }
+  const signs = new WeakMap<object, SignsOfLife>()
   const pools = createPools()
   const handlers = new Set<ClientHandler<C, R, Q, A>>()
   let isOutvoted = false
@@ -92,6 +94,7 @@ function run<C, R, Q, A>(
     const detector = new HangUpDetector(request?.socket ?? connection.socket, scheduler)
     handler.onPing = (head) => detector.onPing(decodeNumber(head))
     handlers.add(handler)
+    signs.set(handler, new SignsOfLife(connection, config))
     connection.end$.subscribe({
       error: (reason: unknown) => {
         handlers.delete(handler)
@@ -120,8 +123,8 @@ function run<C, R, Q, A>(
   }
   // The node's own `status$` would copy the status in each step.
   subscriber.add(innerOf(node, 'status$').subscribe({ next: onStatus, error: () => undefined }))
-  const ticks$ = interval(idleTimeout, scheduler)
-  subscriber.add(ticks$.subscribe(() => handlers.forEach((handler) => handler.checkIdle())))
+  const ticks$ = interval(checkInterval(idleTimeout), scheduler)
+  subscriber.add(ticks$.subscribe(() => handlers.forEach((handler) => signs.get(handler)!.check())))
 }
 
 /** Reports why a client was lost or refused. A client that simply disconnects is not worth a notice. */

@@ -1,0 +1,86 @@
+import {
+  concatMap,
+  defer,
+  merge,
+  repeat,
+  retry,
+  Subject,
+  take,
+  tap,
+  timer,
+  zip,
+  type Observable,
+  type Subscription,
+} from 'rxjs'
+import { backoff } from '../../net/backoff.ts'
+import { ConnectionFailure } from '../../net/failure.ts'
+import type { ClientConfig } from './clientConfig.ts'
+import type { ConnectedServer, Endpoint } from './endpoint.ts'
+
+/** Milliseconds between two attempts of a client that is in a hurry. */
+const MIN_PAUSE_MS = 250
+
+interface DialObserver {
+  /** `ms` is how long the attempt took. */
+  connected(server: ConnectedServer, ms: number): void
+  /** An attempt has failed, or a connection has ended. */
+  lost(reason: ConnectionFailure): void
+}
+
+/** Connects to an address, and again after each failure, with backoff and jitter. */
+export class Dialer {
+  readonly #hurry$ = new Subject<void>()
+  #running: Subscription | undefined
+  #attempt = 0
+
+  constructor(
+    private readonly endpoint: Endpoint,
+    private readonly config: Pick<ClientConfig, 'backoff' | 'random' | 'scheduler'>,
+    private readonly observer: DialObserver,
+  ) {}
+
+  /** Dials at once, in place of any attempt that runs. */
+  start(): void {
+    this.stop()
+    this.#attempt = 0
+    const delay = () => this.#pause()
+    const error = (cause: unknown): void => this.observer.lost(asFailure(cause))
+    this.#running = defer(() => this.#dial())
+      .pipe(tap({ error }), retry({ delay }), repeat({ delay }))
+      .subscribe()
+  }
+
+  /** Shortens the present pause. */
+  hurry(): void {
+    this.#hurry$.next()
+  }
+
+  stop(): void {
+    this.#running?.unsubscribe()
+  }
+
+  #dial(): Observable<never> {
+    const { scheduler } = this.config
+    const begin = scheduler.now()
+    return this.endpoint.connect().pipe(
+      concatMap((server) => {
+        this.#attempt = 0
+        this.observer.connected(server, scheduler.now() - begin)
+        return server.connection.end$
+      }),
+    )
+  }
+
+  #pause(): Observable<unknown> {
+    const { backoff: range, random, scheduler } = this.config
+    return merge(
+      timer(backoff(++this.#attempt, range, random), scheduler),
+      zip(this.#hurry$.pipe(take(1)), timer(MIN_PAUSE_MS, scheduler)),
+    ).pipe(take(1))
+  }
+}
+
+const asFailure = (cause: unknown): ConnectionFailure =>
+  cause instanceof ConnectionFailure
+    ? cause
+    : new ConnectionFailure('peer-refused', String(cause), { cause })
