@@ -86,15 +86,15 @@ it('a client finds the leader through a follower that knows its address', async 
   expect(await firstValueFrom(client.query('count'))).toBe(1)
 })
 
-it('a client does not ask a follower while another server leads whose address is unknown', async () => {
-  const sites = await TestCluster.open()
+it('a client does not ask a follower that does not forward', async () => {
+  const sites = await TestCluster.open('abc', { forward: false })
   const { address } = await sites.follower()
   const { id } = await sites.leader()
   const client = sites.client({ servers: [address], timeout: 200 })
   await expect(firstValueFrom(client.propose(1))).rejects.toMatchObject({
     code: 'unreachable',
     outcome: 'none',
-    message: `no leader within 200 ms: ${address}: says that ${id} leads. This client has no address of the leader: list every server in \`servers\`, or give the servers \`addressOf\``,
+    message: `no leader within 200 ms: ${address}: says that ${id} leads. It does not forward commands, and this client has no address of the leader: list every server in \`servers\`, or give the servers \`addressOf\``,
   })
 })
 
