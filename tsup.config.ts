@@ -4,6 +4,7 @@ import { BROWSER, LIBRARY, PROGRAM, WORKERS } from './tools/build/entries.ts'
 import { errorNames } from './tools/build/errorNames.ts'
 import { inlineAdmin } from './tools/build/inlineAdmin.ts'
 import { inlineWorker } from './tools/build/inlineWorker.ts'
+import { inlineWs } from './tools/build/inlineWs.ts'
 
 const common = {
   target: 'node20',
@@ -33,7 +34,7 @@ export default defineConfig([
     entry: { ...LIBRARY, ...BROWSER },
     format: 'esm',
     outDir: 'dist/esm',
-    esbuildPlugins: [inlineAdmin, inlineWorker, errorNames],
+    esbuildPlugins: [inlineAdmin, inlineWorker, inlineWs, errorNames],
   },
   {
     ...common,

@@ -9,7 +9,6 @@ import { createServer } from 'node:http'
 import { fromEvent, merge, take } from 'rxjs'
 import { raft } from 'rxraft'
 import { serveWebSockets } from 'rxraft/client/websocket'
-import { WebSocketServer } from 'ws'
 
 const counter = {
   initial: 0,
@@ -27,7 +26,7 @@ const page = `<!doctype html>
 const script = `
 import { connect } from 'rxraft/client'
 
-const client = connect({ servers: ['ws://' + location.host + '/clients'], cluster: 'page' })
+const client = connect({ servers: ['/clients'], cluster: 'page' })
 const show = (count) => (document.getElementById('count').textContent = count)
 
 client.query('count').subscribe(show)
@@ -56,7 +55,6 @@ const node = raft({ id: 'a', machine: counter })
 const serving = serveWebSockets(node, {
   cluster: 'page',
   server,
-  WebSocketServer,
   // The clicks are no secret, so a page may follow them.
   allow: { command: (by) => by === 1, query: () => true, commits: () => true },
 }).subscribe()

@@ -8,6 +8,7 @@ export { optionCheck, type OptionCheck, type OptionNames } from '../lib/options/
 export { isCaughtUp, isReady } from '../lib/protocol/reads.ts'
 export { ONLY_READS } from '../lib/support/onlyReads.ts'
 export { printable } from '../lib/support/printable.ts'
+export { isOwnPage, trustedProxies } from '../lib/support/proxies.ts'
 export type { Bookmarked, BookmarkPlace, Described } from '../lib/types/adapterTypes.ts'
 export { stopMessages, stopSignals } from './calls/stopRequests.ts'
 export { isGood, spareServers, type Condition } from './metrics/spareServers.ts'

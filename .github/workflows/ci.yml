@@ -58,6 +58,7 @@ jobs:
           node-version: 20
           cache: npm
       - run: npm install
+      - run: command -v nginx || (sudo apt-get update && sudo apt-get install --yes --no-install-recommends nginx)
       - run: npm run test:slow -- --shard ${{ matrix.shard }}/3
       - if: matrix.shard == 1
         run: npm run sim -- --protocol --seeds 100 && npm run sim -- --seeds 10
@@ -75,7 +76,7 @@ jobs:
           node-version: 20
           cache: npm
       # Node.js for Windows comes from conda-forge, and runs under wine. Metrics and alerts need promtool.
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends wine wine64 prometheus
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends wine wine64 prometheus nginx
       - uses: mamba-org/setup-micromamba@v2
       - run: npm install
       - run: npm run test:release

@@ -1,7 +1,7 @@
 import type { WithTypes } from '../../lib/types/calls.ts'
 import type { ClientFor } from './connect/typedClient.ts'
 import { createClient, type Client, type ConnectOptions } from './connect/connect.ts'
-import { webSocketConnector } from './connect/webSocketConnector.ts'
+import { dialWith, webSocketConnector } from './connect/webSocketConnector.ts'
 import { createHmacAuth } from './protocol/hmacAuth.ts'
 
 export * from './exports.ts'
@@ -20,6 +20,6 @@ export function connect<S, C, R, Q, A, T = unknown>(
 ): ClientFor<T, C, R, Q, A>
 export function connect<S, C, R, Q, A>(options: ConnectOptions<S, C, R, Q, A>): Client<C, R, Q, A> {
   return createClient(options, (config) =>
-    webSocketConnector(config, createHmacAuth, options.WebSocket),
+    webSocketConnector(config, createHmacAuth, dialWith(options.WebSocket)),
   )
 }

@@ -2,12 +2,14 @@ import type { IncomingMessage, Server } from 'node:http'
 import { defer, mergeMap, of, type Observable } from 'rxjs'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { Notice } from '../../lib/protocol/storage.ts'
+import { trustedProxies } from '../../lib/support/proxies.ts'
 import type { Awaitable } from '../../lib/types/durableMachine.ts'
 import type { RaftNode } from '../../lib/types/node.ts'
 import { isLoopback, parseAddress } from '../net/address.ts'
 import { checkSecret } from '../net/limits.ts'
 import type { Report } from '../net/notices.ts'
 import type { ClientHandlerOptions } from './serve/handlerOptions.ts'
+import { loadWs } from './protocol/loadWs.ts'
 import { createNodeHmacAuth } from './protocol/nodeHmacAuth.ts'
 import type { ServeClientsOptions } from './server.ts'
 import { descriptorCheck, resolveListenerConfig } from './serve/listenerConfig.ts'
@@ -44,8 +46,8 @@ export interface ServeWebSocketsOptions<C = never, Q = never, R = unknown>
       | 'scheduler'
     >,
     Omit<ClientHandlerOptions<C, Q, R>, 'addressOf'> {
-  /** The class `WebSocketServer` of the package `ws`, version 8.16 or later. */
-  readonly WebSocketServer: WebSocketServerConstructor
+  /** The class of another copy of the package `ws`, version 8.16 or later. Default: that of rxraft's copy. */
+  readonly WebSocketServer?: WebSocketServerConstructor
   /**
    * An HTTP server of your own. WebSockets are accepted at `path`; the server is neither started nor closed.
    */
@@ -61,6 +63,12 @@ export interface ServeWebSocketsOptions<C = never, Q = never, R = unknown>
    * always may, and so may programs that are no browser.
    */
   readonly origins?: readonly string[]
+  /**
+   * The proxies that terminate TLS for this server, as IP addresses and subnets such as `['10.0.0.0/8']`, or `true`
+   * if only proxies can reach its port. Their `X-Forwarded-For` gives `caller.address`. A proxy that connects to
+   * 127.0.0.1 works without this option. Default: `false`.
+   */
+  readonly trustProxy?: boolean | readonly string[]
   /**
    * A secret of at least 16 random bytes that clients and servers share. Each end proves that it knows the
    * secret, without sending it. It does not encrypt anything: use `https` for that.
@@ -85,15 +93,15 @@ export interface ServeWebSocketsOptions<C = never, Q = never, R = unknown>
 
 /**
  * Lets browsers and other programs use a node over WebSockets, with `connect` of `rxraft/client` and an
- * address such as `wss://shop.example/clients`. Connections from other machines need `https`, and `secret` or
- * `checkRequest`.
+ * address such as `wss://shop.example/clients`. Connections from other machines need `https` or `trustProxy`,
+ * and `secret` or `checkRequest`.
  *
  * It listens while it is subscribed to, and emits notices for operators. Errors with `ListenError` if it
  * cannot listen, and with the error of a node that fails. Completes when the node stops. Throws
  * `ConfigError`.
  *
  * ```ts
- * serveWebSockets(node, { cluster: 'shop', server, WebSocketServer, allow: { query: () => true } }).subscribe()
+ * serveWebSockets(node, { cluster: 'shop', server, allow: { query: () => true } }).subscribe()
  * ```
  */
 export function serveWebSockets<C, R, Q = never, A = never>(
@@ -118,7 +126,8 @@ export function serveWebSockets<C, R, Q = never, A = never>(
 function resolveListenerOptions<C, Q, R>(
   options: ServeWebSocketsOptions<C, Q, R>,
 ): WebSocketListenerOptions {
-  const { WebSocketServer, path = '/clients', origins = [], secret, checkRequest } = options
+  const { WebSocketServer = loadWs<WebSocketServerConstructor>('WebSocketServer') } = options
+  const { path = '/clients', origins = [], secret, checkRequest } = options
   if (typeof WebSocketServer !== 'function') {
     throw new ConfigError('WebSocketServer', WebSocketServer, 'the class of the package ws')
   }
@@ -133,6 +142,7 @@ function resolveListenerOptions<C, Q, R>(
     WebSocketServer,
     path,
     origins,
+    proxies: trustedProxies(options.trustProxy),
     auth: secret === undefined ? undefined : createNodeHmacAuth(checkSecret(secret)),
     needsSecret: options.needsSecret ?? (() => true),
     checkRequest: checkRequest ?? (() => undefined),
@@ -149,11 +159,13 @@ function openServer<C, Q, R>(options: ServeWebSocketsOptions<C, Q, R>, isGuarded
     throw new ConfigError('server', 'given together with `listen` or `https`', 'one of the two')
   }
   const address = parseAddress('listen', listen, 0)
-  const isProtected = insecureTrustNetwork || (https !== undefined && isGuarded)
+  const isProtected =
+    insecureTrustNetwork || ((https !== undefined || Boolean(options.trustProxy)) && isGuarded)
   if (!isProtected && !isLoopback(address)) {
     const expected =
       'on this machine, such as 127.0.0.1, unless there are `https` and `secret` or `checkRequest` ' +
-      '(or `insecureTrustNetwork` says that the network keeps strangers out)'
+      '(or `insecureTrustNetwork` says that the network keeps strangers out). Behind a proxy with TLS, ' +
+      '`trustProxy` replaces `https`'
     throw new ConfigError('listen', listen, expected)
   }
   return (report: Report, mayStay: () => boolean) => listenHttp(address, https, report, mayStay)

@@ -1,25 +1,26 @@
 import type { Socket } from 'node:net'
 
-/** Unfinished handshakes at a time, in total and from one address. */
-const MAX_PENDING_HANDSHAKES = 128
+/** Unfinished handshakes at a time. Clients are more than peers, and their links are slower. */
+const MAX_PENDING = { peers: 128, clients: 1024 }
 const MAX_PENDING_PER_HOST = 32
 
 /** Limits the connections whose other end is not authenticated yet. */
 export class HandshakeLimiter {
-  readonly #pending = new Map<string, Socket>()
-  readonly #perHost = new Map<string, number>()
+  readonly #pending = new Map<unknown, { readonly socket: Socket; readonly host: unknown }>()
+  readonly #perHost = new Map<unknown, number>()
 
-  /** Counts a new connection. Returns false if there are too many. */
-  tryAcquire(socket: Socket): boolean {
-    const { remoteAddress: host } = socket
-    if (host === undefined) return false
+  constructor(private readonly who: keyof typeof MAX_PENDING) {}
+
+  /** Counts a new connection. Returns false if there are too many. One without a `host` counts only in the total. */
+  tryAcquire(socket: Socket, host: string | undefined): boolean {
     const count = this.#perHost.get(host) ?? 0
-    if (this.#pending.size >= MAX_PENDING_HANDSHAKES || count >= MAX_PENDING_PER_HOST) return false
+    if (socket.destroyed || this.#pending.size >= MAX_PENDING[this.who]) return false
+    if (host !== undefined && count >= MAX_PENDING_PER_HOST) return false
     const key = keyOf(socket)
-    this.#pending.set(key, socket)
+    this.#pending.set(key, { socket, host })
     this.#perHost.set(host, count + 1)
     socket.once('close', () => {
-      if (this.#pending.get(key) === socket) this.#remove(key, host)
+      if (this.#pending.get(key)?.socket === socket) this.#remove(key)
     })
     return true
   }
@@ -30,16 +31,16 @@ export class HandshakeLimiter {
    */
   releaseFor(socket: Socket): () => void {
     const key = keyOf(socket)
-    const host = socket.remoteAddress ?? ''
-    return () => this.#remove(key, host)
+    return () => this.#remove(key)
   }
 
   /** Closes all connections with unfinished handshakes. */
   clear(): void {
-    for (const socket of this.#pending.values()) socket.destroy()
+    for (const { socket } of this.#pending.values()) socket.destroy()
   }
 
-  #remove(key: string, host: string): void {
+  #remove(key: unknown): void {
+    const host = this.#pending.get(key)?.host
     if (!this.#pending.delete(key)) return
     const count = this.#perHost.get(host)! - 1
     if (count > 0) this.#perHost.set(host, count)
@@ -47,6 +48,9 @@ export class HandshakeLimiter {
   }
 }
 
-/** The same for a TLS socket and the socket below it. No two open connections of a listener share it. */
-export const keyOf = ({ remoteAddress, remotePort }: Socket): string =>
-  `${remoteAddress}|${remotePort}`
+/**
+ * The same for a TLS socket and the socket below it. No two open connections of a listener share it. A Unix socket
+ * has no address.
+ */
+export const keyOf = (socket: Socket): unknown =>
+  socket.remoteAddress === undefined ? socket : `${socket.remoteAddress}|${socket.remotePort}`

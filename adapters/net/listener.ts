@@ -1,7 +1,7 @@
 import type { Server, Socket } from 'node:net'
 import { filter, fromEvent, merge, Observable, Subject, takeUntil, timer } from 'rxjs'
 import { messageOf } from '../../lib/protocol/errors.ts'
-import { showAddress, type Address } from './address.ts'
+import { isLoopback, showAddress, type Address } from './address.ts'
 import { peerPortDescriptors } from '../disk/descriptors.ts'
 import { ListenError } from './failure.ts'
 import { reportFailure, type Report } from './notices.ts'
@@ -29,13 +29,13 @@ export function acceptConnections(
   address: Address,
   { helloTimeout, scheduler }: Pick<ConnectionLimits, 'helloTimeout' | 'scheduler'>,
   report: Report,
-  who = 'peers',
+  who: 'peers' | 'clients' = 'peers',
   mayStay = peerPortDescriptors(),
 ): Observable<AcceptedSocket> {
   return new Observable((subscriber) => {
     const server = security.createServer()
-    const limiter = new HandshakeLimiter()
-    const ready$ = new Subject<string>()
+    const limiter = new HandshakeLimiter(who)
+    const ready$ = new Subject<unknown>()
     /** Emits if the TLS handshake of a connection takes too long. */
     const overdue = (raw: Socket): Observable<unknown> => {
       const key = keyOf(raw)
@@ -57,7 +57,10 @@ export function acceptConnections(
     })
     server.on('connection', (raw: Socket) => {
       if (!mayStay()) return void raw.destroy()
-      if (!limiter.tryAcquire(raw)) return refuse(raw, 'too many unfinished handshakes')
+      const host = hostOf(raw)
+      const mayBeProxy = who === 'clients' && isLoopback({ host, port: 0 })
+      if (!limiter.tryAcquire(raw, mayBeProxy ? undefined : host))
+        return refuse(raw, 'too many unfinished handshakes')
       subscriber.add(
         overdue(raw).subscribe(() => refuse(raw, `no TLS handshake within ${helloTimeout} ms`)),
       )

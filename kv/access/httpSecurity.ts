@@ -45,6 +45,7 @@ export function createHttpSecurity(
   const known = {
     cluster,
     passes,
+    trustProxy: options.trustProxy,
     report: (message: string) => report(logLine('wrong-tokens', message)),
     ...(accessFile && { list: () => accessFile.list }),
   }

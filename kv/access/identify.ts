@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { TLSSocket } from 'node:tls'
 import { tokenOf } from 'rxraft/client/websocket'
+import { trustedProxies } from 'rxraft/internal'
 import { refuse } from '../../extensions/admin/http/replies.ts'
 import {
   rightOfCertificate,
@@ -24,6 +25,7 @@ export interface IdentifyOptions {
   readonly list?: () => AccessList
   /** Passes of the other servers, if all share a secret. */
   readonly passes?: ServerPasses | undefined
+  readonly trustProxy?: readonly string[] | undefined
   /** Called with a log line about a host that guesses tokens. */
   readonly report: (message: string) => void
 }
@@ -32,7 +34,9 @@ export interface IdentifyOptions {
  * Creates a function that recognises tokens and client certificates. After many wrong tokens, a
  * host must wait. A valid token still works from there: several clients may share the address.
  */
-export function createIdentify({ cluster, list, passes, report }: IdentifyOptions): Identify {
+export function createIdentify(options: IdentifyOptions): Identify {
+  const { cluster, list, passes, report } = options
+  const { visitorOf } = trustedProxies(options.trustProxy)
   const attempts = new FailedAttempts()
   const byToken = (token: string, { headers }: IncomingMessage): Right | undefined =>
     passes?.isValid(token) || passes?.isValid(String(headers[SECOND_PASS]))
@@ -49,7 +53,7 @@ export function createIdentify({ cluster, list, passes, report }: IdentifyOption
     const right = token === undefined ? byCertificate(request) : byToken(token, request)
     if (right !== undefined) return { ...right, hasToken: token !== undefined }
     if (token === undefined) throw unknown(NOTHING_SHOWN)
-    const host = request.socket.remoteAddress ?? ''
+    const host = visitorOf(request) ?? request.socket.remoteAddress ?? ''
     const wait = Math.ceil(attempts.waitOf(host) / 1000)
     if (wait > 0) throw tooMany(wait)
     attempts.add(host)

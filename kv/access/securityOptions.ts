@@ -25,6 +25,8 @@ export interface SecurityOptions {
   readonly secretWarnings?: readonly string[]
   /** Origins of web pages that may connect, besides this server's own. */
   readonly origins?: readonly string[]
+  /** IP addresses and subnets of the proxies that terminate TLS for the HTTP port. */
+  readonly trustProxy?: readonly string[]
   /** Host names of this server in lower case, besides those in the members' addresses. */
   readonly hosts?: readonly string[]
 }

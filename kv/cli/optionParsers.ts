@@ -1,5 +1,6 @@
 import { InvalidArgumentError, type Option } from 'commander'
 import { messageOf } from 'rxraft'
+import { trustedProxies } from 'rxraft/internal'
 import { HIGHEST_PRIORITY } from '../../extensions/admin/http/memberChange.ts'
 
 /** Wraps a parser for commander, which then names the option in the error. */
@@ -53,6 +54,15 @@ export function parseRange(text: string): readonly [min: number, max: number] {
 export function parseOrigin(text: string): string {
   if (URL.canParse(text) && new URL(text).origin === text) return text
   throw new Error(`"${text}" should be an origin, such as https://shop.example`)
+}
+
+export function parseSubnet(text: string): string {
+  try {
+    trustedProxies([text])
+    return text
+  } catch {
+    throw new Error(`"${text}" should be an IP address or a subnet, such as 10.0.0.0/8`)
+  }
 }
 
 /** Parses a host name. */

@@ -3,7 +3,6 @@ import { EMPTY, ignoreElements, merge, type Observable } from 'rxjs'
 import type { Members, NodeId, Notice } from 'rxraft'
 import { serveClients } from 'rxraft/client/server'
 import { serveWebSockets, tokenOf } from 'rxraft/client/websocket'
-import { WebSocketServer } from 'ws'
 import { withCoordination } from '../coordination/clientChecks.ts'
 import type { CoordinationGate } from '../coordination/gate.ts'
 import { refusalMessage, missingRightBy } from '../access/clientRights.ts'
@@ -36,6 +35,7 @@ type StoreClientsOptions = Pick<
   | 'maxValueBytes'
   | 'origins'
   | 'tls'
+  | 'trustProxy'
 > &
   Pick<KeyServices, 'limits'> & { readonly gate: CoordinationGate }
 
@@ -54,8 +54,9 @@ export function serveStoreClients(
   // A token decides about the rights of its client. Without one, the secret gives all rights.
   const needsSecret = (request: IncomingMessage): boolean =>
     secret !== undefined && (entrance.access.takes !== 'token' || tokenOf(request) === undefined)
+  // Like a token, the secret is unknown to pages of other sites, so any host name may lead here.
   const identify: Identify = (request) =>
-    needsSecret(request) ? ADMIN : entrance.identify(request)
+    needsSecret(request) ? { ...ADMIN, hasToken: true } : entrance.identify(request)
   const guard = createGuard(identify, pageRules(node, options))
   const isGuarded = secret !== undefined || entrance.access.warning === undefined
   const { checkRequest, end$ } = admission(guard, isGuarded, entrance.changed$)
@@ -72,7 +73,7 @@ export function serveStoreClients(
   const web$ = serveWebSockets(node, {
     ...port,
     server,
-    WebSocketServer,
+    trustProxy: options.trustProxy ?? false,
     path: WEBSOCKET_PATH,
     origins,
     checkRequest,

@@ -68,7 +68,7 @@ export const OPTION_NAMES = {
   'client.read': 'consistency timeout signal',
   'client.query': 'consistency timeout',
   serveClients: `tls ${SERVING} ${CONNECTION}`,
-  serveWebSockets: `WebSocketServer server https path origins checkRequest needsSecret ${SERVING} ${CONNECTION}`,
+  serveWebSockets: `WebSocketServer server https path origins trustProxy checkRequest needsSecret ${SERVING} ${CONNECTION}`,
   clientDescriptors: 'maxDescriptors report scheduler',
 
   network: `scheduler ${NETWORK}`,

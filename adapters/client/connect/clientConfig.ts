@@ -1,9 +1,9 @@
-import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { MAX_MISSED_PINGS } from '../../net/keepAlive.ts'
 import { resolveLimits, type ConnectionLimits } from '../../net/limits.ts'
 import type { TcpOptions } from '../../transport/tcp/settings.ts'
 import { checkCluster } from '../protocol/checkCluster.ts'
 import { toHex } from '../protocol/hmacAuth.ts'
+import { checkToken, type TokenSource } from './tokenSource.ts'
 
 /** Who a client is, how it proves that, and its limits. */
 export interface ClientConfig
@@ -19,7 +19,7 @@ export interface ClientConfig
   /** Whether the client pings seldom while nothing waits. */
   readonly mayRest: boolean
   /** The token that it shows when it opens a WebSocket. */
-  readonly token?: string
+  readonly token?: TokenSource
 }
 
 export type ClientConfigOptions = Pick<
@@ -27,7 +27,7 @@ export type ClientConfigOptions = Pick<
   'cluster' | 'secret' | 'tls' | 'insecureTrustNetwork'
 > &
   Partial<ConnectionLimits> & { readonly servers?: readonly string[] } & {
-    readonly token?: string | undefined
+    readonly token?: TokenSource | undefined
   }
 
 type Timing = Pick<ConnectionLimits, 'connectTimeout' | 'helloTimeout' | 'idleTimeout' | 'backoff'>
@@ -77,12 +77,6 @@ export function resolveClientConfig(options: ClientConfigOptions): ClientConfig 
     ...(tls !== undefined && { tls }),
     ...(insecureTrustNetwork !== undefined && { insecureTrustNetwork }),
   }
-}
-
-/** Throws `ConfigError` for a malformed token. The error does not show it, because errors end in logs. */
-function checkToken(token: string): string {
-  if (typeof token === 'string' && /^[\w.~+-]+$/.test(token)) return token
-  throw new ConfigError('token', 'not a token', "one word, as 'rxraft token create' prints it")
 }
 
 /** 128 random bits as text, which nobody else has. */

@@ -3,7 +3,7 @@ import { ConfigError, RaftError } from '../../../lib/protocol/errors.ts'
 import { msgpack, request, Undecodable, type Codec } from '../../../lib/codec.ts'
 import { Deadlines } from '../../../lib/support/deadlines.ts'
 import { monotonicScheduler } from '../../../lib/support/monotonic.ts'
-import type { DurableMachine } from '../../../lib/types/durableMachine.ts'
+import type { Awaitable, DurableMachine } from '../../../lib/types/durableMachine.ts'
 import type { Machine } from '../../../lib/types/machine.ts'
 import type { TcpOptions } from '../../transport/tcp/settings.ts'
 import { Announcement } from './announcements.ts'
@@ -37,22 +37,20 @@ export interface ConnectOptions<
   'cluster' | 'tls' | 'insecureTrustNetwork' | 'maxFrameBytes' | 'random' | 'scheduler' | 'strict'
 > {
   /**
-   * Addresses at which servers listen to clients, at least one: `HOST:PORT`, or `ws://HOST:PORT/PATH` and `wss://…`,
-   * the only ones for browsers. The client learns the other servers' addresses from these, if servers know
+   * Addresses at which servers listen to clients, at least one: `HOST:PORT`, or for WebSockets a URL with
+   * `wss://`, `ws://`, `https://` or `http://`. A page needs a URL, or a path such as `/clients`.
+   * The client learns the other servers' addresses from these, if servers know
    * `addressOf`.
    */
   readonly servers: readonly string[]
   /** The secret that the servers give to `serveClients` or `serveWebSockets`. */
   readonly secret?: string | Uint8Array
   /**
-   * For `ws://` and `wss://`: a token that lets this client in, such as one of `rxraft token create`.
-   * Default: none.
+   * For WebSockets: a token that lets this client in, such as a JWT. A function is called at each connection, and
+   * may be async. If it returns nothing, the client connects without a token. Default: none.
    */
-  readonly token?: string
-  /**
-   * For `ws://` and `wss://`: the `WebSocket` class, such as that of the package `ws`, for Node.js before version
-   * 22. Default: the runtime's.
-   */
+  readonly token?: string | (() => Awaitable<string | null | undefined>)
+  /** Another `WebSocket` class. Default: the runtime's, or else that of the package `ws`. */
   readonly WebSocket?: WebSocketConstructor
   /** The cluster's state machine. Only its types are used. Default: everything is `unknown`. */
   readonly machine?: Machine<S, C, R, Q, A> | DurableMachine<C, R, Q, A>

@@ -54,7 +54,11 @@ export function resolveEndpoints(find: ParseEndpoint, servers: readonly string[]
   const parse = (address: string): Endpoint => {
     const endpoint = find(address)
     if (endpoint !== undefined) return endpoint
-    throw new ConfigError('servers', address, 'ws:// or wss:// in a browser, which has no TCP')
+    throw new ConfigError(
+      'servers',
+      address,
+      "a path such as '/clients', or ws:// or wss:// in a browser, which has no TCP",
+    )
   }
   const endpoints = servers.map(parse)
   const kinds = new Set(endpoints.map(({ kind }) => kind))

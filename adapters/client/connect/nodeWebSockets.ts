@@ -1,23 +1,27 @@
 import type { KnownNames } from '../../net/knownNames.ts'
+import { loadWs } from '../protocol/loadWs.ts'
 import { createNodeHmacAuth } from '../protocol/nodeHmacAuth.ts'
 import type { ClientConfig } from './clientConfig.ts'
 import type { ParseEndpoint } from './endpoint.ts'
-import { webSocketConnector, type WebSocketConstructor } from './webSocketConnector.ts'
+import {
+  dialWith,
+  runtimeWebSocket,
+  webSocketConnector,
+  type WebSocketConstructor,
+} from './webSocketConnector.ts'
 
 /** `webSocketConnector` without Node's thread pool. Only the class of the package `ws` takes a `lookup`. */
 export function nodeWebSocketConnector(
   config: ClientConfig,
-  Socket: WebSocketConstructor | undefined,
+  given: WebSocketConstructor | undefined,
   names: KnownNames,
 ): ParseEndpoint {
-  // Other classes give their third argument another meaning.
-  const isWs = 'terminate' in Object(Socket?.prototype)
-  const more = isWs ? [{ lookup: names.lookup }] : []
-  const parse = webSocketConnector(config, createNodeHmacAuth, Socket, more)
-  return (text) => {
-    const endpoint = parse(text)
-    if (endpoint !== undefined && isWs)
-      names.expect(new URL(endpoint.name).hostname.replace(/^\[|\]$/g, ''))
-    return endpoint
-  }
+  return webSocketConnector(config, createNodeHmacAuth, (url) => {
+    const Socket = given ?? runtimeWebSocket() ?? loadWs<WebSocketConstructor>('WebSocket')
+    // Other classes give their third argument another meaning.
+    if (!('terminate' in Object(Socket.prototype))) return dialWith(Socket)(url)
+    names.expect(url.hostname.replace(/^\[|\]$/g, ''))
+    const more: readonly object[] = [{ lookup: names.lookup }]
+    return (protocols) => new Socket(url.href, protocols, ...(more as []))
+  })
 }

@@ -13,7 +13,9 @@ import {
   type ParseEndpoint,
   type ConnectedServer,
 } from './endpoint.ts'
-import { TOKEN } from '../protocol/token.ts'
+import { askToken } from './tokenSource.ts'
+import { webSocketUrl } from './webSocketUrl.ts'
+import { tokenProtocol } from '../protocol/token.ts'
 import {
   failureIn,
   SUBPROTOCOL,
@@ -24,48 +26,46 @@ import {
 /** The `WebSocket` class. */
 export type WebSocketConstructor = new (url: string, protocols: string[]) => WebSocketLike
 
-/** Connects to addresses of the form `ws://HOST:PORT/PATH` and `wss://…`. Throws `ConfigError`. */
+/** Returns a function that opens a WebSocket to the URL. Throws `ConfigError`. */
+export type WebSocketDialer = (url: URL) => (protocols: string[]) => WebSocketLike
+
+export const runtimeWebSocket = (): WebSocketConstructor | undefined =>
+  (globalThis as { WebSocket?: WebSocketConstructor }).WebSocket
+
+export const dialWith =
+  (Socket = runtimeWebSocket()): WebSocketDialer =>
+  ({ href }) => {
+    if (typeof Socket === 'function') return (protocols) => new Socket(href, protocols)
+    throw new ConfigError('WebSocket', Socket, 'a WebSocket class')
+  }
+
+/** Connects to URLs, and in a page to paths. Throws `ConfigError`. */
 export function webSocketConnector(
   config: ClientConfig,
   createAuth: (secret: Uint8Array<ArrayBuffer>) => Signer,
-  Socket = (globalThis as { WebSocket?: WebSocketConstructor }).WebSocket,
-  /** Further arguments for the class. */
-  more: readonly object[] = [],
+  dialer: WebSocketDialer,
 ): ParseEndpoint {
   const auth = config.secret === undefined ? undefined : createAuth(checkSecret(config.secret))
   return (text) => {
-    if (typeof text !== 'string' || !/^wss?:/i.test(text)) return undefined
-    const { href, protocol } = checkUrl(text, config)
-    if (Socket === undefined) {
-      const expected =
-        'an option of connect(), because this runtime has no such class: pass that of the package ws'
-      throw new ConfigError('WebSocket', undefined, expected)
-    }
+    const url = webSocketUrl(text, config)
+    if (url === undefined) return undefined
+    checkCredentials(config)
+    const dial = dialer(url)
     const connect = () =>
-      openWebSocket(href, Socket, more, config).pipe(
+      askToken(config.token, config).pipe(
+        map((token) => (token === undefined ? [] : [tokenProtocol(token)])),
+        concatMap((shown) => openWebSocket(() => dial([SUBPROTOCOL, ...shown]), config)),
         concatMap((stream) =>
           runClientHandshake(stream, config, (connection) =>
             clientHandshake(connection, config, auth),
           ),
         ),
       )
-    return { name: href, kind: protocol === 'wss:' ? 'wss' : 'ws', connect }
+    return { name: url.href, kind: url.protocol === 'wss:' ? 'wss' : 'ws', connect }
   }
 }
 
-function checkUrl(text: string, { secret, tls, insecureTrustNetwork }: ClientConfig): URL {
-  const url = URL.canParse(text) ? new URL(text) : undefined
-  if (url === undefined || url.hash !== '' || url.username !== '' || url.password !== '') {
-    throw new ConfigError('servers', text, "a URL such as 'wss://shop.example/clients'")
-  }
-  if (url.protocol === 'ws:' && !isLoopback(url.hostname) && insecureTrustNetwork !== true) {
-    throw new ConfigError(
-      'servers',
-      text,
-      'wss://, or on this machine, such as ws://127.0.0.1 (or `insecureTrustNetwork` says that ' +
-        'the network keeps strangers out)',
-    )
-  }
+function checkCredentials({ secret, tls }: ClientConfig): void {
   if (tls !== undefined) {
     throw new ConfigError('tls', 'given for a WebSocket', '`secret`: certificates are for TCP')
   }
@@ -73,26 +73,15 @@ function checkUrl(text: string, { secret, tls, insecureTrustNetwork }: ClientCon
     const shown = 'given on a page that is not secure'
     throw new ConfigError('secret', shown, 'on a page from https:// or from this machine')
   }
-  return url
 }
-
-/** `URL` normalises a host, so there is one spelling of each. */
-const isLoopback = (host: string): boolean =>
-  host === 'localhost' || host === '[::1]' || /^127\.\d+\.\d+\.\d+$/.test(host)
 
 /** Emits a WebSocket once it is open. */
 function openWebSocket(
-  url: string,
-  Socket: WebSocketConstructor,
-  more: readonly object[],
-  { connectTimeout, scheduler, token }: ClientConfig,
+  dial: () => WebSocketLike,
+  { connectTimeout, scheduler }: ClientConfig,
 ): Observable<WebSocketStream> {
   return new Observable<WebSocketStream>((subscriber) => {
-    const socket = new Socket(
-      url,
-      token === undefined ? [SUBPROTOCOL] : [SUBPROTOCOL, `${TOKEN}${token}`],
-      ...(more as []),
-    )
+    const socket = dial()
     let isKept = false
     socket.binaryType = 'arraybuffer'
     const fail = (reason: string): void => subscriber.error(unreachable(reason))

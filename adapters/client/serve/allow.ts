@@ -9,7 +9,7 @@ export interface Caller {
   readonly request: IncomingMessage | undefined
   /** With `tls` of `serveClients`: the verified `NAME` in the client's certificate. */
   readonly certificate: string | undefined
-  /** The IP address at the other end of the connection. Behind a proxy, it is that of the proxy. */
+  /** The IP address of the client. Behind a proxy that `trustProxy` does not name, it is that of the proxy. */
   readonly address: string | undefined
 }
 

@@ -1,6 +1,5 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import type { TLSSocket } from 'node:tls'
 import {
   catchError,
   concatMap,
@@ -18,9 +17,8 @@ import {
 import { messageOf } from '../../../lib/protocol/errors.ts'
 import { isPending } from '../../../lib/support/commandRules.ts'
 import type { Awaitable } from '../../../lib/types/durableMachine.ts'
-import { isLoopback } from '../../net/address.ts'
 import type { Connection } from '../../net/connection.ts'
-import { ConnectionFailure, quote } from '../../net/failure.ts'
+import { ConnectionFailure } from '../../net/failure.ts'
 import { readHello, refusal, sendAndReceive } from '../../net/handshake.ts'
 import { HandshakeLimiter } from '../../net/handshakeLimiter.ts'
 import type { Hello } from '../../net/hello.ts'
@@ -28,6 +26,7 @@ import { acceptClient, type AuthenticatedClient } from './clientHandshake.ts'
 import { createChallenge, toHex, type HmacAuth } from '../protocol/hmacAuth.ts'
 import { reportRefusal, type Arrival, type ConnectionHooks } from './serveConnections.ts'
 import type { ListenerConfig } from './listenerConfig.ts'
+import { checkUpgrade, type UpgradeRules } from './upgradeRules.ts'
 import { rejectUpgrade, type Upgrade } from './httpUpgrade.ts'
 import {
   MESSAGE_BYTES,
@@ -59,17 +58,12 @@ interface ServedWebSocket extends WebSocketLike {
 }
 
 /** Which WebSockets are accepted. */
-export interface WebSocketListenerOptions {
+export interface WebSocketListenerOptions extends UpgradeRules {
   readonly WebSocketServer: WebSocketServerConstructor
   readonly path: string
-  readonly origins: readonly string[]
   readonly auth: HmacAuth | undefined
   readonly needsSecret: (request: IncomingMessage) => Awaitable<boolean>
   readonly checkRequest: (request: IncomingMessage) => Awaitable<string | undefined>
-  /** Whether clients have to authenticate themselves. */
-  readonly isGuarded: boolean
-  /** Whether the network keeps out everybody who must not connect. */
-  readonly isTrusted: boolean
 }
 
 /** Bytes not sent yet at which pings of the WebSocket protocol get no answer. */
@@ -83,7 +77,7 @@ export function acceptWebSockets(
 ): OperatorFunction<Upgrade, Arrival> {
   return (upgrades$) =>
     new Observable((subscriber) => {
-      const limiter = new HandshakeLimiter()
+      const limiter = new HandshakeLimiter('clients')
       const accept = upgradeToWebSocket(options, limiter)
       const clients$ = upgrades$.pipe(
         mergeMap((upgrade) =>
@@ -96,11 +90,15 @@ export function acceptWebSockets(
             tap(limiter.releaseFor(upgrade.socket)),
             map((client) => ({
               ...client,
-              address: upgrade.socket.remoteAddress,
+              address: addressOf(upgrade, options),
               request: upgrade.request,
             })),
             catchError((cause: unknown) => {
-              reportRefusal(hooks.report, hostOf(upgrade), cause)
+              reportRefusal(
+                hooks.report,
+                addressOf(upgrade, options) ?? 'an unknown address',
+                cause,
+              )
               return EMPTY
             }),
           ),
@@ -111,11 +109,13 @@ export function acceptWebSockets(
     })
 }
 
-const hostOf = ({ socket }: Upgrade): string => socket.remoteAddress ?? 'an unknown address'
+/** Rights may depend on the address, and a proxy that nobody has named may pass on a forged header. */
+const addressOf = ({ request, socket }: Upgrade, { proxies }: UpgradeRules): string | undefined =>
+  (proxies.isNamed(request) ? proxies.visitorOf(request) : undefined) ?? socket.remoteAddress
 
 /** Opens WebSockets, within the limit on unfinished handshakes. */
 function upgradeToWebSocket(
-  { WebSocketServer, scheduler }: WebSocketListenerOptions & ListenerConfig,
+  { WebSocketServer, scheduler, proxies }: WebSocketListenerOptions & ListenerConfig,
   limiter: HandshakeLimiter,
 ): (upgrade: Upgrade) => Observable<WebSocketStream> {
   const server = new WebSocketServer({
@@ -133,7 +133,7 @@ function upgradeToWebSocket(
         rejectUpgrade(socket, 400, `this server speaks the subprotocol ${SUBPROTOCOL}`)
         return subscriber.complete()
       }
-      if (!limiter.tryAcquire(socket)) {
+      if (!limiter.tryAcquire(socket, proxies.visitorOf(request))) {
         rejectUpgrade(socket, 503, 'too many unfinished handshakes')
         return subscriber.error(refusal('too many unfinished handshakes'))
       }
@@ -166,7 +166,11 @@ function admitAndAuthenticate(
           reportCheck(`${name} threw an error, which closes the connection: ${messageOf(error)}`),
       }),
     )
-  const admitted$ = ask('checkRequest', () => rejectionReason(upgrade, options)).pipe(
+  const admitted$ = defer(() => {
+    // A refusal goes over the open WebSocket, because browsers show a page nothing of an HTTP error.
+    checkUpgrade(upgrade.request, options)
+    return ask('checkRequest', () => options.checkRequest(upgrade.request))
+  }).pipe(
     tap((reason) => {
       if (reason === undefined) return
       if (typeof reason === 'string') throw refusal(reason)
@@ -189,44 +193,6 @@ function admitAndAuthenticate(
       )
     }),
   )
-}
-
-/**
- * Why a client must not connect. It is told over the open WebSocket, because browsers show a page nothing of
- * an HTTP error.
- */
-function rejectionReason(
-  { request, socket }: Upgrade,
-  options: WebSocketListenerOptions,
-): Awaitable<string | undefined> {
-  const { origin, host } = request.headers
-  if (!isOriginAllowed(origin, host, options.origins)) {
-    return `pages of ${quote(origin ?? '')} must not connect`
-  }
-  const isLocal = isLoopback({ host: socket.remoteAddress ?? '', port: 0 })
-  if (!isLocal && !options.isTrusted) {
-    if ((socket as TLSSocket).encrypted !== true)
-      return 'connections from other machines need wss://'
-    if (!options.isGuarded) return 'connections from other machines need a secret'
-  }
-  return options.checkRequest(request)
-}
-
-/**
- * Whether a page of this origin may connect. Browsers let every page open WebSockets to any host, so this
- * server has to refuse foreign pages: they could use what only the visitor's browser reaches. Programs other
- * than browsers send no origin.
- */
-export function isOriginAllowed(
-  origin: string | undefined,
-  host: string | undefined,
-  origins: readonly string[],
-): boolean {
-  if (origin === undefined || origins.includes(origin)) return true
-  if (!URL.canParse(origin) || host === undefined) return false
-  const page = new URL(origin)
-  // An origin leaves out its default port, which a proxy may name.
-  return page.host === host.toLowerCase().replace(page.protocol === 'https:' ? /:443$/ : /:80$/, '')
 }
 
 /** Has the client prove that it knows the secret. */

@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { isIP } from 'node:net'
+import { isOwnPage } from 'rxraft/internal'
 
 /** Which web pages may send requests. */
 export interface PageRules {
@@ -33,7 +34,7 @@ export function pageFault({ headers, isNear }: PageRequest, rules: PageRules): s
   // Pages cannot set this header. It is right even if a proxy has changed `Host`.
   if (site === 'same-origin') return undefined
   if (site === 'cross-site') return 'it comes from a page of another web site'
-  if (origin !== undefined && !isSameOrigin(origin, host, headers['x-forwarded-host'])) {
+  if (origin !== undefined && !isOwnPage(origin, headers)) {
     return `it comes from a page of ${JSON.stringify(origin.slice(0, 80))}`
   }
   if (host === '' || isKnown(nameOf(host), rules.isOwnName) || site === 'none') return undefined
@@ -43,16 +44,6 @@ export function pageFault({ headers, isNear }: PageRequest, rules: PageRules): s
   return isOfProgram(headers) && (isForwarded || !isNear)
     ? undefined
     : `it asks for ${JSON.stringify(host.slice(0, 80))}, which is not a name of this server`
-}
-
-/** An origin leaves out its default port, which a proxy may name. */
-function isSameOrigin(origin: string, ...hosts: readonly unknown[]): boolean {
-  if (!URL.canParse(origin)) return false
-  const page = new URL(origin)
-  const port = page.protocol === 'https:' ? /:443$/ : /:80$/
-  return hosts.some(
-    (host) => typeof host === 'string' && page.host === host.toLowerCase().replace(port, ''),
-  )
 }
 
 /** Host of `HOST:PORT`, in lower case and without brackets. */

@@ -7,7 +7,7 @@ import { readToken, tokenFromEnvironment } from '../credentialFlags.ts'
 import { readSecret, type SecretOption } from './secretFiles.ts'
 import type { SecurityOptions } from '../../access/securityOptions.ts'
 import type { MemberAddresses } from '../../../extensions/admin/addresses.ts'
-import { repeatable, parseHost, parseOrigin, parseWith } from '../optionParsers.ts'
+import { repeatable, parseHost, parseOrigin, parseSubnet, parseWith } from '../optionParsers.ts'
 
 /** Flags that say who may connect to a server. */
 export interface SecurityFlags {
@@ -16,6 +16,7 @@ export interface SecurityFlags {
   readonly clientsSecretFile?: string
   readonly clientsOrigin?: readonly string[]
   readonly httpHost?: readonly string[]
+  readonly trustProxy?: readonly string[]
   readonly httpTls?: true
   readonly httpCert?: string
   readonly httpKey?: string
@@ -90,6 +91,10 @@ function httpOptions(): Option[] {
       '--http-host <name>',
       "host name that browsers use for this server, such as kv.example.com, besides those in the members' addresses; repeat it for each one",
     ).argParser(repeatable(parseHost)),
+    new Option(
+      '--trust-proxy <subnet>',
+      'IP address or subnet of a proxy on another host that terminates TLS for the HTTP port, such as 10.0.0.0/8; repeat it for each one',
+    ).argParser(repeatable(parseSubnet)),
   ]
 }
 
@@ -138,6 +143,7 @@ export function toSecurityOptions(
     ...(accessFile !== undefined && { accessFile }),
     ...(token !== undefined && { token }),
     ...(origins !== undefined && { origins }),
+    ...(flags.trustProxy && { trustProxy: flags.trustProxy }),
     ...(hosts !== undefined && { hosts }),
     ...(file !== undefined && { clientsSecret: secretIn('--clients-secret-file', file) }),
     secretWarnings,

@@ -8,7 +8,6 @@ import { serveWebSockets } from '../../../adapters/client/websocket.ts'
 import { frame } from '../../../adapters/net/frame.ts'
 import { raft } from '../../../node/main.ts'
 import { clientOf, TestCluster, connectRaw, useWire, type TestServer } from './harness.ts'
-import { eventually } from '../../../tools/rig/eventually.ts'
 import { liveBufferBytes } from '../../support/memory.ts'
 
 beforeAll(() => useWire('ws'))
@@ -111,14 +110,6 @@ describe('a malformed WebSocket message ends its connection and no other', () =>
     await firstValueFrom(sites.client().propose(1))
     const refused = expect(firstValueFrom(sites.client().propose(1))).rejects
     await refused.toThrow('1 clients are connected already')
-  })
-
-  it('unfinished handshakes beyond 32 from one address are refused', async () => {
-    const [site] = (await TestCluster.open('a', { helloTimeout: 60_000 })).all
-    const sockets = Array.from({ length: 40 }, () => connectRaw(site!))
-    onTestFinished(() => sockets.forEach((client) => client.leave()))
-    await eventually(() => sockets.filter(({ isClosed }) => isClosed).length === 8 || undefined)
-    expect(said(site!)).toContainEqual(expect.stringContaining('too many unfinished handshakes'))
   })
 
   it('pings of the WebSocket protocol are answered only while the client reads', async () => {

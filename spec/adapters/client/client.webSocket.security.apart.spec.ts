@@ -7,8 +7,11 @@ import { WebSocket, WebSocketServer, type ClientOptions } from 'ws'
 import { connect } from '../../../adapters/client.ts'
 import { connect as connectInBrowser } from '../../../adapters/client/browser.ts'
 import { AuthenticationFailed } from '../../../adapters/client/protocol/errors.ts'
-import { isOriginAllowed } from '../../../adapters/client/serve/webSocketListener.ts'
-import { webSocketConnector } from '../../../adapters/client/connect/webSocketConnector.ts'
+import { isOriginAllowed } from '../../../adapters/client/serve/upgradeRules.ts'
+import {
+  dialWith,
+  webSocketConnector,
+} from '../../../adapters/client/connect/webSocketConnector.ts'
 import { createHmacAuth } from '../../../adapters/client/protocol/hmacAuth.ts'
 import { resolveClientConfig } from '../../../adapters/client/connect/clientConfig.ts'
 import { resolveEndpoints } from '../../../adapters/client/connect/endpoint.ts'
@@ -94,7 +97,9 @@ describe('a page', () => {
     ['from a host that begins alike', 'http://shop.example:8001.evil.example', false],
     ['of no origin', 'null', false],
   ])('whether a page %s (%s) may connect', (_, origin, expected) => {
-    expect(isOriginAllowed(origin, 'Shop.example:8001', ['https://page.example'])).toBe(expected)
+    expect(isOriginAllowed({ origin, host: 'Shop.example:8001' }, ['https://page.example'])).toBe(
+      expected,
+    )
   })
 
   it.each([
@@ -103,7 +108,7 @@ describe('a page', () => {
     ['http://shop.example', 'shop.example:443', false],
     ['https://shop.example:8443', 'shop.example:443', false],
   ])('whether a page of %s may connect if a proxy names the host %s', (origin, host, expected) => {
-    expect(isOriginAllowed(origin, host, [])).toBe(expected)
+    expect(isOriginAllowed({ origin, host }, [])).toBe(expected)
   })
 
   it('a page of another origin is refused, and told why', async () => {
@@ -174,17 +179,38 @@ describe('an address', () => {
     clientOf({ servers: ['ws://10.0.0.1:9001'], insecureTrustNetwork: true })
   })
 
-  it("connect() uses the runtime's WebSocket class, and needs the option where there is none", async () => {
+  it("connect() uses the runtime's WebSocket class, and that of ws where there is none", async () => {
     onTestFinished(() => void vi.unstubAllGlobals())
     const options = { servers: (await TestCluster.open('a')).addresses, cluster: 'shop' }
     vi.stubGlobal('WebSocket', undefined)
-    expect(() => connect(options)).toThrow(
-      /^WebSocket is undefined: .* option of connect.* package ws$/,
-    )
-    vi.stubGlobal('WebSocket', WebSocket)
     const client = connect(options)
     expect(await firstValueFrom(client.propose(2))).toMatchObject({ result: 'counted to 2' })
     client.close()
+    vi.stubGlobal('WebSocket', onPageOf('http://runtime.example'))
+    const other = connect(options)
+    await expect(other.apply(1)).rejects.toThrow('runtime.example')
+    other.close()
+  })
+
+  it.each([
+    ['/clients', 'https://shop.example/cart?a#b', 'wss://shop.example/clients'],
+    ['./clients', 'https://shop.example:8443/app/', 'wss://shop.example:8443/app/clients'],
+    ['/clients', 'http://shop.example:5173/', 'ws://shop.example:5173/clients'],
+    ['/clients', 'blob:https://shop.example/1-2', 'wss://shop.example/clients'],
+    ['HTTPS://shop.example/clients?a', undefined, 'wss://shop.example/clients?a'],
+    ['http://localhost:81/clients', undefined, 'ws://localhost:81/clients'],
+    ['http:9001', undefined, undefined],
+    ['/clients', undefined, /a path works only in a page/],
+    ['/clients', 'file:///page.html', /a path works only in a page/],
+    ['//other.example/clients', 'http://shop.example/', /or on this machine/],
+    ['http://shop.example/clients', 'https://shop.example/', /or on this machine/],
+  ])('the address %s in the page %s gives %s', (address, href, expected) => {
+    onTestFinished(() => void vi.unstubAllGlobals())
+    vi.stubGlobal('location', href && { href })
+    const config = resolveClientConfig({ cluster: 'shop' })
+    const read = () => webSocketConnector(config, createHmacAuth, dialWith(WebSocket))(address)
+    if (expected instanceof RegExp) expect(read).toThrow(expected)
+    else expect(read()?.name).toBe(expected)
   })
 
   it('connect() refuses TCP addresses in a browser', () => {
@@ -196,7 +222,7 @@ describe('an address', () => {
     const find = webSocketConnector(
       resolveClientConfig({ cluster: 'shop' }),
       createHmacAuth,
-      WebSocket,
+      dialWith(WebSocket),
     )
     const { locate } = resolveEndpoints(find, ['wss://a.example/clients'])
     expect(locate('wss://b.example/clients').name).toBe('wss://b.example/clients')
@@ -230,7 +256,7 @@ describe('an option that cannot be', () => {
     ['a secret that is short', { secret: 'short' }, 'secret is "5 bytes long"'],
     ['a path that is none', { path: 'clients' }, 'path is "clients"'],
     ['an origin with a path', { origins: ['https://page.example/'] }, 'origins is'],
-    ['no class', { WebSocketServer: undefined }, 'the class of the package ws'],
+    ['no class', { WebSocketServer: {} }, 'the class of the package ws'],
     ['two servers', { server: createServer() }, 'one of the two'],
     ['nobody', { maxClients: 0 }, 'maxClients is 0'],
   ])('serveWebSockets() refuses %s', (_, options, expected) => {

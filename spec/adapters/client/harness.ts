@@ -1,8 +1,13 @@
 import { connect as dial, createServer, type Socket } from 'node:net'
 import { lastValueFrom } from 'rxjs'
 import { onTestFinished } from 'vitest'
-import { createWebSocketStream, WebSocket, WebSocketServer } from 'ws'
+import { createWebSocketStream, WebSocket } from 'ws'
 import { connect, type ClientFor, type ConnectOptions } from '../../../adapters/client.ts'
+import { resolveClientConfig } from '../../../adapters/client/connect/clientConfig.ts'
+import { nodeWebSocketConnector } from '../../../adapters/client/connect/nodeWebSockets.ts'
+import { tcpConnector } from '../../../adapters/client/connect/tcpConnector.ts'
+import type { ConnectionFailure } from '../../../adapters/net/failure.ts'
+import { KnownNames } from '../../../adapters/net/knownNames.ts'
 import { clientClusterName, SERVER_ALIAS } from '../../../adapters/client/protocol/codes.ts'
 import { serveClients, type ServeClientsOptions } from '../../../adapters/client/server.ts'
 import { TOKEN } from '../../../adapters/client/protocol/token.ts'
@@ -135,14 +140,33 @@ export function clientOf(options: Connect & { servers: readonly string[] }): Tes
   return client
 }
 
+/** Makes one handshake, and resolves with its failure. A connection stays open until the test ends. */
+export function dialOnce(
+  address: string,
+  options: Connect = {},
+): Promise<ConnectionFailure | undefined> {
+  const config = resolveClientConfig({ cluster: 'shop', scheduler: steadyScheduler, ...options })
+  const names = new KnownNames(config.scheduler)
+  const web = nodeWebSocketConnector(config, options.WebSocket ?? WebSocket, names)
+  const endpoint = web(address) ?? tcpConnector(config, names)(address)!
+  return new Promise((resolve) => {
+    const dialling = endpoint.connect().subscribe({
+      next: ({ connection }) => {
+        connection.receive = () => undefined
+        onTestFinished(() => void connection.socket.destroy())
+        resolve(undefined)
+      },
+      error: resolve,
+    })
+    onTestFinished(() => dialling.unsubscribe())
+  })
+}
+
 /** Starts a node with a port for clients. */
 export async function site(node: Node, options: Options): Promise<TestServer> {
   const notices: Notice[] = []
   const port = { cluster: 'shop', listen: '127.0.0.1:0', scheduler: steadyScheduler, ...options }
-  const notices$ =
-    wireName === 'tcp'
-      ? serveClients(node, port)
-      : serveWebSockets(node, { ...port, WebSocketServer })
+  const notices$ = wireName === 'tcp' ? serveClients(node, port) : serveWebSockets(node, port)
   const serving = notices$.subscribe({
     next: (notice) => notices.push(notice),
     error: () => undefined,

@@ -5,7 +5,6 @@ import { serveClients } from 'rxraft/client/server'
 import { serveWebSockets } from 'rxraft/client/websocket'
 import { replica } from 'rxraft/replica'
 import { tcp } from 'rxraft/transport/tcp'
-import { WebSocketServer } from 'ws'
 
 const { addresses, own, clients } = JSON.parse(process.argv[2])
 const [listen, web] = addresses
@@ -37,7 +36,7 @@ const refusals = await Promise.all(
 )
 
 serveClients(node, { cluster, listen, tls: own }).subscribe()
-serveWebSockets(node, { cluster, listen: web, secret, WebSocketServer }).subscribe()
+serveWebSockets(node, { cluster, listen: web, secret }).subscribe()
 const results = [await addOne({ servers: [`ws://${web}/clients`], secret })]
 for (const tls of clients) results.push(await outcomeOf(() => addOne({ servers: [listen], tls })))
 

@@ -1,0 +1,46 @@
+import { catchError, defer, map, of, throwError, timeout, type Observable } from 'rxjs'
+import { ConfigError, messageOf } from '../../../lib/protocol/errors.ts'
+import { ConnectionFailure } from '../../net/failure.ts'
+import { refusal } from '../../net/handshake.ts'
+import type { ConnectionLimits } from '../../net/limits.ts'
+
+export type TokenSource =
+  string | (() => string | null | undefined | PromiseLike<string | null | undefined>)
+
+const EXPECTED = "one word of ASCII, such as a JWT without 'Bearer '"
+
+const isToken = (token: unknown): boolean => typeof token === 'string' && /^[!-~]+$/.test(token)
+
+/** Throws `ConfigError` for a malformed token. The error does not show it, because errors end in logs. */
+export function checkToken(token: TokenSource): TokenSource {
+  if (typeof token === 'function' || isToken(token)) return token
+  throw new ConfigError('token', 'not a token', `${EXPECTED}, or a function that returns one`)
+}
+
+/**
+ * Emits the token for one connection, or `undefined` if there is none. A function that fails counts as being
+ * offline, because it usually asks a server too. Errors with `ConnectionFailure`.
+ */
+export function askToken(
+  source: TokenSource | undefined,
+  { connectTimeout, scheduler }: Pick<ConnectionLimits, 'connectTimeout' | 'scheduler'>,
+): Observable<string | undefined> {
+  if (typeof source !== 'function') return of(source)
+  const fail = (what: string, cause?: unknown) =>
+    throwError(
+      () => new ConnectionFailure('peer-unreachable', `the function \`token\` ${what}`, { cause }),
+    )
+  return defer(() => Promise.resolve(source())).pipe(
+    catchError((cause: unknown) => fail(`threw an error: ${messageOf(cause)}`, cause)),
+    timeout({
+      first: connectTimeout,
+      scheduler,
+      with: () => fail(`has not answered within ${connectTimeout} ms`),
+    }),
+    map((token) => {
+      if (!token) return undefined
+      if (isToken(token)) return token
+      throw refusal(`the function \`token\` returned no token: expected ${EXPECTED}`)
+    }),
+  )
+}
