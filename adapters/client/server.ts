@@ -136,6 +136,7 @@ function acceptClients(
   const { report } = hooks
   const mayStay = descriptorCheck(config, report)
   return acceptConnections(security, listen, config, report, 'clients', mayStay).pipe(
+    tap(({ server }) => hooks.listensOn(server)),
     mergeMap((accepted) =>
       acceptClient(accepted.socket, id, config, hooks.admit, (connection) =>
         identify(connection, accepted.socket, security),

@@ -1,5 +1,5 @@
 import type { IncomingMessage, Server } from 'node:http'
-import { defer, mergeMap, of, type Observable } from 'rxjs'
+import { defer, mergeMap, of, tap, type Observable } from 'rxjs'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { Notice } from '../../lib/protocol/storage.ts'
 import { trustedProxies } from '../../lib/support/proxies.ts'
@@ -116,6 +116,7 @@ export function serveWebSockets<C, R, Q = never, A = never>(
     defer(() => {
       const mayStay = descriptorCheck(config, hooks.report)
       return open(hooks.report, mayStay).pipe(
+        tap((server) => hooks.listensOn(server)),
         mergeMap((server) => upgradeRequests(server, listener.path, mayStay, hooks.report)),
         acceptWebSockets(node.id, { ...config, ...listener }, hooks),
       )

@@ -123,6 +123,12 @@ export class Connection {
   refuse(reason: ConnectionFailure): void {
     if (!this.isOpen) return
     this.write(frame('refuse', new TextEncoder().encode(reason.message.slice(0, 300))))
+    this.end(reason)
+  }
+
+  /** Ends the connection, and lets the other end read what was written. */
+  end(reason: ConnectionFailure): void {
+    if (!this.isOpen) return
     this.#finish(reason)
     this.socket.setTimeout(CLOSE_GRACE_MS, () => this.socket.destroy())
     this.socket.destroySoon()

@@ -15,6 +15,7 @@ import { handshakeFailure, type Security } from './security/security.ts'
  */
 export interface AcceptedSocket {
   readonly socket: Socket
+  readonly server: Server
   /** The other end's IP address. */
   readonly host: string
   readonly release: () => void
@@ -74,7 +75,7 @@ export function acceptConnections(
     server.on(security.acceptEvent, (socket: Socket) => {
       if (socket.destroyed) return
       ready$.next(keyOf(socket))
-      subscriber.next({ socket, host: hostOf(socket), release: limiter.releaseFor(socket) })
+      subscriber.next({ socket, server, host: hostOf(socket), release: limiter.releaseFor(socket) })
     })
     // Workers of a `node:cluster`, as under pm2, must not share the port of one server.
     server.listen({ ...listenOptions(address), exclusive: who === 'peers' })

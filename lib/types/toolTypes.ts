@@ -1,4 +1,4 @@
-import type { Observable } from 'rxjs'
+import type { Observable, Subscription } from 'rxjs'
 import type { Session } from '../protocol/requests/sessions.ts'
 import type { Step } from '../protocol/turn.ts'
 import type { Millis, NodeId } from '../protocol/types.ts'
@@ -65,6 +65,8 @@ export interface NodeTools {
    * `transfer` and `change` wait for the commits that consumers have in hand, for half of `timeout` at most. Cold.
    */
   finishWork(timeout: Millis): Observable<never>
+  /** A graceful shutdown subscribes to `end$` after its work, its calls and its transfer, and waits for it. */
+  beforeClose(end$: Observable<unknown>): Subscription
   /** Emits when a live view that subscribes now should complete, because it may be all that a stop waits for. Cold. */
   readonly viewEnd$: Observable<unknown>
 }

@@ -160,6 +160,13 @@ function close(
     phase('transfer the leadership', 0.8, () =>
       mayTransfer(core) ? transfer(node, core.state.config) : EMPTY,
     ),
+    // A client repeats elsewhere what gets no response.
+    phase(
+      'end the connections of its clients',
+      0.8,
+      () => work.lastTasks$,
+      () => 'info',
+    ),
     phase('take a snapshot', 0.8, () =>
       isRunning() && (options.snapshot || core.state.snapshots.isLost) ? node.snapshot() : EMPTY,
     ),

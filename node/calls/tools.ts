@@ -38,7 +38,7 @@ export const createTools = (
     | 'ownerOf'
     | 'acknowledge'
   >,
-  work: Pick<Work, 'finish' | 'viewEnd$'>,
+  work: Pick<Work, 'finish' | 'beforeClose' | 'viewEnd$'>,
 ): NodeTools => ({
   describe: () => ({ ...storage.describe?.(), ...transport.describe?.() }),
   askMachine,
@@ -56,6 +56,7 @@ export const createTools = (
   received$: core.steps$.pipe(datagrams, takeUntil(core.ending$)),
   ending$: core.ending$.pipe(take(1)),
   finishWork: (timeout) => work.finish(timeout),
+  beforeClose: (end$) => work.beforeClose(end$),
   viewEnd$: work.viewEnd$,
 })
 

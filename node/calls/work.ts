@@ -93,6 +93,9 @@ export class Work implements Handlers {
   #phase: 'working' | 'finishing' | 'over' = 'working'
   readonly #registered = new Map<Subscription, () => void>()
   readonly #begun = new Map<Subscription, BegunTask>()
+  readonly #lastTasks = new Set<Observable<unknown>>()
+  /** Runs what `beforeClose` has registered. */
+  readonly lastTasks$ = defer(() => merge(...this.#lastTasks))
   readonly #taskEnded$ = new Subject<void>()
   /** Emits again and again while a stop waits only for servers and promises. */
   readonly #stalled$ = new Subject<{ readonly onlyServers: boolean }>()
@@ -192,6 +195,11 @@ export class Work implements Handlers {
       )
     }
     return registration
+  }
+
+  beforeClose(end$: Observable<unknown>): Subscription {
+    this.#lastTasks.add(end$)
+    return new Subscription(() => this.#lastTasks.delete(end$))
   }
 
   /** Begins the tasks, and completes when no work is left or the time is up. Without work, that is at once. */

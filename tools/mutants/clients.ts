@@ -121,9 +121,9 @@ export const clients: readonly Mutant[] = [
     name: 'client-4-order-after-refusal',
     known: [],
     defect: 'Commands that wait for checks overtake one that the client has to send again.',
-    file: serve('clientHandler'),
-    find: 'if (!this.#breakOrder(error)) return',
-    replace: 'if (!this.#breakOrder(error) || id >= 0) return',
+    file: serve('clientCommands'),
+    find: 'if (!this.breakOrder(error)) return',
+    replace: 'if (!this.breakOrder(error) || id >= 0) return',
     setting: CHECKS,
   },
   {

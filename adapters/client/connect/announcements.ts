@@ -4,7 +4,7 @@ import type { RequestHandler, ServerConnection } from './serverConnection.ts'
 export class Announcement {
   readonly #told = new Set<ServerConnection>()
 
-  constructor(private readonly write: RequestHandler['write']) {}
+  constructor(private readonly request: Pick<RequestHandler, 'write' | 'bytes'>) {}
 
   /** Call it whenever a connection or the leader has changed. It asks again where the watch has ended. */
   update(servers: Iterable<ServerConnection>): void {
@@ -13,7 +13,7 @@ export class Announcement {
       const forget = (): void => void this.#told.delete(server)
       this.#told.add(server)
       server.send({
-        write: this.write,
+        ...this.request,
         received: () => undefined,
         // Workers and holders of locks announce themselves, and must renew their leases in time.
         isUrgent: () => true,

@@ -167,8 +167,8 @@ function watchMethods<C>(
       return watchLog(router, all, from).pipe(map(({ index, item }) => ({ index, ...item })))
     },
     announce(what) {
-      const { write } = exposedTopic(values.encode(what), () => undefined)
-      router.pool.announce(new Announcement((writer, id) => write(writer, id, 0)))
+      const { write, bytes } = exposedTopic(values.encode(what), () => undefined)
+      router.pool.announce(new Announcement({ bytes, write: (writer, id) => write(writer, id, 0) }))
     },
     watch: (what, from = 0) =>
       watchLog(

@@ -76,6 +76,7 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
     const server = this.#choose(preferred)
     if (server === undefined) return this.#connectLater()
     const id = server.send({
+      bytes: this.question,
       write: (writer, id) => {
         writer.item(REQUEST.liveQuery, id, 0)
         writer.writeBytes(this.question)

@@ -210,6 +210,7 @@ export class RequestRouter implements PoolOwner, RequestOwner {
     const { knowsOwners } = server.capabilities
     this.#session = { phase: 'opening', waiting }
     server.send({
+      bytes: first.bytes,
       write: (writer, id) =>
         knowsOwners ? first.writeSessionRequest(writer, id) : writer.item(REQUEST.session, id, 0),
       opened: (index, term) => {

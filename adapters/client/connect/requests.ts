@@ -83,7 +83,7 @@ export class PendingProposal<R> implements PendingRequest {
   #observers: readonly ProposalObserver<R>[] = NO_OBSERVERS
 
   constructor(
-    private readonly bytes: Uint8Array,
+    readonly bytes: Uint8Array,
     private readonly owner: RequestOwner,
   ) {}
 
@@ -279,7 +279,7 @@ export class PendingQuery<A> implements PendingRequest {
   readonly outcome = 'none'
 
   constructor(
-    private readonly bytes: Uint8Array,
+    readonly bytes: Uint8Array,
     private readonly consistency: Consistency,
     private readonly subscriber: Subscriber<A>,
     private readonly owner: RequestOwner,

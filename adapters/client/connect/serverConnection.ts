@@ -8,6 +8,7 @@ import { malformed, type Frame, type Malformed } from '../../net/frame.ts'
 import { IDENTITY, REQUEST, REQUEST_HEADER_BYTES, KEEP_ORDER, RESPONSE } from '../protocol/codes.ts'
 import { decodeGreeting, GREETING, NO_CAPABILITIES } from '../protocol/greeting.ts'
 import { ByteReader } from '../protocol/byteReader.ts'
+import { beyondFrame, FRAME_OVERHEAD } from '../protocol/frameLimit.ts'
 import { decodeError } from '../protocol/errorCodec.ts'
 import type { ClientConfig } from './clientConfig.ts'
 import { frameWithoutItems, FrameWriter } from '../protocol/frameWriter.ts'
@@ -28,6 +29,8 @@ export interface LeaderInfo {
 export interface RequestHandler {
   /** The session of a command. */
   readonly session?: SessionHeader | undefined
+  /** The command, query or topic that it carries. */
+  readonly bytes?: Uint8Array | undefined
   /** Writes the request as an item of a frame. */
   readonly write: (writer: FrameWriter, id: number) => void
   readonly applied?: (result: unknown, index: Index, term: Term) => void
@@ -183,9 +186,18 @@ export class ServerConnection {
     const id = this.#nextId
     this.#nextId = id === 0xffff_ffff ? 1 : id + 1
     this.#handlers.set(id, handler)
-    this.write(handler, id)
+    const size = handler.bytes?.length ?? 0
+    const limit = this.capabilities.maxFrameBytes - FRAME_OVERHEAD
+    if (this.#writer.size + size > limit) this.#flush()
+    if (size <= limit) this.write(handler, id)
+    else this.#refuse(id, beyondFrame('request', size, limit, 'server'))
     this.#heartbeat?.wake()
     return id
+  }
+
+  /** As a response would, it comes after `send` has returned. */
+  #refuse(id: number, error: RaftError): void {
+    queueMicrotask(() => this.#handlers.remove(id)?.failed(error))
   }
 
   /** Writes an item. All items of a turn go out together. */
@@ -338,10 +350,13 @@ export class ServerConnection {
 
   #onSession(id: number, index: Index, term: Term): void {
     if (id !== GREETING) return this.#handlers.remove(id)?.opened?.(index, term)
-    this.capabilities = decodeGreeting(index)
+    this.capabilities = decodeGreeting(index, term)
     const write = (writer: FrameWriter): void => {
       writer.item(REQUEST.secret, id, 0)
       writer.writeBytes(this.config.sessionSecret)
+      if (this.capabilities.maxFrameBytes === Infinity) return
+      writer.item(REQUEST.frameLimit, id, 8)
+      writer.u53(this.config.maxFrameBytes)
     }
     this.write({ write }, id)
   }

@@ -11,6 +11,8 @@ import type { LogEvent } from '../protocol/logEvent.ts'
 
 /** What to watch. */
 export interface WatchRequest<T> {
+  /** The topic. */
+  readonly bytes?: Uint8Array
   /** Writes the request. Index 0 asks for new events only. */
   readonly write: (writer: FrameWriter, id: number, from: Index) => void
   /** `isMarked`: a `progress` with the same index came before the event. */
@@ -31,6 +33,7 @@ export const exposedTopic = (
   what: Uint8Array,
   decode: (bytes: Uint8Array) => unknown,
 ): WatchRequest<unknown> => ({
+  bytes: what,
   write: (writer, id, from) => {
     writer.item(REQUEST.watch, id, 8)
     writer.u53(from)
@@ -92,6 +95,7 @@ class WatchSubscription<T> implements ConnectionWaiter {
     let known = this.#received
     let marked: Index | undefined
     const id = server.send({
+      bytes: this.request.bytes,
       write: (writer, id) => this.request.write(writer, id, this.#next),
       received: (bytes, index, isLast) => {
         const isKnown = known > 0

@@ -13,6 +13,7 @@ export const REQUEST = {
   sessionFor: 8,
   liveQuery: 9,
   more: 10,
+  frameLimit: 11,
 } as const
 
 /**

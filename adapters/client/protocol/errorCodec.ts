@@ -24,13 +24,28 @@ type WireError = readonly [
   ...details: readonly unknown[],
 ]
 
-export function encodeError(error: unknown, codec: Codec<unknown>): Uint8Array {
-  return codec.encode(describeError(error))
+export function encodeError(
+  error: unknown,
+  codec: Codec<unknown>,
+  maxBytes = Infinity,
+): Uint8Array {
+  const described = describeError(error)
+  const bytes = codec.encode(described)
+  return bytes.length <= maxBytes ? bytes : codec.encode(shortened(described))
 }
 
-/** Whether a client sends the request again. A stop is final for a node, but a client has other servers. */
+/** A message can quote a large value, and a schema can find any number of issues. */
+function shortened(value: unknown): unknown {
+  if (typeof value === 'string')
+    return value.length > 200 ? `${value.slice(0, 200).replace(/\p{Cs}$/u, '')}…` : value
+  if (Array.isArray(value)) return value.slice(0, 8).map(shortened)
+  if (typeof value !== 'object' || value === null) return value
+  return Object.fromEntries(Object.entries(value).map(([key, it]) => [key, shortened(it)]))
+}
+
+/** Whether a client sends the request again. A stop or a lack of state is final for a node, but a client has other servers. */
 export const isRetryableForClient = (error: RaftError): boolean =>
-  error.retryable || error.code === 'stopped'
+  error.retryable || error.code === 'stopped' || error.code === 'no-state'
 
 /** The messages of these errors can quote the commands and the data of other clients. */
 const SERVER_FAULTS = [
@@ -112,7 +127,7 @@ function createError(
   const [first, second] = details
   switch (code) {
     case 'not-leader':
-      return new NotLeader(typeof first === 'string' ? first : undefined)
+      return new NotLeader(typeof first === 'string' ? first : undefined, message)
     case 'overloaded':
       return new Overloaded(message)
     case 'no-space':

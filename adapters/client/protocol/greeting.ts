@@ -1,6 +1,7 @@
 /**
  * Since version 0.6, a server begins with a `session` response of this number. Its index has a bit for each
- * capability that came later. A client ignores the bits that it does not know.
+ * capability that came later. A client ignores the bits that it does not know. Its term is the server's
+ * `maxFrameBytes`, or 0 in version 0.6.
  */
 export const GREETING = 0
 
@@ -16,6 +17,8 @@ export interface Capabilities {
   readonly forwards: boolean
   /** It asks a silent client for a ping before it closes the connection, so clients may ping seldom. */
   readonly asksForPings: boolean
+  /** `Infinity` if the server does not tell it. One that does also takes `frameLimit`. */
+  readonly maxFrameBytes: number
 }
 
 /** Servers up to version 0.5 send no greeting. */
@@ -24,14 +27,16 @@ export const NO_CAPABILITIES: Capabilities = {
   hasLiveQueries: false,
   forwards: false,
   asksForPings: false,
+  maxFrameBytes: Infinity,
 }
 
 export const encodeGreeting = ({ forwards }: Pick<Capabilities, 'forwards'>): number =>
   (forwards ? FORWARDS : 0) | ASKS_FOR_PINGS
 
-export const decodeGreeting = (bits: number): Capabilities => ({
+export const decodeGreeting = (bits: number, maxFrameBytes: number): Capabilities => ({
   knowsOwners: true,
   hasLiveQueries: true,
   forwards: (bits & FORWARDS) !== 0,
   asksForPings: (bits & ASKS_FOR_PINGS) !== 0,
+  maxFrameBytes: maxFrameBytes || Infinity,
 })

@@ -1,10 +1,15 @@
-import { filter, take, type Observable, type Subscription, type Unsubscribable } from 'rxjs'
+import {
+  filter,
+  mergeMap,
+  raceWith,
+  Subject,
+  take,
+  throwError,
+  type Subscription,
+  type Unsubscribable,
+} from 'rxjs'
 import { innerOf } from '../../../lib/boundary/operatorRows.ts'
-import { isRaftError, messageOf, NotLeader, Overloaded } from '../../../lib/protocol/errors.ts'
-import type { Index, Members, Term } from '../../../lib/protocol/types.ts'
-import { message, type Codec } from '../../../lib/codec.ts'
-import { RELAYED } from '../../../lib/support/relayed.ts'
-import type { Leader, RaftNode } from '../../../lib/types/node.ts'
+import { Overloaded, Stopped } from '../../../lib/protocol/errors.ts'
 import { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
@@ -12,26 +17,26 @@ import { frame, type Frame, malformed, type Malformed } from '../../net/frame.ts
 import { IDENTITY, KEEP_ORDER, REQUEST_HEADER_BYTES } from '../protocol/codes.ts'
 import { encodeGreeting, GREETING } from '../protocol/greeting.ts'
 import { ByteReader } from '../protocol/byteReader.ts'
-import { ResultLost } from '../protocol/errors.ts'
 import { isRetryableForClient } from '../protocol/errorCodec.ts'
 import type { Caller } from './allow.ts'
 import { fixedQuery, writableQuery } from './checkedQuery.ts'
-import type { Checks, Decision, Refusal } from './checks.ts'
+import type { Decision, Refusal } from './checks.ts'
+import { ClientCommands } from './clientCommands.ts'
 import { ClientSessions, NO_SESSION } from './clientSessions.ts'
 import { decodePiece } from './decodePiece.ts'
 import { encodeAnswer } from './encodeAnswer.ts'
 import { FirstCommand } from './firstCommand.ts'
-import type { ClientHandlerOptions } from './handlerOptions.ts'
+import type { Ending } from './gracefulEnd.ts'
+import type { Listener } from './listener.ts'
+import { lastAnswer } from './liveAnswers.ts'
 import { LiveSender } from './liveSender.ts'
 import { LogTailer } from './logTailer.ts'
 import { Permissions } from './permissions.ts'
-import { ProposalCallback, type ResponseSink } from './reply.ts'
 import type { RequestMemory } from './requestMemory.ts'
 import { readRequest, type ClientRequest } from './requestTable.ts'
-import type { Recipient, ResponseBudget } from './responseBudget.ts'
+import type { Recipient } from './responseBudget.ts'
 import { Responses } from './responses.ts'
 import { tailCommits, tailTopic, type StreamTarget } from './streams.ts'
-import type { BatchPerTurn } from './turnBatcher.ts'
 import { MAX_WAITING, WaitingRequests } from './waitingRequests.ts'
 
 /** Bytes that a client has not read yet at which the server stops reading its requests. */
@@ -40,20 +45,11 @@ const MAX_UNSENT_BYTES = 4 * 1024 * 1024
 /** Bytes not sent yet at which the server stops reading the log for a client's watches. */
 const WATCH_HIGH_WATER_MARK = 1024 * 1024
 
-const WRITES: readonly ClientRequest['type'][] = ['propose', 'session', 'sessionFor']
-
-/** What all clients of a listener share. */
-export interface Listener<C, R, Q, A> {
-  readonly node: RaftNode<C, R, Q, A>
-  readonly options: ClientHandlerOptions<C, Q, R>
-  readonly checks: Checks
-  readonly batch: BatchPerTurn
-  readonly budget: ResponseBudget
-  readonly answersTo: (query: Q) => Observable<A>
-}
+const isStream = (request: unknown): request is LogTailer<unknown> | LiveSender =>
+  request instanceof LogTailer || request instanceof LiveSender
 
 /** Serves one client. */
-export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
+export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
   onPing: ((head: Uint8Array) => void) | undefined
   readonly #responses = new Responses((bytes) => {
     this.listener.budget.spend(this, bytes.length)
@@ -63,85 +59,100 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   readonly #requests = new SequenceMap<Unsubscribable>()
   readonly #waiting = new WaitingRequests((request, refusal) => {
     this.#requests.remove(request.id)
-    if (refusal && request.type === 'propose') this.failed(request.id, refusal)
+    if (refusal && request.type === 'propose') this.#commands.failed(request.id, refusal)
     else this.#serve(request, refusal)
   })
   readonly #sessions: ClientSessions
   readonly #permissions: Permissions
   readonly #first: FirstCommand
-  readonly #nodeStreams: Subscription
-  readonly #results: Codec<R>
+  readonly #commands: ClientCommands<C, R, Q, A>
+  readonly #identity: Subscription
   readonly #maxRequests: number
-  readonly #forwards: boolean
-  #leader: Leader | undefined
-  #members: Members | undefined
-  /**
-   * Whether commands are accepted in order. `broken`: one was refused, and so are all later ones. Clients of
-   * version 0.1 do not ask for an order.
-   */
-  #order: 'none' | 'kept' | 'broken' = 'none'
+  /** Fails the sessions that are being opened. */
+  readonly #abandoned$ = new Subject<Error>()
+  #isEnding = false
   #openRequests = 0
 
   constructor(
-    private readonly connection: Connection,
+    readonly connection: Connection,
     private readonly listener: Listener<C, R, Q, A>,
     private readonly memory: RequestMemory,
     private readonly caller: Caller,
     name: string,
   ) {
-    const { node, options, checks } = listener
+    const { node, options, checks, role, maxFrameBytes } = listener
     this.#sessions = new ClientSessions(node, checks, caller, name)
     this.#permissions = new Permissions(checks, this.#sessions, caller)
     this.#first = new FirstCommand(checks, memory)
-    this.#results = options.results ?? message('result')
+    this.#commands = new ClientCommands(listener, {
+      connection,
+      responses: this.#responses,
+      sessions: this.#sessions,
+      waiting: this.#waiting,
+      release: (id) => this.#release(id),
+      fail: (id, error) => this.#fail(id, error),
+    })
     this.#maxRequests = options.maxRequests ?? 16_384
     connection.receive = (next) => this.#onFrame(next)
     connection.socket.on('drain', () => this.#onDrain())
-    this.#nodeStreams = node.members$.subscribe({
-      next: (members) => (this.#members = members),
+    this.#responses.session(GREETING, { index: encodeGreeting(role), term: maxFrameBytes })
+    const confirmed$ = node.status$.pipe(filter(({ identity }) => identity.isConfirmed))
+    this.#identity = confirmed$.pipe(take(1)).subscribe({
+      next: ({ identity }) =>
+        this.#responses.answer(IDENTITY, this.#responses.codec.encode(identity.id)),
       error: () => undefined,
     })
-    const isWitness = this.#members?.witnesses.includes(node.id) === true
-    const forwards = (this.#forwards = options.forward !== false && !isWitness)
-    this.#responses.session(GREETING, { index: encodeGreeting({ forwards }), term: 0 })
-    const confirmed$ = node.status$.pipe(filter(({ identity }) => identity.isConfirmed))
-    this.#nodeStreams.add(
-      confirmed$.pipe(take(1)).subscribe({
-        next: ({ identity }) =>
-          this.#responses.answer(IDENTITY, this.#responses.codec.encode(identity.id)),
-        error: () => undefined,
-      }),
-    )
-    this.#nodeStreams.add(
-      node.leader$.subscribe({
-        next: (leader) => this.#sendLeader(leader),
-        error: () => undefined,
-      }),
-    )
+    this.sendLeader()
   }
 
-  /**
-   * This server knows no leader and may miss new entries. Its clients' watches go on at another server,
-   * without a gap.
-   */
-  moveWatchers(): void {
-    const watches = [...this.#requests].filter(
-      ([, subscription]) => subscription instanceof LogTailer,
-    )
-    for (const [id, tailer] of watches) {
-      tailer.unsubscribe()
-      this.#fail(id, new NotLeader(undefined))
+  sendLeader(): void {
+    const { term, id, address } = this.listener.role.leaderInfo
+    this.#responses.leader(term, id, address)
+  }
+
+  /** This server is cut off or lags, so all requests go on at another one. */
+  abandonRequests(): void {
+    const { stallError } = this.listener.role
+    const error = stallError('none')
+    this.#commands.abandon(stallError)
+    this.#abandoned$.next(error)
+    for (const command of this.#waiting.takeCommands()) this.#refuse(command, error)
+    for (const [id, request] of [...this.#requests]) {
+      request.unsubscribe()
+      this.#fail(id, error)
+    }
+    this.sendLeader()
+  }
+
+  get hasRequests(): boolean {
+    return this.#openRequests > 0
+  }
+
+  get hasCalls(): boolean {
+    const streams = [...this.#requests].filter(([, request]) => isStream(request))
+    return this.#first.isKept || this.#openRequests > streams.length
+  }
+
+  refuseNewRequests(): void {
+    this.#isEnding = true
+  }
+
+  finishStreams(): void {
+    const { node } = this.listener
+    for (const [id, request] of [...this.#requests]) {
+      if (request instanceof LiveSender) request.finish((query) => lastAnswer(node, query as Q))
+      // It goes on elsewhere without a gap, once the connection has ended.
+      else this.#cancel(id)
     }
   }
 
   /** Lets the watches go on after they have waited for the client, or for memory. */
   pumpWatches(): void {
-    for (const [, request] of this.#requests)
-      if (request instanceof LogTailer || request instanceof LiveSender) request.pump()
+    for (const [, request] of this.#requests) if (isStream(request)) request.pump()
   }
 
   get unsent(): number {
-    return this.isClosed ? 0 : this.connection.socket.writableLength + this.#responses.size
+    return this.connection.isOpen ? this.connection.socket.writableLength + this.#responses.size : 0
   }
 
   drop(): void {
@@ -155,7 +166,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
 
   /** The connection has ended: nobody waits for responses. */
   close(hasHungUp: boolean): void {
-    this.#nodeStreams.unsubscribe()
+    this.#identity.unsubscribe()
     for (const [, request] of this.#requests) {
       request.unsubscribe()
       if (hasHungUp && request instanceof LogTailer) request.source.onHangUp?.()
@@ -220,9 +231,13 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   #decide(request: ClientRequest): Decision {
     if (this.#openRequests > this.#maxRequests)
       return new Overloaded(`${this.#maxRequests} requests of this client are in flight already`)
-    if (request.type === 'propose' && this.#order === 'broken') return this.#outOfOrder(request)
-    if (!this.#forwards && !this.#leads && WRITES.includes(request.type))
-      return new NotLeader(this.#leader?.id)
+    const isCommand = request.type === 'propose'
+    if (isCommand && this.#commands.order === 'broken') return this.#commands.outOfOrder(request)
+    // The call of a first command has begun with its session.
+    if (this.#isEnding && !(isCommand && this.#first.isKept))
+      return new Stopped('none', undefined, 'this server closes the connection')
+    const misplaced = this.listener.role.refusalOf(request)
+    if (misplaced !== undefined) return misplaced
     if (this.#waiting.isFull)
       return new Overloaded(`${MAX_WAITING} requests of this client wait for their checks already`)
     const checked = this.#first.takeFor(request)
@@ -244,7 +259,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
       case 'sessionFor':
         return this.#openSession(request)
       case 'propose':
-        return this.#propose(request)
+        return this.#commands.propose(request)
       case 'query':
         return this.#query(request)
       case 'liveQuery':
@@ -257,83 +272,29 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
         return this.#stream(id, (target) => tailTopic(options, value, this.caller, number, target))
       case 'cancel':
         return this.#cancel(id)
+      case 'frameLimit':
+        return this.#responses.setFrameLimit(number)
       case 'secret':
         return this.#sessions.setSecret(request.bytes)
     }
   }
 
   #refuse({ type, id }: ClientRequest, refusal: NonNullable<Refusal>): undefined {
-    if (type === 'propose') this.#breakOrder(refusal)
+    if (type === 'propose') this.#commands.breakOrder(refusal)
     // An old client would ask again until its timeout, and never show the reason.
-    if (type !== 'session' || refusal.retryable) return this.#fail(id, refusal)
+    if (type !== 'session' || isRetryableForClient(refusal)) return this.#fail(id, refusal)
     this.#finish(id)
     this.#responses.session(id, NO_SESSION)
   }
 
-  #propose({ id, head, number, bytes, value }: ClientRequest): undefined {
-    const { node, checks } = this.listener
-    const request = { session: head.session, sequence: number, lowest: head.lowest }
-    // Only an ordering forwards.
-    const ordered = this.#order !== 'none' || !this.#leads
-    // The bytes lack what a check has written.
-    const options = checks.policy.mayWrite.command
-      ? { request, ordered, [RELAYED]: this.#forwards }
-      : { request, ordered, encoded: bytes, [RELAYED]: this.#forwards }
-    try {
-      node.submit(value as C, new ProposalCallback<R>(this, id, value), options)
-    } catch (error) {
-      // A check can write what the codec refuses.
-      this.failed(id, error)
-    }
-  }
-
-  applied(id: number, result: R, index: Index, term: Term): void {
-    this.#release(id)
-    try {
-      this.#responses.applied(id, index, term, this.#results.encode(result))
-    } catch (error) {
-      this.#responses.failed(id, new ResultLost(index, messageOf(error)))
-    }
-  }
-
-  /** A command has failed. All commands that still wait for their checks came after it. */
-  failed(id: number, error: unknown): void {
-    this.#release(id)
-    this.#responses.failed(id, error)
-    if (!this.#breakOrder(error)) return
-    for (const later of this.#waiting.takeCommands()) this.#fail(later.id, this.#outOfOrder(later))
-  }
-
-  /** Returns whether the client will send the command again, so that later ones have to follow it. */
-  #breakOrder(error: unknown): boolean {
-    const isForGood = isRaftError(error) && !isRetryableForClient(error) && error.outcome === 'none'
-    if (isForGood || this.#order === 'none') return false
-    this.#order = 'broken'
-    return true
-  }
-
-  /** A client moves a command to a new session only when that command is told that its own has expired. */
-  #outOfOrder({ head }: ClientRequest): Refusal {
-    return (
-      this.#sessions.knownRefusal(head.session) ??
-      new Overloaded('an earlier command was refused, and commands keep their order')
-    )
-  }
-
-  get #leads(): boolean {
-    return this.#leader?.id === this.listener.node.id
-  }
-
-  get isClosed(): boolean {
-    return !this.connection.isOpen
-  }
-
   #openSession(request: ClientRequest): undefined {
     const { id } = request
-    // Nothing cancels it: the entry is written anyway, and must count towards the limit.
-    this.#sessions.open().subscribe({
+    const abandoned$ = this.#abandoned$.pipe(mergeMap((error) => throwError(() => error)))
+    const session$ = this.#sessions.open().pipe(raceWith(abandoned$))
+    // A client cannot cancel it: the entry is written anyway, and must count towards the limit.
+    session$.subscribe({
       next: (session) => {
-        if (request.type === 'sessionFor' && !this.isClosed) this.#first.keep(request)
+        if (request.type === 'sessionFor' && this.connection.isOpen) this.#first.keep(request)
         this.#release(id)
         this.#responses.session(id, session)
       },
@@ -359,14 +320,12 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   }
 
   #answer(id: number, answer: A): void {
-    let encoded: Uint8Array
     try {
-      encoded = encodeAnswer(this.#responses.codec, answer)
+      this.#responses.answer(id, encodeAnswer(this.#responses.codec, answer))
     } catch (error) {
       return this.#fail(id, error)
     }
     this.#finish(id)
-    this.#responses.answer(id, encoded)
   }
 
   #liveQuery(request: ClientRequest): undefined {
@@ -404,7 +363,7 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   }
 
   #cancel(id: number): undefined {
-    if (id === KEEP_ORDER) this.#order = 'kept'
+    if (id === KEEP_ORDER) this.#commands.order = 'kept'
     const request = this.#requests.get(id)
     if (request === undefined) return
     this.#finish(id)
@@ -424,14 +383,6 @@ export class ClientHandler<C, R, Q, A> implements ResponseSink<R>, Recipient {
   #fail(id: number, error: unknown): undefined {
     this.#finish(id)
     this.#responses.failed(id, error)
-  }
-
-  #sendLeader(leader: Leader | undefined): void {
-    this.#leader = leader
-    const { id = '', term = 0 } = leader ?? {}
-    const isKnown = leader !== undefined && this.#members !== undefined
-    const address = isKnown ? this.listener.options.addressOf?.(id, this.#members!) : undefined
-    this.#responses.leader(term, id, address ?? '')
   }
 
   #onDrain(): void {

@@ -16,6 +16,10 @@ export class FirstCommand {
     private readonly memory: RequestMemory,
   ) {}
 
+  get isKept(): boolean {
+    return this.#request !== undefined
+  }
+
   /** Call it while the memory of the request still counts. */
   keep(request: ClientRequest): void {
     this.drop()

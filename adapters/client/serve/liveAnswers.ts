@@ -1,29 +1,29 @@
 import {
   catchError,
-  concatWith,
   defer,
   ignoreElements,
-  mergeWith,
   repeat,
   share,
   switchMap,
+  take,
+  takeUntil,
   throwError,
   timer,
+  type MonoTypeOperatorFunction,
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
 import { boundaryOf } from '../../../lib/boundary/boundary.ts'
 import { innerOf } from '../../../lib/boundary/operatorRows.ts'
-import { Stopped } from '../../../lib/protocol/errors.ts'
 import type { RaftNode } from '../../../lib/types/node.ts'
 
 /** Milliseconds in which a server must confirm that it is up to date, and between two confirmations. */
-const CONFIRM_MS = 3_000
+export const CONFIRM_MS = 3_000
 
 /**
  * Creates the live queries of a listener. Each begins with a linearizable read, so no server can have given a newer
  * answer before. Unlike an index from the client, that also works after a restore. They error, so that the client
- * goes elsewhere, when this server lags, is cut off or stops.
+ * goes elsewhere, when this server lags or is cut off. They complete when it stops.
  */
 export function liveAnswers<C, R, Q, A>(
   node: RaftNode<C, R, Q, A>,
@@ -39,9 +39,15 @@ export function liveAnswers<C, R, Q, A>(
   return (query) =>
     confirmed$.pipe(
       switchMap(() => innerOf(node, 'liveQuery')(query)),
-      concatWith(throwError(() => new Stopped('none'))),
-      mergeWith(behind$),
-      // The failure of a node is not the error of the query, and may quote the data of others.
-      catchError((error: unknown) => throwError(() => boundaryOf(node)?.refusal({}) ?? error)),
+      takeUntil(behind$),
+      hideFailureOf(node),
     )
 }
+
+/** The latest answer to a live query that this server has answered before. It needs no quorum, which may have stopped. */
+export const lastAnswer = <C, R, Q, A>(node: RaftNode<C, R, Q, A>, query: Q): Observable<A> =>
+  innerOf(node, 'liveQuery')(query).pipe(take(1), hideFailureOf(node))
+
+/** The failure of a node is not the error of the query, and may quote the data of others. */
+const hideFailureOf = <A>(node: object): MonoTypeOperatorFunction<A> =>
+  catchError((error: unknown) => throwError(() => boundaryOf(node)?.refusal({}) ?? error))

@@ -1,8 +1,11 @@
-import { startWith, Subject, Subscription, switchMap, type Observable } from 'rxjs'
+import { startWith, Subject, Subscription, switchMap, tap, type Observable } from 'rxjs'
+import { Stopped } from '../../../lib/protocol/errors.ts'
 import type { CheckedQuery } from './checkedQuery.ts'
 import type { Refusal } from './checks.ts'
 import { encodeAnswer } from './encodeAnswer.ts'
 import type { StreamTarget } from './streams.ts'
+
+type AnswersTo = (query: unknown) => Observable<unknown>
 
 interface Held {
   readonly answer: unknown
@@ -20,9 +23,11 @@ export class LiveSender {
   /** The answer that has passed its check, until there is room for it. */
   #allowed: Held | undefined
   #phase: 'first' | 'wanted' | 'sending' | 'sent' = 'first'
+  /** No further answer will come, so the latest does not wait for the client to ask. */
+  #isComplete = false
 
   constructor(
-    answersTo: (query: unknown) => Observable<unknown>,
+    private answersTo: AnswersTo,
     private readonly query: CheckedQuery,
     private readonly target: StreamTarget,
   ) {
@@ -30,9 +35,14 @@ export class LiveSender {
       this.#latest = { answer }
       this.pump()
     }
+    const complete = (): void => {
+      this.#isComplete = true
+      this.onMore()
+    }
     const answers$ = this.#changed$.pipe(
       startWith(undefined),
-      switchMap(() => answersTo(query.value())),
+      tap(() => (this.#isComplete = false)),
+      switchMap(() => this.answersTo(query.value()).pipe(tap({ complete }))),
     )
     this.#subscription.add(
       answers$.subscribe({ next, error: (error: unknown) => this.#fail(error) }),
@@ -45,12 +55,20 @@ export class LiveSender {
     this.pump()
   }
 
+  /** Ends with one more answer. Without a first one, nothing shows that this server is up to date. */
+  finish(lastAnswerTo: AnswersTo): void {
+    if (this.#phase === 'first') return this.#fail(new Stopped('none'))
+    this.answersTo = lastAnswerTo
+    this.#changed$.next()
+  }
+
   /** Call it when the client may have room again. */
   pump(): void {
     if (this.#subscription.closed) return
     if (this.#allowed !== undefined) return this.#send(this.#allowed)
     const [held, phase] = [this.#latest, this.#phase]
-    if (held === undefined || phase === 'sending' || phase === 'sent') return
+    if (phase === 'sending' || phase === 'sent') return
+    if (held === undefined) return this.#isComplete ? this.#fail(new Stopped('none')) : undefined
     this.#latest = undefined
     this.#phase = 'sending'
     // The check that has left this query counts for its first answer.
@@ -88,6 +106,7 @@ export class LiveSender {
     } catch (error) {
       this.#fail(error)
     }
+    if (this.#isComplete) this.onMore()
   }
 
   #fail(error: unknown): void {

@@ -1,18 +1,54 @@
+import type { Outcome } from '../../../lib/protocol/errors.ts'
+import { ATTEMPT, type Attempt } from '../../../lib/support/attempt.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
 import type { SubmitObserver } from '../../../lib/types/node.ts'
 
 /** Sends the results of commands to a client. */
 export interface ResponseSink<R> {
   readonly isClosed: boolean
+  readonly open: OpenCommands<R>
   applied(id: number, result: R, index: Index, term: Term): void
-  failed(id: number, error: unknown): void
+  /** `next` is the open command behind it. */
+  failed(id: number, error: unknown, next: ProposalCallback<R> | undefined): void
+}
+
+/** The commands of one client that the node has, in order. A linked list, because it allocates nothing. */
+export class OpenCommands<R> {
+  first: ProposalCallback<R> | undefined
+  #last: ProposalCallback<R> | undefined
+
+  add(command: ProposalCallback<R>): void {
+    command.earlier = this.#last
+    if (this.#last === undefined) this.first = command
+    else this.#last.later = command
+    this.#last = command
+  }
+
+  remove(command: ProposalCallback<R>): void {
+    const { earlier, later } = command
+    if (earlier === undefined) this.first = later
+    else earlier.later = later
+    if (later === undefined) this.#last = earlier
+    else later.earlier = earlier
+    command.earlier = command.later = undefined
+  }
+
+  from(first: ProposalCallback<R> | undefined): ProposalCallback<R>[] {
+    const commands = []
+    for (let it = first; it !== undefined; it = it.later) commands.push(it)
+    return commands
+  }
 }
 
 /**
  * Notified by the node of the result of one command. It is an object, because there is one for each command.
  */
 export class ProposalCallback<R> implements SubmitObserver<R> {
+  [ATTEMPT]: Attempt | undefined = undefined
+  earlier: ProposalCallback<R> | undefined
+  later: ProposalCallback<R> | undefined
   readonly #isCoordination: boolean
+  #hasEnded = false
 
   constructor(
     private readonly sink: ResponseSink<R>,
@@ -20,18 +56,31 @@ export class ProposalCallback<R> implements SubmitObserver<R> {
     command: unknown,
   ) {
     this.#isCoordination = Array.isArray(command) && command[0] === 'coordination'
+    sink.open.add(this)
   }
 
   get closed(): boolean {
-    return this.sink.isClosed
+    return this.#hasEnded || this.sink.isClosed
   }
 
   applied(result: R, index: Index, term: Term): void {
+    if (!this.#tryEnd()) return
     this.sink.applied(this.id, this.#isCoordination ? withoutTopics(result) : result, index, term)
   }
 
-  failed(error: Error): void {
-    this.sink.failed(this.id, error)
+  failed(error: unknown): void {
+    const { later } = this
+    if (this.#tryEnd()) this.sink.failed(this.id, error, later)
+  }
+
+  abandon(errorFor: (outcome: Outcome) => Error): void {
+    this.failed(errorFor(this[ATTEMPT]?.withdraw() ?? 'unknown'))
+  }
+
+  #tryEnd(): boolean {
+    if (this.#hasEnded) return false
+    this.sink.open.remove(this)
+    return (this.#hasEnded = true)
   }
 }
 

@@ -33,11 +33,11 @@ export class RequestMemory {
   reserve(id: number, name: string, memory: number): void {
     if (memory <= SMALL_MEMORY) return
     const pool = this.pools[name]!
-    if (memory > pool.limit) throw tooLarge(name, memory, pool.limit)
-    if (pool.used + memory > pool.limit)
-      throw new Overloaded(`requests in flight take ${pool.used} bytes of memory already`)
     // A codec may decode a request in parts, and a client may repeat an id.
     const [former, reserved] = this.#byId.get(id) ?? [pool, 0]
+    if (reserved + memory > pool.limit) throw tooLarge(name, reserved + memory, pool.limit)
+    if (pool.used + memory > pool.limit)
+      throw new Overloaded(`requests in flight take ${pool.used} bytes of memory already`)
     former.used -= reserved
     pool.used += reserved + memory
     this.#byId.set(id, [pool, reserved + memory])

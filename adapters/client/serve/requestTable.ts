@@ -29,6 +29,7 @@ export const REQUESTS: Readonly<Record<RequestType, Row>> = {
   // A watch for new events must begin before the commands that follow it.
   watch: { needs: 'watch', field: 'number', piece: 'topic', keepsOrder: true },
   cancel: { needs: 'nothing', keepsOrder: false },
+  frameLimit: { needs: 'nothing', field: 'number', keepsOrder: false },
   secret: { needs: 'nothing', piece: 'secret', keepsOrder: false },
 }
 
@@ -44,7 +45,7 @@ export interface ClientRequest {
   readonly row: Row
   readonly id: number
   readonly head: FrameHead
-  /** The sequence number of a command, or the index at which a stream begins. */
+  /** The sequence number of a command, the index at which a stream begins, or a limit. */
   readonly number: number
   readonly consistency: Consistency
   /** What the client has sent. */

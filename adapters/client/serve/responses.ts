@@ -3,20 +3,32 @@ import type { Session } from '../../../lib/protocol/requests/sessions.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
 import { RESPONSE } from '../protocol/codes.ts'
 import { encodeError } from '../protocol/errorCodec.ts'
+import { beyondFrame, FRAME_OVERHEAD } from '../protocol/frameLimit.ts'
 import { FrameWriter } from '../protocol/frameWriter.ts'
 
-/** Writes the responses to one client. All of a turn go out in one frame. */
+/** The least `maxFrameBytes`. */
+const MIN_FRAME_BYTES = 64 * 1024
+
+/** Writes the responses to one client. All of a turn go out in one frame. Throws `CommandTooLarge` for a value that the client cannot read. */
 export class Responses {
   /** For all values but commands and their results. */
   readonly codec: Codec<unknown> = message('answer')
   readonly #writer = new FrameWriter()
   #isFlushing = false
+  /** Clients up to version 0.6 do not tell their limit. */
+  #maxPiece = Infinity
 
   constructor(private readonly send: (frame: Uint8Array) => void) {}
 
   /** Bytes of the open frame. */
   get size(): number {
     return this.#writer.size
+  }
+
+  /** Returns what is wrong with the limit. */
+  setFrameLimit(bytes: number): string | undefined {
+    if (bytes < MIN_FRAME_BYTES) return `a frame limit of under ${MIN_FRAME_BYTES} bytes`
+    this.#maxPiece = bytes - FRAME_OVERHEAD
   }
 
   session(id: number, { index, term }: Session): void {
@@ -26,6 +38,7 @@ export class Responses {
   }
 
   applied(id: number, index: Index, term: Term, result: Uint8Array): void {
+    this.#makeRoom('result', result)
     this.#begin(RESPONSE.applied, id, 16)
     this.#writer.u53(index)
     this.#writer.u53(term)
@@ -33,11 +46,13 @@ export class Responses {
   }
 
   answer(id: number, answer: Uint8Array): void {
+    this.#makeRoom('result', answer)
     this.#begin(RESPONSE.answer, id, 0)
     this.#end(answer)
   }
 
   event(id: number, index: Index, event: Uint8Array, isLastOfEntry: boolean): void {
+    this.#makeRoom(index === 0 ? 'result' : 'event', event)
     this.#begin(isLastOfEntry ? RESPONSE.event : RESPONSE.eventPart, id, 8)
     this.#writer.u53(index)
     this.#end(event)
@@ -49,7 +64,8 @@ export class Responses {
   }
 
   failed(id: number, error: unknown): void {
-    const bytes = encodeError(error, this.codec)
+    const bytes = encodeError(error, this.codec, this.#maxPiece)
+    if (this.size + bytes.length > this.#maxPiece) this.#flush()
     this.#begin(RESPONSE.failed, id, 0)
     this.#writer.writeBytes(bytes)
   }
@@ -59,6 +75,12 @@ export class Responses {
     this.#writer.u53(term)
     this.#writer.writeBytes(new TextEncoder().encode(id))
     this.#writer.writeBytes(new TextEncoder().encode(address))
+  }
+
+  #makeRoom(what: string, { length }: Uint8Array): void {
+    if (this.size + length <= this.#maxPiece) return
+    if (length > this.#maxPiece) throw beyondFrame(what, length, this.#maxPiece, 'client')
+    this.#flush()
   }
 
   #begin(code: number, id: number, size: number): void {

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http'
-import { interval, NEVER, Observable, switchMap, type Subscriber } from 'rxjs'
+import type { Server } from 'node:net'
+import { interval, Observable, type Subscriber } from 'rxjs'
 import { innerOf } from '../../../lib/boundary/operatorRows.ts'
 import type { Notice } from '../../../lib/protocol/storage.ts'
 import type { RaftNode, Status } from '../../../lib/types/node.ts'
@@ -11,6 +12,7 @@ import { tokenOf } from '../protocol/token.ts'
 import { admitClient } from './admit.ts'
 import { Checks } from './checks.ts'
 import { ClientHandler } from './clientHandler.ts'
+import { Endings } from './gracefulEnd.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
 import { HangUpDetector } from './hangUps.ts'
 import type { ListenerConfig } from './listenerConfig.ts'
@@ -19,12 +21,8 @@ import { createPools, RequestMemory } from './requestMemory.ts'
 import { resolveAllow, type Policy } from './resolveAllow.ts'
 import { ResponseBudget } from './responseBudget.ts'
 import { checkInterval, SignsOfLife } from './signsOfLife.ts'
+import { ServerRole, type RoleChange } from './serverRole.ts'
 import { batchPerTurn } from './turnBatcher.ts'
-
-/**
- * Milliseconds without a leader after which watches go on at another server, which may receive more entries.
- */
-const LEADERLESS_MS = 5_000
 
 /** A client after its handshake. */
 export interface Arrival {
@@ -43,6 +41,8 @@ export interface ConnectionHooks {
   readonly report: Report
   /** Logs a check of the application that has failed. */
   readonly reportCheck: (message: string) => void
+  /** Names the server that accepts the connections. They end when it closes. */
+  readonly listensOn: (server: Server) => void
   /** Throws `ConnectionFailure` for a client that must not connect. */
   readonly admit: (hello: Hello) => void
 }
@@ -70,7 +70,7 @@ function run<C, R, Q, A>(
   accept: (hooks: ConnectionHooks) => Observable<Arrival>,
   subscriber: Subscriber<Notice>,
 ): void {
-  const { idleTimeout, scheduler, policy } = config
+  const { idleTimeout, scheduler, policy, maxFrameBytes } = config
   const { report } = limitNotices((notice) => subscriber.next(notice), scheduler)
   // Few programs read the notices of a listener, so these go to the log of the node.
   const log = limitNotices(({ code, message }) => node.tools?.report(code, message), scheduler)
@@ -79,10 +79,13 @@ function run<C, R, Q, A>(
   const checks = new Checks(policy, scheduler, reportCheck)
   const budget = new ResponseBudget(scheduler)
   const answersTo = liveAnswers(node, scheduler)
-  const listener = { node, options, checks, budget, answersTo, batch: batchPerTurn() }
   const signs = new WeakMap<object, SignsOfLife>()
+  const role = new ServerRole(node, options, scheduler)
+  const batch = batchPerTurn()
+  const listener = { node, options, maxFrameBytes, role, checks, budget, answersTo, batch }
   const pools = createPools()
   const handlers = new Set<ClientHandler<C, R, Q, A>>()
+  const endings = new Endings(handlers, scheduler)
   let isOutvoted = false
   const admit = (hello: Hello): void =>
     admitClient(hello, config, { clients: handlers.size, isOutvoted })
@@ -102,6 +105,7 @@ function run<C, R, Q, A>(
         reportRefusal(report, 'a client', reason)
       },
     })
+    endings.onArrival(handler)
   }
   subscriber.add(() => {
     for (const handler of handlers) handler.shutDown()
@@ -109,13 +113,19 @@ function run<C, R, Q, A>(
   })
   subscriber.add(budget.freed$.subscribe(() => handlers.forEach((it) => it.pumpWatches())))
   const error = (cause: unknown): void => subscriber.error(cause)
-  subscriber.add(accept({ report, reportCheck, admit }).subscribe({ next: serve, error }))
-  subscriber.add(node.leader$.subscribe({ error, complete: () => subscriber.complete() }))
-  const leaderless$ = node.leader$.pipe(
-    switchMap((leader) => (leader ? NEVER : interval(LEADERLESS_MS, scheduler))),
+  const onRole = (change: RoleChange): void => {
+    if (change === 'witness') endings.endAll()
+    else handlers.forEach((it) => (change === 'leader' ? it.sendLeader() : it.abandonRequests()))
+  }
+  const isNeeded = (): boolean => [...handlers].some(({ hasRequests }) => hasRequests)
+  subscriber.add(role.track(isNeeded).subscribe({ next: onRole, error: () => undefined }))
+  subscriber.add(endings)
+  subscriber.add(node.tools?.beforeClose?.(endings.beforeClose$))
+  const { listensOn } = endings
+  subscriber.add(
+    accept({ report, reportCheck, admit, listensOn }).subscribe({ next: serve, error }),
   )
-  const moveWatchers = (): void => handlers.forEach((handler) => handler.moveWatchers())
-  subscriber.add(leaderless$.subscribe({ next: moveWatchers, error: () => undefined }))
+  subscriber.add(node.leader$.subscribe({ error, complete: () => subscriber.complete() }))
   // Other servers can answer, so the clients go there.
   const onStatus = ({ difference }: Status): void => {
     isOutvoted = difference?.isOutvoted === true

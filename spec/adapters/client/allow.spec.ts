@@ -35,6 +35,7 @@ const ROWS: Record<RequestType, Row | undefined> = {
   watch: { value: 'topic', response: 'event' },
   cancel: undefined,
   secret: undefined,
+  frameLimit: undefined,
 }
 
 const rows = Object.entries(ROWS).flatMap(([name, row]) => {
