@@ -60,9 +60,9 @@ describe.each(['0.1', '0.5'] as const)('a client of %s', (release) => {
   })
 })
 
-/** Three servers of 0.5, each of which can be replaced by one of today. */
-async function clusterOf05() {
-  const old = await libraryOf('0.5')
+/** Three servers of a release, each of which can be replaced by one of today. */
+async function clusterOf(release: Release, machine = counter) {
+  const old = await libraryOf(release)
   const members = [...'abc']
   const ports = await freePorts(3)
   const addresses = ports.map((port) => `127.0.0.1:${port}`)
@@ -74,7 +74,7 @@ async function clusterOf05() {
     running[i]!.unsubscribe()
     const id = members[i]!
     const node = library.raft({
-      ...{ id, members, machine: counter, storage: storages[i]!, transport: net.join(id) },
+      ...{ id, members, machine, storage: storages[i]!, transport: net.join(id) },
       ...{ ...steadyTime, heartbeat: 20, electionTimeout: [200, 400], log: false },
     })
     running[i] = library
@@ -103,12 +103,17 @@ async function clusterOf05() {
 }
 
 it.each([
-  ['no check', {}],
-  ['the two functions for an upgrade', { allow: { ...ALL, oldClient: yes, oldSession: yes } }],
-])(
-  'with %s, old and new clients lose no command in a rolling upgrade from 0.5',
-  async (_, options) => {
-    const { old, addresses, nodes, upgrade } = await clusterOf05()
+  ['no check', '0.5', {}],
+  ['`allow`', '0.6', { allow: ALL }],
+  [
+    'the two functions for an upgrade',
+    '0.5',
+    { allow: { ...ALL, oldClient: yes, oldSession: yes } },
+  ],
+] as const)(
+  'with %s, old and new clients lose no command in a rolling upgrade from %s',
+  async (_, release, options) => {
+    const { old, addresses, nodes, upgrade } = await clusterOf(release)
     let isUpgraded = false
     const results: string[] = []
     const callers = [old, today].flatMap((library) => {
@@ -133,7 +138,7 @@ it.each([
 )
 
 it('without `oldSession`, a client leaves the session that a server of 0.5 has opened', async () => {
-  const { addresses, nodes, upgrade } = await clusterOf05()
+  const { addresses, nodes, upgrade } = await clusterOf('0.5')
   const { add } = clientOf(today, addresses)
   await add(1)
   await upgrade(0, { allow: ALL })
@@ -143,7 +148,7 @@ it('without `oldSession`, a client leaves the session that a server of 0.5 has o
 })
 
 it('a live query says that servers of 0.5 lack it, and runs on the first upgraded one', async () => {
-  const { addresses, upgrade, lead } = await clusterOf05()
+  const { addresses, upgrade, lead } = await clusterOf('0.5')
   const impatient = clientOf(today, addresses, 500).client
   await impatient.read('', { timeout: 60_000 })
   await expect(firstValueFrom(impatient.liveQuery(''))).rejects.toThrow(
@@ -159,3 +164,27 @@ it('a live query says that servers of 0.5 lack it, and runs on the first upgrade
   await eventually(() => answers.length > 1)
   expect(answers).toEqual([0, 1])
 })
+
+it.each(['0.5', '0.6'] as const)(
+  'a client writes and acknowledges through a new follower of a leader of %s',
+  async (release) => {
+    const machine: typeof counter = {
+      ...counter,
+      apply: (count, size) => [count + 1, 'x'.repeat(size)],
+    }
+    const { old, addresses, nodes, upgrade, lead } = await clusterOf(release, machine)
+    await upgrade(0, {})
+    await lead(1)
+    const wire = await Wire.to(addresses[0]!)
+    const { client, add } = clientOf(today, [wire.address])
+    const { index } = await firstValueFrom(client.propose(100_000))
+    await eventually(async () => (await traces(nodes[1]!)).lastIndex > index)
+    wire.isDeaf = true
+    const repeated = add(2)
+    await eventually(async () => (await nodes[1]!.read('')) === 2)
+    wire.isDeaf = false
+    wire.moveTo(addresses[1]!)
+    expect([await repeated, await clientOf(old, addresses).add(3)]).toEqual(['xx', 'xxx'])
+    expect(await Promise.all(nodes.map((node) => node.read('')))).toEqual([3, 3, 3])
+  },
+)

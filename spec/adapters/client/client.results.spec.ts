@@ -54,10 +54,12 @@ it.each([
   ['tcp', 'closes'],
   ['ws', 'closes'],
   ['tcp', 'is idle'],
+  ['tcp', 'is idle at a follower'],
 ] as const)('over %s, the servers drop the result of a client that %s', async (wire, how) => {
   useWireHere(wire)
   const sites = await TestCluster.open('abc', {}, { machine })
-  const client = sites.client()
+  const { address } = await sites.follower()
+  const client = sites.client(how.endsWith('follower') ? { servers: [address] } : {})
   await client.read('')
   const position = await firstValueFrom(client.propose(100_000))
   if (how === 'closes') client.close()

@@ -216,7 +216,8 @@ export class Wire {
 
   private constructor(
     readonly address: string,
-    private port: number,
+    /** Where new connections go. */
+    public port: number,
   ) {}
 
   static async to(address: string): Promise<Wire> {
