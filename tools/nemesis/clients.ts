@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Request, Response } from '../../extensions/testing/checkers/observation.ts'
 import { seeded } from '../../extensions/testing/seeded.ts'
+import type { BalancedStore } from './balancer.ts'
 import type { Fleet } from './fleet.ts'
 import type { History, Outcome } from './history.ts'
 import { get, withRetries, put, type Condition, type Read } from './store.ts'
@@ -33,6 +34,8 @@ interface Call {
   readonly word: string
   /** Picks a random server. */
   readonly anyServer: () => string
+  /** Takes the place of HTTP for writes and linearizable reads. */
+  readonly balanced: BalancedStore | undefined
 }
 
 /** Every other client sends idempotency keys, and retries writes without a response. */
@@ -51,8 +54,9 @@ export class Clients {
     private readonly history: History,
     seed: number,
     count: number,
+    private readonly balanced: readonly BalancedStore[],
   ) {
-    const loops = [...Array(count).keys()].map((client) =>
+    const loops = [...Array(balanced.length + count).keys()].map((client) =>
       this.#run(client, seeded(seed + 7919 * (client + 1))),
     )
     this.#finished = Promise.all(loops)
@@ -69,7 +73,8 @@ export class Clients {
         const { servers } = this.fleet
         return servers[Math.floor(random() * servers.length)]!.url
       }
-      const call = { client, server: anyServer(), word: `${client}-${i}`, anyServer }
+      const balanced = this.balanced[client]
+      const call = { client, server: anyServer(), word: `${client}-${i}`, anyServer, balanced }
       const { type } = await this.#operate(call, random)
       await sleep(type === 'ok' ? random() * MAX_PAUSE_MS : PAUSE_AFTER_FAILURE_MS)
     }
@@ -93,9 +98,9 @@ export class Clients {
     return `${PREFIX}${name}-${slot}-${Math.floor(uses / OPERATIONS_PER_KEY)}`
   }
 
-  async #get({ client, server }: Call, key: string): Promise<Read> {
+  async #get({ client, server, balanced }: Call, key: string): Promise<Read> {
     let read: Read = { response: { type: 'unknown' } }
-    const ask = async (): Promise<Read> => (read = await get(server, key))
+    const ask = async (): Promise<Read> => (read = await (balanced?.get(key) ?? get(server, key)))
     await this.history.record(client, { type: 'get', key }, ask)
     return read
   }
@@ -138,7 +143,8 @@ const indexOf = (etag: string | undefined): number => Number(etag?.replaceAll('"
 
 /** Writes once, or with retries under the operation's idempotency key. */
 function write(call: Call, key: string, value: string, condition?: Condition): Promise<Outcome> {
-  const { server, anyServer, word } = call
+  const { server, anyServer, word, balanced } = call
+  if (balanced !== undefined) return balanced.put(key, value, condition)
   if (!isRetrying(call)) return put(server, key, value, condition)
   let next = server
   return withRetries(() => {

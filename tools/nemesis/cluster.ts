@@ -18,6 +18,8 @@ import { Server } from './server.ts'
  */
 const LIMITS = ['--snapshot-entries', '400', '--snapshot-tail', '8192', '--segment', '262144']
 
+export const CLIENTS_SECRET = randomBytes(32).toString('hex')
+
 /** Creates `count` servers without starting them, and places for more. Their files are under `directory`. */
 export async function fleetOf(
   count: number,
@@ -48,6 +50,8 @@ function builder(
 ): Build {
   const secret = join(directory, 'secret')
   writeFileSync(secret, randomBytes(32).toString('hex'))
+  const clientsSecret = join(directory, 'clients-secret')
+  writeFileSync(clientsSecret, CLIENTS_SECRET)
   const homes = new Map<Site, { readonly disk: string; readonly faults: ProcessFaults }>()
   for (const site of sites) {
     const disk = join(directory, site.id)
@@ -59,7 +63,13 @@ function builder(
     const { disk, faults } = homes.get(site)!
     // Some servers forward requests to the leader, the others redirect clients to it.
     const forwarding = random() < 0.5 ? [] : ['--no-forward']
-    const all = [...args, ...LIMITS, ...forwarding, '--secret-file', secret]
+    const clients = [
+      '--clients',
+      `${site.host}:${site.clientPort}`,
+      '--clients-secret-file',
+      clientsSecret,
+    ]
+    const all = [...args, ...LIMITS, ...forwarding, ...clients, '--secret-file', secret]
     const server = new Server(id, site, disk, faults, all, isWitness)
     // The directory must exist before a fault can fill the disk.
     mkdirSync(server.data)

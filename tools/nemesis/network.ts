@@ -8,18 +8,20 @@ export interface Site {
   readonly host: string
   readonly peerPort: number
   readonly httpPort: number
+  readonly clientPort: number
   /** Network namespace; none on loopback. */
   readonly namespace?: string
 }
 
 /** Places all servers on the loopback device of this machine. */
 export async function loopback(ids: readonly string[]): Promise<readonly Site[]> {
-  const ports = await listeningPorts(2 * ids.length)
+  const ports = await listeningPorts(3 * ids.length)
   return ids.map((id, i) => ({
     id,
     host: '127.0.0.1',
-    peerPort: ports[2 * i]!,
-    httpPort: ports[2 * i + 1]!,
+    peerPort: ports[3 * i]!,
+    httpPort: ports[3 * i + 1]!,
+    clientPort: ports[3 * i + 2]!,
   }))
 }
 
@@ -56,7 +58,7 @@ export function namespaces(ids: readonly string[], cleanup: Cleanup): readonly S
     plug(hub, `to-${id}`)
     run('ip', ['-n', namespace, 'addr', 'add', `${host}/24`, 'dev', 'eth0'])
     run('ip', ['-n', namespace, 'link', 'set', 'eth0', 'up'])
-    return { id, host, peerPort: 7001, httpPort: 8001, namespace }
+    return { id, host, peerPort: 7001, httpPort: 8001, clientPort: 9001, namespace }
   })
 }
 

@@ -9,7 +9,7 @@ const SHOWN = 20
 /** Formats the result of a run for people. */
 export function report(title: string, verdict: Verdict, evidence: Evidence, tally: Tally): string {
   const { problems, doubts, operations, acknowledged, leaderChanges, memberChanges } = evidence
-  const { replayed, bounded, expired, witnesses } = evidence
+  const { replayed, balanced, bounded, expired, witnesses } = evidence
   const faults = Object.entries(tally).map(([kind, { started, effective, effects: n }]) => {
     const unit = effectUnits[kind as Kind]
     return `  ${kind.padEnd(14)}${pad(effective)} of ${pad(started)} had an effect: ${pad(n)} ${unit}`
@@ -20,6 +20,7 @@ export function report(title: string, verdict: Verdict, evidence: Evidence, tall
     `  ${operations} operations, ${acknowledged} acknowledged, ${replayed} of them after a retry`,
     `  ${bounded} bounded reads, ${expired} expired keys, ${witnesses} witnesses`,
     `  ${leaderChanges} leader changes, ${memberChanges} membership changes`,
+    `  ${balanced} writes through the balancer`,
     ...faults,
     ...problems.slice(0, SHOWN).map((problem) => `  WRONG: ${problem}`),
     ...more,

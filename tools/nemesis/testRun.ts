@@ -2,10 +2,11 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { linearizable } from '../../extensions/testing/checkers/linearizability/linearizability.ts'
 import { audit, unreportedShare } from './audit.ts'
+import { BalancedStore, startBalancer } from './balancer.ts'
 import { staleReads } from './boundedReads.ts'
 import { Cleanup } from './cleanup.ts'
 import { Clients } from './clients.ts'
-import { fleetOf } from './cluster.ts'
+import { CLIENTS_SECRET, fleetOf } from './cluster.ts'
 import { readContents, differences } from './contents.ts'
 import type { Fleet } from './fleet.ts'
 import { heal } from './heal.ts'
@@ -36,6 +37,8 @@ export interface Result {
 
 const CLIENTS_PER_SERVER = 4
 
+const BALANCED_CLIENTS = 4
+
 export async function runTest(
   testRun: TestRun,
   directory: string,
@@ -51,7 +54,12 @@ export async function runTest(
     const leaders = new Leaders()
     for (const server of fleet.servers) server.start()
     const monitor = new ClusterMonitor(fleet, leaders)
-    const clients = new Clients(fleet, history, seed, CLIENTS_PER_SERVER * nodes)
+    const balancer = await startBalancer(fleet, cleanup)
+    const stores = Array.from(
+      { length: BALANCED_CLIENTS },
+      () => new BalancedStore(balancer, CLIENTS_SECRET, cleanup),
+    )
+    const clients = new Clients(fleet, history, seed, CLIENTS_PER_SERVER * nodes, stores)
     const ttlClient = new TtlClient(fleet, seed)
     const events = schedule(seed, nodes, duration, capabilities.kinds)
     const tally = await runFaults(fleet, leaders, events, capabilities.kinds)
@@ -62,7 +70,11 @@ export async function runTest(
     const evidence = await evidenceOf(fleet, monitor, history, leaders, problems)
     return {
       tally,
-      evidence: { ...evidence, expired: ttlClient.observations.filter(hasExpired).length },
+      evidence: {
+        ...evidence,
+        expired: ttlClient.observations.filter(hasExpired).length,
+        balanced: stores.reduce((sum, { written }) => sum + written, 0),
+      },
     }
   } finally {
     cleanup.run()
@@ -78,7 +90,7 @@ async function evidenceOf(
   history: History,
   leaders: Leaders,
   seen: readonly string[],
-): Promise<Omit<Evidence, 'expired'>> {
+): Promise<Omit<Evidence, 'expired' | 'balanced'>> {
   const { operations, writes, acknowledged, replayed, bounded } = history
   const { memberships, all, servers } = fleet
   const accounts = [...recorders.values()].map(({ report }) => report)

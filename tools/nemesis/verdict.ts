@@ -8,6 +8,8 @@ export interface Evidence {
   readonly acknowledged: number
   /** Writes that a retry found already done. */
   readonly replayed: number
+  /** Writes that took effect through the balancer. */
+  readonly balanced: number
   /** Bounded reads that succeeded. */
   readonly bounded: number
   /** Keys that were seen to expire. */
@@ -21,10 +23,17 @@ export interface Evidence {
 
 export type Verdict = 'clean' | 'wrong' | 'not tested'
 
-/** A run without a new leader, or without an acknowledged write, proves nothing. */
-export function verdictOf({ problems, doubts, acknowledged, leaderChanges }: Evidence): Verdict {
+/** A run without a new leader, or without an acknowledged write on each path, proves nothing. */
+export function verdictOf({
+  problems,
+  doubts,
+  acknowledged,
+  balanced,
+  leaderChanges,
+}: Evidence): Verdict {
   if (problems.length > 0) return 'wrong'
-  if (doubts.length > 0 || acknowledged === 0 || leaderChanges === 0) return 'not tested'
+  if (doubts.length > 0 || acknowledged === 0 || balanced === 0 || leaderChanges === 0)
+    return 'not tested'
   return 'clean'
 }
 

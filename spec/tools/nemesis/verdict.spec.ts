@@ -19,6 +19,7 @@ const clean: Evidence = {
   replayed: 1,
   bounded: 4,
   expired: 5,
+  balanced: 7,
   witnesses: 1,
   leaderChanges: 3,
   memberChanges: 2,
