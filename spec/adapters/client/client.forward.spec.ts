@@ -1,12 +1,23 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { filter, firstValueFrom, from, lastValueFrom, mergeMap, NEVER } from 'rxjs'
+import {
+  filter,
+  firstValueFrom,
+  from,
+  lastValueFrom,
+  mergeMap,
+  mergeWith,
+  NEVER,
+  pipe,
+  Subject,
+} from 'rxjs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { KEEP_ORDER } from '../../../adapters/client/protocol/codes.ts'
 import { GREETING } from '../../../adapters/client/protocol/greeting.ts'
 import { sqlite } from '../../../adapters/machine/sqlite.ts'
 import { memory } from '../../../adapters/storage/memory.ts'
 import { network } from '../../../adapters/transport/memory.ts'
+import type { DiskSpace } from '../../../lib/protocol/storage.ts'
 import { combine } from '../../../node/main.ts'
 import { eventually } from '../../../tools/rig/eventually.ts'
 import { raft } from '../../support/production.ts'
@@ -220,4 +231,16 @@ it('a server that becomes a witness greets again, and its requests go on at anot
   expect((await caller.ask('watch', '')).type).toBe('no-state')
   wire.port = Number(b.address.split(':')[1])
   expect(await calls).toMatchObject(['counted to 1', { command: 1 }])
+})
+
+it('a follower passes on that the disk of the leader is full', async () => {
+  const space$ = new Subject<DiskSpace>()
+  const { c } = await open({}, () => ({ storage: pipe(memory(), mergeWith(space$)) }))
+  const caller = await RawCaller.to(c.address)
+  const session = await caller.open(1)
+  space$.next({ type: 'space', isShort: true })
+  expect((await caller.ask('propose', 1, { session })).type).toBe('no-space')
+  expect((await caller.ask('sessionFor', 1)).type).toBe('no-space')
+  space$.next({ type: 'space', isShort: false })
+  expect((await caller.ask('propose', 1, { session })).value).toBe('counted to 1')
 })
