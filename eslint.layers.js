@@ -41,7 +41,7 @@ const CLIENT_VALUES = [
   ...['./lib/codec/decode.ts', './lib/codec/heap.ts', './lib/codec/memory.ts'],
   ...['./lib/protocol/support/sequenceMap.ts', './lib/protocol/requests/sessionWindow.ts'],
   ...['./lib/support/deadlines.ts', './lib/support/monotonic.ts', './lib/support/onlyReads.ts'],
-  './lib/support/proxies.ts',
+  ...['./lib/support/printable.ts', './lib/support/proxies.ts'],
   ...['./lib/support/answerOf.ts', './lib/boundary/boundary.ts', './lib/boundary/operatorRows.ts'],
 ]
 

@@ -10,6 +10,7 @@ export const inFlags = (message: string): string =>
   message
     .replace(/ \(or `insecureTrustNetwork`[^)]*\)/, '')
     .replace('`bootstrap: false`', '--bootstrap false')
+    .replace(', or raise `maxClients`', '')
     .replace('call resize()', 'run rxraft members resize')
     .replace(/`(\w+)`/g, (name, option: string) => FLAGS.get(option) ?? name)
 
@@ -31,6 +32,8 @@ const FLAGS = new Map([
   ['secret', '--secret-file'],
   ['clients.listen', '--clients'],
   ['clients.secret', '--clients-secret-file'],
+  ['origins', '--clients-origin'],
+  ['trustProxy', '--trust-proxy'],
   ['tls', '--tls-ca'],
   ['tls.ca', '--tls-ca'],
   ['tls.cert', '--tls-cert'],

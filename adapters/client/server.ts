@@ -7,6 +7,7 @@ import { certificates } from '../net/security/certificates.ts'
 import type { Connection } from '../net/connection.ts'
 import { checkProvenId, readHello } from '../net/handshake.ts'
 import { acceptConnections } from '../net/listener.ts'
+import type { Report } from '../net/notices.ts'
 import type { CertificateSource } from '../net/security/credentials.ts'
 import { trackCertificates } from '../net/security/renewal.ts'
 import type { Security } from '../net/security/security.ts'
@@ -20,17 +21,8 @@ import {
 } from '../net/security/trust.ts'
 import { clientClusterName, SERVER_ALIAS } from './protocol/codes.ts'
 import type { ClientHandlerOptions } from './serve/handlerOptions.ts'
-import {
-  descriptorCheck,
-  resolveListenerConfig,
-  type ListenerConfig,
-} from './serve/listenerConfig.ts'
-import {
-  reportRefusal,
-  serveConnections,
-  type Arrival,
-  type ConnectionHooks,
-} from './serve/serveConnections.ts'
+import { resolveListenerConfig, type ListenerConfig } from './serve/listenerConfig.ts'
+import { serveConnections, type Arrival, type ConnectionHooks } from './serve/serveConnections.ts'
 import { acceptClient, type AuthenticatedClient } from './serve/clientHandshake.ts'
 import { checkNames } from '../../lib/options/names.ts'
 import type { StrictOption } from '../../lib/options/optionCheck.ts'
@@ -47,13 +39,7 @@ export interface ServeClientsOptions<C = never, Q = never, R = unknown>
     StrictOption,
     Pick<
       TcpOptions,
-      | 'cluster'
-      | 'listen'
-      | 'secret'
-      | 'insecureTrustNetwork'
-      | 'maxFrameBytes'
-      | 'helloTimeout'
-      | 'scheduler'
+      'cluster' | 'listen' | 'secret' | 'insecureTrustNetwork' | 'maxFrameBytes' | 'scheduler'
     >,
     ClientHandlerOptions<C, Q, R> {
   /**
@@ -74,6 +60,8 @@ export interface ServeClientsOptions<C = never, Q = never, R = unknown>
    * to 600,000. Default: 120,000.
    */
   readonly idleTimeout?: number
+  /** Milliseconds for the handshake of a client, with its login. Range: 10 to 600,000. Default: 8,000. */
+  readonly helloTimeout?: number
 }
 
 /**
@@ -133,14 +121,19 @@ function acceptClients(
   hooks: ConnectionHooks,
 ): Observable<Arrival> {
   const { security, listen } = config
-  const { report } = hooks
-  const mayStay = descriptorCheck(config, report)
+  const { admit, entrance } = hooks
+  const report: Report = (code, ...rest) => {
+    if (code === 'peer-refused') entrance.countRefusal('handshake')
+    hooks.report(code, ...rest)
+  }
+  const mayStay = entrance.descriptorCheck()
   return acceptConnections(security, listen, config, report, 'clients', mayStay).pipe(
     tap(({ server }) => hooks.listensOn(server)),
     mergeMap((accepted) =>
-      acceptClient(accepted.socket, id, config, hooks.admit, (connection) =>
-        identify(connection, accepted.socket, security),
-      ).pipe(
+      acceptClient(accepted.socket, id, config, {
+        admit,
+        authenticate: (connection) => identify(connection, accepted.socket, security),
+      }).pipe(
         tap(accepted.release),
         map((client) => ({
           ...client,
@@ -149,7 +142,7 @@ function acceptClients(
           address: accepted.socket.remoteAddress,
         })),
         catchError((cause: unknown) => {
-          reportRefusal(report, accepted.host, cause)
+          entrance.onFailure(accepted.host, cause)
           return EMPTY
         }),
       ),

@@ -12,7 +12,7 @@ import type { ClientHandlerOptions } from './serve/handlerOptions.ts'
 import { loadWs } from './protocol/loadWs.ts'
 import { createNodeHmacAuth } from './protocol/nodeHmacAuth.ts'
 import type { ServeClientsOptions } from './server.ts'
-import { descriptorCheck, resolveListenerConfig } from './serve/listenerConfig.ts'
+import { resolveListenerConfig } from './serve/listenerConfig.ts'
 import { serveConnections } from './serve/serveConnections.ts'
 import { listenHttp, upgradeRequests, type HttpsOptions } from './serve/httpUpgrade.ts'
 import {
@@ -114,11 +114,11 @@ export function serveWebSockets<C, R, Q = never, A = never>(
   const open = openServer(options, listener.isGuarded)
   return serveConnections(node, config, options as ClientHandlerOptions<C, Q, R>, (hooks) =>
     defer(() => {
-      const mayStay = descriptorCheck(config, hooks.report)
+      const mayStay = hooks.entrance.descriptorCheck()
       return open(hooks.report, mayStay).pipe(
         tap((server) => hooks.listensOn(server)),
-        mergeMap((server) => upgradeRequests(server, listener.path, mayStay, hooks.report)),
-        acceptWebSockets(node.id, { ...config, ...listener }, hooks),
+        mergeMap((server) => upgradeRequests(server, listener.path, hooks.entrance)),
+        acceptWebSockets(node.id, { ...config, ...listener, mayStay }, hooks),
       )
     }),
   )

@@ -12,27 +12,25 @@ import {
 } from 'rxjs'
 import type { Arena } from '../../lib/protocol/support/arena.ts'
 import { Connection, type SocketLike } from './connection.ts'
-import { ConnectionFailure, quote, type FailureCode } from './failure.ts'
+import { ConnectionFailure, quote } from './failure.ts'
 import { frame, type Frame, type FrameType } from './frame.ts'
 import { decodeHello, decodeText, type Hello } from './hello.ts'
 import type { ConnectionLimits } from './limits.ts'
 
 /**
  * Runs `exchange` on a new connection. The connection stays open if that succeeds within `helloTimeout`, and
- * is closed otherwise. Errors with `ConnectionFailure`, which has the code `timeoutCode` if the exchange
- * takes too long.
+ * is closed otherwise. Errors with `ConnectionFailure`, which `onTimeout` makes if the exchange takes too long.
  */
 export function runHandshake<T>(
   socket: SocketLike,
   { helloTimeout, scheduler }: Pick<ConnectionLimits, 'helloTimeout' | 'scheduler'>,
   exchange: (connection: Connection) => Observable<T>,
   bodies?: Arena,
-  timeoutCode: FailureCode = 'peer-refused',
+  onTimeout: (message: string, connection: Connection) => ConnectionFailure = refusal,
 ): Observable<T> {
-  const late = (): ConnectionFailure =>
-    new ConnectionFailure(timeoutCode, `no handshake within ${helloTimeout} ms`)
   return defer(() => {
     const connection = new Connection(socket, bodies)
+    const late = () => onTimeout(`no handshake within ${helloTimeout} ms`, connection)
     let isKept = false
     return merge(connection.end$, exchange(connection)).pipe(
       timeout({ first: helloTimeout, scheduler, with: () => throwError(late) }),

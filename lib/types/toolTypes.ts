@@ -4,6 +4,18 @@ import type { Step } from '../protocol/turn.ts'
 import type { Millis, NodeId } from '../protocol/types.ts'
 import type { AdapterFacts } from './adapterTypes.ts'
 
+/** Why a server has refused the connection of a client. */
+export type RefusalReason =
+  'login' | 'origin' | 'insecure' | 'full' | 'checkFailed' | 'unavailable' | 'handshake'
+
+/** The clients of `serveClients` and `serveWebSockets` on one server. */
+export interface ClientCounts {
+  connected: number
+  liveQueries: number
+  /** Each attempt to connect counts. */
+  readonly refused: Record<RefusalReason, number>
+}
+
 /** Bytes that the tools of another server have sent. */
 export interface Datagram {
   readonly from: NodeId
@@ -33,6 +45,8 @@ export interface NodeTools {
    * the code can do, never for data. A reducer answers at once, and a database once it is open. Cold.
    */
   askMachine(query: unknown): Observable<unknown>
+  /** The listeners for clients keep these counts up to date. */
+  readonly clients: ClientCounts
   /** Reports a notice to the option `log` and to `trace$`. */
   report(code: string, message: string): void
   /** When the cluster was restored from a backup, in ms since 1970. Each election since then adds about 1 ms. */

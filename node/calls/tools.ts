@@ -6,7 +6,7 @@ import { memoryOf } from '../../lib/codec/memory.ts'
 import type { Described, Storage, Transport } from '../../lib/types/adapterTypes.ts'
 import type { Core } from './core.ts'
 import { emitEach } from '../../lib/support/emitEach.ts'
-import type { Datagram, NodeTools } from '../../lib/types/toolTypes.ts'
+import type { ClientCounts, Datagram, NodeTools } from '../../lib/types/toolTypes.ts'
 import type { Work } from './work.ts'
 
 /** Creates `node.tools`. */
@@ -50,6 +50,7 @@ export const createTools = (
   openSession,
   ownerOf,
   acknowledge,
+  clients: noClients(),
   memoryOf: (bytes) => withinHeap(() => memoryOf(bytes, 0, bytes.length, 'value'), undefined),
   steps$: core.steps$,
   send: (to, bytes) => void core.request({ type: 'datagramWanted', to, bytes }),
@@ -58,6 +59,20 @@ export const createTools = (
   finishWork: (timeout) => work.finish(timeout),
   beforeClose: (end$) => work.beforeClose(end$),
   viewEnd$: work.viewEnd$,
+})
+
+const noClients = (): ClientCounts => ({
+  connected: 0,
+  liveQueries: 0,
+  refused: {
+    login: 0,
+    origin: 0,
+    insecure: 0,
+    full: 0,
+    checkFailed: 0,
+    unavailable: 0,
+    handshake: 0,
+  },
 })
 
 const datagrams = emitEach<Step, Datagram>(({ events, state }, output) => {

@@ -18,7 +18,7 @@ export type Labels = Readonly<Record<string, string>>
 
 /** Gives the metrics the names and units of Prometheus. */
 export const familiesOf = (metrics: Metrics): Family[] =>
-  [gauges, counters, histograms, ofPeers, ofConsumers].flatMap((some) => some(metrics))
+  [gauges, counters, histograms, ofPeers, ofClients, ofConsumers].flatMap((some) => some(metrics))
 
 const family =
   (type: Family['type'], suffix: string) =>
@@ -95,6 +95,12 @@ function ofPeers({ peers }: Metrics): Family[] {
     histogram('peer_ack_duration', 'From a proposal until a follower acknowledges it.', acks),
   ]
 }
+
+const ofClients = ({ clients }: Metrics): Family[] => [
+  gauge('clients', 'Clients that are connected to this server.', clients?.connected),
+  gauge('client_live_queries', 'Live queries of these clients.', clients?.liveQueries),
+  counter('client_refusals', 'Connections refused.', by('reason', clients?.refused ?? {})),
+]
 
 function ofConsumers({ consumers = [] }: Metrics): Family[] {
   const each = (field: 'position' | 'lag'): Sample[] =>

@@ -3,6 +3,7 @@ import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { Millis } from '../../lib/protocol/types.ts'
 import { monotonicScheduler } from '../../lib/support/monotonic.ts'
 import type { CallCounts, RaftNode, Status } from '../../lib/types/node.ts'
+import type { ClientCounts, RefusalReason } from '../../lib/types/toolTypes.ts'
 import { Meter } from './meter.ts'
 import type { Metrics } from './types.ts'
 import { checkNames } from '../../lib/options/names.ts'
@@ -39,6 +40,7 @@ export function metrics(
   return new Observable((subscriber) => {
     const meter = new Meter()
     const earlierCalls = node.callCounts()
+    const clients = clientsFromNow(node.tools?.clients)
     const { damagedFolders } = node.tools?.describe() ?? {}
     const healing = damagedFolders !== undefined && { damagedFolders }
     const clock = scheduler ?? monotonicScheduler
@@ -50,7 +52,7 @@ export function metrics(
       // A witness sees no commands, so each consumer would seem to make progress there.
       const isWitness = status.members.witnesses?.includes(status.id) === true
       const consumers = isWitness ? [] : node.consumerStatus?.()
-      subscriber.next({ ...measured, ...healing, ...(consumers && { consumers }) })
+      subscriber.next({ ...measured, ...healing, ...clients(), ...(consumers && { consumers }) })
     }
     subscriber.add(
       node.trace$.subscribe({
@@ -83,6 +85,17 @@ const callsSince = ({ reads, overloaded }: CallCounts, earlier: CallCounts): Cal
   },
   overloaded: overloaded - earlier.overloaded,
 })
+
+/** Returns a function that copies the counts, without the refusals before this call. */
+function clientsFromNow(counts: ClientCounts | undefined): () => Pick<Metrics, 'clients'> {
+  if (counts === undefined) return () => ({})
+  const earlier = Object.entries(counts.refused) as [RefusalReason, number][]
+  return () => {
+    const refused = { ...counts.refused }
+    for (const [reason, count] of earlier) refused[reason] -= count
+    return { clients: { ...counts, refused } }
+  }
+}
 
 /** `undefined` if the node has stopped. */
 function latestStatus({ status$ }: Pick<RaftNode<never, unknown>, 'status$'>): Status | undefined {

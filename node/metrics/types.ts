@@ -1,6 +1,7 @@
 import type { Index, Millis, NodeId, Term } from '../../lib/protocol/types.ts'
 import type { ReadCounts, RoleName } from '../../lib/types/node.ts'
 import type { ConsumerStatus } from '../../lib/types/streams.ts'
+import type { ClientCounts } from '../../lib/types/toolTypes.ts'
 
 /**
  * What a node has done, and how it is now. Plain values: ready for JSON and for `structuredClone`. Counters begin at 0
@@ -49,6 +50,8 @@ export interface Metrics {
   readonly damagedFolders?: number
   /** How far each consumer is. Empty at a witness. Missing if the object that `metrics` got has no `consumerStatus`. */
   readonly consumers?: readonly ConsumerStatus[]
+  /** The clients of this server. Missing if the object that `metrics` got has no `tools`. */
+  readonly clients?: Readonly<ClientCounts>
   /** How late the event loop runs its timers. */
   readonly eventLoopDelay: Histogram
 }

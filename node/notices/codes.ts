@@ -81,6 +81,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
     { ...WARNING, subject: /^.*?(?=( \(and \d+ more like it\))?$)/s },
     'a check of clients has failed, and refused a request',
   ),
+  'clients-refused': { ...WARNING, subject: /.*/s },
   'commits-open': WARNING,
 
   // The state machine

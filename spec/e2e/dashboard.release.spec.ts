@@ -2,9 +2,10 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Page } from 'playwright-core'
+import { connect } from 'rxraft/kv'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { eventually } from '../../tools/rig/eventually.ts'
-import { lacksBrowser, shows, useBrowser } from './browser/dashboard.ts'
+import { lacksBrowser, openRow, shows, useBrowser } from './browser/dashboard.ts'
 import { released } from '../../tools/rig/released.ts'
 import { rxraft, Servers, type Server } from './servers.ts'
 
@@ -32,6 +33,23 @@ const put = async ({ http }: Server, key: string, init: RequestInit = {}): Promi
 
 describe.skipIf(lacksBrowser)('the dashboard', () => {
   const open = useBrowser()
+
+  it('counts clients and refusals, also beside a server of 0.6', async () => {
+    const servers = await createServers()
+    const [a, b] = ['a', 'b'].map((id) => servers.start(id, { args })) as [Server, Server]
+    servers.start('c', { args, program: await released('kv/cli.ts', '0.6') })
+    await servers.leader()
+    const client = connect({ servers: [`${a.http}/clients`, `${b.http}/clients`] })
+    const stranger = connect({ servers: [`${a.http}/clients`], cluster: 'bank' })
+    onTestFinished(() => [client, stranger].forEach((it) => it.close()))
+    const page = await open(`${b.http}/ui/`)
+    await shows(page, 'at least 2 client connections')
+    await shows(page, /^at least \d+ refused connection/)
+    await openRow(page, 'a')
+    await shows(page, /^login: \d+$/)
+    await servers.stop('c', 'SIGKILL')
+    await shows(page, /^2 client connections$/)
+  })
 
   it('follows a cluster through failing disks and the loss of each server, its own first', async () => {
     const servers = await createServers()

@@ -167,6 +167,15 @@ describe('the packed package', { timeout: 240_000 }, () => {
     },
   )
 
+  itSampled(bundles, 3)(
+    'a server and a client bundled by %s as %s (minified: %s) use WebSockets without any package',
+    async ([tool, extension, minify]) => {
+      const bundle = { ...bundleOf('sockets.js'), extension, minify }
+      await BUNDLERS[tool](bundle)
+      expect(await node(bundle.outdir, `sockets${extension}`)).toBe('1000\n')
+    },
+  )
+
   it('every error keeps its name in a minified bundle', async () => {
     writeFileSync(join(app, 'names.js'), NAMES)
     const bundle = bundleOf('names.js')

@@ -2,9 +2,11 @@ import type { Observable } from 'rxjs'
 import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { Arena } from '../../../lib/protocol/support/arena.ts'
 import type { Connection, SocketLike } from '../../net/connection.ts'
+import { ConnectionFailure } from '../../net/failure.ts'
 import { runHandshake } from '../../net/handshake.ts'
 import { encodeHello } from '../../net/hello.ts'
-import { clientClusterName, SERVER_ALIAS } from '../protocol/codes.ts'
+import { clientClusterName } from '../protocol/codes.ts'
+import { READS_CODES } from '../protocol/refusals.ts'
 import type { ClientConfig } from './clientConfig.ts'
 import { SLAB_BYTES } from '../protocol/frameWriter.ts'
 
@@ -41,11 +43,14 @@ export const runClientHandshake = (
   config: ClientConfig,
   exchange: (connection: Connection) => Observable<ConnectedServer>,
 ): Observable<ConnectedServer> =>
-  runHandshake(socket, config, exchange, new Arena(SLAB_BYTES), 'peer-unreachable')
+  runHandshake(socket, config, exchange, new Arena(SLAB_BYTES), unreachable)
+
+export const unreachable = (message: string): ConnectionFailure =>
+  new ConnectionFailure('peer-unreachable', message)
 
 /** The client's hello. With a secret, `incarnation` is the challenge that the server has to sign. */
 export const clientHello = (cluster: string, id: string, incarnation = '1'): Uint8Array =>
-  encodeHello({ cluster: clientClusterName(cluster), from: id, to: SERVER_ALIAS, incarnation })
+  encodeHello({ cluster: clientClusterName(cluster), from: id, to: READS_CODES, incarnation })
 
 /**
  * Endpoints of the configured servers, and a function for addresses that these tell. Throws `ConfigError`.

@@ -1,11 +1,11 @@
-import { concatMap, defer, map } from 'rxjs'
+import { catchError, concatMap, defer, map } from 'rxjs'
 import { ConfigError } from '../../../lib/protocol/errors.ts'
 import { parseAddress, showAddress } from '../../net/address.ts'
 import type { KnownNames } from '../../net/knownNames.ts'
 import { certificates } from '../../net/security/certificates.ts'
 import type { Certificates } from '../../net/security/credentials.ts'
 import { openSocket } from '../../transport/tcp/dialer.ts'
-import { checkProvenId, readHello, sendAndReceive } from '../../net/handshake.ts'
+import { checkProvenId, sendAndReceive } from '../../net/handshake.ts'
 import { identityUri } from '../../net/security/identity.ts'
 import { trackCertificates } from '../../net/security/renewal.ts'
 import { ANY_SERVER } from '../../net/security/identity.ts'
@@ -17,8 +17,9 @@ import {
   selectSecurity,
 } from '../../net/security/trust.ts'
 import { clientClusterName, SERVER_ALIAS } from '../protocol/codes.ts'
+import { readWelcome } from '../protocol/refusals.ts'
 import type { ClientConfig } from './clientConfig.ts'
-import { clientHello, runClientHandshake, type ParseEndpoint } from './endpoint.ts'
+import { clientHello, runClientHandshake, unreachable, type ParseEndpoint } from './endpoint.ts'
 
 /** Connects to addresses of the form `HOST:PORT`. Throws `ConfigError`. */
 export function tcpConnector(config: ClientConfig, names: KnownNames): ParseEndpoint {
@@ -52,13 +53,16 @@ export function tcpConnector(config: ClientConfig, names: KnownNames): ParseEndp
     names.expect(address.host)
     const connect = () =>
       openSocket({ id: SERVER_ALIAS }, address, dialOptions).pipe(
+        catchError((error: Error) => {
+          throw isHangUp(error) ? unreachable('it hung up during the TLS handshake') : error
+        }),
         concatMap((socket) =>
           runClientHandshake(socket, config, (connection) =>
             defer(() => {
               const proven = security.authenticatedId(socket)
               return sendAndReceive(connection, 'hello', clientHello(cluster, id)).pipe(
                 map((answer) => {
-                  const hello = readHello(answer, 'welcome')
+                  const hello = readWelcome(answer)
                   // A shared secret proves only that the server is one of the cluster; a certificate proves
                   // which one.
                   if (proven !== SERVER_ALIAS && proven !== ANY_SERVER) checkProvenId(hello, proven)
@@ -72,6 +76,10 @@ export function tcpConnector(config: ClientConfig, names: KnownNames): ParseEndp
     return { name: showAddress(address), kind: 'tcp', connect }
   }
 }
+
+/** A server that refuses a secret or a certificate sends an alert. One that stops or is full just hangs up. */
+const isHangUp = ({ cause }: Error): boolean =>
+  ['ECONNRESET', 'EPIPE'].includes((cause as NodeJS.ErrnoException | undefined)?.code ?? '')
 
 /** The client's name in its certificate. Throws `ConfigError` if there is none. */
 function certifiedClient(tls: Certificates, cluster: string): string {

@@ -4,17 +4,19 @@ import { checkSecret } from '../../net/limits.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import type { Frame } from '../../net/frame.ts'
-import { readHello, refusal, sendAndReceive } from '../../net/handshake.ts'
+import { refusal, sendAndReceive } from '../../net/handshake.ts'
 import { randomId, type ClientConfig } from './clientConfig.ts'
 import { CHALLENGE_BYTES, toHex, type Signer } from '../protocol/hmacAuth.ts'
 import {
   clientHello,
   runClientHandshake,
+  unreachable,
   type ParseEndpoint,
   type ConnectedServer,
 } from './endpoint.ts'
 import { askToken } from './tokenSource.ts'
 import { webSocketUrl } from './webSocketUrl.ts'
+import { READS_CODES, readWelcome } from '../protocol/refusals.ts'
 import { tokenProtocol } from '../protocol/token.ts'
 import {
   failureIn,
@@ -54,7 +56,9 @@ export function webSocketConnector(
     const connect = () =>
       askToken(config.token, config).pipe(
         map((token) => (token === undefined ? [] : [tokenProtocol(token)])),
-        concatMap((shown) => openWebSocket(() => dial([SUBPROTOCOL, ...shown]), config)),
+        concatMap((shown) =>
+          openWebSocket(() => dial([SUBPROTOCOL, ...shown, READS_CODES]), config),
+        ),
         concatMap((stream) =>
           runClientHandshake(stream, config, (connection) =>
             clientHandshake(connection, config, auth),
@@ -106,9 +110,6 @@ function openWebSocket(
   )
 }
 
-const unreachable = (message: string): ConnectionFailure =>
-  new ConnectionFailure('peer-unreachable', message)
-
 /** Introduces the client. With a secret, each end proves that it knows it. */
 function clientHandshake(
   connection: Connection,
@@ -121,7 +122,7 @@ function clientHandshake(
     return sendAndReceive(connection, 'hello', hello).pipe(
       concatMap((answer) => answerChallenge(connection, answer, hello, auth)),
       map(({ answer, expected }) => {
-        const { from, incarnation } = readHello(answer, 'welcome')
+        const { from, incarnation } = readWelcome(answer)
         if (incarnation !== expected) throw refusal('it does not know the secret')
         return { connection, id: from }
       }),

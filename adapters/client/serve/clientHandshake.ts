@@ -1,11 +1,14 @@
-import { map, type Observable } from 'rxjs'
+import { catchError, map, type Observable } from 'rxjs'
 import { Arena } from '../../../lib/protocol/support/arena.ts'
 import type { Connection, SocketLike } from '../../net/connection.ts'
+import { ConnectionFailure } from '../../net/failure.ts'
 import { frame } from '../../net/frame.ts'
-import { refuseOnFailure, runHandshake } from '../../net/handshake.ts'
+import { runHandshake } from '../../net/handshake.ts'
 import { encodeHello, type Hello } from '../../net/hello.ts'
 import type { ConnectionLimits } from '../../net/limits.ts'
 import { SLAB_BYTES } from '../protocol/frameWriter.ts'
+import { READS_CODES } from '../protocol/refusals.ts'
+import { ClientRefusal } from './clientRefusal.ts'
 import type { Arrival } from './serveConnections.ts'
 
 /** A client that has passed authentication. */
@@ -15,31 +18,49 @@ export interface AuthenticatedClient {
   readonly incarnation: string
 }
 
-/**
- * Runs the server's part of a handshake with a client. `authenticate` reads the hello, and `admit` throws
- * `ConnectionFailure` for a client that must not connect. Errors with `ConnectionFailure`, after telling the
- * client why.
- */
-export const acceptClient = (
+/** What a listener adds to the handshake. */
+interface Steps {
+  /** Reads the hello. */
+  readonly authenticate: (connection: Connection) => Observable<AuthenticatedClient>
+  /** Throws `ConnectionFailure` for a client that must not connect. */
+  readonly admit: (hello: Hello) => void
+  /** Whether the client has said before its hello that it reads the code of a refusal. */
+  readonly readsCodes?: boolean
+  readonly checks?: { readonly pending: string | undefined }
+}
+
+/** Runs the server's part of a handshake with a client. Errors with `ConnectionFailure`, after telling the client why. */
+export function acceptClient(
   socket: SocketLike,
   id: string,
   limits: Pick<ConnectionLimits, 'helloTimeout' | 'scheduler'>,
-  admit: (hello: Hello) => void,
-  authenticate: (connection: Connection) => Observable<AuthenticatedClient>,
-): Observable<Pick<Arrival, 'connection' | 'name'>> =>
-  runHandshake(
-    socket,
-    limits,
-    (connection) =>
-      authenticate(connection).pipe(
-        map(({ hello, incarnation }) => {
-          admit(hello)
-          const { cluster, from: to } = hello
-          const welcome = encodeHello({ cluster, from: id, to, incarnation })
-          connection.write(frame('welcome', welcome))
-          return { connection, name: to }
-        }),
-        refuseOnFailure(connection),
-      ),
-    new Arena(SLAB_BYTES),
+  { authenticate, admit, checks, readsCodes = false }: Steps,
+): Observable<Pick<Arrival, 'connection' | 'name'>> {
+  const refuse = (connection: Connection, refusal: ClientRefusal): ClientRefusal => {
+    connection.write(...refusal.framesFor(readsCodes))
+    connection.end(refusal)
+    return refusal
+  }
+  const exchange = (connection: Connection) =>
+    authenticate(connection).pipe(
+      map(({ hello, incarnation }) => {
+        readsCodes ||= hello.to === READS_CODES
+        admit(hello)
+        const { cluster, from: to } = hello
+        connection.write(frame('welcome', encodeHello({ cluster, from: id, to, incarnation })))
+        return { connection, name: to }
+      }),
+      catchError((error: unknown) => {
+        if (error instanceof ClientRefusal) throw refuse(connection, error)
+        if (!(error instanceof ConnectionFailure) || error.code !== 'peer-refused') throw error
+        throw refuse(connection, new ClientRefusal('login', error.message, { cause: error.cause }))
+      }),
+    )
+  const late = (message: string): ClientRefusal =>
+    checks?.pending === undefined
+      ? new ClientRefusal('handshake', message)
+      : new ClientRefusal('checkFailed', `${message}, because ${checks.pending} has not answered`)
+  return runHandshake(socket, limits, exchange, new Arena(SLAB_BYTES), (message, connection) =>
+    refuse(connection, late(message)),
   )
+}

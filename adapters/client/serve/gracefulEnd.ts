@@ -50,6 +50,10 @@ export class Endings {
     private readonly scheduler: SchedulerLike,
   ) {}
 
+  get isClosing(): boolean {
+    return this.#isClosing
+  }
+
   readonly beforeClose$ = defer(() => {
     this.#isClosing = true
     return this.#end([...this.clients], LAST_RESPONSES_MS)

@@ -5,9 +5,10 @@ import { Observable } from 'rxjs'
 import { messageOf } from '../../../lib/protocol/errors.ts'
 import { showAddress, type Address } from '../../net/address.ts'
 import { ListenError } from '../../net/failure.ts'
-import { refusal } from '../../net/handshake.ts'
-import { reportFailure, type Report } from '../../net/notices.ts'
+import type { Report } from '../../net/notices.ts'
 import { toPem } from '../../net/security/credentials.ts'
+import { ClientRefusal } from './clientRefusal.ts'
+import type { Entrance } from './entrance.ts'
 import { SharedSocket } from './sharedSocket.ts'
 
 /** An HTTP request that asks for a WebSocket. */
@@ -22,21 +23,19 @@ export interface Upgrade {
 const PATH = Symbol.for('rxraft.upgradePath')
 
 /**
- * Emits requests for a WebSocket at `path`, unless another listener answers them. Answers 503 if `mayStay` returns
- * false, and 404 at a path that no listener can serve.
+ * Emits requests for a WebSocket at `path`, unless another listener answers them. Answers
+ * 404 at a path that no listener can serve.
  */
 export function upgradeRequests(
   server: Server,
   path: string,
-  mayStay: () => boolean,
-  report: Report,
+  entrance: Entrance,
 ): Observable<Upgrade> {
   return new Observable((subscriber) => {
     const serve = (upgrade: Upgrade, shared: SharedSocket): void => {
-      if (shared.isAnswered) reportFailure(report, 'a client', answeredByAnother(path))
+      if (shared.isAnswered) entrance.onFailure('a client', answeredByAnother(path))
       else if (subscriber.closed) rejectUpgrade(upgrade.socket, 503, 'this server stops')
-      else if (mayStay()) subscriber.next(upgrade)
-      else rejectUpgrade(upgrade.socket, 503, 'too many connections')
+      else subscriber.next(upgrade)
     }
     const listener = (request: IncomingMessage, socket: Socket, head: Uint8Array): void => {
       const shared = new SharedSocket(socket)
@@ -61,11 +60,12 @@ export function upgradeRequests(
   })
 }
 
-const answeredByAnother = (path: string): Error =>
-  refusal(
+function answeredByAnother(path: string): ClientRefusal {
+  const advice =
     `another listener for 'upgrade' has answered the request for ${path}: make it leave that path alone, ` +
-      'as with the option `noServer` of ws',
-  )
+    'as with the option `noServer` of ws'
+  return new ClientRefusal('handshake', advice, { advice })
+}
 
 const pathOf = ({ url = '/' }: IncomingMessage): string => url.split('?')[0]!
 

@@ -1,7 +1,6 @@
 import { ConfigError } from '../../../lib/protocol/errors.ts'
-import { clientDescriptors, descriptorLimit } from '../../disk/descriptors.ts'
+import { descriptorLimit } from '../../disk/descriptors.ts'
 import { resolveLimits, type ConnectionLimits } from '../../net/limits.ts'
-import type { Report } from '../../net/notices.ts'
 import { checkCluster } from '../protocol/checkCluster.ts'
 
 /** Options of a listener for clients, with defaults filled in. */
@@ -14,24 +13,21 @@ export interface ListenerConfig extends ConnectionLimits {
 /** Browsers slow down the timers of a hidden page to one a minute, so its pings may be that far apart. */
 const IDLE_MS = 120_000
 
+/** Two slow round trips and a login. A page waits longer, so that it learns why a handshake has failed. */
+const HELLO_MS = 8_000
+
 /** Fills in the defaults. Throws `ConfigError`. */
 export function resolveListenerConfig(
   options: Partial<ListenerConfig> & Pick<ListenerConfig, 'cluster'>,
 ): ListenerConfig {
-  const { cluster, maxClients = 4096, idleTimeout = IDLE_MS } = options
+  const { cluster, maxClients = 4096, idleTimeout = IDLE_MS, helloTimeout = HELLO_MS } = options
   checkCluster(cluster)
   if (!(maxClients >= 1)) throw new ConfigError('maxClients', maxClients, 'at least 1')
   const maxDescriptors = descriptorLimit(options.maxDescriptors)
-  return { ...resolveLimits({ ...options, idleTimeout }), cluster, maxClients, maxDescriptors }
-}
-
-/** Returns whether there is a file descriptor left for one more client, and reports when there is none. */
-export const descriptorCheck = (
-  { maxDescriptors, scheduler }: ListenerConfig,
-  report: Report,
-): (() => boolean) =>
-  clientDescriptors({
+  return {
+    ...resolveLimits({ ...options, idleTimeout, helloTimeout }),
+    cluster,
+    maxClients,
     maxDescriptors,
-    scheduler,
-    report: (message) => report('accept-failed', message),
-  })
+  }
+}

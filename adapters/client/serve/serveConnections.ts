@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import type { Server } from 'node:net'
-import { interval, Observable, type Subscriber } from 'rxjs'
+import { interval, Observable, pipe, type Subscriber } from 'rxjs'
 import { innerOf } from '../../../lib/boundary/operatorRows.ts'
 import type { Notice } from '../../../lib/protocol/storage.ts'
 import type { RaftNode, Status } from '../../../lib/types/node.ts'
@@ -12,6 +12,7 @@ import { tokenOf } from '../protocol/token.ts'
 import { admitClient } from './admit.ts'
 import { Checks } from './checks.ts'
 import { ClientHandler } from './clientHandler.ts'
+import { Entrance } from './entrance.ts'
 import { Endings } from './gracefulEnd.ts'
 import type { ClientHandlerOptions } from './handlerOptions.ts'
 import { HangUpDetector } from './hangUps.ts'
@@ -39,6 +40,7 @@ export interface Arrival {
 /** What a listener needs while it accepts clients. */
 export interface ConnectionHooks {
   readonly report: Report
+  readonly entrance: Entrance
   /** Logs a check of the application that has failed. */
   readonly reportCheck: (message: string) => void
   /** Names the server that accepts the connections. They end when it closes. */
@@ -78,7 +80,8 @@ function run<C, R, Q, A>(
   if (policy.warning !== undefined) log.report('commits-open', policy.warning)
   const checks = new Checks(policy, scheduler, reportCheck)
   const budget = new ResponseBudget(scheduler)
-  const answersTo = liveAnswers(node, scheduler)
+  const entrance = new Entrance(node.tools, config, report)
+  const answersTo = pipe(liveAnswers(node, scheduler), entrance.counting<A>('liveQueries'))
   const signs = new WeakMap<object, SignsOfLife>()
   const role = new ServerRole(node, options, scheduler)
   const batch = batchPerTurn()
@@ -88,7 +91,7 @@ function run<C, R, Q, A>(
   const endings = new Endings(handlers, scheduler)
   let isOutvoted = false
   const admit = (hello: Hello): void =>
-    admitClient(hello, config, { clients: handlers.size, isOutvoted })
+    admitClient(hello, config, { clients: handlers.size, isOutvoted, isClosing: endings.isClosing })
   const serve = ({ connection, name, certificate, address, request }: Arrival): void => {
     connection.setFrameLimit(config.maxFrameBytes)
     const memory = new RequestMemory(pools)
@@ -98,7 +101,7 @@ function run<C, R, Q, A>(
     handler.onPing = (head) => detector.onPing(decodeNumber(head))
     handlers.add(handler)
     signs.set(handler, new SignsOfLife(connection, config))
-    connection.end$.subscribe({
+    connection.end$.pipe(entrance.counting('connected')).subscribe({
       error: (reason: unknown) => {
         handlers.delete(handler)
         handler.close(detector.hasHungUp)
@@ -123,7 +126,7 @@ function run<C, R, Q, A>(
   subscriber.add(node.tools?.beforeClose?.(endings.beforeClose$))
   const { listensOn } = endings
   subscriber.add(
-    accept({ report, reportCheck, admit, listensOn }).subscribe({ next: serve, error }),
+    accept({ report, reportCheck, entrance, admit, listensOn }).subscribe({ next: serve, error }),
   )
   subscriber.add(node.leader$.subscribe({ error, complete: () => subscriber.complete() }))
   // Other servers can answer, so the clients go there.
@@ -137,8 +140,8 @@ function run<C, R, Q, A>(
   subscriber.add(ticks$.subscribe(() => handlers.forEach((handler) => signs.get(handler)!.check())))
 }
 
-/** Reports why a client was lost or refused. A client that simply disconnects is not worth a notice. */
-export function reportRefusal(report: Report, who: string, reason: unknown): void {
+/** Reports why a client was lost. A client that simply disconnects is not worth a notice. */
+function reportRefusal(report: Report, who: string, reason: unknown): void {
   if (reason instanceof ConnectionFailure && reason.code === 'peer-disconnected') return
   reportFailure(report, who, reason)
 }

@@ -3,7 +3,7 @@ import type { TLSSocket } from 'node:tls'
 import { isOwnPage, listIn, type Proxies } from '../../../lib/support/proxies.ts'
 import { isLoopback } from '../../net/address.ts'
 import { quote } from '../../net/failure.ts'
-import { refusal } from '../../net/handshake.ts'
+import { ClientRefusal } from './clientRefusal.ts'
 
 /** From where WebSockets are accepted. */
 export interface UpgradeRules {
@@ -15,18 +15,46 @@ export interface UpgradeRules {
   readonly isTrusted: boolean
 }
 
-/** Throws `ConnectionFailure` for a request that comes from the wrong page, or over an unprotected network. */
+/** Throws `ClientRefusal` for a request that comes from the wrong page, or over an unprotected network. */
 export function checkUpgrade(request: IncomingMessage, rules: UpgradeRules): void {
   const { headers, socket } = request
-  if (!isOriginAllowed(headers, rules.origins)) {
-    throw refusal(`pages of ${quote(headers.origin ?? '')} must not connect`)
-  }
+  if (!isOriginAllowed(headers, rules.origins)) throw foreignPage(headers.origin!)
   if (rules.isTrusted || isLoopback({ host: socket.remoteAddress ?? '', port: 0 })) return
-  const isEncrypted = rules.proxies.isNamed(request)
-    ? !['http', 'ws'].includes(listIn(headers['x-forwarded-proto'])[0] ?? '')
-    : (socket as TLSSocket).encrypted === true
-  if (!isEncrypted) throw refusal('connections from other machines need wss://')
-  if (!rules.isGuarded) throw refusal('connections from other machines need a secret')
+  if (rules.proxies.isNamed(request)) {
+    const [scheme] = listIn(headers['x-forwarded-proto'])
+    if (scheme === 'http' || scheme === 'ws')
+      throw insecure(
+        'wss://',
+        'use TLS at the proxy, whose X-Forwarded-Proto says that there is none',
+      )
+  } else if ((socket as TLSSocket).encrypted !== true) {
+    throw insecure(
+      'wss://',
+      'use TLS on the server, or name the proxy that has TLS in `trustProxy`',
+    )
+  }
+  if (!rules.isGuarded)
+    throw insecure('a secret or a login', 'give the server `checkRequest` or `secret`')
+}
+
+const foreignPage = (origin: string): ClientRefusal =>
+  withRemedy(
+    'origin',
+    `pages of ${quote(origin)} must not connect`,
+    'if that site is yours, add it to `origins`, or have your proxy send the host and port of the page in X-Forwarded-Host',
+  )
+
+const insecure = (need: string, remedy: string): ClientRefusal =>
+  withRemedy('insecure', `connections from other machines need ${need}`, remedy)
+
+/** The client gets the remedy too, because a developer looks at the page first. */
+function withRemedy(
+  reason: ClientRefusal['reason'],
+  problem: string,
+  remedy: string,
+): ClientRefusal {
+  const advice = `${problem}: ${remedy}`
+  return new ClientRefusal(reason, problem, { advice, shown: advice })
 }
 
 /**

@@ -14,8 +14,6 @@ import {
   zip,
   type OperatorFunction,
 } from 'rxjs'
-import { messageOf } from '../../../lib/protocol/errors.ts'
-import { isPending } from '../../../lib/support/commandRules.ts'
 import type { Awaitable } from '../../../lib/types/durableMachine.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
@@ -24,7 +22,10 @@ import { HandshakeLimiter } from '../../net/handshakeLimiter.ts'
 import type { Hello } from '../../net/hello.ts'
 import { acceptClient, type AuthenticatedClient } from './clientHandshake.ts'
 import { createChallenge, toHex, type HmacAuth } from '../protocol/hmacAuth.ts'
-import { reportRefusal, type Arrival, type ConnectionHooks } from './serveConnections.ts'
+import { READS_CODES, refusalFrame } from '../protocol/refusals.ts'
+import { ClientRefusal } from './clientRefusal.ts'
+import { RequestChecks } from './requestChecks.ts'
+import type { Arrival, ConnectionHooks } from './serveConnections.ts'
 import type { ListenerConfig } from './listenerConfig.ts'
 import { checkUpgrade, type UpgradeRules } from './upgradeRules.ts'
 import { rejectUpgrade, type Upgrade } from './httpUpgrade.ts'
@@ -66,13 +67,15 @@ export interface WebSocketListenerOptions extends UpgradeRules {
   readonly checkRequest: (request: IncomingMessage) => Awaitable<string | undefined>
 }
 
+type AcceptOptions = WebSocketListenerOptions & ListenerConfig & { readonly mayStay: () => boolean }
+
 /** Bytes not sent yet at which pings of the WebSocket protocol get no answer. */
 const UNSENT_BYTES = 64 * 1024
 
 /** Turns upgrade requests into authenticated clients. A failure ends that one connection, and is reported. */
 export function acceptWebSockets(
   id: string,
-  options: WebSocketListenerOptions & ListenerConfig,
+  options: AcceptOptions,
   hooks: ConnectionHooks,
 ): OperatorFunction<Upgrade, Arrival> {
   return (upgrades$) =>
@@ -82,11 +85,15 @@ export function acceptWebSockets(
       const clients$ = upgrades$.pipe(
         mergeMap((upgrade) =>
           accept(upgrade).pipe(
-            concatMap((stream) =>
-              acceptClient(stream, id, options, hooks.admit, (connection) =>
-                admitAndAuthenticate(connection, upgrade, options, hooks),
-              ),
-            ),
+            concatMap((stream) => {
+              const checks = new RequestChecks(hooks.reportCheck)
+              return acceptClient(stream, id, options, {
+                authenticate: (it) => admitAndAuthenticate(it, upgrade, options, checks),
+                admit: hooks.admit,
+                readsCodes: offers(upgrade.request, READS_CODES),
+                checks,
+              })
+            }),
             tap(limiter.releaseFor(upgrade.socket)),
             map((client) => ({
               ...client,
@@ -94,11 +101,7 @@ export function acceptWebSockets(
               request: upgrade.request,
             })),
             catchError((cause: unknown) => {
-              reportRefusal(
-                hooks.report,
-                addressOf(upgrade, options) ?? 'an unknown address',
-                cause,
-              )
+              hooks.entrance.onFailure(addressOf(upgrade, options) ?? 'an unknown address', cause)
               return EMPTY
             }),
           ),
@@ -113,9 +116,12 @@ export function acceptWebSockets(
 const addressOf = ({ request, socket }: Upgrade, { proxies }: UpgradeRules): string | undefined =>
   (proxies.isNamed(request) ? proxies.visitorOf(request) : undefined) ?? socket.remoteAddress
 
-/** Opens WebSockets, within the limit on unfinished handshakes. */
+const offers = ({ headers }: IncomingMessage, protocol: string): boolean =>
+  (headers['sec-websocket-protocol'] ?? '').split(/\s*,\s*/).includes(protocol)
+
+/** Opens WebSockets, within the limits on file descriptors and unfinished handshakes. */
 function upgradeToWebSocket(
-  { WebSocketServer, scheduler, proxies }: WebSocketListenerOptions & ListenerConfig,
+  { WebSocketServer, scheduler, proxies, mayStay }: AcceptOptions,
   limiter: HandshakeLimiter,
 ): (upgrade: Upgrade) => Observable<WebSocketStream> {
   const server = new WebSocketServer({
@@ -128,14 +134,27 @@ function upgradeToWebSocket(
   })
   return ({ request, socket, head }) =>
     new Observable((subscriber) => {
-      const offered = (request.headers['sec-websocket-protocol'] ?? '').split(/\s*,\s*/)
-      if (!offered.includes(SUBPROTOCOL)) {
+      const sayFull = (text: string): void => {
+        if (!offers(request, READS_CODES)) return rejectUpgrade(socket, 503, text)
+        server.handleUpgrade(request, socket, head, (webSocket) => {
+          webSocket.addEventListener('error', () => undefined)
+          webSocket.send(refusalFrame(text, 'accept-failed'))
+          webSocket.close(1000)
+          // No limit counts this socket, so do not wait for the client.
+          socket.end(() => socket.destroy())
+        })
+      }
+      if (!offers(request, SUBPROTOCOL)) {
         rejectUpgrade(socket, 400, `this server speaks the subprotocol ${SUBPROTOCOL}`)
         return subscriber.complete()
       }
+      if (!mayStay()) {
+        sayFull('too many connections')
+        return subscriber.complete()
+      }
       if (!limiter.tryAcquire(socket, proxies.visitorOf(request))) {
-        rejectUpgrade(socket, 503, 'too many unfinished handshakes')
-        return subscriber.error(refusal('too many unfinished handshakes'))
+        sayFull('too many unfinished handshakes')
+        return subscriber.error(new ClientRefusal('full', 'too many unfinished handshakes'))
       }
       socket.once('close', () => subscriber.complete())
       server.handleUpgrade(request, socket, head, (webSocket) => {
@@ -152,24 +171,12 @@ function admitAndAuthenticate(
   connection: Connection,
   upgrade: Upgrade,
   options: WebSocketListenerOptions,
-  { reportCheck }: ConnectionHooks,
+  checks: RequestChecks,
 ): Observable<AuthenticatedClient> {
-  const ask = <T>(name: string, check: () => Awaitable<T>): Observable<T> =>
-    defer(() => {
-      const answer = check()
-      if (!isPending(answer)) return of(answer)
-      const late = `${name} had not answered when the handshake ended: make it faster, or raise helloTimeout (default: 1 s) on server and client`
-      return from(answer).pipe(tap({ unsubscribe: () => reportCheck(late) }))
-    }).pipe(
-      tap({
-        error: (error: unknown) =>
-          reportCheck(`${name} threw an error, which closes the connection: ${messageOf(error)}`),
-      }),
-    )
   const admitted$ = defer(() => {
     // A refusal goes over the open WebSocket, because browsers show a page nothing of an HTTP error.
     checkUpgrade(upgrade.request, options)
-    return ask('checkRequest', () => options.checkRequest(upgrade.request))
+    return checks.ask('checkRequest', () => options.checkRequest(upgrade.request))
   }).pipe(
     tap((reason) => {
       if (reason === undefined) return
@@ -179,7 +186,7 @@ function admitAndAuthenticate(
   )
   // The hello can arrive during the check, and the reader reuses its bytes.
   const hello$ = connection.next$.pipe(map((first) => ({ ...first, head: first.head.slice() })))
-  const needsSecret$ = ask('needsSecret', () => options.needsSecret(upgrade.request))
+  const needsSecret$ = checks.ask('needsSecret', () => options.needsSecret(upgrade.request))
   return zip(admitted$, hello$).pipe(
     concatMap(([, first]) => {
       const hello = readHello(first, 'hello')

@@ -156,7 +156,8 @@ export function foldReport(before: ServerHistory, report: Report): ServerHistory
     since: since ?? before.since,
     lostAt: undefined,
     absences: wasAbsent ? [...before.absences, absence].slice(-MAX_EVENTS) : before.absences,
-    facts: { ...before.facts, ...facts },
+    // After a rollback, a server may count no clients.
+    facts: { ...before.facts, ...(isRestart && { clients: null }), ...facts },
     roles: dropOldRoles(join(before.roles, report.roles), at - MEMORY),
     commits: dropOld(join(before.commits, report.commits), at - MEMORY),
     events: report.events ? dropOldEvents(join(before.events, report.events)) : before.events,

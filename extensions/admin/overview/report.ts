@@ -1,4 +1,4 @@
-import type { ConsumerStatus, Index, NodeId, Term, NoticeLevel } from 'rxraft'
+import type { ClientCounts, ConsumerStatus, Index, NodeId, Term, NoticeLevel } from 'rxraft'
 import type { MemberInfo } from '../memberList.ts'
 import type { Waiting } from '../anyNode.ts'
 
@@ -63,6 +63,8 @@ export interface Facts {
   readonly stored: number
   /** Directory of the log. */
   readonly data: string
+  /** Its clients, and the refusals since its start. Servers up to 0.6 do not count them. */
+  readonly clients: Readonly<ClientCounts> | null
   /** How late timers run, in ms. */
   readonly eventLoopDelay: number
   readonly snapshotAt: Time

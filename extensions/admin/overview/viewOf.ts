@@ -1,4 +1,5 @@
 import { historyOf, type Overview } from './overview.ts'
+import { clientTotalsOf } from './view/clients.ts'
 import { claimsIn, comparingClusters, withoutStrangers, type Claim } from './view/clusters.ts'
 import { commitsViewOf, writeViewOf } from './view/commits.ts'
 import { blockedConsumersOf } from './view/consumers.ts'
@@ -60,6 +61,7 @@ function totalsOf({ members, source, lastLeader }: Situation): readonly string[]
   const keys = members.find(({ id }) => id === lastLeader?.id)?.history.facts.keys
   return [
     ...(keys === undefined ? [] : [`${formatCount(keys)} ${keys === 1 ? 'key' : 'keys'}`]),
+    ...clientTotalsOf(members),
     ...(appliedIndex === undefined ? [] : [`log entry ${formatCount(appliedIndex)}`]),
     ...(stored === undefined ? [] : [`${formatBytes(stored)} on each disk`]),
     ...(version === undefined ? [] : [`rxraft ${version}`]),

@@ -118,6 +118,6 @@ describe('certificates', () => {
 it("without TLS, a client of another cluster is refused by the cluster's name", async () => {
   const client = (await TestCluster.open('a')).client({ cluster: 'bank' })
   await expect(firstValueFrom(client.propose(1))).rejects.toThrow(
-    'it asks for cluster \\"bank/clients\\", and this is \\"shop/clients\\"',
+    'it asks for cluster "bank/clients", and this is "shop/clients"',
   )
 })

@@ -7,7 +7,7 @@ import { MESSAGE_BYTES, SUBPROTOCOL } from '../../../adapters/client/protocol/we
 import { serveWebSockets } from '../../../adapters/client/websocket.ts'
 import { frame } from '../../../adapters/net/frame.ts'
 import { raft } from '../../../node/main.ts'
-import { clientOf, TestCluster, connectRaw, useWire, type TestServer } from './harness.ts'
+import { clientOf, dialOnce, TestCluster, connectRaw, useWire, type TestServer } from './harness.ts'
 import { liveBufferBytes } from '../../support/memory.ts'
 
 beforeAll(() => useWire('ws'))
@@ -108,8 +108,9 @@ describe('a malformed WebSocket message ends its connection and no other', () =>
   it('a WebSocket beyond the limit on clients is refused', async () => {
     const sites = await TestCluster.open('a', { maxClients: 1 })
     await firstValueFrom(sites.client().propose(1))
-    const refused = expect(firstValueFrom(sites.client().propose(1))).rejects
-    await refused.toThrow('1 clients are connected already')
+    expect((await dialOnce(sites.addresses[0]!))?.message).toContain(
+      '1 clients are connected already',
+    )
   })
 
   it('pings of the WebSocket protocol are answered only while the client reads', async () => {

@@ -47,7 +47,7 @@ describe('a shared secret', () => {
   it.each([
     ['another secret', { secret: 'another that is long enough' }, 'the secret is wrong'],
     ['no secret', {}, 'it asks for a secret, and this client has none'],
-    ['another cluster', { secret, cluster: 'bank' }, 'it asks for cluster \\"bank/clients\\"'],
+    ['another cluster', { secret, cluster: 'bank' }, 'it asks for cluster "bank/clients"'],
   ])('a WebSocket client with %s is refused at once, and told why', async (_, options, reason) => {
     const client = (await TestCluster.open('a', { secret })).client(options)
     const refused = expect(firstValueFrom(client.propose(1))).rejects
@@ -116,7 +116,7 @@ describe('a page', () => {
     const client = sites.client({ WebSocket: onPageOf('http://evil.example') })
     const refused = expect(firstValueFrom(client.propose(1))).rejects
     await refused.toBeInstanceOf(AuthenticationFailed)
-    await refused.toThrow('pages of \\"http://evil.example\\" must not connect')
+    await refused.toThrow('pages of "http://evil.example" must not connect')
   })
 
   it('a page of an origin in the option `origins` is accepted', async () => {

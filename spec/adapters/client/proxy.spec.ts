@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { networkInterfaces, tmpdir } from 'node:os'
@@ -12,7 +12,9 @@ import {
   type Caller,
   type ServeWebSocketsOptions,
 } from '../../../adapters/client/websocket.ts'
+import { eventually } from '../../../tools/rig/eventually.ts'
 import { Nginx, WEB_SOCKET_LINES, type NginxOptions } from '../../../tools/rig/nginx.ts'
+import { Stores } from '../../docs/remedies/stores.ts'
 import { authority } from '../transport/certificates.ts'
 import { clientOf, dialOnce, TestCluster } from './harness.ts'
 
@@ -28,6 +30,14 @@ const own = Object.values(networkInterfaces())
   .find((item) => item?.family === 'IPv4' && !item.internal)?.address
 
 type Options = Partial<ServeWebSocketsOptions<number, string, string>>
+
+const pageOf = (nginx: Nginx, more: ClientOptions = {}) =>
+  class extends WebSocket {
+    constructor(url: string, protocols: string[]) {
+      const trust = { ca: tls.ca as string, checkServerIdentity: () => undefined as never }
+      super(url, protocols, { ...trust, origin: nginx.origin, ...more })
+    }
+  }
 
 /** Starts a server at an IP address or a Unix socket, and nginx before it. */
 async function behindNginx(at: string, options: Options, proxy: Partial<NginxOptions> = { tls }) {
@@ -46,13 +56,7 @@ async function behindNginx(at: string, options: Options, proxy: Partial<NginxOpt
     server.close()
     await nginx.stop()
   })
-  const page = (more: ClientOptions = {}) =>
-    class extends WebSocket {
-      constructor(url: string, protocols: string[]) {
-        const trust = { ca: tls.ca as string, checkServerIdentity: () => undefined as never }
-        super(url, protocols, { ...trust, origin: nginx.origin, ...more })
-      }
-    }
+  const page = (more?: ClientOptions) => pageOf(nginx, more)
   const url = `${nginx.origin}/clients`
   return {
     nginx,
@@ -84,12 +88,19 @@ describe.runIf(process.platform === 'linux')('behind nginx', () => {
     expect((await site.dial({ origin: 'https://other.example' }))?.code).toBe('peer-refused')
   })
 
+  it('a page is refused until the proxy sends X-Forwarded-Host, as the refusal says', async () => {
+    const site = await behindNginx('127.0.0.1', {}, { location: WEB_SOCKET_LINES })
+    expect((await site.dial())?.message).toContain('in X-Forwarded-Host')
+    await site.nginx.reload({ location: GUIDE })
+    expect(await site.dial()).toBeUndefined()
+  })
+
   it('unfinished handshakes beyond 32 from one visitor are refused, and keep no other out', async () => {
     const site = await behindNginx('127.0.0.1', {}, {})
     await site.stall(31)
     expect(await site.dial()).toBeUndefined()
     await site.stall(1)
-    expect(await site.dial({ headers: VISITOR.headers })).toBeDefined()
+    expect(await site.dial({ headers: VISITOR.headers })).toMatchObject({ code: 'accept-failed' })
     expect(await site.dial(VISITOR)).toBeUndefined()
   })
 
@@ -118,10 +129,32 @@ describe.runIf(process.platform === 'linux')('behind nginx', () => {
       expect((await site.dial({ origin: 'https://other.example' }))?.code).toBe('peer-refused')
     })
 
+    it('`rxraft serve` logs that it needs --trust-proxy, and then admits a page with its secret', async () => {
+      const stores = await Stores.open()
+      const [file, secret] = [join(stores.root, 'secret'), 'a secret that is long enough']
+      writeFileSync(file, secret)
+      const http = stores.http('a').replace('127.0.0.1', own!)
+      const location = `${GUIDE} proxy_set_header Host kv.example;`
+      const nginx = await Nginx.start({ upstreams: [http], location, tls })
+      onTestFinished(() => nginx.stop())
+      const WebSocket = pageOf(nginx, { headers: { 'accept-language': 'en' } })
+      const dial = () =>
+        dialOnce(`${nginx.origin}/clients`, { cluster: 'rxraft', secret, WebSocket })
+      const flags = `--member a=${stores.peer('a')},http://${http} --http ${http} --clients-secret-file ${file}`
+      await stores.start('a', flags)
+      await eventually(async () => (await dial())?.code === 'peer-refused')
+      await dial()
+      expect(stores.lines('a', 'clients-refused').map(({ message }) => message)).toEqual([
+        expect.stringContaining('--trust-proxy'),
+      ])
+      await stores.start('a', `${flags} --trust-proxy ${own}`)
+      await eventually(async () => (await dial()) === undefined)
+    })
+
     it.each<[string, Options, Partial<NginxOptions>, string]>([
-      ['without `trustProxy`', login, { tls }, 'need wss://'],
+      ['without `trustProxy`', login, { tls }, 'that has TLS in `trustProxy`'],
       ['through another proxy', { ...login, trustProxy: ['2001:db8::1'] }, { tls }, 'need wss://'],
-      ['without TLS', { ...login, trustProxy }, {}, 'need wss://'],
+      ['without TLS', { ...login, trustProxy }, {}, 'use TLS at the proxy'],
       ['by a server without a login', { trustProxy }, { tls }, 'need a secret'],
       ['by `checkRequest`', { trustProxy, checkRequest: () => 'log in' }, { tls }, 'log in'],
     ])('a page is refused %s', async (_, options, proxy, text) => {

@@ -236,3 +236,14 @@ describe('a server with an access file', () => {
     expect(headers['retry-after']).toEqual(aText)
   })
 })
+
+it('wrong tokens of one visitor behind a proxy make no other visitor wait', () => {
+  const identify = createIdentify({ cluster: 'rxraft', trustProxy: ['10.0.0.1'], report: () => {} })
+  const guess = (visitor: string) => () => {
+    const headers = { authorization: 'Bearer wrong', 'x-forwarded-for': visitor }
+    identify({ headers, socket: { remoteAddress: '10.0.0.1' } } as never)
+  }
+  for (let i = 0; i < 100; i++) expect(guess('192.0.2.1')).toThrow()
+  expect(guess('192.0.2.1')).toThrow('status 429')
+  expect(guess('192.0.2.2')).toThrow('status 401')
+})

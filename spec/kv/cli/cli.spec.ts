@@ -90,6 +90,7 @@ describe('wrong usage', () => {
     [[...serve, '--join=127.0.0.1:8001', '--http-cert=x'], '--http-key'],
     [[...serve, ...members, '--http-ca=x'], '--http-tls'],
     [[...serve, ...members, '--http-host=http://x'], '--http-host'],
+    [[...serve, ...members, '--trust-proxy=proxy'], 'an IP address or a subnet'],
     [['token', 'create'], '--role'],
     [['token', 'create', '--role=root'], 'read or write or admin'],
     [['token', 'create', '--role=admin', '--prefix=x'], '--prefix'],

@@ -82,6 +82,7 @@ export function watchFacts(
         waiting: latestOf(node.waiting$) ?? null,
         differsAt: status.difference?.index ?? null,
         blockedConsumers: node.consumerStatus().filter((it) => it.state !== 'running'),
+        clients: structuredClone(node.tools.clients),
         machineVersion: status.machineVersion,
         versions: status.versions,
         whyNoLeader: whyLeaderless(status, (id) => isReachable(node.tools.peer(id))) ?? null,

@@ -9,6 +9,7 @@ import {
   roleName,
   shortId,
 } from './format.ts'
+import { clientFactsOf } from './clients.ts'
 import { hasSlowDisk } from './health.ts'
 import { DOWN, lineOf } from './lines.ts'
 import type { MemberState, Situation } from './members.ts'
@@ -119,6 +120,7 @@ function factsOf({ history, isAnswering, ...member }: MemberState, { now }: Situ
     ['Running', member.isReporting ? `${version ?? '0.1.0'}${runs}` : undefined],
     ['Peers', member.peer],
     ['Clients', member.http?.replace(/^https?:\/\//, '')],
+    ...clientFactsOf({ history, ...member }),
     ['Memory', memory && formatUsage(memory)],
     [
       'Event loop',

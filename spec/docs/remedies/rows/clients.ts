@@ -6,7 +6,7 @@ import { connect } from 'rxraft/kv'
 import { expect, onTestFinished } from 'vitest'
 import { WebSocket } from 'ws'
 import { freePorts } from '../../../../tools/rig/ports.ts'
-import { clientOf, TestCluster } from '../../../adapters/client/harness.ts'
+import { clientOf, dialOnce, TestCluster } from '../../../adapters/client/harness.ts'
 import { secret } from '../../../extensions/replica/support.ts'
 import { eventually } from '../../../../tools/rig/eventually.ts'
 import { got, gotError, gotNotice, outcomeOf, type Remedy } from '../remedy.ts'
@@ -42,6 +42,18 @@ export const clients: Remedy[] = [
       await fails('refused', () => cluster.client({ secret: `${secret}!` }).apply(1))
       await fails('refused', () => cluster.client({ secret, cluster: 'shpo' }).apply(1))
       expect(await cluster.client({ secret }).apply(1)).toBe('counted to 1')
+    },
+  },
+  {
+    title: 'a full server takes a client with a higher `maxClients`',
+    advice: { 'notice clients-refused': 'raise `maxClients`' },
+    async follow() {
+      const log = (notice: Notice) => void gotNotice(notice)
+      for (const maxClients of [1, 2]) {
+        const [address] = (await TestCluster.open('a', { maxClients }, { log })).addresses
+        await dialOnce(address!)
+        expect((await dialOnce(address!)) === undefined).toBe(maxClients === 2)
+      }
     },
   },
   {

@@ -1,0 +1,32 @@
+import { printable } from '../../../lib/support/printable.ts'
+import { ConnectionFailure } from '../../net/failure.ts'
+import { frame, type Frame } from '../../net/frame.ts'
+import { readHello } from '../../net/handshake.ts'
+import type { Hello } from '../../net/hello.ts'
+import { codeOfOldRefusal } from './oldServers.ts'
+
+/** A client that reads the code of a refusal names this as `to` in its hello, and as a subprotocol. */
+export const READS_CODES = 'rxraft.refusal-codes'
+
+/** By the first byte of a refusal: it is final, the server is full, or the server cannot serve at the moment. */
+const CODES = ['peer-refused', 'accept-failed', 'peer-unreachable'] as const
+
+export type RefusalCode = (typeof CODES)[number]
+
+/** A longer text of `checkRequest` might not fit into a frame of the handshake. */
+const MAX_CHARACTERS = 16_000
+
+/** Leave out `code` for a client that does not read it. */
+export function refusalFrame(text: string, code?: RefusalCode): Uint8Array {
+  const first = code === undefined ? '' : String.fromCharCode(CODES.indexOf(code))
+  return frame('refuse', new TextEncoder().encode(first + text.slice(0, MAX_CHARACTERS)))
+}
+
+/** Reads a server's last frame of the handshake. Throws `ConnectionFailure`. */
+export function readWelcome(answer: Frame): Hello {
+  if (answer.type !== 'refuse') return readHello(answer, 'welcome')
+  const code = CODES[answer.head[0]!]
+  const text = new TextDecoder().decode(answer.head.subarray(code === undefined ? 0 : 1))
+  const message = `it refused the connection: ${printable(text)}`
+  throw new ConnectionFailure(code ?? codeOfOldRefusal(text), message)
+}

@@ -1,0 +1,45 @@
+import type { RefusalReason } from '../../../lib/types/toolTypes.ts'
+import { ConnectionFailure } from '../../net/failure.ts'
+import { refusalFrame, type RefusalCode } from '../protocol/refusals.ts'
+
+/** What each reason means for the client. */
+const CODES: Readonly<Record<RefusalReason, RefusalCode>> = {
+  login: 'peer-refused',
+  origin: 'peer-refused',
+  insecure: 'peer-refused',
+  full: 'accept-failed',
+  checkFailed: 'peer-unreachable',
+  unavailable: 'peer-unreachable',
+  handshake: 'peer-unreachable',
+}
+
+interface Details extends ErrorOptions {
+  /** The problem and its remedy, for the log of the node. */
+  readonly advice?: string
+  /** What the client learns. Default: the message. */
+  readonly shown?: string
+  /** Clients up to 0.6 take every refusal as final, so by default they get only those that are. */
+  readonly isForOldClients?: boolean
+}
+
+/** Why a server does not take a client. */
+export class ClientRefusal extends ConnectionFailure {
+  readonly advice: string | undefined
+
+  constructor(
+    readonly reason: RefusalReason,
+    message: string,
+    private readonly details: Details = {},
+  ) {
+    super('peer-refused', message, details)
+    this.advice = details.advice
+  }
+
+  /** The frames that tell the client: one or none. */
+  framesFor(readsCodes: boolean): Uint8Array[] {
+    const code = CODES[this.reason]
+    const { shown = this.message, isForOldClients = code === 'peer-refused' } = this.details
+    if (readsCodes) return [refusalFrame(shown, code)]
+    return isForOldClients ? [refusalFrame(shown)] : []
+  }
+}
