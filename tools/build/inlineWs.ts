@@ -7,9 +7,9 @@ export const inlineWs: Plugin = {
   setup: (library) =>
     library.onLoad({ filter: /bundledWs\.ts$/ }, async () => ({
       contents: `/*! ws: ${readFileSync('node_modules/ws/LICENSE', 'utf8')} */
-        const load = (builtIn, module = {}) => { ${await wsProgram()}; return module.exports }
+        const load = (builtIn, module) => { ${await wsProgram()}; return module.exports }
         let loaded
-        export const bundledWs = () => (loaded ??= load((name) => process.getBuiltinModule(name)))`,
+        export const bundledWs = () => (loaded ??= load((name) => process.getBuiltinModule(name), {}))`,
     })),
 }
 
