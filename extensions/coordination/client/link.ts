@@ -29,7 +29,7 @@ import {
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
-import { isRaftError, Timeout, type StopTask } from 'rxraft'
+import { isRaftError, type StopTask } from 'rxraft'
 import type { Boundary } from 'rxraft/internal'
 import { afterPromises, isVirtual, wallClock } from '../ambient.ts'
 import { checkCommand, checkQuery } from '../checks.ts'
@@ -54,11 +54,12 @@ import { createAlarms } from './alarms.ts'
 import { CheckedClock } from './clock.ts'
 import { inSubscriberContext } from './context.ts'
 import { CHECK_RETRY_DELAY, hasCheckFailed } from './failedChecks.ts'
-import { lacksFourthRules, oldRules } from './oldServers.ts'
+import { lacksFourthRules } from './oldServers.ts'
 import type { Presence } from './presence.ts'
 import { firstProbes, laterProbes, PROBE, quickProbes, untilUpgraded } from './rules.ts'
 import type { Offer } from './takers.ts'
 import type { Target } from './target.ts'
+import { UpgradeAttempts } from './upgradeAttempts.ts'
 import { createWindow } from './window.ts'
 
 /** Milliseconds before a refused call is made again. */
@@ -92,6 +93,7 @@ export class Link {
   /** The names that each code has warned of. */
   readonly #warned = new Map<string, Set<string>>()
   readonly #window = createWindow(WINDOW)
+  readonly #attempts = new UpgradeAttempts()
   readonly presence: Presence
   /** Emits when the node stops or the client is closed, but never for a client of servers of version 0.2. */
   readonly closed$: Observable<unknown>
@@ -177,12 +179,11 @@ export class Link {
   ): Observable<T> {
     return defer(() => {
       if (this.rules >= wanted) return call
-      let error: Error = new Timeout(this.timeout, 'none')
-      const probes$ = (probes ?? laterProbes(this.#probe(), this.scheduler)).pipe(
-        tap(() => (error = oldRules(wanted))),
-      )
+      const probes$ =
+        probes ?? laterProbes(this.#attempts.count(this.#probe(), wanted), this.scheduler)
+      const failure$ = throwError(() => this.#attempts.errorAfter(this.timeout, wanted))
       return untilUpgraded(probes$, timer(this.timeout, this.scheduler), wanted).pipe(
-        concatMap(() => (this.rules >= wanted ? call : throwError(() => error))),
+        concatMap(() => (this.rules >= wanted ? call : failure$)),
       )
     })
   }
@@ -190,7 +191,7 @@ export class Link {
   /** Like `afterUpgrade`, for the rules that a cluster gets only when a call asks for them. */
   withFourthRules<T>(call: Observable<T>): Observable<T> {
     this.#fourthProbes$ ??= quickProbes(
-      this.#probe({ ...PROBE, wantsRules: RULES.fourth }),
+      this.#attempts.count(this.#probe({ ...PROBE, wantsRules: RULES.fourth }), RULES.fourth),
       this.scheduler,
     )
     const call$ = this.afterUpgrade(call, RULES.fourth, this.#fourthProbes$)
