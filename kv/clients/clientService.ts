@@ -5,7 +5,7 @@ import type { FindMissingRight } from '../access/clientRights.ts'
 import { memberAddressesOf } from '../../extensions/admin/addresses.ts'
 import { resultCodec } from '../store/codec.ts'
 import type { Change, ChangeBuffer } from '../changes/changeBuffer.ts'
-import type { Limits } from '../limits/limits.ts'
+import { afterDecision, type LeaderChecks } from './leaderChecks.ts'
 import { MAX_KEY_BYTES } from '../store/keys.ts'
 import type { Command, Query, Result, StoreNode } from '../store/types.ts'
 import { currentIndex } from '../../extensions/admin/currentStatus.ts'
@@ -31,7 +31,7 @@ export const clientService = (
   changes: ChangeBuffer,
   maxValueBytes: number,
   lackOf: FindMissingRight = () => undefined,
-  limits?: Pick<Limits, 'refusal'>,
+  checks?: Pick<LeaderChecks, 'space'>,
 ): ClientService => ({
   addressOf: (id: NodeId, members: Members) => memberAddressesOf(members, id)?.clients,
   allow: {
@@ -39,8 +39,7 @@ export const clientService = (
     command: (command, caller) =>
       findCommandFault(command, maxValueBytes) ??
       lackOf(caller, { role: 'write', keys: command[1] as string }) ??
-      (command[0] === 'put' ? limits?.refusal() : undefined) ??
-      true,
+      (command[0] !== 'put' || afterDecision(checks?.space(), (refusal) => refusal ?? true)),
     query: (query, caller) =>
       checkQuestion(query) ?? lackOf(caller, { role: 'read', keys: keysOf(query) }) ?? true,
     commits: (caller) => lackOf(caller, { role: 'read', keys: '' }) ?? true,

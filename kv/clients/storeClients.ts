@@ -18,6 +18,7 @@ import { pageRules } from '../access/ownNames.ts'
 import { trackRequests } from '../access/revocation.ts'
 import { formatAddress, memberAddressesOf } from '../../extensions/admin/addresses.ts'
 import { clientService } from './clientService.ts'
+import { LeaderChecks } from './leaderChecks.ts'
 import type { ChangeBuffer } from '../changes/changeBuffer.ts'
 import { WEBSOCKET_PATH } from '../http/apiServer.ts'
 import type { StoreNode } from '../store/types.ts'
@@ -30,6 +31,7 @@ type StoreClientsOptions = Pick<
   | 'cluster'
   | 'clients'
   | 'clientsSecret'
+  | 'forward'
   | 'hosts'
   | 'maxDescriptors'
   | 'maxValueBytes'
@@ -48,7 +50,7 @@ export function serveStoreClients(
   changes: ChangeBuffer,
   server: Server,
   options: StoreClientsOptions,
-  entrance: Pick<HttpSecurity, 'identify' | 'access' | 'changed$'>,
+  entrance: Pick<HttpSecurity, 'identify' | 'access' | 'changed$' | 'credentials'>,
 ): Observable<Notice> {
   const { clients, clientsSecret: secret, origins = [], cluster, maxValueBytes } = options
   // A token decides about the rights of its client. Without one, the secret gives all rights.
@@ -62,12 +64,12 @@ export function serveStoreClients(
   const { checkRequest, end$ } = admission(guard, isGuarded, entrance.changed$)
   const { gate, limits } = options
   const lackOf = missingRightBy(identify)
-  const keys = clientService(node, changes, maxValueBytes, lackOf, limits)
+  const checks = new LeaderChecks({ node, gate, limits, credentials: entrance.credentials })
+  const keys = clientService(node, changes, maxValueBytes, lackOf, checks)
   const port = {
     cluster,
-    // The limits and the gate decide correctly only on the leader.
-    forward: false,
-    ...withCoordination(keys, { node, gate, lackOf, limits }),
+    forward: options.forward !== false,
+    ...withCoordination(keys, { node, checks, lackOf }),
     ...(options.maxDescriptors !== undefined && { maxDescriptors: options.maxDescriptors }),
   }
   const web$ = serveWebSockets(node, {
@@ -82,7 +84,7 @@ export function serveStoreClients(
   })
   const listen = clients && formatAddress(clients)
   const tcp$ = listen && serveClients(node, { ...port, ...clientSecurity(options), listen })
-  return merge(web$, tcp$ || EMPTY, end$.pipe(ignoreElements()))
+  return merge(merge(checks.run(), end$).pipe(ignoreElements()), web$, tcp$ || EMPTY)
 }
 
 /**

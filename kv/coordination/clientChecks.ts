@@ -9,34 +9,35 @@ import {
 import { refusalMessage, type FindMissingRight } from '../access/clientRights.ts'
 import type { Role } from '../../extensions/admin/access/rights.ts'
 import { watchPermission, type ClientService } from '../clients/clientService.ts'
-import type { Limits } from '../limits/limits.ts'
+import { afterDecision, type LeaderChecks } from '../clients/leaderChecks.ts'
 import { isForCoordination } from '../store/coordination.ts'
 import type { StoreNode } from '../store/types.ts'
-import type { CoordinationGate } from './gate.ts'
 import { createReserve, readNow } from './space.ts'
 
 interface Parts {
   readonly node: StoreNode
-  readonly gate: CoordinationGate
+  readonly checks: LeaderChecks
   readonly lackOf: FindMissingRight
-  readonly limits: Pick<Limits, 'refusal'> | undefined
 }
 
 /** Adds `coordinate(client)` to what clients may do. The prefix of a token limits names as it limits keys. */
 export function withCoordination(
   keys: ClientService,
-  { node, gate, lackOf, limits }: Parts,
+  { node, checks, lackOf }: Parts,
 ): ClientService {
   const lackFor = (caller: Caller, role: Role, names: readonly string[]) =>
     names.length === 0
       ? lackOf(caller, { role })
       : names.map((name) => lackOf(caller, { role, keys: name })).find(Boolean)
   const reserve = createReserve()
-  const spaceRefusal = (command: CoordinationCommand) => {
-    const refusal = limits?.refusal()
-    if (refusal === undefined) return reserve.refill()
+  const checkSpace = (command: CoordinationCommand) => {
+    const decision = checks.space()
+    if (decision === undefined) return reserve.refill() ?? true
+    // So a renewal does not wait for the leader's reply.
     const grows = readNow(node, { type: 'grows', command }) ?? STORING.includes(command.type)
-    return grows && !reserve.covers(command) ? refusal : undefined
+    return (
+      !grows || reserve.covers(command) || afterDecision(decision, (refusal) => refusal ?? true)
+    )
   }
   const allow: ClientService['allow'] = {
     ...keys.allow,
@@ -47,9 +48,7 @@ export function withCoordination(
         refusalMessage(() => checkCommand(command)) ??
         FOR_SERVERS[command.type] ??
         lackFor(caller, 'write', namesIn(command)) ??
-        gate.refusal(node) ??
-        spaceRefusal(command) ??
-        true
+        afterDecision(checks.coordination(), (refusal) => refusal ?? checkSpace(command))
       )
     },
     query(sent, caller) {

@@ -1,5 +1,4 @@
 import {
-  NotLeader,
   RaftError,
   type AppliedBatch,
   type Commit,
@@ -17,14 +16,18 @@ import { isForCoordination } from '../store/coordination.ts'
 import type { StoreNode } from '../store/types.ts'
 
 /** A member runs version 0.1.0, or may run it. */
-class UpgradeNeeded extends RaftError {
-  readonly code = 'upgrade-needed'
+export interface Obstacle {
+  readonly problem: string
+  readonly retryable: boolean
+}
 
-  constructor(
-    problem: string,
-    override readonly retryable: boolean,
-  ) {
+export class UpgradeNeeded extends RaftError {
+  readonly code = 'upgrade-needed'
+  override readonly retryable: boolean
+
+  constructor({ problem, retryable }: Obstacle) {
     super(`coordination needs rxraft 0.2 on every member, but ${problem}`)
+    this.retryable = retryable
   }
 }
 
@@ -49,18 +52,34 @@ export class CoordinationGate {
     })
   }
 
-  /** Why this server may not propose a command of coordination. `undefined` if it may. */
-  refusal(node: Pick<StoreNode, 'status$'>): RaftError | undefined {
-    if (this.#isUsed) return undefined
-    const { id, role, leader, members } = currentStatus(node)
-    // Only the leader hears all members.
-    if (role !== 'leader') return new NotLeader(leader)
-    const peers = listedMembers(members).flatMap((it) => (it.id === id ? [] : [it.id]))
+  get isUsed(): boolean {
+    return this.#isUsed
+  }
+
+  /** Why coordination may not begin, by what this server has heard. */
+  obstacle(node: Pick<StoreNode, 'id' | 'status$'>): Obstacle | undefined {
+    const peers = this.#isUsed ? [] : this.doubtfulPeers(node)
+    if (peers.length === 0) return undefined
     const old = formatList(peers.filter((peer) => this.#isOld.get(peer)))
-    if (old !== '') return new UpgradeNeeded(`version 0.1 runs on ${old}: upgrade ${old}`, false)
-    const silent = formatList(peers.filter((peer) => !this.#isOld.has(peer)))
-    if (silent === '') return undefined
-    return new UpgradeNeeded(`${id} has not heard from ${silent}: start or remove ${silent}`, true)
+    if (old !== '')
+      return { problem: `version 0.1 runs on ${old}: upgrade ${old}`, retryable: false }
+    const silent = formatList(peers)
+    return {
+      problem: `${node.id} has not heard from ${silent}: start or remove ${silent}`,
+      retryable: true,
+    }
+  }
+
+  /** The members that run version 0.1.0, or were not heard. */
+  doubtfulPeers(node: Pick<StoreNode, 'id' | 'status$'>): NodeId[] {
+    return listedMembers(currentStatus(node).members)
+      .map(({ id }) => id)
+      .filter((id) => id !== node.id && this.#isOld.get(id) !== false)
+  }
+
+  /** Takes the identity in a message or in the status of a peer. */
+  notePeer(peer: NodeId, identity: unknown): void {
+    this.#isOld.set(peer, identity === undefined)
   }
 
   /** Learns the versions of peers from a transport, and drops the messages of ignored ones. */
@@ -77,7 +96,7 @@ export class CoordinationGate {
 
   #admit(envelope: Envelope): Envelope | Notice | undefined {
     const { from: peer, identity } = envelope
-    this.#isOld.set(peer, identity === undefined)
+    this.notePeer(peer, identity)
     if (identity !== undefined || !this.#isUsed) {
       this.#ignored.delete(peer)
       return envelope

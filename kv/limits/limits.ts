@@ -77,10 +77,10 @@ export class Limits {
     return this.#usage$.value
   }
 
-  /** The error for a command that needs more space, if this server leads and any server is full. */
-  refusal(): OverLimit | undefined {
-    if (this.#full.length === 0) return undefined
-    const reasons = this.#full.map((id) =>
+  /** The error for a command that needs more space, if any server is full. Only the leader knows that by itself. */
+  refusal(full = this.#full): OverLimit | undefined {
+    if (full.length === 0) return undefined
+    const reasons = full.map((id) =>
       id === this.options.id ? this.#reason() : `${id} is at its limit of memory or disk space`,
     )
     return new OverLimit(

@@ -76,6 +76,8 @@ export class Stores {
   readonly root = newDirectory()
   /** Gets each line of each server. */
   onLine: (line: ServerLine) => void = () => {}
+  /** The `serve` of an earlier release, for the next starts of a server. */
+  readonly releases = new Map<string, typeof serve>()
   readonly #runs = new Map<string, Run>()
   readonly #flags = new Map<string, string>()
 
@@ -122,7 +124,7 @@ export class Stores {
       const { options } = await read()
       const run: Run = { lines: [], data: options.data }
       this.#runs.set(id, run)
-      run.subscription = serve({ ...options, ...more }).subscribe({
+      run.subscription = (this.releases.get(id) ?? serve)({ ...options, ...more }).subscribe({
         next: (line) => {
           run.lines.push(line)
           this.onLine(line)

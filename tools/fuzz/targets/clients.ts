@@ -16,6 +16,7 @@ import { FrameReader } from '../../../adapters/net/frame.ts'
 import { ChangeBuffer } from '../../../kv/changes/changeBuffer.ts'
 import { clientService } from '../../../kv/clients/clientService.ts'
 import { withCoordination } from '../../../kv/coordination/clientChecks.ts'
+import { LeaderChecks } from '../../../kv/clients/leaderChecks.ts'
 import { CoordinationGate } from '../../../kv/coordination/gate.ts'
 import { commandCodec } from '../../../kv/store/codec.ts'
 import { store } from '../../../kv/store/machine.ts'
@@ -110,7 +111,9 @@ function startStore(running: Subscription): Server {
   const keys = clientService(node, new ChangeBuffer(node), 1024)
   running.add(gate.start(node))
   running.add(node.connect())
-  const parts = { node, gate, lackOf: () => undefined, limits: undefined }
+  const checks = new LeaderChecks({ node, gate, limits: undefined, credentials: {} })
+  running.add(checks.run().subscribe())
+  const parts = { node, checks, lackOf: () => undefined }
   return [node, withCoordination(keys, parts)] as unknown as Server
 }
 
