@@ -27,7 +27,7 @@ export interface CoordinateOptions {
   readonly sessionTimeout?: number
   /**
    * The same once a server has evidence of its death: it closed its connection, or its port refuses. Default: 250, or
-   * `sessionTimeout` if you give that.
+   * `sessionTimeout` if you give that. A connection that may lead through a proxy counts only if you give `crashTimeout`.
    */
   readonly crashTimeout?: number
   /**
@@ -110,7 +110,9 @@ export function coordinate(
   checkNames('coordinate', options)
   const { tracer, scheduler } = options
   const cluster =
-    'submit' in target ? nodeTarget(target, scheduler) : clientTarget(target, scheduler)
+    'submit' in target
+      ? nodeTarget(target, scheduler)
+      : clientTarget(target, options.crashTimeout === undefined, scheduler)
   const { label = cluster.label } = options
   // Only the second rules keep the trace of a job.
   const link = new Link(cluster, timeout, tracer ? RULES.second : RULES.first)

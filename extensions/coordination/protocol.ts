@@ -515,6 +515,8 @@ export interface Topics {
 
 export interface Topic<T extends keyof Topics = keyof Topics> extends Named {
   readonly type: T
+  /** For `process`: a hang-up is no evidence of a death if a proxy may have caused it. Servers up to 0.6 ignore this. */
+  readonly needsProof?: boolean
 }
 
 export interface Change extends Topic {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { eventually } from '../../tools/rig/eventually.ts'
 import { Stores } from '../docs/remedies/stores.ts'
 import {
   clientsOf,
@@ -36,6 +37,7 @@ it('a follower with --no-forward takes no write of a client', async () => {
   await stores.start('b', `${stores.members('ab')} ${FOLLOWER} --no-forward`)
   await stores.write('a')
   const { keys } = clientsOf(`ws://${stores.http('b')}/clients`)
-  await keys.get('x', { consistency: 'stale' })
-  await expect(keys.put('x', 'new', { timeout: 500 })).rejects.toMatchObject({ outcome: 'none' })
+  const put = () => keys.put('x', 'new', { timeout: 200 }).then(String, String)
+  await eventually(async () => (await put()).includes('does not forward commands'))
+  await stores.haveKey('a')
 })

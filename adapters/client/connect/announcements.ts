@@ -12,6 +12,7 @@ export class Announcement {
       if (!server.isOpen || this.#told.has(server)) continue
       const forget = (): void => void this.#told.delete(server)
       this.#told.add(server)
+      server.proveDirect()
       server.send({
         ...this.request,
         received: () => undefined,

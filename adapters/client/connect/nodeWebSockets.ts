@@ -3,6 +3,7 @@ import { loadWs } from '../protocol/loadWs.ts'
 import { createNodeHmacAuth } from '../protocol/nodeHmacAuth.ts'
 import type { ClientConfig } from './clientConfig.ts'
 import type { ParseEndpoint } from './endpoint.ts'
+import { findSockets } from './findSockets.ts'
 import {
   dialWith,
   runtimeWebSocket,
@@ -19,7 +20,10 @@ export function nodeWebSocketConnector(
   return webSocketConnector(config, createNodeHmacAuth, (url) => {
     const Socket = given ?? runtimeWebSocket() ?? loadWs<WebSocketConstructor>('WebSocket')
     // Other classes give their third argument another meaning.
-    if (!('terminate' in Object(Socket.prototype))) return dialWith(Socket)(url)
+    if (!('terminate' in Object(Socket.prototype))) {
+      const dial = dialWith(Socket)(url)
+      return (protocols) => findSockets(dial(protocols))
+    }
     names.expect(url.hostname.replace(/^\[|\]$/g, ''))
     const more: readonly object[] = [{ lookup: names.lookup }]
     return (protocols) => new Socket(url.href, protocols, ...(more as []))

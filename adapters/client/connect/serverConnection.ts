@@ -4,12 +4,13 @@ import { rangeDecoder, type Codec } from '../../../lib/codec.ts'
 import { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
-import { malformed, type Frame, type Malformed } from '../../net/frame.ts'
+import { frame, malformed, type Frame, type Malformed } from '../../net/frame.ts'
 import { IDENTITY, REQUEST, REQUEST_HEADER_BYTES, KEEP_ORDER, RESPONSE } from '../protocol/codes.ts'
 import { decodeGreeting, GREETING, NO_CAPABILITIES } from '../protocol/greeting.ts'
 import { ByteReader } from '../protocol/byteReader.ts'
 import { beyondFrame, FRAME_OVERHEAD } from '../protocol/frameLimit.ts'
 import { decodeError } from '../protocol/errorCodec.ts'
+import { GOODBYE, proofOf } from '../protocol/evidence.ts'
 import type { ClientConfig } from './clientConfig.ts'
 import { frameWithoutItems, FrameWriter } from '../protocol/frameWriter.ts'
 import type { ConnectedServer, Endpoint } from './endpoint.ts'
@@ -113,6 +114,7 @@ export class ServerConnection {
   #acknowledged = NO_SESSION
   #isFlushing = false
   #isInOrder = false
+  #hasAnnounced = false
   #nextId = 1
   #heartbeat: Heartbeat | undefined
 
@@ -159,10 +161,22 @@ export class ServerConnection {
   }
 
   stop(): void {
+    if (this.#hasAnnounced) this.#pingWith(GOODBYE)
     this.#dialer.stop()
     this.#heartbeat?.stop()
     this.#connection?.close(new ConnectionFailure('peer-disconnected', 'the client is closed'))
     this.#connection = undefined
+  }
+
+  /** Lets the server see whether a proxy lies between them, before a watch that reports a hang-up. */
+  proveDirect(): void {
+    this.#hasAnnounced = true
+    const proof = this.#connection && proofOf(this.#connection.socket)
+    if (proof) this.#pingWith(proof)
+  }
+
+  #pingWith(text: string): void {
+    this.#connection?.write(frame('ping', new TextEncoder().encode(text)))
   }
 
   /** Dials soon, unless the connection is open or an attempt runs. */

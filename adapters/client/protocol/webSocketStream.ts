@@ -3,6 +3,7 @@ import { messageOf } from '../../../lib/protocol/errors.ts'
 import { isInstance } from '../../../lib/protocol/support/values.ts'
 import type { SocketLike } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
+import { socketsBelow, type Addressed } from './evidence.ts'
 
 /** The subprotocol in the handshake of a WebSocket. Another version of the protocol has another name. */
 export const SUBPROTOCOL = 'rxraft.1'
@@ -69,6 +70,11 @@ export class WebSocketStream implements SocketLike {
       this.#emit('close', undefined)
     })
     underlying?.on('drain', () => this.#emit('drain', undefined))
+  }
+
+  /** For `proofOf`. The package `ws` has no public name for its socket. */
+  get sockets(): readonly Addressed[] {
+    return socketsBelow.get(this.socket) ?? [(this.socket as { _socket?: Addressed })._socket ?? {}]
   }
 
   get writableLength(): number {

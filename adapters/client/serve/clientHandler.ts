@@ -29,6 +29,7 @@ import { FirstCommand } from './firstCommand.ts'
 import type { Ending } from './gracefulEnd.ts'
 import type { Listener } from './listener.ts'
 import { lastAnswer } from './liveAnswers.ts'
+import type { HangUp } from './hangUps.ts'
 import { LiveSender } from './liveSender.ts'
 import { LogTailer } from './logTailer.ts'
 import { Permissions } from './permissions.ts'
@@ -165,11 +166,11 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
   }
 
   /** The connection has ended: nobody waits for responses. */
-  close(hasHungUp: boolean): void {
+  close(hangUp: HangUp): void {
     this.#identity.unsubscribe()
     for (const [, request] of this.#requests) {
       request.unsubscribe()
-      if (hasHungUp && request instanceof LogTailer) request.source.onHangUp?.()
+      if (hangUp && request instanceof LogTailer) request.source.onHangUp?.(hangUp)
     }
     this.#requests.clear()
     this.#first.drop()

@@ -19,8 +19,11 @@ export interface WatchSource<T> {
   readonly read: (from: Index) => EventPage<T>
   /** Emits when there may be more events. */
   readonly grown$: Observable<unknown>
-  /** Called if the client's own side ends the connection during the watch, as when its process dies. */
-  readonly onHangUp?: () => void
+  /**
+   * Called if the client's side ends the connection during the watch, as when its process dies. Unless `isCertain`, a
+   * proxy may have done that, and the client may live.
+   */
+  readonly onHangUp?: (hangUp?: { readonly isCertain: boolean }) => void
 }
 
 /** Receives the events of a {@link LogTailer}. */

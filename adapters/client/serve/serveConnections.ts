@@ -6,7 +6,7 @@ import type { Notice } from '../../../lib/protocol/storage.ts'
 import type { RaftNode, Status } from '../../../lib/types/node.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
-import { decodeNumber, type Hello } from '../../net/hello.ts'
+import type { Hello } from '../../net/hello.ts'
 import { limitNotices, reportFailure, type Report } from '../../net/notices.ts'
 import { tokenOf } from '../protocol/token.ts'
 import { admitClient } from './admit.ts'
@@ -98,13 +98,13 @@ function run<C, R, Q, A>(
     const caller = { token: request && tokenOf(request), request, certificate, address }
     const handler = new ClientHandler(connection, listener, memory, caller, name)
     const detector = new HangUpDetector(request?.socket ?? connection.socket, scheduler)
-    handler.onPing = (head) => detector.onPing(decodeNumber(head))
+    handler.onPing = (head) => detector.onPing(head)
     handlers.add(handler)
     signs.set(handler, new SignsOfLife(connection, config))
     connection.end$.pipe(entrance.counting('connected')).subscribe({
       error: (reason: unknown) => {
         handlers.delete(handler)
-        handler.close(detector.hasHungUp)
+        handler.close(detector.hangUp)
         reportRefusal(report, 'a client', reason)
       },
     })

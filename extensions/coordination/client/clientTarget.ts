@@ -21,7 +21,7 @@ import { PART, type Topic } from '../protocol.ts'
 import { retryFailedChecks } from './failedChecks.ts'
 import { explainRefusals } from './oldServers.ts'
 import { warnOnce } from './options.ts'
-import { presenceOf, type PresenceSource } from './presence.ts'
+import { presenceOf, type Presences, type PresenceSource } from './presence.ts'
 import type { Target } from './target.ts'
 
 /** What `coordinate` needs of a client of `rxraft/client`. */
@@ -40,8 +40,15 @@ const monotonicScheduler: SchedulerLike = {
   schedule: asyncScheduler.schedule.bind(asyncScheduler),
 }
 
-/** The cluster, as a client reaches it. */
-export function clientTarget(client: CoordinationClient, given?: SchedulerLike): Target {
+/** A report of death concerns a whole presence, so coordinators that differ in `needsProof` cannot share one. */
+const presences: Record<'proven' | 'any', Presences> = { proven: new WeakMap(), any: new WeakMap() }
+
+/** The cluster, as a client reaches it. With `needsProof`, a hang-up that a proxy may have caused frees nothing. */
+export function clientTarget(
+  client: CoordinationClient,
+  needsProof: boolean,
+  given?: SchedulerLike,
+): Target {
   const scheduler = given ?? monotonicScheduler
   const boundary = boundaryOf(client) ?? new Boundary({ scheduler })
   const changes = (topic: Topic) => changesOf(client, topic, scheduler)
@@ -53,7 +60,9 @@ export function clientTarget(client: CoordinationClient, given?: SchedulerLike):
     },
     scheduler,
     boundary,
-    presence: presenceOf(client, () => presenceSource(client, scheduler)),
+    presence: presenceOf(presences[needsProof ? 'proven' : 'any'], client, () =>
+      presenceSource(client, needsProof, scheduler),
+    ),
     stopped$: NEVER,
     rules: 0,
     monotonicNow: () => scheduler.now(),
@@ -99,12 +108,17 @@ const changesOf = (
     explainRefusals,
   )
 
-const presenceSource = (client: CoordinationClient, scheduler: SchedulerLike): PresenceSource => ({
+const presenceSource = (
+  client: CoordinationClient,
+  needsProof: boolean,
+  scheduler: SchedulerLike,
+): PresenceSource => ({
   process: randomName(),
   server: undefined,
   // No majority depends on a client.
   risk$: NEVER,
-  watch(topic, isFirst) {
+  watch(process, isFirst) {
+    const topic = { ...process, needsProof }
     // The leader may be busy or dead when this client dies.
     if (isFirst) client.announce?.([PART, topic])
     return client.watch([PART, topic]).pipe(

@@ -6,8 +6,10 @@ import { PART } from '../protocol.ts'
 import { submitTo, type CoordinationNode } from '../server/node.ts'
 import { serverOf } from '../server/serve.ts'
 import { warnOnce } from './options.ts'
-import { presenceOf } from './presence.ts'
+import { presenceOf, type Presences } from './presence.ts'
 import type { Target } from './target.ts'
+
+const presences: Presences = new WeakMap()
 
 /** The cluster, as one of its servers reaches it. */
 export function nodeTarget(node: CoordinationNode, given?: SchedulerLike): Target {
@@ -20,7 +22,7 @@ export function nodeTarget(node: CoordinationNode, given?: SchedulerLike): Targe
     scheduler,
     boundary,
     tools,
-    presence: presenceOf(server, () => ({
+    presence: presenceOf(presences, server, () => ({
       process: server.deaths.process,
       server: id,
       risk$: server.risk$,

@@ -57,10 +57,14 @@ export class Presence {
   }
 }
 
-const presences = new WeakMap<object, Presence>()
+export type Presences = WeakMap<object, Presence>
 
-/** All coordinators of a server or a client share one presence. */
-export function presenceOf(owner: object, createSource: () => PresenceSource): Presence {
+/** The coordinators of a server or a client share their presence. */
+export function presenceOf(
+  presences: Presences,
+  owner: object,
+  createSource: () => PresenceSource,
+): Presence {
   if (!presences.has(owner)) presences.set(owner, new Presence(createSource()))
   return presences.get(owner)!
 }

@@ -192,7 +192,13 @@ export function serveCoordination(node: CoordinationNode): CoordinationServer {
       const source = { from: 1, ...sourceOf(server.changes(topic)) }
       if (topic.type !== 'process') return source
       server.deaths.onReturn(topic.name)
-      return { ...source, onHangUp: () => server.deaths.onHangUp(topic.name) }
+      return {
+        ...source,
+        onHangUp(hangUp) {
+          if (topic.needsProof !== true || hangUp?.isCertain !== false)
+            server.deaths.onHangUp(topic.name)
+        },
+      }
     },
   }
 }
