@@ -121,8 +121,8 @@ const closings = new WeakMap<Server, Observable<boolean>>()
  * comes only after our sockets have ended.
  */
 function isClosing(server: Server): Observable<boolean> {
-  const known = closings.get(server)
-  if (known !== undefined) return known
+  const known$ = closings.get(server)
+  if (known$ !== undefined) return known$
   const isClosing$ = new BehaviorSubject(false)
   closings.set(server, isClosing$)
   const close = server.close.bind(server)

@@ -34,13 +34,14 @@ export function liveAnswers<C, R, Q, A>(
     switchMap(() => confirmed$),
     repeat(),
     ignoreElements(),
+    hideFailureOf(node),
     share(),
   )
   return (query) =>
     confirmed$.pipe(
       switchMap(() => innerOf(node, 'liveQuery')(query)),
-      takeUntil(behind$),
       hideFailureOf(node),
+      takeUntil(behind$),
     )
 }
 

@@ -10,19 +10,20 @@ import {
   repeat,
   startWith,
   switchMap,
+  tap,
   timer,
   type Observable,
   type SchedulerLike,
 } from 'rxjs'
 import { innerOf } from '../../../lib/boundary/operatorRows.ts'
 import {
+  isRaftError,
   NoState,
   NotLeader,
   Timeout,
   type Outcome,
   type RaftError,
 } from '../../../lib/protocol/errors.ts'
-import { codeOf } from '../../../lib/protocol/errors/raftError.ts'
 import type { Members } from '../../../lib/protocol/types.ts'
 import type { Leader, RaftNode } from '../../../lib/types/node.ts'
 import type { Refusal } from './checks.ts'
@@ -109,7 +110,8 @@ export class ServerRole {
         : this.#lags(isNeeded)
     return isStalled$.pipe(
       filter((isStalled) => isStalled || this.#isStalled),
-      map((isStalled) => ((this.#isStalled = isStalled) ? 'stalled' : 'leader')),
+      tap((isStalled) => (this.#isStalled = isStalled)),
+      map((isStalled) => (isStalled ? 'stalled' : 'leader')),
       startWith('leader' as const),
     )
   }
@@ -120,7 +122,7 @@ export class ServerRole {
       filter(() => this.#isStalled || isNeeded()),
       switchMap(() => innerOf(this.node, 'readIndex')({ timeout: CONFIRM_MS })),
       map(() => false),
-      catchError((error: unknown) => of(codeOf(error) === 'timeout')),
+      catchError((error: unknown) => of(isRaftError(error) && error.code === 'timeout')),
       repeat(),
     )
   }
