@@ -140,7 +140,7 @@ describe.skipIf(lacksBrowser)('acts in the dashboard', () => {
     duringTest(shop.schedule('report', '0 3 29 2 *'))
 
     const page = await open('')
-    await shows(page, '2 jobs failed in public/mails.')
+    await shows(page, '2 jobs failed in "public/mails".')
     await page.getByRole('link', { name: 'See the jobs' }).click()
     await shows(page, '2 failed.')
     await page.getByRole('row', { name: /^invoice web-1 / }).waitFor()

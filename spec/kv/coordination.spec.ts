@@ -132,7 +132,7 @@ describe('coordination through rxraft serve', () => {
     await bulk.addAll([1, 2, 3].map((value) => ({ value, attempts: 1 })))
     await lastValueFrom(bulk.work(() => fail('down')).pipe(take(3)))
     expect((await cli('status', '--check')).out).toContain(
-      '3 jobs failed in bulk. Run rxraft queues.',
+      '3 jobs failed in "bulk". Run rxraft queues.',
     )
     const page = (await cli('jobs', 'list', 'bulk', '--offset=2', '--json')).out
     expect(JSON.parse(page)).toMatchObject([{ id: 3, failure: { message: 'down' } }])

@@ -18,7 +18,7 @@ export function troubleWith(queues: readonly QueueInfo[], now: number): string[]
     say: (names: string, affected: QueueInfo[]) => string,
   ): string[] => {
     const affected = queues.filter(isAffected)
-    const names = affected.slice(0, MAX_NAMED).map(({ name }) => name)
+    const names = affected.slice(0, MAX_NAMED).map(({ name }) => JSON.stringify(name))
     if (affected.length > MAX_NAMED) names.push(`${formatCount(affected.length - MAX_NAMED)} more`)
     return affected.length === 0 ? [] : [say(formatList(names), affected)]
   }

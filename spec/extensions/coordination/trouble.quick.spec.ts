@@ -29,7 +29,7 @@ it('jobs that fail for good are in the log at once, and then summed up once a mi
   expect(lines('job-failed').slice(1)).toEqual([
     expect.stringContaining('2 jobs failed for good (2 in "mails"). The latest: job 3 '),
   ])
-  expect(await trouble()).toEqual(['3 jobs failed in mails.'])
+  expect(await trouble()).toEqual(['3 jobs failed in "mails".'])
   expect(await settle(a.queue('mails').counts())).toMatchObject({ totals: { failures: 3 } })
 })
 
@@ -48,8 +48,8 @@ it('a lost attempt and a missing worker show, but not a delay or a pause', async
     'job 1 of the queue "video" lost its worker b, which died or fell silent',
   ])
   expect(await trouble()).toEqual([
-    'No worker takes 1 job in video.',
-    'Jobs in video lost their workers in the last hour.',
+    'No worker takes 1 job in "video".',
+    'Jobs in "video" lost their workers in the last hour.',
   ])
 })
 
@@ -59,7 +59,7 @@ it('a queue at its maxRunning lacks no worker, also while a removed job keeps th
   await settle(calls.setMaxRunning(1))
   await settle(calls.addAll([{ value: 1 }, { value: 2 }]))
   pass(11_000)
-  expect(await trouble()).toEqual(['No worker takes 2 jobs in calls.'])
+  expect(await trouble()).toEqual(['No worker takes 2 jobs in "calls".'])
   record(b.queue('calls').work(() => new Promise(() => undefined), { concurrency: 2 }))
   pass(20_000)
   expect(await trouble()).toEqual([])
@@ -88,7 +88,7 @@ it('a queue lacks no worker while its only slot passes from one worker to the ne
   expect(troubleWith(counts.values as QueueInfo[], now())).toEqual([])
   for (const worker of workers) worker.stop()
   pass(11_000)
-  expect(await trouble()).toEqual(['No worker takes 1 job in calls.'])
+  expect(await trouble()).toEqual(['No worker takes 1 job in "calls".'])
 })
 
 it('long waits show, with a few names', () => {
@@ -96,7 +96,7 @@ it('long waits show, with a few names', () => {
   const queues = [...'abcde'].map((name) => ({ ...counts, name, isPaused: false, waitingSince: 0 }))
   expect(troubleWith(queues, 60_000)).toEqual([])
   expect(troubleWith(queues, 7_200_000)).toEqual([
-    'Jobs have waited up to 2 hours in a, b, c and 2 more.',
+    'Jobs have waited up to 2 hours in "a", "b", "c" and 2 more.',
   ])
 })
 
