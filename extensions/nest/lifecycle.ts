@@ -59,7 +59,9 @@ export class Lifecycle {
   beforeApplicationShutdown(): void {
     const http = this.#http
     if (this.#isLast('before') && http?.listening === true)
-      this.#closing.add(this.server.node.onStop(() => http))
+      this.#closing.add(
+        this.server.node.onStop(Object.assign(() => http, { title: 'the HTTP requests' })),
+      )
   }
 
   async onApplicationShutdown(): Promise<void> {

@@ -32,6 +32,7 @@ import { isServer, sparingIdleConnections, whenClosed } from './closingServer.ts
 import type { Core } from './core.ts'
 import { LongCalls } from './longCalls.ts'
 import { RunningHandler } from './runningHandler.ts'
+import { titlesOf } from './taskTitles.ts'
 
 /** How often a stopping node looks whether its handlers and calls have ended. */
 export const POLL_MS = 5
@@ -47,6 +48,7 @@ const ABANDONED_MS = 30_000
 
 /** A task of a stop that has not ended. */
 interface BegunTask {
+  readonly task: StopTask
   readonly controller: AbortController
   /** What it has returned. Workers and locks return an Observable. */
   kind: 'observable' | 'promise' | 'server'
@@ -258,10 +260,10 @@ export class Work implements Handlers {
   #begin(registration: Subscription, task: StopTask): void {
     const controller = new AbortController()
     if (this.#isAborted) controller.abort()
-    const begun: BegunTask = { controller, kind: 'observable' }
+    const begun: BegunTask = { task, controller, kind: 'observable' }
     this.#begun.set(registration, begun)
     const handler = {
-      title: 'a task of onStop',
+      title: titlesOf([task]),
       get isRunning() {
         return !registration.closed
       },
@@ -282,9 +284,8 @@ export class Work implements Handlers {
   }
 
   #onLateTasks(): void {
-    const { size } = this.#begun
-    if (size > 0 && !this.#isAborted)
-      this.#report(`the work of ${size} of its workers, locks and tasks`, 'the time was up')
+    const tasks = [...this.#begun.values()].map(({ task }) => task)
+    if (tasks.length > 0 && !this.#isAborted) this.#report(titlesOf(tasks), 'the time was up')
     this.#abort()
   }
 

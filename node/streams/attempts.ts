@@ -95,7 +95,9 @@ export class AttemptLog {
     if (index !== this.#last) this.#watched++
     this.#last = index
     this.#enqueue(index, source.settings.scheduler.now() + PROOF_MS)
-    this.#stopTask ??= source.handlers.add(() => this.#stopping$)
+    this.#stopTask ??= source.handlers.add(
+      Object.assign(() => this.#stopping$, { title: `the attempt of the consumer "${name}"` }),
+    )
     try {
       for (const consumer of this.#formerRivals(index))
         yield proposeMark(source, { consumer, survived: [this.#term] })

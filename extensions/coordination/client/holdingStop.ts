@@ -9,7 +9,7 @@ export async function holdingStop<T>(
   call: () => Promise<T>,
   options?: AbortOptions,
 ): Promise<T> {
-  const stopTask = link.onStop(() => NEVER)
+  const stopTask = link.onStop(() => NEVER, title)
   const giveUp = (): void => stopTask.unsubscribe()
   const handler = {
     title,

@@ -311,9 +311,9 @@ export class Link {
     return this.presence.takers.offer(queue)
   }
 
-  /** Registers a task with the stop of the node. A client has no such stop. */
-  onStop(task: StopTask): Subscription {
-    return this.target.onStop(task)
+  /** Registers a task with the stop of the node, which logs `title` if the task is late. A client has no such stop. */
+  onStop(task: StopTask, title?: string): Subscription {
+    return this.target.onStop(Object.assign(task, { title }))
   }
 
   atEndOfTurn(work: () => void): void {

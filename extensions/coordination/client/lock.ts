@@ -189,13 +189,13 @@ class LockClaim<T> implements ClaimObserver {
 
   #startWork(fence: number): void {
     this.#endPhase()
-    const stopTask = this.context.link.onStop((signal) => this.#onNodeStop(signal))
+    const { link, kind, name } = this.context
+    const title = `the ${kind === 'lock' ? 'holder of the lock' : 'service of the leader'} ${JSON.stringify(name)}`
+    const stopTask = link.onStop((signal) => this.#onNodeStop(signal), title)
     // A node that is stopping has just ended the claim, if it is too late for it.
     if (this.#fence === undefined) return stopTask.unsubscribe()
     this.#stopTask = stopTask
     const { signal } = (this.#controller = new AbortController())
-    const { link, kind, name } = this.context
-    const title = `the ${kind === 'lock' ? 'holder of the lock' : 'service of the leader'} ${JSON.stringify(name)}`
     const run = (this.#run = new Run<T>(link.boundary, { title, abort: this.#onStop }))
     const isHolding = (): boolean => this.#controller?.signal === signal
     const observer: RunObserver<T> = {

@@ -62,7 +62,7 @@ export class Producer {
     const batch = { name, jobs: [], calls: [], awaitsRules, bytes: 0 }
     this.#open.set(name, batch)
     this.#unfinished.add(batch)
-    if (!this.#isStopping) this.#stopTask ??= this.link.onStop(() => this.#onStop())
+    if (!this.#isStopping) this.#stopTask ??= this.link.onStop(() => this.#onStop(), 'adding jobs')
     if (this.#waiting.push(batch) === 1) this.link.atEndOfTurn(this.#flush)
     return batch
   }

@@ -71,7 +71,10 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
   open(until: ObservableInput<unknown> = NEVER): void {
     const { subscriber, link, name } = this
     const error = (error: unknown): void => subscriber.error(error)
-    this.#stopTask = link.onStop((signal) => this.#onStop(signal))
+    this.#stopTask = link.onStop(
+      (signal) => this.#onStop(signal),
+      `the jobs of ${JSON.stringify(name)}`,
+    )
     subscriber.add(() => this.#leave())
     subscriber.add(link.presence.takers.add(name, this))
     subscriber.add(link.presence.risk$.subscribe((risk) => this.#onRisk(risk)))

@@ -2,9 +2,10 @@ import { once } from 'node:events'
 import { Agent, createServer, get, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { concatMap, firstValueFrom, NEVER, noop, Subject, timer } from 'rxjs'
-import { raft } from 'rxraft'
+import { concatMap, firstValueFrom, NEVER, noop, Subject, timer, VirtualTimeScheduler } from 'rxjs'
+import { combine, raft } from 'rxraft'
 import { admin } from 'rxraft/admin'
+import { coordinate, coordination } from 'rxraft/coordination'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { account, bank, brief, collect } from '../streams/support.ts'
 
@@ -46,9 +47,38 @@ it('a task that fails or hangs is reported, and the calls under way at its deadl
   pass(100)
   expect([signal.aborted, last]).toEqual([true, [{ digits: 1 }]])
   expect(cutShort(world)).toEqual([
-    expect.stringMatching(/could not finish a task of onStop: .*JSON/),
-    'the node stops, but could not finish the work of 1 of its workers, locks and tasks: the time was up',
+    expect.stringMatching(/could not finish the task `.*JSON.parse.*` of onStop: .*JSON/),
+    expect.stringMatching(
+      /could not finish the task `.*signal = given.*` of onStop: the time was up/,
+    ),
   ])
+})
+
+it('a stop names the workers, locks and tasks that it could not finish', () => {
+  const scheduler = new VirtualTimeScheduler()
+  const messages: string[] = []
+  const node = raft({
+    id: 'a',
+    machine: combine(coordination),
+    scheduler,
+    turnScheduler: scheduler,
+    log: ({ message }) => messages.push(message),
+  })
+  node.connect()
+  const mails = coordinate(node).queue('mails')
+  void mails.add('ada')
+  mails.work(() => NEVER).subscribe({ error: noop })
+  coordinate(node)
+    .lock('report')
+    .run(() => NEVER)
+    .subscribe({ error: noop })
+  const flush = () => NEVER
+  for (const task of [flush, flush]) node.onStop(task)
+  scheduler.schedule(() => void node.stop({ timeout: 200 }), 3_000)
+  scheduler.flush()
+  expect(messages).toContain(
+    'the node stops, but could not finish the jobs of "mails", the task `flush` of onStop (2 times), the holder of the lock "report": the time was up',
+  )
 })
 
 it('a leader with long work lets the next one continue its consumer, after the commit in hand', () => {
