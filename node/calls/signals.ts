@@ -61,6 +61,11 @@ function exitWhenIdle(): void {
 }
 
 /** The stop rejects calls that wait, as in a top-level `await node.ready()`. That must not cut the shutdown short. */
+export function tolerateCancelledCalls(): void {
+  globalThis.process.off('uncaughtException', onUncaught)
+  globalThis.process.prependListener('uncaughtException', onUncaught)
+}
+
 function onUncaught(error: unknown): void {
   if (isCancelledByStop(error) || globalThis.process.listenerCount('uncaughtException') > 1) return
   console.error(error)
@@ -73,7 +78,7 @@ const isCancelledByStop = (error: unknown): boolean =>
 function endAll(exit: () => void): void {
   if (isExiting) return
   isExiting = true
-  globalThis.process.prependListener('uncaughtException', onUncaught)
+  tolerateCancelledCalls()
   void Promise.allSettled([...endings].map((end) => end())).then((results) => {
     for (const result of results) {
       if (result.status === 'fulfilled') continue

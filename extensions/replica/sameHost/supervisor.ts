@@ -12,7 +12,7 @@ import {
   tap,
 } from 'rxjs'
 import type { Notice } from 'rxraft'
-import { stopMessages, stopSignals } from 'rxraft/internal'
+import { stopMessages, stopSignals, tolerateCancelledCalls } from 'rxraft/internal'
 import { leavingOnSignal } from '../leave.ts'
 import type { Companion } from '../loop.ts'
 import type { ReplicaOptions } from '../options.ts'
@@ -52,6 +52,7 @@ export function followSupervisor(
   if (handleSignals === false) return EMPTY
   const leave = leavingOnSignal(handleSignals ?? true, () => replica) as () => PromiseLike<unknown>
   const left$ = disconnected$.pipe(
+    tap(tolerateCancelledCalls),
     delay(OWN_STOP_MS, replica.scheduler),
     tap((isOrphan) => {
       const left = isLeaving() ? undefined : leave()
@@ -87,6 +88,7 @@ const disconnected$ = new Observable<boolean>((subscriber) => {
 const asked = ({ tools }: Replica): Observable<ReplicaEvent> =>
   stopMessages().pipe(
     take(1),
+    tap(tolerateCancelledCalls),
     mergeMap(() => merge(tools.finishWork(timeUntilKill()), of(PASS_VOTE))),
   )
 
@@ -110,6 +112,7 @@ const signalled = (replica: Replica): Observable<ReplicaEvent> =>
 
 /** An application that listens ends the process itself, and may need the node until then. */
 function onSignal(signal: NodeJS.Signals): void {
+  tolerateCancelledCalls()
   const isAlone = process.listenerCount(signal) === 1
   // A wrapper such as `npm start` repeats the signal that the whole process tree has got.
   if (isAlone) process.on(signal, noop)
