@@ -13,6 +13,7 @@ import {
 } from 'rxjs'
 import type { Members, MembershipChange, Notice } from 'rxraft'
 import { listedIds } from './rules/bootstrap.ts'
+import { awaitsRestart } from './rules/healing.ts'
 import type { Saved } from './rules/profile.ts'
 import type { ReplicaState } from './rules/state.ts'
 import type { Waiting } from './rules/waiting.ts'
@@ -45,14 +46,18 @@ export const waitingNotices = (
     map((waiting) => waiting !== undefined),
     distinctUntilChanged(),
     switchMap((isWaiting) => (isWaiting ? texts$ : EMPTY)),
-    withLatestFrom(state$),
-    // Work may take long in a normal shutdown, and the other replicas may have stopped first.
-    map(([text, { leaving }]) => ({
+    withLatestFrom(state$, waiting$),
+    map(([text, state, waiting]) => ({
       ...notice('replica-waiting', text),
-      level: leaving?.needsSuccessor === false ? 'info' : 'warn',
+      level: isPlanned(state, waiting) ? 'info' : 'warn',
     })),
   )
 }
+
+/** Work may take long in a normal shutdown, the other replicas may have stopped first, and a restart takes a while. */
+const isPlanned = (state: ReplicaState, waiting: Waiting | undefined): boolean =>
+  state.leaving?.needsSuccessor === false ||
+  (waiting?.code === 'no-standby' && awaitsRestart(state))
 
 /**
  * Empty replicas cannot tell a first start from a wrong directory or the loss of all disks. So the text suits both, and
@@ -139,7 +144,7 @@ export const leftAsVoter = ({ voters }: Members, hasTimedOut: boolean): Notice =
   ...notice(
     'left-as-voter',
     voters.length > 2
-      ? 'this replica stops and remains a voter, because no standby took its vote. Start it again, or start another replica while the other voters run'
+      ? 'this replica stops and remains a voter. Start it again, or start another replica while the other voters run'
       : 'this replica stops, and the cluster cannot write without its vote. Start it again, with its disk',
   ),
   level: hasTimedOut ? 'warn' : 'info',

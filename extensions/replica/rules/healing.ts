@@ -8,6 +8,7 @@ import { hasVote, isMember } from './view.ts'
 /** The leader keeps the members right: rules 7 to 11 of docs/internals/replicas.md. */
 
 const VOTER_SILENCE_MS = 10_000
+const RESTART_MS = 60_000
 const STANDBY_SILENCE_MS = 600_000
 
 /** Begins the next action, once the one before has ended. */
@@ -134,6 +135,14 @@ export const nextLeader = (state: ReplicaState): NodeId | undefined =>
 
 export const goneVoters = (state: ReplicaState): NodeId[] =>
   state.view.members.voters.filter((id) => isGone(state, id, VOTER_SILENCE_MS))
+
+/** Every missing voter has announced its stop, and is not overdue yet. */
+export function awaitsRestart(state: ReplicaState): boolean {
+  const gone = goneVoters(state)
+  return (
+    gone.length > 0 && gone.every((id) => isLeaving(state, id) && silenceOf(state, id) < RESTART_MS)
+  )
+}
 
 const isGone = (state: ReplicaState, id: NodeId, limit: Millis): boolean =>
   !answers(state, id) &&

@@ -1,7 +1,7 @@
 import { peerAddress } from '../addresses.ts'
 import { describeSettings, listedOthers, obstacleOf, type Obstacle } from './bootstrap.ts'
 import { CHECK, doubtOf, list, lookupDoubt, silenceDoubt } from './doubts.ts'
-import { goneVoters } from './healing.ts'
+import { awaitsRestart, goneVoters } from './healing.ts'
 import { identities, latestLead, lostQuorum } from './lifecycle.ts'
 import { leaderlessFor, type ReplicaState } from './state.ts'
 import { running } from './survey.ts'
@@ -273,10 +273,16 @@ function forMembers(state: ReplicaState): Waiting | undefined {
   }
   if (state.settings.isSameHost) return undefined
   const gone = goneVoters(state)
+  if (awaitsRestart(state))
+    return waiting(
+      'no-standby',
+      `the cluster goes on after the shutdown of ${list(gone)}`,
+      'That is normal in a restart. Otherwise start one more replica for each',
+    )
   if (gone.length > 0)
     return waiting(
       'no-standby',
-      `no standby has taken the vote of the silent ${list(gone)}${seen(state)}`,
+      `the cluster goes on without the vote of the silent ${list(gone)}${seen(state)}`,
       'Start the silent voters, or one more replica for each',
     )
   if (voters.length >= wantedVoters || state.settings.isAlone) return undefined
