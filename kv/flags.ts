@@ -11,6 +11,7 @@ export const inFlags = (message: string): string =>
     .replace(/ \(or `insecureTrustNetwork`[^)]*\)/, '')
     .replace('`bootstrap: false`', '--bootstrap false')
     .replace(', or raise `maxClients`', '')
+    .replaceAll('`bootstrap.until`', '--bootstrap')
     .replace('call resize()', 'run rxraft members resize')
     .replace(/`(\w+)`/g, (name, option: string) => FLAGS.get(option) ?? name)
 
@@ -25,6 +26,7 @@ const FLAGS = new Map([
   ['discover', '--discover'],
   ['voters', '--voters'],
   ['bootstrap', '--bootstrap'],
+  ['bootstrap.until', '--bootstrap'],
   ['advertise', '--advertise'],
   ['dnsServers', '--dns-server'],
   ['listen', '--listen'],

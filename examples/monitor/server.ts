@@ -7,7 +7,7 @@ import { replica } from 'rxraft/replica'
 import { WebSocketServer } from 'ws'
 import { machine, type Monitor } from './machine.ts'
 
-const { DATA = 'data', PEERS, LISTEN, SECRET, BOOTSTRAP, RXRAFT_TOKEN, USERS } = process.env
+const { DATA = 'data', PEERS, LISTEN, SECRET, BOOTSTRAP_UNTIL, RXRAFT_TOKEN, USERS } = process.env
 const { PORT = 3501, ORIGINS = `http://127.0.0.1:${PORT}`, TARGETS = '' } = process.env
 const origins = ORIGINS.split(',')
 const isTarget = (url: string) =>
@@ -18,7 +18,7 @@ const userOf = (token?: string) => (token && new URLSearchParams(USERS).get(toke
 const setUser = (sent: { user: unknown }, token?: string) => Boolean((sent.user = userOf(token)))
 
 const place = { directory: DATA, discover: PEERS, listen: LISTEN, secret: SECRET }
-const bootstrap = BOOTSTRAP === 'false' ? false : undefined
+const bootstrap = { until: BOOTSTRAP_UNTIL }
 const node = await replica({ machine, ...place, bootstrap, handleSignals: true })
 
 async function statusOf(url: string, due: Date): Promise<string> {

@@ -4,7 +4,7 @@ import { machine } from './machine.ts'
 import { Reports } from './reports.ts'
 import { Visits } from './visits.ts'
 
-const { DATA, DISCOVER, LISTEN, SECRET, BOOTSTRAP, RXRAFT_TOKEN } = process.env
+const { DATA, DISCOVER, LISTEN, SECRET, BOOTSTRAP_UNTIL, RXRAFT_TOKEN } = process.env
 
 const raft = RaftModule.forRoot({
   machine,
@@ -12,7 +12,7 @@ const raft = RaftModule.forRoot({
   discover: DISCOVER,
   listen: LISTEN,
   secret: SECRET,
-  bootstrap: BOOTSTRAP === 'false' ? false : undefined,
+  bootstrap: { until: BOOTSTRAP_UNTIL },
   admin: { path: '/raft', token: RXRAFT_TOKEN },
 })
 

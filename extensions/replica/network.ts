@@ -3,6 +3,7 @@ import { ConfigError, type NodeId } from 'rxraft'
 import { prober, tcp, type TcpOptions } from 'rxraft/transport/tcp'
 import { joinAddress, peerAddress, splitAddress } from './addresses.ts'
 import type { CreateTransport } from './createReplica.ts'
+import { bootstrapOf } from './bootstrapOption.ts'
 import { discovery } from './discovery.ts'
 import type { World } from './loop.ts'
 import type { ReplicaOptions } from './options.ts'
@@ -34,7 +35,7 @@ export function createNetwork(options: NetworkOptions, id: NodeId): Network {
       createTransport: () => () => NEVER,
     }
   const { lookups$, ports, isFixed } = discovery(discover, dnsServers, scheduler)
-  if ((options.bootstrap ?? options.voters) === 1 && !isFixed) {
+  if (bootstrapOf(options).bootstrap === 1 && !isFixed) {
     const expected =
       '2 or more, or false: a lookup may show each replica only itself. For one server, leave out `discover`'
     throw new ConfigError('bootstrap', 1, expected)

@@ -15,7 +15,7 @@ import type { Members, MembershipChange, Notice } from 'rxraft'
 import { listedIds } from './rules/bootstrap.ts'
 import { awaitsRestart } from './rules/healing.ts'
 import type { Saved } from './rules/profile.ts'
-import type { ReplicaState } from './rules/state.ts'
+import type { ReplicaState, Settings } from './rules/state.ts'
 import type { Waiting } from './rules/waiting.ts'
 
 /** An ordinary start waits less. */
@@ -75,10 +75,13 @@ export const bootstrapNotices = (
     filter(({ saved }) => saved.initialMembers !== undefined),
     take(1),
     map(({ saved, settings }) => {
+      const later = mayAlwaysBootstrap(settings)
+        ? '. Otherwise give all later starts `bootstrap: false`'
+        : ''
       const advice =
         settings.isAlone || settings.isSameHost
           ? 'If you expected existing data, check `directory`'
-          : 'If you expected existing data, stop the replicas, and check their volumes and `discover`. Otherwise give all later starts `bootstrap: false`'
+          : `If you expected existing data, stop the replicas, and check their volumes and \`discover\`${later}`
       const place = directory === undefined ? '' : ` in ${directory}`
       return {
         ...notice(
@@ -90,10 +93,13 @@ export const bootstrapNotices = (
     }),
   )
 
+const mayAlwaysBootstrap = ({ bootstrap, bootstrapUntil }: Settings): boolean =>
+  bootstrap !== false && bootstrapUntil === undefined
+
 /** Warns once if there are enough replicas for two clusters. */
 export const crowdNotices = (state$: Observable<ReplicaState>): Observable<Notice> =>
   state$.pipe(
-    takeWhile(({ settings }) => settings.bootstrap !== false && !settings.isSameHost),
+    takeWhile(({ settings }) => mayAlwaysBootstrap(settings) && !settings.isSameHost),
     filter((state) => {
       const enough = 2 * Number(state.settings.bootstrap)
       return state.probes.size >= enough && listedIds(state).length >= enough

@@ -49,10 +49,10 @@ export interface ReplicaOptions<S, C, R, Q = never, A = never> extends Omit<
    */
   readonly voters?: number | undefined
   /**
-   * Empty replicas that it takes to begin a new cluster. Set `false`, for never, once the cluster exists. 1 needs a
-   * fixed list in `discover`. Default: `voters`.
+   * When empty replicas may begin a new cluster. `{ until }`: if they start before this date; with `discover`, never if
+   * it is `undefined`. `false`: never. A number: whenever so many meet; 1 needs a fixed list in `discover`. Default: `voters`.
    */
-  readonly bootstrap?: number | false | undefined
+  readonly bootstrap?: { readonly until: Date | string | undefined } | number | false | undefined
   /**
    * **Same.** At least 16 random bytes that all replicas share. They authenticate and encrypt all traffic. With
    * `discover`, this or `tls` is required unless `listen` is a loopback address. A list, such as `[old, next]`, rotates

@@ -1,11 +1,11 @@
 import { resolve } from 'node:path'
 import { ConfigError, type NodeId, type WithTypes } from 'rxraft'
+import { bootstrapOf } from './bootstrapOption.ts'
 import { checkCount, checkNames, MAX_VOTERS } from './checks.ts'
 import { claim } from './directory.ts'
 import { createNetwork } from './network.ts'
 import type { ReplicaFor, ReplicaNode } from './node.ts'
 import type { DurableReplicaOptions, ReplicaOptions } from './options.ts'
-import { MAX_ADDRESSES } from './rules/survey.ts'
 import { checkSameHost } from './sameHost/checks.ts'
 import { startOnSameHost } from './sameHost/start.ts'
 import { checkAssembly, fileOptionsOf, idFor, logOf, mayHeal, startOrHeal } from './start.ts'
@@ -58,9 +58,9 @@ export function checkReplicaOptions<S, C, R, Q = never, A = never>(
 
 function checkOwnOptions<S, C, R, Q, A>(options: ReplicaOptions<S, C, R, Q, A>): void {
   checkNames('replica', options, options.strict)
-  const { voters, bootstrap = false, name = '', sameHost = false } = options
+  const { voters, name = '', sameHost = false } = options
   if (voters !== undefined) checkCount('voters', voters, MAX_VOTERS)
-  if (bootstrap !== false) checkCount('bootstrap', bootstrap, MAX_ADDRESSES, ', or false')
+  bootstrapOf(options)
   if (typeof sameHost !== 'boolean') throw new ConfigError('sameHost', sameHost, 'true or false')
   if (typeof name !== 'string') throw new ConfigError('name', name, "a text, such as 'web'")
 }

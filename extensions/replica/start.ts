@@ -24,6 +24,7 @@ import {
 } from 'rxraft'
 import { defaultLog } from 'rxraft/internal'
 import { file, type FileOptions } from 'rxraft/storage/file'
+import { bootstrapOf } from './bootstrapOption.ts'
 import { PASSED_ON } from './checks.ts'
 import { createReplica } from './createReplica.ts'
 import { heal, isDamage } from './damage.ts'
@@ -35,6 +36,10 @@ import type { ReplicaOptions } from './options.ts'
 import { firstSaved, newId, type Saved } from './rules/profile.ts'
 
 const CLUSTER_OPTIONS = ['secret', 'tls', 'bootstrap'] as const
+
+/** `bootstrap: { until }` suits a single server too. */
+const isForCluster = (options: AnyOptions, option: (typeof CLUSTER_OPTIONS)[number]): boolean =>
+  options[option] !== undefined && !(option === 'bootstrap' && typeof options[option] === 'object')
 
 /** Opens nothing. Throws `ConfigError`. */
 type NetworkFor = (id: NodeId) => Network
@@ -166,14 +171,14 @@ function checkFound(
   saved: Saved | undefined,
   cluster = DEFAULT_CLUSTER,
 ): void {
-  const { id, bootstrap, directory } = options
+  const { id, directory } = options
   if (options.cluster === undefined && cluster !== DEFAULT_CLUSTER)
     throw new ConfigError(
       'cluster',
       undefined,
       `${JSON.stringify(cluster)} on every replica, as in ${directory}`,
     )
-  if (id !== undefined && saved === undefined && bootstrap !== false)
+  if (id !== undefined && saved === undefined && bootstrapOf(options).bootstrap !== false)
     throw new ConfigError(
       'id',
       id,
@@ -187,16 +192,16 @@ export function assemble<S, C, R, Q, A>(
   storage: Storage,
   disk: Pick<World, 'saved' | 'directory' | 'save' | 'noteLoss'>,
 ): ReplicaNode<C, R, Q, A, S> {
-  const { advertise, machine, voters = 3, bootstrap = voters } = options
+  const { advertise, machine, voters = 3 } = options
   const { wrapTransport = (transport) => transport } = options
   const { address, createTransport, ...world } = networkFor(disk.saved.id)
   const settings = {
     incarnation: randomHex(),
     voters,
-    bootstrap,
+    ...bootstrapOf(options),
     isAlone: isAlone(options),
     isSameHost: options.sameHost === true,
-    clusterOptions: CLUSTER_OPTIONS.filter((option) => options[option] !== undefined),
+    clusterOptions: CLUSTER_OPTIONS.filter((option) => isForCluster(options, option)),
     address,
     advertise: typeof advertise === 'function' ? advertise : (own: string) => advertise ?? own,
   }

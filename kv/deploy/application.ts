@@ -19,7 +19,7 @@ const node = await replica({
   discover: setting('DISCOVER'),
   listen: setting('LISTEN'),
   voters: Number(setting('VOTERS')),
-  bootstrap: setting('BOOTSTRAP') === 'false' ? false : Number(setting('BOOTSTRAP')),
+  bootstrap: setting('BOOTSTRAP') === 'false' ? false : { until: setting('BOOTSTRAP') },
   secret: [setting('SECRET_FILE'), process.env['RXRAFT_SECOND_SECRET_FILE']].map(
     (path) => path && readFileSync(path, 'utf8').trim(),
   ),

@@ -18,8 +18,8 @@ x-server: &server
   environment:
     RXRAFT_DISCOVER: rxraft-peers:7001
     RXRAFT_VOTERS: '3'
-    # Set it to 'false' once the cluster runs: empty volumes then never begin a second one.
-    RXRAFT_BOOTSTRAP: '3'
+    # Empty volumes begin a cluster only before this time, such as 2026-05-04T15:00Z.
+    RXRAFT_BOOTSTRAP: 'AN_HOUR_AHEAD'
     RXRAFT_DATA: /var/lib/rxraft/data
     RXRAFT_CLIENTS: '[::]:9001'
     RXRAFT_SECRET_FILE: /run/secrets/rxraft/cluster.secret

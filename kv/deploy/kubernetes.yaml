@@ -77,8 +77,8 @@ spec:
           env:
             - { name: RXRAFT_DISCOVER, value: 'rxraft-peers:7001' }
             - { name: RXRAFT_VOTERS, value: '3' }
-            # Set it to 'false' once the cluster runs: empty volumes then never begin a second one.
-            - { name: RXRAFT_BOOTSTRAP, value: '3' }
+            # Empty volumes begin a cluster only before this time, such as 2026-05-04T15:00Z.
+            - { name: RXRAFT_BOOTSTRAP, value: 'AN_HOUR_AHEAD' }
             - { name: RXRAFT_DATA, value: /var/lib/rxraft/data }
             - { name: RXRAFT_CLIENTS, value: '[::]:9001' }
             - { name: RXRAFT_SECRET_FILE, value: /run/secrets/rxraft/cluster.secret }

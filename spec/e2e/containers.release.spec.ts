@@ -1,12 +1,12 @@
 // Runs the commands and environments of kv/deploy as processes: hosts become ports, and mounts become folders.
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync, symlinkSync } from 'node:fs'
-import { networkInterfaces } from 'node:os'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { networkInterfaces, tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { transformSync } from 'esbuild'
 import { connect } from 'rxraft/client'
 import { coordinate } from 'rxraft/coordination'
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
 import { freePorts } from '../../tools/rig/ports.ts'
 import { codeIn, Folder, type Variables } from './folder.ts'
@@ -23,7 +23,15 @@ type Container = Record<
   readonly env: readonly { name: string; value?: string }[]
 }
 
-const read = (name: string): string => readFileSync(`kv/deploy/${name}`, 'utf8')
+const block = (word: string): string =>
+  codeIn('operate/containers', 'sh').find((code) => code.includes(word))!
+
+const copy = mkdtempSync(join(tmpdir(), 'rxraft-deploy-'))
+afterAll(() => rmSync(copy, { recursive: true }))
+cpSync('kv/deploy', copy, { recursive: true })
+execFileSync('sh', ['-ec', block('AN_HOUR_AHEAD')], { cwd: copy })
+
+const read = (name: string): string => readFileSync(join(copy, name), 'utf8')
 
 const dockerfile = read('Dockerfile')
 const IMAGE: Variables = Object.fromEntries(
@@ -53,8 +61,6 @@ const hasIPv6 = Object.values(networkInterfaces())
 /** A host without IPv6 shows that the same files work there. */
 const IPV6_LOOPBACK = hasIPv6 ? '[::1]' : '127.0.0.1'
 const NEVER_BOOTSTRAP = { RXRAFT_BOOTSTRAP: 'false' }
-const block = (word: string): string =>
-  codeIn('operate/containers', 'sh').find((code) => code.includes(word))!
 
 it('all servers have the same settings, under Compose and Kubernetes', () => {
   expect({ ...KUBERNETES, HEALTH_URL: COMPOSE['HEALTH_URL'] }).toMatchObject(COMPOSE)

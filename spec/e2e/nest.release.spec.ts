@@ -17,6 +17,7 @@ it('replicas of the NestJS example share a counter and a cron job, through a kil
     folder.start(`exec node '${program}'`, {
       DATA: `data/${i}`,
       DISCOVER: peers.join(','),
+      BOOTSTRAP_UNTIL: '2999-01-01T00:00Z',
       LISTEN: peers[i]!,
       PORT: String(ports[i]),
       SECRET: 'a secret that the replicas share',

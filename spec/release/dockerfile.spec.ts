@@ -85,7 +85,7 @@ async function start({ root, cwd, env, command: [program, ...args] }: Image): Pr
     RXRAFT_DISCOVER: peer,
     RXRAFT_HTTP: http,
     RXRAFT_VOTERS: '1',
-    RXRAFT_BOOTSTRAP: '1',
+    RXRAFT_BOOTSTRAP: '2999-01-01T00:00Z',
     RXRAFT_SECRET_FILE: join(root, 'secret'),
   }
   const server = forTest(new Child(program!, args, { cwd, env: { ...env, ...settings } }))

@@ -92,7 +92,7 @@ async function startServers(cwd: string, target: string) {
   }
 
   await Promise.all(ALL.map(start))
-  env['BOOTSTRAP'] = 'false'
+  env['BOOTSTRAP_UNTIL'] = new Date().toJSON()
   return {
     data,
     env,

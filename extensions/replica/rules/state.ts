@@ -6,6 +6,8 @@ export interface Settings {
   readonly incarnation: string
   readonly voters: number
   readonly bootstrap: number | false
+  /** The option `bootstrap.until` in words, if that has decided `bootstrap`. */
+  readonly bootstrapUntil?: string | undefined
   /** There is no `discover`. */
   readonly isAlone: boolean
   /** The replicas are processes that share a directory. */

@@ -130,15 +130,27 @@ function forBootstrap(state: ReplicaState): Waiting {
   )
 }
 
+function forbidden(state: ReplicaState): Waiting {
+  const { bootstrapUntil } = state.settings
+  const [cause, remedy] =
+    bootstrapUntil === undefined
+      ? ['`bootstrap` is false', 'leave out `bootstrap`']
+      : [
+          `\`bootstrap.until\` (${bootstrapUntil}) allows no new one`,
+          'set `bootstrap.until` to a time about an hour ahead, and restart all replicas',
+        ]
+  return lastResort(
+    state,
+    'no-cluster',
+    `no replica of a cluster answers, and ${cause}`,
+    `Start a replica that has the data. ${CHECK_DISKS}. Only if the data is lost for good, restore a backup. If there never was any, ${remedy}`,
+  )
+}
+
 function forObstacle(state: ReplicaState, obstacle: Obstacle): Waiting {
   switch (obstacle.type) {
     case 'forbidden':
-      return lastResort(
-        state,
-        'no-cluster',
-        'no replica of a cluster answers, and `bootstrap` is false',
-        `Start a replica that has the data. ${CHECK_DISKS}. Only if the data is lost for good, restore a backup. If there never was any, leave out \`bootstrap\``,
-      )
+      return forbidden(state)
     case 'silent':
       return waiting(
         'silent-address',

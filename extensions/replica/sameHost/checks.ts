@@ -15,11 +15,11 @@ export function checkSameHost<S, C, R, Q, A>(options: ReplicaOptions<S, C, R, Q,
         'given together with `sameHost`',
         'left out, because the processes of one host choose their own ports, ids and secret. For several hosts, leave out `sameHost`',
       )
-  if (options.bootstrap)
+  if (typeof options.bootstrap === 'number')
     throw new ConfigError(
       'bootstrap',
       options.bootstrap,
-      'false or left out: with `sameHost`, the first process begins the cluster',
+      '{ until }, false or left out: with `sameHost`, the first process begins the cluster',
     )
   const machine = Object(options.machine) as Partial<DurableMachine<C, R>>
   if (machine.open !== undefined && machine.keepIn === undefined)

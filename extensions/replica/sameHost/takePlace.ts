@@ -1,14 +1,18 @@
 import { asyncScheduler, firstValueFrom, timer } from 'rxjs'
 import { ConfigError, DirectoryLocked, StorageError } from 'rxraft'
 import type { SharedDirectory } from 'rxraft/storage/file'
+import { bootstrapOf } from '../bootstrapOption.ts'
 import { WAIT_MS, type Directory } from '../directory.ts'
 import { DEFAULT_CLUSTER } from '../network.ts'
 import { list } from '../rules/doubts.ts'
 import { candidates, hasCluster, type Place } from '../rules/places.ts'
 import type { Saved } from '../rules/profile.ts'
+import type { Settings } from '../rules/state.ts'
 import type { AnyOptions } from '../start.ts'
 
 const RETRY_MS = 50
+
+type Allowed = Pick<Settings, 'bootstrap' | 'bootstrapUntil'>
 
 export interface TakenPlace {
   readonly number: number
@@ -21,21 +25,21 @@ export interface TakenPlace {
 export async function takePlace(
   shared: SharedDirectory<Saved>,
   claim: (path: string) => Promise<Directory>,
-  { bootstrap, cluster }: AnyOptions,
+  options: AnyOptions,
   avoided: readonly number[],
 ): Promise<TakenPlace> {
-  const mayBootstrap = bootstrap !== false
+  const allowed = bootstrapOf(options)
   const deadline = asyncScheduler.now() + WAIT_MS
   while (asyncScheduler.now() < deadline) {
     const places = await shared.places()
     checkOneCluster(places)
-    checkName(places, cluster)
+    checkName(places, options.cluster)
     for (const number of candidates(places).filter((it) => !avoided.includes(it))) {
       await shared.add(number)
       const directory = await claim(shared.pathOf(number)).catch(unlessLocked)
       if (directory === undefined) continue
       try {
-        return { number, directory, isFirst: await settle(shared, number, directory, mayBootstrap) }
+        return { number, directory, isFirst: await settle(shared, number, directory, allowed) }
       } catch (error) {
         await directory.release()
         throw error
@@ -55,7 +59,7 @@ async function settle(
   shared: SharedDirectory<Saved>,
   own: number,
   { findings }: Directory,
-  mayBootstrap: boolean,
+  allowed: Allowed,
 ): Promise<boolean> {
   const ports = await shared.ports()
   const places = await shared.places()
@@ -64,12 +68,15 @@ async function settle(
     if (others.every(({ number }) => number !== place)) await shared.withdraw(place, port)
   if (places.length > 1) return false
   if (!hasCluster(places) && findings.term === 0 && findings.damage === undefined)
-    await checkNoData(shared, mayBootstrap)
-  return mayBootstrap
+    await checkNoData(shared, allowed)
+  return allowed.bootstrap !== false
 }
 
 /** A new cluster would hide data that the user expects to go on. */
-async function checkNoData(shared: SharedDirectory<Saved>, mayBootstrap: boolean): Promise<void> {
+async function checkNoData(
+  shared: SharedDirectory<Saved>,
+  { bootstrap, bootstrapUntil }: Allowed,
+): Promise<void> {
   const servers = await shared.servers()
   if (servers.length > 0)
     throw new ConfigError(
@@ -77,12 +84,11 @@ async function checkNoData(shared: SharedDirectory<Saved>, mayBootstrap: boolean
       shared.path,
       `one without other servers in it, but it has ${list(servers)}. To go on with their cluster, stop them, and rename them to replica-2, replica-3 and so on`,
     )
-  if (!mayBootstrap)
-    throw new ConfigError(
-      'bootstrap',
-      false,
-      `left out for the first start, because ${shared.path} has no cluster. If it should have one, check that its volume is mounted`,
-    )
+  if (bootstrap !== false) return
+  const reason = `for the first start, because ${shared.path} has no cluster. If it should have one, check that its volume is mounted`
+  throw bootstrapUntil === undefined
+    ? new ConfigError('bootstrap', false, `left out ${reason}`)
+    : new ConfigError('bootstrap.until', bootstrapUntil, `in the future ${reason}`)
 }
 
 /** A process with another name would write it into its place, and every later one would be refused there. */

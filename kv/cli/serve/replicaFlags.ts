@@ -13,7 +13,7 @@ import { checkScheme, type Fail, type SecurityFlags } from './serveSecurity.ts'
 export interface ReplicaFlags {
   readonly discover?: readonly string[]
   readonly voters?: number
-  readonly bootstrap?: number | false
+  readonly bootstrap?: ReturnType<typeof parseBootstrap>
   readonly dnsServer?: readonly string[]
   readonly waitForSuccessor?: true
   readonly leaveTimeout?: number
@@ -35,8 +35,8 @@ export function replicaOptions(): Option[] {
       `with --discover: number of voters, until the cluster has stored it; default: ${LIBRARY_DEFAULTS.voters}`,
     ).argParser(parseWith(parseInteger)),
     new Option(
-      '--bootstrap <n|false>',
-      'with --discover: number of empty replicas that begin a new cluster; set false once it exists; default: --voters',
+      '--bootstrap <date|n|false>',
+      'with --discover: empty replicas begin a new cluster only before this date, whenever so many meet, or never; default: --voters',
     ).argParser(parseWith(parseBootstrap)),
     new Option(
       '--dns-server <ip>',
@@ -61,10 +61,13 @@ function parseList(text: string): string[] {
   return items
 }
 
-function parseBootstrap(text: string): number | false {
+function parseBootstrap(text: string): { until: string } | number | false {
   if (/^(false|no|off)$/i.test(text)) return false
   if (/^[1-9]\d*$/.test(text)) return parseInteger(text)
-  throw new Error(`"${text}" should be a number of replicas, such as 3, or false`)
+  if (/^\d{4}-/.test(text)) return { until: text }
+  throw new Error(
+    `"${text}" should be a time about an hour after the first start, such as 2026-05-04T15:00Z, a number of replicas, such as 3, or false`,
+  )
 }
 
 interface OtherFlags extends SecurityFlags {

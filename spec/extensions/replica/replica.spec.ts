@@ -24,6 +24,7 @@ describe('a replica without discover', () => {
 
   it.each<[object, string[]]>([
     [{ secret, bootstrap: 3 }, ['has `secret` and `bootstrap` but no `discover`']],
+    [{ bootstrap: { until: undefined } }, []],
     [{ secret: undefined, voters: 3 }, []],
   ])('warns if its options %j are meant for a cluster', async (options, texts) => {
     const warnings: string[] = []

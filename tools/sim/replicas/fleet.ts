@@ -16,6 +16,7 @@ import {
 import type { Members, Notice } from 'rxraft'
 import { memory, memoryDisk, type MemoryDisk } from 'rxraft/storage/memory'
 import { spaceNotice } from '../../../adapters/disk/shortage.ts'
+import { bootstrapOf } from '../../../extensions/replica/bootstrapOption.ts'
 import { createReplica } from '../../../extensions/replica/createReplica.ts'
 import type {
   LeaveOptions,
@@ -72,7 +73,7 @@ export interface Host {
 
 export interface StartOptions {
   readonly voters?: number
-  readonly bootstrap?: number | false
+  readonly bootstrap?: number | false | { readonly until: string | undefined }
   readonly isAlone?: boolean
   readonly isSameHost?: boolean
   readonly companion?: World['companion']
@@ -216,7 +217,7 @@ export class Fleet {
       settings: {
         incarnation: hex(),
         voters,
-        bootstrap,
+        ...bootstrapOf({ voters, bootstrap, discover: isAlone ? undefined : [] }),
         isAlone,
         isSameHost,
         clusterOptions: [],

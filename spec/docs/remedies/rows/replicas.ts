@@ -181,6 +181,19 @@ const rows: Row[] = [
     },
   },
   {
+    title: 'replicas that start after `bootstrap.until` form a cluster with a later date',
+    advice: { 'waiting no-cluster': 'set `bootstrap.until` to a time about an hour ahead' },
+    async follow(fleet) {
+      const hosts = fleet.add(3, { bootstrap: { until: '2020-01-01T00:00Z' } })
+      await waits(fleet, hosts[0]!, 'no-cluster', '2020-01-01')
+      fleet.kill(...hosts)
+      const until = new Date(Date.now() + 3_600_000).toISOString()
+      for (const host of hosts) fleet.start(host, { bootstrap: { until } })
+      await recovers(fleet)
+      expect(logged(hosts[0]!, 'new-cluster')).not.toContain('`bootstrap: false`')
+    },
+  },
+  {
     title: 'replicas whose disks are all lost get their data from a backup',
     advice: { 'waiting no-cluster': 'restore a backup' },
     async follow(fleet) {
