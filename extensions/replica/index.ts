@@ -9,5 +9,6 @@ export type {
   ReplicaStatus,
 } from './node.ts'
 export type { Discover, DurableReplicaOptions, ReplicaOptions } from './options.ts'
+export { reloadableReplica } from './reloadableReplica.ts'
 export { checkReplicaOptions, replica } from './replica.ts'
 export type { Waiting } from './rules/waiting.ts'

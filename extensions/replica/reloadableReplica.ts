@@ -1,0 +1,60 @@
+import { resolve } from 'node:path'
+import { noop } from 'rxjs'
+import type { WithTypes } from 'rxraft'
+import type { ReplicaFor, ReplicaNode } from './node.ts'
+import type { DurableReplicaOptions, ReplicaOptions } from './options.ts'
+import { replica } from './replica.ts'
+
+type Node = Pick<ReplicaNode<never, never>, 'ready' | 'stop'>
+
+/** What outlives the modules, for one directory. */
+interface Kept {
+  /** Starts a node with the latest code. */
+  start: () => Promise<Node>
+  /** The latest node, which may never get ready. */
+  started?: Promise<Node>
+  /** `undefined` if the next call has to start a node. */
+  ready?: Promise<Node> | undefined
+}
+
+/** A bundler may reload rxraft too. */
+const KEPT = /* @__PURE__ */ Symbol.for('rxraft.reloadableReplicas')
+
+/**
+ * Keeps one replica through the hot reloads of Vite or Next.js. Takes the options of {@link replica}, and returns a
+ * function that resolves with the ready node.
+ *
+ * ```ts
+ * export const getNode = reloadableReplica({ machine, directory: './data' })
+ * ```
+ *
+ * The first call of that function starts the node. After a reload or a failed start, the next one replaces it. With
+ * `NODE_ENV=production` nothing is reloaded, and all bundles of a process share the node of a directory.
+ */
+export function reloadableReplica<S, C, R, Q = never, A = never, T = unknown>(
+  options: ReplicaOptions<S, C, R, Q, A> & WithTypes<T>,
+): () => Promise<ReplicaFor<T, C, R, Q, A, S>>
+/** Keeps a replica whose state machine may be a `DurableMachine`. */
+export function reloadableReplica<S, C, R, Q = never, A = never, T = unknown>(
+  options: (ReplicaOptions<S, C, R, Q, A> | DurableReplicaOptions<C, R, Q, A>) & WithTypes<T>,
+): () => Promise<ReplicaFor<T, C, R, Q, A, S>>
+export function reloadableReplica<S, C, R, Q, A>(
+  options: ReplicaOptions<S, C, R, Q, A> | DurableReplicaOptions<C, R, Q, A>,
+): () => Promise<Node> {
+  const all = ((globalThis as { [KEPT]?: Record<string, Kept> })[KEPT] ??= {})
+  const start = () => replica(options)
+  // A build may lack the variable with the directory, so only the start refuses it.
+  const kept = (all[resolve(String(options.directory))] ??= { start })
+  if (process.env.NODE_ENV !== 'production') Object.assign(kept, { start, ready: undefined })
+  return () => (kept.ready ??= restart(kept))
+}
+
+function restart(kept: Kept): Promise<Node> {
+  const stopped = Promise.resolve(kept.started).then((old) => old?.stop(), noop)
+  kept.started = stopped.then(kept.start)
+  const ready = kept.started.then((node) => node.ready().then(() => node))
+  ready.catch(() => {
+    if (kept.ready === ready) kept.ready = undefined
+  })
+  return ready
+}

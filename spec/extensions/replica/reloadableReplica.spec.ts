@@ -1,0 +1,58 @@
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { sqlite } from 'rxraft/machine/sqlite'
+import { reloadableReplica } from 'rxraft/replica'
+import { afterEach, expect, it, vi } from 'vitest'
+import { kept, newDirectory } from './support.ts'
+
+afterEach(() => vi.unstubAllEnvs())
+
+/** Evaluates the module of an application, whose code is called `edit`. */
+const load = (directory: string, edit: string, more = {}) =>
+  reloadableReplica({
+    machine: { initial: 0, apply: (n: number, by: number) => [n + by, `${edit} ${n + by}`] },
+    directory,
+    log: false,
+    ...more,
+  })
+
+it('a reload keeps the data, and old modules get the node with the latest code', async () => {
+  const directory = newDirectory()
+  const first = load(directory, 'first')
+  expect(readdirSync(directory)).toEqual([])
+  expect(await (await first()).apply(1)).toBe('first 1')
+  const all = [first, load(directory, 'second'), load(directory, 'third')]
+  const nodes = await Promise.all(all.map((getNode) => kept(getNode())))
+  expect(new Set(nodes).size).toBe(1)
+  expect(await nodes[0]!.apply(1)).toBe('third 2')
+})
+
+it('a reload replaces a node that never gets ready', async () => {
+  const directory = newDirectory()
+  const waiting = load(directory, 'first', { bootstrap: false })()
+  expect(await (await kept(load(directory, 'second')())).apply(1)).toBe('second 1')
+  await expect(waiting).rejects.toMatchObject({ code: 'stopped' })
+})
+
+it('in production, all bundles share one node for each directory', async () => {
+  vi.stubEnv('NODE_ENV', 'production')
+  const directory = newDirectory()
+  const node = await kept(load(directory, 'route')())
+  expect(await load(`${directory}/`, 'page')()).toBe(node)
+  expect((await kept(load(newDirectory(), 'other')())).id).not.toBe(node.id)
+})
+
+it('the call after a failed start starts again, also on SQLite', async () => {
+  const directory = newDirectory()
+  const machine = sqlite(join(directory, 'app.db'), {
+    migrations: ['create table seat (name text)'],
+    commands: { book: () => 'booked' },
+  })
+  let starts = 0
+  const beforeStart = () => void (starts++ === 0 && expect.fail('not yet'))
+  const load = () => reloadableReplica({ machine, directory, beforeStart })
+  const getNode = load()
+  await expect(getNode()).rejects.toThrow('not yet')
+  expect(await (await kept(getNode())).apply({ type: 'book' })).toBe('booked')
+  expect(await (await kept(load()())).apply({ type: 'book' })).toBe('booked')
+})
