@@ -62,14 +62,14 @@ function exitWhenIdle(): void {
 
 /** The stop rejects calls that wait, as in a top-level `await node.ready()`. That must not cut the shutdown short. */
 export function tolerateCancelledCalls(): void {
-  globalThis.process.off('uncaughtException', onUncaught)
-  globalThis.process.prependListener('uncaughtException', onUncaught)
+  globalThis.process?.off('uncaughtException', onUncaught)
+  globalThis.process?.prependListener('uncaughtException', onUncaught)
 }
 
 function onUncaught(error: unknown): void {
-  if (isCancelledByStop(error) || globalThis.process.listenerCount('uncaughtException') > 1) return
+  if (isCancelledByStop(error) || globalThis.process?.listenerCount('uncaughtException') > 1) return
   console.error(error)
-  globalThis.process.exit(1)
+  globalThis.process?.exit(1)
 }
 
 const isCancelledByStop = (error: unknown): boolean =>

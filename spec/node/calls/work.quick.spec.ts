@@ -70,7 +70,7 @@ it('a stop names the workers, locks and tasks that it could not finish', () => {
   mails.work(() => NEVER).subscribe({ error: noop })
   coordinate(node)
     .lock('report')
-    .run(() => NEVER)
+    .hold(() => NEVER)
     .subscribe({ error: noop })
   const flush = () => NEVER
   for (const task of [flush, flush]) node.onStop(task)
