@@ -123,6 +123,6 @@ test.skipIf(isSkipped)(
 
     const { error } = await eventually(() => pages.said.get(stranger), 'a refusal')
     expect(error?.code).toBe('refused')
-    expect(error?.message).toContain(`pages of \\"${stranger}\\" must not connect`)
+    expect(error?.message).toContain(`pages of "${stranger}" must not connect`)
   },
 )

@@ -22,7 +22,7 @@ export const WEB_SOCKET_LINES = `
   proxy_set_header Upgrade $http_upgrade;
   proxy_set_header Connection upgrade;`
 
-export const FORWARDED_LINES = `
+const FORWARDED_LINES = `
   proxy_set_header X-Forwarded-Host $http_host;
   proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
   proxy_set_header X-Forwarded-Proto $scheme;`

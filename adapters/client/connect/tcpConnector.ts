@@ -53,8 +53,10 @@ export function tcpConnector(config: ClientConfig, names: KnownNames): ParseEndp
     names.expect(address.host)
     const connect = () =>
       openSocket({ id: SERVER_ALIAS }, address, dialOptions).pipe(
-        catchError((error: Error) => {
-          throw isHangUp(error) ? unreachable('it hung up during the TLS handshake') : error
+        catchError((error: unknown) => {
+          throw isHangUp(error as Error)
+            ? unreachable('it hung up during the TLS handshake')
+            : error
         }),
         concatMap((socket) =>
           runClientHandshake(socket, config, (connection) =>

@@ -22,9 +22,10 @@ type Options = Partial<ServeWebSocketsOptions<number, string, string>>
 
 const old = {
   ...((await import(await released('adapters/client.ts', '0.6'))) as { connect: typeof connect }),
-  ...((await import(await released('adapters/client/websocket.ts', '0.6'))) as {
-    serveWebSockets: typeof serveWebSockets
-  }),
+  ...((await import(await released('adapters/client/websocket.ts', '0.6'))) as Record<
+    'serveWebSockets',
+    typeof serveWebSockets
+  >),
 }
 
 const secret = 'a secret that is long enough'
