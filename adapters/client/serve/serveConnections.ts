@@ -124,10 +124,8 @@ function run<C, R, Q, A>(
   subscriber.add(role.track(isNeeded).subscribe({ next: onRole, error: () => undefined }))
   subscriber.add(endings)
   subscriber.add(node.tools?.beforeClose?.(endings.beforeClose$))
-  const { listensOn } = endings
-  subscriber.add(
-    accept({ report, reportCheck, entrance, admit, listensOn }).subscribe({ next: serve, error }),
-  )
+  const hooks = { report, reportCheck, entrance, admit, listensOn: endings.listensOn }
+  subscriber.add(accept(hooks).subscribe({ next: serve, error }))
   subscriber.add(node.leader$.subscribe({ error, complete: () => subscriber.complete() }))
   // Other servers can answer, so the clients go there.
   const onStatus = ({ difference }: Status): void => {
