@@ -114,6 +114,7 @@ export const EXCEPTIONS = {
   'lib/support/copyState.ts': ['Date'],
   'node/machines/asAsked.ts': ['Date'],
   'lib/boundary/copies.ts': ['Date'],
+  'node/streams/flatten.ts': ['Date'],
   'lib/codec/dates.ts': ['Date'],
   'adapters/net/security/renewal.ts': ['Date'],
   'lib/codec/leaves.ts': ['Date'],

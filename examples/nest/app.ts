@@ -8,6 +8,7 @@ const { DATA, DISCOVER, LISTEN, SECRET, BOOTSTRAP_UNTIL, RXRAFT_TOKEN } = proces
 
 const raft = RaftModule.forRoot({
   machine,
+  pureQueries: true,
   directory: DATA ?? './data/nest',
   discover: DISCOVER,
   listen: LISTEN,

@@ -46,7 +46,7 @@ const scores = defineMachine({
 
 const place = { directory: DATA, discover: DISCOVER, listen: LISTEN, secret: SECRET }
 const machine = combine({ scores, expiring, broadcasts })
-const node = await replica({ machine, ...place, handleSignals: true })
+const node = await replica({ machine, ...place, handleSignals: true, pureQueries: true })
 const parts = partsOf(node, machine)
 node.role$.subscribe({ error: () => process.exit(1) })
 

@@ -16,6 +16,7 @@ const { PEERS, LISTEN, SECRET, RXRAFT_TOKEN } = process.env
 const node = await replica({
   machine: machine(join(DATA, 'shop.db')),
   directory: DATA,
+  pureQueries: true,
   discover: PEERS,
   listen: LISTEN,
   secret: SECRET,

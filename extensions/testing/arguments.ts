@@ -3,7 +3,7 @@ import { optionCheck } from '../../lib/options/optionCheck.ts'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 
 const NAMES = {
-  machineLaws: 'commands queries codec',
+  machineLaws: 'commands queries codec pureQueries',
   storageLaws: 'module execArgv',
   workload: 'clients think keys streams',
   administration: 'changes transfers',

@@ -10,7 +10,7 @@ const ENGINE = `machine storage codec adaptiveTimeouts tuned heartbeat maxComman
   maxConsumerLagBytes full$ maxSessions maxOpenProposals maxOpenQueries
   sessionEntries fingerprintEntries autoUpgrade failEntries acceptLossUpTo now
   proposeTimeout queryTimeout log strict turnScheduler turns scheduler
-  handleSignals snapshotChunkBytes`
+  handleSignals snapshotChunkBytes pureQueries`
 
 const CONNECTION =
   'cluster secret insecureTrustNetwork maxFrameBytes helloTimeout idleTimeout scheduler strict'

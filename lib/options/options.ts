@@ -293,6 +293,12 @@ export interface RaftOptions<S, C, R, Q = never, A = never> {
    */
   readonly strict?: boolean
   /**
+   * Runs a live query or selector again only if something that it has read has changed. It is your promise that they
+   * read only the state: no clock, and no outside variable that changes. See docs/guide/live-views.md#thousands-of-views.
+   * Default: `false`.
+   */
+  readonly pureQueries?: boolean
+  /**
    * **Same.** Compares the `fingerprint` of the state machines after this many entries.
    * Range: 1 or more. Default: 1,024.
    */
@@ -438,6 +444,7 @@ export const DECLARATIONS: {
     isCore: true,
   },
   forward: { default: false, check: is.aBoolean, isCore: true },
+  pureQueries: { default: false, check: is.aBoolean },
   autoUpgrade: { default: false, check: is.aBoolean },
   handleSignals: {
     default: false,

@@ -125,8 +125,8 @@ export interface MachineStreams<S, C, Q, A, R = unknown> {
   select<T>(selector: (state: S) => T, isEqual?: (a: T, b: T) => boolean): Observable<T>
   /**
    * Emits the result of a query on this server's state, and then each one that differs by `isEqual` (default: by
-   * content). It asks again after new entries, and for a fifth of the time at most. Subscribers of equal queries share one,
-   * and each gets a copy of the result.
+   * content). It asks again after changes (see the option `pureQueries`), and for a fifth of the time at most.
+   * Subscribers of equal queries share one, and each gets a copy of the result.
    *
    * Errors with the error of the query, and with `NoState` at a witness.
    *

@@ -1,6 +1,7 @@
 // Combines a machine in a database with services that keep their rows in it.
 
 import { ConfigError } from '../../lib/protocol/errors.ts'
+import type { SharedByParts } from '../../lib/results/tracked.ts'
 import type { DurableResult } from '../../lib/types/durableMachine.ts'
 import { isPromise } from '../machines/durable/tasks.ts'
 import type { NestedCommit } from '../../lib/types/machine.ts'
@@ -85,12 +86,12 @@ function joinHandlers(
   const services = routes.filter(({ name }) => name !== host)
   return {
     apply(db, command, context) {
-      const { handlers, unwrap } = routeOf(command, context.version)
+      const { handlers, unwrap } = enter(db, routeOf(command, context.version))
       if (handlers !== own) return handlers.apply(db, unwrap(command), context)
       const [result, nested] = collectNested(
         context,
         (name, inner) =>
-          serviceOf(services, name, context.version).handlers.apply(db, inner, context),
+          enter(db, serviceOf(services, name, context.version)).handlers.apply(db, inner, context),
         (calling) => own.apply(db, unwrap(command), calling),
         (forget) => (db as Partial<Undoable>).onUndo?.(forget),
       )
@@ -98,11 +99,18 @@ function joinHandlers(
       return nested.length === 0 || isPromise(result) ? result : new WithNested(result, nested)
     },
     query(db, query) {
-      const { name, handlers, unwrap } = routeOf(query, Infinity)
+      const { name, handlers, unwrap } = enter(db, routeOf(query, Infinity))
       if (handlers.query === undefined) throw noQuery(name)
       return handlers.query(db, unwrap(query))
     },
   }
+}
+
+/** Tells the database which part is at work, so that the live queries of the others can sleep. */
+function enter<T extends { readonly name: string }>(db: unknown, route: T): T {
+  const shared = db as SharedByParts | undefined
+  shared?.usePart?.(route.name)
+  return route
 }
 
 function checkParts(parts: DatabaseParts, host: string, options: AnyOptions): void {

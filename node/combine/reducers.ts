@@ -4,6 +4,7 @@ import { copyState } from '../../lib/support/copyState.ts'
 import { derived } from '../machines/manifests/components.ts'
 import { reducerOf, type Reduced, type Reducer } from '../machines/reducer/reducer.ts'
 import { machineAt, shapeOf, type Shape } from '../machines/reducer/shapes.ts'
+import { withRouter } from '../machines/reducer/writtenParts.ts'
 import type { ApplyContext, Machine } from '../../lib/types/machine.ts'
 import { collectNested } from './nested.ts'
 import { createRouter, noQuery, serviceOf, unwrapperFor } from './routes.ts'
@@ -25,7 +26,7 @@ export function combineReducers(
     )
     return { ...shapeOf(combineReducers(shaped, options)), parts: shaped }
   }
-  return {
+  const machine: ReturnType<typeof combineReducers> = {
     ...(routes.some(({ part }) => 'shapeAt' in part) && { shapeAt }),
     initial: main === undefined ? {} : { [main]: parts[main]!.initial },
     apply(states, command, context) {
@@ -49,6 +50,7 @@ export function combineReducers(
     snapshot: (states) => piecesOf(parts, main, states),
     restore: (states, piece) => restorePiece(parts, main, states, piece),
   }
+  return withRouter(routeOf, machine)
 }
 
 function reduceWithServices(

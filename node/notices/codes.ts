@@ -89,6 +89,8 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'impure-reducer': quoting(WARNING, '`apply` changes its state or its command in place'),
   'state-changed': INCIDENT,
   'state-alone': WARNING,
+  'impure-query': quoting(INCIDENT, 'a live view breaks the promise of `pureQueries`'),
+  'slow-views': WARNING,
   'slow-commands': quoting(WARNING, 'commands copy a large part of the state: use a Table'),
   'unrestorable-state': quoting(
     INCIDENT,

@@ -1,20 +1,30 @@
-import type { Observable } from 'rxjs'
+import { identity, type Observable } from 'rxjs'
 import { checkConsumerName, checkSkip } from './checks.ts'
 import { consumerStatus, resumeConsumer } from './consumerCalls.ts'
 import { createConsume } from './consume.ts'
 import { follow } from './follow.ts'
-import { createLiveQuery, createStateViews } from './liveViews.ts'
 import { proposeMark } from './positions.ts'
 import type { Source } from './source.ts'
+import { createLiveQuery } from './views/liveQueries.ts'
+import { createSelect } from './views/selectors.ts'
+import { SlowViews } from './views/slowViews.ts'
 import type { FollowOptions, NodeStreams } from '../../lib/types/streams.ts'
+
+function createViews<S, Q, A>(source: Source) {
+  const slowViews = new SlowViews(source.settings)
+  const views = {
+    select: createSelect<S>(source, slowViews),
+    liveQuery: createLiveQuery<Q, A>(source, slowViews),
+  }
+  return { state$: views.select<S>(identity), ...views }
+}
 
 /** Creates the streams of a node on which applications build. */
 export const createStreams = <S, C, Q, A, R>(
   source: Source<C>,
   caughtUp$: Observable<unknown>,
 ): NodeStreams<S, C, Q, A, R> => ({
-  ...createStateViews<S, C>(source),
-  liveQuery: createLiveQuery(source),
+  ...createViews<S, Q, A>(source),
   follow: <T>(options?: FollowOptions) => follow<T, C>(source, options),
   consume: createConsume(source),
   consumers: () => Object.fromEntries(source.driver.facts().consumers.positions),

@@ -78,7 +78,7 @@ export const whileRunning = <T>({ core }: Pick<Source, 'core'>): MonoTypeOperato
   takeUntil(core.notableState$.pipe(ignoreElements(), endWith(undefined)))
 
 /** A reader pauses after this time, so that heartbeats and messages get their turn. */
-const MAX_BUSY_MS = 4
+export const MAX_BUSY_MS = 4
 
 /** Makes one reader wait: for the node, and for the event loop. */
 export class Pace {

@@ -49,7 +49,7 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   {
     name: 'reset-at-reported-index',
     defect: 'A reset names the entry that the node has reported, though the machine is further.',
-    file: `${STREAMS}/liveViews.ts`,
+    file: `${STREAMS}/readView.ts`,
     find: 'yield* pace.untilApplied(view.index)',
     replace: 'Object.assign(view, { index: source.core.state.appliedIndex })',
   },
@@ -62,10 +62,10 @@ const defects: readonly Omit<Mutant, 'known'>[] = [
   },
   {
     name: 'live-query-misses-a-change',
-    defect: 'A live query ignores entries that are applied while it rests.',
-    file: `${STREAMS}/liveViews.ts`,
-    find: 'pace.pause(REST_FACTOR * elapsed)',
-    replace: 'pace.pause(REST_FACTOR * elapsed); next = core.state.appliedIndex + 1',
+    defect: 'A live query ignores entries that are applied while it runs.',
+    file: `${STREAMS}/views/queue.ts`,
+    find: 'reader.index = index',
+    replace: 'reader.index = index = this.#view!.index',
     setting: {
       nodes: 1,
       seconds: 0.2,

@@ -195,7 +195,7 @@ export const tableValues: readonly Mutant[] = [
     name: 'reset-iterator-is-single-use',
     known: [],
     defect: 'The iterator in a reset gives its items once.',
-    file: 'node/streams/liveViews.ts',
+    file: 'node/streams/readView.ts',
     find: "'query' in of ? resultView(found) : found",
     replace: 'found',
     setting: { values: 'a query returns' },

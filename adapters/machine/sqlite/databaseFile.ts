@@ -216,9 +216,9 @@ export class DatabaseFile<C, R> {
     this.reading.exec('select 1 from _rxraft limit 0')
   }
 
-  read<T>(use: (db: ReadonlyDatabase) => T): T {
+  read<T>(use: (db: ReadonlyDatabase, guard: Guard) => T): T {
     this.writer.checkSoleWriter()
-    return this.#reader.lend(use, undefined, undefined)
+    return this.#reader.lend(use, this.#reader, undefined)
   }
 
   hash(): Promise<number> {

@@ -1,9 +1,11 @@
 import { isInstance } from '../../../lib/protocol/support/values.ts'
+import type { SharedByParts } from '../../../lib/results/tracked.ts'
 import type { Undoable } from '../../../node/combine/types.ts'
 import { programCalls, type SqlClock } from './clock.ts'
 import { resultCodeOf, type Connection, type Statement } from './drivers.ts'
 import { ConstraintViolated, messageOf, SqlError } from './errors.ts'
 import { isCorruption, isRepeatable } from './faults.ts'
+import { unknownFunctions } from './functions.ts'
 import { parse, refuse, split, type Parsed } from './parse.ts'
 import { refusalOfPragma } from './pragmas.ts'
 import { schemaOf, type SchemaObject } from './reach.ts'
@@ -35,6 +37,12 @@ interface Writing {
   readonly unknownFunctions: ReadonlySet<string>
   beforeWrite(statement: Parsed): void
   afterUndo(): void
+}
+
+/** The statements that have run, and the parts of `combine` that were at work. */
+export interface Usage {
+  readonly statements: Set<Parsed>
+  readonly parts: Set<string>
 }
 
 const CACHED_STATEMENTS = 512
@@ -97,6 +105,8 @@ export class Guard {
   readonly #undone: (() => void)[] = []
   readonly #cache = new Map<string, Prepared>()
   #schema: readonly SchemaObject[] | undefined
+  #unknownFunctions: ReadonlySet<string> | undefined
+  #usage: Usage | undefined
 
   constructor(
     private readonly connection: Connection,
@@ -105,6 +115,23 @@ export class Guard {
 
   get purpose(): Rules['purpose'] {
     return this.#rules.purpose
+  }
+
+  get schema(): readonly SchemaObject[] {
+    return (this.#schema ??= schemaOf(this.connection))
+  }
+
+  get unknownFunctions(): ReadonlySet<string> {
+    return (this.#unknownFunctions ??= unknownFunctions(this.connection))
+  }
+
+  watch<T>(work: () => T): readonly [T, Usage] {
+    const usage: Usage = (this.#usage = { statements: new Set(), parts: new Set() })
+    try {
+      return [this.#synchronous(work()), usage]
+    } finally {
+      this.#usage = undefined
+    }
   }
 
   setRules(rules: Rules): void {
@@ -160,7 +187,8 @@ export class Guard {
     this.#schema = undefined
   }
 
-  readonly #db: Database & Undoable = {
+  readonly #db: Database & Undoable & SharedByParts = {
+    usePart: (name) => void this.#usage?.parts.add(name),
     onUndo: (forget) => void this.#undone.push(forget),
     run: (sql, ...parameters) => {
       const prepared = this.#prepare(sql)
@@ -250,7 +278,7 @@ export class Guard {
   #rehearsal(parsed: Parsed): Rehearsal | undefined {
     const { connection } = this
     if (!this.#rules.seesEverySpelling || connection.define !== undefined) return undefined
-    return rehearsalOf(connection, parsed, () => (this.#schema ??= schemaOf(connection)))
+    return rehearsalOf(connection, parsed, () => this.schema)
   }
 
   #parse(sql: string): Parsed {
@@ -275,6 +303,7 @@ export class Guard {
         sql,
       )
     const values = bind(prepared, parameters, remedy)
+    this.#usage?.statements.add(prepared)
     if (changes !== 'nothing') this.writes++
     if (changes === 'schema') {
       this.schemaWrites++

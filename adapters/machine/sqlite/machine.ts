@@ -1,6 +1,7 @@
 import { basename, dirname, join } from 'node:path'
 import { ConfigError, RaftError, StorageError } from '../../../lib/protocol/errors.ts'
 import { withItems } from '../../../lib/results/iterators.ts'
+import { withTracking } from '../../../lib/results/tracked.ts'
 import type { Ruled } from '../../../lib/support/commandRules.ts'
 import type {
   DurableContext,
@@ -20,6 +21,7 @@ import { DatabaseFile } from './databaseFile.ts'
 import { buildOf } from './drivers.ts'
 import { DatabaseDamaged, SqlError } from './errors.ts'
 import { isCorruption } from './faults.ts'
+import type { Guard } from './guard.ts'
 import { discard, driverFor, lastDiscarded, recordDriver } from './localFiles.ts'
 import { lock } from './lock.ts'
 import { checkMigrations, traitsOf } from './migrations.ts'
@@ -27,6 +29,7 @@ import type { Located } from './reader.ts'
 import { releaseFiles } from './releaseFiles.ts'
 import { Stage } from './stage.ts'
 import type { ReadonlyDatabase, SqliteOptions } from './types.ts'
+import { SCHEMA, UsedTables } from './usedTables.ts'
 import { Waits } from './waits.ts'
 import type { Writer } from './writer.ts'
 
@@ -93,10 +96,9 @@ export function localMachine<C, R, Q, A>(
       throw error
     }
   }
-  const read = <T>(use: (db: ReadonlyDatabase) => T) =>
+  const read: Read = (use) =>
     exchange === undefined ? current().read(use) : exchange.then(() => current().read(use))
-  // A generator can use the database only during its query.
-  const query = (asked: Q) => read((db) => withItems(options.query!(db, asked)) as A)
+  const used = new UsedTables()
   // An error of a query fails that query, but one of a fingerprint would stop the node.
   const fingerprint = () => {
     const take = (db: ReadonlyDatabase) => options.fingerprint!(db)
@@ -122,15 +124,19 @@ export function localMachine<C, R, Q, A>(
     },
     apply: (entries, context) =>
       current().write(
-        (writer) => writer.apply(entries, context),
+        (writer) =>
+          used.write(writer.guard, entries.at(-1)?.index, () => writer.apply(entries, context)),
         context && againOf(entries, context),
       ),
-    upgrade: (version, entry) => current().write((writer) => tryUpgrade(writer, version, entry)),
+    upgrade: (version, entry) => {
+      if (entry !== undefined) used.written.set(SCHEMA, entry.index)
+      return current().write((writer) => tryUpgrade(writer, version, entry))
+    },
     changes: () => current().write((writer) => writer.changes()),
     rehearse: (from, to) => current().write((writer) => writer.rehearse(from, to)),
     commit: (rows) => current().commit(rows),
     sync: () => current().sync(),
-    ...(options.query && { query }),
+    ...(options.query && { query: queryOf(options, read, used) }),
     ...(options.fingerprint && { fingerprint, fingerprintSeesOpenRows: true }),
     hash: () => current().hash(),
     scan: (share) => current().scan(share),
@@ -144,6 +150,22 @@ export function localMachine<C, R, Q, A>(
     },
     close,
   }
+}
+
+type Read = <T>(use: (db: ReadonlyDatabase, guard: Guard) => T) => T | Promise<T>
+
+function queryOf<Q, A>(
+  options: Pick<SqliteOptions<never, unknown, Q, A>, 'query'>,
+  read: Read,
+  used: UsedTables,
+) {
+  // A generator can use the database only during its query.
+  const answer = (db: ReadonlyDatabase, asked: Q) => withItems(options.query!(db, asked)) as A
+  return withTracking((asked: Q) => read((db) => answer(db, asked)), {
+    written: used.written,
+    query: (asked, isPure) =>
+      read((db, guard) => used.read(guard, isPure, () => answer(db, asked as Q))),
+  })
 }
 
 function refuseClosed(path: string): never {

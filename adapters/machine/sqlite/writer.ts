@@ -129,6 +129,10 @@ export class Writer<C, R> {
     this.#dataVersion = readNumber(this.#sql.dataVersion)
   }
 
+  get guard(): Guard {
+    return this.#guard
+  }
+
   get schemaWrites(): number {
     return this.#guard.schemaWrites
   }

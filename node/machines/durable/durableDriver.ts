@@ -33,6 +33,7 @@ import { UNHASHED } from '../../../lib/protocol/state/comparison.ts'
 import type { SnapshotChunk, Step } from '../../../lib/protocol/turn.ts'
 import type { Index, Millis, Position } from '../../../lib/protocol/types.ts'
 import { hashesIn } from '../../../lib/protocol/entries/upgrades.ts'
+import { trackingOf, type Tracked, type Written } from '../../../lib/results/tracked.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import type { Codec } from '../../../lib/codec.ts'
 import type { DurableHost, DurableMachine } from '../../../lib/types/durableMachine.ts'
@@ -72,6 +73,7 @@ const closing = new WeakMap<object, Promise<void>>()
 export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
   readonly snapshots: OperatorFunction<Step, Event>
   readonly restored = covered
+  readonly written: Written
   #onReleased!: () => void
   readonly released = new Promise<void>((resolve) => (this.#onReleased = resolve))
   readonly #database: Database<C>
@@ -134,6 +136,7 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
       },
       onChecked: (reason) => this.#onChecked(reason),
     })
+    this.written = trackingOf(machine)?.written ?? new Map()
     this.#queries = new Queries(machine, new NotConnected(settings.id))
     this.snapshots = snapshots(
       {
@@ -194,6 +197,11 @@ export class DurableDriver<C, Q, A> implements MachineDriver<Q, A> {
 
   query(query: Q, observer: Observer<A>): void {
     this.#queries.submit(query, observer)
+    if (this.#database.hasOpenTransaction) this.#runner.wake()
+  }
+
+  track(query: Q, observer: Observer<Tracked>): void {
+    this.#queries.track(query, this.settings.pureQueries, observer)
     if (this.#database.hasOpenTransaction) this.#runner.wake()
   }
 

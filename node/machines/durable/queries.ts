@@ -1,4 +1,5 @@
 import type { Observer } from 'rxjs'
+import { trackingOf, type Tracked } from '../../../lib/results/tracked.ts'
 import type { Awaitable, DurableMachine } from '../../../lib/types/durableMachine.ts'
 import { asAsked } from '../asAsked.ts'
 import type { View } from '../driver.ts'
@@ -7,8 +8,8 @@ import { isPromise, wait, type Task } from './tasks.ts'
 /** Gives queries to a durable machine while its database is open. */
 export class Queries<Q, A> {
   /** Queries that wait while the database is opened or replaced, or for a commit. `undefined` at other times. */
-  #waiting: (readonly [() => Q, Observer<A>])[] | undefined
-  readonly #running = new Set<Observer<A>>()
+  #waiting: (() => void)[] | undefined
+  readonly #running = new Set<Observer<never>>()
 
   constructor(
     private readonly machine: Pick<DurableMachine<never, unknown, Q, A>, 'query'>,
@@ -25,9 +26,22 @@ export class Queries<Q, A> {
   }
 
   submit(query: Q, observer: Observer<A>): void {
+    this.#submit(query, observer, this.#ask)
+  }
+
+  track(query: Q, isPure: boolean, observer: Observer<Tracked>): void {
+    const tracking = trackingOf(this.machine)
+    if (tracking) this.#submit(query, observer, (asked) => tracking.query(asked, isPure))
+    else this.submit(query, { ...observer, next: (result) => observer.next({ result }) })
+  }
+
+  #submit<T>(query: Q, observer: Observer<T>, ask: (query: Q) => Awaitable<T>): void {
     if (this.refusal !== undefined) return observer.error(this.refusal)
-    if (this.#waiting !== undefined) return void this.#waiting.push([asAsked(query), observer])
-    const emit = (result: A): void => {
+    if (this.#waiting !== undefined) {
+      const asked = asAsked(query)
+      return void this.#waiting.push(() => this.#submit(asked(), observer, ask))
+    }
+    const emit = (result: T): void => {
       this.#running.delete(observer)
       observer.next(result)
       observer.complete()
@@ -37,7 +51,7 @@ export class Queries<Q, A> {
       observer.error(error)
     }
     try {
-      const result = this.#ask(query)
+      const result = ask(query)
       if (!isPromise(result)) return emit(result)
       this.#running.add(observer)
       result.then(emit, fail)
@@ -61,7 +75,7 @@ export class Queries<Q, A> {
     }
   }
 
-  #ask(query: Q): Awaitable<A> {
+  readonly #ask = (query: Q): Awaitable<A> => {
     if (this.machine.query !== undefined) return this.machine.query(query)
     throw new TypeError('the state machine has no query function')
   }
@@ -79,7 +93,7 @@ export class Queries<Q, A> {
   resume(): void {
     const waiting = this.#waiting ?? []
     this.#waiting = undefined
-    for (const [asked, observer] of waiting) this.submit(asked(), observer)
+    for (const submit of waiting) submit()
   }
 
   stop(error: Error): void {

@@ -1,3 +1,4 @@
+import { isWrittenAfter, trackingOf } from '../../../../lib/results/tracked.ts'
 import { LATEST_LEVEL } from '../../../../lib/protocol/levels.ts'
 import type {
   DurableEntry,
@@ -51,6 +52,12 @@ export class DurableReplica<C> implements Replica<C> {
 
   query(query: unknown): unknown {
     return this.machine.query?.(query)
+  }
+
+  async watch(query: unknown, index: number): Promise<() => boolean> {
+    const tracking = trackingOf(this.machine)
+    const { names, assumesPurity } = (await tracking?.query(query, true)) ?? {}
+    return () => assumesPurity === true && !isWrittenAfter(tracking!.written, names!, index)
   }
 
   fingerprint() {

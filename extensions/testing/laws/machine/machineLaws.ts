@@ -9,6 +9,7 @@ import { lawsOf, type JestTestFunction, type Law, type TestFunction } from '../l
 import { checkSamples } from './checkSamples.ts'
 import { durableLaws } from './durableLaws.ts'
 import { DurableReplica } from './durableReplica.ts'
+import { checkPureQueries } from './pureQueries.ts'
 import { ReducerReplica } from './reducerReplica.ts'
 import { comparable, entriesOf, observe, type MachineSamples, type Replica } from './replica.ts'
 
@@ -94,6 +95,9 @@ function commonLaws<C>(
     }
     assertEqual({ results, ...(await observe(replica, samples)) }, await finish(await start()))
   })
+
+  if (samples.pureQueries === true)
+    it('keeps the promise of pureQueries', async () => checkPureQueries(await start(), samples))
 
   it('changes nothing with a command that fails', async () => {
     const replica = await start()

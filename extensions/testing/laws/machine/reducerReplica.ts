@@ -3,6 +3,9 @@ import { withStamp } from '../../../../node/machines/reducer/clock.ts'
 import { copyState } from '../../../../lib/support/copyState.ts'
 import { reducerOf } from '../../../../node/machines/reducer/reducer.ts'
 import { machineAt } from '../../../../node/machines/reducer/shapes.ts'
+import { Place } from '../../../../node/streams/tracking/places.ts'
+import { watchReads } from '../../../../node/streams/tracking/trial.ts'
+import { withItems } from '../../../../lib/results/iterators.ts'
 import { fingerprintOf } from '../../../../lib/table/fingerprint.ts'
 import type { Machine } from '../../../../lib/types/machine.ts'
 import { stampFor, stateCodec, type Replica } from './replica.ts'
@@ -37,6 +40,16 @@ export class ReducerReplica<C> implements Replica<C> {
 
   query(query: unknown): unknown {
     return this.machine.query?.(this.#state, query)
+  }
+
+  watch(query: unknown): () => boolean {
+    const [root, woken] = [new Place(this.#state), new Set()]
+    const read = (state: unknown) => this.machine.query?.(state, query)
+    const watches = watchReads(root, query, read, withItems(read(this.#state)))
+    return () => {
+      root.advance(this.#state, woken)
+      return watches !== undefined && woken.size === 0
+    }
   }
 
   fingerprint(): number | string | undefined {

@@ -13,6 +13,8 @@ export interface MachineSamples<C, Q> {
   readonly queries?: readonly Q[]
   /** The codec of your node. Default: `msgpack()`. */
   readonly codec?: Codec<C>
+  /** Adds a test that the queries keep the promise of the node's option `pureQueries`. Default: `false`. */
+  readonly pureQueries?: boolean
 }
 
 /** A started machine of either kind, as one server runs it. */
@@ -23,6 +25,8 @@ export interface Replica<C> {
   /** Applies commands as one run, or as one transaction. */
   apply(entries: readonly DurableEntry<C>[]): Awaitable<readonly DurableResult<unknown>[]>
   query(query: unknown): unknown
+  /** Runs a query as a live view with `pureQueries`, after the entry at `index`. The function says whether it still sleeps. */
+  watch(query: unknown, index: number): Awaitable<() => boolean>
   fingerprint(): Awaitable<number | string | undefined>
   /** Takes a snapshot now. The returned function reads it. */
   snapshot(): Awaitable<() => Promise<readonly Uint8Array[]>>

@@ -352,6 +352,58 @@ export const machines: Remedy[] = [
     },
   },
   {
+    title: 'a live query that read an outside variable is current once that is its field',
+    advice: { 'notice impure-query': 'pass the time and outside variables as fields of a query' },
+    async follow() {
+      let times = 1
+      const apply = (state: object, last: number) => [{ ...state, last }, null]
+      const query = ({ price }: { price: number }, own: { times?: number }) =>
+        price * (own.times ?? times)
+      const s = await running('a', {
+        ...inDevelopment({ initial: { price: 5 }, apply, query }),
+        pureQueries: true,
+      })
+      s.node('a').liveQuery({}).subscribe()
+      times = 2
+      await s.apply('a')
+      await s.logs('a', 'impure-query')
+      s.start('a')
+      const seen: unknown[] = []
+      s.node('a')
+        .liveQuery({ times })
+        .subscribe((total) => seen.push(total))
+      await s.apply('a')
+      expect([seen, s.notices('a', 'impure-query')]).toEqual([[10], []])
+    },
+  },
+  {
+    title: 'live queries that all ran after each command sleep with `pureQueries`',
+    advice: { 'notice slow-views': 'set `pureQueries: true`' },
+    async follow() {
+      let runs = 0
+      const apply = (lists: object, user: number) => [{ ...lists, [user]: [1] }, null]
+      const query = (lists: Record<number, unknown>, user: number) => (runs++, lists[user])
+      const s: Servers = new Servers('a', () => ({
+        machine: { initial: {}, apply, query },
+        // A query takes a quarter of a millisecond on this clock.
+        scheduler: {
+          now: () => s.cluster.clock.now() + runs / 4,
+          schedule: (...work) => s.cluster.clock.schedule(...work),
+        },
+      }))
+      for (const pureQueries of [false, true]) {
+        s.start('a', { pureQueries, strict: false })
+        for (let user = 0; user < 200; user++) s.node('a').liveQuery(user).subscribe()
+        for (let user = 0; user < 12; user++) await s.apply('a', user)
+        if (!pureQueries) await s.logs('a', 'slow-views')
+        expect(s.notices('a', 'slow-views')).toHaveLength(pureQueries ? 0 : 1)
+        const before = runs
+        await s.apply('a', 0)
+        expect(runs - before).toBe(pureQueries ? 2 : 200)
+      }
+    },
+  },
+  {
     title: 'a state with an object of a class gets its snapshot with `snapshot` and `restore`',
     advice: {
       'error unrestorable-state': 'give the machine `snapshot` and `restore`',

@@ -1,0 +1,36 @@
+import { Observable } from 'rxjs'
+import { copyState } from '../../../lib/support/copyState.ts'
+import type { MachineStreams } from '../../../lib/types/streams.ts'
+import { queryKey } from '../queryKey.ts'
+import type { Source } from '../source.ts'
+import { presentViews } from './progress.ts'
+import { QueryReader, type Comparer, type Queries } from './queryReader.ts'
+import { ViewQueue } from './queue.ts'
+import type { SlowViews } from './slowViews.ts'
+
+/** Creates `node.liveQuery`. Subscribers of equal queries share one reader. */
+export function createLiveQuery<Q, A>(
+  source: Source,
+  slowViews: SlowViews,
+): MachineStreams<unknown, never, Q, A>['liveQuery'] {
+  let queries: Queries | undefined
+  return (query, isEqual) =>
+    new Observable<A>((subscriber) => {
+      queries ??= {
+        queue: new ViewQueue(source, slowViews, presentViews),
+        readers: new Map(),
+        runs: 0,
+      }
+      if (!queries.queue.admit(subscriber)) return
+      const key = queryKey(query)
+      // The reader may outlive this subscriber, who is then free to change its query.
+      const reader =
+        queries.readers.get(key) ??
+        new QueryReader(queries, key, key === query ? query : copyState(query))
+      queries.readers.set(key, reader)
+      reader.subscribe(
+        subscriber,
+        typeof isEqual === 'function' ? (isEqual as Comparer) : undefined,
+      )
+    })
+}

@@ -1,0 +1,274 @@
+import {
+  concat,
+  defer,
+  EMPTY,
+  endWith,
+  finalize,
+  first,
+  ignoreElements,
+  share,
+  startWith,
+  Subject,
+  takeUntil,
+  tap,
+} from 'rxjs'
+import type { Observable, Subscriber, Subscription } from 'rxjs'
+import type { Index, Millis } from '../../../lib/protocol/types.ts'
+import { isWrittenAfter, type Tracked } from '../../../lib/results/tracked.ts'
+import type { View } from '../../machines/driver.ts'
+import { canRead, isRepairedAfter, MAX_BUSY_MS, type Source } from '../source.ts'
+import { progressOf, type NextView } from './progress.ts'
+import { auditFor, type PurityAudit } from './purityAudit.ts'
+import type { Reader } from './reader.ts'
+import { Sleepers } from './sleepers.ts'
+import type { SlowViews } from './slowViews.ts'
+
+/** A database gets so many queries at a time, so that commands do not wait behind thousands. */
+const MAX_RUNNING = 64
+
+/** Work that follows the last sooner than this belongs to the same slice. */
+const MIN_GAP_MS = 1
+
+/** Gives a result to one more subscriber, and returns false if none was left. */
+type Delivery = () => boolean
+
+/**
+ * Runs readers in slices, between which the event loop goes on. A reader sleeps until a change can affect it. Then it is
+ * due, perhaps rests, and runs on the latest state. Without readers, the queue neither watches the node nor holds a state.
+ */
+export class ViewQueue {
+  readonly #readers = new Set<Reader>()
+  readonly #due = new Set<Reader>()
+  readonly #resting = new Map<Reader, Subscription>()
+  readonly #running = new Set<Reader>()
+  readonly #deliveries = new Set<Delivery>()
+  readonly #worked$ = new Subject<void>()
+  readonly #audit: PurityAudit | undefined
+  readonly #life$: Observable<never>
+  readonly #sharedLife$: Observable<never>
+  #sleepers = new Sleepers()
+  #nextView: NextView | undefined
+  #view: View | undefined
+  #auditedAt: Index = 0
+  #era: readonly unknown[] = []
+  #rank = 0
+  #isWorking = false
+  /** While views catch up for their end, nothing pauses or rests. */
+  #catchUps = 0
+  #pause: Subscription | undefined
+  #sliceEnd: Millis = 0
+  #workedAt: Millis = -Infinity
+
+  constructor(
+    readonly source: Source,
+    readonly slowViews: SlowViews,
+    private readonly viewsOf: (source: Source) => NextView,
+    /** A slice has at least so many runs, however long they take. */
+    private readonly minRuns = 1,
+  ) {
+    this.#audit = auditFor(source.settings)
+    const catchUp$ = defer(() => this.#catchUp())
+    source.views.add(catchUp$)
+    this.#life$ = progressOf(source).pipe(
+      tap(() => this.work()),
+      ignoreElements(),
+      share(),
+      takeUntil(concat(source.handlers.viewEnd$, catchUp$).pipe(ignoreElements(), endWith(true))),
+    )
+    this.#sharedLife$ = this.#life$.pipe(share())
+  }
+
+  /** Is replaced when a restore, a repair or an upgrade may have changed any result. */
+  get era(): unknown {
+    return this.#era
+  }
+
+  /** Ends a subscriber with the node, and returns false if that is at once. One that comes during a stop has its own time. */
+  admit(subscriber: Subscriber<never>): boolean {
+    const life$ = this.source.handlers.isStopping ? this.#life$ : this.#sharedLife$
+    return !life$.subscribe(subscriber).closed
+  }
+
+  /** The first run waits for no other reader. */
+  add(reader: Reader): void {
+    reader.rank = this.#rank++
+    this.#readers.add(reader)
+    const view = this.refresh()
+    if (view === undefined) this.#due.add(reader)
+    else this.source.core.inContext(() => this.#run(reader, view), undefined)
+  }
+
+  delete(reader: Reader): void {
+    if (!this.#readers.delete(reader)) return
+    this.#release(reader)
+    this.#due.delete(reader)
+    if (this.#readers.size === 0) this.#reset()
+    this.#worked$.next()
+  }
+
+  wake(reader: Reader): void {
+    this.#release(reader)
+    if (this.#readers.has(reader)) this.#due.add(reader)
+  }
+
+  /** Ends a run that began at `index`. With `pureQueries`, `read` repeats it on proxies. Returns whether the sleep relies on that option. */
+  sleep(
+    reader: Reader,
+    index: Index,
+    tracked: Tracked,
+    read?: (state: unknown) => unknown,
+  ): boolean {
+    if (!this.#running.delete(reader)) return false
+    const { settings, driver } = this.source
+    const { result, names, assumesPurity = false } = tracked
+    reader.index = index
+    if (index !== this.#view!.index && (!names || isWrittenAfter(driver.written, names, index))) {
+      this.wake(reader)
+      return false
+    }
+    const isTried =
+      settings.pureQueries && read !== undefined && this.#sleepers.watchReads(reader, read, result)
+    if (!isTried) this.#sleepers.watchNames(reader, names)
+    if (isTried || assumesPurity) this.#audit?.add(reader, result)
+    return isTried || assumesPurity
+  }
+
+  deliver(delivery: Delivery): void {
+    this.#deliveries.add(delivery)
+  }
+
+  /** Wakes the readers that the latest changes affect. Returns the view for a run, or `undefined` if none may be shown now. */
+  refresh(): View | undefined {
+    const { core } = this.source
+    if (this.#readers.size === 0 || !canRead(core, 0)) return void (this.#era = [])
+    const next = (this.#nextView ??= this.viewsOf(this.source))(this.#view)
+    if (next !== undefined) this.#advance(next)
+    return this.#view && !isRepairedAfter(this.source, this.#view.index) ? this.#view : undefined
+  }
+
+  /** Runs a slice, unless one runs or is scheduled. */
+  work(): void {
+    const view = this.refresh()
+    if (view !== undefined && !this.#isWorking && this.#pause === undefined) this.#slice(view)
+    this.#worked$.next()
+  }
+
+  #advance(view: View): void {
+    const { core, driver } = this.source
+    // A restore replaces the facts.
+    const era = [driver.facts(), driver.version(), core.state.comparison.repairedAt]
+    const isNewEra = era.some((mark, i) => mark !== this.#era[i])
+    if (isNewEra) this.#era = era
+    else if (view.index === this.#view?.index && Object.is(view.state, this.#view.state)) return
+    this.#view = view
+    const affected = this.#sleepers.advance(view, driver.written)
+    const woken = [...(isNewEra ? this.#readers : affected)].sort((a, b) => a.rank - b.rank)
+    for (const reader of woken) if (reader.watches !== undefined) this.wake(reader)
+  }
+
+  #slice({ index }: View): void {
+    const { scheduler } = this.source.settings
+    const [wasWorking, start] = [this.#isWorking, scheduler.now()]
+    if (start - this.#workedAt >= MIN_GAP_MS) this.#sliceEnd = start + MAX_BUSY_MS
+    this.#isWorking = true
+    const due = this.#due.values()
+    for (let runs = 1; this.#step(due) && this.#due.size + this.#deliveries.size > 0; runs++) {
+      if (runs < this.minRuns || this.#catchUps > 0 || scheduler.now() < this.#sliceEnd) continue
+      this.#pause = this.#later(0, () => this.#resume())
+      this.slowViews.onFullSlice(this.#readers.size, start)
+      break
+    }
+    this.#isWorking = wasWorking
+    this.#workedAt = scheduler.now()
+    if (this.#audit === undefined || this.#auditedAt === index) return
+    this.#auditedAt = index
+    const view = this.refresh()
+    if (view !== undefined) this.#audit.check(view)
+  }
+
+  /** Returns false if there is nothing to do now. */
+  #step(due: Iterator<Reader, undefined>): boolean {
+    // A subscriber can make the node take a step, or end it.
+    const view = this.refresh()
+    if (view === undefined) return false
+    for (const delivery of this.#deliveries) {
+      if (delivery()) return true
+      this.#deliveries.delete(delivery)
+    }
+    const mayWait = this.#catchUps === 0
+    if (this.#due.size === 0 || (mayWait && this.#running.size >= MAX_RUNNING)) return false
+    const reader = due.next().value!
+    this.#due.delete(reader)
+    const mayRest = mayWait && reader.restsUntil > this.#workedAt
+    const rest = mayRest ? reader.restsUntil - this.source.settings.scheduler.now() : 0
+    reader.restsUntil = -Infinity
+    if (rest > 0)
+      this.#resting.set(
+        reader,
+        this.#later(rest, () => this.wake(reader)),
+      )
+    else this.#run(reader, view)
+    return true
+  }
+
+  #run(reader: Reader, view: View): void {
+    this.#running.add(reader)
+    try {
+      reader.run(view)
+    } catch (error) {
+      reader.fail(error)
+    }
+  }
+
+  #later(ms: Millis, prepare: () => void): Subscription {
+    const { core, settings } = this.source
+    const work = (): void => (prepare(), this.work())
+    return settings.scheduler.schedule(() => core.inContext(work, undefined), ms)
+  }
+
+  #resume(): void {
+    this.#pause?.unsubscribe()
+    this.#pause = undefined
+    this.#workedAt = -Infinity
+  }
+
+  #release(reader: Reader): void {
+    this.#sleepers.delete(reader)
+    this.#audit?.delete(reader)
+    this.#running.delete(reader)
+    this.#resting.get(reader)?.unsubscribe()
+    this.#resting.delete(reader)
+  }
+
+  #reset(): void {
+    this.#resume()
+    this.#deliveries.clear()
+    this.#sleepers = new Sleepers()
+    this.#view = this.#nextView = undefined
+    this.#era = []
+  }
+
+  /** Completes when every subscriber has what this server has applied by now. Most machines answer at once. */
+  #catchUp(): Observable<unknown> {
+    const { core } = this.source
+    if (this.#readers.size === 0 || !canRead(core, 0)) return EMPTY
+    const { appliedIndex } = core.state
+    this.#catchUps++
+    this.#resume()
+    for (const reader of this.#resting.keys()) this.wake(reader)
+    const view = this.refresh()
+    // Also within a slice, whose subscriber ends the node.
+    if (view !== undefined) core.inContext(() => this.#slice(view), undefined)
+    return this.#worked$.pipe(
+      startWith(undefined),
+      first(() => this.#readers.size === 0 || !canRead(core, 0) || !this.#lacks(appliedIndex)),
+      finalize(() => this.#catchUps--),
+    )
+  }
+
+  #lacks(index: Index): boolean {
+    for (const readers of [this.#due, this.#running])
+      for (const reader of readers) if (reader.index < index) return true
+    return this.#deliveries.size > 0 || (this.#view?.index ?? -1) < index
+  }
+}

@@ -1,0 +1,150 @@
+import { Subject, takeUntil } from 'rxjs'
+import { combine, raft, type DurableMachine } from 'rxraft'
+import { coordinate, coordination } from 'rxraft/coordination'
+import { sqlite, type SqliteOptions } from 'rxraft/machine/sqlite'
+import { memory } from 'rxraft/storage/memory'
+import { machineLaws } from 'rxraft/testing'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { collect } from '../../node/streams/support.ts'
+import { drivers, temporaryPath } from './support.ts'
+
+type Result = { rows: unknown[]; run: number }
+type Counted = DurableMachine<string, unknown, string, Result>
+
+const MODULE = new URL('./counted.js', import.meta.url)
+const options = {
+  ...((await import(MODULE.href)) as SqliteOptions<string, unknown, string, Result>),
+}
+
+const TRACKED = ['users', 'todos', 'titles', 'history', 'other']
+const UNTRACKED = [
+  'search',
+  'sqlite_sequence',
+  "(select date('now') > '2000')",
+  '(select random() * 0)',
+]
+
+async function start(machine: Counted, more: object, storage = memory()) {
+  const node = raft({ id: 'a', machine, storage, strict: false, log: false, ...more })
+  node.connect()
+  onTestFinished(() => node.stop())
+  await node.ready()
+  return node
+}
+
+/** Watches tables during a change. Each view must then equal a fresh read, and exactly the expected ones must have run again. */
+async function expectRuns(
+  node: Awaited<ReturnType<typeof start>>,
+  sources: string[],
+  change: () => Promise<unknown>,
+  expected: string[],
+) {
+  const end$ = new Subject<void>()
+  const views = sources.map((source) => {
+    const sql = `select * from ${source}`
+    return { source, sql, seen: collect(node.liveQuery(sql).pipe(takeUntil(end$))) as Result[] }
+  })
+  const patience = { interval: 2, timeout: 20_000 }
+  const withRuns = (count: number) =>
+    views.filter(({ seen }) => seen.length >= count).map(({ source }) => source)
+  await expect.poll(() => withRuns(1), patience).toEqual(sources)
+  await change()
+  for (const { sql, seen } of views)
+    await expect.poll(() => seen.at(-1)?.rows, patience).toEqual((await node.read(sql)).rows)
+  await expect.poll(() => withRuns(2), patience).toEqual(expected)
+  end$.next()
+}
+
+/** A worker thread needs the compiled package. */
+async function inThread(): Promise<Counted> {
+  const { href } = new URL('../../../dist/machine/sqlite.js', import.meta.url)
+  const built = (await import(href)) as { sqlite: typeof sqlite }
+  return built.sqlite<string, unknown, string, Result>(temporaryPath(), MODULE)
+}
+
+it.each([...drivers, 'a worker thread' as const])(
+  'with pureQueries and %s, a command reruns the queries of the tables that it reaches',
+  async (driver) => {
+    const machine =
+      driver === 'a worker thread'
+        ? await inThread()
+        : sqlite(temporaryPath(), { ...options, driver })
+    const node = await start(machine, { pureQueries: true })
+    for (const [sql, reached] of Object.entries({
+      'insert into "OTHER" values (1)': ['other'],
+      "insert into users (name) values ('ada')": ['users', 'todos', 'titles', 'history'],
+      "insert into todos values (1, 'write')": ['todos', 'titles', 'history'],
+      'select * from users': [],
+      'delete from users': ['users', 'todos', 'titles', 'history'],
+      'drop view titles; create view titles as select n from other': TRACKED,
+      'update other set n = 2': ['titles', 'other'],
+    })) {
+      await expectRuns(node, [...TRACKED, ...UNTRACKED], () => node.apply(sql), [
+        ...reached,
+        ...UNTRACKED,
+      ])
+    }
+  },
+)
+
+it.each([false, true])(
+  'a job reruns no query of the application (pureQueries: %s)',
+  async (pureQueries) => {
+    const machine = combine(
+      { app: sqlite(temporaryPath(), options), ...coordination },
+      { main: 'app' },
+    )
+    const node = await start(machine, { pureQueries })
+    const queue = coordinate(node as never).queue('mails')
+    // The first job creates the table of jobs.
+    await queue.add(0)
+    const sources = ['users', 'other', 'search']
+    await expectRuns(node, sources, () => queue.add(1), [])
+    await expectRuns(
+      node,
+      sources,
+      () => node.apply('insert into other values (1)'),
+      pureQueries ? ['other', 'search'] : sources,
+    )
+  },
+)
+
+it('a migration reruns every query', async () => {
+  const [path, storage] = [temporaryPath(), memory()]
+  await (await start(sqlite(path, options), {}, storage)).stop()
+  const migrations = [...options.migrations!, 'insert into other values (1)']
+  const node = await start(sqlite(path, { ...options, migrations }), { pureQueries: true }, storage)
+  await expectRuns(node, TRACKED, () => node.promises.upgrade(), TRACKED)
+})
+
+describe('a query that reads an outside variable', () => {
+  const [command, query] = ['insert into other values (1)', 'select * from users']
+
+  it('ends with strict', async () => {
+    const node = await start(sqlite(temporaryPath(), options), { pureQueries: true, strict: true })
+    const seen = collect(node.liveQuery(query))
+    await node.apply(command)
+    await expect.poll(() => String(seen[1]), { timeout: 20_000 }).toContain(query)
+  })
+
+  it('fails machineLaws, which a pure one passes', async () => {
+    const laws: (() => Promise<void>)[] = []
+    const pure: typeof options = {
+      ...options,
+      query: (db, sql) => ({ rows: db.values(sql), run: 0 }),
+    }
+    const samples = {
+      commands: [command, command],
+      queries: [query, 'select * from other'],
+      pureQueries: true,
+    }
+    for (const own of [pure, options])
+      machineLaws<never, string, unknown, string, Result>(
+        (title, _, law) => title.includes('pureQueries') && laws.push(law),
+        (): Counted => sqlite(temporaryPath(), own),
+        samples,
+      )
+    await laws[0]!()
+    await expect(laws[1]!()).rejects.toThrow(query)
+  })
+})

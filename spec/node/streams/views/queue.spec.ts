@@ -1,0 +1,174 @@
+import { map, merge, noop, type Observable } from 'rxjs'
+import { combine, raft, type Machine } from 'rxraft'
+import { coordination, enqueue } from 'rxraft/coordination'
+import { describe, expect, it } from 'vitest'
+import { released } from '../../../../tools/rig/released.ts'
+import { VirtualCluster } from '../../../support/virtualCluster.ts'
+import { Servers } from '../../machines/durable/support.ts'
+import { account, collect, upTo } from '../support.ts'
+import { lone } from './support.ts'
+
+const sum = { ...account, query: (total: number, _: number) => total }
+
+type Node = ReturnType<typeof lone<number, number, number, number, number>>['node']
+
+describe.each<[string, (node: Node, i: number) => Observable<number>, number]>([
+  ['different queries', (node, i) => node.liveQuery(i), 4],
+  ['subscribers of one query', (node) => node.liveQuery(0), 4],
+  ['selectors', (node) => node.select((total) => total), 100],
+])('150 %s that take a millisecond each', (_, open, slice) => {
+  function start() {
+    const world = lone(sum)
+    const seen = upTo(150).map((i) =>
+      collect(open(world.node, i), (total) => (world.spend(1), total)),
+    )
+    world.spend(10)
+    return { ...world, seen, count: () => seen.filter((values) => values.length > 1).length }
+  }
+
+  it(`let a command finish after ${slice} of them, and never go back`, () => {
+    const { node, write, seen, count } = start()
+    let atResult = 0
+    write(1, () => {
+      atResult = count()
+      node.submit(1, { applied: noop, failed: noop })
+    })
+    expect(atResult).toBe(slice)
+    for (const values of seen) expect(values.join('')).toMatch(/^01?2$/)
+  })
+
+  it.each(['between two slices', 'within a slice'])('catch up when the node ends %s', (when) => {
+    const { node, write, count, spend } = start()
+    const end = () => node.connect().unsubscribe()
+    open(node, 151).subscribe((total) => total > 0 && end())
+    const last = collect(open(node, 152))
+    spend(10)
+    write(1, when === 'within a slice' ? noop : end)
+    expect([count(), last]).toEqual([150, [0, 1]])
+  })
+})
+
+it('a slow database gets 64 queries at a time', async () => {
+  const world = new Servers()
+  const answers: (() => void)[] = []
+  const server = world.add().start((machine) => ({
+    query: () => new Promise((resolve) => answers.push(() => resolve(machine.query!('list')))),
+  }))
+  const answerAll = async () => (
+    answers.splice(0).forEach((answer) => answer()),
+    world.advance(500, 100)
+  )
+  await server.append('x')
+  const seen = upTo(100).map((i) => collect(server.node.liveQuery(String(i))))
+  await answerAll()
+  await server.append('y')
+  for (const count of [64, 36]) {
+    expect(answers).toHaveLength(count)
+    await answerAll()
+  }
+  expect(seen).toEqual(seen.map(() => ['x', 'xy']))
+})
+
+describe('without pureQueries, a live query sees', () => {
+  it('a part that changes its state in place', () => {
+    const list = {
+      initial: [0],
+      apply: (all: number[], n: number) => [all, all.push(n)] as const,
+      query: (all: number[], _: null) => all,
+    }
+    const { node, write } = lone(combine({ list, sum }))
+    const seen = collect(node.liveQuery(['list', null]), String)
+    for (const n of [1, 2]) write(['list', n])
+    expect(seen).toEqual(['0', '0,1', '0,1,2'])
+  })
+
+  it('another part, through a wrapper of the combined machine', () => {
+    const whole = combine({ left: sum, right: sum }, { main: 'left' })
+    const query: typeof whole.query = (states) => states.right ?? 0
+    const { node, write } = lone({ ...whole, query })
+    const seen = collect(node.liveQuery(0))
+    write(['right', 1])
+    expect(seen).toEqual([0, 1])
+  })
+
+  it('a job that a command of another part adds', () => {
+    const apply: typeof sum.apply = (total, _, context) => (
+      enqueue(context, 'mails', 1),
+      [total, 0]
+    )
+    const [name, service] = Object.entries(coordination)[0]!
+    const query = (state: unknown) => state === service.initial
+    const parts = { app: { ...sum, apply }, [name]: { ...service, query } }
+    const { node, write } = lone(
+      combine(parts as never, { main: 'app' }) as Machine<
+        unknown,
+        unknown,
+        unknown,
+        unknown,
+        unknown
+      >,
+    )
+    const seen = collect(node.liveQuery([name, null]))
+    write(1)
+    expect(seen).toEqual([true, false])
+  })
+})
+
+it('a live query tells all contents apart, and emits no equal one', () => {
+  const results = () => [
+    undefined,
+    null,
+    NaN,
+    1,
+    '1',
+    [],
+    {},
+    [[], 1],
+    [[1]],
+    ['a', 1],
+    { a: 1 },
+    { b: 1 },
+    new Date(1),
+    new Date(2),
+    new Set([1]),
+    upTo(5_000),
+    upTo(5_001),
+  ]
+  const { node, write } = lone({ ...sum, query: (total: number, _: null) => results()[total >> 1] })
+  const seen = collect(node.liveQuery(null))
+  upTo(2 * results().length - 1).forEach(() => write(1))
+  expect(seen).toEqual(results())
+})
+
+it('views emit in the same frames as in release 0.6', async () => {
+  const draw = (create: typeof raft, options: object) => {
+    const servers = new VirtualCluster<number, number, number, number, number>()
+    const marbles: unknown[][] = []
+    const watch = (node: Node) => {
+      const all$ = merge(
+        node.select(String),
+        node.liveQuery(0),
+        node.liveQuery(1),
+        node.commits$.pipe(map(({ index }) => [index])),
+      )
+      marbles.push(collect(all$, (value) => [servers.clock.now(), value]))
+    }
+    for (const [i, id] of [...'abc'].entries()) {
+      servers.releases.set(id, create)
+      watch(
+        servers.restart(id, { machine: sum, members: [...'abc'], random: () => i / 3, ...options }),
+      )
+    }
+    servers.pass(500)
+    for (const gap of [0, 1, 1, 1, 2, 5, 0, 0, 1, 3, 50]) {
+      servers.node('a').submit(1, { applied: () => watch(servers.node('a')), failed: noop })
+      watch(servers.node('b'))
+      servers.pass(gap)
+    }
+    servers.stop()
+    return marbles
+  }
+  const old = (await import(await released('node/main.ts', '0.6'))) as { raft: typeof raft }
+  const expected = draw(old.raft, {})
+  for (const pureQueries of [false, true]) expect(draw(raft, { pureQueries })).toEqual(expected)
+})
