@@ -24,6 +24,7 @@ const ROWS = {
   ...eachCall((name) => ({ kind: 'call', instead: `await store.promises.${name}() instead` })),
   promises: { kind: 'plain', members: eachCall(() => ({ kind: 'promise' })) },
   watch: { kind: 'stream', takes: 2 },
+  connection$: { kind: 'stream', instead: false },
   close: { kind: 'plain' },
 } satisfies Record<string, BoundaryRow>
 

@@ -5,10 +5,11 @@ import {
   connect as connectTo,
   InvalidRequest,
   RaftError,
+  type ConnectedClient,
   type ConnectOptions,
   type LogEvent,
 } from 'rxraft/client'
-import { boundaryOf } from 'rxraft/internal'
+import { boundaryOf, linkDelays } from 'rxraft/internal'
 import type { Consistency, Index } from 'rxraft'
 import { withBoundary } from './clientRows.ts'
 import { commandCodec, resultCodec } from './store/codec.ts'
@@ -162,7 +163,7 @@ const LIST_BYTES = 1024 * 1024
 export function connect({
   cluster = 'rxraft',
   ...options
-}: StoreOptions): StoreClient & { readonly promises: StorePromises } {
+}: StoreOptions): StoreClient & ConnectedClient & { readonly promises: StorePromises } {
   const guarded = connectTo<Store, Command, Result, Query, QueryResult>({
     ...options,
     cluster,
@@ -170,6 +171,7 @@ export function connect({
     results: resultCodec(),
   })
   const client = boundaryOf(guarded)!.innerOf(guarded)
+  const delay = linkDelays.get(boundaryOf(guarded)!) ?? (() => 0)
   const now = (): number => (options.scheduler ?? performance).now()
   function send<T>(
     key: string,
@@ -181,10 +183,13 @@ export function connect({
     if (typeof condition !== 'object' || condition === null) {
       return client.propose(writeAt(condition ?? null), { timeout, project })
     }
-    const comparison = { key, expected: expectedBytes(condition), writeAt, now }
+    const comparison = { key, expected: expectedBytes(condition), writeAt }
+    const given = timeout ?? options.timeout
     return writeIfValue(client, {
       ...comparison,
-      timeout: timeout ?? options.timeout ?? TIMEOUT,
+      timeout: given ?? TIMEOUT,
+      isDefaultTimeout: given === undefined,
+      now: given === undefined ? () => now() - delay() : now,
     }).pipe(map((result) => project({ result })))
   }
   const store: StoreClient = {
@@ -204,7 +209,11 @@ export function connect({
       client.watch(prefix, from).pipe(map(({ item }: LogEvent<unknown>) => item as Change)),
     close: () => client.close(),
   }
-  return withBoundary(guarded, { ...store, promises: promisesOf(store) })
+  return withBoundary(guarded, {
+    ...store,
+    connection$: client.connection$,
+    promises: promisesOf(store),
+  })
 }
 
 const promisesOf = (store: StoreClient): StorePromises => ({

@@ -1,5 +1,6 @@
 import { concatMap, defer, of, type Observable } from 'rxjs'
 import { Timeout, type Client } from 'rxraft/client'
+import { IS_DEFAULT_TIMEOUT } from 'rxraft/internal'
 import type { Command, Query, QueryResult, Result, Version, Write } from './store/types.ts'
 
 interface Comparison {
@@ -8,6 +9,7 @@ interface Comparison {
   /** The write, on the condition that the key has this version. */
   readonly writeAt: (version: Version) => Write
   readonly timeout: number
+  readonly isDefaultTimeout: boolean
   readonly now: () => number
 }
 
@@ -17,12 +19,15 @@ interface Comparison {
  */
 export function writeIfValue(
   client: Pick<Client<Command, Result, Query, QueryResult>, 'propose' | 'query'>,
-  { key, expected, writeAt, timeout, now }: Comparison,
+  { key, expected, writeAt, timeout, isDefaultTimeout, now }: Comparison,
 ): Observable<Result> {
   // All subscriptions share the write that may take effect, so that `retry()` applies it once.
   let open$: Observable<Result> | undefined
   const attempt = (deadline: number): Observable<Result> => {
-    const left = (): number => Math.ceil(Math.max(1, deadline - now()))
+    const left = () => ({
+      timeout: Math.ceil(Math.max(1, deadline - now())),
+      ...(isDefaultTimeout && { [IS_DEFAULT_TIMEOUT]: true }),
+    })
     const finish = (write$: Observable<Result>): Observable<Result> =>
       write$.pipe(
         concatMap((result) => {
@@ -33,13 +38,13 @@ export function writeIfValue(
         }),
       )
     if (open$ !== undefined) return finish(open$)
-    return client.query({ type: 'get', key }, { timeout: left() }).pipe(
+    return client.query({ type: 'get', key }, left()).pipe(
       concatMap(({ items: [item] }) => {
         if (open$ !== undefined) return finish(open$)
         if (item === undefined || !isEqual(item.value, expected)) {
           return of<Result>({ ok: false, reason: 'condition', version: item?.version ?? 0 })
         }
-        const options = { timeout: left(), project: resultOf }
+        const options = { ...left(), project: resultOf }
         return finish((open$ = client.propose(writeAt(item.version), options)))
       }),
     )

@@ -34,9 +34,9 @@ function isChecked(target: Target): boolean {
 }
 
 /** Emits if the machine has coordination, and otherwise errors with `ConfigError`. */
-export function checkMachine(target: Target, timeout = Infinity): Observable<unknown> {
+export function checkMachine(target: Target, options = { timeout: Infinity }): Observable<unknown> {
   if (isChecked(target)) return of(true)
-  return defer(() => ask(target, timeout)).pipe(
+  return defer(() => ask(target, options)).pipe(
     map((answer) => typeof (answer as Partial<Clock> | null | undefined)?.ticks === 'number'),
     catchError((error: unknown) => {
       if (isOfMachine(error)) return of(false)
@@ -54,10 +54,10 @@ export function checkMachine(target: Target, timeout = Infinity): Observable<unk
 /** Makes a call once the machine has passed `checkMachine`. */
 export const ifCoordinating = <T>(
   target: Target,
-  timeout: number,
+  options: { timeout: number },
   call: () => Observable<T>,
 ): Observable<T> =>
-  isChecked(target) ? call() : checkMachine(target, timeout).pipe(concatMap(call))
+  isChecked(target) ? call() : checkMachine(target, options).pipe(concatMap(call))
 
 /**
  * Rejects with `ConfigError` if the machine of a node lacks coordination. It needs no cluster.
@@ -67,10 +67,10 @@ export async function checkCoordination(node: Node): Promise<void> {
   await lastValueFrom(checkMachine(node))
 }
 
-const ask = (target: Target, timeout: number): Observable<unknown> =>
+const ask = (target: Target, options: { timeout: number }): Observable<unknown> =>
   'submit' in target
     ? target.tools!.askMachine([PART, EMPTY_CLOCK])
-    : boundaryOf(target)!.inner(target, 'query')([PART, EMPTY_CLOCK], { timeout })
+    : boundaryOf(target)!.inner(target, 'query')([PART, EMPTY_CLOCK], options)
 
 /** What a `query` throws, as its node or a client shows it. Other errors say nothing about the machine. */
 const MACHINE_CODES: readonly unknown[] = ['error', 'sql', 'config']

@@ -39,7 +39,7 @@ export interface CoordinateOptions {
   readonly grace?: number
   /** An unknown option of a call throws `ConfigError`. Default: `false`, which warns once. */
   readonly strict?: boolean
-  /** Milliseconds that a command or query may take, in calls that return a promise. Default: 10,000. */
+  /** Milliseconds that a command or query may take, in calls that return a promise. Default: 10,000, and more while a client's slow link makes progress. */
   readonly timeout?: number
   /** Clock and timers. Default: those of the node, or real ones. */
   readonly scheduler?: SchedulerLike
@@ -109,10 +109,7 @@ export function coordinate(
   const checkNames = createNameCheck(strict)
   checkNames('coordinate', options)
   const { tracer, scheduler } = options
-  const cluster =
-    'submit' in target
-      ? nodeTarget(target, scheduler)
-      : clientTarget(target, options.crashTimeout === undefined, scheduler)
+  const cluster = 'submit' in target ? nodeTarget(target, scheduler) : clientTarget(target, options)
   const { label = cluster.label } = options
   // Only the second rules keep the trace of a job.
   const link = new Link(cluster, timeout, tracer ? RULES.second : RULES.first)

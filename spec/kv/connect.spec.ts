@@ -48,6 +48,14 @@ it('a value can be read with its version until it is deleted', async () => {
   expect(await firstValueFrom(client.delete('greeting'))).toBe(false)
 })
 
+it('connection$ follows the connection until the client is closed', async () => {
+  const { client, put } = await open()
+  const seen = firstValueFrom(client.connection$.pipe(toArray()))
+  await put('a', '1')
+  client.close()
+  expect((await seen).map(({ state }) => state)).toEqual(['connecting', 'connected', 'closed'])
+})
+
 it('a failed condition is an error with the current version', async () => {
   const { client, put } = await open()
   const version = await put('a', '1')

@@ -1,5 +1,6 @@
 import type { Unsubscribable } from 'rxjs'
 import type { DeadlineObserver, Deadlines } from '../../../lib/support/deadlines.ts'
+import { IS_DEFAULT_TIMEOUT } from '../../../lib/support/linkDelay.ts'
 
 const DEFAULT_TIMEOUT_MS = 10_000
 
@@ -22,12 +23,16 @@ export function callTimeouts(
   deadlines: Deadlines,
   link: Link,
   ofClient: number | undefined,
-): (ofCall?: number) => CallTimeout {
+): (ofCall?: { readonly timeout?: number | undefined }) => CallTimeout {
   const byDefault: CallTimeout = {
     ms: DEFAULT_TIMEOUT_MS,
     deadlines: { set: (ms, observer) => new ExtendedDeadline(deadlines, link, observer, ms) },
   }
-  return (ms = ofClient) => (ms === undefined ? byDefault : { ms, deadlines })
+  return (ofCall = {}) => {
+    const { timeout: ms = ofClient } = ofCall
+    if (ms === undefined) return byDefault
+    return { ms, deadlines: IS_DEFAULT_TIMEOUT in ofCall ? byDefault.deadlines : deadlines }
+  }
 }
 
 class ExtendedDeadline implements DeadlineObserver, Unsubscribable {

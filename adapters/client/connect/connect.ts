@@ -7,6 +7,8 @@ import type { Awaitable, DurableMachine } from '../../../lib/types/durableMachin
 import type { Machine } from '../../../lib/types/machine.ts'
 import type { TcpOptions } from '../../transport/tcp/settings.ts'
 import { Announcement } from './announcements.ts'
+import { boundaryOf } from '../../../lib/boundary/boundary.ts'
+import { linkDelays } from '../../../lib/support/linkDelay.ts'
 import { callTimeouts } from './callTimeouts.ts'
 import { liveQuery } from './liveQuery.ts'
 import { RequestRouter } from './requestRouter.ts'
@@ -114,7 +116,7 @@ export function createClient<S, C, R, Q, A>(
     connection$: router.pool.status$,
     propose: (command, given = {}) => {
       const { project = sameValue } = given
-      const timeout = timeoutOf(given.timeout)
+      const timeout = timeoutOf(given)
       const bytes = tryEncode(codec, command)
       if (bytes instanceof RaftError) return throwError(() => bytes)
       const pending = new PendingProposal<R>(bytes, router)
@@ -124,7 +126,7 @@ export function createClient<S, C, R, Q, A>(
     },
     query: (question, given = {}) => {
       const { consistency = 'linearizable' } = given
-      const timeout = timeoutOf(given.timeout)
+      const timeout = timeoutOf(given)
       const bytes = tryEncode(queries, question)
       if (bytes instanceof RaftError) return throwError(() => bytes)
       return new Observable((subscriber) => {
@@ -147,7 +149,9 @@ export function createClient<S, C, R, Q, A>(
       deadlines.stop()
     },
   }
-  return withBoundary(client, scheduler, options.strict)
+  const guarded = withBoundary(client, scheduler, options.strict)
+  linkDelays.set(boundaryOf(guarded)!, () => router.pool.delay)
+  return guarded
 }
 
 /** The default of `project`. */

@@ -14,7 +14,7 @@ import {
   type SchedulerLike,
 } from 'rxjs'
 import { isRaftError } from 'rxraft'
-import { Boundary, boundaryOf } from 'rxraft/internal'
+import { Boundary, boundaryOf, IS_DEFAULT_TIMEOUT, linkDelays } from 'rxraft/internal'
 import { randomName, runtime } from '../ambient.ts'
 import { ifCoordinating } from '../checkMachine.ts'
 import { PART, type Topic } from '../protocol.ts'
@@ -43,14 +43,21 @@ const monotonicScheduler: SchedulerLike = {
 /** A report of death concerns a whole presence, so coordinators that differ in `needsProof` cannot share one. */
 const presences: Record<'proven' | 'any', Presences> = { proven: new WeakMap(), any: new WeakMap() }
 
-/** The cluster, as a client reaches it. With `needsProof`, a hang-up that a proxy may have caused frees nothing. */
-export function clientTarget(
-  client: CoordinationClient,
-  needsProof: boolean,
-  given?: SchedulerLike,
-): Target {
-  const scheduler = given ?? monotonicScheduler
+/** The options of `coordinate`, as the user has given them. */
+interface Given {
+  readonly crashTimeout?: number
+  readonly timeout?: number
+  readonly scheduler?: SchedulerLike
+}
+
+/** The cluster, as a client reaches it. */
+export function clientTarget(client: CoordinationClient, given: Given): Target {
+  const scheduler = given.scheduler ?? monotonicScheduler
   const boundary = boundaryOf(client) ?? new Boundary({ scheduler })
+  const needsProof = given.crashTimeout === undefined
+  const delay = given.timeout === undefined ? linkDelays.get(boundary) : undefined
+  const within = (timeout: number) =>
+    delay ? { timeout, [IS_DEFAULT_TIMEOUT]: true } : { timeout }
   const changes = (topic: Topic) => changesOf(client, topic, scheduler)
   return {
     // Deno asks for permission to read the name of the host.
@@ -65,17 +72,18 @@ export function clientTarget(
     ),
     stopped$: NEVER,
     rules: 0,
+    delay: delay ?? (() => 0),
     monotonicNow: () => scheduler.now(),
     propose: (command, timeout) =>
-      ifCoordinating(client, timeout, () =>
-        boundary.inner(client, 'propose')([PART, command], { timeout }),
+      ifCoordinating(client, within(timeout), () =>
+        boundary.inner(client, 'propose')([PART, command], within(timeout)),
       ).pipe(
         map(({ result }) => result),
         explainRefusals,
       ),
     query: (query, timeout) =>
-      ifCoordinating(client, timeout, () =>
-        boundary.inner(client, 'query')([PART, query], { timeout }),
+      ifCoordinating(client, within(timeout), () =>
+        boundary.inner(client, 'query')([PART, query], within(timeout)),
       ).pipe(explainRefusals),
     changes,
     askForTime: () =>

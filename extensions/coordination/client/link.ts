@@ -147,6 +147,17 @@ export class Link {
     return this.#pending !== undefined
   }
 
+  /** Emits when `timeout` has passed. */
+  deadline(ms = this.timeout): Observable<unknown> {
+    return defer(() => {
+      const before = this.target.delay()
+      return timer(ms, this.scheduler).pipe(
+        map(() => this.target.delay() - before),
+        concatMap((extension) => (extension > 0 ? this.deadline(extension) : of(true))),
+      )
+    })
+  }
+
   /** Applies a command once. */
   send<T extends CommandType>(
     command: Command<T> & { type: T },
@@ -182,7 +193,7 @@ export class Link {
       const probes$ =
         probes ?? laterProbes(this.#attempts.count(this.#probe(), wanted), this.scheduler)
       const failure$ = throwError(() => this.#attempts.errorAfter(this.timeout, wanted))
-      return untilUpgraded(probes$, timer(this.timeout, this.scheduler), wanted).pipe(
+      return untilUpgraded(probes$, this.deadline(), wanted).pipe(
         concatMap(() => (this.rules >= wanted ? call : failure$)),
       )
     })

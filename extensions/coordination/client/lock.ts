@@ -160,10 +160,11 @@ class LockClaim<T> implements ClaimObserver {
     this.subscriber.add(() => this.#release())
     this.subscriber.add(link.stopped$.subscribe({ next: this.#onStop, error: this.#fail }))
     if (this.wait === undefined) this.#phase.add(warnIfNested(link, this.context))
-    else if (this.wait !== Infinity) {
+    else if (this.wait === 0) {
       // One try needs an answer of the cluster, too.
-      const limit = this.wait === 0 ? link.timeout : this.wait
-      this.#phase.add(link.scheduler.schedule(() => this.#onBusy(limit), limit))
+      this.#phase.add(link.deadline().subscribe(() => this.#onBusy(link.timeout)))
+    } else if (this.wait !== Infinity) {
+      this.#phase.add(link.scheduler.schedule(() => this.#onBusy(this.wait!), this.wait))
     }
     this.#acquire()
   }

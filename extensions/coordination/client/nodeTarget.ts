@@ -30,16 +30,19 @@ export function nodeTarget(node: CoordinationNode, given?: SchedulerLike): Targe
     })),
     stopped$: server.stopped$,
     rules: server.rules,
+    delay: () => 0,
     monotonicNow: () => node.scheduler.now(),
     propose(command, ms) {
       const fail = () => throwError(() => new Timeout(ms, 'unknown'))
       const inner = { submit: boundary.inner(node, 'submit') }
-      return ifCoordinating(node, ms, () => submitTo(inner, command)).pipe(
+      return ifCoordinating(node, { timeout: ms }, () => submitTo(inner, command)).pipe(
         ms === Infinity ? identity : timeout({ first: ms, scheduler, with: fail }),
       )
     },
     query: (query, ms) =>
-      ifCoordinating(node, ms, () => boundary.inner(node, 'query')([PART, query], { timeout: ms })),
+      ifCoordinating(node, { timeout: ms }, () =>
+        boundary.inner(node, 'query')([PART, query], { timeout: ms }),
+      ),
     changes: (topic) => server.changes(topic),
     askForTime: () => server.time$,
     onStop: (task) => node.onStop?.(task) ?? Subscription.EMPTY,

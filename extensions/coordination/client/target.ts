@@ -18,6 +18,8 @@ export interface Target {
   readonly rules: number
   /** A client has no machine, and no stop that ends its views. */
   readonly tools?: Pick<NodeTools, 'askMachine' | 'viewEnd$'> | undefined
+  /** All milliseconds so far that `timeout` does not count, because a slow link was making progress. */
+  delay(): number
   monotonicNow(): number
   propose(command: Command, ms: number): Observable<unknown>
   query(query: Query, ms: number): Observable<unknown>
