@@ -67,6 +67,7 @@ import {
   trace,
 } from './calls/views.ts'
 import { checkNames } from '../lib/options/names.ts'
+import { refuseRealTimeInRun } from '../lib/support/virtualRun.ts'
 import { createTools } from './calls/tools.ts'
 import { withUsedCommands } from './machines/usedCommands.ts'
 import { Bookmarks } from './machines/replay/bookmarks.ts'
@@ -268,6 +269,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
     onStop: (task) => work.add(task),
     stop,
     connect: () => {
+      refuseRealTimeInRun(settings.scheduler)
       listenForSignals(wrapped, settings.handleSignals, work.calls)
       return core.connect(driver.released)
     },

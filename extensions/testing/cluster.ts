@@ -1,22 +1,27 @@
 import {
   asapScheduler,
   combineLatest,
+  concat,
   distinctUntilChanged,
-  EMPTY,
   from,
   map,
   NEVER,
+  shareReplay,
   Subject,
   Subscription,
   take,
-  tap,
   VirtualTimeScheduler,
   type Observable,
   type ObservableInput,
   type SchedulerLike,
 } from 'rxjs'
 import { memory } from '../../adapters/storage/memory.ts'
-import { network } from '../../adapters/transport/memory.ts'
+import {
+  network,
+  type Cut,
+  type NetworkOptions,
+  type Partition,
+} from '../../adapters/transport/memory.ts'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { NodeId } from '../../lib/protocol/types.ts'
 import { monotonicScheduler } from '../../lib/support/monotonic.ts'
@@ -30,7 +35,8 @@ import { reportUnhandledError } from '../../lib/support/report.ts'
 import { testSchedulerClock } from './marbles/testSchedulerClock.ts'
 import type { ClusterOptions, MachinePerStart, SizedOptions } from './clusterOptions.ts'
 import { clusterDefaults } from './marbles/clusterDefaults.ts'
-import { slowServers } from './marbles/slowDisks.ts'
+import { DrawnFaults } from './marbles/drawnFaults.ts'
+import { checkEnd, checkId, checkInputs, resultOf } from './marbles/inputChecks.ts'
 import { seeded } from './seeded.ts'
 import { TestServer } from './server.ts'
 import { checkNames, optionsFor } from '../../lib/options/names.ts'
@@ -164,29 +170,41 @@ export function cluster(given: number | object, more: object = {}): ClusterWith<
   return createCluster(options as ClusterOptions<unknown, unknown, unknown>)
 }
 
-/** Clusters whose servers have never started. */
-export const unconnected = /* @__PURE__ */ new WeakSet<object>()
-
 function createCluster<S, C, R, Q, A>(
   options: ClusterOptions<S, C, R, Q, A>,
 ): Cluster<C, R, Q, A, S> {
   checkNames('cluster', options, options.strict)
   const ids = [...options.ids, ...(options.joining ?? [])]
+  const clock = testSchedulerClock()
+  checkInputs(options, ids, clock !== undefined)
   if (options.ids.length === 0) throw new ConfigError('ids', ids, 'one name at least')
-  const make = nodeFactories(options)
+  const scheduler = options.scheduler ?? clock ?? monotonicScheduler
+  const faults: DrawnFaults = new DrawnFaults(options, ids, () =>
+    ids.some((id) => servers.get(id)!.hasRun),
+  )
+  const net = networkFaults(faults, ids, options.link)
+  const make = nodeFactories({ ...options, ...net }, scheduler)
   const failed$ = new Subject<Failure>()
   const failed = (id: NodeId) => (error: unknown) => {
     if (failed$.observed) failed$.next({ id, error })
     else reportUnhandledError(error)
   }
   const servers = new Map(ids.map((id) => [id, new TestServer(make(id), failed(id))]))
+  const joinTest = (): boolean => {
+    const isInRun = faults.joinTest()
+    if (!isInRun || scheduler !== monotonicScheduler) return isInRun
+    return faults.checked(() => {
+      throw new ConfigError('the cluster', 'in real time', 'created inside testScheduler.run()')
+    })
+  }
   const find = (id: NodeId): TestServer<C, R, Q, A, S> => {
-    checkId(ids)(id)
+    joinTest()
+    checkId(ids, id)
     return servers.get(id)!
   }
   let running: Subscription | undefined
 
-  const created: Cluster<C, R, Q, A, S> = {
+  return {
     ids,
     node: (id) => find(id).node,
     watch: (id, look) => find(id).watch(look),
@@ -198,52 +216,75 @@ function createCluster<S, C, R, Q, A>(
     failures$: failed$.asObservable(),
     connect: (until$ = NEVER) => {
       if (running !== undefined) return running
-      unconnected.delete(created)
-      running = runServers([...servers.values()], until$)
+      faults.checked(() => checkEnd(until$, options, ids, joinTest()))
+      const end$ = concat(from(until$).pipe(take(1)), faults.overtime$)
+      running = runServers([...servers.values()], faults, end$)
       running.add(() => failed$.complete())
-      running.add(from(options.crash$ ?? EMPTY).subscribe((id) => find(id).crash()))
-      running.add(from(options.restart$ ?? EMPTY).subscribe((id) => find(id).start()))
+      faults.stream('crash$', (id: NodeId) => find(id).crash()).subscribe()
+      faults.stream('restart$', (id: NodeId) => find(id).start()).subscribe()
       return running
     },
   }
-  unconnected.add(created)
-  return created
 }
 
-/** Starts the servers. They stop when the subscription ends, or when `until$` emits or completes. */
+/** Starts the servers. They stop when the subscription ends, or when `end$` completes. */
 function runServers(
   servers: readonly Pick<TestServer<never, never, never, never, never>, 'start' | 'stop'>[],
-  until$: ObservableInput<unknown>,
+  faults: DrawnFaults,
+  end$: Observable<unknown>,
 ): Subscription {
-  const running = new Subscription(() => servers.forEach((server) => server.stop()))
+  const running = new Subscription(() => {
+    faults.onStop()
+    for (const server of servers) server.stop()
+  })
+  faults.onStart()
   for (const server of servers) server.start()
   const end = (): void => running.unsubscribe()
-  running.add(from(until$).pipe(take(1)).subscribe({ complete: end }))
+  running.add(end$.subscribe({ complete: end }))
   return running
+}
+
+/** The network keeps its faults, and follows their diagrams, also while all servers are down. */
+function networkFaults(faults: DrawnFaults, ids: readonly NodeId[], link: NetworkOptions['link']) {
+  const separates = (groups: Partition) =>
+    groups?.length ? groups.some(({ length }) => length > 0 && length < ids.length) : undefined
+  const cutsAny = (cuts: readonly Cut[]) =>
+    cuts.length > 0 ? cuts.some(([from, to]) => from !== to) : undefined
+  return {
+    partitions$: faults.stream('partitions$', separates).pipe(shareReplay(1)),
+    cuts$: faults.stream('cuts$', cutsAny).pipe(shareReplay(1)),
+    ...(link && {
+      link: (from: NodeId, to: NodeId) =>
+        faults.checked(() => resultOf('link', () => link(from, to))),
+    }),
+  }
 }
 
 /** Returns, for each server, a function that creates its node. */
 function nodeFactories<S, C, R, Q, A>(
   options: ClusterOptions<S, C, R, Q, A>,
+  scheduler: SchedulerLike,
 ): (id: NodeId) => () => RaftNode<C, R, Q, A, S> {
   const { storage = () => memory(), seed = 1, joining = [] } = options
   const ids = [...options.ids, ...joining]
-  slowServers.get(storage)?.forEach(checkId(ids))
   const { random = (id) => seeded(Math.imul(seed, 0x9e3779b1) + ids.indexOf(id)) } = options
-  const scheduler = options.scheduler ?? testSchedulerClock() ?? monotonicScheduler
   const turns = options.turnScheduler ?? endOfTurn(scheduler)
-  const { partitions$ = [], cuts$ = [] } = options
   const net = network({
     reportsCrashes: true,
     ...optionsFor('network', options),
-    partitions$: from(partitions$).pipe(tap((groups) => groups?.flat().forEach(checkId(ids)))),
-    cuts$: from(cuts$).pipe(tap((cuts) => cuts.flat().forEach(checkId(ids)))),
     scheduler: turns,
   })
   return (id) => {
     const members = joining.includes(id) ? [] : options.ids
     const witnesses = joining.includes(id) ? [] : (options.witnesses ?? [])
-    const own = { id, members, storage: storage(id), random: random(id), turns, scheduler }
+    const own = {
+      id,
+      members,
+      storage: resultOf('storage', () => storage(id)),
+      random: resultOf('random', () => random(id)),
+      turns,
+      scheduler,
+    }
     let restarts = 0
     return () =>
       raft({
@@ -262,13 +303,6 @@ const machineOf = <M extends object>(given: M, id: NodeId, restarts: number): M 
   typeof given === 'function' && !('initial' in given)
     ? (given as MachinePerStart<M>['machine'])(id, restarts)
     : given
-
-/** Throws on an unknown id: otherwise a typo in a fault would silently have no effect. */
-const checkId =
-  (ids: readonly NodeId[]) =>
-  (id: NodeId): void => {
-    if (!ids.includes(id)) throw new ConfigError('id', id, `one of ${ids.join(', ')}`)
-  }
 
 /** A virtual clock that a test flushes by hand has to run the ends of turns, too. */
 const endOfTurn = (scheduler: SchedulerLike): SchedulerLike =>

@@ -19,9 +19,9 @@ export interface ClusterOptions<S, C, R, Q = never, A = never>
    * Default: `memory()`.
    */
   readonly storage?: (id: NodeId) => Storage
-  /** Crashes a server whenever its id is emitted. Ignored if the server is down. */
+  /** Crashes a server whenever its id is emitted. */
   readonly crash$?: ObservableInput<NodeId>
-  /** Restarts a server with its disk whenever its id is emitted. Ignored if the server runs. */
+  /** Restarts a server that has crashed, failed or stopped, with its disk, whenever its id is emitted. */
   readonly restart$?: ObservableInput<NodeId>
   /** Seed of all random numbers. In virtual time, equal seeds give equal runs. Default: 1. */
   readonly seed?: number

@@ -8,6 +8,9 @@ export class TestServer<C, R, Q, A, S> {
   readonly #node$: BehaviorSubject<RaftNode<C, R, Q, A, S> | undefined>
   #node: RaftNode<C, R, Q, A, S>
   #running: Subscription | undefined
+  #hasCrashed = false
+  /** Also true if the test has connected the node itself. */
+  hasRun = false
 
   constructor(
     private readonly make: () => RaftNode<C, R, Q, A, S>,
@@ -21,16 +24,25 @@ export class TestServer<C, R, Q, A, S> {
     return this.#node
   }
 
-  start(): void {
-    if (this.#running !== undefined) return
+  /** Returns `false` if the server runs already. */
+  start(): boolean {
+    // The test has called `stop()` of the node.
+    if (this.#running?.closed === true) this.#onStopped()
+    if (this.#running !== undefined) return false
     if (this.#node$.value === undefined) this.#node$.next((this.#node = this.#createNode()))
     this.#running = this.#node.connect()
+    this.#hasCrashed = false
+    return true
   }
 
-  crash(): void {
-    if (this.#running === undefined) return
+  /** Returns `false` if the server has crashed already. A node that has failed or stopped leaves a process to crash. */
+  crash(): boolean {
+    if (this.#hasCrashed) return false
+    this.#hasCrashed = true
+    if (this.#running === undefined) return true
     this.#running.unsubscribe()
     this.#onStopped()
+    return true
   }
 
   /** Stops the server for good. */
@@ -68,6 +80,7 @@ export class TestServer<C, R, Q, A, S> {
     // Subscribe before anyone else, so that watchers see the server as down and do not get its error.
     node.trace$.subscribe({
       next: (trace) => {
+        this.hasRun = true
         if (trace.type === 'notice' && trace.code === 'diverged') this.onError(trace.cause)
       },
       error: (error: unknown) => {

@@ -65,8 +65,8 @@ export class VirtualCluster<S, C, R, Q = never, A = never> {
   }
 
   /** Does nothing if the server runs. */
-  start = (id: NodeId): void => this.#servers.get(id)!.start()
-  crash = (id: NodeId): void => this.#servers.get(id)?.crash()
+  start = (id: NodeId): void => void this.#servers.get(id)!.start()
+  crash = (id: NodeId): void => void this.#servers.get(id)?.crash()
   stop = (): void => this.#servers.forEach((server) => server.stop())
   partition = (groups: Partition): void => this.#partitions$.next(groups)
 

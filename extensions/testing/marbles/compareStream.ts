@@ -1,6 +1,7 @@
 import { asyncScheduler, type Observable } from 'rxjs'
 import type { Millis } from '../../../lib/protocol/types.ts'
 import { diffMarbles, type Marks } from './diffMarbles.ts'
+import type { MarbleTest } from './marbleTest.ts'
 
 /** A character of a marble diagram and its time. */
 export type DrawnEvent = readonly [at: Millis, character: string]
@@ -9,26 +10,39 @@ export type DrawnEvent = readonly [at: Millis, character: string]
 export const END = '|'
 export const ERROR = '#'
 
+/** Character for a value or a server that has no other. */
+export const UNKNOWN = '?'
+
+/** Whether a text stays one marble when it is pasted between quotes. */
+export const isPrintable = (text: string): boolean =>
+  text.length === 1 && /[^-#|()'\\\s\p{C}]/u.test(text)
+
 /** The expected diagram. */
 interface ExpectedDiagram {
   readonly changes: readonly DrawnEvent[]
   /** Length in ms. */
   readonly length: Millis
   readonly draw: (changes: readonly DrawnEvent[]) => Marks
+  /** Finds better characters for an error. */
+  readonly relabel?: (seen: readonly DrawnEvent[]) => readonly DrawnEvent[]
 }
 
-/** Compares the stream with the diagram twice: at the end of the diagram, and when the stream ends. */
+/** Compares the stream with the diagram twice: at the end of the diagram, and when the stream ends. An error shows the whole stream. */
 export function compareStream(
-  { changes: expected, length, draw }: ExpectedDiagram,
+  test: MarbleTest,
+  { changes: expected, length, draw, relabel = (seen) => seen }: ExpectedDiagram,
   letter$: Observable<string>,
-  fail: (text: string) => void,
+  errorOf: (text: string) => Error,
 ): void {
   const start = asyncScheduler.now()
+  const [end = length] = expected.find(([, it]) => it === END || it === ERROR) ?? []
+  test.assertedUntil = Math.max(test.assertedUntil, start + end)
   const seen: DrawnEvent[] = []
   const note = (character: string): number => seen.push([asyncScheduler.now() - start, character])
   const compare = (until: Millis): void => {
     const text = diffMarbles(draw(expected), draw(seen.filter(([at]) => at < until)))
-    if (text !== undefined) fail(text)
+    if (text !== undefined)
+      test.fail(() => errorOf(diffMarbles(draw(expected), draw(relabel(seen))) ?? text))
   }
   letter$.subscribe({
     next: (character) => {

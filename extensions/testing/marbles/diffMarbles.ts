@@ -4,8 +4,11 @@ export type Marks = readonly (readonly [column: number, character: string])[]
 /** Shortest run of empty columns that is printed as a time. */
 const MIN_QUIET_COLUMNS = 24
 
-/** A diagram that prints wider than this is cut to the part around its first difference. */
-const MAX_WIDTH = 200
+/** A terminal wraps wider diagrams, so the error also names the column of the difference. */
+const LINE_WIDTH = 100
+
+/** Nobody pastes a wider diagram, so the error prints none. */
+const MAX_WIDTH = 10_000
 
 /** What both diagrams print from a column on: a character each, or the same time. */
 type Cell = readonly [column: number, expected: string, actual: string]
@@ -26,20 +29,27 @@ export function diffMarbles(expected: Marks, actual: Marks): string | undefined 
     .sort((a, b) => a - b)
     .map((column): Cell => [column, rows[0].get(column) ?? '-', rows[1].get(column) ?? '-'])
     .filter(([, one, other]) => one !== '-' || other !== '-')
-  const first = marked.findIndex(isDifferent)
-  if (first < 0) return undefined
-  // Each mark takes a character at least, so no others can be printed.
-  const from = Math.max(0, first - MAX_WIDTH)
-  const start = from === 0 ? 0 : marked[from]![0]
-  return print(withQuietColumns(marked.slice(from, first + MAX_WIDTH + 1), start))
+  const first = marked.find(isDifferent)
+  if (first === undefined) return undefined
+  const cells = withQuietColumns(marked.slice(0, MAX_WIDTH + 1)).map(spaced)
+  const { length } = textOf(cells, 1)
+  const where = `  the first difference is at ${first[0]} ms: ${first[2]} in place of ${first[1]}`
+  if (length > MAX_WIDTH) return `${where}. The diagrams are too long to print`
+  const indent = ' '.repeat(textOf(cells.slice(0, cells.findIndex(isDifferent)), 1).length)
+  return [
+    `  expected  '${textOf(cells, 1)}'`,
+    `  but was   '${textOf(cells, 2)}'`,
+    `             ${indent}^`,
+    ...(length > LINE_WIDTH ? [where] : []),
+  ].join('\n')
 }
 
 const isDifferent = ([, one, other]: Cell): boolean => one !== other
 
 /** Fills the gaps between marks with dashes, or a long gap with its time. */
-function withQuietColumns(marked: readonly Cell[], start: number): Cell[] {
+function withQuietColumns(marked: readonly Cell[]): Cell[] {
   const cells: Cell[] = []
-  let next = start
+  let next = 0
   for (const cell of marked) {
     const quiet = cell[0] - next
     const time = `${next === 0 ? '' : ' '}${quiet}ms `
@@ -51,31 +61,13 @@ function withQuietColumns(marked: readonly Cell[], start: number): Cell[] {
   return cells
 }
 
-function print(cells: readonly Cell[]): string {
-  const first = cells.findIndex(isDifferent)
-  const isWhole = textOf(cells, 1).length <= MAX_WIDTH
-  const from = isWhole ? 0 : first - fitting(cells.slice(0, first).reverse())
-  const to = isWhole ? cells.length : first + fitting(cells.slice(first))
-  const shown = cells.slice(from, to)
-  const before = from === 0 ? '' : `… ${shown[0]![0]}ms `
-  const after = to === cells.length ? '' : ' …'
-  const indent = ' '.repeat(before.length + textOf(cells.slice(from, first), 1).length)
-  return [
-    `  expected  '${before}${textOf(shown, 1)}${after}'`,
-    `  but was   '${before}${textOf(shown, 2)}${after}'`,
-    `             ${indent}^`,
-  ].join('\n')
+/** Gives both rows the same width, and keeps the marbles `5` and `s` from reading as a time. */
+function spaced(cell: Cell, i: number, cells: readonly Cell[]): Cell {
+  const isLikeTime = (row: 1 | 2): boolean => /^\d[ms]$/.test(`${cells[i - 1]?.[row]}${cell[row]}`)
+  const gap = isLikeTime(1) || isLikeTime(2) ? ' ' : ''
+  const width = Math.max(cell[1].length, cell[2].length)
+  return [cell[0], gap + cell[1].padEnd(width), gap + cell[2].padEnd(width)]
 }
 
 const textOf = (cells: readonly Cell[], row: 1 | 2): string =>
   cells.map((cell) => cell[row]).join('')
-
-/** Characters that a cut diagram keeps on each side of its first difference. */
-const CONTEXT_WIDTH = 40
-
-/** How many of the first cells fit into `CONTEXT_WIDTH`. */
-function fitting(cells: readonly Cell[]): number {
-  let width = 0
-  const beyond = cells.findIndex(([, text]) => (width += text.length) > CONTEXT_WIDTH)
-  return beyond < 0 ? cells.length : beyond
-}

@@ -1,9 +1,9 @@
-import { asyncScheduler, combineLatest, distinctUntilChanged, map, type Observable } from 'rxjs'
+import { combineLatest, distinctUntilChanged, map, type Observable } from 'rxjs'
 import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
-import { unconnected, type Cluster } from '../cluster.ts'
+import type { Cluster } from '../cluster.ts'
 import { refuseSurplus } from '../arguments.ts'
 import { beginExpectation } from './expectation.ts'
-import { compareStream, END, errorsAt, type DrawnEvent } from './compareStream.ts'
+import { compareStream, END, ERROR, errorsAt, UNKNOWN, type DrawnEvent } from './compareStream.ts'
 import type { Marks } from './diffMarbles.ts'
 import { syntaxError, parseMarbles } from './marbleParser.ts'
 
@@ -47,18 +47,13 @@ export function expectLeader(
     id === undefined ? 'the leader that most servers know' : `the leader that ${id} knows`
   return {
     toBe: function toBe(picture, names = {}) {
-      onCompared()
+      const test = onCompared()
       refuseSurplus('toBe', arguments.length, 2)
       const alphabet = { ...defaultAlphabet(servers.ids), ...names }
       const { changes, length } = parse(picture, alphabet)
       const fail = errorsAt(toBe)
       const letter$ = leader$.pipe(map((leader) => characterFor(leader, alphabet)))
-      compareStream({ changes, length, draw }, letter$, (text) => {
-        throw fail(`${title}:\n${text}`)
-      })
-      asyncScheduler.schedule(() => {
-        if (unconnected.has(servers)) throw fail('no server has run: call servers.connect(end$)')
-      }, length)
+      compareStream(test, { changes, length, draw }, letter$, (text) => fail(`${title}:\n${text}`))
     },
   }
 }
@@ -81,7 +76,8 @@ const defaultAlphabet = (ids: readonly NodeId[]): Alphabet => ({
 
 /** The first character for a server, or `?` if it has none. */
 const characterFor = (leader: NodeId | undefined, alphabet: Alphabet): string =>
-  Object.keys(alphabet).find((letter) => alphabet[letter] === leader) ?? '?'
+  Object.keys(alphabet).find((letter) => alphabet[letter] === leader && letter.length === 1) ??
+  UNKNOWN
 
 function parse(
   picture: string,
@@ -92,6 +88,7 @@ function parse(
   const changes = frames.map(({ at, text, positions }): DrawnEvent => {
     if (text === END) return [at, END]
     if (letters.includes(text)) return [at, characterFor(alphabet[text], alphabet)]
+    if (text === UNKNOWN || text === ERROR) return [at, text]
     const allowed = ['-', ...letters, END, 'a time between spaces such as 10ms'].join(', ')
     throw syntaxError('leader', picture, positions[0]! - 1, `one of ${allowed}`)
   })

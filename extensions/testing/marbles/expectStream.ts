@@ -1,20 +1,27 @@
 import { asyncScheduler, map, tap, type Observable } from 'rxjs'
+import type { TestScheduler } from 'rxjs/testing'
 import { ConfigError, messageOf } from '../../../lib/protocol/errors.ts'
 import { isInstance } from '../../../lib/protocol/support/values.ts'
 import { structuredCodec } from '../../../lib/codec.ts'
 import { refuseSurplus } from '../arguments.ts'
 import { beginExpectation } from './expectation.ts'
-import { compareStream, END, ERROR, errorsAt, type DrawnEvent } from './compareStream.ts'
+import {
+  compareStream,
+  END,
+  ERROR,
+  errorsAt,
+  isPrintable,
+  UNKNOWN,
+  type DrawnEvent,
+} from './compareStream.ts'
 import { describeValue } from './describeValue.ts'
 import type { Marks } from './diffMarbles.ts'
 import { parseMarbles } from './marbleParser.ts'
+import { isAccepted } from './ownAssertion.ts'
 import { isSameContent } from './sameContent.ts'
 
 /** The value that each character stands for. */
 type Values = Readonly<Record<string, unknown>>
-
-/** Character for a value that is not in the diagram's values. */
-const UNKNOWN = '?'
 
 /** An error explains no further values once it has so many lines about them. */
 const MAX_LEGEND = 6
@@ -29,10 +36,12 @@ const MAX_LEGEND = 6
  * ```
  *
  * A character stands for its value in `values`, or for itself as a string. `(ab)` is two values at once, `#` an error.
- * You can leave out `|`, the end. Spaces and times work as in RxJS's marbles.
+ * You can leave out `|`, the end. Spaces and times work as in RxJS's marbles. `c@3ms` is a value at that time
+ * that takes no column, for where a group is in the way.
  *
- * Values are compared by content, so the order of keys does not count. So is the error, if you give one as the third
- * argument. Without it, `#` stands for any error.
+ * A value matches if it has the same content, or if the scheduler's assertion accepts it, as for
+ * `expect.objectContaining`. So does the error, if you give one as the third argument.
+ * Without it, `#` stands for any error.
  *
  * Throws `ConfigError` for an invalid diagram.
  */
@@ -43,7 +52,7 @@ export function expectStream(stream$: Observable<unknown>): {
   const onCompared = beginExpectation('expectStream')
   return {
     toBe: function toBe(picture, given, expectedError) {
-      onCompared()
+      const test = onCompared()
       refuseSurplus('toBe', arguments.length, 3)
       const values = given ?? {}
       checkUsed(picture, values, expectedError)
@@ -53,10 +62,10 @@ export function expectStream(stream$: Observable<unknown>): {
       )
       const fail = errorsAt(toBe)
       const legend = new Set<string>()
-      const explain = (letter: string, text: string) => legend.add(`  ${letter} is     ${text}`)
       const onError = (error: unknown): void => {
-        explain(ERROR, messageOf(error))
+        legend.add(legendLine(ERROR, messageOf(error)))
         if (expectedError === undefined || isSameContent(expectedError, error)) return
+        if (isAccepted(test.scheduler, 'error', error, expectedError)) return
         asyncScheduler.schedule(() => {
           const text = `  expected  ${describeValue(expectedError)}\n  but was   ${describeValue(error)}`
           // Test runners print the fields in which these two differ.
@@ -66,24 +75,52 @@ export function expectStream(stream$: Observable<unknown>): {
           })
         })
       }
-      const letter$ = stream$.pipe(
-        tap({ error: onError }),
-        map((value, i) => {
-          const drawn = changes[i]?.[1]
-          const letter = characterFor(value, values, drawn)
-          if (letter === UNKNOWN && legend.size < MAX_LEGEND) {
-            explain(UNKNOWN, describeValue(value))
-            if (isValue(drawn)) explain(drawn, describeValue(valueOf(drawn, values)))
-          }
-          return letter
-        }),
+      const { letterOf, relabel } = lettering(test.scheduler, values, changes, legend)
+      const letter$ = stream$.pipe(tap({ error: onError }), map(letterOf))
+      compareStream(test, { changes, length, draw, relabel }, letter$, (text) =>
+        fail(['the stream:', text, ...legend].join('\n')),
       )
-      compareStream({ changes, length, draw }, letter$, (text) => {
-        throw fail(['the stream:', text, ...legend].join('\n'))
-      })
     },
   }
 }
+
+const legendLine = (letter: string, text: string): string => `  ${letter} is     ${text}`
+
+/** Finds the character of each value, and explains in `legend` the values that have none. */
+function lettering(
+  scheduler: TestScheduler,
+  values: Values,
+  changes: readonly DrawnEvent[],
+  legend: Set<string>,
+) {
+  const unknown = new Map<number, unknown>()
+  const accepts = (letter: string, value: unknown): boolean =>
+    isAccepted(scheduler, 'value', value, valueOf(letter, values))
+  const letterOf = (value: unknown, i: number): string => {
+    const drawn = changes[i]?.[1]
+    const letter = characterFor(value, values, drawn)
+    if (letter === drawn || (isValue(drawn) && accepts(drawn, value))) return drawn
+    if (letter === UNKNOWN) unknown.set(i, value)
+    return letter
+  }
+  const explain = (value: unknown, drawn: string | undefined): string => {
+    const letter = lettersOf(values).find((it) => accepts(it, value))
+    if (letter === undefined && legend.size < MAX_LEGEND) {
+      legend.add(legendLine(UNKNOWN, describeValue(value)))
+      if (isValue(drawn)) legend.add(legendLine(drawn, describeValue(valueOf(drawn, values))))
+    }
+    return letter ?? UNKNOWN
+  }
+  const relabel = (seen: readonly DrawnEvent[]): DrawnEvent[] =>
+    seen.map(([at, letter], i) => [
+      at,
+      unknown.has(i) ? explain(unknown.get(i), changes[i]?.[1]) : letter,
+    ])
+  return { letterOf, relabel }
+}
+
+const lettersOf = (values: Values, drawn?: string): string[] =>
+  Object.keys(values).filter((letter) => letter === drawn || isPrintable(letter))
 
 function checkUsed(picture: string, values: unknown, error: unknown): void {
   if (typeof values !== 'object' || isInstance(values, Error))
@@ -104,20 +141,22 @@ const valueOf = (letter: string, values: Values): unknown =>
 
 /** Prefers `drawn`, the character that the diagram has for this value, because several can stand for equal values. */
 function characterFor(value: unknown, values: Values, drawn: string | undefined): string {
-  const byEncoding = characterByEncoding(value, values)
+  const byEncoding = characterByEncoding(value, values, drawn)
   if (byEncoding === drawn) return drawn
-  const letters = Object.keys(values)
+  const letters = lettersOf(values, drawn)
   const matches = (letter: string): boolean => isSameContent(values[letter], value)
   if (drawn !== undefined && letters.includes(drawn) && matches(drawn)) return drawn
   return letters.find(matches) ?? byEncoding
 }
 
 /** Released tests rely on this looser comparison, which ignores functions and the class of an object. */
-function characterByEncoding(value: unknown, values: Values): string {
-  const known = Object.keys(values).find((letter) => isSameEncoding(values[letter], value))
+function characterByEncoding(value: unknown, values: Values, drawn: string | undefined): string {
+  const known = lettersOf(values, drawn).find((letter) => isSameEncoding(values[letter], value))
   if (known !== undefined) return known
   const isLetter =
-    typeof value === 'string' && /^[^-#|]$/.test(value) && !Object.hasOwn(values, value)
+    typeof value === 'string' &&
+    (isPrintable(value) || (value === drawn && isValue(drawn))) &&
+    !Object.hasOwn(values, value)
   return isLetter ? value : UNKNOWN
 }
 
@@ -143,9 +182,11 @@ function draw(changes: readonly DrawnEvent[]): Marks {
   let next = 0
   for (const [column, text] of columns) {
     const group = text.length === 1 ? text : `(${text})`
-    const drawn = next <= column ? group : ` ${group}@${column}ms `
-    next = Math.max(next, column)
-    for (const character of drawn.split('')) marks.push([next++, character])
+    if (column < next) marks.at(-1)![1] = `${marks.at(-1)![1].trimEnd()} ${group}@${column}ms `
+    else {
+      next = column
+      for (const character of group.split('')) marks.push([next++, character])
+    }
   }
   return marks
 }

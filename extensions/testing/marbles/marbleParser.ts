@@ -22,10 +22,14 @@ export interface MarbleDiagram {
 const TIME = /^(\d+(?:\.\d+)?)(ms|s|m)(?= |$)/
 const UNIT = { ms: 1, s: 1_000, m: 60_000 }
 
+const millisOf = (time: RegExpExecArray): Millis =>
+  Number(time[1]) * UNIT[time[2] as keyof typeof UNIT]
+
 /**
  * Parses a diagram with the syntax of RxJS's marbles. A character takes a column of 1 ms, and `-` is an empty
  * one. Spaces are ignored. A time between spaces passes at once. A group in parentheses happens at its `(`,
- * and takes as many columns as it has characters.
+ * and takes as many columns as it has characters. With `@16ms` behind it, a character or a group happens at that
+ * time, and takes no column.
  *
  * Throws `ConfigError` for unbalanced parentheses.
  */
@@ -40,7 +44,7 @@ export function parseMarbles(name: string, picture: string): MarbleDiagram {
     }
     const time = i === 0 || picture[i - 1] === ' ' ? TIME.exec(picture.slice(i)) : null
     if (time !== null) {
-      at += Number(time[1]) * UNIT[time[2] as keyof typeof UNIT]
+      at += millisOf(time)
       i += time[0].length
       continue
     }
@@ -48,13 +52,15 @@ export function parseMarbles(name: string, picture: string): MarbleDiagram {
     const positions = range(i, end).filter((position) => picture[position] !== ' ')
     const text = positions.map((position) => picture[position]).join('')
     if (text === ')') throw syntaxError(name, picture, i, 'after a ( that it closes')
-    if (text !== '') {
-      frames.push({ at, text, positions: positions.map((position) => position + 1) })
-    }
-    at += text.length
     i = end + 1
+    if (text === '') continue
+    const own = picture[i] === '@' ? TIME.exec(picture.slice(i + 1)) : null
+    frames.push({ at: own ? millisOf(own) : at, text, positions: positions.map((it) => it + 1) })
+    if (own === null) at += text.length
+    else i += 1 + own[0].length
   }
-  return { frames, length: at }
+  frames.sort((a, b) => a.at - b.at)
+  return { frames, length: Math.max(at, (frames.at(-1)?.at ?? -1) + 1) }
 }
 
 /** An error at a position of a diagram. `index` counts from 0, the message from 1. */

@@ -2,6 +2,7 @@ import { asyncScheduler, Observable, type SchedulerLike } from 'rxjs'
 import type { Cut, Partition } from '../../../adapters/transport/memory.ts'
 import { ConfigError } from '../../../lib/protocol/errors.ts'
 import type { Millis } from '../../../lib/protocol/types.ts'
+import { drawnBy, drawnMarbles } from './drawings.ts'
 import { syntaxError, parseMarbles, type MarbleFrame } from './marbleParser.ts'
 
 /**
@@ -116,10 +117,16 @@ export function play<T>(
     (frame) => [frame.at, valueOf(frame)] as const,
   )
   const start = scheduler.now()
-  return new Observable((subscriber) => {
+  const played$ = new Observable<T>((subscriber) => {
     const now: Millis = scheduler.now() - start
     if (now < 0) {
-      subscriber.error(new ConfigError(name, picture, 'drawn on the clock on which it is played'))
+      subscriber.error(
+        new ConfigError(
+          name,
+          picture,
+          'drawn on the clock on which it is played: draw it inside run()',
+        ),
+      )
       return
     }
     const latest = events.filter(([at]) => at <= now).at(-1)
@@ -128,4 +135,11 @@ export function play<T>(
       if (at > now) subscriber.add(scheduler.schedule(() => subscriber.next(value), at - now))
     }
   })
+  drawnMarbles.set(
+    played$,
+    events.map(([at, value]) => [start + at, value]),
+  )
+  for (const drawn of [played$, ...events.map(([, value]) => value)])
+    if (drawn) drawnBy.set(drawn, name)
+  return played$
 }

@@ -5,12 +5,10 @@ import { ConfigError } from '../../../lib/protocol/errors.ts'
 import type { DiskRequest } from '../../../lib/protocol/storage.ts'
 import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
-import { parseMarbles, syntaxError, type MarbleFrame } from './marbleParser.ts'
+import { drawnBy, drawnMarbles } from './drawings.ts'
+import { syntaxError, type MarbleFrame } from './marbleParser.ts'
 import { play } from './network.ts'
 import { testSchedulerClock } from './testSchedulerClock.ts'
-
-/** The servers that each diagram names, so that a cluster can refuse one that it lacks. */
-export const slowServers = /* @__PURE__ */ new WeakMap<object, readonly NodeId[]>()
 
 /**
  * Draws slow disks in memory, for the `storage` of a cluster.
@@ -45,11 +43,8 @@ export function slowDisks(
       concatMap(release),
       memory(),
     )
-  const { frames } = parseMarbles('slowDisks', picture)
-  slowServers.set(
-    storageOf,
-    frames.flatMap((frame) => parseServers(picture, frame)),
-  )
+  drawnBy.set(storageOf, 'slowDisks')
+  drawnMarbles.set(storageOf, drawnMarbles.get(slow$)!)
   return storageOf
 }
 

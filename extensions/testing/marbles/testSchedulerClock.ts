@@ -1,11 +1,12 @@
-import { asyncScheduler, noop, Subscription, type SchedulerLike } from 'rxjs'
+import { asyncScheduler, type SchedulerLike } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
+import { runningScheduler } from '../../../lib/support/virtualRun.ts'
 
 /** The virtual clock inside `testScheduler.run()`, where one column is 1 ms; `undefined` elsewhere. */
 export function testSchedulerClock(): SchedulerLike | undefined {
   if (TestScheduler.frameTimeFactor !== 1) return undefined
-  const running = unmendedScheduler()
-  if (running !== undefined) tolerateCancelledTimers(running)
+  const running = runningScheduler() as TestScheduler | undefined
+  if (running !== undefined && !Object.hasOwn(running, 'schedule')) tolerateCancelledTimers(running)
   return asyncScheduler
 }
 
@@ -30,25 +31,4 @@ function tolerateCancelledTimers(scheduler: TestScheduler): void {
       delay,
       state,
     )
-}
-
-/**
- * Finds the scheduler whose `run()` is under way, unless it has its own `schedule` already. RxJS does not
- * expose it, so this watches where a timer arrives.
- */
-function unmendedScheduler(): TestScheduler | undefined {
-  const found: TestScheduler[] = []
-  const { prototype } = TestScheduler
-  const own = Object.getOwnPropertyDescriptor(prototype, 'schedule')
-  prototype.schedule = function (this: TestScheduler) {
-    found.push(this)
-    return Subscription.EMPTY
-  }
-  try {
-    asyncScheduler.schedule(noop).unsubscribe()
-  } finally {
-    if (own === undefined) Reflect.deleteProperty(prototype, 'schedule')
-    else Object.defineProperty(prototype, 'schedule', own)
-  }
-  return found[0]
 }

@@ -149,7 +149,7 @@ function expectationsOf({ scenario, servers, results }: Run): Expectation[] {
   ]
 }
 
-/** No diagram can show a letter within the width of a group. The test then checks the order alone. */
+/** No column can show a letter within the width of a group. The test then checks the order alone. */
 function checkOf(
   { name, stream, letters }: Expectation,
   length: number,

@@ -39,17 +39,11 @@ describe('diffMarbles', () => {
     )
   })
 
-  it('diffMarbles cuts a busy diagram to the part around the first difference', () => {
+  it('diffMarbles prints a busy diagram whole, and names the first difference', () => {
     const busy = 'a-'.repeat(500)
-    const before = `… 960ms ${'a-'.repeat(20)}`
-    const after = `${'a-'.repeat(19)}a …`
-    expect(diffMarbles(`${busy}x${busy}`, `${busy}y${busy}`)).toBe(
-      lines(
-        `  expected  '${before}x${after}'`,
-        `  but was   '${before}y${after}'`,
-        `             ${' '.repeat(before.length)}^`,
-      ),
-    )
+    const text = diffMarbles(`${busy}x${busy}z`, `${busy}y${busy}z`)
+    expect(text).toContain(`but was   '${busy}y${busy}z'`)
+    expect(text).toContain('the first difference is at 1000 ms: y in place of x')
   })
 
   it('diffMarbles prints the actual diagram so that it can be copied', () => {
@@ -64,7 +58,6 @@ describe('diffMarbles', () => {
           expect(actual).toBe(expected)
           return
         }
-        fc.pre(!text.includes('…'))
         const rows = text.split('\n')
         const [one, other] = rows.map((row) => /'(.*)'/.exec(row)?.[1])
         expect(marksIn(one!)).toEqual(marksIn(expected))

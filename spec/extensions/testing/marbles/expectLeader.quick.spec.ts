@@ -121,7 +121,7 @@ describe('expectLeader', () => {
 
   it('expectLeader fails if the cluster is never connected', () => {
     const test = (): void => run(() => expectLeader(cluster(3)).toBe('-----------a---'))
-    expect(test).toThrow("expected  '-----------a'")
+    expect(test).toThrow('call servers.connect(end$)')
   })
 
   it('expectLeader restores the schedulers when it fails', async () => {

@@ -75,7 +75,7 @@ describe('network', () => {
     const drawn$ = network('--(a|bc)')
     const errors: unknown[] = []
     marbles(() => drawn$.subscribe({ error: (error: unknown) => errors.push(error) }))
-    const expected = 'drawn on the clock on which it is played'
+    const expected = 'drawn on the clock on which it is played: draw it inside run()'
     expect(errors).toEqual([new ConfigError('network', '--(a|bc)', expected)])
   })
 })

@@ -1,0 +1,36 @@
+import type { Millis } from '../../../lib/protocol/types.ts'
+
+/** A value of a diagram, at its time on the scheduler's clock. */
+type Marble = readonly [at: Millis, value: unknown]
+
+/** Which of `network`, `cuts` and `slowDisks` has drawn an input, or one of its values. */
+export const drawnBy = /* @__PURE__ */ new WeakMap<object, string>()
+
+/** The marbles of the inputs that those three have drawn. */
+export const drawnMarbles = /* @__PURE__ */ new WeakMap<object, readonly Marble[]>()
+
+/** What `hot()` and `cold()` of RxJS return. */
+interface TestObservable {
+  readonly messages: readonly {
+    readonly frame: Millis
+    readonly notification: { readonly kind: string; readonly value?: unknown }
+  }[]
+}
+
+export const isTestObservable = (input: unknown): input is TestObservable =>
+  'logSubscribedFrame' in Object(input)
+
+export const isHot = (input: unknown): boolean => isTestObservable(input) && 'next' in input
+
+/** The marbles of a diagram, or `undefined` for any other stream. Those of RxJS count from `start`. */
+export const marblesOf = (input: unknown, start: Millis = 0): readonly Marble[] | undefined =>
+  isTestObservable(input)
+    ? input.messages
+        .filter(({ notification }) => notification.kind === 'N')
+        .map(({ frame, notification }) => [start + frame, notification.value])
+    : drawnMarbles.get(input as object)
+
+/** Whether a stream is a diagram, or a `pipe` of one. */
+export const isDrawn = (input: unknown): boolean =>
+  input !== undefined &&
+  (marblesOf(input) !== undefined || isDrawn(Reflect.get(Object(input) as object, 'source')))

@@ -1,0 +1,80 @@
+import { asyncScheduler } from 'rxjs'
+import { TestScheduler } from 'rxjs/testing'
+import type { Millis } from '../../../lib/protocol/types.ts'
+import { runningScheduler } from '../../../lib/support/virtualRun.ts'
+
+/** A test that has failed gets about so many more actions of its scheduler, because it may have no end. */
+const MAX_ACTIONS = 100_000
+const WATCH_MS = 100
+
+/** Looks for a slip in the inputs of a test that has ended. */
+type Check = (hasFailed: boolean) => Error | undefined
+
+const tests = /* @__PURE__ */ new WeakMap<TestScheduler, MarbleTest>()
+
+/** The test whose `run()` is under way. */
+export function currentTest(): MarbleTest | undefined {
+  if (TestScheduler.frameTimeFactor !== 1) return undefined
+  const scheduler = runningScheduler() as TestScheduler | undefined
+  if (scheduler === undefined) return undefined
+  if (!tests.has(scheduler)) tests.set(scheduler, new MarbleTest(scheduler))
+  return tests.get(scheduler)
+}
+
+/** One call of `testScheduler.run()`. It fails at its end, when the whole of each diagram is known. */
+export class MarbleTest {
+  /** Where the longest diagram of `expectLeader` and `expectStream` ends. */
+  assertedUntil: Millis = -Infinity
+  readonly checks: Check[] = []
+  #usesExpectObservable = false
+  #failure: (() => unknown) | undefined
+
+  constructor(readonly scheduler: TestScheduler) {
+    const [flush, run] = [scheduler.flush.bind(scheduler), scheduler.run.bind(scheduler)]
+    const forget = (): void => {
+      tests.delete(scheduler)
+      for (const method of ['flush', 'run']) Reflect.deleteProperty(scheduler, method)
+    }
+    scheduler.flush = () => this.#finish(flush)
+    // Tests may share a scheduler.
+    scheduler.run = (callback) => (forget(), run(callback))
+  }
+
+  get hasExpectations(): boolean {
+    return this.assertedUntil >= 0 || this.#usesExpectObservable
+  }
+
+  /** Lets the test run to its end, and fail there. Only the first failure counts. */
+  fail(createError: () => Error): void {
+    if (this.#failure !== undefined) return
+    this.#failure = createError
+    const { scheduler } = this
+    const limit = scheduler.index + MAX_ACTIONS
+    const watch = (): void => {
+      const next = scheduler.actions[0]
+      if (next !== undefined && scheduler.index < limit)
+        return void scheduler.schedule(watch, next.delay - scheduler.now() + WATCH_MS)
+      // This waits for the work of `asapScheduler`, which an error would block for all later tests.
+      asyncScheduler.schedule(() => {
+        throw createError()
+      })
+    }
+    watch()
+  }
+
+  #finish(flush: () => void): void {
+    this.#usesExpectObservable ||=
+      (Reflect.get(this.scheduler, 'flushTests') as unknown[]).length > 0
+    try {
+      flush()
+    } catch (error) {
+      this.#failure ??= () => error
+    }
+    // A slip explains a wrong diagram, so it comes first.
+    for (const check of this.checks) {
+      const slip = check(this.#failure !== undefined)
+      if (slip !== undefined) throw slip
+    }
+    if (this.#failure !== undefined) throw this.#failure()
+  }
+}
