@@ -110,6 +110,8 @@ export const EXCEPTIONS = {
   'adapters/machine/sqlite/scans.ts': ['performance', 'setTimeout'],
   'adapters/machine/sqlite/waits.ts': ['performance'],
   // These files copy, compare and encode dates, and read no clock.
+  'extensions/replica/bootstrapOption.ts': ['Date'],
+  'extensions/replica/options.ts': ['Date'],
   'extensions/testing/laws/assertions.ts': ['Date'],
   'lib/support/copyState.ts': ['Date'],
   'node/machines/asAsked.ts': ['Date'],

@@ -251,8 +251,10 @@ function networkFaults(faults: DrawnFaults, ids: readonly NodeId[], link: Networ
   const cutsAny = (cuts: readonly Cut[]) =>
     cuts.length > 0 ? cuts.some(([from, to]) => from !== to) : undefined
   return {
-    partitions$: faults.stream('partitions$', separates).pipe(shareReplay(1)),
-    cuts$: faults.stream('cuts$', cutsAny).pipe(shareReplay(1)),
+    partitions$: faults
+      .stream('partitions$', separates)
+      .pipe(shareReplay({ bufferSize: 1, refCount: false })),
+    cuts$: faults.stream('cuts$', cutsAny).pipe(shareReplay({ bufferSize: 1, refCount: false })),
     ...(link && {
       link: (from: NodeId, to: NodeId) =>
         faults.checked(() => resultOf('link', () => link(from, to))),

@@ -69,7 +69,7 @@ export class DrawnFaults {
         this.#played.push({ ...fault, hasEffect })
     }
     const input$ = from((this.inputs[name] ?? EMPTY) as ObservableInput<T>)
-    return input$.pipe(takeUntil(this.#released$), tap(onValue))
+    return input$.pipe(tap(onValue), takeUntil(this.#released$))
   }
 
   /** An error of `call` fails the test, even if a subscriber of `failures$` takes it. */

@@ -139,7 +139,7 @@ export function play<T>(
     played$,
     events.map(([at, value]) => [start + at, value]),
   )
-  for (const drawn of [played$, ...events.map(([, value]) => value)])
-    if (drawn) drawnBy.set(drawn, name)
+  drawnBy.set(played$, name)
+  for (const [, value] of events) if (value) drawnBy.set(value, name)
   return played$
 }

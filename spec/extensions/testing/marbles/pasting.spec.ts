@@ -87,7 +87,7 @@ it("expectStream compares values and errors with the scheduler's assertion", () 
   expect(() => marbles(test(1, '-'))).toThrow("but was   'x'")
   expect(() => new TestScheduler(noop).run(test(2, 'x'))).toThrow("but was   '?'")
   const failing = (id: number) => () =>
-    expectStream(throwError(() => ({ id, term: 2 }))).toBe('#', {}, x)
+    expectStream(throwError(() => Object.assign(new Error('lost'), { id }))).toBe('#', {}, x)
   marbles(failing(1))
   expect(() => marbles(failing(2))).toThrow('the error of the stream')
 })
