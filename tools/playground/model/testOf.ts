@@ -21,7 +21,11 @@ const OPTIONS = ['partitions$', 'cuts$', 'crash$', 'restart$', 'storage']
 
 /** Writes a vitest file that expects what happened in the run. */
 export function testOf(run: Run, title: string): string {
-  const inputs = usedRowsOf(run.scenario).map((name) => inputOf(name, run.scenario.rows[name]!))
+  // A cluster refuses a row of restarts that finds no server down.
+  const hasRestart = run.servers.some(({ running }) => running.slice(1).some(({ value }) => value))
+  const inputs = usedRowsOf(run.scenario)
+    .filter((name) => name !== 'restart' || hasRestart)
+    .map((name) => inputOf(name, run.scenario.rows[name]!))
   const checks = expectationsOf(run).map((expectation) => checkOf(expectation, run.length))
   const lines: Line[] = [
     ...inputs,
