@@ -77,8 +77,8 @@ export class LeaderChecks {
       coordination && new UpgradeNeeded(coordination)
     if (this.#leads) return decide({ coordination: gate.obstacle(node) })
     // The client sends its command again if the versions come too late.
-    if (this.#contact?.takesDatagrams !== true)
-      this.#versions ??= askForVersions(this.parts).finally(() => (this.#versions = undefined))
+    if (this.#contact?.takesDatagrams !== true && this.#versions === undefined)
+      this.#versions = askForVersions(this.parts).finally(() => (this.#versions = undefined))
     return this.#byLeader(decide)
   }
 

@@ -25,7 +25,7 @@ it.each(CALLS)(
       members: ['a'],
       machine: combine(coordination),
       storage,
-    } as never)
+    })
     servers.pass(5000)
     const queue = coordinate(node, { timeout: 1000 }).queue<number>('q')
     // Calls at the same time must not count as many attempts.
