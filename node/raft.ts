@@ -1,6 +1,7 @@
 import { defer, merge, Observable, pipe, takeUntil } from 'rxjs'
 import type { Boundary } from '../lib/boundary/boundary.ts'
 import { forNewCommands } from '../lib/codec/heap.ts'
+import { uses } from '../lib/protocol/behaviours.ts'
 import { allows } from '../lib/protocol/levels.ts'
 import type { RequestHeader, Session } from '../lib/protocol/requests/sessions.ts'
 import type { DurableMachine } from '../lib/types/durableMachine.ts'
@@ -173,6 +174,7 @@ function assemble<S, C, R, Q, A>(
         ...peers,
         askMachine: createAskMachine(core, driver, settings.turnScheduler),
         report: (code, message) => notices.report(code, message),
+        level: () => (uses(settings.protocol, 'rulesByLevel') ? driver.facts().seal : 0),
         restoredAt: () => restoreBefore(core.state.term),
         maxCommandBytes: settings.maxCommandBytes,
         openSession: (owner) => createSession(core, limits, settings.proposeTimeout, owner),

@@ -239,26 +239,34 @@ const MAX_SCHEDULE_BYTES = 16 * 1024
 const time = whole(0, NO_NEXT)
 const scheduleAddress = { name, schedule: name }
 
-const interval = both(
-  expecting(
-    "a cron expression such as '0 3 * * *', or { every: milliseconds }",
-    (value) => Object.keys(Object(value) as object).join() === 'every',
-  ),
-  fields({
-    every: expecting(
-      `whole milliseconds from 100 to ${MAX_DURATION}`,
-      (value) => Number.isInteger(value) && Number(value) >= 100 && Number(value) <= MAX_DURATION,
+const intervalWith = (...forms: string[]): Check =>
+  both(
+    expecting("a cron expression such as '0 3 * * *', or { every: milliseconds }", (value) =>
+      forms.includes(
+        Object.keys(Object(value) as object)
+          .sort()
+          .join(),
+      ),
     ),
-  }),
-)
+    fields({
+      every: expecting(
+        `whole milliseconds from 100 to ${MAX_DURATION}`,
+        (value) => Number.isInteger(value) && Number(value) >= 100 && Number(value) <= MAX_DURATION,
+      ),
+      immediately: optional(flag),
+    }),
+  )
 
-export const timing = fields({
-  when: (value, field) => (typeof value === 'string' ? name : interval)(value, field),
-  timeZone: name,
-  missed: oneOf('skip', 'once', 'all'),
-  missedAfter: duration(100),
-  overlap: oneOf('skip', 'wait', 'allow'),
-})
+const timingWith = (interval: Check): Check =>
+  fields({
+    when: (value, field) => (typeof value === 'string' ? name : interval)(value, field),
+    timeZone: name,
+    missed: oneOf('skip', 'once', 'all'),
+    missedAfter: duration(100),
+    overlap: oneOf('skip', 'wait', 'allow'),
+  })
+
+export const timing = timingWith(intervalWith('every', 'every,immediately'))
 
 const scheduledJob = both(job, (sent) => {
   const { length } = (sent as { value: Uint8Array }).value
@@ -274,19 +282,36 @@ const maxRunning = expecting(
 
 const advance = both(array, fields({ 0: time, 1: count, 2: time, 3: time, 4: flag }))
 
-const command = byType<CommandType>({
+const scheduleFields = {
+  ...scheduleAddress,
+  timing,
+  job: scheduledJob,
+  after: optional(time),
+  next: time,
+}
+
+const COMMANDS_06 = {
   ...COMMANDS_05,
   setMaxRunning: fields({ name, maxRunning }),
-  setSchedule: fields({
-    ...scheduleAddress,
-    timing,
-    job: scheduledJob,
-    after: optional(time),
-    next: time,
-  }),
+  setSchedule: fields({ ...scheduleFields, timing: timingWith(intervalWith('every')) }),
   deleteSchedule: fields({ ...scheduleAddress, removeJobs: flag }),
   runSchedule: fields({ ...scheduleAddress, at: time }),
   advanceSchedules: fields({ at: time, advances: listOf(advance) }),
+}
+
+/** What version 0.6 accepts. It ignores later fields. */
+export const command06 = byType(COMMANDS_06)
+
+const heap = fields({ server: name, bytes: count, members: array })
+const dropped = fields({ 5: optional(count), 6: optional(count) })
+
+const command = byType<CommandType>({
+  ...COMMANDS_06,
+  upgrade: both(COMMANDS_06.upgrade, fields({ heap: optional(heap) })),
+  work: both(COMMANDS_06.work, fields({ isBack: optional(flag), worker: optional(count) })),
+  pause: both(COMMANDS_06.pause, fields({ at })),
+  setSchedule: fields(scheduleFields),
+  advanceSchedules: fields({ at: time, advances: listOf(both(advance, dropped)) }),
 })
 
 const page = fields({ name, state, limit: whole(1, 10_000), offset: optional(count) })

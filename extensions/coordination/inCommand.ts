@@ -5,8 +5,9 @@ import { createNameCheck } from './client/options.ts'
 import { isByOnce, type JobName } from './client/queue.ts'
 import { timetableOf } from './client/timetable.ts'
 import {
+  checkAccepted,
   newSchedule,
-  tooManySchedules,
+  rulesFor,
   type DeleteScheduleOptions,
   type StoredScheduleOptions,
 } from './newSchedule.ts'
@@ -69,7 +70,7 @@ export function setSchedule<T>(
   checkListedZone(command.timing.timeZone)
   // Throws for a wrong expression. In UTC, that depends only on the pinned version of croner.
   timetableOf({ ...command.timing, timeZone: 'UTC' })
-  if (!call({ ...command, after: context.now }, RULES.fourth)) throw tooManySchedules(queue)
+  checkAccepted(queue, call({ ...command, after: context.now }, rulesFor(when)))
 }
 
 /** Like `queue.deleteSchedule`, from within `apply`. Returns false if there is no such schedule. */

@@ -27,6 +27,7 @@ export type {
   Query as CoordinationQuery,
   QueryResult as CoordinationQueryResult,
   Result as CoordinationResult,
+  DroppedFirings,
   Failure as JobFailure,
   JobInfo,
   JobOptions,

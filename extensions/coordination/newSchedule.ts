@@ -3,9 +3,12 @@ import * as check from './checks.ts'
 import type { TimetableOptions } from './client/timetable.ts'
 import { newJob } from './newJob.ts'
 import {
+  beginsAtOnce,
   MAX_SCHEDULES,
+  RULES,
   UNPLANNED,
   type Command,
+  type ResultOf,
   type ScheduledJobOptions,
   type When,
 } from './protocol.ts'
@@ -13,7 +16,7 @@ import { checkListedZone } from './timeZones.ts'
 
 /** Options of `setSchedule`. */
 export interface StoredScheduleOptions extends TimetableOptions, ScheduledJobOptions {
-  /** What a firing does while the latest job of this schedule is unfinished: nothing, wait in line, or run beside it. Default: `skip`; with `missed: 'all'`, `wait`. */
+  /** What a firing does while an earlier run of this schedule has begun and is unfinished: nothing, wait in line, or run beside it. Default: `skip`; with `missed: 'all'`, `wait`. */
   readonly overlap?: 'skip' | 'wait' | 'allow'
 }
 
@@ -37,7 +40,7 @@ export function newSchedule(
   check.name(name, 'name')
   check.object(options, 'options')
   const { timeZone = 'UTC', missed = 'once', missedAfter = 10_000 } = options
-  // Missed firings come together, so `skip` would drop all but one.
+  // With `skip`, the firings during a long catch-up would be dropped.
   const { overlap = missed === 'all' ? 'wait' : 'skip' } = options
   const timing = { when, timeZone, missed, missedAfter, overlap }
   check.timing(timing, 'options')
@@ -48,7 +51,7 @@ export function newSchedule(
         timeZone,
         'left out beside `every`: for a local time, give a cron expression',
       )
-    timing.when = { every: when.every }
+    timing.when = { every: when.every, ...(beginsAtOnce(when) && { immediately: true }) }
   } else if (!FIELDS.test(when.trim())) {
     // The library would take a date, which engines parse differently, or a year, which may be over.
     throw new ConfigError(
@@ -73,7 +76,21 @@ export function newSchedule(
   return command
 }
 
-export const tooManySchedules = (queue: string): ConfigError =>
+export const rulesFor = (when: When): number => (beginsAtOnce(when) ? RULES.fifth : RULES.fourth)
+
+/** Throws `ConfigError` if the cluster has refused a schedule. */
+export function checkAccepted(queue: string, result: ResultOf<'setSchedule'>): void {
+  if (result !== true) throw result === false ? tooManySchedules(queue) : heapTooSmall()
+}
+
+const heapTooSmall = (): ConfigError =>
+  new ConfigError(
+    'the memory for stored schedules and their jobs',
+    'used up',
+    "at most a quarter of the smallest server's heap: delete schedules, or raise --max-old-space-size on every server",
+  )
+
+const tooManySchedules = (queue: string): ConfigError =>
   new ConfigError(
     `the number of schedules in the queue ${JSON.stringify(queue)}`,
     MAX_SCHEDULES + 1,

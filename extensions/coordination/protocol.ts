@@ -4,7 +4,7 @@
 export const PART = 'coordination'
 
 /** The rules that the command `upgrade` switches to. Those of version 0.2 have no number. */
-export const RULES = { first: 1, second: 2, third: 3, fourth: 4 } as const
+export const RULES = { first: 1, second: 2, third: 3, fourth: 4, fifth: 5 } as const
 
 /** At most `max` in a window of `per` ms. */
 export interface Rate {
@@ -50,8 +50,21 @@ export interface NewJob extends Omit<JobOptions, 'runAt'> {
 export const needsThirdRules = ({ onceUntil, replace }: NewJob): boolean =>
   onceUntil !== undefined || replace === true
 
-/** A cron expression, or the multiples of an interval in ms, counted from 1970. */
-export type When = string | { readonly every: number }
+/** A cron expression, or the multiples of an interval in ms, counted from 1970. With `immediately`, it fires at once, and counts from then. */
+export type When = string | { readonly every: number; readonly immediately?: boolean }
+
+export const beginsAtOnce = (when: When): boolean =>
+  typeof when !== 'string' && when.immediately === true
+
+/** The firings of stored schedules that did not run, by the reason. */
+export interface DroppedFirings {
+  /** The servers or the workers were down, or the queue was paused. */
+  readonly missed: number
+  /** An earlier run had begun, and was unfinished. */
+  readonly overlapped: number
+  /** The next firing came before this one had begun, and took its place. */
+  readonly replaced: number
+}
 
 /** What decides the firings of a stored schedule. */
 export interface Timing {
@@ -80,6 +93,7 @@ export interface EncodedSchedule {
   readonly next: number
   /** The due time of the latest job. */
   readonly last: number | undefined
+  readonly dropped?: DroppedFirings
 }
 
 /** What a server needs to advance a stored schedule. */
@@ -87,6 +101,8 @@ export interface DueSchedule extends Omit<EncodedSchedule, 'job' | 'last'> {
   readonly queue: string
   readonly number: number
   readonly firedUpTo: number
+  /** That of its jobs. */
+  readonly delay: number
 }
 
 /** Moves the schedule that has this `next` and `number`. If it fires, `after` is the due time. */
@@ -96,6 +112,8 @@ export type Advance = readonly [
   after: number,
   next: number,
   fires: boolean,
+  missed?: number,
+  replaced?: number,
 ]
 
 /** How an attempt ended: with a result if the job is done. */
@@ -269,6 +287,8 @@ export interface QueueInfo extends Readonly<Record<JobState, number>> {
   readonly maxRunning?: number
   /** The number of stored schedules. Absent without any. */
   readonly schedules?: number
+  /** The firings of its stored schedules that did not run. Absent before the first one. */
+  readonly dropped?: DroppedFirings
   /** When the oldest job at the head of a priority or behind a key was added, in ms since 1970. */
   readonly oldestAddedAt?: number
   /** Since when a job could have started. Its delay does not count, and neither does a pause of the queue while it lasts. */
@@ -338,7 +358,7 @@ interface Named {
 }
 
 interface Dated {
-  /** The wall clock of the sender. No rule but the timestamps depends on it. */
+  /** The wall clock of the sender. No rule but the timestamps and `missed` depends on it. */
   readonly at?: number
 }
 
@@ -384,6 +404,10 @@ interface Commands {
         wants?: 'share' | 'all' | Suspicion
         /** Without this, the worker gets no other jobs while suspects wait. */
         skipsSuspects?: boolean
+        /** The worker has just begun to watch the queue, or has lost sight of it for a while. */
+        isBack?: boolean
+        /** Tells the workers of one session apart. Default: 0. */
+        worker?: number
       },
     /** `states` has the new state for each report, or `undefined` if it came too late. */
     {
@@ -392,6 +416,8 @@ interface Commands {
       hasMore: boolean
       /** That of the first suspect that waits. */
       suspects?: Suspicion
+      /** The jobs that are left are for other workers, and this is the `first` of their `Call`. */
+      turnOf?: string
     },
   ]
   progress: [JobAddress & { fence: number; progress: Uint8Array }, undefined]
@@ -399,7 +425,7 @@ interface Commands {
   retry: [JobAddress & Dated, boolean]
   remove: [JobAddress, boolean]
   removeByOnce: [Named & { once: string }, boolean]
-  pause: [Named & { isPaused: boolean }, undefined]
+  pause: [Named & Dated & { isPaused: boolean }, undefined]
   /** The third rules add the rest of the window, and its number if one is open. */
   limit: [Named & Rate & { cost: number }, LimitResult & { resetAfter?: number; window?: number }]
   refund: [Named & { per: number; cost: number; window: number }, boolean]
@@ -427,7 +453,11 @@ interface Commands {
     { after: number; fence?: number; isChallenging?: boolean; isBehind?: boolean },
   ]
   unschedule: [Named, boolean]
-  upgrade: [{ rules: number }, undefined]
+  /** With the fifth rules, a server also reports its heap, and repeats the command for that. */
+  upgrade: [
+    { rules: number; heap?: { server: string; bytes: number; members: readonly string[] } },
+    undefined,
+  ]
   /** A server has evidence that a process is dead. */
   gone: [{ process: string }, undefined]
   /** `upTo` of the first result leaves out the jobs that come meanwhile. */
@@ -438,10 +468,10 @@ interface Commands {
   deleteLimit: [Named & { isPrefix: boolean }, Portion]
   listen: [Named, undefined]
   setMaxRunning: [Named & { maxRunning: number }, undefined]
-  /** `after` and `next` count only for a new timing. The result is false if the queue has `MAX_SCHEDULES` others. */
+  /** `after` and `next` count only for a new timing. The result is false if the queue has `MAX_SCHEDULES` others, and `null` if a heap is too small. */
   setSchedule: [
     ScheduleAddress & Pick<EncodedSchedule, 'timing' | 'job' | 'after' | 'next'>,
-    boolean,
+    boolean | null,
   ]
   deleteSchedule: [ScheduleAddress & { removeJobs: boolean }, boolean]
   runSchedule: [ScheduleAddress & { at: number }, number | undefined]
@@ -478,7 +508,7 @@ interface Queries {
   /** The first schedules that are `ahead` of this clock, the first `due` ones from a `next` and `number` on, and the first later time. */
   dueSchedules: [
     { now: number; from: readonly number[] },
-    { ahead: DueSchedule[]; due: DueSchedule[]; wakeAt: number },
+    { ahead: DueSchedule[]; due: DueSchedule[]; wakeAt: number; rules: number },
   ]
   /** Of all sessions. */
   origins: [object, Origin[]]
@@ -497,10 +527,20 @@ export interface JobChange {
   readonly job: EncodedJob | undefined
 }
 
+/** Wakes some of the workers of a queue. The others step in if `first` stays the same for too long. */
+export interface Call {
+  readonly workers: readonly string[]
+  /** The worker that was called longest ago. Empty once no job is left for any. */
+  readonly first: string
+}
+
+export const workerName = (session: string, worker = 0): string =>
+  worker === 0 ? session : `${session}/${worker}`
+
 /** What the changes of each topic contain. */
 export interface Topics {
   /** Jobs can be taken again. A text is the `taker` of the command that added them. */
-  queue: true | string
+  queue: true | string | Call
   job: JobChange
   /** The fence of the new holder, or 0. */
   lock: number

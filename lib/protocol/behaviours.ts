@@ -61,6 +61,8 @@ const BEHAVIOURS = {
 
   /** A mark with the versions of the parts follows each upgrade. */
   partVersionMarks: 'hasAllBehaviours',
+  /** Coordination switches to the rules that the level allows, without a call that needs them. */
+  rulesByLevel: 'hasAllBehaviours',
 } as const satisfies Record<string, keyof Switches>
 
 /** The only reader of these settings, so that the record above is complete. ESLint checks that. */

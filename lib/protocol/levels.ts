@@ -26,6 +26,8 @@ const LEVELS = {
   // Release 0.6.
   everySqlSpelling: 5,
   snapshotsNamedState: 5,
+  // Release 0.7.
+  fifthCoordinationRules: 6,
 } as const
 
 /** The highest level of this release. */

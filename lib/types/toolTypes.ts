@@ -51,6 +51,8 @@ export interface NodeTools {
   report(code: string, message: string): void
   /** When the cluster was restored from a backup, in ms since 1970. Each election since then adds about 1 ms. */
   restoredAt(): number | undefined
+  /** The level of `seal` that this server has applied. 0 in a marble test, where no extension may act on it. */
+  level(): number
   /** The option of that name. */
   readonly maxCommandBytes: number
   /** Estimates the memory that `msgpack()` takes to decode these bytes. Throws for bytes that no client may send. */

@@ -22,6 +22,7 @@ export const createTools = (
     peer,
     report,
     restoredAt,
+    level,
     maxCommandBytes,
     openSession,
     ownerOf,
@@ -33,6 +34,7 @@ export const createTools = (
     | 'peer'
     | 'report'
     | 'restoredAt'
+    | 'level'
     | 'maxCommandBytes'
     | 'openSession'
     | 'ownerOf'
@@ -46,6 +48,7 @@ export const createTools = (
   peer,
   report,
   restoredAt,
+  level,
   maxCommandBytes,
   openSession,
   ownerOf,

@@ -29,6 +29,8 @@ describe.each(['a reducer', 'SQLite'])('with %s, 90 MB of results and a heap of 
 
   it('a server runs, and starts again from its log and from a snapshot, which 0.6 reads too', async () => {
     const run = await server()
+    // A cluster that this release begins has a level that 0.6 lacks.
+    await run('0.6')
     expect(await run('today', 'visit')).toBe(150)
     expect(await run('today', 'snapshot')).toBe(150)
     expect(await run('today')).toBe(150)

@@ -29,11 +29,13 @@ const V05 = {
   engine: await load<typeof engine>('node/main.ts', '0.5'),
   parts: await load<typeof today>('extensions/coordination/index.ts', '0.5'),
 }
+const V06 = await load<typeof today>('extensions/coordination/index.ts', '0.6')
 /** By the latest rules that each release has. */
 const MACHINES = {
   1: OLD.parts.coordination.coordination,
   2: V03.parts.coordination.coordination,
   3: V05.parts.coordination.coordination,
+  4: V06.coordination.coordination,
 }
 const [machine, own] = [OLD.parts.coordination.coordination, today.coordination.coordination]
 const codec = engine.msgpack<unknown>()
@@ -46,12 +48,14 @@ it.each([
   [2, 4],
   [3, 5],
   [3, 6],
+  [4, 7],
+  [4, 8],
 ] as const)(
   "under the rules %i, today's commands give the bytes of their release: seed %i",
   (rules, seed) => {
     const machine = MACHINES[rules]
     let state = machine.initial
-    for (const entry of randomHistory(seed, 1500, ...[100, 200, 300].slice(0, rules))) {
+    for (const entry of randomHistory(seed, 1500, ...[100, 200, 300, 400].slice(0, rules))) {
       const [next, result] = machine.apply(state, entry.command, entry)
       state = next
       expect(bytesOf(entry.result)).toBe(bytesOf(result))
@@ -89,32 +93,38 @@ it.each([1, 2, 3] as const)('so does a backlog of timers: rules %i', (rules) => 
   }
 })
 
-it.each([1, 2, 3] as const)('the rules %i refuse and ignore what their release does', (rules) => {
-  const outcomeOf = (machine: typeof own, command: object) => {
-    const context = { index: 1, term: 1 }
-    const [state] = machine.apply(machine.initial, { type: 'upgrade', rules }, context)
-    try {
-      const [next, result] = machine.apply(state, command as today.CoordinationCommand, context)
-      return bytesOf([result, ...machine.snapshot(next)])
-    } catch (error) {
-      return String(error)
+it.each([1, 2, 3, 4] as const)(
+  'the rules %i refuse and ignore what their release does',
+  (rules) => {
+    const outcomeOf = (machine: typeof own, command: object) => {
+      const context = { index: 1, term: 1 }
+      const [state] = machine.apply(machine.initial, { type: 'upgrade', rules }, context)
+      try {
+        const [next, result] = machine.apply(state, command as today.CoordinationCommand, context)
+        return bytesOf([result, ...machine.snapshot(next)])
+      } catch (error) {
+        return String(error)
+      }
     }
-  }
-  for (const command of [
-    { type: 'removeByOnce', name: 'q', once: 'x' },
-    { type: 'refund', name: 'l', per: 1, cost: 1, window: 1 },
-    { type: 'add', name: 'q', jobs: [{ value, onceUntil: 7, replace: 7 }] },
-    { type: 'add', name: 'q', jobs: [{ value, schedule: 's', due: 1 }] },
-    { type: 'release', session: sessionOf('s'), fences: [], wantsRules: 4 },
-    { type: 'release', session: sessionOf('s'), fences: [], wantsRules: 'x' },
-    { type: 'setMaxRunning', name: 'q', maxRunning: 1 },
-    newSchedule('q', 's', { every: 1000 }, 1, {}),
-    { type: 'runSchedule', name: 'q', schedule: 's', at: 1 },
-    { type: 'deleteSchedule', name: 'q', schedule: 's', removeJobs: false },
-    { type: 'advanceSchedules', at: 1, advances: [] },
-  ])
-    expect(outcomeOf(own, command)).toEqual(outcomeOf(MACHINES[rules], command))
-})
+    for (const command of [
+      { type: 'removeByOnce', name: 'q', once: 'x' },
+      { type: 'refund', name: 'l', per: 1, cost: 1, window: 1 },
+      { type: 'add', name: 'q', jobs: [{ value, onceUntil: 7, replace: 7 }] },
+      { type: 'add', name: 'q', jobs: [{ value, schedule: 's', due: 1 }] },
+      { type: 'release', session: sessionOf('s'), fences: [], wantsRules: 4 },
+      { type: 'release', session: sessionOf('s'), fences: [], wantsRules: 'x' },
+      { type: 'setMaxRunning', name: 'q', maxRunning: 1 },
+      newSchedule('q', 's', { every: 1000 }, 1, {}),
+      { type: 'runSchedule', name: 'q', schedule: 's', at: 1 },
+      { type: 'deleteSchedule', name: 'q', schedule: 's', removeJobs: false },
+      { type: 'advanceSchedules', at: 1, advances: [] },
+      { type: 'advanceSchedules', at: 1, advances: [[1, 1, 1, 1, true, 'x']] },
+      { type: 'pause', name: 'q', isPaused: true, at: 'x' },
+      newSchedule('q', 's', { every: 1000, immediately: true }, 1, {}),
+    ])
+      expect(outcomeOf(own, command)).toEqual(outcomeOf(MACHINES[rules], command))
+  },
+)
 
 it.each([7, '', 'x'.repeat(2000)])('no rules refuse a trace that 101af34 ignores: %#', (trace) => {
   const context = { index: 1, term: 1 }

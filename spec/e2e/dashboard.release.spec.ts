@@ -36,8 +36,11 @@ describe.skipIf(lacksBrowser)('the dashboard', () => {
 
   it('counts clients and refusals, also beside a server of 0.6', async () => {
     const servers = await createServers()
-    const [a, b] = ['a', 'b'].map((id) => servers.start(id, { args })) as [Server, Server]
+    const a = servers.start('a', { args })
     servers.start('c', { args, program: await released('kv/cli.ts', '0.6') })
+    // Two new servers would begin at a level that 0.6 lacks.
+    await servers.leader()
+    const b = servers.start('b', { args })
     await servers.leader()
     const client = connect({ servers: [`${a.http}/clients`, `${b.http}/clients`] })
     const stranger = connect({ servers: [`${a.http}/clients`], cluster: 'bank' })

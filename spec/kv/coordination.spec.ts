@@ -142,6 +142,18 @@ describe('coordination through rxraft serve', () => {
     )
   })
 
+  it('the command line and the metrics say why firings were dropped', async () => {
+    const { open, cli, url } = await served()
+    const queue = open().shop.queue('q')
+    await queue.setSchedule('x', { every: 100 }, 1, { missedAfter: 100 })
+    await eventually(async () => Boolean((await queue.counts()).dropped?.missed))
+    for (const command of ['queues', 'schedules'])
+      expect((await cli(command)).out).toMatch(/Dropped firings\nq .* \d+ missed/)
+    expect(await (await fetch(`${url}/metrics`)).text()).toMatch(
+      /dropped_firings_total\{queue="q",reason="missed"\} [1-9]/,
+    )
+  })
+
   it('the command line pages, runs and deletes stored schedules of any name, and shows limits', async () => {
     const { open, cli, url } = await served()
     const queue = open().shop.queue('q')
@@ -155,7 +167,12 @@ describe('coordination through rxraft serve', () => {
     expect(await (await fetch(`${url}/metrics`)).text()).toContain(
       'rxraft_jobs_schedules{queue="q"} 5',
     )
-    expect((await cli('schedules', '--prefix', 'q')).err).toContain('schedules list QUEUE')
+    const all = await cli('schedules', '--prefix', 'q', '--limit=2')
+    expect(all.out).toMatch(/^Queue +Schedule .*\nq .*\nq +--json +every .*\n$/)
+    expect(all.err).toMatch(/not shown: 3.*schedules list QUEUE/)
+    expect(JSON.parse((await cli('schedules', '--json')).out)).toMatchObject(
+      names.map((name) => ({ queue: 'q', name })),
+    )
     const first = await schedules('list', '--limit=1')
     expect(first.out).toMatch(/^\\x1b\[2J\S+ +every 1000000000 s +never +in .* \{"n":"1"\}$/m)
     expect(first.err).toContain(String.raw`--after=$'\u001b[2J\u000a'`)

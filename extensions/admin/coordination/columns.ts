@@ -36,12 +36,26 @@ export const QUEUE_COLUMNS: readonly Column<QueueInfo>[] = [
   ]),
 ]
 
+/** Such as `3 missed, 1 overlapped`. */
+const droppedColumns = (rows: readonly Dropping[]): Column<Dropping>[] =>
+  rows.some(({ dropped }) => dropped) ? [['Dropped firings', formatDropped]] : []
+
+type Dropping = Pick<QueueInfo, 'dropped'>
+
+export const DROP_REASONS = ['missed', 'overlapped', 'replaced'] as const
+
+const formatDropped = ({ dropped }: Dropping): string =>
+  DROP_REASONS.flatMap((why) => (dropped?.[why] ? `${formatCount(dropped[why])} ${why}` : [])).join(
+    ', ',
+  )
+
 /** These come last, and only where they are in use, so that no column changes its place. */
 export const extraQueueColumns = (queues: readonly QueueInfo[]): Column<QueueInfo>[] =>
-  queues.some(({ maxRunning, schedules }) => maxRunning ?? schedules)
+  queues.some(({ maxRunning, schedules, dropped }) => maxRunning ?? schedules ?? dropped)
     ? [
         ['Max running', ({ maxRunning }) => (maxRunning ? formatCount(maxRunning) : '-')],
         ['Schedules', ({ schedules = 0 }) => formatCount(schedules)],
+        ...droppedColumns(queues),
       ]
     : []
 
@@ -73,7 +87,9 @@ export const SCHEDULE_COLUMNS: readonly Column<ScheduleInfo>[] = [
   ['Next firing', ({ next }, now) => formatNext(next, now)],
 ]
 
-export const STORED_SCHEDULE_COLUMNS: readonly Column<StoredSchedule>[] = [
+export const storedScheduleColumns = (
+  schedules: readonly StoredSchedule[],
+): Column<StoredSchedule>[] => [
   ['Schedule', ({ name }) => name],
   [
     'When',
@@ -83,6 +99,7 @@ export const STORED_SCHEDULE_COLUMNS: readonly Column<StoredSchedule>[] = [
   ['Last job', ({ last }, now) => formatLast(last, now)],
   ['Next firing', ({ next }, now) => (next === 0 ? 'not known yet' : formatNext(next, now))],
   ['Value', ({ value }) => shortJson(value)],
+  ...droppedColumns(schedules),
 ]
 
 const formatLast = (last: number | undefined, now: number): string =>

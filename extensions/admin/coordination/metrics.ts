@@ -2,7 +2,7 @@ import { catchError, firstValueFrom, of, type Observable } from 'rxjs'
 import type { Overview, QueueInfo } from 'rxraft/coordination'
 import type { Family } from 'rxraft/metrics'
 import type { AnyNode } from '../anyNode.ts'
-import { JOB_STATES } from './columns.ts'
+import { DROP_REASONS, JOB_STATES } from './columns.ts'
 
 /** Each schedule that runs jobs has a queue, and thousands of labels would flood Prometheus. */
 const MAX_NAMED = 200
@@ -80,6 +80,14 @@ function familiesOf(groups: readonly Group[], now: number): Family[] {
       type: 'gauge',
       help: 'Stored schedules.',
       samples: samples(({ schedules }) => schedules),
+    },
+    {
+      name: 'rxraft_jobs_dropped_firings_total',
+      type: 'counter',
+      help: 'Firings of stored schedules that did not run.',
+      samples: DROP_REASONS.flatMap((reason) =>
+        samples(({ dropped }) => dropped?.[reason], { reason }),
+      ),
     },
     ...COUNTERS.map(([name, help, read]): Family => ({
       name: `rxraft_jobs_${name}_total`,

@@ -213,8 +213,9 @@ function decodeSchedules(
   rows: CoordinationQueryResult<'storedSchedules'>,
 ): StoredSchedule[] {
   const decode = listDecoder(node)
-  return rows.map(({ name, timing, job, last, next }) => ({
+  return rows.map(({ name, timing, job, last, next, dropped }) => ({
     ...{ name, ...timing, ...job, last },
+    ...(dropped && { dropped }),
     value: decode(job.value),
     next: next < LAST_DATE ? next : undefined,
   }))

@@ -5,6 +5,8 @@ import { Quarantine, type Turns } from './quarantine.ts'
 
 /** Milliseconds for other idle workers to take their share of the jobs. */
 const SHARE_DELAY = 25
+/** The same where the cluster has called them. It is longer, because all others step in then. */
+const CALL_DELAY = 250
 
 export type Demand = Required<Pick<Command<'work'>, 'take' | 'wants'>>
 
@@ -19,6 +21,7 @@ export class Admission {
   #mayHaveJobs = false
   #wants: 'share' | 'all' = 'share'
   #shareTimer: Subscription | undefined
+  #standby: { readonly first: string; readonly timer: Subscription } | undefined
 
   constructor(
     turns$: Turns,
@@ -33,6 +36,20 @@ export class Admission {
   readonly wake = (): void => {
     this.#mayHaveJobs = true
     this.onChange()
+  }
+
+  /** Steps in unless this worker takes its job in time. An empty name ends the wait. */
+  standBy(first: string): void {
+    if (first === this.#standby?.first) return
+    this.#standby?.timer.unsubscribe()
+    this.#standby = undefined
+    if (first === '') return
+    const timer = this.scheduler.schedule(() => {
+      this.#standby = undefined
+      this.#wants = 'all'
+      this.wake()
+    }, CALL_DELAY)
+    this.#standby = { first, timer }
   }
 
   skipSuspects(isSkipping: boolean): void {
@@ -53,11 +70,12 @@ export class Admission {
     return demand
   }
 
-  onResult({ jobs, hasMore, suspects }: ResultOf<'work'>, { take, wants }: Demand): void {
+  onResult({ jobs, hasMore, suspects, turnOf }: ResultOf<'work'>, { take, wants }: Demand): void {
     this.hasFoundAll = !hasMore
     this.#noteSuspects(this.skipsSuspects ? undefined : suspects, wants, jobs[0]?.[1])
     if (!hasMore || suspects !== undefined) return
-    if (take === 0) this.#mayHaveJobs ||= this.#admit(1, false).take > 0
+    if (turnOf !== undefined) this.standBy(this.#standby?.first ?? turnOf)
+    else if (take === 0) this.#mayHaveJobs ||= this.#admit(1, false).take > 0
     else if (jobs.length > 0 || wants !== 'share') this.#mayHaveJobs = true
     else {
       this.#shareTimer = this.scheduler.schedule(() => {

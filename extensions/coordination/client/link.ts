@@ -102,7 +102,8 @@ export class Link {
   /** The first commands wait for this. */
   #probed$: Observable<unknown> | undefined
   #isProbeAnswered = false
-  #fourthProbes$: Observable<Result> | undefined
+  /** By the rules that they ask for. */
+  readonly #askingProbes: Record<number, Observable<Result>> = {}
   /** The latest refusal, while the machine has not reached the version that brings coordination. */
   #pending: Error | undefined
 
@@ -200,12 +201,12 @@ export class Link {
   }
 
   /** Like `afterUpgrade`, for the rules that a cluster gets only when a call asks for them. */
-  withFourthRules<T>(call: Observable<T>): Observable<T> {
-    this.#fourthProbes$ ??= quickProbes(
-      this.#attempts.count(this.#probe({ ...PROBE, wantsRules: RULES.fourth }), RULES.fourth),
+  withRules<T>(call: Observable<T>, wantsRules: number = RULES.fourth): Observable<T> {
+    const probes$ = (this.#askingProbes[wantsRules] ??= quickProbes(
+      this.#attempts.count(this.#probe({ ...PROBE, wantsRules }), wantsRules),
       this.scheduler,
-    )
-    const call$ = this.afterUpgrade(call, RULES.fourth, this.#fourthProbes$)
+    ))
+    const call$ = this.afterUpgrade(call, wantsRules, probes$)
     return call$.pipe(
       catchError((error: unknown) => {
         if (!lacksFourthRules(error)) throw error

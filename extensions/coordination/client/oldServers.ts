@@ -4,10 +4,12 @@ import { catchError } from 'rxjs'
 import { ConfigError, isRaftError } from 'rxraft'
 import { RULES } from '../protocol.ts'
 
+const LAST_WITHOUT: Record<number, string> = { [RULES.fourth]: '0.5', [RULES.fifth]: '0.6' }
+
 export const oldRules = (wanted: number): ConfigError =>
   new ConfigError(
     "the version of the cluster's coordination",
-    wanted === RULES.first ? '0.2' : `${wanted === RULES.fourth ? '0.5' : '0.3'} or earlier`,
+    wanted === RULES.first ? '0.2' : `${LAST_WITHOUT[wanted] ?? '0.3'} or earlier`,
     'a later one for this call: upgrade every member, and start or remove those that are down',
   )
 

@@ -237,16 +237,19 @@ export function createQueue<T, R>(context: QueueContext, producer: Producer): Qu
     removeAll: (state, options) =>
       toPromise(link.sendAll({ type: 'removeAll', name, state }), options),
     delete: (options) => toPromise(link.sendAll({ type: 'deleteQueue', name }), options),
-    pause: (options) => toPromise(link.send({ type: 'pause', name, isPaused: true }), options),
-    resume: (options) => toPromise(link.send({ type: 'pause', name, isPaused: false }), options),
+    pause: (options) => toPromise(pause(context, true), options),
+    resume: (options) => toPromise(pause(context, false), options),
     setMaxRunning: async (max, options) => toPromise(setMaxRunning(context, max), options),
   }
 }
 
+const pause = ({ link, name }: QueueContext, isPaused: boolean): Observable<undefined> =>
+  link.send({ type: 'pause', name, isPaused, at: Math.floor(link.clock.now()) })
+
 function setMaxRunning({ link, name }: QueueContext, maxRunning: number): Observable<undefined> {
   const command = { type: 'setMaxRunning', name, maxRunning } as const
   check.checkCommand(command)
-  return link.withFourthRules(link.send(command))
+  return link.withRules(link.send(command))
 }
 
 export const isByOnce = (job: JobName): job is Exclude<JobName, number> =>

@@ -1,15 +1,19 @@
-import { concatMap, throwError, timeout, type Observable } from 'rxjs'
+import { concatMap, defer, finalize, throwError, timeout, type Observable } from 'rxjs'
 import { Timeout } from 'rxraft'
 import * as check from '../checks.ts'
 import {
+  checkAccepted,
   newSchedule,
-  tooManySchedules,
+  rulesFor,
   type DeleteScheduleOptions,
   type StoredScheduleOptions,
 } from '../newSchedule.ts'
 import {
+  beginsAtOnce,
   NO_NEXT,
+  RULES,
   UNPLANNED,
+  type DroppedFirings,
   type EncodedSchedule,
   type ScheduledJobOptions,
   type Timing,
@@ -29,6 +33,8 @@ export interface StoredSchedule<T = unknown> extends Timing, ScheduledJobOptions
   readonly last: number | undefined
   /** Its next time. Absent if no process could work that out. */
   readonly next: number | undefined
+  /** Its firings that did not run. Absent before the first one. */
+  readonly dropped?: DroppedFirings
 }
 
 /** The calls of a queue for schedules that live in the cluster. */
@@ -66,8 +72,12 @@ export function createStoredSchedules<T>({ link, name }: QueueContext): StoredSc
     async setSchedule(schedule, when, value, options = {}) {
       const command = newSchedule(name, schedule, when, value, options)
       const { next } = timetableOf(command.timing)
-      const send = (after: number) => link.send({ ...command, after, next: next(after) ?? NO_NEXT })
-      if (!(await toPromise(whenReady(link, send), options))) throw tooManySchedules(name)
+      // A server says when "at once" is, because this clock may be some seconds off.
+      const send = (after: number) =>
+        link.send(
+          beginsAtOnce(when) ? command : { ...command, after, next: next(after) ?? NO_NEXT },
+        )
+      checkAccepted(name, await toPromise(whenReady(link, send, rulesFor(when)), options))
     },
     async getSchedule(schedule, options) {
       const found = await toPromise(link.query({ type: 'storedSchedule', name, schedule }), options)
@@ -97,18 +107,28 @@ export function createStoredSchedules<T>({ link, name }: QueueContext): StoredSc
 }
 
 /** Waits for the rules, and for the time of the servers. All changes wait alike, so they keep their order. */
-function whenReady<R>(link: Link, send: (now: number) => Observable<R>): Observable<R> {
+function whenReady<R>(
+  link: Link,
+  send: (now: number) => Observable<R>,
+  rules: number = RULES.fourth,
+): Observable<R> {
   const { clock, scheduler, timeout: first } = link
-  return link.withFourthRules(
-    clock.checked().pipe(
-      timeout({ first, scheduler, with: () => throwError(() => new Timeout(first, 'none')) }),
-      concatMap(() => send(Math.floor(clock.now()))),
-    ),
+  const call$ = clock.checked().pipe(
+    timeout({ first, scheduler, with: () => throwError(() => new Timeout(first, 'none')) }),
+    concatMap(() => send(Math.floor(clock.now()))),
   )
+  if (rules === RULES.fourth) return link.withRules(call$, awaitedRules.get(link))
+  return defer(() => {
+    awaitedRules.set(link, rules)
+    return link.withRules(call$, rules)
+  }).pipe(finalize(() => awaitedRules.delete(link)))
 }
 
+/** While a change waits for the fifth rules, later ones must not overtake it. */
+const awaitedRules = new WeakMap<Link, number>()
+
 function decodeSchedule<T>(schedule: EncodedSchedule, now: number): StoredSchedule<T> {
-  const { name, timing, job, last } = schedule
+  const { name, timing, job, last, dropped } = schedule
   // On a server, the timing belongs to the state.
   const when = typeof timing.when === 'string' ? timing.when : { ...timing.when }
   return {
@@ -119,12 +139,14 @@ function decodeSchedule<T>(schedule: EncodedSchedule, now: number): StoredSchedu
     value: decodeValue<T>(job.value),
     last,
     next: nextOf(schedule, now),
+    ...(dropped && { dropped }),
   }
 }
 
 /** A server plans a schedule only a moment after a command has set it. */
 function nextOf({ next, after, timing }: EncodedSchedule, now: number): number | undefined {
   if (next !== UNPLANNED) return next === NO_NEXT ? undefined : next
+  if (beginsAtOnce(timing.when)) return after ?? now
   try {
     return timetableOf(timing).next(after ?? now)
   } catch {

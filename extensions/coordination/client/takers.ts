@@ -5,6 +5,7 @@ import type { ResultOf } from '../protocol.ts'
 export interface Taker {
   /** It has a free slot and no command in flight, and has found no further job. */
   readonly isWaiting: boolean
+  readonly number: number
   askAhead(offer: Offer): void
 }
 
@@ -37,6 +38,14 @@ export class Takers {
   readonly #byQueue = new Map<string, Set<Taker>>()
   readonly #name = randomName()
   #offers = 0
+
+  /** The lowest number that no worker of the queue has. So a new worker inherits the place of one that has left. */
+  freeNumber(queue: string): number {
+    const used = new Set([...(this.#byQueue.get(queue) ?? [])].map(({ number }) => number))
+    let number = 0
+    while (used.has(number)) number++
+    return number
+  }
 
   /** Returns the function that removes the worker. */
   add(queue: string, taker: Taker): () => void {

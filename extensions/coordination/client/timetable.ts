@@ -1,7 +1,9 @@
 import { Cron } from 'croner'
 import { ConfigError } from 'rxraft'
 import * as check from '../checks.ts'
-import type { Timing } from '../protocol.ts'
+import { beginsAtOnce, type Timing } from '../protocol.ts'
+import { inZone, type Next } from './localTimes.ts'
+import { remembered } from './remembered.ts'
 
 export interface TimetableOptions {
   /** An IANA time zone, such as `Europe/Berlin`. Default: `UTC`, whatever the zone of the host. */
@@ -46,6 +48,17 @@ export class Timetable {
     return this.#missed === 'skip' ? this.next(missedUpTo) : this.latest(next, missedUpTo)
   }
 
+  /** The number of times from `first` on that come before the time `end`. */
+  count(first: number, end: number): number {
+    if (first >= end) return 0
+    const key = `${this.expression} ${this.timeZone} ${first} ${end}`
+    return remembered(counts, MAX_REMEMBERED, key, () => {
+      let [time, count] = [first, 0]
+      for (; time < end && count < MAX_COUNTED; count++) time = this.next(time) ?? end
+      return time < end ? Math.round((count * (end - first)) / (time - first)) : count
+    })
+  }
+
   /** The last time from `first` up to a time. Bisects with `next`, so that both agree around a change of daylight saving time. */
   latest(first: number, upTo: number): number {
     let [latest, end] = [first, upTo]
@@ -59,40 +72,52 @@ export class Timetable {
   }
 }
 
-/** The times of a stored schedule. Throws `ConfigError` if this process cannot work them out. */
-export function timetableOf(timing: Timing): Timetable {
+/** The times of a stored schedule, one of which is `known`. Throws `ConfigError` if this process cannot work them out. */
+export function timetableOf(timing: Timing, known = 0): Timetable {
   const { when } = timing
   if (typeof when === 'string') return new Timetable(when, timing)
   const { every } = when
+  const origin = beginsAtOnce(when) ? known : 0
   return new Timetable(
     `every ${every} ms`,
     timing,
-    (after) => (Math.floor(after / every) + 1) * every,
+    (after) => origin + (Math.floor((after - origin) / every) + 1) * every,
   )
 }
 
-type Next = (after: number) => number | undefined
-
 const MAX_REMEMBERED = 1000
-
-function remembered<K, V>(values: Map<K, V>, most: number, key: K, create: () => V): V {
-  if (values.has(key)) return values.get(key)!
-  if (values.size >= most) values.clear()
-  return values.set(key, create()).get(key)!
-}
+/** Beyond so many times, a count is an estimate. */
+const MAX_COUNTED = 1000
+const HOUR = 3_600_000
 
 const parsed = new Map<string, Next>()
+const counts = new Map<string, number>()
 
-/** Time zones are slow, and thousands of schedules may ask the same. */
+/** The library is slow, and thousands of schedules may ask the same. */
 const nextOf = (expression: string, timeZone: string): Next =>
   remembered(parsed, MAX_REMEMBERED, JSON.stringify([expression, timeZone]), () => {
-    const cron = parse(expression, timeZone)
+    const cron = parse(expression)
     const times = new Map<number, number | undefined>()
-    return (after) =>
+    const local: Next = (after) =>
       remembered(times, 64, Math.floor(after / 1000), () =>
         cron.nextRun(new Date(after))?.getTime(),
       )
+    if (timeZone === 'UTC') return local
+    const next = inZone(local, timeZone, hasFixedTimes(expression))
+    if (cron.getOnce() === null) return next
+    // A single date may have an offset of its own.
+    const once = new Cron(normalize(expression), { timezone: timeZone })
+    return (after) => once.nextRun(new Date(after))?.getTime()
   })
+
+/** False for an expression that fires in every hour, or in every minute of its hours. */
+function hasFixedTimes(expression: string): boolean {
+  const fields = normalize(expression).split(' ')
+  if (fields.length < 5) return fields[0]!.toLowerCase() !== '@hourly'
+  const [minutes, hours] = fields.slice(fields.length === 5 ? 0 : 1)
+  const runs = parse(`0 ${hours} * * *`).nextRuns(24, new Date(0))
+  return minutes !== '*' && runs.at(-1)!.getTime() > 24 * HOUR
+}
 
 const LONG_NAME =
   /\b((sun|mon|tues|wednes|thurs|fri|satur)day|january|february|march|april|june|july|august|september|october|november|december)\b/gi
@@ -113,25 +138,15 @@ function normalize(expression: string): string {
     .join(' ')
 }
 
-function parse(expression: string, timeZone: string): Cron {
-  // An offset is much faster than a named zone.
-  const zone = timeZone === 'UTC' ? { utcOffset: 0 } : { timezone: checkTimeZone(timeZone) }
+function parse(expression: string): Cron {
   const invalid = (reason: string) =>
     new ConfigError('expression', expression, `a cron expression such as '0 3 * * 1-5' (${reason})`)
   let cron: Cron
   try {
-    cron = new Cron(normalize(expression), zone)
+    cron = new Cron(normalize(expression), { utcOffset: 0 })
     if (cron.nextRun(new Date(0)) !== null) return cron
   } catch (error) {
     throw invalid((error as Error).message)
   }
   throw invalid('this one names no day that exists')
-}
-
-function checkTimeZone(timeZone: string): string {
-  try {
-    return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone
-  } catch {
-    throw new ConfigError('timeZone', timeZone, "an IANA time zone, such as 'Europe/Berlin'")
-  }
 }

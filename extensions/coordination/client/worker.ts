@@ -10,7 +10,15 @@ import {
 } from 'rxjs'
 import { afterPromises } from '../ambient.ts'
 import { ClaimLost } from '../errors.ts'
-import type { Command, Report, ResultOf, Retention, TakenJob } from '../protocol.ts'
+import {
+  workerName,
+  type Command,
+  type Report,
+  type ResultOf,
+  type Retention,
+  type TakenJob,
+  type Topics,
+} from '../protocol.ts'
 import { DEFAULT_KEEP, retentionOf } from '../retention.ts'
 import type { Risk } from '../server/majority.ts'
 import { Admission, type Demand } from './admission.ts'
@@ -32,6 +40,7 @@ type Ended<T, R> = readonly [Attempt<T, R>, Report]
 export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
   readonly link: Link
   readonly name: string
+  readonly number: number
   readonly timeout: number | undefined
   readonly session: Session
   readonly tracer: QueueContext['tracer']
@@ -46,6 +55,8 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
   #phase: 'working' | 'draining' | 'leaving' = 'working'
   /** A command is in flight, or is about to be. */
   #isBusy = false
+  /** Wake-ups may have been lost since the latest command. */
+  #isBack = true
   /** Set while the command in flight follows an `add` of this process. */
   #offer: Offer | undefined
   /** Without `until$`, the subscriber completes with the node, even if the worker has ended before. */
@@ -61,6 +72,7 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
   ) {
     this.link = link
     this.name = name
+    this.number = link.presence.takers.freeNumber(name)
     this.timeout = options.timeout
     this.session = session
     this.tracer = tracer
@@ -83,9 +95,7 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
         .pipe(take(1))
         .subscribe({ next: () => this.#onUntil(), error }),
     )
-    const next = (wakeUp: unknown): void => {
-      if (!this.#offer?.holdsBack(wakeUp)) this.#admission.wake()
-    }
+    const next = (wakeUp: Topics['queue'] | null): void => this.#onWakeUp(wakeUp)
     const complete = (): void => subscriber.complete()
     subscriber.add(link.changes({ type: 'queue', name }).subscribe({ next, error, complete }))
   }
@@ -110,6 +120,16 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
     }
     if (this.#phase === 'draining' && this.#running.size === 0) this.#leave()
     this.#requestCommand()
+  }
+
+  #onWakeUp(wakeUp: Topics['queue'] | null): void {
+    this.#isBack ||= wakeUp === null
+    const call = typeof wakeUp === 'object' ? wakeUp : null
+    this.#admission.standBy(call?.first ?? '')
+    const isWoken = call
+      ? call.workers.includes(workerName(this.session.info().id, this.number))
+      : !this.#offer?.holdsBack(wakeUp)
+    if (isWoken) this.#admission.wake()
   }
 
   #onRisk(risk: Risk): void {
@@ -184,6 +204,7 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
   }
 
   #complete(): void {
+    this.#admission.standBy('')
     this.#stopTask.unsubscribe()
     if (this.#isUntilOver) this.subscriber.complete()
   }
@@ -215,7 +236,10 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
       // A field that is `undefined` would make each server decode the command part by part.
       ...(limit && { limit }),
       ...(this.#admission.skipsSuspects && { skipsSuspects: true }),
+      ...(this.#isBack && { isBack: true }),
+      ...(this.number > 0 && { worker: this.number }),
     }
+    this.#isBack = false
     const onResult = (result: ResultOf<'work'>): void => {
       this.#offer = undefined
       this.#admission.onResult(result, demand)

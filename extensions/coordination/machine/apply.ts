@@ -1,8 +1,10 @@
 import type { PartContext } from 'rxraft'
-import { checkCommand, command03, command05 } from '../checks.ts'
+import { checkCommand, command03, command05, command06 } from '../checks.ts'
 import { RULES, type Command, type CommandType, type Result, type ResultOf } from '../protocol.ts'
 import { loseJob, releaseJob, setProgress } from './attempts.ts'
+import { noteBusy, pause } from './attendance.ts'
 import { changeAll, deleteQueue } from './bulk.ts'
+import { noteHeap } from './heap.ts'
 import { releaseRemoved } from './jobs.ts'
 import { closeWindow, deleteLimit, limit, refund } from './limits.ts'
 import { acquire, releaseLock } from './locks.ts'
@@ -20,20 +22,27 @@ import { fire, schedule, unschedule } from './schedules.ts'
 import { checkSession, markGone, renew } from './sessions.ts'
 import { deleteShared, setShared } from './shared.ts'
 import { advanceSchedules, deleteSchedule, runSchedule, setSchedule } from './storedSchedules.ts'
+import { sweep } from './sweep.ts'
 import type { Claim, Tables, TimerSubject } from './tables.ts'
-import { tick } from './timers.ts'
-import { Transaction } from './transaction.ts'
+import { setTimerAfter, tick } from './timers.ts'
+import { PORTION, Transaction } from './transaction.ts'
 import { asVersion02 } from './version02.ts'
 import { work } from './workers.ts'
 
 /** Throws `ConfigError` for a malformed command, before it changes anything. */
-export function applyCommand(tables: Tables, command: Command, context: PartContext): Result {
-  const tx = new Transaction(tables, context)
+export function applyCommand(
+  tables: Tables,
+  command: Command,
+  context: PartContext,
+  isInMemory = false,
+): Result {
+  const tx = new Transaction(tables, context, isInMemory)
   // Only a sealed log has times, so the first job of `enqueue` need not wait for the switch.
   if (!tx.isUpgraded && context.now !== undefined)
     applyRule(tx, { type: 'upgrade', rules: RULES.first })
   const isCurrent = tx.isUpgraded || command?.type === 'upgrade'
-  if (tx.hasFourthRules || command?.type === 'upgrade') checkCommand(command)
+  if (tx.hasFifthRules || command?.type === 'upgrade') checkCommand(command)
+  else if (tx.hasFourthRules) command06(command, 'command')
   else if (tx.hasThirdRules) command05(command, 'command')
   else if (isCurrent) command03(command, 'command')
   return tx.finish(applyRule(tx, isCurrent ? command : asVersion02(command)))
@@ -43,8 +52,7 @@ const applyRule = <T extends CommandType>(tx: Transaction, command: Command<T>):
   RULE_OF[command.type](tx, command)
 
 const RULE_OF: { [T in CommandType]: (tx: Transaction, command: Command<T>) => ResultOf<T> } = {
-  upgrade: (tx, { rules }) =>
-    void (tx.counters = { ...tx.counters, rules: Math.max(rules, tx.counters.rules ?? 0) }),
+  upgrade,
   tick: (tx, command) => tick(tx, command, (subject) => onTimer(tx, subject)),
   renew: (tx, { session }) => renew(tx, session),
   gone: (tx, { process }) => markGone(tx, process),
@@ -60,7 +68,7 @@ const RULE_OF: { [T in CommandType]: (tx: Transaction, command: Command<T>) => R
   removeByOnce,
   retryAll: changeAll,
   removeAll: changeAll,
-  pause: (tx, { name, isPaused }) => void (tx.queue(name).isPaused = isPaused),
+  pause,
   setMaxRunning: (tx, { name, maxRunning }) =>
     void (tx.queue(name).maxRunning = maxRunning < Infinity ? maxRunning : undefined),
   deleteQueue: (tx, { name }) => deleteQueue(tx, name),
@@ -78,9 +86,21 @@ const RULE_OF: { [T in CommandType]: (tx: Transaction, command: Command<T>) => R
   advanceSchedules,
 }
 
+function upgrade(tx: Transaction, command: Command<'upgrade'>): undefined {
+  noteHeap(tx, command)
+  tx.counters = { ...tx.counters, rules: Math.max(command.rules, tx.counters.rules ?? 0) }
+}
+
+/** Each of these timers removes a portion of jobs, and a tick fires many timers. */
+const REMOVING = ['trim', 'expire', 'sweep']
+
 function onTimer(tx: Transaction, subject: TimerSubject): void {
   const name = subject[1]
+  if (tx.hasFifthRules && tx.removedJobs >= PORTION && REMOVING.includes(subject[0]))
+    return setTimerAfter(tx, subject, 0)
   switch (subject[0]) {
+    case 'sweep':
+      return sweep(tx, name, subject[2])
     case 'session':
       return checkSession(tx, name, (claim) => releaseClaim(tx, claim, true))
     case 'job':
@@ -117,6 +137,7 @@ function release(
 }
 
 function releaseClaim(tx: Transaction, claim: Claim, isLost: boolean): void {
+  if (claim.kind === 'job' || claim.kind === 'removed') noteBusy(tx, claim.name)
   if (claim.kind === 'removed') releaseRemoved(tx, claim)
   else if (claim.kind !== 'job') releaseLock(tx, claim)
   else if (isLost) loseJob(tx, claim.name, claim.id)

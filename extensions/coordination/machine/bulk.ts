@@ -1,6 +1,7 @@
 // What operators do with many jobs, a portion in each command.
 
 import type { Command, Portion, ResultOf } from '../protocol.ts'
+import { isHidden } from './hidden.ts'
 import { idsIn, jobsIn, waitingByPriority } from './jobs.ts'
 import { removeJob, retryJob } from './queues.ts'
 import { replaceSchedule } from './storedSchedules.ts'
@@ -22,11 +23,16 @@ export function changeAll(
   const isRetry = command.type === 'retryAll'
   const change = (id: number) =>
     isRetry ? retryJob(tx, name, id, command.at) : removeJob(tx, name, id)
-  let count = 0
-  for (const { id, order } of candidates(tx.tables, name, isRetry ? 'failed' : command.state)) {
-    if (order <= upTo && change(id) && ++count === PORTION) break
+  const queue = queueOf(tx.tables, name)
+  let [count, hidden] = [0, 0]
+  for (const job of candidates(tx.tables, name, isRetry ? 'failed' : command.state)) {
+    if (isHidden(tx.tables, queue, job)) {
+      removeJob(tx, name, job.id)
+      hidden++
+    } else if (job.order <= upTo && change(job.id)) count++
+    if (count + hidden === PORTION) break
   }
-  return { count, hasMore: count === PORTION, upTo }
+  return { count, hasMore: count + hidden === PORTION, upTo }
 }
 
 const STATES = ['blocked', 'waiting', 'delayed', 'running', 'failed', 'done'] as const
@@ -39,19 +45,19 @@ export function deleteQueue(tx: Transaction, name: string): Portion {
   if (schedules.length === PORTION) return { count: 0, hasMore: true }
   let count = 0
   for (const state of STATES) {
-    const ids = idsIn(tables, name, state, PORTION - count)
-    for (const id of ids) removeJob(tx, name, id)
-    count += ids.length
+    const ids = idsIn(tables, name, state, PORTION - tx.removedJobs)
+    for (const id of ids) if (removeJob(tx, name, id)) count++
   }
-  const timers = ['once', 'rate', 'trim', 'age', 'expire', 'listen'].flatMap((type) =>
-    tables.timers.scan([type, name], PORTION),
-  )
+  const hasJobs = tx.removedJobs === PORTION
+  const types = ['once', 'rate', 'trim', 'age', 'expire', 'listen', ...(hasJobs ? [] : ['sweep'])]
+  const timers = types.flatMap((type) => tables.timers.scan([type, name], PORTION))
   for (const { subject } of timers) {
     cancelTimer(tx, subject)
     if (subject[0] === 'once') tables.once.delete([name, subject[2]])
+    if (subject[0] === 'sweep') tables.hiddenJobs.delete([name, subject[2]])
     if (subject[0] === 'rate') tables.windows.delete(subject)
   }
-  const hasMore = count === PORTION || timers.length >= PORTION
+  const hasMore = hasJobs || timers.length >= PORTION
   if (!hasMore) tx.deleteQueue(tx.queue(name))
   return { count, hasMore }
 }

@@ -3,6 +3,7 @@
 import { ConfigError } from 'rxraft'
 import { MAX_PRIORITY } from '../checks.ts'
 import type { EncodedJob, JobChange, JobState, Suspicion } from '../protocol.ts'
+import { countForSchedule, isHidden } from './hidden.ts'
 import type { JobRow, Key, QueueRow, RemovedJob, StoredState, Tables } from './tables.ts'
 import { cancelTimer } from './timers.ts'
 import type { Transaction } from './transaction.ts'
@@ -134,15 +135,17 @@ export function replaceJob(
 ): void {
   const { jobs, jobOrder, claims } = tx.tables
   const { name } = queue
-  const { id, attempt, isObserved, firing } = (after ?? before)!
+  const { id, firing } = (after ?? before)!
   if (before !== undefined) {
     count(queue, before, -1)
     jobOrder.delete(orderOf(name, before))
     if (before.session !== undefined) claims.delete([before.session, 'held', before.fence])
     if (before.state === 'delayed') cancelTimer(tx, ['job', name, id])
   }
-  if (after === undefined) jobs.delete([name, id])
-  else {
+  if (after === undefined) {
+    jobs.delete([name, id])
+    tx.removedJobs++
+  } else {
     const { session, fence } = after
     count(queue, after, 1)
     jobs.set([name, id], after)
@@ -150,17 +153,30 @@ export function replaceJob(
     if (session !== undefined)
       claims.set([session, 'held', fence], { kind: 'job', name, fence, id })
   }
-  if (isObserved) tx.publish('job', name, changeOf(tx, id, after))
-  if (queue.hasListeners === true) {
-    const state = after === undefined ? 'removed' : shownState(after)
-    if (state !== (before && shownState(before))) tx.publishEvent(name, { id, state, attempt })
-  }
+  publishChange(tx, queue, before, after)
   if (firing !== undefined) {
+    countForSchedule(tx.tables, queue, before, after)
     if (before === undefined) tx.tables.scheduledJobs.set([name, firing.schedule, id], id)
     if (after === undefined) tx.tables.scheduledJobs.delete([name, firing.schedule, id])
   }
   if (after === undefined && processOf(tx, before!) !== undefined) keepRemoved(tx, queue, before!)
   else trackKey(tx, name, before, after)
+}
+
+function publishChange(
+  tx: Transaction,
+  queue: QueueRow,
+  before: JobRow | undefined,
+  after: JobRow | undefined,
+): void {
+  if (after !== undefined && isHidden(tx.tables, queue, after)) return
+  const { name } = queue
+  const { id, attempt, isObserved } = (after ?? before)!
+  if (isObserved) tx.publish('job', name, changeOf(tx, id, after))
+  if (queue.hasListeners === true) {
+    const state = after === undefined ? 'removed' : shownState(after)
+    if (state !== (before && shownState(before))) tx.publishEvent(name, { id, state, attempt })
+  }
 }
 
 function trackKey(

@@ -1,4 +1,5 @@
 import type { Command, Portion, Rate, ResultOf } from '../protocol.ts'
+import { noteBusy } from './attendance.ts'
 import type { Tables, WindowKey } from './tables.ts'
 import { cancelTimer, isOver, setTimerAfter, timeLeft } from './timers.ts'
 import { hasWork, PORTION, queueOf, type Transaction } from './transaction.ts'
@@ -6,6 +7,7 @@ import { hasWork, PORTION, queueOf, type Transaction } from './transaction.ts'
 export function closeWindow(tx: Transaction, key: WindowKey): void {
   const [type, name] = key
   if (type === 'rate' && hasWork(queueOf(tx.tables, name))) tx.publish('queue', name, true)
+  if (type === 'rate') noteBusy(tx, name)
   cancelTimer(tx, key)
   tx.tables.windows.delete(key)
 }

@@ -157,7 +157,7 @@ const machine = {
   initial: new CoordinationState(),
   apply(state, command, context): readonly [CoordinationState, Result] {
     const next = state.draft(context.run)
-    return [next, applyCommand(next.tables, command, context)]
+    return [next, applyCommand(next.tables, command, context, true)]
   },
   query: ({ tables }, query) => answerQuery(tables, query),
   fingerprint: ({ tables }) => fingerprintOf(tables),

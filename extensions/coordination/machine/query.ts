@@ -8,6 +8,7 @@ import {
   type QueryResult,
   type QueueInfo,
 } from '../protocol.ts'
+import { addCounts, isHidden, visibleJob } from './hidden.ts'
 import {
   cursorOf,
   describeJob,
@@ -29,6 +30,8 @@ import { countersOf, freeSlots, hasWork, queueOf } from './transaction.ts'
 const MAX_LIST_BYTES = 1024 * 1024
 /** The search for the oldest job looks at this many priorities. */
 const MAX_PRIORITIES = 100
+/** A list ends after it has passed this many hidden jobs. */
+const MAX_HIDDEN = 10_000
 
 export function answerQuery(tables: Tables, query: Query): QueryResult {
   checkQuery(query)
@@ -89,7 +92,8 @@ function overview(tables: Tables, prefix: string): Overview {
   }
 }
 
-function describeQueue(tables: Tables, queue: QueueRow): QueueInfo {
+function describeQueue(tables: Tables, stored: QueueRow): QueueInfo {
+  const queue = addCounts(stored, stored.hidden, -1)
   const { name, waiting, blocked, delayed, running, done, failed, completed, isPaused } = queue
   const heads = waiting > 0 ? headsOf(tables, name) : []
   const behindKeys = blocked > 0 ? jobsIn(tables, name, 'blocked', 1) : []
@@ -107,6 +111,7 @@ function describeQueue(tables: Tables, queue: QueueRow): QueueInfo {
     ...{ name, waiting: waiting + blocked, delayed, running, done, failed, completed, isPaused },
     ...(queue.maxRunning && { maxRunning: queue.maxRunning }),
     ...(queue.schedules && { schedules: queue.schedules }),
+    ...(queue.dropped && { dropped: { ...queue.dropped } }),
     ...(oldestAddedAt < Infinity && { oldestAddedAt }),
     ...(waitingSince < Infinity && !isPaused && { waitingSince }),
     ...(isUnattended && { isUnattended }),
@@ -126,7 +131,7 @@ function headsOf(tables: Tables, name: string): JobRow[] {
 }
 
 function findJob(tables: Tables, name: string, id: number | undefined): QueryResult<'job'> {
-  const job = id === undefined ? undefined : tables.jobs.get([name, id])
+  const job = id === undefined ? undefined : visibleJob(tables, name, id)
   return { job: job && showJob(tables, name, job) }
 }
 
@@ -165,11 +170,22 @@ function idsOfPage(tables: Tables, page: Page): number[] {
   return ids.concat(idsAt(tables, queue, 'blocked', amongBlocked, limit - ids.length))
 }
 
+function* jobsOfPage(tables: Tables, page: Page): Generator<JobRow> {
+  const { name, limit, offset = 0 } = page
+  const queue = queueOf(tables, name)
+  const range = queue.sweeps ? { offset: 0, limit: offset + limit + MAX_HIDDEN } : { offset }
+  let place = range.offset
+  for (const id of idsOfPage(tables, { ...page, ...range })) {
+    const job = tables.jobs.get([name, id])!
+    if (!isHidden(tables, queue, job) && place++ >= offset) yield job
+    if (place === offset + limit) return
+  }
+}
+
 function listJobs(tables: Tables, page: Page): EncodedJob[] {
   const jobs: EncodedJob[] = []
   let bytes = 0
-  for (const id of idsOfPage(tables, page)) {
-    const job = tables.jobs.get([page.name, id])!
+  for (const job of jobsOfPage(tables, page)) {
     bytes += sizeOf(job)
     if (bytes > MAX_LIST_BYTES && jobs.length > 0) break
     jobs.push({ ...showJob(tables, page.name, job), cursor: cursorOf(job) })

@@ -8,6 +8,8 @@ import {
   type NewJob,
   type ResultOf,
 } from '../protocol.ts'
+import { admitDelayed } from './firings.ts'
+import { isHidden, visibleJob } from './hidden.ts'
 import { changeOf, processOf, readyState, replaceJob } from './jobs.ts'
 import { assignOnce, idByOnce, releaseOnce } from './once.ts'
 import type { JobRow, QueueRow } from './tables.ts'
@@ -20,7 +22,7 @@ export function addJob(
   queue: QueueRow,
   job: NewJob,
   at?: number,
-  firing?: JobRow['firing'],
+  scheduled?: Pick<JobRow, 'firing' | 'firedAt' | 'isCounted'>,
 ): number {
   const { key, once, delay = 0 } = job
   const { name } = queue
@@ -36,7 +38,7 @@ export function addJob(
   const row = rowOf(job, { id, state, order: ++queue.lastOrder, addedAt: at })
   if (tx.hasSecondRules && isTrace(job.trace)) row.trace = job.trace
   if (tx.hasThirdRules && job.onceUntil !== undefined) row.onceUntil = job.onceUntil
-  if (firing !== undefined) row.firing = firing
+  if (scheduled !== undefined) Object.assign(row, scheduled)
   replaceJob(
     tx,
     queue,
@@ -112,6 +114,7 @@ export function listen(tx: Transaction, name: string): undefined {
 
 export function endDelay(tx: Transaction, name: string, id: number): void {
   const job = tx.tables.jobs.get([name, id])!
+  if (!admitDelayed(tx, tx.queue(name), job)) return replaceJob(tx, tx.queue(name), job, undefined)
   const state = readyState(tx, name, id, job.key)
   replaceJob(tx, tx.queue(name), job, { ...job, state, ...readyAt(tx) })
 }
@@ -127,7 +130,7 @@ const readyAt = ({ hasSecondRules, clock }: Transaction, at?: number) =>
   hasSecondRules && { readyAt: Number.isSafeInteger(at) ? at : clock.wall }
 
 export function retryJob(tx: Transaction, name: string, id: number, at?: number): boolean {
-  const job = tx.tables.jobs.get([name, id])
+  const job = visibleJob(tx.tables, name, id)
   if (job?.state !== 'failed') return false
   const queue = tx.queue(name)
   const state = readyState(tx, name, id, job.key)
@@ -152,7 +155,7 @@ export function removeJob(tx: Transaction, name: string, id: number): boolean {
   if (process !== undefined) tx.publish('process', process, true)
   // A job that is done has had its effect: its `once` stays until its timer fires.
   if (job.state !== 'done') releaseOnce(tx, name, job)
-  return true
+  return !isHidden(tx.tables, tx.queue(name), job)
 }
 
 /** Forgets the text even if its job is done, so that the caller can use it again. */
@@ -165,7 +168,7 @@ export function removeByOnce(tx: Transaction, { name, once }: Command<'removeByO
 }
 
 export function observeJob(tx: Transaction, { name, id }: Command<'observe'>): JobChange {
-  const job = tx.tables.jobs.get([name, id])
+  const job = visibleJob(tx.tables, name, id)
   if (job?.isObserved === false) tx.tables.jobs.set([name, id], { ...job, isObserved: true })
   return changeOf(tx, id, job)
 }

@@ -10,6 +10,8 @@ import type { ScheduleEntry, StoredScheduleRow, Tables } from './tables.ts'
 
 /** A command advances at most this many schedules, so that none takes long. */
 const MAX_DUE = 256
+/** A list reads this many rows at a time, because large values end it early. */
+const ROWS_PER_READ = 128
 
 /** The bytes and characters that users have put into a schedule. */
 export const sizeOfSchedule = ({
@@ -23,13 +25,22 @@ export const sizeOfSchedule = ({
   (job.trace?.length ?? 0) +
   (typeof when === 'string' ? when.length : 0)
 
-const show = ({ name, timing, job, after, next, last }: StoredScheduleRow): EncodedSchedule => ({
+const show = ({
   name,
   timing,
   job,
   after,
   next,
   last,
+  dropped,
+}: StoredScheduleRow): EncodedSchedule => ({
+  name,
+  timing,
+  job,
+  after,
+  next,
+  last,
+  ...(dropped && { dropped: { ...dropped } }),
 })
 
 export function findSchedule(
@@ -45,21 +56,27 @@ export function listSchedules(
   { name, limit, after }: Query<'storedSchedules'>,
   maxBytes: number,
 ): EncodedSchedule[] {
+  const list: EncodedSchedule[] = []
   let bytes = 0
-  // A longer key sorts directly behind its beginning.
-  return tables.storedSchedules
-    .scan([name], limit, after ? [name, after, 0] : [name])
-    .filter((row) => (bytes += sizeOfSchedule(row)) <= maxBytes)
-    .map(show)
+  for (;;) {
+    const last = list.at(-1)?.name ?? after
+    const count = Math.min(ROWS_PER_READ, limit - list.length)
+    // A longer key sorts directly behind its beginning.
+    const rows = tables.storedSchedules
+      .scan([name], count, last ? [name, last, 0] : [name])
+      .filter((row) => (bytes += sizeOfSchedule(row)) <= maxBytes)
+    list.push(...rows.map(show))
+    if (rows.length < ROWS_PER_READ) return list
+  }
 }
 
 export function dueSchedules(
-  { storedSchedules, schedulesByNext, schedulesByAfter }: Tables,
+  { storedSchedules, schedulesByNext, schedulesByAfter, counters }: Tables,
   { now, from }: Query<'dueSchedules'>,
 ): QueryResult<'dueSchedules'> {
   const read = (key: ScheduleEntry): DueSchedule => {
-    const { queue, name, number, timing, after, next, firedUpTo } = storedSchedules.get(key)!
-    return { queue, name, number, timing, after, next, firedUpTo }
+    const { queue, name, number, timing, after, next, firedUpTo, job } = storedSchedules.get(key)!
+    return { queue, name, number, timing, after, next, firedUpTo, delay: job.delay ?? 0 }
   }
   const firstFrom = (key: readonly number[]): number =>
     schedulesByNext.scan([], 1, key).map(read)[0]?.next ?? NO_NEXT
@@ -70,5 +87,5 @@ export function dueSchedules(
     due.push(schedule)
   }
   const ahead = schedulesByAfter.scan([], MAX_DUE, [now + MAX_SKEW]).map(read)
-  return { ahead, due, wakeAt: firstFrom([now + 1]) }
+  return { ahead, due, wakeAt: firstFrom([now + 1]), rules: counters.get([])?.rules ?? 0 }
 }

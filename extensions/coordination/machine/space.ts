@@ -13,6 +13,8 @@ const ROW_BYTES = 500
 /** The first jobs of a state stand for the size of all. */
 const SAMPLE = 16
 const MAX_USES = 10
+/** Rows without a counter are counted up to this number. */
+const MAX_ROWS = 100_000
 
 /** Locks and running jobs end with their processes, and done jobs with the retention, so they do not count. */
 export function grows(tables: Tables, command: Command): boolean {
@@ -68,8 +70,12 @@ export function spaceUses(tables: Tables): SpaceUse[] {
   return [
     ...queues.scan([]).flatMap((queue) => usesOfQueue(tables, queue)),
     useOf('shared values', shared.scan([]), ({ value }) => value!.length),
-    useOf('limits', timers.scan(['limit']), ({ subject }) => subject[1].length),
-    useOf('`once` texts', timers.scan(['once']), ({ subject }) => String(subject[2]).length),
+    useOf('limits', timers.scan(['limit'], MAX_ROWS), ({ subject }) => subject[1].length),
+    useOf(
+      '`once` texts',
+      timers.scan(['once'], MAX_ROWS),
+      ({ subject }) => String(subject[2]).length,
+    ),
     useOf('schedules', schedules.scan([]), ({ name }) => name.length),
   ]
     .filter(({ count }) => count > 0)

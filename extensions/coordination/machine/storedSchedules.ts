@@ -1,6 +1,7 @@
 // Schedules that live in the cluster. No rule works out a time, because servers may differ in their data of time zones.
 
 import {
+  beginsAtOnce,
   MAX_SCHEDULES,
   MAX_SKEW,
   type Command,
@@ -8,18 +9,22 @@ import {
   type ResultOf,
   type Timing,
 } from '../protocol.ts'
+import { admit, openJobs, withDropped } from './firings.ts'
 import { gapFrom, split, withGap } from './gaps.ts'
+import { costOf, fits, reserve } from './heap.ts'
 import { isUnfinished } from './jobs.ts'
-import { addJob, removeJob } from './queues.ts'
+import { addJob } from './queues.ts'
+import { crowding, removeJobsOf } from './sweep.ts'
 import type { StoredScheduleRow as Row } from './tables.ts'
 import { copyBytes, type Transaction } from './transaction.ts'
 
-/** Adds, changes or removes a schedule. The only function that writes its tables. */
+/** Adds, changes or removes a schedule. The only function that writes its indexes. */
 export function replaceSchedule(tx: Transaction, old: Row | undefined, row: Row | undefined): void {
   const { storedSchedules, schedulesByNext, schedulesByAfter } = tx.tables
   const key = [(row ?? old)!.queue, (row ?? old)!.name] as const
   const queue = tx.queue(key[0])
   queue.schedules = (queue.schedules ?? 0) + Number(row !== undefined) - Number(old !== undefined)
+  reserve(tx, old, row)
   if (old !== undefined) {
     schedulesByNext.delete([old.next, old.number])
     schedulesByAfter.delete([old.after ?? 0, old.number])
@@ -53,7 +58,10 @@ const copyJob = (job: NewJob): NewJob => ({
 })
 
 const copyTiming = ({ when, timeZone, missed, missedAfter, overlap }: Timing): Timing => ({
-  when: typeof when === 'string' ? when : { every: when.every },
+  when:
+    typeof when === 'string'
+      ? when
+      : { every: when.every, ...(beginsAtOnce(when) && { immediately: true }) },
   timeZone,
   missed,
   missedAfter,
@@ -61,7 +69,10 @@ const copyTiming = ({ when, timeZone, missed, missedAfter, overlap }: Timing): T
 })
 
 /** The same times keep their `next`, so each process may set a schedule at its start, and no missed firing is lost. */
-export function setSchedule(tx: Transaction, command: Command<'setSchedule'>): boolean {
+export function setSchedule(
+  tx: Transaction,
+  command: Command<'setSchedule'>,
+): ResultOf<'setSchedule'> {
   const { name: queue, schedule: name } = command
   const old = tx.tables.storedSchedules.get([queue, name])
   if (old === undefined && (tx.queue(queue).schedules ?? 0) >= MAX_SCHEDULES) return false
@@ -70,7 +81,8 @@ export function setSchedule(tx: Transaction, command: Command<'setSchedule'>): b
   const { after, next } = kept ?? command
   const number = kept?.number ?? tx.nextFence()
   const { last, lastJobId = 0, firedUpTo = 0, gaps = [] } = old ?? {}
-  replaceSchedule(tx, old, {
+  const row = {
+    ...old,
     queue,
     name,
     timing,
@@ -82,7 +94,10 @@ export function setSchedule(tx: Transaction, command: Command<'setSchedule'>): b
     lastJobId,
     firedUpTo,
     gaps,
-  })
+    ...(tx.hasFifthRules && { cost: costOf({ name, timing, job }) }),
+  }
+  if (!fits(tx, old, row)) return null
+  replaceSchedule(tx, old, row)
   return true
 }
 
@@ -92,9 +107,7 @@ export function deleteSchedule(
 ): boolean {
   const old = tx.tables.storedSchedules.get([name, schedule])
   if (old !== undefined) replaceSchedule(tx, old, undefined)
-  const ids = removeJobs ? tx.tables.scheduledJobs.scan([name, schedule]) : []
-  // The latest job goes first, or each removal would pass its key on.
-  for (const id of ids.reverse()) removeJob(tx, name, id)
+  if (removeJobs) removeJobsOf(tx, name, schedule)
   return old !== undefined
 }
 
@@ -107,6 +120,8 @@ export function runSchedule(
   // Handlers take `due` as an idempotency key, so two runs in one millisecond must differ.
   const row = withJob(tx, old, Math.max(at, (old.last ?? 0) + 1), at)
   replaceSchedule(tx, old, row)
+  const key = [name, row.lastJobId]
+  if (tx.hasFifthRules) tx.tables.jobs.set(key, { ...tx.tables.jobs.get(key)!, isRequested: true })
   return row.lastJobId
 }
 
@@ -116,13 +131,15 @@ export function advanceSchedules(
   { advances, at }: Command<'advanceSchedules'>,
 ): ResultOf<'advanceSchedules'> {
   let usedUp: ResultOf<'advanceSchedules'>
-  for (const [was, number, after, next, fires] of advances) {
+  for (const [was, number, after, next, fires, missed = 0, replaced = 0] of advances) {
     const key = tx.tables.schedulesByNext.get([was, number])
     if (key === undefined) continue
     const old = tx.tables.storedSchedules.get(key)!
     const used = fires ? useTime(old, after) : undefined
-    const moved = { ...old, after, next, ...used }
-    replaceSchedule(tx, old, used === undefined ? moved : withJob(tx, moved, after, at))
+    let moved: Row = { ...old, after, next, ...used }
+    if (tx.hasFifthRules)
+      moved = withDropped(tx, withDropped(tx, moved, 'missed', missed), 'replaced', replaced)
+    replaceSchedule(tx, old, used === undefined ? moved : withFiring(tx, moved, after, at))
     const { queue, name, firedUpTo } = old
     if (fires && used === undefined && firedUpTo > after + MAX_SKEW)
       usedUp = { queue, name, firedUpTo }
@@ -143,19 +160,53 @@ function useTime(
   return { firedUpTo, gaps: split(gaps, gap, due, follows(gap[0])) }
 }
 
-/** Adds the job for a time, unless `overlap` skips it. */
+function withFiring(tx: Transaction, old: Row, due: number, at: number): Row {
+  if (!tx.hasFifthRules) return withJob(tx, old, due, at)
+  tx.queue(old.queue).lastDue = due
+  const { value, delay = 0 } = old.job
+  const { jobs, from } = openJobs(tx, old)
+  // The delay counts from the due time, so that a late firing stays in step with the next one.
+  const firedAt = Math.min(at, Math.max(due, at - delay))
+  // A delayed job meets the earlier ones when its delay ends.
+  const { row, needsJob } = admit(
+    tx,
+    old,
+    { due, value, firedAt, readyAt: at },
+    firedAt + delay > at ? [] : jobs,
+  )
+  return needsJob ? withNewJob(tx, row, { due, at, firedAt }, from) : row
+}
+
+/** Adds the job for a time, unless the latest one is unfinished and `overlap` skips it. */
 function withJob(tx: Transaction, row: Row, due: number, at: number): Row {
-  const {
-    queue,
-    name,
-    timing: { overlap },
-  } = row
-  if (overlap === 'skip' && isUnfinished(tx.tables.jobs.get([queue, row.lastJobId]))) return row
+  const { queue, timing, lastJobId, openFrom = lastJobId } = row
+  if (timing.overlap !== 'skip') return withNewJob(tx, row, { due, at }, openFrom || undefined)
+  if (isUnfinished(tx.tables.jobs.get([queue, lastJobId]))) return row
+  // The latest job may have been dropped at the end of its delay.
+  const open = tx.hasFifthRules ? openJobs(tx, row).jobs.at(-1) : undefined
+  return open ? { ...row, lastJobId: open.id } : withNewJob(tx, row, { due, at })
+}
+
+function withNewJob(
+  tx: Transaction,
+  row: Row,
+  { due, at, firedAt = at }: { due: number; at: number; firedAt?: number },
+  openFrom?: number,
+): Row {
+  const { queue, name, timing } = row
   // The key also keeps a job apart from a removed one, and from that of a deleted schedule.
-  const job = overlap === 'allow' ? row.job : { key: `schedule:${name}`, ...row.job }
+  const job = timing.overlap === 'allow' ? row.job : { key: `schedule:${name}`, ...row.job }
+  const crowd = tx.hasFifthRules ? crowding(tx, row) : undefined
+  const delay = (job.delay ?? 0) - (at - firedAt)
+  const lastJobId = addJob(tx, tx.queue(queue), { ...job, delay }, at, {
+    ...(firedAt < at && { firedAt }),
+    firing: { schedule: name, due },
+    ...(crowd?.isCrowded && { isCounted: true }),
+  })
   return {
     ...row,
     last: due,
-    lastJobId: addJob(tx, tx.queue(queue), job, at, { schedule: name, due }),
+    lastJobId,
+    ...(crowd && { ...crowd, openFrom: openFrom ?? lastJobId }),
   }
 }

@@ -1,5 +1,7 @@
+import type { Outage } from '../outages.ts'
 import type {
   Clock,
+  DroppedFirings,
   DueSchedule,
   EncodedSchedule,
   JobState,
@@ -72,16 +74,27 @@ interface Rows {
   scheduledJobs: number
   /** `[queue, fence]`: removed jobs that count for `maxRunning` until their handlers end. */
   keptSlots: true
+  /** `[queue, schedule]`: its jobs with `isCounted` that are not hidden. */
+  scheduleCounts: StateCounts
+  /** `[queue, schedule]`: its jobs up to this id count as removed. */
+  hiddenJobs: number
 }
 
 export type ScheduleEntry = readonly [queue: string, name: string]
 
 /** Each new timing draws a new `number`. */
-export interface StoredScheduleRow extends EncodedSchedule, DueSchedule {
+export interface StoredScheduleRow extends EncodedSchedule, Omit<DueSchedule, 'delay'> {
   /** Times before `firedUpTo` that have not fired. */
   readonly gaps: readonly Gap[]
   /** 0 before the first job. */
   readonly lastJobId: number
+  /** No job before this id matters to a later firing. Default: `lastJobId`. */
+  readonly openFrom?: number
+  /** The number of its jobs under the fifth rules. */
+  readonly added?: number
+  readonly isCrowded?: boolean
+  /** Its part of `scheduleBytes`. */
+  readonly cost?: number
 }
 
 export interface ScheduleRow extends ScheduleInfo {
@@ -121,6 +134,8 @@ export const TABLE_NAMES: readonly TableName[] = [
   'schedulesByAfter',
   'scheduledJobs',
   'keptSlots',
+  'scheduleCounts',
+  'hiddenJobs',
 ]
 
 export function createTables(create: (name: TableName) => Table<unknown>): Tables {
@@ -139,6 +154,11 @@ export interface Counters {
   readonly absentVersion?: number
   /** Under the third rules, the number of the latest timer that a tick has known. */
   readonly knownTimers?: number
+  /** The latest long time without a tick. */
+  readonly tickGap?: Outage
+  readonly heaps?: readonly (readonly [server: string, bytes: number])[]
+  /** Under the fifth rules, the memory that all stored schedules take once they have fired. */
+  readonly scheduleBytes?: number
 }
 
 export type WindowKey =
@@ -155,6 +175,7 @@ export type TimerSubject =
   | readonly [type: 'listen' | 'trim', queue: string]
   | readonly [type: 'age', queue: string, state: FinishedState]
   | readonly [type: 'expire', queue: string, state: FinishedState, upToOrder: number]
+  | readonly [type: 'sweep', queue: string, schedule: string]
   | WindowKey
 
 export interface Timer {
@@ -211,6 +232,13 @@ export interface RemovedJob {
 /** A `blocked` job waits for an earlier one with its key. Users see it as `waiting`. */
 export type StoredState = JobState | 'blocked'
 
+export type StateCounts = Readonly<Partial<Record<StoredState, number>>>
+
+/** It concerns the jobs up to `lastId`. */
+export interface QueueOutage extends Outage {
+  readonly lastId: number
+}
+
 export interface QueueRow extends Record<StoredState, number> {
   readonly name: string
   lastId: number
@@ -223,7 +251,7 @@ export interface QueueRow extends Record<StoredState, number> {
   doneBytes?: number
   /** Waiting jobs that must run alone. */
   suspects?: number
-  /** Sessions with free slots, the longest without a job first. */
+  /** Workers with free slots, the longest without a job first. */
   idle?: readonly string[]
   totals?: QueueTotals
   hasListeners?: boolean
@@ -233,6 +261,25 @@ export interface QueueRow extends Record<StoredState, number> {
   freedAt?: number | undefined
   /** The number of its stored schedules. */
   schedules?: number
+  dropped?: DroppedFirings
+  outages?: readonly QueueOutage[]
+  /** The time of the latest firing. */
+  lastDue?: number
+  /** When a worker last asked for jobs. */
+  askedAt?: number
+  /** That worker would have taken more, and found none. */
+  isAwaited?: boolean
+  /** When an attempt or a window last ended without a request. */
+  busyUntil?: number
+  pausedAt?: number | undefined
+  /** The workers that were woken for the jobs which can start. */
+  called?: readonly string[] | undefined
+  /** The latest worker has used up its limit. */
+  isLimited?: boolean
+  /** The number of its rows in `hiddenJobs`. */
+  sweeps?: number
+  /** The hidden jobs, which its other counts include. */
+  hidden?: StateCounts
 }
 
 export interface JobRow {
@@ -274,4 +321,10 @@ export interface JobRow {
   readonly onceUntil?: OnceUntil
   /** For the job of a stored schedule. */
   readonly firing?: { readonly schedule: string; readonly due: number }
+  /** When its delay began, if not at `addedAt`: it has fired late, or a later firing has taken it over. */
+  readonly firedAt?: number
+  /** `runSchedule` has asked for it, so it is never dropped. */
+  readonly isRequested?: boolean
+  /** It is in `scheduleCounts`. */
+  readonly isCounted?: boolean
 }

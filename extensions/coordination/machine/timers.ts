@@ -1,4 +1,5 @@
 import type { Command } from '../protocol.ts'
+import { noteTick } from './attendance.ts'
 import type { Key, Table, Tables, Timer, TimerStart, TimerSubject } from './tables.ts'
 import type { Transaction } from './transaction.ts'
 
@@ -109,6 +110,7 @@ export function tick(
   fire: (subject: TimerSubject) => void,
 ): undefined {
   if (ticks !== tx.clock.ticks || term !== tx.position.term || now < tx.clock.now) return
+  noteTick(tx, wall)
   tx.clock = { ...tx.clock, now, ticks: ticks + 1, ...(wall !== undefined && { wall }) }
   const { timerOrder } = tx.tables
   // The server read its clock before it knew of later timers.

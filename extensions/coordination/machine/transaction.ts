@@ -8,6 +8,7 @@ import {
   type Topics,
   type Trouble,
 } from '../protocol.ts'
+import { callAfter, workersToCall } from './calls.ts'
 import type { Counters, QueueRow, Tables } from './tables.ts'
 
 const INITIAL: Counters = { clock: { now: 0, ticks: 0, timers: 0, wakeAt: Infinity }, fence: 0 }
@@ -69,6 +70,8 @@ export class Transaction {
   clock: Clock
   /** `finish` adds the clock and the fence. */
   counters: Counters
+  /** Jobs that this command has removed. */
+  removedJobs = 0
   #events: Map<string, QueueEvent[]> | undefined
   #troubles: Map<string, Trouble> | undefined
   #fence: number
@@ -79,6 +82,7 @@ export class Transaction {
   constructor(
     readonly tables: Tables,
     readonly position: Position,
+    readonly isInMemory = false,
   ) {
     this.counters = this.#before = countersOf(tables)
     this.clock = this.#before.clock
@@ -103,6 +107,11 @@ export class Transaction {
   /** False while servers of version 0.5 may apply the same log. */
   get hasFourthRules(): boolean {
     return (this.counters.rules ?? 0) >= RULES.fourth
+  }
+
+  /** False while servers of version 0.6 may apply the same log. */
+  get hasFifthRules(): boolean {
+    return (this.counters.rules ?? 0) >= RULES.fifth
   }
 
   /** Never below the index, so fences skip ahead with the log of a recovered cluster. */
@@ -147,11 +156,29 @@ export class Transaction {
     this.#troubles.set(key, { ...trouble, count: (this.#troubles.get(key)?.count ?? 0) + 1 })
   }
 
+  /** The workers whose turn it is, if the others can sleep. */
+  calledIn(queue: QueueRow): readonly string[] | undefined {
+    return this.hasFifthRules
+      ? workersToCall(queue, () => freeSlots(this.tables, queue))
+      : undefined
+  }
+
+  #wakeWorkers({ before, draft, wasAtLimit }: OpenQueue): void {
+    const called = this.calledIn(draft)
+    if (called ?? before.called) draft.called = called
+    const haveSlept = wasAtLimit || before.called !== undefined
+    const hasNewSlot = haveSlept && hasWork(draft) && freeSlots(this.tables, draft) > 0
+    // Workers that wait for a suspect have left the line.
+    const isForAll = called === undefined || suspectsIn(before) > 0
+    const wakeUp =
+      (isForAll && (hasNewSlot || wakesWorkers(before, draft))) || callAfter(before.called, called)
+    if (wakeUp) this.publish('queue', draft.name, wakeUp)
+  }
+
   finish(value: Result['value']): Result {
-    for (const { before, draft, wasAtLimit } of this.#queues.values()) {
-      this.tables.queues.set([draft.name], draft)
-      const hasNewSlot = wasAtLimit && hasWork(draft) && freeSlots(this.tables, draft) > 0
-      if (hasNewSlot || wakesWorkers(before, draft)) this.publish('queue', draft.name, true)
+    for (const queue of this.#queues.values()) {
+      this.#wakeWorkers(queue)
+      this.tables.queues.set([queue.draft.name], queue.draft)
     }
     const { clock, counters } = this
     const hasNewClock = clock !== counters.clock

@@ -1,7 +1,9 @@
 // Which jobs a worker gets.
 
-import type { Command, ResultOf, TakenJob } from '../protocol.ts'
+import { workerName, type Command, type ResultOf, type TakenJob } from '../protocol.ts'
 import { addTotals, finish, isLastAttempt, NO_TOTALS, timeBetween, type Tally } from './attempts.ts'
+import { noteAnswer, noteRequest } from './attendance.ts'
+import { admitWaiting } from './firings.ts'
 import { firstSuspects, idsIn, replaceJob } from './jobs.ts'
 import { leftInWindow, shortenWindow, useWindow } from './limits.ts'
 import { releaseOnce } from './once.ts'
@@ -22,39 +24,58 @@ const MAX_JOBS = 1024
 const MAX_BYTES = 256 * 1024
 /** Idle workers that a queue remembers. Further ones count as the last in line. */
 const MAX_IDLE = 32
+/** A command looks for no further job after it has dropped this many. */
+const MAX_DROPPED = 256
 
 /** Finishes jobs and takes the next ones, so that a job costs its worker one commit. */
 export function work(tx: Transaction, command: Command<'work'>): ResultOf<'work'> {
   const { name, reports, limit, wants, skipsSuspects = false } = command
   const queue = tx.queue(name)
+  const worker = workerName(command.session.id, tx.hasFifthRules ? command.worker : 0)
+  noteRequest(tx, queue, command)
   const tally = { ...NO_TOTALS }
   const states = reports.map((report) => finish(tx, queue, command, report, tally))
   retain(tx, queue, command)
   if (limit !== undefined) shortenWindow(tx, ['rate', name], limit)
   if (queue.maxRunning !== undefined && reports.length > 0) queue.freedAt = command.at
   const slots = freeSlots(tx.tables, queue)
-  const allowed = Math.min(
-    slots,
-    limit === undefined ? Infinity : leftInWindow(tx, ['rate', name], limit),
-  )
+  const left = limit === undefined ? Infinity : leftInWindow(tx, ['rate', name], limit)
+  const allowed = Math.min(slots, left)
   const most = Math.min(command.take, allowed, MAX_JOBS)
   endDueDelays(tx, queue, most)
-  const count = Math.min(most, shareOf(queue, command, slots))
+  const count = Math.min(most, shareOf(queue, command, worker, slots))
   const jobs = count > 0 && hasWork(queue) ? take(tx, queue, command, count, tally) : []
   if (limit !== undefined) useWindow(tx, ['rate', name], limit, jobs.length)
   if (reports.length + jobs.length > 0) addTotals(tx, queue, tally)
+  if (tx.hasFifthRules) queue.isLimited = jobs.length >= left
+  noteAnswer(tx, queue, jobs.length < most)
   const hasMore = (skipsSuspects ? hasOrdinaryWork : hasWork)(queue) && jobs.length < allowed
   if (wants === undefined) return { states, jobs, hasMore }
-  queue.idle = lineAfter(queue, command, jobs.length)
-  if (!hasMore || skipsSuspects || !queue.suspects) return { states, jobs, hasMore }
-  const hasWeak = firstSuspects(tx.tables, name, 'weak', 1).length > 0
-  return { states, jobs, hasMore, suspects: hasWeak ? 'weak' : 'strong' }
+  // The workers that lose their places sleep, and must hear of it to line up again.
+  if (queue.called && wants === 'all' && jobs.length > 0) tx.publish('queue', name, true)
+  queue.idle = lineAfter(queue, command, worker, jobs.length)
+  return { states, jobs, hasMore, ...(hasMore && describeRest(tx, queue, worker, skipsSuspects)) }
+}
+
+function describeRest(
+  tx: Transaction,
+  queue: QueueRow,
+  worker: string,
+  skipsSuspects: boolean,
+): Pick<ResultOf<'work'>, 'suspects' | 'turnOf'> {
+  const called = tx.calledIn(queue)
+  if (called?.includes(worker) === false) return { turnOf: called[0]! }
+  if (skipsSuspects || !queue.suspects) return {}
+  return {
+    suspects: firstSuspects(tx.tables, queue.name, 'weak', 1).length > 0 ? 'weak' : 'strong',
+  }
 }
 
 /** The worker nearest to the leader always asks first. So deal the jobs out to all idle workers, like cards. */
 function shareOf(
   { waiting, suspects = 0, idle = [] }: QueueRow,
-  { wants, session, reports, skipsSuspects }: Command<'work'>,
+  { wants, reports, skipsSuspects }: Command<'work'>,
+  worker: string,
   slots: number,
 ): number {
   if (wants === undefined) return waiting
@@ -63,13 +84,14 @@ function shareOf(
   const ready = waiting - suspects
   // A worker that refilled its own slots would keep all that `maxRunning` allows.
   if (wants === 'all' || (reports.length > 0 && ready <= slots)) return ready
-  const line = idle.includes(session.id) ? idle : [...idle, session.id]
-  return Math.ceil((Math.min(ready, slots) - line.indexOf(session.id)) / line.length)
+  const line = idle.includes(worker) ? idle : [...idle, worker]
+  return Math.ceil((Math.min(ready, slots) - line.indexOf(worker)) / line.length)
 }
 
 function lineAfter(
   { idle = [] }: QueueRow,
-  { wants, session: { id }, take }: Command<'work'>,
+  { wants, take }: Command<'work'>,
+  id: string,
   taken: number,
 ): readonly string[] {
   const place = idle.indexOf(id)
@@ -96,6 +118,27 @@ function nextIds(
   return [...new Set([...first, ...ids])].slice(0, count)
 }
 
+/** Drops the jobs that are not to run. The caller starts each job before it asks for the next. */
+function* nextJobs(
+  tx: Transaction,
+  queue: QueueRow,
+  wants: Command<'work'>['wants'],
+  count: number,
+): Generator<JobRow> {
+  for (let wanted = count, dropped = 0; wanted > 0 && dropped < MAX_DROPPED;) {
+    const before = dropped
+    for (const id of nextIds(tx, queue, wants, wanted)) {
+      const job = tx.tables.jobs.get([queue.name, id])!
+      if (admitWaiting(tx, queue, job)) yield job
+      else {
+        replaceJob(tx, queue, job, undefined)
+        dropped++
+      }
+    }
+    wanted = Math.min(dropped - before, queue.waiting - (queue.suspects ?? 0))
+  }
+}
+
 function take(
   tx: Transaction,
   queue: QueueRow,
@@ -110,8 +153,7 @@ function take(
   const holder = tx.tables.sessions.get([session.id])!.id
   const taken: TakenJob[] = []
   let bytes = 0
-  for (const id of nextIds(tx, queue, wants, count)) {
-    const job = tx.tables.jobs.get([name, id])!
+  for (const job of nextJobs(tx, queue, wants, count)) {
     bytes +=
       job.value.length +
       (job.key?.length ?? 0) +

@@ -1,36 +1,53 @@
 // How a stored schedule moves on, by the clock and the time zones of this server.
 
 import { timetableOf } from '../client/timetable.ts'
-import { NO_NEXT, UNPLANNED, type Advance, type DueSchedule } from '../protocol.ts'
+import {
+  beginsAtOnce,
+  NO_NEXT,
+  RULES,
+  UNPLANNED,
+  type Advance,
+  type DueSchedule,
+  type Timing,
+} from '../protocol.ts'
 
-/** For a schedule whose `next` has come. Throws `ConfigError` if this server cannot work out its times. */
+/** Whether only the latest of the times that wait together runs. */
+export const keepsOneJob = ({ overlap, missed }: Timing, rules: number): boolean =>
+  overlap === 'skip' && (missed !== 'all' || rules < RULES.fifth)
+
+/** For a schedule whose `next` has come. `backAt` is the end of its latest outage. Throws `ConfigError` if this server cannot work out its times. */
 export function advanceOf(
-  { timing, number, after, next, firedUpTo }: DueSchedule,
+  { timing, number, after, next, firedUpTo, delay }: DueSchedule,
   now: number,
+  backAt: number,
+  rules: number,
 ): Advance {
-  const timetable = timetableOf(timing)
-  const moveTo = (time: number, fires = false): Advance => [
-    next,
-    number,
-    time,
-    timetable.next(time) ?? NO_NEXT,
-    fires,
-  ]
-  if (next === UNPLANNED) return moveTo(Math.min(after ?? now, now))
+  const timetable = timetableOf(timing, next)
+  const moveTo = (time: number) => [next, number, time, timetable.next(time) ?? NO_NEXT] as const
+  if (next === UNPLANNED) {
+    const start = Math.min(after ?? now, now)
+    return beginsAtOnce(timing.when)
+      ? [next, number, start, start, false]
+      : [...moveTo(start), false]
+  }
   // A clock that was behind has rewound the schedule, which has not missed the years since then.
-  if (next < firedUpTo && firedUpTo <= now) return moveTo(firedUpTo)
-  const due = timetable.wantedFrom(next, now) ?? NO_NEXT
-  if (due > now) return moveTo(now)
-  // Of the times that are due together, `skip` lets only one run.
-  const isOvertaken = timing.overlap === 'skip' && (timetable.next(due) ?? NO_NEXT) <= now
-  return moveTo(isOvertaken ? timetable.latest(due, now) : due, true)
+  if (next < firedUpTo && firedUpTo <= now) return [...moveTo(firedUpTo), false]
+  // A firing is not late before its delay is over.
+  const shift = rules < RULES.fifth ? 0 : delay
+  const wanted = timetable.wantedFrom(next, backAt - shift) ?? NO_NEXT
+  if (wanted > now) return [...moveTo(now), false, timetable.count(next, wanted)]
+  const isOvertaken =
+    keepsOneJob(timing, rules) && (timetable.next(wanted) ?? NO_NEXT) <= now - shift
+  const due = isOvertaken ? timetable.latest(wanted, now - shift) : wanted
+  const dropped = timetable.count(next, due)
+  if (dropped === 0) return [...moveTo(due), true]
+  const isMissed = next <= backAt - shift - timing.missedAfter
+  return isMissed ? [...moveTo(due), true, dropped] : [...moveTo(due), true, 0, dropped]
 }
 
 /** For a schedule that a wrong clock has moved ahead. The machine knows which of its times have fired. */
-export const rewind = ({ next, number }: DueSchedule, now: number): Advance => [
-  next,
-  number,
-  now,
-  UNPLANNED,
-  false,
-]
+export function rewind({ timing, next, number }: DueSchedule, now: number): Advance {
+  // Only `next` says where such an interval began.
+  const hasBegun = beginsAtOnce(timing.when) && next !== UNPLANNED
+  return [next, number, now, hasBegun ? timetableOf(timing, next).next(now)! : UNPLANNED, false]
+}

@@ -31,7 +31,8 @@ import {
   type QueryResult,
   type ResultOf,
 } from '../protocol.ts'
-import { advanceOf, rewind } from './advances.ts'
+import { advanceOf, keepsOneJob, rewind } from './advances.ts'
+import { Downtime } from './downtime.ts'
 import { ignoreError, readLocal, submitTo, type CoordinationNode } from './node.ts'
 import { fullness } from './surplus.ts'
 
@@ -60,6 +61,9 @@ export class ScheduleDriver {
   readonly #isStale$ = new BehaviorSubject(false)
   readonly #changed$ = this.#isStale$.pipe(filter(Boolean))
   readonly #warnings = new Set<string>()
+  readonly #downtime = new Downtime()
+  /** When this server last found the cluster full. */
+  #fullAt = 0
 
   constructor(
     private readonly node: CoordinationNode,
@@ -79,19 +83,28 @@ export class ScheduleDriver {
     this.#isStale$.next(true)
   }
 
+  /** Emits once the cluster has a stored schedule. Cold. */
+  firstUse(): Observable<unknown> {
+    const stored$ = readLocal(this.node, 'hasSchedules').pipe(filter(Boolean))
+    return merge(stored$, this.#changed$).pipe(take(1))
+  }
+
   /** Begins anew with each leader and each restored snapshot. Cold. */
   run(): Observable<unknown> {
     const { node } = this
-    const used$ = merge(readLocal(node, 'hasSchedules').pipe(filter(Boolean)), this.#changed$).pipe(
-      take(1),
-    )
+    const used$ = this.firstUse()
     return combineLatest([node.leader$, ignoreError(node.restored$).pipe(startWith(0))]).pipe(
+      tap(() => this.#onDown()),
       switchMap(([leader]) =>
         leader === undefined
           ? EMPTY
           : used$.pipe(concatMap(() => this.#drive(leader.id === node.id))),
       ),
     )
+  }
+
+  #onDown(): void {
+    this.#downtime.begin(this.#clock.now())
   }
 
   #drive(isLeader: boolean): Observable<never> {
@@ -104,17 +117,22 @@ export class ScheduleDriver {
       isDriving = isLeader || (head !== undefined && (isDriving || isLeft))
       awaited = head
       if (head === undefined) return this.#sleep(wakeAt)
-      return isDriving ? this.#propose(advances) : timer(STANDBY_DELAY, scheduler)
+      const step$ = isDriving ? this.#propose(advances) : timer(STANDBY_DELAY, scheduler)
+      return step$.pipe(tap(() => this.#downtime.end()))
     }
     return this.#plan([]).pipe(
       concatMap(follow),
       repeat(),
+      tap({ error: () => this.#onDown() }),
       retry({ delay: () => timer(RETRY_DELAY, scheduler) }),
       ignoreElements(),
     )
   }
 
   #sleep(until: number): Observable<never> {
+    this.#downtime.end()
+    // A process that wakes up late was down meanwhile.
+    this.#downtime.begin(Math.max(until, this.#clock.now()))
     const alarm$ = until === NO_NEXT ? NEVER : this.#alarm(until + this.#clock.error)
     return alarm$.pipe(takeUntil(this.#changed$))
   }
@@ -122,13 +140,14 @@ export class ScheduleDriver {
   /** Reads on behind the schedules that this server must pass, so that they block no other. */
   #plan(from: readonly number[]): Observable<Plan> {
     return this.#read(from).pipe(
-      concatMap(({ now, isFull, ahead, due, wakeAt }) => {
+      concatMap(({ now, isFull, ahead, due, wakeAt, rules }) => {
         const advances = ahead.map((schedule) => rewind(schedule, now))
         const deadline = this.node.scheduler.now() + MAX_PLANNING
         let last: DueSchedule | undefined
         for (last of due) {
           // Only the jobs of the other schedules can pile up.
-          if (!isFull || last.timing.overlap === 'skip') advances.push(...this.#advance(last, now))
+          if (!isFull || keepsOneJob(last.timing, rules))
+            advances.push(...this.#advance(last, now, rules))
           if (this.node.scheduler.now() > deadline) break
         }
         if (advances.length === 0 && last !== undefined)
@@ -149,6 +168,8 @@ export class ScheduleDriver {
       concatMap((isFull) => {
         if (from.length === 0) this.#isStale$.next(false)
         const now = Math.floor(this.#clock.now())
+        this.#downtime.onLook(now)
+        this.#fullAt = isFull ? now : Math.min(now, this.#fullAt)
         return node
           .query([PART, { type: 'dueSchedules', now, from }], {
             consistency: 'stale',
@@ -159,9 +180,12 @@ export class ScheduleDriver {
     )
   }
 
-  #advance(schedule: DueSchedule, now: number): Advance[] {
+  #advance(schedule: DueSchedule, now: number, rules: number): Advance[] {
+    const { timing } = schedule
+    const passedAt = keepsOneJob(timing, rules) ? 0 : this.#fullAt
+    const backAt = Math.max(passedAt, this.#downtime.endOfLatest(timing.missedAfter))
     try {
-      return [advanceOf(schedule, now)]
+      return [advanceOf(schedule, now, backAt, rules)]
     } catch (error) {
       this.#warn('schedule-unreadable', unreadable(schedule, error as Error))
       return []

@@ -39,7 +39,7 @@ import { ScheduleDriver } from './scheduleDriver.ts'
 import { removeSurplus } from './surplus.ts'
 import { Timekeeper } from './timekeeper.ts'
 import { describeTroubles } from './troubles.ts'
-import { upgradeOnRequest, upgradeRules } from './upgrade.ts'
+import { reportHeap, upgradeOnRequest, upgradeRules } from './upgrade.ts'
 
 /** Changes that wait for a slow client, at most. After more, the client reads the state again. */
 const MAX_BUFFERED = 1024
@@ -61,7 +61,7 @@ class Server {
   readonly #troubles$ = new Subject<Trouble>()
   readonly #timekeeper: Timekeeper
   readonly #schedules: ScheduleDriver
-  readonly #fourthWanted$ = new Subject<void>()
+  readonly #wantedRules$ = new Subject<number>()
   #hasAskedForRules = false
 
   constructor(private readonly node: CoordinationNode) {
@@ -82,12 +82,7 @@ class Server {
       .subscribe((clock) => timekeeper.onRead(clock))
     restored$.subscribe(() => this.#observers.notifyAll(null))
     this.#schedules = new ScheduleDriver(node, this.time$)
-    const tasks = [
-      removeSurplus(node),
-      this.#schedules.run(),
-      upgradeOnRequest(node, this.#rules$, this.#fourthWanted$),
-    ]
-    for (const task$ of tasks) ignoreError(task$.pipe(takeUntil(this.stopped$))).subscribe()
+    this.#startTasks(merge(leader$.pipe(filter(Boolean)), restored$))
     // The last lines must come while `trace$` is still open.
     const end$ = node.tools?.ending$ ?? this.stopped$
     ignoreError(this.#troubles$.pipe(describeTroubles(node.scheduler, end$))).subscribe(
@@ -117,12 +112,35 @@ class Server {
     })
   }
 
+  #startTasks(renewed$: Observable<unknown>): void {
+    const { node } = this
+    const tasks = [
+      removeSurplus(node),
+      this.#schedules.run(),
+      renewed$.pipe(
+        switchMap(() => this.#schedules.firstUse()),
+        take(1),
+        switchMap(() => reportHeap(node)),
+      ),
+      ...[RULES.fourth, RULES.fifth].map((rules) =>
+        upgradeOnRequest(
+          node,
+          this.#rules$,
+          this.#wantedRules$.pipe(filter((it) => it === rules)),
+          rules,
+        ),
+      ),
+    ]
+    for (const task$ of tasks) ignoreError(task$.pipe(takeUntil(this.stopped$))).subscribe()
+  }
+
   #noteRules(command: Command, { rules = 0 }: Result, isReplay: boolean): void {
     const isNew = rules !== this.#rules$.value
     if (isNew) this.#rules$.next(rules)
-    const isAsked = command.type === 'release' && command.wantsRules === RULES.fourth && !isReplay
+    const asked = command.type === 'release' && !isReplay && command.wantsRules
+    if (typeof asked === 'number' && asked > rules) this.#wantedRules$.next(asked)
     // A command of the application switches the rules itself, and the seal must follow.
-    if (rules >= RULES.fourth ? isNew : isAsked) this.#fourthWanted$.next()
+    if (isNew) this.#wantedRules$.next(rules)
     // A cluster that never uses coordination gets no entry of it.
     if (!this.#hasAskedForRules) {
       this.#hasAskedForRules = true
@@ -138,7 +156,10 @@ class Server {
     if (origin) this.deaths.onCommandOf(origin)
     const taker = command.type === 'add' && typeof command.taker === 'string' && command.taker
     for (const change of changes)
-      this.#observers.notify(topicKey(change), (change.type === 'queue' && taker) || change.detail)
+      this.#observers.notify(
+        topicKey(change),
+        (change.type === 'queue' && change.detail === true && taker) || change.detail,
+      )
   }
 
   get rules(): number {

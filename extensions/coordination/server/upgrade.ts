@@ -1,21 +1,27 @@
 import {
   concatMap,
   debounceTime,
+  defer,
   EMPTY,
   exhaustMap,
   filter,
   map,
   merge,
+  mergeWith,
   retry,
   startWith,
+  switchMap,
+  take,
   takeUntil,
   takeWhile,
   timer,
   type BehaviorSubject,
   type Observable,
 } from 'rxjs'
-import { RULES } from '../protocol.ts'
-import { submitTo, type CoordinationNode } from './node.ts'
+import { heapBytes } from 'rxraft/internal'
+import { isVirtual } from '../ambient.ts'
+import { RULES, type Command } from '../protocol.ts'
+import { ignoreError, submitTo, type CoordinationNode } from './node.ts'
 
 /** Milliseconds before another attempt. */
 const RETRY_DELAY = 1000
@@ -28,46 +34,90 @@ export function upgradeRules(
   node: CoordinationNode,
   inForce$: BehaviorSubject<number>,
 ): Observable<unknown> {
+  if (allowsFifth(node)) return upgradeAtLevel(node, inForce$)
   const sealed = (level: number) => (node.seal?.(level) ?? EMPTY).pipe(map(() => level))
   const earlier = [RULES.second, RULES.first].filter((rules) => rules > inForce$.value)
   return merge(...[RULES.third, ...earlier].map(sealed)).pipe(
     takeWhile((rules) => rules < RULES.third, true),
     concatMap((rules) => switchTo(node, inForce$, rules)),
-    retry({ delay: () => timer(RETRY_DELAY, node.scheduler) }),
+    retryLater(node),
+    mergeWith(upgradeAtLevel(node, inForce$)),
   )
 }
 
-/** The level of the release that has brought the fourth rules. */
-const LEVEL_OF_FOURTH = 5
+/** The level of the release that has brought the fourth rules, or the fifth. */
+const levelOf = (rules: number): number => rules + 1
 /** A waiting call asks again within this many ms. One that was refused must not seal the cluster later. */
 const REQUEST_LIFE = 1000
 
 /**
- * Switches to the fourth rules whenever `wanted$` emits. Their seal also ends the way back to 0.5, and changes other
+ * Switches to the fourth or fifth rules whenever `wanted$` emits. Their seal also ends the way back to the release before, and changes other
  * rules of the cluster. So only an application that uses them gets them.
  */
 export const upgradeOnRequest = (
   node: CoordinationNode,
   inForce$: BehaviorSubject<number>,
   wanted$: Observable<unknown>,
+  rules: number = RULES.fourth,
 ): Observable<unknown> =>
   wanted$.pipe(
     exhaustMap(() =>
-      (node.seal?.(LEVEL_OF_FOURTH) ?? EMPTY).pipe(
-        concatMap(() => switchTo(node, inForce$, RULES.fourth)),
-        retry({ delay: () => timer(RETRY_DELAY, node.scheduler) }),
+      (node.seal?.(levelOf(rules)) ?? EMPTY).pipe(
+        concatMap(() => switchTo(node, inForce$, rules)),
+        retryLater(node),
         takeUntil(
           wanted$.pipe(
             startWith(true),
             debounceTime(REQUEST_LIFE, node.scheduler),
-            filter(() => inForce$.value < RULES.fourth),
+            filter(() => inForce$.value < rules),
           ),
         ),
       ),
     ),
   )
 
-const switchTo = (node: CoordinationNode, inForce$: Observable<number>, rules: number) =>
-  submitTo(node, { type: 'upgrade', rules }).pipe(
-    takeUntil(inForce$.pipe(filter((inForce) => inForce >= rules))),
+const allowsFifth = ({ tools }: CoordinationNode): boolean =>
+  (tools?.level?.() ?? 0) >= levelOf(RULES.fifth)
+
+/** Never asks for the seal, so an upgraded cluster keeps its way back. */
+const whenFifthAllowed = (node: CoordinationNode): Observable<unknown> =>
+  (node.tools?.steps$ ?? EMPTY).pipe(
+    startWith(undefined),
+    filter(() => allowsFifth(node)),
+    take(1),
   )
+
+const retryLater = ({ scheduler }: CoordinationNode) =>
+  retry({ delay: () => timer(RETRY_DELAY, scheduler) })
+
+const upgradeAtLevel = (node: CoordinationNode, inForce$: Observable<number>) =>
+  whenFifthAllowed(node).pipe(
+    concatMap(() => switchTo(node, inForce$, RULES.fifth).pipe(retryLater(node))),
+  )
+
+/** Tells the machine how large the heap of this server is, and again when the members change. */
+export const reportHeap = (node: CoordinationNode): Observable<unknown> =>
+  whenFifthAllowed(node).pipe(
+    concatMap(() => node.members$ ?? EMPTY),
+    filter(() => heapOf(node) !== undefined),
+    switchMap(() => submitUpgrade(node, RULES.fifth).pipe(retryLater(node))),
+  )
+
+/** A test in virtual time must do the same on every host. */
+function heapOf({ id, scheduler, members$ }: CoordinationNode): Command<'upgrade'>['heap'] {
+  const bytes = isVirtual(scheduler) ? Infinity : Math.floor(heapBytes())
+  let members: string[] = []
+  ignoreError(members$)
+    .subscribe(({ voters, learners }) => (members = [...voters, ...learners]))
+    .unsubscribe()
+  return bytes < Infinity && members.includes(id) ? { server: id, bytes, members } : undefined
+}
+
+const submitUpgrade = (node: CoordinationNode, rules: number) =>
+  defer(() => {
+    const heap = rules === RULES.fifth && heapOf(node)
+    return submitTo(node, { type: 'upgrade', rules, ...(heap && { heap }) })
+  })
+
+const switchTo = (node: CoordinationNode, inForce$: Observable<number>, rules: number) =>
+  submitUpgrade(node, rules).pipe(takeUntil(inForce$.pipe(filter((inForce) => inForce >= rules))))

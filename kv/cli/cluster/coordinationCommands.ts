@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander'
-import type { JobState, Overview } from 'rxraft/coordination'
+import type { JobState, Overview, StoredSchedule } from 'rxraft/coordination'
 import {
   extraJobColumns,
   extraQueueColumns,
@@ -9,7 +9,7 @@ import {
   QUEUE_COLUMNS,
   SCHEDULE_COLUMNS,
   SHOWN_STATES,
-  STORED_SCHEDULE_COLUMNS,
+  storedScheduleColumns,
   type Column,
   type JobList,
   type ScheduleList,
@@ -144,39 +144,64 @@ interface ScheduleFlags extends ClientCommandOptions {
   readonly limit: number
 }
 
-function addScheduleList(schedules: Command, io: Io): void {
-  const listCronJobs = async (flags: ScheduleFlags) => {
-    const overview = await ask<Overview>('GET', '/coordination', { prefix: flags.prefix }, flags)
-    print(io, flags, overview.schedules, (rows) => formatTable(SCHEDULE_COLUMNS, rows))
-    if (overview.queues.some((queue) => queue.schedules))
-      io.err(
-        'queues have stored schedules too: see rxraft queues, and rxraft schedules list QUEUE\n',
-      )
+type QueuedSchedule = StoredSchedule & { readonly queue: string }
+
+/** The cron jobs, and the first stored schedules of all queues. */
+async function listAllSchedules(io: Io, flags: ScheduleFlags): Promise<void> {
+  const { queues, schedules } = await ask<Overview>(
+    'GET',
+    '/coordination',
+    { prefix: flags.prefix },
+    flags,
+  )
+  const stored: QueuedSchedule[] = []
+  for (const { name: queue } of queues.filter((it) => it.schedules)) {
+    if (stored.length >= flags.limit) break
+    const params = { queue, limit: String(flags.limit - stored.length) }
+    const list = await ask<ScheduleList>('GET', '/schedules', params, flags)
+    stored.push(...list.schedules.map((schedule) => ({ queue, ...schedule })))
   }
+  const columns: Column<QueuedSchedule>[] = [
+    ['Queue', ({ queue }) => queue],
+    ...storedScheduleColumns(stored),
+  ]
+  const tables = [
+    ...(schedules.length > 0 || stored.length === 0
+      ? [formatTable(SCHEDULE_COLUMNS, schedules)]
+      : []),
+    ...(stored.length > 0 ? [formatTable(columns, stored)] : []),
+  ]
+  print(io, flags, [...schedules, ...stored], () => tables.join('\n\n'))
+  const left = queues.reduce((sum, queue) => sum + (queue.schedules ?? 0), 0) - stored.length
+  if (left > 0)
+    io.err(
+      `stored schedules that are not shown: ${left}. See rxraft queues, and rxraft schedules list QUEUE\n`,
+    )
+}
+
+function addScheduleList(schedules: Command, io: Io): void {
   const listStored = async (queue: string, flags: ScheduleFlags) => {
     const params = { queue, after: flags.after, limit: String(flags.limit) }
     const list = await ask<ScheduleList>('GET', '/schedules', params, flags)
-    print(io, flags, list.schedules, (rows) => formatTable(STORED_SCHEDULE_COLUMNS, rows))
+    print(io, flags, list.schedules, (rows) => formatTable(storedScheduleColumns(rows), rows))
     if (list.more)
       io.err(
         `there are more schedules: go on with --after=${shellWord(list.schedules.at(-1)!.name)}\n`,
       )
   }
-  const description = 'list cron jobs, or the stored schedules of a queue; the default'
+  const description = 'list cron jobs and stored schedules, or those of a queue; the default'
   clientCommand(schedules, 'list [queue]', description, { isDefault: true })
-    .option('--prefix <prefix>', 'without a queue: only names with this prefix', '')
+    .option('--prefix <prefix>', 'without a queue: only cron jobs and queues with this prefix', '')
     .option('--after <name>', 'with a queue: only names after this one', '')
-    .addOption(
-      integerOption('--limit <n>', 'with a queue: most schedules, up to 10000').default(100),
-    )
+    .addOption(integerOption('--limit <n>', 'most stored schedules, up to 10000').default(100))
     .action((queue: string | undefined, flags: ScheduleFlags, command: Command) => {
-      for (const flag of queue === undefined ? ['after', 'limit'] : ['prefix']) {
+      for (const flag of queue === undefined ? ['after'] : ['prefix']) {
         if (command.getOptionValueSource(flag) === 'cli')
           command.error(
             `error: --${flag} works only ${queue === undefined ? 'with' : 'without'} a queue`,
           )
       }
-      return queue === undefined ? listCronJobs(flags) : listStored(queue, flags)
+      return queue === undefined ? listAllSchedules(io, flags) : listStored(queue, flags)
     })
 }
 

@@ -57,6 +57,8 @@ export function randomCommand(
   const later = {
     at,
     wants: pick('share', 'all', 'weak', 'strong'),
+    isBack: id % 2 === 0,
+    worker: jobs.length % 3,
     skipsSuspects: pick(true, false),
     retention: pick({}, { keepBytes: 3, keepFor: 100, keepFailed: 2, keepFailedFor: 300 }),
   } as const
@@ -74,18 +76,19 @@ export function randomCommand(
     const timing = {
       when: pick(...NAMES),
       timeZone: 'UTC',
-      missed: 'once',
+      missed: pick('once' as const, 'skip' as const, 'all' as const),
       missedAfter: 100,
       overlap,
     } as const
     const advances = state.tables.storedSchedules
       .scan([])
-      .map(({ next, number }) => [next, number, at, at + 1, pick(true, false)] as const)
+      .map(({ next, number }) => [next, number, at, at + 1, pick(true, false), 1, 2] as const)
     return pick<Command>(
       { type: 'setSchedule', ...address, timing, job: job(), after: pick(at, undefined), next: at },
       { type: 'deleteSchedule', ...address, removeJobs: pick(true, false) },
       { type: 'runSchedule', ...address, at },
       { type: 'advanceSchedules', at, advances },
+      { type: 'pause', name, isPaused: pick(true, false, false), at },
       { type: 'setMaxRunning', name, maxRunning: pick(1, 3, Infinity) },
     )
   }

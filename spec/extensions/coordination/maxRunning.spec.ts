@@ -87,3 +87,52 @@ describe('setMaxRunning', () => {
     )
   })
 })
+
+describe('many waiting workers', () => {
+  async function crowd(count: number, maxRunning: number, sharesSession = false) {
+    const world = createWorld()
+    const queue = world.a.queue<number>('q')
+    await world.settle(queue.setMaxRunning(maxRunning))
+    const workers = Array.from({ length: count }, (_, i) =>
+      record(
+        (sharesSession ? world.b : world.on('abc'[i % 3]!))
+          .queue<number>('q')
+          .work(({ value }) => world.after(10 + (value % 5) * 10), { concurrency: 4 }),
+      ),
+    )
+    world.pass(100)
+    return { ...world, queue, workers }
+  }
+
+  it.each([
+    [8, 2, 0, false],
+    [30, 2, 0, false],
+    [30, 2, 0, true],
+    [60, 1, 0, false],
+    [30, Infinity, 70, false],
+  ])(
+    'write three commands for a job at most: %i workers, %d slots, a job each %i ms, one session: %s',
+    async (count, maxRunning, gap, sharesSession) => {
+      const { queue, workers, servers, pass } = await crowd(count, maxRunning, sharesSession)
+      const commits = record(servers.node('a').commits$)
+      for (let value = 0; value < 40; value++) {
+        void queue.add(value)
+        pass(gap)
+      }
+      pass(2000)
+      const done = workers.map(({ values }) => values.length)
+      expect(done.reduce((sum, jobs) => sum + jobs)).toBe(40)
+      expect(Math.max(...done)).toBeLessThanOrEqual(Math.ceil(40 / count) + 2)
+      const requests = commits.values.filter(({ command }) => command[1].type === 'work')
+      expect(requests.length).toBeLessThanOrEqual(3 * 40)
+    },
+  )
+
+  it.each([1, 2, Infinity])('step in for those that have left, with %d slots', async (max) => {
+    const { queue, workers, pass } = await crowd(12, max)
+    for (const worker of workers.slice(0, -1)) worker.stop()
+    for (const value of [0, 0, 0]) void queue.add(value)
+    pass(500)
+    expect(workers.at(-1)!.values).toHaveLength(3)
+  })
+})

@@ -88,7 +88,7 @@ it.each(SEEDS)(
     // The world has switched the rules before the recording began.
     let [state] = machine.apply(
       machine.initial,
-      { type: 'upgrade', rules: 3 },
+      { type: 'upgrade', rules: 5 },
       { index: 1, term: 1 },
     )
     let lastId = 0

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { STORED_SCHEDULE_COLUMNS, type ScheduleList } from '../../coordination/columns.ts'
+import { storedScheduleColumns, type ScheduleList } from '../../coordination/columns.ts'
 import { capitalize } from '../../overview/view/format.ts'
 import { printable } from '../../printable.ts'
 import { Field } from '../acts/Field.tsx'
@@ -29,6 +29,7 @@ export function QueueSchedules({
   const params = { queue, after, limit: String(PAGE_SIZE) }
   const { value, failure } = usePolled<ScheduleList>(connection, '/schedules', params)
   const next = value?.more ? value.schedules.at(-1)!.name : after
+  const columns = storedScheduleColumns(value?.schedules ?? [])
   const button = (verb: Asked['verb'], name: string) =>
     visitor.role !== 'read' && (
       <button class="button" onClick={() => ask({ verb, name })}>
@@ -51,10 +52,10 @@ export function QueueSchedules({
             Next
           </button>
         </div>
-        <Table class="schedule-rows" columns={STORED_SCHEDULE_COLUMNS}>
+        <Table class="schedule-rows" columns={columns}>
           {value?.schedules.map((schedule) => (
             <tr key={schedule.name}>
-              {cellsOf(STORED_SCHEDULE_COLUMNS, schedule, view.at)}
+              {cellsOf(columns, schedule, view.at)}
               <td class="buttons">
                 {button('run', schedule.name)}
                 {button('delete', schedule.name)}

@@ -1,0 +1,151 @@
+// Which firings of a stored schedule run, under the fifth rules: `overlap` decides when a firing could start, and `missed` until it does.
+
+import { MIN_OUTAGE } from '../outages.ts'
+import type { DroppedFirings } from '../protocol.ts'
+import { outagesAt } from './attendance.ts'
+import { isHidden } from './hidden.ts'
+import { isUnfinished, replaceJob } from './jobs.ts'
+import type { JobRow, QueueOutage, QueueRow, StoredScheduleRow as Row } from './tables.ts'
+import type { Transaction } from './transaction.ts'
+
+/** A firing looks at this many earlier jobs of its schedule, or until it has found `MAX_OPEN`. */
+const MAX_EARLIER = 32
+const MAX_OPEN = 3
+
+const NONE: DroppedFirings = { missed: 0, overlapped: 0, replaced: 0 }
+
+/** Counts in the queue, and returns the schedule with its own count. */
+export function withDropped(tx: Transaction, row: Row, why: keyof DroppedFirings, count = 1): Row {
+  if (count === 0) return row
+  const add = (dropped = NONE) => ({ ...dropped, [why]: dropped[why] + count })
+  const queue = tx.queue(row.queue)
+  queue.dropped = add(queue.dropped)
+  return { ...row, dropped: add(row.dropped) }
+}
+
+const isDroppable = ({ firing, attempt, isRequested }: JobRow): boolean =>
+  firing !== undefined && attempt === 0 && isRequested !== true
+
+const firedAt = (job: JobRow): number => job.firedAt ?? job.addedAt!
+
+/** The oldest jobs of a schedule that can matter to a later firing, and the id at which the next search begins. */
+export function openJobs({ tables }: Transaction, row: Row): { jobs: JobRow[]; from?: number } {
+  const { queue, name, lastJobId, openFrom = lastJobId } = row
+  if (lastJobId === 0) return { jobs: [] }
+  const ids =
+    openFrom === lastJobId
+      ? [lastJobId]
+      : tables.scheduledJobs.scan([queue, name], MAX_EARLIER, [queue, name, openFrom])
+  const jobs: JobRow[] = []
+  for (const id of ids) {
+    const job = tables.jobs.get([queue, id])
+    const isOpen = isUnfinished(job) && (row.timing.overlap === 'skip' || isDroppable(job))
+    if (isOpen && jobs.push(job) === MAX_OPEN) break
+  }
+  const from = jobs[0]?.id ?? ids[MAX_EARLIER - 1]
+  return from === undefined ? { jobs } : { jobs, from }
+}
+
+/** Whether a job that has fired at this time has waited in an outage for `missedAfter`. */
+const isLate = (outages: readonly QueueOutage[], row: Row, id: number, time: number): boolean =>
+  outages.some(
+    ({ from, to, lastId }) =>
+      id <= lastId && to - Math.max(from, time + (row.job.delay ?? 0)) >= row.timing.missedAfter,
+  )
+
+function isMissed(
+  { tables }: Transaction,
+  outages: readonly QueueOutage[],
+  row: Row,
+  job: JobRow,
+  nextDue: number,
+): boolean {
+  const { queue, name, timing } = row
+  if (timing.missed === 'all' || !isLate(outages, row, job.id, firedAt(job))) return false
+  if (timing.missed === 'skip') return true
+  const [id] = tables.scheduledJobs.scan([queue, name], 1, [queue, name, job.id + 1])
+  const due = id === undefined ? nextDue : tables.jobs.get([queue, id])!.firing!.due
+  return due > job.firing!.due && isLate(outages, row, job.id, due)
+}
+
+interface Firing {
+  readonly due: number
+  readonly value: Uint8Array
+  readonly firedAt: number
+  /** When its delay has ended. */
+  readonly readyAt: number
+}
+
+function overlaps({ timing, job: { delay = 0 } }: Row, firing: Firing, job: JobRow): boolean {
+  const time = firing.due + delay
+  const isUnderWay = job.state === 'running' || (job.state === 'delayed' && job.attempt > 0)
+  // After an outage, the job may have died long ago, or have begun only after this time.
+  const isCatchingUp =
+    firing.readyAt - time >= timing.missedAfter ||
+    (timing.missed === 'all' && (job.startedAt ?? 0) > time)
+  return timing.overlap === 'skip' && isUnderWay && !isCatchingUp
+}
+
+/** Settles a firing that could start now with the earlier jobs of its schedule. */
+export function admit(
+  tx: Transaction,
+  row: Row,
+  firing: Firing,
+  earlier: readonly JobRow[],
+): { row: Row; needsJob: boolean } {
+  if (earlier.some((job) => overlaps(row, firing, job)))
+    return { row: withDropped(tx, row, 'overlapped'), needsJob: false }
+  const waiting = earlier.filter((job) => isDroppable(job) && job.state !== 'delayed')
+  if (waiting.length === 0 || row.timing.missed === 'all') return { row, needsJob: true }
+  const queue = tx.queue(row.queue)
+  const { due, value } = firing
+  const outages = outagesAt(tx, queue, due + (row.job.delay ?? 0))
+  if (row.timing.overlap !== 'skip') {
+    const missed = waiting.filter((job) => isMissed(tx, outages, row, job, due))
+    // The latest job goes first, because a removal changes the next job with its key.
+    for (const job of missed.reverse()) replaceJob(tx, queue, job, undefined)
+    return { row: withDropped(tx, row, 'missed', missed.length), needsJob: true }
+  }
+  // The job keeps its place, or a long queue would never get to it.
+  const job = waiting.at(-1)!
+  const later = { value, firedAt: firing.firedAt, firing: { schedule: row.name, due } }
+  replaceJob(tx, queue, job, { ...job, ...later })
+  const why = isLate(outages, row, job.id, job.addedAt!) ? 'missed' : 'replaced'
+  return {
+    row: withDropped(tx, { ...row, last: Math.max(due, row.last ?? 0) }, why),
+    needsJob: false,
+  }
+}
+
+const scheduleOf = (tx: Transaction, { name }: QueueRow, job: JobRow): Row | undefined =>
+  tx.hasFifthRules && isDroppable(job)
+    ? tx.tables.storedSchedules.get([name, job.firing!.schedule])
+    : undefined
+
+/** No index of the schedules has the counts. */
+const saveCounts = ({ tables }: Transaction, row: Row): void =>
+  tables.storedSchedules.set([row.queue, row.name], row)
+
+/** Returns false if the job is not to run, now that its delay has ended. */
+export function admitDelayed(tx: Transaction, queue: QueueRow, job: JobRow): boolean {
+  if (isHidden(tx.tables, queue, job)) return false
+  const old = scheduleOf(tx, queue, job)
+  if (old === undefined) return true
+  const earlier = openJobs(tx, old).jobs.filter(({ id }) => id < job.id)
+  const times = { due: job.firing!.due, firedAt: firedAt(job), readyAt: tx.clock.wall ?? 0 }
+  const { row, needsJob } = admit(tx, old, { ...times, value: job.value }, earlier)
+  if (row !== old) saveCounts(tx, row)
+  return needsJob
+}
+
+/** Returns false if the job is not to run, now that a worker would take it. */
+export function admitWaiting(tx: Transaction, queue: QueueRow, job: JobRow): boolean {
+  if (job.firing === undefined) return true
+  if (isHidden(tx.tables, queue, job)) return false
+  const { outages = [] } = queue
+  const row =
+    outages.some(({ to }) => to - firedAt(job) >= MIN_OUTAGE) && scheduleOf(tx, queue, job)
+  if (!row || !isMissed(tx, outages, row, job, row.next)) return true
+  saveCounts(tx, withDropped(tx, row, 'missed'))
+  return false
+}

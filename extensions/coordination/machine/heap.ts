@@ -1,0 +1,51 @@
+// How many stored schedules fit. The heaps of the servers are in the state, so that all refuse the same command.
+
+import { RULES, type Command, type EncodedSchedule } from '../protocol.ts'
+import { sizeOfSchedule } from './scheduleQueries.ts'
+import type { StoredScheduleRow } from './tables.ts'
+import type { Transaction } from './transaction.ts'
+
+/** Roughly the memory of each with its indexes, without the data of users. */
+const SCHEDULE_BYTES = 1400
+const JOB_BYTES = 1600
+/** A follower holds two states while it restores a snapshot, and the application needs memory too. */
+const HEAP_SHARE = 1 / 4
+
+/** The memory of a schedule with its waiting job, and with those in their delay. */
+export function costOf(schedule: Pick<EncodedSchedule, 'name' | 'job' | 'timing'>): number {
+  const [{ when }, { delay = 0 }] = [schedule.timing, schedule.job]
+  const delayed = typeof when === 'string' ? Math.sign(delay) : Math.ceil(delay / when.every)
+  const size = sizeOfSchedule(schedule)
+  return SCHEDULE_BYTES + size + (1 + delayed) * (JOB_BYTES + size + schedule.name.length)
+}
+
+type Row = StoredScheduleRow | undefined
+
+const reservedFor = (row: Row): number => (row ? (row.cost ?? SCHEDULE_BYTES + JOB_BYTES) : 0)
+
+export function reserve(tx: Transaction, old: Row, row: Row): void {
+  const more = reservedFor(row) - reservedFor(old)
+  if (tx.hasFifthRules && more !== 0)
+    tx.counters = { ...tx.counters, scheduleBytes: tx.counters.scheduleBytes! + more }
+}
+
+/** A schedule that does not grow always fits, so each process can set it again at its start. */
+export function fits(tx: Transaction, old: Row, row: StoredScheduleRow): boolean {
+  const { heaps = [], scheduleBytes = 0 } = tx.counters
+  const more = costOf(row) - (old ? costOf(old) : 0)
+  if (!tx.isInMemory || more <= 0) return true
+  return heaps.every(([, bytes]) => scheduleBytes + more <= HEAP_SHARE * bytes)
+}
+
+/** Call it before the switch. */
+export function noteHeap(tx: Transaction, { rules, heap }: Command<'upgrade'>): void {
+  if (rules < RULES.fifth) return
+  if (!tx.hasFifthRules) {
+    const count = tx.tables.queues.scan([]).reduce((sum, { schedules = 0 }) => sum + schedules, 0)
+    tx.counters = { ...tx.counters, scheduleBytes: count * (SCHEDULE_BYTES + JOB_BYTES) }
+  }
+  if (heap === undefined) return
+  const { server, bytes, members } = heap
+  const others = (tx.counters.heaps ?? []).filter(([id]) => id !== server && members.includes(id))
+  tx.counters = { ...tx.counters, heaps: [...others, [server, bytes]] }
+}
