@@ -29,7 +29,9 @@ const ADAPTER_VALUES = [
     './lib/support/crc32.ts',
   ],
   './lib/support/memory.ts',
+  './lib/support/emitEach.ts',
   './lib/results/*',
+  './lib/contracts/*',
   ...['./lib/options/names.ts', './lib/options/optionCheck.ts'],
   ...['./node/define/handlers.ts', './lib/support/commandRules.ts'],
 ]

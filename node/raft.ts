@@ -32,7 +32,7 @@ import type { WithTypes } from '../lib/types/calls.ts'
 import type { NodeFor } from '../lib/types/typedNode.ts'
 import { Admission } from './calls/admission/admission.ts'
 import { resizeChunks } from './calls/resizeChunks.ts'
-import { subscribedOnce } from './calls/subscribedOnce.ts'
+import { connectAdapters } from './calls/adapters/connectAdapters.ts'
 import { createBoundary, withBoundary } from './calls/withBoundary.ts'
 import { Notices } from './notices/notices.ts'
 import { warnings } from './notices/warnings.ts'
@@ -106,18 +106,19 @@ function assemble<S, C, R, Q, A>(
 ) {
   const given = resolveSettings(options as RaftOptions<S, C, R, Q, A>)
   const { protocol, scheduler } = given
-  const storage = closableStorage(resizeChunks(subscribedOnce(given.storage), given))
+  const adapters = connectAdapters(given)
+  const storage = closableStorage(resizeChunks(adapters.storage, given))
   const peers = new Peers(scheduler)
-  const notices = new Notices({ ...given, peer: peers.peer })
+  const notices = new Notices({ ...given, ...adapters, peer: peers.peer })
   const { log = warnings(given.id) } = options
   if (log !== false) notices.notice$.subscribe(log)
 
-  const transport = peers.track(given.transport)
+  const transport = peers.track(adapters.transport)
   const settings = { ...given, transport, storage: storage.storage, notices }
   const driver: MachineDriver<Q, A> = isDurable(options.machine)
     ? new DurableDriver(options.machine as DurableMachine<C, R, Q, A>, settings)
     : reducerDriver(settings, options.storage !== undefined)
-  const bookmarks = new Bookmarks(driver, settings, options.storage)
+  const bookmarks = new Bookmarks(driver, settings, options.storage && adapters.storage)
   // Only a reducer has its clock by now. A database may go back to version 0.2 until a caller seals it.
   const needsNoSeal = () =>
     protocol.machine?.hasClock !== true || allows(driver.facts().seal, 'stamps')
@@ -138,7 +139,7 @@ function assemble<S, C, R, Q, A>(
     secondCluster(scheduler),
     on(
       'snapshots',
-      reportLevel(options.storage, () => driver.facts().seal),
+      reportLevel(adapters.storage, () => driver.facts().seal),
     ),
   ]
   const watchers = [identityNotices(scheduler), differenceNotices(scheduler)]
@@ -158,6 +159,7 @@ function assemble<S, C, R, Q, A>(
   const work = new Work(core, notices, scheduler, boundary)
   return {
     settings,
+    adapters,
     driver,
     bookmarks,
     core,
@@ -169,7 +171,7 @@ function assemble<S, C, R, Q, A>(
     boundary,
     tools: createTools(
       core,
-      given,
+      adapters,
       {
         ...peers,
         askMachine: createAskMachine(core, driver, settings.turnScheduler),
@@ -266,7 +268,7 @@ function createNode<S, C, R, Q, A>(options: Options<S, C, R, Q, A>): RaftNode<C,
       driver,
       scheduler,
       (how) => node.verify(how),
-      keepReplaced(parts, options.storage),
+      keepReplaced(parts, parts.adapters.storage),
     ),
     onStop: (task) => work.add(task),
     stop,
@@ -296,7 +298,7 @@ function reportable(
  * starts it. The Observable errors if the node fails, and unsubscribing stops the node.
  *
  * ```ts
- * raft$(options).pipe(retry({ delay: 1000 }))
+ * raft$(options).pipe(switchMap((node) => node.commits$), retry({ delay: 1000 }))
  * ```
  */
 export function raft$<S, C, R, Q = never, A = never, T = unknown>(

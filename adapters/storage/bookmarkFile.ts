@@ -1,14 +1,21 @@
 import { defer, tap } from 'rxjs'
 import { CorruptLog } from '../../lib/protocol/errors.ts'
 import type { Loaded } from '../../lib/protocol/storage.ts'
-import type { Bookmarked, BookmarkPlace, Storage } from '../../lib/types/adapterTypes.ts'
+import type {
+  Bookmarked,
+  BookmarkPlace,
+  Described,
+  Levelled,
+  Storage,
+} from '../../lib/types/adapterTypes.ts'
 import { callHere, hasFiles, type Caller } from '../disk/calls.ts'
 import { Lateness } from '../disk/lateness.ts'
 import { NoteFile } from '../disk/noteFile.ts'
 import { BOOKMARK_FILE, findLostEntries, lineOf, textOf } from './bookmarkLine.ts'
-import { writeReplaced } from './replacedStates.ts'
+import { pipeable } from './pipeable.ts'
+import { mentionReplaced, writeReplaced } from './replacedStates.ts'
 
-interface Options {
+interface Options extends Described, Levelled {
   readonly suffix?: string
   /** Syncs the file once a second. Default: nobody does. */
   readonly syncer?: Caller | undefined
@@ -21,8 +28,8 @@ interface Options {
 export function withBookmarkFile(
   storage: Storage,
   directory: () => string,
-  { suffix = '', syncer }: Options,
-): Storage & Bookmarked {
+  { suffix = '', syncer, ...abilities }: Options,
+): Storage & Bookmarked & Described {
   // `level()` also runs in browsers.
   if (!hasFiles()) return storage
   let place: BookmarkPlace | undefined
@@ -58,9 +65,11 @@ export function withBookmarkFile(
             void file?.close()
           },
         }),
+        mentionReplaced(directory),
       )
     })
-  return Object.assign(withFile, {
+  return pipeable(withFile, {
+    ...abilities,
     openBookmark: () => place,
     keepReplaced: (backup: AsyncIterable<Uint8Array>) => writeReplaced(directory(), backup),
   })

@@ -137,7 +137,7 @@ export async function claimDirectory<T>(
     const made = storageIn(directory, { ...options, server }, claim)
     const { describe } = made
     const damagedFolders = claim.findings.reports.length
-    return Object.assign(made, { describe: () => ({ ...describe(), damagedFolders }) })
+    return Object.assign(made, { describe: () => ({ ...describe?.(), damagedFolders }) })
   }
   return Object.assign(claim, { storage })
 }
@@ -182,13 +182,11 @@ function storageIn(directory: string, options: FileOptions, handover?: Handover)
   const path = pinDirectory(directory)
   const storage: Storage = (request$) =>
     defer(() => fileStorage(synced(nodeFileSystem), path(), segmentSize, settings)(request$))
-  return Object.assign(
-    withBookmarkFile(storage, path, { syncer: unsafeNoFsync ? undefined : logThread }),
-    {
-      describe: () => ({ directory: path(), usesThreadPool: logThread.usesPool }),
-      onLevel: (level: number) => level$.next(level),
-    },
-  )
+  return withBookmarkFile(storage, path, {
+    syncer: unsafeNoFsync ? undefined : logThread,
+    describe: () => ({ directory: path(), usesThreadPool: logThread.usesPool }),
+    onLevel: (level) => level$.next(level),
+  })
 }
 
 /** @deprecated Use `recoverCluster`. */

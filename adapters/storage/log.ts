@@ -1,4 +1,4 @@
-import { lastIndexOf, slice, type Batch } from '../../lib/protocol/batch.ts'
+import { isPacked, lastIndexOf, slice, type Batch } from '../../lib/protocol/batch.ts'
 import { InvariantError } from '../../lib/protocol/errors.ts'
 import type { Save } from '../../lib/protocol/storage.ts'
 import type {
@@ -116,11 +116,21 @@ function advanceBatch(state: LogState, batch: Batch): void {
   state.lastIndex = lastIndexOf(batch)
 }
 
+/** Throws `InvariantError` if an operator has changed the bytes so that a storage cannot find the entries in them. */
+export function checkPacked({ index, kind, count, bytes }: Batch): void {
+  if (isPacked(bytes, count, kind)) return
+  throw new InvariantError(
+    `the storage refuses the batch at index ${index}, because its bytes are not packed entries. ` +
+      'An operator must convert each entry by itself, and keep empty ones: `pack(unpack(batch).map((entry) => entry.length > 0 ? convert(entry) : entry))`',
+  )
+}
+
 /** Appends a batch, and first removes existing entries from its index on (§5.3). */
 export function truncateAndAppend(batches: Batch[], batch: Batch): void {
   while (batches.length > 0 && batches.at(-1)!.index >= batch.index) batches.pop()
   const last = batches.at(-1)
   if (last !== undefined && lastIndexOf(last) >= batch.index) {
+    checkPacked(last)
     batches[batches.length - 1] = slice(last, last.index, batch.index - 1)
   }
   batches.push(batch)

@@ -10,6 +10,7 @@ import {
   type MemorySnapshot,
   type SnapshotSlot,
 } from './memory/snapshots.ts'
+import { pipeable } from './pipeable.ts'
 
 /** What a memory storage keeps when its node stops. Made by {@link memoryDisk}. */
 export interface MemoryDisk extends SnapshotSlot {
@@ -100,7 +101,7 @@ export function memory(disk: MemoryDisk = memoryDisk()): Storage {
       isLoaded = true
       if (isComplete) subscriber.complete()
     })
-  return Object.assign(storage, { openBookmark: () => bookmarkOn(disk) })
+  return pipeable(storage, { openBookmark: () => bookmarkOn(disk) }, { isInMemory: true })
 }
 
 const bookmarks = new WeakMap<MemoryDisk, string>()

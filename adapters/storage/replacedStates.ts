@@ -1,7 +1,25 @@
 import { messageOf, StorageError } from '../../lib/protocol/errors.ts'
-import { ask, pool, type CallName } from '../disk/calls.ts'
+import type { DiskEvent } from '../../lib/protocol/storage.ts'
+import { emitEach } from '../../lib/support/emitEach.ts'
+import { ask, callHere, pool, type CallName } from '../disk/calls.ts'
 
 // `level()` also runs in browsers, so this cannot import `disk/publish.ts`.
+
+const NAMES_SHOWN = 3
+
+/** Adds a reminder after the load. Only a person can tell that a backup has nothing of value, so the server deletes none. */
+export const mentionReplaced = (directory: () => string) =>
+  emitEach<DiskEvent, DiskEvent>((event, output) => {
+    output.next(event)
+    if (event.type !== 'restored') return
+    const all = (callHere('readdir', [directory()]) ?? []) as string[]
+    const names = all.filter((name) => /^replaced-\d+\.backup(\.new)?$/.test(name))
+    if (names.length === 0) return
+    names.sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
+    const more = names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : ''
+    const message = `repairs have left copies of the state in ${directory()}: ${names.slice(0, NAMES_SHOWN).join(', ')}${more}. The server never reads them: delete them, or move them elsewhere`
+    output.next({ type: 'notice', source: 'storage', code: 'old-backups', message })
+  })
 
 /** Writes the next file `replaced-N.backup` durably. Only a fault of the disk rejects with `StorageError`. */
 export async function writeReplaced(

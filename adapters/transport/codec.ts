@@ -4,7 +4,7 @@ import type { Message } from '../../lib/protocol/messages.ts'
 import { CODE_OF_KIND, KIND_OF_CODE } from '../bytes/entryKinds.ts'
 import { dataViewOf, setU64 } from '../bytes/views.ts'
 import { MAX_INTEGER, readU32, readU53 } from '../../lib/protocol/support/integers.ts'
-import { layoutOf, layoutOfCode, type MessageLayout } from './layout.ts'
+import { layoutOf, layoutOfCode, type MessageLayout } from '../../lib/contracts/messageLayout.ts'
 import { validateMessage } from './validate.ts'
 import { malformed, type Malformed } from '../net/frame.ts'
 

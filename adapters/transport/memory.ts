@@ -15,6 +15,7 @@ import {
   type Subscriber,
   type Subscription,
 } from 'rxjs'
+import { addressed, checkOutbound } from '../../lib/contracts/envelopeShapes.ts'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { Envelope } from '../../lib/protocol/messages.ts'
 import type { Notice } from '../../lib/protocol/storage.ts'
@@ -132,7 +133,9 @@ class MemoryNetwork implements Network {
         subscriber.add(this.#faults$.subscribe({ error }))
         if (this.#reportsCrashes) subscriber.add(this.#reportCrashes(attachment))
         subscriber.add(
-          outbound.subscribe({ next: (envelope) => this.#send(attachment, envelope), error }),
+          outbound
+            .pipe(checkOutbound(addressed))
+            .subscribe({ next: (envelope) => this.#send(attachment, envelope), error }),
         )
       })
   }

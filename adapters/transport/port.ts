@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { isObservable, map, mergeAll, Observable, of } from 'rxjs'
+import { checkOutbound, encodable } from '../../lib/contracts/envelopeShapes.ts'
 import { ConfigError } from '../../lib/protocol/errors.ts'
 import type { NodeId } from '../../lib/protocol/types.ts'
 import { checkNames } from '../../lib/options/names.ts'
@@ -57,7 +58,7 @@ export function port(options: PortOptions): Transport {
       }
       subscriber.add(ports$.pipe(mergeAll()).subscribe({ next: connect, error }))
       subscriber.add(() => links.forEach((link) => link.close()))
-      return outbound.subscribe({
+      return outbound.pipe(checkOutbound(encodable)).subscribe({
         next: (envelope) => links.get(envelope.to)?.send(envelope),
         error,
       })

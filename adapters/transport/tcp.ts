@@ -1,4 +1,6 @@
 import { catchError, EMPTY, interval, mergeMap, Observable, tap, type Subscriber } from 'rxjs'
+import { withOffer, type Offer } from '../../lib/contracts/abilities.ts'
+import { checkOutbound, encodable } from '../../lib/contracts/envelopeShapes.ts'
 import type { Envelope } from '../../lib/protocol/messages.ts'
 import type { Notice } from '../../lib/protocol/storage.ts'
 import type { Transport } from '../../lib/types/adapterTypes.ts'
@@ -58,7 +60,9 @@ export function tcp(options: TcpOptions): Transport {
   const config = resolveSettings(options)
   const { cluster, security } = config
   const transport: Transport = (outbound) =>
-    new Observable((subscriber) => run(config, outbound, subscriber))
+    new Observable((subscriber) =>
+      run(config, { describe }, outbound.pipe(checkOutbound(encodable)), subscriber),
+    )
   const describe = () => ({
     cluster,
     certificates: security.current ? endings(security.current().tls) : [],
@@ -68,11 +72,15 @@ export function tcp(options: TcpOptions): Transport {
 
 function run(
   config: Settings,
+  offer: Offer,
   outbound: Observable<Envelope>,
   subscriber: Subscriber<Envelope | Notice>,
 ): void {
   const { security, listen, scheduler, helloTimeout, idleTimeout } = config
-  const { report, forget } = limitNotices((notice) => subscriber.next(notice), scheduler)
+  const { report, forget } = limitNotices(
+    (notice) => subscriber.next(notice.code === 'listening' ? withOffer(notice, offer) : notice),
+    scheduler,
+  )
   let opened = 0
   const context = {
     ...config,

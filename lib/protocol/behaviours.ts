@@ -63,6 +63,10 @@ const BEHAVIOURS = {
   partVersionMarks: 'hasAllBehaviours',
   /** Coordination switches to the rules that the level allows, without a call that needs them. */
   rulesByLevel: 'hasAllBehaviours',
+  /** `memory()` keeps the bookmark also within a `pipe`, so that no save has to. */
+  pipedBookmarks: 'hasAllBehaviours',
+  /** A repair warns if its storage cannot keep a backup. */
+  unkeptStateNotices: 'hasAllBehaviours',
 } as const satisfies Record<string, keyof Switches>
 
 /** The only reader of these settings, so that the record above is complete. ESLint checks that. */

@@ -59,7 +59,7 @@ export interface BookmarkPlace {
 
 /**
  * A storage may have this method, which its node calls after `Loaded`. Without it, the bookmark comes in `identity.findings`,
- * up to a second late. `Object.assign(wrapper, storage)` passes it on.
+ * up to a second late.
  */
 export interface Bookmarked {
   readonly openBookmark?: () => BookmarkPlace | undefined
@@ -67,12 +67,12 @@ export interface Bookmarked {
   readonly keepReplaced?: (backup: AsyncIterable<Uint8Array>) => Promise<string>
 }
 
-/** A storage may have this method, to learn which releases can no longer run. `Object.assign(wrapper, storage)` passes it on. */
+/** A storage may have this method, to learn which releases can no longer run. */
 export interface Levelled {
   readonly onLevel?: (level: number) => void
 }
 
-/** A storage or a transport may have this method. `Object.assign(wrapper, adapter)` passes it on. */
+/** A storage or a transport may have this method. */
 export interface Described {
   readonly describe?: () => AdapterFacts
 }

@@ -1,15 +1,32 @@
 import { catchError, defer, finalize, map, of, throwError, type Observable } from 'rxjs'
+import { uses } from '../../lib/protocol/behaviours.ts'
 import { messageOf, Stopped, StorageError } from '../../lib/protocol/errors.ts'
-import type { Bookmarked, Storage } from '../../lib/types/adapterTypes.ts'
+import type { Bookmarked } from '../../lib/types/adapterTypes.ts'
 import { createBackup, type BackupContext } from './createBackup.ts'
 
-/** Gives the storage a backup of this server's state, and emits when a repair may replace that. `undefined` if it keeps none. */
-export function keepReplaced(
-  context: Omit<BackupContext, 'readIndex'>,
-  storage: (Storage & Bookmarked) | undefined,
-): Observable<void> | undefined {
-  const keep = storage?.keepReplaced
-  if (keep === undefined) return undefined
+type Context = Omit<BackupContext, 'readIndex'>
+
+const NO_PLACE =
+  'this repair keeps no backup, because the storage offers no directory for one. ' +
+  'If it wraps `file()`, `lmdb()` or `level()`, let its operators copy the event `restored` with `{ ...event }`'
+
+/** `kept$` gives the storage a backup of this server's state, and emits when a repair may replace that. */
+export const keepReplaced = (context: Context, storage: Bookmarked) => ({
+  canKeep: () => storage.keepReplaced !== undefined,
+  kept$: defer(() => {
+    if (storage.keepReplaced) return writeBackup(context, storage.keepReplaced)
+    const { notices, protocol } = context.settings
+    // Only `memory()` has a bookmark and no directory, and nobody expects a file of it.
+    if (!storage.openBookmark && uses(protocol, 'unkeptStateNotices'))
+      notices.report('state-not-kept', NO_PLACE)
+    return of(undefined)
+  }),
+})
+
+function writeBackup(
+  context: Context,
+  keep: NonNullable<Bookmarked['keepReplaced']>,
+): Observable<void> {
   const { notices } = context.settings
   const backup = createBackup({ ...context, isLocal: true, readIndex: () => of(0) })
   return defer(() => {

@@ -5,6 +5,7 @@ import type { DiskEvent, DiskRequest } from '../../lib/protocol/storage.ts'
 import type { Millis, SnapshotMeta } from '../../lib/protocol/types.ts'
 import type { Storage } from '../../lib/types/adapterTypes.ts'
 import { crc32 } from '../../lib/support/crc32.ts'
+import { checkedStorage } from '../calls/adapters/checkedStorage.ts'
 import { closableStorage } from '../calls/closableStorage.ts'
 import { ByteReader } from './byteReader.ts'
 import type { FirstSnapshot } from './firstSnapshot.ts'
@@ -63,7 +64,7 @@ async function writeSnapshot(send: Send, mark: SnapshotMeta, reader: ByteReader)
 }
 
 async function withEmptyStorage<T>(given: Storage, use: (send: Send) => Promise<T>): Promise<T> {
-  const { storage, detach } = closableStorage(given)
+  const { storage, detach } = closableStorage(checkedStorage(given))
   const request$ = new Subject<DiskRequest>()
   const event$ = new Subject<DiskEvent>()
   const send: Send = async (request) => {

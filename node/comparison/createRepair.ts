@@ -17,7 +17,7 @@ export function createRepair(
   driver: { lastKnown(): Index },
   scheduler: SchedulerLike,
   verify: RaftNode<never, never>['verify'],
-  kept$: Observable<void> | undefined,
+  { canKeep, kept$ }: { readonly canKeep: () => boolean; readonly kept$: Observable<void> },
 ): RaftNode<never, never>['repair'] {
   let isRunning = false
   const end = (): void => {
@@ -36,11 +36,11 @@ export function createRepair(
       const inTime = <T>(work$: Observable<T>) =>
         merge(failIfStuck(node, timeout, scheduler), work$).pipe(take(1))
       // A backup in the middle of the replay would lack the rest.
-      const canBegin = (state: State) => isIdle(state) && (!kept$ || state.catchUp === 'done')
+      const canBegin = (state: State) => isIdle(state) && (!canKeep() || state.catchUp === 'done')
       return inTime(statesOf(node).pipe(filter(canBegin))).pipe(
         switchMap((state) => (from === undefined ? majority(state, timeout) : of([]))),
         map((equal) => checkSource(node.state, from ?? chooseSource(node.state, equal))),
-        switchMap((source) => kept$?.pipe(map(() => source)) ?? of(source)),
+        switchMap((source) => kept$.pipe(map(() => source))),
         switchMap((source) =>
           inTime(attempt(node, () => driver.lastKnown(), source).pipe(repeat())),
         ),

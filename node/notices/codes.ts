@@ -39,6 +39,7 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'event-loop-stalled': INCIDENT,
   'stop-cut-short': quoting(INCIDENT, 'the node stops, and leaves a step undone'),
   'adapter-ended': FAILURE,
+  'value-dropped': { ...WARNING, subject: /^the \w+/ },
   'node-failed': quoting(FAILURE, 'the node has failed and stopped'),
 
   // The cluster
@@ -123,7 +124,8 @@ export const CODES: Readonly<Record<string, Rule>> = {
   'equal-again': ending('diverged'),
   'state-copied': INCIDENT,
   'state-kept': INCIDENT,
-  'state-not-kept': quoting(INCIDENT, 'a repair keeps no backup, because the machine gives none'),
+  'state-not-kept': quoting(INCIDENT, 'a repair keeps no backup'),
+  'old-backups': INCIDENT,
 
   // Consumers
   'consumer-failed': quoting(OF_CONSUMER, 'a consumer has failed, and repeats its entry'),

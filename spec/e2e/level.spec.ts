@@ -6,6 +6,7 @@ import { build } from 'esbuild'
 import { ConfigError, DirectoryLocked } from 'rxraft'
 import { level } from 'rxraft/storage/level'
 import { storageLaws } from 'rxraft/testing'
+import { identity, pipe } from 'rxjs'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { reopen, run, save, saveAll } from '../../extensions/testing/laws/storage/run.ts'
 import { temporaryDirectories } from '../adapters/storage/directories.ts'
@@ -43,7 +44,7 @@ describe('level on LevelDB', () => {
   const sublevel = () => database.sublevel(String(count++), { valueEncoding: 'json' })
   afterAll(() => database.close())
 
-  storageLaws(it, () => level(sublevel()))
+  storageLaws(it, () => pipe(identity, level(sublevel())))
 
   it('waits for the disk with each write, and leaves other keys alone', async () => {
     const own = sublevel()

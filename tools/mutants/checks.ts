@@ -83,8 +83,8 @@ export const checks: readonly Mutant[] = [
     known: [],
     defect: 'A repair keeps no backup.',
     file: 'node/raft.ts',
-    find: 'keepReplaced(parts, options.storage)',
-    replace: 'undefined',
+    find: 'keepReplaced(parts, parts.adapters.storage)',
+    replace: 'keepReplaced(parts, {})',
     setting: KEPT,
   },
   {

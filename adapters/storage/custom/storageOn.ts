@@ -4,6 +4,7 @@ import type { DiskEvent, DiskRequest, Loaded, ReadChunk } from '../../../lib/pro
 import { isInstance } from '../../../lib/protocol/support/values.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import type { Awaitable } from '../../../lib/types/durableMachine.ts'
+import { pipeable } from '../pipeable.ts'
 import type { KeyValueStore } from './keyValueStore.ts'
 import type { Changes } from './records.ts'
 import { SoleWriter } from './soleWriter.ts'
@@ -29,7 +30,7 @@ import { StoredSnapshots } from './storedSnapshots.ts'
 export function storageOn(open: () => Awaitable<KeyValueStore>): Storage {
   let closed = Promise.resolve()
   let user: Subscriber<DiskEvent> | undefined
-  return (request$) =>
+  const storage: Storage = (request$) =>
     new Observable<DiskEvent>((subscriber) => {
       if (user?.closed === false) throw new DirectoryLocked('the database', false, true)
       user = subscriber
@@ -43,6 +44,7 @@ export function storageOn(open: () => Awaitable<KeyValueStore>): Storage {
           (error: unknown) => subscriber.error(asStorageError(error)),
         )
     })
+  return pipeable(storage, {})
 }
 
 function asStorageError(cause: unknown): RaftError {

@@ -37,7 +37,6 @@ export function routerOf(node: AnyNode, guard: Guard, directory?: string): NodeR
 /** Records the node and answers its peers, until it ends. */
 function start(node: AnyNode, directory: string | undefined): Omit<NodeRouter, 'guard'> {
   const { tools } = node
-  const { cluster = 'rxraft', directory: described } = tools.describe()
   const isMember = (id: string): boolean => {
     const members = latestOf(node.members$)
     return members !== undefined && listedMembers(members).some((member) => member.id === id)
@@ -46,32 +45,43 @@ function start(node: AnyNode, directory: string | undefined): Omit<NodeRouter, '
   const contacts = new Contacts(node)
   const monitor = new Monitor(node)
   const hasJobs = detectJobs(node)
-  const own = { node, cluster, data: directory ?? described }
+  // An adapter in a `pipe` describes itself only when it has started.
+  const described = <const T extends object>(services: T) => ({
+    ...services,
+    node,
+    get cluster() {
+      return tools.describe().cluster ?? 'rxraft'
+    },
+    get data() {
+      return directory ?? tools.describe().directory
+    },
+  })
   const overview = createOverview(
-    {
-      ...own,
+    described({
       host: 'application',
       // The application decides what `full$` refuses, so the dashboard claims no outage.
       limits: heapLimits(() => false),
       metrics$: monitor.metrics$,
       namesOf: namesIn,
       measure: async () => ({ hasJobs: await hasJobs() }),
-    },
+    }),
     {},
     tunnelTo,
   )
   const limits = heapLimits(() => latestOf(node.status$)?.full.includes(node.id) === true)
   const certificates = () => certificatesOf(node)
-  const services = { ...own, contacts, monitor, overview, page, tunnelTo, limits, certificates }
+  const services = { contacts, monitor, overview, page, tunnelTo, limits, certificates }
   let isStopping = false
   node.onStop(() => (isStopping = true))
   const routes = {
-    ...nodeRoutes({ ...services, isStopping: () => isStopping }),
-    ...monitoringRoutes({
-      ...services,
-      machineMetrics: async (prefix) =>
-        (await hasJobs().catch(() => false)) ? jobMetrics(node, prefix) : [],
-    }),
+    ...nodeRoutes(described({ ...services, isStopping: () => isStopping })),
+    ...monitoringRoutes(
+      described({
+        ...services,
+        machineMetrics: async (prefix?: string) =>
+          (await hasJobs().catch(() => false)) ? jobMetrics(node, prefix) : [],
+      }),
+    ),
     ...optionalJobRoutes(node, hasJobs),
   }
   const peers = peerServer({ node, routes })

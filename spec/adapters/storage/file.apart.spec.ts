@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readlinkSync, statSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { of, Subject } from 'rxjs'
+import { identity, of, pipe, Subject } from 'rxjs'
 import { describe, expect, it } from 'vitest'
 import { file } from '../../../adapters/storage/file.ts'
 import {
@@ -34,7 +34,7 @@ const directory = temporaryDirectories()
 const segmentSize = 1 << 20
 
 describe('file fulfils the contract of a storage', () => {
-  storageLaws(it, () => file(directory(), { segmentSize }))
+  storageLaws(it, () => pipe(identity, file(directory(), { segmentSize })))
 })
 describe('file without fsync fulfils the contract of a storage', () => {
   storageLaws(itOfVariant, () => file(directory(), { unsafeNoFsync: true, segmentSize }))

@@ -5,6 +5,7 @@ import { ConfigError } from 'rxraft'
 import { file } from 'rxraft/storage/file'
 import { lmdb } from 'rxraft/storage/lmdb'
 import { storageLaws } from 'rxraft/testing'
+import { identity, pipe } from 'rxjs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { startProcess } from '../../../extensions/testing/laws/storage/otherProcess.ts'
 import { reopen, run, save, saveAll } from '../../../extensions/testing/laws/storage/run.ts'
@@ -18,7 +19,7 @@ const module = await storageModule(
 )
 
 describe('lmdb', () => {
-  storageLaws(it, () => lmdb(directory()), { module })
+  storageLaws(it, () => pipe(identity, lmdb(directory())), { module })
 
   it('a new storage waits for one that closes, in a directory with a dot', async () => {
     const path = `${directory()}.a`

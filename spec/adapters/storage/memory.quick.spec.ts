@@ -1,4 +1,4 @@
-import { delay, map, of } from 'rxjs'
+import { delay, identity, map, of, pipe } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
 import { describe, expect, it } from 'vitest'
 import { memory, memoryDisk } from '../../../adapters/storage/memory.ts'
@@ -13,7 +13,7 @@ import {
 } from '../../../extensions/testing/laws/storage/run.ts'
 
 describe('memory fulfils the contract of a storage', () => {
-  storageLaws(it, () => memory())
+  storageLaws(it, () => pipe(identity, memory()))
 })
 
 describe('memory', () => {

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import { decode } from '../../../adapters/transport/codec.ts'
-import { layoutOf } from '../../../adapters/transport/layout.ts'
+import { layoutOf } from '../../../lib/contracts/messageLayout.ts'
 import {
   frame,
   FrameReader,

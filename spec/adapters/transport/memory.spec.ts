@@ -1,6 +1,7 @@
 import {
   concat,
   finalize,
+  identity,
   map,
   merge,
   NEVER,
@@ -32,7 +33,7 @@ import { heartbeat } from './testPeer.ts'
 describe('memory fulfils the contract of a transport', () => {
   transportLaws(it, () => {
     const net = network()
-    return (id) => net.join(id)
+    return (id) => pipe(identity, net.join(id))
   })
 })
 

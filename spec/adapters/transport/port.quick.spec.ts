@@ -1,5 +1,5 @@
 import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads'
-import { BehaviorSubject, of } from 'rxjs'
+import { BehaviorSubject, identity, of, pipe } from 'rxjs'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { channels, port, type PortOptions, type Ports } from '../../../adapters/transport/port.ts'
 import { transportLaws } from '../../../extensions/testing/laws/transport/transportLaws.ts'
@@ -8,7 +8,7 @@ import { heartbeat, meet, start, type TestPeer } from './testPeer.ts'
 describe('port fulfils the contract of a transport', () => {
   transportLaws(it, () => {
     const ports = channels(['a', 'b', 'c'])
-    return (id) => port({ id, peers: ports.get(id)! })
+    return (id) => pipe(identity, port({ id, peers: ports.get(id)! }))
   })
 })
 

@@ -1,3 +1,4 @@
+import { identity, pipe } from 'rxjs'
 import { describe, it } from 'vitest'
 import { randomBytes } from 'node:crypto'
 import { tcp, type TcpOptions } from '../../../adapters/transport/tcp.ts'
@@ -10,7 +11,8 @@ import { freeAddresses } from './testPeer.ts'
 
 async function cluster(more: (id: string) => Partial<TcpOptions> = () => ({})): Promise<Join> {
   const peers = await freeAddresses(['a', 'b', 'c'])
-  return (id) => tcp({ id, cluster: 'laws', listen: peers[id]!, peers, ...more(id) })
+  return (id) =>
+    pipe(identity, tcp({ id, cluster: 'laws', listen: peers[id]!, peers, ...more(id) }))
 }
 
 describe('tcp fulfils the contract of a transport', () => {

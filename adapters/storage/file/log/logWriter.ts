@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { StorageError } from '../../../../lib/protocol/errors.ts'
 import type { Save } from '../../../../lib/protocol/storage.ts'
 import type { Ballot, Index, SnapshotMeta } from '../../../../lib/protocol/types.ts'
-import { applySave, checkCompaction, type LogState } from '../../log.ts'
+import { applySave, checkCompaction, checkPacked, type LogState } from '../../log.ts'
 import { append } from '../../../disk/append.ts'
 import { alignDown } from '../../../disk/alignedBuffer.ts'
 import { SegmentCompactor } from './segmentCompactor.ts'
@@ -119,6 +119,8 @@ export class LogWriter {
   }
 
   push(save: Save): void {
+    // The next start would call such a batch corrupt.
+    if (!this.#attempt(() => save.batches.forEach(checkPacked))) return
     if (!this.#attempt(() => applySave(this.#state, save))) return
     this.#waiting.push(save)
     if (!this.#isWriting) this.#startWrite()

@@ -47,10 +47,11 @@ export const eachSecond = (): Observable<unknown> =>
 
 /** Emits what this server knows: once a second, and at once if the headline may change. */
 export function watchFacts(
-  { node, metrics$, limits }: FactSources,
+  sources: FactSources,
   step$: Observable<Step>,
   notice$: Observable<Notice>,
 ): Observable<Partial<Facts>> {
+  const { node, metrics$, limits } = sources
   // There is no step while the server loads its log.
   let step: Step | undefined
   const peers = new PeerReports(node)
@@ -72,8 +73,11 @@ export function watchFacts(
       const status = currentStatus(node)
       const { members, appliedIndex, isCaughtUp, identity } = status
       const listed = listedMembers(members)
+      const { cluster, data } = sources
       return {
         ...facts,
+        cluster,
+        ...(data && { data }),
         ...(identity.isConfirmed && { identity: identity.id! }),
         members: listed,
         outgoing: members.outgoing,

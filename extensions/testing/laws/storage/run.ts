@@ -1,4 +1,5 @@
 import { Subject } from 'rxjs'
+import { withoutOffer } from '../../../../lib/contracts/abilities.ts'
 import {
   lastIndexOf,
   pack,
@@ -54,7 +55,7 @@ export function run(storage: Storage, early: readonly DiskRequest[] = []): Run {
   }
   const subscription = storage(save$).subscribe({
     next: (event) => {
-      events.push(event)
+      events.push(withoutOffer(event))
       recheck()
     },
     error: finish,

@@ -1,5 +1,6 @@
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { map, pipe } from 'rxjs'
 import { restoreCluster, type CorruptLog } from 'rxraft'
 import { file, type FileOptions } from 'rxraft/storage/file'
 import { memory } from 'rxraft/storage/memory'
@@ -42,6 +43,34 @@ function damage(path: string): void {
 }
 
 export const disks: Remedy[] = [
+  {
+    title:
+      'a repair keeps its backup behind an operator that spreads, and a start mentions it until it is deleted',
+    advice: { 'notice state-not-kept': '`{ ...event }`', 'notice old-backups': 'delete them' },
+    async follow() {
+      const directory = newDirectory()
+      const copying = (copy: <T>(event: T) => T) => ({
+        storage: pipe(
+          on(directory).storage!,
+          map((event) => copy(event)),
+        ),
+      })
+      const s = await running('ab', (id) => (id === 'b' ? copying(structuredClone) : {}), true)
+      await s.node('b').promises.repair({ from: 'a' })
+      await s.logs('b', 'state-not-kept')
+      s.start(
+        'b',
+        copying((event) => ({ ...event })),
+      )
+      await s.node('b').promises.repair({ from: 'a' })
+      s.start('b')
+      expect(await s.logs('b', 'old-backups')).toContain('replaced-1.backup')
+      rmSync(join(directory, 'replaced-1.backup'))
+      s.start('b')
+      await s.have(1)
+      expect(s.notices('b', 'old-backups')).toEqual([])
+    },
+  },
   {
     title: 'a server whose disk failed has its data at the next start',
     advice: {

@@ -13,6 +13,9 @@ import {
   type Observable,
 } from 'rxjs'
 import type { Storage } from 'rxraft'
+import { decodeEnvelope, encodeEnvelope } from 'rxraft/core'
+import { network } from 'rxraft/transport/memory'
+import type { Envelope } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
 import { expect } from 'vitest'
 import { Pausable } from '../../../support/faulty/pausable.ts'
@@ -118,6 +121,22 @@ export const stalls: Remedy[] = [
       await s.logs('a', 'adapter-ended')
       s.start('a', { storage })
       await s.have(1)
+    },
+  },
+  {
+    title: 'a transport that loses bytes in JSON works with the codec of envelopes',
+    advice: { 'notice value-dropped': 'Send the bytes of `encodeEnvelope`' },
+    async follow() {
+      const s = new Servers('ab')
+      const net = network({ scheduler: s.cluster.clock })
+      const startWith = (carry: (envelope: Envelope) => unknown) => {
+        const wire = map((envelope: Envelope) => carry(envelope) as Envelope)
+        for (const id of 'ab') s.start(id, { transport: pipe(wire, net.join(id)) })
+      }
+      startWith((envelope) => JSON.parse(JSON.stringify(envelope)))
+      await s.logs('b', 'value-dropped')
+      startWith((envelope) => decodeEnvelope(encodeEnvelope(envelope)))
+      await s.have(0)
     },
   },
   {

@@ -1,6 +1,6 @@
 import { catchError, defer, finalize, tap, throwError } from 'rxjs'
-import { StorageError, type DirectoryLocked } from '../../lib/protocol/errors.ts'
-import type { Storage } from '../../lib/types/adapterTypes.ts'
+import { StorageError, type DirectoryLocked } from '../../../lib/protocol/errors.ts'
+import type { Storage } from '../../../lib/types/adapterTypes.ts'
 
 const subscribedTwice = (options?: ErrorOptions): StorageError =>
   new StorageError(

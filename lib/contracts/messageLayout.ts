@@ -1,4 +1,4 @@
-import type { Message } from '../../lib/protocol/messages.ts'
+import type { Message } from '../protocol/messages.ts'
 
 /** An integer takes 8 bytes, a flag takes one. */
 export type FieldKind = 'integer' | 'flag'

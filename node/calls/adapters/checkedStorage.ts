@@ -1,0 +1,42 @@
+import { defer, map, tap } from 'rxjs'
+import { offerIn } from '../../../lib/contracts/abilities.ts'
+import { checkDiskEvent } from '../../../lib/contracts/diskShapes.ts'
+import { notice } from '../../../lib/contracts/logShapes.ts'
+import { typeOf } from '../../../lib/contracts/shape.ts'
+import type { DiskEvent, Loaded } from '../../../lib/protocol/storage.ts'
+import type { Storage } from '../../../lib/types/adapterTypes.ts'
+import { ChunkAnswers } from './chunkAnswers.ts'
+import { droppedValue, outputOf } from './outputOf.ts'
+import { withTrialChunk } from './trialChunk.ts'
+
+/** Errors with `InvariantError` at an event that a node cannot read, or that would leave it waiting. */
+export function checkedStorage(given: Storage): Storage {
+  const checked: Storage = (requests) =>
+    defer(() => {
+      const answers = new ChunkAnswers()
+      const request$ = requests.pipe(tap((request) => answers.expect(request)))
+      return outputOf('storage', given, request$).pipe(
+        map((value) => {
+          const event = readable(value)
+          answers.check(event)
+          return event
+        }),
+      )
+    })
+  const isWrapped = (loaded: Loaded) => (offerIn(loaded)?.durable ?? given) !== given
+  return withTrialChunk(checked, isWrapped)
+}
+
+function readable(value: DiskEvent): DiskEvent {
+  const event = typeOf(value) === 'restored' ? withoutNulls(value as Loaded) : value
+  checkDiskEvent(event)
+  const fault = event.type === 'notice' ? notice(event) : undefined
+  return fault === undefined ? event : droppedValue('storage', `notice${fault}`)
+}
+
+/** A database gives `null` for what was never saved. */
+function withoutNulls(loaded: Loaded): Loaded {
+  const nulls = Object.entries(loaded).filter(([, value]) => value === null)
+  if (nulls.length === 0) return loaded
+  return { ...loaded, ...Object.fromEntries(nulls.map(([name]) => [name, undefined])) }
+}

@@ -1,0 +1,44 @@
+import { map, pipe, type OperatorFunction } from 'rxjs'
+import { offerIn, withoutOffer } from '../../../lib/contracts/abilities.ts'
+import type { Abilities, Offer } from '../../../lib/contracts/abilities.ts'
+import type { EngineSettings } from '../../../lib/options/settings.ts'
+import { uses } from '../../../lib/protocol/behaviours.ts'
+import type { Described, Storage, Transport } from '../../../lib/types/adapterTypes.ts'
+import { checkedStorage } from './checkedStorage.ts'
+import { checkedTransport } from './checkedTransport.ts'
+import { subscribedOnce } from './subscribedOnce.ts'
+
+/** The adapters as a node sees them. Those in a `pipe` get their methods when they have started, so look these up late. */
+export interface Adapters {
+  readonly storage: Storage & Abilities
+  readonly transport: Transport & Described
+}
+
+/** The one door through which the values and abilities of users' adapters enter a node. */
+export function connectAdapters(
+  given: Adapters & Pick<EngineSettings, 'protocol' | 'scheduler'>,
+): Adapters {
+  const isWanted = ({ durable }: Offer) => !!durable || uses(given.protocol, 'pipedBookmarks')
+  return {
+    storage: withAbilities(subscribedOnce(checkedStorage(given.storage)), given.storage, isWanted),
+    transport: withAbilities(checkedTransport(given.transport, given.scheduler), given.transport),
+  }
+}
+
+/** A method of the user's own operator wins over one that its stream offers. */
+function withAbilities<In, Out extends object>(
+  checked: OperatorFunction<In, Out>,
+  given: Abilities,
+  isWanted: (offer: Offer) => boolean = () => true,
+): OperatorFunction<In, Out> & Abilities {
+  const adapter = pipe(
+    checked,
+    map((event) => {
+      const offer = offerIn(event)
+      if (offer === undefined) return event
+      if (isWanted(offer)) Object.assign(adapter, offer, given)
+      return withoutOffer(event)
+    }),
+  )
+  return Object.assign(adapter, given)
+}
