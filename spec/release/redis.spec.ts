@@ -44,7 +44,7 @@ async function startRedis(): Promise<Daemon> {
 
 let server = await startRedis()
 afterAll(async () => {
-  await server.stop()
+  await server.end('SIGINT')
   ;[root, folder].forEach(remove)
 })
 
@@ -55,7 +55,7 @@ describe("the reference's transport over Redis", () => {
 
   it('connects a cluster, which goes on after a restart of Redis', async () => {
     const s = await running('abc', (id) => ({ transport: redis(url, 'sums', id) }), true)
-    await server.stop()
+    await server.end('SIGINT')
     await s.logs('a', 'redis-failed')
     server = await startRedis()
     await s.have(1)

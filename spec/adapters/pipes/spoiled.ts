@@ -48,6 +48,7 @@ export function live(spoil: Spoil) {
       scheduler: time.clock,
       turnScheduler: time.clock,
       shortcuts: true,
+      forward: true,
       random: () => 0.4 * 'abc'.indexOf(id),
       snapshotTailBytes: 0,
       log: (notice) => seen.notices.push(notice),
