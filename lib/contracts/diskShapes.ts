@@ -1,5 +1,5 @@
 import { InvariantError } from '../protocol/errors.ts'
-import type { DiskEvent, DiskRequest } from '../protocol/storage.ts'
+import type { ChunkRead, DiskEvent, DiskRequest, Loaded } from '../protocol/storage.ts'
 import { batches, members, opaqueBatches } from './logShapes.ts'
 import { bytes, byType, integer, listOf, nullable, optional, record, text } from './shape.ts'
 import { typeOf, type Shape } from './shape.ts'
@@ -18,24 +18,43 @@ const json: Shape = (value) => {
   }
 }
 
+/** The reader would ask for the same offset for ever. */
+const unlessAdvancing = (chunk: ChunkRead) =>
+  chunk.bytes?.length === 0 && !chunk.isLast ? '.bytes are empty before the last chunk' : undefined
+
+function unlessConsecutive({ batches, snapshot }: Loaded): string | undefined {
+  let next = snapshot ? batches[0]?.index : 1
+  for (const { index, count } of batches) {
+    if (index !== next) return `.batches have entry ${index} in the place of entry ${next!}`
+    next = index + count
+  }
+  return undefined
+}
+
 const event = byType({
-  restored: record({
-    ...BALLOT,
-    batches,
-    snapshot: optional(snapshot),
-    identity: optional(record({ ...IDENTITY, findings: nullable(json) })),
-    failed: optional(listOf(integer)),
-  }),
+  restored: record(
+    {
+      ...BALLOT,
+      batches,
+      snapshot: optional(snapshot),
+      identity: optional(record({ ...IDENTITY, findings: nullable(json) })),
+      failed: optional(listOf(integer)),
+    },
+    unlessConsecutive,
+  ),
   saved: record({ sequence: integer, term: integer }),
   chunkWritten: record({ index: integer, end: integer }),
   chunkRefused: record({ index: integer }),
-  chunkRead: record({
-    reader: text,
-    index: integer,
-    offset: integer,
-    bytes: optional(bytes),
-    checksum: nullable(integer),
-  }),
+  chunkRead: record(
+    {
+      reader: text,
+      index: integer,
+      offset: integer,
+      bytes: optional(bytes),
+      checksum: nullable(integer),
+    },
+    unlessAdvancing,
+  ),
   space: record({}),
   // A wrong notice is no reason to stop a server.
   notice: record({}),

@@ -36,4 +36,10 @@ export const members = record({
   priorities: nullable(record({})),
 })
 
+/** The reducer would take `null` for the id of another cluster. */
+export function withoutNullId<T extends object>(value: T): T {
+  const { identity } = value as { readonly identity?: { readonly id: unknown } }
+  return identity?.id === null ? { ...value, identity: { ...identity, id: undefined } } : value
+}
+
 export const notice = record({ code: text, message: text, summary: optional(text) })

@@ -1,7 +1,7 @@
 import { defer, map, tap } from 'rxjs'
 import { offerIn } from '../../../lib/contracts/abilities.ts'
 import { checkDiskEvent } from '../../../lib/contracts/diskShapes.ts'
-import { notice } from '../../../lib/contracts/logShapes.ts'
+import { notice, withoutNullId } from '../../../lib/contracts/logShapes.ts'
 import { typeOf } from '../../../lib/contracts/shape.ts'
 import type { DiskEvent, Loaded } from '../../../lib/protocol/storage.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
@@ -28,7 +28,7 @@ export function checkedStorage(given: Storage): Storage {
 }
 
 function readable(value: DiskEvent): DiskEvent {
-  const event = typeOf(value) === 'restored' ? withoutNulls(value as Loaded) : value
+  const event = typeOf(value) === 'restored' ? withoutNulls(withoutNullId(value as Loaded)) : value
   checkDiskEvent(event)
   const fault = event.type === 'notice' ? notice(event) : undefined
   return fault === undefined ? event : droppedValue('storage', `notice${fault}`)

@@ -1,6 +1,6 @@
 import { defer, type SchedulerLike } from 'rxjs'
 import { received } from '../../../lib/contracts/envelopeShapes.ts'
-import { notice } from '../../../lib/contracts/logShapes.ts'
+import { notice, withoutNullId } from '../../../lib/contracts/logShapes.ts'
 import { typeOf } from '../../../lib/contracts/shape.ts'
 import type { Envelope } from '../../../lib/protocol/messages.ts'
 import type { Notice } from '../../../lib/protocol/storage.ts'
@@ -19,7 +19,7 @@ export const checkedTransport =
       return outputOf('transport', transport, outbound).pipe(
         emitEach<Envelope | Notice, Envelope | Notice>((value, output) => {
           const fault = faultOf(value)
-          if (fault === undefined) return output.next(value)
+          if (fault === undefined) return output.next(withoutNullId(value))
           if (clock.now() - noticedAt < NOTICE_PAUSE_MS) return
           noticedAt = clock.now()
           output.next(droppedValue('transport', fault))

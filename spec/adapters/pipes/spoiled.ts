@@ -1,5 +1,5 @@
 import { map, noop, pipe } from 'rxjs'
-import { raft, type Notice } from 'rxraft'
+import { raft, StorageError, type Notice } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
 import { network } from 'rxraft/transport/memory'
 import { VirtualCluster } from '../../support/virtualCluster.ts'
@@ -36,7 +36,13 @@ export function live(spoil: Spoil) {
   const time = new VirtualCluster()
   const net = network({ scheduler: time.clock })
   const seen = { failures: [] as Error[], notices: [] as Notice[], sums: [] as unknown[] }
-  const on = <T>(side: Side) => map((value: T) => spoil(side, value) as T)
+  let values = 0
+  const on = <T>(side: Side) =>
+    map((value: T) => {
+      // Without latency, a transfer that starts again and again would stop virtual time.
+      if (++values > 2_000) throw new StorageError('no end of values')
+      return spoil(side, value) as T
+    })
   const disks = { a: memory(), b: memory(), c: memory() }
   const start = (id: keyof typeof disks) => {
     const node = raft({

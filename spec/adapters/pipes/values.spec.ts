@@ -23,6 +23,8 @@ it.each<[string, unknown, string]>([
   ['event restored batches 0 bytes', new Uint8Array(3), 'bytes are not the packed entries'],
   ['event restored snapshot members', undefined, 'snapshot.members is undefined'],
   ['event chunkWritten isLast', undefined, 'but was asked for the last chunk'],
+  ['event chunkRead isLast', undefined, 'empty before the last chunk'],
+  ['event restored snapshot', undefined, 'in the place of entry 1'],
   ['event chunkRead offset', 7, 'from byte 7, but was asked for'],
   ['event chunkRead bytes', 'text', 'chunkRead.bytes is a string'],
   ['request save', Promise.resolve(), 'invalid request: value is a promise'],
@@ -54,6 +56,15 @@ it('a storage may load `null` for what it has never saved', () => {
   const { failures, notices, sums } = live((side, value) =>
     side === 'event' ? { ...nulls, ...(value as object) } : value,
   )
+  expect([failures, droppedIn(notices), sums]).toEqual([[], [], [3]])
+})
+
+it('a transport may carry an unknown identity as `null`', () => {
+  const { failures, notices, sums } = live((side, value) => {
+    const { identity } = value as Envelope
+    if (side !== 'inbound' || identity?.id !== undefined) return value
+    return { ...(value as Envelope), identity: { ...identity, id: null } }
+  })
   expect([failures, droppedIn(notices), sums]).toEqual([[], [], [3]])
 })
 
@@ -97,7 +108,14 @@ it('a piped `memory()` in a marble test gets the save of its bookmark, which has
     delay(3, time.clock),
     memory(),
   )
-  const node = raft({ id: 'a', machine: sum, storage, scheduler: time.clock, turnScheduler: time.clock, shortcuts: true })
+  const node = raft({
+    id: 'a',
+    machine: sum,
+    storage,
+    scheduler: time.clock,
+    turnScheduler: time.clock,
+    shortcuts: true,
+  })
   const running = node.connect()
   time.pass(3_000)
   running.unsubscribe()

@@ -24,6 +24,8 @@ export const dropping = (...fields: ('failed' | 'findings')[]): Storage =>
       } as DiskRequest
     }),
     memory(),
+    // The copy lacks the place that `memory()` has for the bookmark.
+    map((event) => ({ ...event })),
   )
 
 /** The shop on a database, which keeps the names of the seats. */
