@@ -59,7 +59,7 @@ export function live(spoil: Spoil) {
       snapshotTailBytes: 0,
       log: (notice) => seen.notices.push(notice),
     })
-    node.role$.subscribe({ error: (error: Error) => seen.failures.push(error) })
+    node.role$.subscribe({ error: (error: unknown) => seen.failures.push(error as Error) })
     return { node, running: node.connect() }
   }
   const [a, b] = [start('a'), start('b')]
