@@ -105,7 +105,7 @@ async function simulate({ outages, plans }: History) {
   return { seen, log: [...new Map(commits.values.map((it) => [it.index, it])).values()] }
 }
 
-itSampled(SEEDS, 6)(
+itSampled(SEEDS, 12)(
   'the firings of the model run, and all others are counted: seed %i',
   async (seed) => {
     const history = historyOf(seed)
