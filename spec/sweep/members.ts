@@ -224,6 +224,7 @@ const ROWS: Record<OwnerName, Rows> = {
     read: { ...promise, ...query },
     propose: { kind: 'call', ...command, options: {} },
     query: { kind: 'call', ...query, options: {} },
+    connection$: { kind: 'view' },
     liveQuery: MACHINE.liveQuery,
     commits: { kind: 'events', args: () => [1] },
     watch: { kind: 'events', args: () => [['coordination', { type: 'shared', name: 'value' }], 1] },

@@ -1,4 +1,5 @@
 import {
+  catchError,
   concatMap,
   defer,
   merge,
@@ -32,6 +33,7 @@ export class Dialer {
   readonly #hurry$ = new Subject<void>()
   #running: Subscription | undefined
   #attempt = 0
+  #hasLeft = false
 
   constructor(
     private readonly endpoint: Endpoint,
@@ -55,6 +57,11 @@ export class Dialer {
     this.#hurry$.next()
   }
 
+  /** The next attempt asks for a server that can serve. */
+  goElsewhere(): void {
+    this.#hasLeft = true
+  }
+
   stop(): void {
     this.#running?.unsubscribe()
   }
@@ -62,7 +69,11 @@ export class Dialer {
   #dial(): Observable<never> {
     const { scheduler } = this.config
     const begin = scheduler.now()
-    return this.endpoint.connect().pipe(
+    const { connect, connectElsewhere } = this.endpoint
+    const elsewhere$ = this.#hasLeft ? connectElsewhere?.() : undefined
+    this.#hasLeft = false
+    // If no server can serve, any of them can say why, and tell of the next leader.
+    return (elsewhere$?.pipe(catchError(() => connect())) ?? connect()).pipe(
       concatMap((server) => {
         this.#attempt = 0
         this.observer.connected(server, scheduler.now() - begin)

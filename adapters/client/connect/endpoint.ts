@@ -21,6 +21,8 @@ export interface Endpoint {
   readonly kind: 'tcp' | 'ws' | 'wss'
   /** Connects, and emits the connection after the handshake. Errors with `ConnectionFailure`. */
   readonly connect: () => Observable<ConnectedServer>
+  /** The same, but a server that cannot serve makes a proxy try the next one. */
+  readonly connectElsewhere?: () => Observable<ConnectedServer>
 }
 
 export interface ConnectedServer {

@@ -193,6 +193,7 @@ export class ServerConnection {
 
   /** Ends the connection, because the address may lead to a better server next time. */
   leave(reason: string): void {
+    this.#dialer.goElsewhere()
     this.#heartbeat?.leave(reason)
   }
 

@@ -16,7 +16,7 @@ import {
 } from './endpoint.ts'
 import { askToken } from './tokenSource.ts'
 import { webSocketUrl } from './webSocketUrl.ts'
-import { READS_CODES, readWelcome } from '../protocol/refusals.ts'
+import { NEEDS_LEADER, READS_CODES, readWelcome } from '../protocol/refusals.ts'
 import { tokenProtocol } from '../protocol/token.ts'
 import {
   failureIn,
@@ -53,11 +53,11 @@ export function webSocketConnector(
     if (url === undefined) return undefined
     checkCredentials(config)
     const dial = dialer(url)
-    const connect = () =>
+    const connect = (...wishes: string[]) =>
       askToken(config.token, config).pipe(
         map((token) => (token === undefined ? [] : [tokenProtocol(token)])),
         concatMap((shown) =>
-          openWebSocket(() => dial([SUBPROTOCOL, ...shown, READS_CODES]), config),
+          openWebSocket(() => dial([SUBPROTOCOL, ...shown, READS_CODES, ...wishes]), config),
         ),
         concatMap((stream) =>
           runClientHandshake(stream, config, (connection) =>
@@ -65,7 +65,12 @@ export function webSocketConnector(
           ),
         ),
       )
-    return { name: url.href, kind: url.protocol === 'wss:' ? 'wss' : 'ws', connect }
+    return {
+      name: url.href,
+      kind: url.protocol === 'wss:' ? 'wss' : 'ws',
+      connect,
+      connectElsewhere: () => connect(NEEDS_LEADER),
+    }
   }
 }
 

@@ -8,6 +8,12 @@ import { codeOfOldRefusal } from './oldServers.ts'
 /** A client that reads the code of a refusal names this as `to` in its hello, and as a subprotocol. */
 export const READS_CODES = 'rxraft.refusal-codes'
 
+/**
+ * A client that has left a server offers this subprotocol once. A server that cannot serve then answers 503, so that a
+ * proxy with sticky sessions tries another.
+ */
+export const NEEDS_LEADER = 'rxraft.needs-leader'
+
 /** By the first byte of a refusal: it is final, the server is full, or the server cannot serve at the moment. */
 const CODES = ['peer-refused', 'accept-failed', 'peer-unreachable'] as const
 

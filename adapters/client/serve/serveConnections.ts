@@ -41,6 +41,7 @@ export interface Arrival {
 export interface ConnectionHooks {
   readonly report: Report
   readonly entrance: Entrance
+  readonly role: Pick<ServerRole, 'canServe'>
   /** Logs a check of the application that has failed. */
   readonly reportCheck: (message: string) => void
   /** Names the server that accepts the connections. They end when it closes. */
@@ -124,7 +125,7 @@ function run<C, R, Q, A>(
   subscriber.add(role.track(isNeeded).subscribe({ next: onRole, error: () => undefined }))
   subscriber.add(endings)
   subscriber.add(node.tools?.beforeClose?.(endings.beforeClose$))
-  const hooks = { report, reportCheck, entrance, admit, listensOn: endings.listensOn }
+  const hooks = { report, reportCheck, entrance, role, admit, listensOn: endings.listensOn }
   subscriber.add(accept(hooks).subscribe({ next: serve, error }))
   subscriber.add(node.leader$.subscribe({ error, complete: () => subscriber.complete() }))
   // Other servers can answer, so the clients go there.

@@ -62,6 +62,10 @@ export class ServerRole {
     return { id: '', term: 0, ...leader, address: address ?? '' }
   }
 
+  get canServe(): boolean {
+    return this.#leader !== undefined && !this.#isStalled && !this.#isWitness
+  }
+
   /** Keeps this object up to date while it is subscribed to. `isNeeded`: whether a client waits for anything. */
   track(isNeeded: () => boolean): Observable<RoleChange> {
     return merge(

@@ -22,7 +22,7 @@ import { HandshakeLimiter } from '../../net/handshakeLimiter.ts'
 import type { Hello } from '../../net/hello.ts'
 import { acceptClient, type AuthenticatedClient } from './clientHandshake.ts'
 import { createChallenge, toHex, type HmacAuth } from '../protocol/hmacAuth.ts'
-import { READS_CODES, refusalFrame } from '../protocol/refusals.ts'
+import { NEEDS_LEADER, READS_CODES, refusalFrame } from '../protocol/refusals.ts'
 import { ClientRefusal } from './clientRefusal.ts'
 import { RequestChecks } from './requestChecks.ts'
 import type { Arrival, ConnectionHooks } from './serveConnections.ts'
@@ -81,7 +81,7 @@ export function acceptWebSockets(
   return (upgrades$) =>
     new Observable((subscriber) => {
       const limiter = new HandshakeLimiter('clients')
-      const accept = upgradeToWebSocket(options, limiter)
+      const accept = upgradeToWebSocket(options, limiter, hooks)
       const clients$ = upgrades$.pipe(
         mergeMap((upgrade) =>
           accept(upgrade).pipe(
@@ -123,6 +123,7 @@ const offers = ({ headers }: IncomingMessage, protocol: string): boolean =>
 function upgradeToWebSocket(
   { WebSocketServer, scheduler, proxies, mayStay }: AcceptOptions,
   limiter: HandshakeLimiter,
+  { role }: ConnectionHooks,
 ): (upgrade: Upgrade) => Observable<WebSocketStream> {
   const server = new WebSocketServer({
     noServer: true,
@@ -146,6 +147,10 @@ function upgradeToWebSocket(
       }
       if (!offers(request, SUBPROTOCOL)) {
         rejectUpgrade(socket, 400, `this server speaks the subprotocol ${SUBPROTOCOL}`)
+        return subscriber.complete()
+      }
+      if (offers(request, NEEDS_LEADER) && !role.canServe) {
+        rejectUpgrade(socket, 503, 'this server is cut off, lags, or is a witness')
         return subscriber.complete()
       }
       if (!mayStay()) {
