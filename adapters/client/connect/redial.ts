@@ -19,6 +19,7 @@ export class Redial {
   constructor(
     private readonly config: Pick<ClientConfig, 'random' | 'scheduler'>,
     private readonly troubleOf: (server: ServerConnection) => string | undefined,
+    private readonly reviewAgain: () => void,
   ) {}
 
   /** Call it whenever the trouble of a server may have changed. */
@@ -51,6 +52,8 @@ export class Redial {
         this.reason = `${server.endpoint.name}: ${trouble}`
         server.leave(trouble)
       }
+      // The calls that needed another server may have timed out.
+      this.reviewAgain()
     }, ms)
   }
 }

@@ -69,7 +69,11 @@ export class ServerPool implements ConnectionOwner {
     for (const endpoint of options.servers) this.#add(endpoint)
     this.#configured = [...this.servers]
     this.#choice = new RouteChoice(config.scheduler, () => this.changed())
-    this.#redial = new Redial(config, (it) => this.#troubleOf(it))
+    this.#redial = new Redial(
+      config,
+      (it) => this.#troubleOf(it),
+      () => this.review(),
+    )
   }
 
   get isClosed(): boolean {

@@ -237,6 +237,15 @@ describe('the way to the leader', () => {
     expect(site.dials.some(({ host }) => host === site.leader)).toBe(discover)
   })
 
+  it('is not missed once no call waits for it', async () => {
+    const site = await VirtualSite.open(PATHS.ip_hash, { forward: false })
+    const page = site.client()
+    const seen = statusesOf(page)
+    await expect(site.settle(page.apply(VISIT))).rejects.toThrow('does not forward commands')
+    await site.pass(20_000)
+    expect(seen.map(({ state }) => state).join(' ')).toBe('connecting connected offline connected')
+  })
+
   it('is found behind a balancer even if no server forwards', async () => {
     const site = await open({ forward: false })
     for (const visits of [1, 2, 3])
