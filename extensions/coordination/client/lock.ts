@@ -160,13 +160,19 @@ class LockClaim<T> implements ClaimObserver {
     this.subscriber.add(() => this.#release())
     this.subscriber.add(link.stopped$.subscribe({ next: this.#onStop, error: this.#fail }))
     if (this.wait === undefined) this.#phase.add(warnIfNested(link, this.context))
-    else if (this.wait === 0) {
-      // One try needs an answer of the cluster, too.
-      this.#phase.add(link.deadline().subscribe(() => this.#onBusy(link.timeout)))
-    } else if (this.wait !== Infinity) {
+    else if (this.wait === 0) this.#limitOneTry()
+    else if (this.wait !== Infinity) {
       this.#phase.add(link.scheduler.schedule(() => this.#onBusy(this.wait!), this.wait))
     }
     this.#acquire()
+  }
+
+  /** One try needs answers of the cluster, too: the grant, and after a slow grant its confirmation. */
+  #limitOneTry(): void {
+    const { link, name } = this.context
+    this.#endPhase()
+    const onDeadline = (): void => this.#fail(new LockBusy(name, link.timeout, false))
+    this.#phase.add(link.deadline().subscribe(onDeadline))
   }
 
   start(): void {
@@ -264,6 +270,7 @@ class LockClaim<T> implements ClaimObserver {
       next: ({ fence, isHeld }) => {
         if (this.subscriber.closed) return session.release([fence])
         this.#fence = fence
+        if (isHeld && this.wait === 0) this.#limitOneTry()
         session.track(fence, isHeld, sentAt, this)
         if (!isHeld) this.#awaitGrant(fence)
       },

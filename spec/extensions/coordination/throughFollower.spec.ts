@@ -114,6 +114,16 @@ describe('on a slow link to a follower', () => {
     await site.settle(call(join()))
   })
 
+  it.for([1_700, 2_000, 2_500])(
+    'one try gets a free lock at a round trip of %i ms',
+    async (roundTrip) => {
+      const site = await VirtualSite.open(PATHS.ip_hash)
+      site.speed = { ...SLOW, roundTrip }
+      const shop = coordinate(site.client(), { scheduler: site.clock })
+      expect(await site.settle(FIRST_CALLS['hold with one try']!(shop))).toBe(1)
+    },
+  )
+
   it('a given timeout holds', async () => {
     const { site, join } = await open(SLOW)
     const begin = site.clock.now()
