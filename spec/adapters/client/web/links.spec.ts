@@ -1,6 +1,7 @@
 import { firstValueFrom, type SchedulerLike } from 'rxjs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Overloaded, type ConnectedClient, type ConnectionStatus } from 'rxraft/client'
+import type { Caller } from 'rxraft/client/websocket'
 import { SLOW } from './virtualLink.ts'
 import { IDS, PATHS, VirtualSite } from './virtualSite.ts'
 
@@ -251,4 +252,19 @@ describe('the way to the leader', () => {
     for (const visits of [1, 2, 3])
       expect(await site.settle(site.client().apply(VISIT))).toBe(visits)
   })
+})
+
+it('a check that ends the connection of an expired token gets the call again with a new one', async () => {
+  let valid = 'first'
+  const check = (_: unknown, { token, request }: Caller) => {
+    if (token !== valid) request?.socket.destroy()
+    return token === valid
+  }
+  const site = await open({ allow: { command: check, query: check } })
+  const page = site.client({ token: () => valid })
+  expect(await site.settle(page.apply(VISIT))).toBe(1)
+  valid = 'second'
+  expect(await site.settle(page.apply(VISIT))).toBe(2)
+  valid = 'third'
+  expect(await site.settle(firstValueFrom(page.liveQuery(COUNT)))).toBe(0)
 })
