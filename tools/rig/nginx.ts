@@ -11,7 +11,7 @@ export interface NginxOptions {
   readonly balance?: 'round-robin' | 'ip_hash'
   /** Ends TLS with this certificate, in PEM. */
   readonly tls?: { readonly cert: string | Uint8Array; readonly key: string | Uint8Array }
-  /** The lines in `location /`. Default: `WEB_SOCKET_LINES` and `FORWARDED_LINES`. */
+  /** The lines in `location /`. Default: `WEB_SOCKET_LINES` and `FURTHER_LINES`. */
   readonly location?: string
 }
 
@@ -22,10 +22,12 @@ export const WEB_SOCKET_LINES = `
   proxy_set_header Upgrade $http_upgrade;
   proxy_set_header Connection upgrade;`
 
-const FORWARDED_LINES = `
+/** They name the visitor, and let a client leave a cut-off server in spite of `ip_hash`. */
+const FURTHER_LINES = `
   proxy_set_header X-Forwarded-Host $http_host;
   proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
-  proxy_set_header X-Forwarded-Proto $scheme;`
+  proxy_set_header X-Forwarded-Proto $scheme;
+  proxy_next_upstream error timeout http_503;`
 
 /** A real nginx on a free port of 127.0.0.1, with one worker. */
 export class Nginx {
@@ -53,11 +55,11 @@ export class Nginx {
     return `${this.options.tls ? 'https' : 'http'}://127.0.0.1:${this.port}`
   }
 
-  /** Resolves once the old worker takes no more connections. It cuts its WebSockets 100 ms later. */
+  /** Does what `nginx -s reload` does. Resolves once the old worker has cut its WebSockets, after 100 ms. */
   async reload(changes: Partial<NginxOptions> = {}): Promise<void> {
     this.options = { ...this.options, ...changes }
     this.#configure()
-    const reloaded = this.#untilLogged('gracefully shutting down')
+    const reloaded = this.#untilLogged('exited with code 0')
     this.#child.process.kill('SIGHUP')
     await reloaded
   }
@@ -73,7 +75,7 @@ export class Nginx {
   }
 
   #configure(): void {
-    const { upstreams, balance, tls, location = WEB_SOCKET_LINES + FORWARDED_LINES } = this.options
+    const { upstreams, balance, tls, location = WEB_SOCKET_LINES + FURTHER_LINES } = this.options
     const write = (name: string, data: string | Uint8Array) =>
       writeFileSync(join(this.#directory, name), data)
     if (tls) write('cert.pem', tls.cert)

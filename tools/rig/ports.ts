@@ -15,8 +15,9 @@ let next = randomInt(PORTS_PER_PROCESS)
 export async function freePorts(count: number): Promise<number[]> {
   const own = Number(process.env['VITEST_POOL_ID'] ?? 0) % STRIDE
   const free: number[] = []
-  for (; free.length < count; next++) {
-    const port = LOWEST_PORT + STRIDE * (next % PORTS_PER_PROCESS) + own
+  while (free.length < count) {
+    // Counts before it waits, so that concurrent calls get different ports.
+    const port = LOWEST_PORT + STRIDE * (next++ % PORTS_PER_PROCESS) + own
     if (await isFree(port)) free.push(port)
   }
   return free

@@ -31,6 +31,8 @@ export class Traffic {
   constructor(
     private readonly connect: () => AnyClient,
     scheduler?: SchedulerLike,
+    /** A concurrent test must pass its own hook. */
+    onFinished = onTestFinished,
   ) {
     const seen = this.#seen
     const coordinator = () => coordinate(connect(), scheduler && { scheduler })
@@ -42,7 +44,7 @@ export class Traffic {
     this.#reader = connect()
     this.#producer = coordinator()
     const streams = new Subscription()
-    onTestFinished(() => streams.unsubscribe())
+    onFinished(() => streams.unsubscribe())
     const count$ = connect().liveQuery({ type: 'count' })
     streams.add(count$.subscribe(observer('live query', (it) => seen.liveQuery.push(it as number))))
     const onCommit = ({ command }: { command: unknown }) => {
