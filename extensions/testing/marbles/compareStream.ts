@@ -13,6 +13,14 @@ export const ERROR = '#'
 /** Character for a value or a server that has no other. */
 export const UNKNOWN = '?'
 
+/** Released tests rely on `?` as a wildcard, so an error that prints one warns of that. */
+export const wildcardWarning = (text: string, what: string, example: string): string[] =>
+  /but was .*\?/.test(text)
+    ? [
+        `  A pasted ? accepts any ${what} without a letter. To check it, name it: toBe('x', { x: ${example} })`,
+      ]
+    : []
+
 /** Whether a text stays one marble when it is pasted between quotes. */
 export const isPrintable = (text: string): boolean =>
   text.length === 1 && /[^-#|()'\\\s\p{C}]/u.test(text)
@@ -27,13 +35,16 @@ interface ExpectedDiagram {
   readonly relabel?: (seen: readonly DrawnEvent[]) => readonly DrawnEvent[]
 }
 
-/** Compares the stream with the diagram twice: at the end of the diagram, and when the stream ends. An error shows the whole stream. */
+/**
+ * Compares the stream with the diagram twice: at the end of the diagram, and when the stream ends. An error shows the whole stream.
+ * Returns the time at which the diagram ends.
+ */
 export function compareStream(
   test: MarbleTest,
   { changes: expected, length, draw, relabel = (seen) => seen }: ExpectedDiagram,
   letter$: Observable<string>,
   errorOf: (text: string) => Error,
-): void {
+): Millis {
   const start = asyncScheduler.now()
   const [end = length] = expected.find(([, it]) => it === END || it === ERROR) ?? []
   test.assertedUntil = Math.max(test.assertedUntil, start + end)
@@ -60,6 +71,7 @@ export function compareStream(
     },
   })
   asyncScheduler.schedule(() => compare(length), length)
+  return start + end
 }
 
 /** Returns a function that creates errors whose stack begins at the call of `caller`. */

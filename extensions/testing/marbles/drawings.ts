@@ -1,7 +1,23 @@
-import type { Millis } from '../../../lib/protocol/types.ts'
+import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
 
 /** A value of a diagram, at its time on the scheduler's clock. */
 type Marble = readonly [at: Millis, value: unknown]
+
+/** One call of `network`, `cuts` or `slowDisks`. */
+export interface Drawing {
+  readonly call: string
+  readonly picture: string
+  readonly marbles: readonly Marble[]
+  isPlayed: boolean
+}
+
+/** One call of `expectLeader`. */
+export interface LeaderDiagram {
+  readonly ids: readonly NodeId[]
+  readonly id: NodeId | undefined
+  readonly until: Millis
+  readonly lastLeader: () => NodeId | undefined
+}
 
 /** Which of `network`, `cuts` and `slowDisks` has drawn an input, or one of its values. */
 export const drawnBy = /* @__PURE__ */ new WeakMap<object, string>()

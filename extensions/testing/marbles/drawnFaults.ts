@@ -1,21 +1,19 @@
 import { defer, EMPTY, from, ReplaySubject, takeUntil, tap, timer } from 'rxjs'
 import type { Observable, ObservableInput } from 'rxjs'
+import { electionTimeoutFor } from '../../../lib/options/derived.ts'
 import { ConfigError } from '../../../lib/protocol/errors.ts'
 import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
+import type { ClusterOptions } from '../clusterOptions.ts'
 import { isDrawn, isHot, marblesOf } from './drawings.ts'
 import { checkValue, STREAM_NAMES, type Inputs, type StreamName } from './inputChecks.ts'
 import { currentTest, type MarbleTest } from './marbleTest.ts'
-
-interface Fault {
-  readonly name: StreamName | 'storage'
-  readonly at: Millis
-  readonly value: unknown
-}
+import { faultOfLeader, strayDrawing, type Fault } from './unseenFaults.ts'
 
 /** A fault that has reached the running cluster. */
 interface Played extends Fault {
   readonly name: StreamName
-  readonly hasEffect: boolean
+  /** `undefined` for a marble that heals. */
+  readonly hasEffect: boolean | undefined
 }
 
 const TO_TAKE_EFFECT = {
@@ -39,7 +37,8 @@ export class DrawnFaults {
   readonly #released$ = new ReplaySubject<void>(1)
 
   constructor(
-    private readonly inputs: Inputs & { readonly shortcuts?: boolean | undefined },
+    private readonly inputs: Inputs &
+      Pick<ClusterOptions<never, never, never>, 'shortcuts' | 'electionTimeout'>,
     private readonly ids: readonly NodeId[],
     private readonly hasRun: () => boolean,
   ) {}
@@ -50,23 +49,28 @@ export class DrawnFaults {
     if (test !== undefined && this.#test === undefined) {
       this.#test = test
       this.#origin = this.#now
+      test.clusters.push({ ids: this.ids, inputs: this.inputs })
       test.checks.push(
         (hasFailed) =>
-          this.#refusal ?? this.#unconnected() ?? this.#late(hasFailed) ?? this.#idle(),
+          this.#refusal ??
+          this.#unconnected() ??
+          this.#late(hasFailed) ??
+          this.#idle() ??
+          this.#cutShort() ??
+          strayDrawing(test, this.#stoppedAt),
       )
     }
     return test !== undefined
   }
 
-  /** The checked values of an input. `play` returns whether a value takes effect, or `undefined` if it need not. */
+  /** The checked values of an input. `play` returns whether a value takes effect, or `undefined` if it heals. */
   stream<T>(name: StreamName, play: (value: T) => boolean | undefined): Observable<T> {
     const onValue = (value: T): void => {
       const fault = { name, at: this.#now, value }
       if (this.#stoppedAt < Infinity) return void this.#known.push(fault)
       this.checked(() => checkValue(name, value, this.ids))
       const hasEffect = play(value)
-      if (this.#test !== undefined && hasEffect !== undefined)
-        this.#played.push({ ...fault, hasEffect })
+      if (this.#test !== undefined) this.#played.push({ ...fault, hasEffect })
     }
     const input$ = from((this.inputs[name] ?? EMPTY) as ObservableInput<T>)
     return input$.pipe(tap(onValue), takeUntil(this.#released$))
@@ -118,12 +122,12 @@ export class DrawnFaults {
 
   /** Completes within the last column of the expected diagrams. */
   get #lastColumn$(): Observable<unknown> {
-    const left = (this.#test?.assertedUntil ?? 0) - 0.5 - this.#now
+    const left = (this.#test?.coveredUntil ?? 0) - 0.5 - this.#now
     return left > 0 ? timer(left, this.#test!.scheduler) : EMPTY
   }
 
   #assertedAfter(time: Millis): Fault | undefined {
-    return this.#known.find(({ at }) => at > time && at < (this.#test?.assertedUntil ?? 0))
+    return this.#known.find(({ at }) => at > time && at < (this.#test?.coveredUntil ?? 0))
   }
 
   #unconnected(): Error | undefined {
@@ -144,14 +148,36 @@ export class DrawnFaults {
    * and a network may begin whole, so there one marble with an effect is enough.
    */
   #idle(): Error | undefined {
-    const isExcused = ({ name, at }: Played): boolean => {
+    const isExcused = ({ name, at, hasEffect }: Played): boolean => {
+      const mayBeIdle = this.inputs.shortcuts !== true || at <= (this.#startedAt ?? at)
+      if (hasEffect === undefined && mayBeIdle) return true
       const isByColumn = this.inputs.shortcuts === true && ['crash$', 'restart$'].includes(name)
       return this.#played.some(
         (it) => it.name === name && it.hasEffect && (!isByColumn || it.at === at),
       )
     }
     const fault = this.#played.find((it) => isDrawn(this.inputs[it.name]) && !isExcused(it))
-    return fault && this.#errorAt(fault, TO_TAKE_EFFECT[fault.name])
+    if (fault === undefined) return undefined
+    return fault.hasEffect === undefined
+      ? this.#errorAt({ ...fault, value: 'h' }, 'after a fault that it heals: draw one first')
+      : this.#errorAt(fault, TO_TAKE_EFFECT[fault.name])
+  }
+
+  /** A lost leader stays in a diagram if the cluster ends before its servers miss the heartbeats. */
+  #cutShort(): Error | undefined {
+    // The second timeout leaves time for heartbeats that are on their way.
+    const wait = 2 * (this.inputs.electionTimeout ?? electionTimeoutFor(this.inputs))[1]
+    const end = this.#stoppedAt
+    const faults = [...this.#played, ...this.#known.filter(({ at }) => at === end)]
+    for (const diagram of this.#test!.leaderDiagrams.filter(({ ids }) => ids === this.ids)) {
+      const fault = faultOfLeader(diagram, faults)
+      if (fault !== undefined && end < fault.at + wait && fault.at + wait < diagram.until)
+        return this.#errorAt(
+          fault,
+          `noticed before the end of the cluster at ${end - this.#origin} ms, because the diagram of the leader goes on: move the end`,
+        )
+    }
+    return undefined
   }
 
   #errorAt({ name, at, value = 'h' }: Fault, expected: string): ConfigError {

@@ -1,9 +1,17 @@
-import { combineLatest, distinctUntilChanged, map, type Observable } from 'rxjs'
+import { combineLatest, distinctUntilChanged, map, tap, type Observable } from 'rxjs'
 import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
 import type { Cluster } from '../cluster.ts'
 import { refuseSurplus } from '../arguments.ts'
 import { beginExpectation } from './expectation.ts'
-import { compareStream, END, ERROR, errorsAt, UNKNOWN, type DrawnEvent } from './compareStream.ts'
+import {
+  compareStream,
+  END,
+  ERROR,
+  errorsAt,
+  UNKNOWN,
+  wildcardWarning,
+  type DrawnEvent,
+} from './compareStream.ts'
 import type { Marks } from './diffMarbles.ts'
 import { syntaxError, parseMarbles } from './marbleParser.ts'
 
@@ -52,8 +60,15 @@ export function expectLeader(
       const alphabet = { ...defaultAlphabet(servers.ids), ...names }
       const { changes, length } = parse(picture, alphabet)
       const fail = errorsAt(toBe)
-      const letter$ = leader$.pipe(map((leader) => characterFor(leader, alphabet)))
-      compareStream(test, { changes, length, draw }, letter$, (text) => fail(`${title}:\n${text}`))
+      let last: NodeId | undefined
+      const letter$ = leader$.pipe(
+        tap((leader) => (last = leader)),
+        map((leader) => characterFor(leader, alphabet)),
+      )
+      const until = compareStream(test, { changes, length, draw }, letter$, (text) =>
+        fail([`${title}:`, text, ...wildcardWarning(text, 'server', "'its-id'")].join('\n')),
+      )
+      test.leaderDiagrams.push({ ids: servers.ids, id, until, lastLeader: () => last })
     },
   }
 }

@@ -12,6 +12,7 @@ import {
   errorsAt,
   isPrintable,
   UNKNOWN,
+  wildcardWarning,
   type DrawnEvent,
 } from './compareStream.ts'
 import { describeValue } from './describeValue.ts'
@@ -37,7 +38,7 @@ const MAX_LEGEND = 6
  *
  * A character stands for its value in `values`, or for itself as a string. `(ab)` is two values at once, `#` an error.
  * You can leave out `|`, the end. Spaces and times work as in RxJS's marbles. `c@3ms` is a value at that time
- * that takes no column, for where a group is in the way.
+ * that takes no column, for where a group is in the way. `?` accepts any value that has no letter.
  *
  * A value matches if it has the same content, or if the scheduler's assertion accepts it, as for
  * `expect.objectContaining`. So does the error, if you give one as the third argument.
@@ -78,7 +79,7 @@ export function expectStream(stream$: Observable<unknown>): {
       const { letterOf, relabel } = lettering(test.scheduler, values, changes, legend)
       const letter$ = stream$.pipe(tap({ error: onError }), map(letterOf))
       compareStream(test, { changes, length, draw, relabel }, letter$, (text) =>
-        fail(['the stream:', text, ...legend].join('\n')),
+        fail(['the stream:', text, ...legend, ...wildcardWarning(text, 'value', '5')].join('\n')),
       )
     },
   }

@@ -25,7 +25,7 @@ export type Inputs = Readonly<Partial<Record<StreamName | FunctionName, unknown>
 
 export const STREAM_NAMES = /* @__PURE__ */ Object.keys(STREAMS) as StreamName[]
 
-const OPTION_OF: Readonly<Record<string, string>> = {
+export const OPTION_OF: Readonly<Record<string, keyof Inputs>> = {
   network: 'partitions$',
   cuts: 'cuts$',
   slowDisks: 'storage',

@@ -1,7 +1,10 @@
 import { asyncScheduler } from 'rxjs'
 import { TestScheduler } from 'rxjs/testing'
-import type { Millis } from '../../../lib/protocol/types.ts'
+import type { Millis, NodeId } from '../../../lib/protocol/types.ts'
 import { runningScheduler } from '../../../lib/support/virtualRun.ts'
+import type { Drawing, LeaderDiagram } from './drawings.ts'
+import type { Inputs } from './inputChecks.ts'
+import { watchObservableDiagrams } from './observableDiagrams.ts'
 
 /** A test that has failed gets about so many more actions of its scheduler, because it may have no end. */
 const MAX_ACTIONS = 100_000
@@ -26,6 +29,11 @@ export class MarbleTest {
   /** Where the longest diagram of `expectLeader` and `expectStream` ends. */
   assertedUntil: Millis = -Infinity
   readonly checks: Check[] = []
+  readonly drawings: Drawing[] = []
+  readonly leaderDiagrams: LeaderDiagram[] = []
+  readonly clusters: { readonly ids: readonly NodeId[]; readonly inputs: Inputs }[] = []
+  #observedUntil: Millis = -Infinity
+  #observesEnd = false
   #usesExpectObservable = false
   #failure: (() => unknown) | undefined
 
@@ -35,9 +43,18 @@ export class MarbleTest {
       tests.delete(scheduler)
       for (const method of ['flush', 'run']) Reflect.deleteProperty(scheduler, method)
     }
-    scheduler.flush = () => this.#finish(flush)
+    const stopWatching = watchObservableDiagrams((length, hasEnd) => {
+      this.#observedUntil = Math.max(this.#observedUntil, length)
+      this.#observesEnd ||= hasEnd
+    })
+    scheduler.flush = () => (stopWatching(), this.#finish(flush))
     // Tests may share a scheduler.
     scheduler.run = (callback) => (forget(), run(callback))
+  }
+
+  /** Also counts the diagrams of `expectObservable`, unless one draws an end, which a longer run would move. */
+  get coveredUntil(): Millis {
+    return Math.max(this.assertedUntil, this.#observesEnd ? -Infinity : this.#observedUntil)
   }
 
   get hasExpectations(): boolean {

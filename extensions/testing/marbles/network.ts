@@ -4,6 +4,7 @@ import { ConfigError } from '../../../lib/protocol/errors.ts'
 import type { Millis } from '../../../lib/protocol/types.ts'
 import { drawnBy, drawnMarbles } from './drawings.ts'
 import { syntaxError, parseMarbles, type MarbleFrame } from './marbleParser.ts'
+import { currentTest } from './marbleTest.ts'
 
 /**
  * Draws partitions for the `partitions$` of a cluster or a network.
@@ -117,7 +118,11 @@ export function play<T>(
     (frame) => [frame.at, valueOf(frame)] as const,
   )
   const start = scheduler.now()
+  const marbles = events.map(([at, value]) => [start + at, value] as const)
+  const drawing = { call: name, picture, marbles, isPlayed: false }
+  currentTest()?.drawings.push(drawing)
   const played$ = new Observable<T>((subscriber) => {
+    drawing.isPlayed = true
     const now: Millis = scheduler.now() - start
     if (now < 0) {
       subscriber.error(
@@ -135,10 +140,7 @@ export function play<T>(
       if (at > now) subscriber.add(scheduler.schedule(() => subscriber.next(value), at - now))
     }
   })
-  drawnMarbles.set(
-    played$,
-    events.map(([at, value]) => [start + at, value]),
-  )
+  drawnMarbles.set(played$, marbles)
   drawnBy.set(played$, name)
   for (const [, value] of events) if (value) drawnBy.set(value, name)
   return played$

@@ -103,3 +103,17 @@ it('an expectation that begins in a timer fails too', () => {
   const late = () => asyncScheduler.schedule(() => expectStream(of('a')).toBe('b'), 5)
   expect(() => marbles(late)).toThrow("but was   'a'")
 })
+
+it('a failure that prints a ? says that it is a wildcard, and how to check the value', () => {
+  const stream =
+    (value: unknown, diagram: string, values = {}) =>
+    () =>
+      marbles(() => expectStream(of(value)).toBe(diagram, values))
+  expect(stream(5, '-')).toThrow('A pasted ? accepts any value')
+  stream(5, 'x', { x: 5 })()
+  expect(stream(6, 'x', { x: 5 })).toThrow('the number 6')
+  expect(stream('a', '-')).toThrow(/\^$/)
+  const servers = { ids: ['its-id'], leader$: () => of('its-id') }
+  expect(() => marbles(() => expectLeader(servers).toBe('-'))).toThrow('accepts any server')
+  marbles(() => expectLeader(servers).toBe('x', { x: 'its-id' }))
+})

@@ -1,6 +1,18 @@
 // Every drawn event takes effect, or the test fails and says why.
-import { delay, filter, identity, last, map, pipe, take, timer, type Observable } from 'rxjs'
-import type { RunHelpers } from 'rxjs/testing'
+import {
+  delay,
+  filter,
+  identity,
+  last,
+  map,
+  merge,
+  NEVER,
+  pipe,
+  take,
+  timer,
+  type Observable,
+} from 'rxjs'
+import { TestScheduler, type RunHelpers } from 'rxjs/testing'
 import { raft } from 'rxraft'
 import { memory } from 'rxraft/storage/memory'
 import {
@@ -34,6 +46,8 @@ const INPUTS = {
 const NAMES = Object.keys(INPUTS) as (keyof typeof INPUTS)[]
 const FAULTS = NAMES.filter((name) => name !== 'end')
 const STREAMS = FAULTS.filter((name) => name !== 'storage')
+
+const PARSER = Reflect.get(TestScheduler, 'parseMarbles')
 
 const piped = (input: unknown) => (input as Observable<unknown>).pipe(map(identity))
 
@@ -154,6 +168,78 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
     ['one generator for all', () => ({ random: seeded(1) }), '(id) => seeded(1)'],
   ])('a test fails for %s', (_, optionsOf, remedy) => {
     expect(test(optionsOf)).toThrow(remedy)
+  })
+
+  it.each(['crash$', 'partitions$', 'cuts$'] as const)(
+    'a test fails if it ends before the servers miss the leader that %s took',
+    (name) => {
+      const fault =
+        (time: string, id: string, end = '30ms |') =>
+        (hot: Hot) => ({
+          end: hot(end),
+          [name]: INPUTS[name](hot, time, id),
+        })
+      for (const time of ['29ms', '30ms']) expect(test(fault(time, 'a'))).toThrow('move the end')
+      expect(test(fault('29ms', 'a', '70ms |'))).toThrow('but was')
+      test(fault('29ms', 'a'), '11ms a 20ms -')()
+      test(fault('29ms', 'c'))()
+    },
+  )
+
+  it('a partition may heal just before the end', () => {
+    test((hot) => ({ partitions$: network('28ms (a) h@29ms'), end: hot('30ms |') }))()
+  })
+
+  it('expectObservable fails if a crash after the end would change its diagram', () => {
+    const late =
+      (id: string, diagram: string, drawsEnd = false) =>
+      () =>
+        marbles(({ hot, expectObservable }) => {
+          const servers = create(3, { crash$: hot(`40ms ${id}`) })
+          const leader$ = servers.leader$('b').pipe(filter(Boolean))
+          expectObservable(merge(leader$, NEVER)).toBe(diagram)
+          if (drawsEnd) expectObservable(leader$).toBe('11ms a 18ms |')
+          servers.connect(hot('30ms |'))
+        })
+    expect(late('a', '11ms a 60ms -')).toThrow('move the end')
+    late('a', '11ms a')()
+    late('c', '11ms a 60ms -')()
+    late('c', '11ms a 60ms -', true)()
+    expect(Reflect.get(TestScheduler, 'parseMarbles')).toBe(PARSER)
+  })
+
+  it('a test fails for an unknown server in a wrapped slowDisks', () => {
+    const wrapped = (slow: string) => () => ({
+      storage: (id: string) => slowDisks(`20ms ${slow}`, 5)(id),
+    })
+    expect(test(wrapped('C'))).toThrow('one of a, b, c')
+    test(wrapped('c'))()
+  })
+
+  it.each(['partitions$', 'cuts$', 'storage'] as const)(
+    'a test fails if it draws %s, but passes none',
+    (name) => {
+      const unused =
+        (time: string, passesAnother = false) =>
+        (hot: Hot) => {
+          INPUTS[name](hot, time, 'a')
+          return passesAnother ? { [name]: INPUTS[name](hot, time, 'c') } : {}
+        }
+      expect(test(unused('20ms'))).toThrow(`given to the cluster as ${name}`)
+      test(unused('20ms', true))()
+      test(unused('90ms'))()
+    },
+  )
+
+  it.each([
+    ['partitions$', network, '(c)'],
+    ['cuts$', cuts, '(c>b)'],
+  ] as const)('only productionCluster refuses %s with nothing to heal', (name, draw, fault) => {
+    const idle = test(() => ({ [name]: draw('20ms h') }))
+    if (create === cluster) idle()
+    else expect(idle).toThrow('after a fault that it heals')
+    test(() => ({ [name]: draw('h') }))()
+    test(() => ({ [name]: merge(draw(`15ms ${fault}`), draw('20ms h')) }))()
   })
 
   it('a group restarts whichever server is down', () => {
