@@ -16,8 +16,8 @@ export function bootstrapOf(options: Options): Pick<Settings, 'bootstrap' | 'boo
     return { bootstrap: bootstrap as number }
   }
   const { until } = bootstrap as { readonly until: unknown }
-  // The same program runs without any variable on a laptop.
-  if (until === undefined)
+  // The same program runs without any variable on a laptop. Compose passes an unset variable as an empty one.
+  if (until === undefined || until === '')
     return { bootstrap: discover === undefined && voters, bootstrapUntil: 'not set' }
   const date = dateOf(until)
   return { bootstrap: Date.now() < date.getTime() && voters, bootstrapUntil: date.toISOString() }
@@ -27,12 +27,16 @@ function dateOf(until: unknown): Date {
   const isDate = typeof until === 'string' ? isDateText(until) : types.isDate(until)
   const date = new Date(isDate ? (until as Date | string) : NaN)
   if (!Number.isNaN(date.getTime())) return date
-  throw new ConfigError('bootstrap.until', until, "a Date, or its text such as '2026-05-04T15:00Z'")
+  throw new ConfigError(
+    'bootstrap.until',
+    until,
+    "a Date, or its text with a time zone, such as '2026-05-04T15:00Z'",
+  )
 }
 
-/** JavaScript alone would also find a date in "3", "deploy 2099" and "2026-02-30". */
+/** JavaScript alone would also find a date in "3", "deploy 2099" and "2026-02-30", and read a time in the zone of each host. */
 function isDateText(text: string): boolean {
-  const day = /^\d{4}-\d\d-\d\d(?=$|[T ]\d\d:\d\d)/.exec(text)?.[0]
+  const day = /^\d{4}-\d\d-\d\d(?=$|[T ]\d\d:\d\d[\d:.]* ?(Z|UTC|GMT|[+-]\d\d))/.exec(text)?.[0]
   if (day === undefined) return / \d{4} \d\d:\d\d:\d\d GMT/.test(text)
   return String(new Date(day).toJSON()).startsWith(day)
 }

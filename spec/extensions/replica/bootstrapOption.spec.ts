@@ -15,6 +15,9 @@ it.each([
   ['2999-05-04', 5, 5],
   [PAST, false, false],
   [undefined, false, 5],
+  ['', false, 5],
+  [FUTURE.toISOString(), 5, 5],
+  ['2999-05-04 15:00:00 -0500', 5, 5],
 ])('`bootstrap.until` %j counts as %s with `discover`, and as %s without', (until, ...expected) => {
   const given = ['peers:7001', undefined].map((discover) => ({
     discover,
@@ -28,7 +31,8 @@ const check = (bootstrap: unknown) => () =>
   checkReplicaOptions({ machine, directory: 'unused', bootstrap: bootstrap as never })
 
 it.each([
-  '',
+  '2099-05-04T15:00',
+  '2099-05-04 15:00:00.000',
   '3',
   'false',
   'deploy 2099',
