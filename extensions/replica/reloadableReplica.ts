@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { noop } from 'rxjs'
-import type { WithTypes } from 'rxraft'
+import { ConfigError, type WithTypes } from 'rxraft'
 import type { ReplicaFor, ReplicaNode } from './node.ts'
 import type { DurableReplicaOptions, ReplicaOptions } from './options.ts'
 import { replica } from './replica.ts'
@@ -11,6 +11,10 @@ type Node = Pick<ReplicaNode<never, never>, 'ready' | 'stop'>
 interface Kept {
   /** Starts a node with the latest code. */
   start: () => Promise<Node>
+  /** What decides the port of the latest code, if it has one. */
+  address?: string | undefined
+  /** Resolves when the nodes of other directories have left that port. */
+  portFreed?: Promise<unknown>
   /** The latest node, which may never get ready. */
   started?: Promise<Node>
   /** `undefined` if the next call has to start a node. */
@@ -45,12 +49,36 @@ export function reloadableReplica<S, C, R, Q, A>(
   const start = () => replica(options)
   // A build may lack the variable with the directory, so only the start refuses it.
   const kept = (all[resolve(String(options.directory))] ??= { start })
-  if (process.env.NODE_ENV !== 'production') Object.assign(kept, { start, ready: undefined })
+  if (process.env.NODE_ENV !== 'production') {
+    const { discover, listen } = options
+    const address =
+      discover &&
+      (listen ??
+        [discover]
+          .flat()
+          .filter((it) => typeof it === 'string')
+          .join())
+    for (const [directory, other] of Object.entries(all))
+      if (other !== kept && address !== undefined && other.address === address)
+        displace(other, directory, kept)
+    Object.assign(kept, { start, address, ready: undefined })
+  }
   return () => (kept.ready ??= restart(kept))
 }
 
+/** Two directories cannot share a port, so one is an edit of the other. Old modules must not write to the new data. */
+function displace(old: Kept, directory: string, next: Kept): void {
+  const expected = 'the latest one with its port: give each replica its own `listen`'
+  const start = () => Promise.reject(new ConfigError('directory', directory, expected))
+  Object.assign(old, { start, address: undefined, ready: undefined })
+  next.portFreed = Promise.allSettled([next.portFreed, old.portFreed, stop(old)])
+}
+
+const stop = ({ started }: Kept): Promise<void> =>
+  Promise.resolve(started).then((old) => old?.stop(), noop)
+
 function restart(kept: Kept): Promise<Node> {
-  const stopped = Promise.resolve(kept.started).then((old) => old?.stop(), noop)
+  const stopped = Promise.all([stop(kept), kept.portFreed])
   kept.started = stopped.then(kept.start)
   const ready = kept.started.then((node) => node.ready().then(() => node))
   ready.catch(() => {

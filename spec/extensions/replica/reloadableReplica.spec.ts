@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { sqlite } from 'rxraft/machine/sqlite'
 import { reloadableReplica } from 'rxraft/replica'
 import { afterEach, expect, it, vi } from 'vitest'
-import { kept, newDirectory } from './support.ts'
+import { kept, newDirectory, places } from './support.ts'
 
 afterEach(() => vi.unstubAllEnvs())
 
@@ -55,4 +55,21 @@ it('the call after a failed start starts again, also on SQLite', async () => {
   await expect(getNode()).rejects.toThrow('not yet')
   expect(await (await kept(getNode())).apply({ type: 'book' })).toBe('booked')
   expect(await (await kept(load()())).apply({ type: 'book' })).toBe('booked')
+})
+
+it('an edit of `directory` stops the node that has the port, and can be undone', async () => {
+  const { directory, ...network } = { ...(await places(1))[0]!, voters: 1 }
+  const first = load(directory, 'first', network)
+  await (await kept(first())).apply(1)
+  load(newDirectory(), 'never called', network)
+  expect(await (await kept(load(newDirectory(), 'second', network)())).apply(5)).toBe('second 5')
+  await expect(first()).rejects.toThrow('its own `listen`')
+  expect(await (await kept(load(directory, 'third', network)())).apply(1)).toBe('third 2')
+})
+
+it('replicas with their own `listen`, or without a port, run side by side', async () => {
+  const own = (await places(2)).map((it) => ({ ...it, discover: [it.listen], voters: 1 }))
+  const all = [...own, {}, {}].map((more) => load(newDirectory(), 'own', more))
+  for (const node of await Promise.all(all.map((getNode) => kept(getNode()))))
+    expect(await node.apply(1)).toBe('own 1')
 })
