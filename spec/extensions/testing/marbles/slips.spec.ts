@@ -222,7 +222,7 @@ describe.each(Object.entries({ cluster, productionCluster }))('%s', (_, create) 
       const unused =
         (time: string, passesAnother = false) =>
         (hot: Hot) => {
-          INPUTS[name](hot, time, 'a')
+          void INPUTS[name](hot, time, 'a')
           return passesAnother ? { [name]: INPUTS[name](hot, time, 'c') } : {}
         }
       expect(test(unused('20ms'))).toThrow(`given to the cluster as ${name}`)
