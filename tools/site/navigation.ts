@@ -15,7 +15,7 @@ const GROUPS = [
     'guide',
     'queues failed-jobs deduplication workers schedules locks rate-limits',
   ],
-  ['Your stack', 'guide', 'clients sqlite nest recipes migration'],
+  ['Your stack', 'guide', 'clients react sqlite nest recipes migration'],
   [
     'Production',
     'guide',
