@@ -1,9 +1,9 @@
-/* global document, location, FormData, SERVERS */
+/* global document, location, FormData */
 import { retry, tap } from 'rxjs'
 import { connect } from 'rxraft/client'
 
 const token = location.hash.slice(1)
-const client = connect({ servers: SERVERS, cluster: 'monitor', token })
+const client = connect({ servers: ['/clients'], cluster: 'monitor', token })
 const [form, output, table] = document.querySelectorAll('form, output, table')
 const report = (refusal = '') => (output.textContent = refusal.message ?? refusal)
 

@@ -4,12 +4,10 @@ import { admin } from 'rxraft/admin'
 import { serveWebSockets, tokenOf } from 'rxraft/client/websocket'
 import { coordinate, type Job } from 'rxraft/coordination'
 import { replica } from 'rxraft/replica'
-import { WebSocketServer } from 'ws'
 import { machine, type Monitor } from './machine.ts'
 
 const { DATA = 'data', PEERS, LISTEN, SECRET, BOOTSTRAP_UNTIL, RXRAFT_TOKEN, USERS } = process.env
-const { PORT = 3501, ORIGINS = `http://127.0.0.1:${PORT}`, TARGETS = '' } = process.env
-const origins = ORIGINS.split(',')
+const { PORT = 3501, TARGETS = '' } = process.env
 const isTarget = (url: string) =>
   URL.canParse(url) && TARGETS.split(',').includes(new URL(url).origin)
 // Your login goes here. This stand-in has a fixed token for each user.
@@ -19,7 +17,7 @@ const setUser = (sent: { user: unknown }, token?: string) => Boolean((sent.user 
 
 const place = { directory: DATA, discover: PEERS, listen: LISTEN, secret: SECRET }
 const bootstrap = { until: BOOTSTRAP_UNTIL }
-const node = await replica({ machine, ...place, bootstrap, handleSignals: true })
+const node = await replica({ machine, ...place, bootstrap, handleSignals: true, pureQueries: true })
 
 async function statusOf(url: string, due: Date): Promise<string> {
   if (!isTarget(url)) return 'no longer allowed'
@@ -35,22 +33,18 @@ async function check({ value, due }: Job<Monitor>) {
 }
 coordinate(node).queue<Monitor>('checks').work(check, { concurrency: 20 }).subscribe()
 
-// The page follows the leader, so its script gets the addresses of all servers.
-const define = { SERVERS: JSON.stringify(origins.map((it) => `ws${it.slice(4)}/clients`)) }
-const bundling = { entryPoints: ['page.js'], bundle: true, define }
+const bundling = { entryPoints: ['page.js'], bundle: true }
 const script = buildSync({ ...bundling, write: false, logLevel: 'error' }).outputFiles[0]!.text
 const server = express()
   .get('/', (_, response) => response.sendFile('page.html', { root: '.' }))
   .get('/page.js', (_, response) => response.type('js').send(script))
   .use('/raft', admin(node, { token: RXRAFT_TOKEN }))
   .listen(Number(PORT), '127.0.0.1')
-node.onStop(() => void server.close())
+node.onStop(() => server.close())
 
 serveWebSockets(node, {
   cluster: 'monitor',
   server,
-  WebSocketServer,
-  origins,
   checkRequest: (request) => (userOf(tokenOf(request)) ? undefined : 'log in first'),
   // A page may do only this, and only in the name of its token's user.
   allow: {

@@ -1,4 +1,4 @@
-// Runs examples/monitor by the commands of its README, on free ports.
+// Runs examples/monitor by the commands of its README, on free ports and behind nginx.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,7 +6,6 @@ import type { Page } from 'playwright-core'
 import { firstValueFrom } from 'rxjs'
 import { connect } from 'rxraft/client'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
-import { WebSocket } from 'ws'
 import { Child } from '../../tools/rig/child.ts'
 import { eventually } from '../../tools/rig/eventually.ts'
 import { freePorts } from '../../tools/rig/ports.ts'
@@ -16,6 +15,7 @@ import { httpServer, portOf } from '../e2e/recipes/support.ts'
 import { forTest } from '../support/forTest.ts'
 import { packed } from '../support/packed.ts'
 import { removeDirectory } from '../support/removeDirectory.ts'
+import { nginxOfGuide } from './reactGuide.ts'
 
 const readme = readFileSync('examples/monitor/README.md', 'utf8')
 const [INSTALL, CONFIGURE, START] = [...readme.matchAll(/```sh\n(.*?)```/gs)].map((it) => it[1]!)
@@ -93,14 +93,24 @@ async function startServers(cwd: string, target: string) {
 
   await Promise.all(ALL.map(start))
   env['BOOTSTRAP_UNTIL'] = new Date().toJSON()
+  const { origin } = await nginxOfGuide(host)
+
+  function clientOf(token: string) {
+    const client = connect({ servers: [`${origin}/clients`], cluster: 'monitor', token })
+    onTestFinished(() => client.close())
+    return client
+  }
+
   return {
+    origin,
+    clientOf,
     data,
     env,
     host,
     start,
     stop: (n: number, signal: NodeJS.Signals) => children.get(n)!.end(signal),
     leader: () => eventually(findLeader, 'a leader'),
-    pageOf: (user: string, n: number) => open(`http://${host(n)}/#${env[user.toUpperCase()]}`),
+    pageOf: (user: string, at = origin) => open(`${at}/#${env[user.toUpperCase()]}`),
     rxraft: (args: string) =>
       shell(cwd, `node_modules/.bin/rxraft ${args}`, {
         ...env,
@@ -140,16 +150,16 @@ console.log(JSON.stringify((await Promise.all([checks.schedules(), ...jobs])).fl
 await node.leave()
 `
 
-it('the monitor has fewer than 150 lines', async () => {
-  expect(Number(await shell('examples/monitor', 'cat *.ts *.js *.html | wc -l'))).toBeLessThan(150)
+it('the monitor has fewer than 145 lines', async () => {
+  expect(Number(await shell('examples/monitor', 'cat *.ts *.js *.html | wc -l'))).toBeLessThan(145)
 })
 
 it.skipIf(lacksBrowser)(
   'from a clone, the monitor keeps users to their own list and the allowed hosts',
   async () => {
     const target = await startTarget()
-    const { env, host, pageOf } = await startServers('examples/monitor', target.origin)
-    const page = await pageOf('ann', 1)
+    const { env, host, pageOf, clientOf } = await startServers('examples/monitor', target.origin)
+    const page = await pageOf('ann', `http://${host(1)}`)
     for (const name of ['silent', 'moved']) await save(page, name, `${target.origin}/${name}`)
     await save(page, MARKUP, target.origin)
     await lists(page, { [MARKUP]: 'up', moved: 'down (302)', silent: 'down (no answer)' })
@@ -157,17 +167,6 @@ it.skipIf(lacksBrowser)(
     await save(page, 'unlisted', `http://${host(1)}`)
     await shows(page, 'this host is not allowed')
 
-    function clientOf(token: string) {
-      const servers = ALL.map((n) => `ws://${host(n)}/clients`)
-      const client = connect({
-        servers,
-        cluster: 'monitor',
-        token,
-        WebSocket,
-      })
-      onTestFinished(() => client.close())
-      return client
-    }
     const bob = clientOf(env['BOB']!)
     const own = { type: 'save', user: 'bob', name: 'moved', url: target.origin, seconds: 86_400 }
     await bob.apply({ ...own, user: 'ann' })
@@ -199,7 +198,7 @@ it.skipIf(lacksBrowser)(
     const [app, target] = await Promise.all([installed(), startTarget()])
     const { data, start, stop, leader, pageOf, rxraft } = await startServers(app, target.origin)
     // These pages stay open to the end, without a reload.
-    const [ann, bob] = await Promise.all([pageOf('ann', await leader()), pageOf('bob', 2)])
+    const [ann, bob] = await Promise.all([pageOf('ann'), pageOf('bob')])
     await save(ann, 'shop', `${target.origin}/shop`)
     await save(bob, 'blog', `${target.origin}/blog`)
     await lists(ann, { shop: 'up' })
@@ -243,5 +242,66 @@ it.skipIf(lacksBrowser)(
     await rxraft('restore after.backup --data copy --cluster copy')
     writeFileSync(join(app, 'leftovers.js'), LEFTOVERS)
     expect(await node(app, '--import', 'tsx', 'leftovers.js')).toBe('[]\n')
+  },
+)
+
+/** A repeated `save` leaves no trace, so this row counts the saves, and lists those out of turn. */
+const WITH_HISTORY = `rows.with(key, (({ count = 0, outOfTurn = [] } = {}) => ({
+  ...row,
+  count: count + 1,
+  outOfTurn: seconds === count + 1 ? outOfTurn : [...outOfTurn, seconds],
+}))(rows.get(key)))`
+
+/** Submits the form with ever higher `seconds`, at most five ahead of the list, so that a busy host keeps up. */
+const KEEP_SAVING = `{
+  const [form, output] = document.querySelectorAll('form, output')
+  globalThis.saving = { count: 1, errors: [] }
+  new MutationObserver((changes) =>
+    saving.errors.push(...changes.flatMap((it) => [...it.addedNodes].map((text) => text.data))),
+  ).observe(output, { childList: true })
+  saving.timer = setInterval(() => {
+    const shown = parseInt(document.querySelector('td:nth-child(3)')?.textContent ?? 0)
+    if (saving.count - shown >= 5) return
+    form.seconds.value = ++saving.count
+    form.querySelector('button').click()
+  }, 20)
+}`
+
+it.skipIf(lacksBrowser)(
+  'behind nginx, the monitor loses no write and doubles none in a rolling deploy',
+  async () => {
+    const [app, target] = await Promise.all([installed(), startTarget()])
+    const file = join(app, 'machine.ts')
+    writeFileSync(file, readFileSync(file, 'utf8').replace('rows.with(key, row)', WITH_HISTORY))
+    const { env, origin, start, stop, pageOf, clientOf } = await startServers(app, target.origin)
+    const page = await pageOf('ann')
+    await save(page, 'shop', target.origin)
+    await lists(page, { shop: 'up' })
+    const reconnects = new Set<string>()
+    page.on('websocket', (socket) => reconnects.add(socket.url()))
+    async function catchUp(): Promise<number> {
+      const count = await page.evaluate<number>('saving.count')
+      const shown = async () => parseInt(await page.locator('td:nth-child(3)').innerText())
+      await expect.poll(shown, { interval: 100 }).toBeGreaterThanOrEqual(count)
+      return count
+    }
+
+    await page.evaluate(KEEP_SAVING)
+    // A graceful shutdown answers its calls. The second round also loses answers.
+    for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
+      for (const n of ALL) {
+        expect((await stop(n, signal)).code).toBe(signal === 'SIGTERM' ? 0 : null)
+        await start(n)
+        await catchUp()
+      }
+    }
+    await page.evaluate('clearInterval(saving.timer)')
+
+    const count = await catchUp()
+    expect(await page.evaluate('saving.errors')).toEqual([])
+    expect(await clientOf(env['ANN']!).read({ type: 'list' })).toMatchObject([
+      ['ann/shop', { count, outOfTurn: [] }],
+    ])
+    expect([...reconnects]).toEqual([`${origin.replace('http', 'ws')}/clients`])
   },
 )
