@@ -19,6 +19,8 @@ interface Options extends Described, Levelled {
   readonly suffix?: string
   /** Syncs the file once a second. Default: nobody does. */
   readonly syncer?: Caller | undefined
+  /** The length of the chunks that the storage reads. Default 256 KiB. */
+  readonly readBytes?: number
 }
 
 /**
@@ -28,7 +30,7 @@ interface Options extends Described, Levelled {
 export function withBookmarkFile(
   storage: Storage,
   directory: () => string,
-  { suffix = '', syncer, ...abilities }: Options,
+  { suffix = '', syncer, readBytes, ...abilities }: Options,
 ): Storage & Bookmarked & Described {
   // `level()` also runs in browsers.
   if (!hasFiles()) return storage
@@ -68,11 +70,12 @@ export function withBookmarkFile(
         mentionReplaced(directory),
       )
     })
-  return pipeable(withFile, {
+  const all = {
     ...abilities,
     openBookmark: () => place,
     keepReplaced: (backup: AsyncIterable<Uint8Array>) => writeReplaced(directory(), backup),
-  })
+  }
+  return pipeable(withFile, all, { readBytes })
 }
 
 const remedyFor = (bookmark: string): string =>

@@ -18,6 +18,7 @@ import {
 import { isClusterName } from './file/log/segment.ts'
 import { Claim } from './file/claim.ts'
 import type { Examination } from './file/findings.ts'
+import { CHUNK_PAYLOAD } from './file/snapshots/snapshotFile.ts'
 import { asRaftError, fileStorage, type Handover } from './file/storage.ts'
 import { waitForDirectory } from './file/waitForDirectory.ts'
 import { withBookmarkFile } from './bookmarkFile.ts'
@@ -183,6 +184,7 @@ function storageIn(directory: string, options: FileOptions, handover?: Handover)
   const storage: Storage = (request$) =>
     defer(() => fileStorage(synced(nodeFileSystem), path(), segmentSize, settings)(request$))
   return withBookmarkFile(storage, path, {
+    readBytes: CHUNK_PAYLOAD,
     syncer: unsafeNoFsync ? undefined : logThread,
     describe: () => ({ directory: path(), usesThreadPool: logThread.usesPool }),
     onLevel: (level) => level$.next(level),

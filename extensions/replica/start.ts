@@ -8,20 +8,14 @@ import {
   filter,
   firstValueFrom,
   ignoreElements,
+  noop,
   of,
   Subject,
   takeUntil,
   tap,
   throwIfEmpty,
 } from 'rxjs'
-import {
-  ConfigError,
-  Stopped,
-  type NodeId,
-  type Notice,
-  type Storage,
-  type Transport,
-} from 'rxraft'
+import { ConfigError, Stopped, type NodeId, type Notice, type Storage } from 'rxraft'
 import { defaultLog } from 'rxraft/internal'
 import { file, type FileOptions } from 'rxraft/storage/file'
 import { bootstrapOf } from './bootstrapOption.ts'
@@ -34,6 +28,7 @@ import { DEFAULT_CLUSTER, type Network } from './network.ts'
 import type { ReplicaNode } from './node.ts'
 import type { ReplicaOptions } from './options.ts'
 import { firstSaved, newId, type Saved } from './rules/profile.ts'
+import { wrapTransport } from './wrapTransport.ts'
 
 const CLUSTER_OPTIONS = ['secret', 'tls', 'bootstrap'] as const
 
@@ -193,7 +188,8 @@ export function assemble<S, C, R, Q, A>(
   disk: Pick<World, 'saved' | 'directory' | 'save' | 'noteLoss'>,
 ): ReplicaNode<C, R, Q, A, S> {
   const { advertise, machine, voters = 3 } = options
-  const { wrapTransport = (transport) => transport } = options
+  if (typeof (options.beforeStart ?? noop) !== 'function')
+    throw new ConfigError('beforeStart', options.beforeStart, 'a function that takes the node')
   const { address, createTransport, ...world } = networkFor(disk.saved.id)
   const settings = {
     incarnation: randomHex(),
@@ -209,11 +205,7 @@ export function assemble<S, C, R, Q, A>(
   return createReplica(
     { ...Object.fromEntries(passed), machine, storage },
     { settings, ...disk, ...world },
-    (answer) => {
-      const inner = createTransport(answer)
-      const wrapped = wrapTransport(inner)
-      return Object.assign<Transport, Transport>((outbound) => wrapped(outbound), inner)
-    },
+    (answer) => wrapTransport(createTransport(answer), options.wrapTransport),
   )
 }
 

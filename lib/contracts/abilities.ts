@@ -1,4 +1,5 @@
 import type { Bookmarked, Described, Levelled, Storage } from '../types/adapterTypes.ts'
+import type { Draft } from './draft.ts'
 
 /** What an adapter can do beside its stream. */
 export type Abilities = Bookmarked & Described & Levelled
@@ -7,6 +8,8 @@ export type Abilities = Bookmarked & Described & Levelled
 export interface Offer extends Abilities {
   /** The operator that has made the offer, if its data outlives the process. */
   readonly durable?: Storage
+  /** Makes a durable storage answer `DRAFT_READER` from now on. */
+  readonly keepDraft?: () => Draft
 }
 
 // A value of its own would reach the `default` of users' switches. A spread copies a symbol, and serializers skip it.

@@ -3,6 +3,7 @@ import { StorageError } from '../../../lib/protocol/errors.ts'
 import { readU32, readU53, writeU32, writeU64 } from '../../../lib/protocol/support/integers.ts'
 import { crc32 } from '../../../lib/support/crc32.ts'
 import { CODE_OF_KIND, KIND_OF_CODE } from '../../bytes/entryKinds.ts'
+import { READ_RULE } from './checkedStore.ts'
 import type { KeyValueStore, StoredPair } from './keyValueStore.ts'
 
 // Keys and values of a storage in a database. docs/internals/file-format.md lists them.
@@ -28,7 +29,8 @@ export const readAll = (store: KeyValueStore, prefix: string) =>
 
 export const damaged = (problem: string): StorageError =>
   new StorageError(
-    `the database of the log is damaged: ${problem}. Replace this server by one with another id and an empty database`,
+    `the database of the log is damaged: ${problem}. Replace this server by one with another id and an empty database. ` +
+      `If you have written the store for \`storageOn\`, check it before that: ${READ_RULE}`,
   )
 
 /** Copies the bytes into a record with a checksum. */

@@ -1,6 +1,7 @@
 import { StorageError } from '../../../lib/protocol/errors.ts'
+import { wrongRead } from './checkedStore.ts'
 import type { KeyValueStore, StoredPair, StoreWrite } from './keyValueStore.ts'
-import { keyOf, numberOf, sealJson, unsealJson } from './records.ts'
+import { keyOf, numberOf, readRecord, sealJson, unsealJson } from './records.ts'
 import { STATE } from './storedLog.ts'
 
 /** These keys sort right after `STATE`, so that one read returns both. */
@@ -60,6 +61,12 @@ export class SoleWriter {
     // A write that missed the claim may wait in the database. This one queues behind it, so the check finds it.
     const obsolete = this.#earlierWriters().slice(0, -1)
     await this.#writeAndCheck(obsolete.map((key) => [key, undefined]))
+    // With such a `read`, the next start would find neither the vote nor the snapshot.
+    const key = keyOf(WRITERS, this.id)
+    if ((await readRecord(this.store, key)) === undefined)
+      throw wrongRead(
+        `${key} was just written, but is missing when it is both \`first\` and \`last\``,
+      )
   }
 
   async #writeAndCheck(changes: readonly StoreWrite[]): Promise<void> {

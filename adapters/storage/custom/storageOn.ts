@@ -5,6 +5,7 @@ import { isInstance } from '../../../lib/protocol/support/values.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import type { Awaitable } from '../../../lib/types/durableMachine.ts'
 import { pipeable } from '../pipeable.ts'
+import { checkedStore } from './checkedStore.ts'
 import type { KeyValueStore } from './keyValueStore.ts'
 import type { Changes } from './records.ts'
 import { SoleWriter } from './soleWriter.ts'
@@ -84,7 +85,7 @@ class Writer {
 
   async run(open: () => Awaitable<KeyValueStore>): Promise<void> {
     if (this.subscriber.closed) return
-    const store = await open()
+    const store = checkedStore(await open())
     try {
       const writer = await SoleWriter.load(store)
       // A log looks damaged if another process changes it during the load.

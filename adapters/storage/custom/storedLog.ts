@@ -8,6 +8,7 @@ import {
   truncateAndAppend,
   type LogState,
 } from '../log.ts'
+import { wrongRead } from './checkedStore.ts'
 import type { KeyValueStore } from './keyValueStore.ts'
 import {
   damaged,
@@ -43,8 +44,12 @@ export class StoredLog {
     const { term, vote, identity, lastIndex } =
       (await readJson<SavedState>(store, STATE)) ?? this.#state
     const batches: Batch[] = []
-    for await (const pair of await readAll(store, LOG))
-      truncateAndAppend(batches, unsealBatch(pair))
+    for await (const pair of await readAll(store, LOG)) {
+      const batch = unsealBatch(pair)
+      const before = batches.at(-1)?.index ?? 0
+      if (batch.index < before) throw wrongRead(`${pair[0]} comes after ${keyOf(LOG, before)}`)
+      truncateAndAppend(batches, batch)
+    }
     const snapshot = this.snapshots.meta
     checkComplete(batches, snapshot?.index ?? 0, lastIndex)
     for (const { index } of batches) this.#starts.push(index)

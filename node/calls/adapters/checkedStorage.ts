@@ -7,7 +7,7 @@ import type { DiskEvent, Loaded } from '../../../lib/protocol/storage.ts'
 import type { Storage } from '../../../lib/types/adapterTypes.ts'
 import { ChunkAnswers } from './chunkAnswers.ts'
 import { droppedValue, outputOf } from './outputOf.ts'
-import { withTrialChunk } from './trialChunk.ts'
+import { withReadBack } from './readBack.ts'
 
 /** Errors with `InvariantError` at an event that a node cannot read, or that would leave it waiting. */
 export function checkedStorage(given: Storage): Storage {
@@ -23,8 +23,10 @@ export function checkedStorage(given: Storage): Storage {
         }),
       )
     })
-  const isWrapped = (loaded: Loaded) => (offerIn(loaded)?.durable ?? given) !== given
-  return withTrialChunk(checked, isWrapped)
+  return withReadBack(checked, (loaded) => {
+    const offer = offerIn(loaded)
+    return offer?.durable === given ? undefined : offer?.keepDraft?.()
+  })
 }
 
 function readable(value: DiskEvent): DiskEvent {

@@ -196,18 +196,18 @@ describe('an operator that compresses', () => {
     },
   )
 
-  it('nothing pays one more chunk for its first snapshot only', async () => {
-    let count = 0
+  it('nothing pays one empty chunk for each snapshot', async () => {
+    const areEmpty: boolean[] = []
     const s = await alone(
       pipe(
-        chunks((bytes) => (count++, bytes)),
+        chunks((bytes) => (areEmpty.push(bytes.length === 0), bytes)),
         onFile(newDirectory()),
       ),
     )
-    for (const expected of [2, 3, 4]) {
+    for (let i = 0; i < 3; i++) {
       await s.apply('a')
       await s.node('a').promises.snapshot()
-      expect(count).toBe(expected)
+      expect(areEmpty.splice(0)).toEqual([false, true])
     }
   })
 })

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { config, filter, firstValueFrom, merge, Subject } from 'rxjs'
-import type { Notice } from 'rxraft'
+import { config, delay, filter, firstValueFrom, merge, pipe, Subject } from 'rxjs'
+import type { Notice, Transport } from 'rxraft'
 import { checkReplicaOptions, replica } from 'rxraft/replica'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { counter as machine, kept, newDirectory, places, secret, withVoters } from './support.ts'
@@ -57,6 +57,22 @@ describe('a replica without discover', () => {
     expect(readFileSync(path, 'utf8')).toBe('{}')
     rmSync(path)
     expect((await kept(replica({ machine, directory }))).id).toBe(first.id)
+  })
+
+  it.each<[string, string, unknown]>([
+    ['wrapTransport', 'returns nothing', () => {}],
+    ['wrapTransport', 'returns a promise', (inner: Transport) => Promise.resolve(inner)],
+    ['wrapTransport', 'returns no operator', () => () => {}],
+    ['wrapTransport', 'is an operator', delay(20)],
+    ['wrapTransport', 'is no function', false],
+    ['beforeStart', 'is no function', false],
+  ])('refuses a %s that %s, and frees its directory', async (option, _, value) => {
+    const options = { machine, directory: newDirectory(), log: false as const }
+    await expect(replica({ ...options, [option]: value })).rejects.toMatchObject({
+      name: 'ConfigError',
+      option,
+    })
+    await kept(replica({ ...options, wrapTransport: (transport) => pipe(delay(20), transport) }))
   })
 
   it('reports a failure that nobody observes as unhandled', async () => {

@@ -1,3 +1,4 @@
+import { CHUNK_RULE } from '../../../../lib/contracts/draft.ts'
 import { crc32 } from '../../../../lib/support/crc32.ts'
 import type { DiskRequest, WriteChunk } from '../../../../lib/protocol/storage.ts'
 import type { SnapshotMeta } from '../../../../lib/protocol/types.ts'
@@ -182,6 +183,19 @@ function readLaws(it: Law, make: MakeStorage): void {
         assertEqual(Buffer.from(large.subarray(offset)).equals(found.bytes), true)
         assertEqual(found.checksum, crc32(large))
         for (const part of found.parts) assertAtMost(part.length, 256 * 1024)
+      }
+    }))
+
+  it('returns the same bytes wherever a chunk begins', () =>
+    withNode(make, async (node) => {
+      const chunks = chunksOf(mark(5, 2), someBytes(300), [100])
+      await write(
+        node,
+        chunks.map((chunk) => ({ ...chunk, checksum: undefined })),
+      )
+      for (const offset of [0, 1]) {
+        if ((await read(node, 5, offset))?.bytes.equals(someBytes(300).subarray(offset))) continue
+        throw new Error(`a read from byte ${offset} differs from what was written. ${CHUNK_RULE}`)
       }
     }))
 
