@@ -26,7 +26,7 @@ export function webSocketUrl(text: string, config: ClientConfig): URL | undefine
     'servers',
     text,
     'wss://, or on this machine, such as ws://127.0.0.1 (or `insecureTrustNetwork` says that ' +
-      'the network keeps strangers out)',
+      'the network keeps strangers out). An address for TCP is HOST:PORT',
   )
 }
 
