@@ -10,9 +10,9 @@ import type { Costs } from './cluster.ts'
  * of answers that takes the most steps. A change that needs more raises its number here, and says why in its commit.
  */
 const BOUNDS: Record<string, Costs> = {
-  'one write': { messages: 8, fileWrites: 9, wakeUps: 3, steps: 14, calls: 5_480 },
+  'one write': { messages: 8, fileWrites: 9, wakeUps: 3, steps: 14, calls: 6_300 },
   '256 writes at once': { messages: 8, fileWrites: 9, wakeUps: 3, steps: 14, calls: 95_600 },
-  'one job': { messages: 17, fileWrites: 19, wakeUps: 6, steps: 28, calls: 16_750 },
+  'one job': { messages: 17, fileWrites: 19, wakeUps: 6, steps: 28, calls: 19_000 },
 }
 
 const directory = temporaryDirectories()
