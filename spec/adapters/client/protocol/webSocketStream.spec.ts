@@ -44,7 +44,7 @@ it('bytes beyond the longest message take several messages, and arrive as the sa
   const bytes = Uint8Array.from({ length: 2 * MESSAGE_BYTES + 10 }, (_, i) => i % 251)
   wires[0].write(bytes)
   await eventually(() => heard.length === bytes.length || undefined)
-  expect(sizes).toEqual([MESSAGE_BYTES, MESSAGE_BYTES, 10])
+  expect(sizes).toEqual([...Array<number>(8).fill(16 * 1024), 10])
   expect(Uint8Array.from(heard)).toEqual(bytes)
 })
 
