@@ -38,6 +38,22 @@ export async function simulateEverything(
   return run.report()
 }
 
+/** Runs one cluster, on which `script` brings about a case that few seeds reach. */
+export async function simulateScript(
+  options: RunOptions,
+  preset: Preset,
+  script: (run: ClusterRun) => void,
+): Promise<Report> {
+  const run = new ApplicationRun({ ...preset, tables }, options)
+  try {
+    const cluster = run.addCluster(options.duration)
+    await perform(run.play({ start: () => script(cluster) }))
+  } catch (error) {
+    run.fail(error)
+  }
+  return run.report()
+}
+
 /** Lets promises settle wherever the script yields. */
 async function perform<T>(script: Script<T>): Promise<T> {
   let next = script.next()

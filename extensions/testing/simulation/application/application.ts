@@ -51,6 +51,8 @@ export class Application {
   readonly succeeded = new Set<Index>()
   /** Faults that wait for the next command of a server. */
   readonly strikes = new Map<NodeId, Strike>()
+  /** Strikes spare the entries before this one. */
+  strikesFrom: Index = 0
   /** The entries that faults have struck in this cluster, and on which server. */
   readonly struck = new Map<Index, NodeId>()
   /** The first word that a machine has made of each entry; `undefined` for a failure. */
@@ -162,7 +164,7 @@ export class Application {
 
   #withStrike(id: NodeId, index: Index, order: Order, enter: (order: Order) => string): string {
     const { stage } = this
-    const strike = this.strikes.get(id)
+    const strike = index < this.strikesFrom ? undefined : this.strikes.get(id)
     if (strike === undefined || !stage.hasFaults || this.struck.has(index)) return enter(order)
     this.strikes.delete(id)
     this.struck.set(index, id)

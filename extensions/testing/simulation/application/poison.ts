@@ -33,8 +33,17 @@ export class Poison {
   start(): void {
     const { chance, cluster, end } = this.stage
     if (this.stage.has('deadlyCommits') && chance.is(0.3))
-      cluster.clock.after(chance.between(0, end), () => (this.#isWanted = true))
+      cluster.clock.after(chance.between(0, end), () => this.arm())
     this.#poll()
+  }
+
+  /** Makes the next commit deadly. */
+  arm(): void {
+    this.#isWanted = true
+  }
+
+  get index(): Index | undefined {
+    return this.#index
   }
 
   /** Returns whether the commit ends this process. */
