@@ -59,7 +59,7 @@ async function served(data = temporary(), more: Partial<ServeOptions> = {}) {
     return { client, shop: coordinate(client, { label: 'web-1', sessionTimeout: 30_000 }) }
   }
   const cli = (...args: string[]) => rxraft(...args, '--servers', url)
-  return { servers, open, cli, url }
+  return { servers, open, cli, url, stop }
 }
 
 const fail = (message: string): never => {
@@ -297,9 +297,16 @@ describe('coordination through rxraft serve', () => {
   })
 
   it('a server at its limit refuses new jobs, and lets workers finish the others', async () => {
-    const { open, cli, url } = await served(temporary(), { maxDisk: 4_000_000 })
+    const data = temporary()
+    // The jobs alone exceed the limit, so no compaction brings the server below it again.
+    const unlimited = await served(data)
+    const { client, shop } = unlimited.open()
+    await shop.queue('mails').setSchedule('old', { every: 1e12 }, 1)
+    for (let i = 0; i < 22; i++) await shop.queue('mails').add(new Uint8Array(200_000))
+    client.close()
+    await unlimited.stop()
+    const { open, cli, url } = await served(data, { maxDisk: 4_000_000 })
     const mails = open().shop.queue('mails')
-    await mails.setSchedule('old', { every: 1e12 }, 1)
     const refusal = await eventually(() =>
       mails.add(new Uint8Array(200_000)).then(
         () => undefined,
