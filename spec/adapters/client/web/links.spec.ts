@@ -88,7 +88,7 @@ describe('an idle page keeps its connection', () => {
       now: () => site.clock.now(),
       schedule: <T>(work: never, ms = 0, state?: T) =>
         site.clock.schedule(work, Math.max(ms, 60_000), state),
-    } as SchedulerLike
+    }
     const seen = statusesOf(site.client({ scheduler }))
     await site.pass(200_000)
     expect(seen).toEqual([{ state: 'connecting' }, { state: 'connected' }])
@@ -200,11 +200,11 @@ describe('connection$ and errors name the cause', () => {
     const page = site.client()
     await site.pass(1_000)
     const seen = statusesOf(page)
-    site.partitions$.next([['a'], ['b']])
+    site.partition([['a'], ['b']])
     await site.pass(5_000)
     for (let i = 0; i < 3; i++)
       await expect(site.settle(page.read(COUNT))).rejects.toThrow('knows no leader')
-    site.partitions$.next(undefined)
+    site.partition(undefined)
     expect(await site.settle(page.read(COUNT))).toBe(0)
     expect(seen).toEqual([
       { state: 'connected' },

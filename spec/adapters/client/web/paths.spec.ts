@@ -6,7 +6,7 @@ import { IDS, PATHS, VirtualSite } from './virtualSite.ts'
 
 type Fault = (site: VirtualSite) => void | Promise<void>
 
-const cutOffHome: Fault = (site) => site.partitions$.next([[site.home]])
+const cutOffHome: Fault = (site) => site.partition([[site.home]])
 
 const FAULTS: Record<string, Fault> = {
   'a killed leader': (site) => site.kill(site.leader),

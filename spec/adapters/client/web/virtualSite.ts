@@ -72,7 +72,7 @@ interface Dial {
 export class VirtualSite {
   readonly clock = new VirtualClock()
   readonly dials: Dial[] = []
-  readonly partitions$ = new BehaviorSubject<Partition>(undefined)
+  readonly #partitions$ = new BehaviorSubject<Partition>(undefined)
   readonly running = new Map<string, Running>()
   /** Hosts whose packets vanish. */
   readonly unreachable = new Set<string>()
@@ -84,7 +84,7 @@ export class VirtualSite {
   readonly #disks = new Map(IDS.map((id) => [id, memoryDisk()]))
   readonly #peers = network({
     scheduler: this.clock,
-    partitions$: this.partitions$,
+    partitions$: this.#partitions$,
     link: () => latency(2, this.clock),
   })
 
@@ -134,6 +134,10 @@ export class VirtualSite {
     const connected = node.connect()
     const kill = () => [serving, connected].forEach((it) => it.unsubscribe())
     this.running.set(id, { node, http, kill })
+  }
+
+  partition(groups: Partition): void {
+    this.#partitions$.next(groups)
   }
 
   kill(id: string): void {
