@@ -1,22 +1,20 @@
 import type { RaftError } from '../../../lib/protocol/errors.ts'
 import type { Index, Term } from '../../../lib/protocol/types.ts'
-import { rangeDecoder, type Codec } from '../../../lib/codec.ts'
+import type { Codec } from '../../../lib/codec.ts'
 import { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { frame, malformed, type Frame, type Malformed } from '../../net/frame.ts'
-import { IDENTITY, REQUEST, REQUEST_HEADER_BYTES, KEEP_ORDER, RESPONSE } from '../protocol/codes.ts'
-import { decodeGreeting, GREETING, NO_CAPABILITIES } from '../protocol/greeting.ts'
-import { ByteReader } from '../protocol/byteReader.ts'
+import { REQUEST, REQUEST_HEADER_BYTES, KEEP_ORDER } from '../protocol/codes.ts'
+import { GREETING, NO_CAPABILITIES, type Capabilities } from '../protocol/greeting.ts'
 import { beyondFrame, FRAME_OVERHEAD } from '../protocol/frameLimit.ts'
-import { decodeError } from '../protocol/errorCodec.ts'
 import { GOODBYE, proofOf } from '../protocol/evidence.ts'
 import type { ClientConfig } from './clientConfig.ts'
 import { frameWithoutItems, FrameWriter } from '../protocol/frameWriter.ts'
 import type { ConnectedServer, Endpoint } from './endpoint.ts'
-import { isAboutThisServer } from '../protocol/errors.ts'
 import { Dialer } from './dialer.ts'
 import { Heartbeat } from './heartbeat.ts'
+import { responseReader, type ReadResponses } from './responseReader.ts'
 
 /** Who leads, as a server says. */
 export interface LeaderInfo {
@@ -82,10 +80,6 @@ export interface Codecs {
   readonly values: Codec<unknown>
 }
 
-type DecodeRange = Required<Codec<unknown>>['decodeWithin']
-
-const UNREADABLE = Symbol('unreadable')
-
 /** Bytes not sent yet at which no more requests are written. */
 const UNSENT_BYTES = 4 * 1024 * 1024
 
@@ -105,8 +99,7 @@ export class ServerConnection {
   #complaint: string | undefined
   readonly #dialer: Dialer
   readonly #handlers = new SequenceMap<RequestHandler>()
-  readonly #readResult: DecodeRange
-  readonly #readAnswer: DecodeRange
+  readonly #readResponses: ReadResponses
   #connection: Connection | undefined
   #writer = new FrameWriter(REQUEST_HEADER_BYTES)
   /** The session of the commands in the open frame. */
@@ -121,11 +114,15 @@ export class ServerConnection {
   constructor(
     readonly endpoint: Endpoint,
     private readonly config: ClientConfig,
-    private readonly codecs: Codecs,
+    codecs: Codecs,
     private readonly owner: ConnectionOwner,
   ) {
-    this.#readResult = rangeDecoder(codecs.results)
-    this.#readAnswer = rangeDecoder(codecs.values)
+    this.#readResponses = responseReader(codecs, this.#handlers, {
+      greeted: (capabilities) => this.#onGreeting(capabilities),
+      identified: (identity) => this.#onIdentity(identity),
+      namedLeader: (leaderInfo) => this.#onLeaderInfo(leaderInfo),
+      setComplaint: (complaint) => this.#setComplaint(complaint),
+    })
     this.#dialer = new Dialer(endpoint, config, {
       connected: (server, ms) => this.#establish(server, ms),
       lost: (reason) => this.#lost(reason),
@@ -312,84 +309,24 @@ export class ServerConnection {
     if (type === 'pong') return this.#heartbeat?.onPong(head)
     if (type !== 'message') return malformed(`unexpected frame of type ${type} from a server`)
     if (head.length > 0) return malformed(`a head of ${head.length} bytes`)
-    const items = new ByteReader(body)
-    while (!items.isAtEnd) {
-      const fault = this.#onResponse(items.u8(), items.u32(), items)
-      if (fault !== undefined) return malformed(fault)
-    }
-    return items.isBroken ? malformed('an item is incomplete') : undefined
+    return this.#readResponses(body)
   }
 
-  #onResponse(code: number, id: number, items: ByteReader): string | undefined {
-    if (this.#complaint !== undefined && isResult(code)) this.#setComplaint(undefined)
-    switch (code) {
-      case RESPONSE.applied: {
-        const index = items.u53()
-        const term = items.u53()
-        const result = this.#read(items, this.#readResult)
-        if (result === UNREADABLE) return 'a result that cannot be decoded'
-        if (!items.isBroken) this.#handlers.remove(id)?.applied?.(result, index, term)
-        return undefined
-      }
-      case RESPONSE.answer: {
-        const answer = this.#read(items, this.#readAnswer)
-        if (answer === UNREADABLE) return 'an answer that cannot be decoded'
-        if (!items.isBroken) this.#onAnswer(id, answer)
-        return undefined
-      }
-      case RESPONSE.session: {
-        const [index, term] = [items.u53(), items.u53()]
-        if (!items.isBroken) this.#onSession(id, index, term)
-        return undefined
-      }
-      case RESPONSE.event:
-      case RESPONSE.eventPart: {
-        const [index, bytes] = [items.u53(), items.readBytes()]
-        if (!items.isBroken)
-          this.#handlers.get(id)?.received?.(bytes, index, code === RESPONSE.event)
-        return undefined
-      }
-      case RESPONSE.progress: {
-        const index = items.u53()
-        if (!items.isBroken) this.#handlers.get(id)?.progressed?.(index)
-        return undefined
-      }
-      case RESPONSE.failed:
-        return this.#onError(id, items)
-      case RESPONSE.leader:
-        return this.#onLeaderInfo(items)
-      default:
-        return `unknown response type ${code}`
-    }
-  }
-
-  #onSession(id: number, index: Index, term: Term): void {
-    if (id !== GREETING) return this.#handlers.remove(id)?.opened?.(index, term)
-    this.capabilities = decodeGreeting(index, term)
-    const write = (writer: FrameWriter): void => {
+  #onGreeting(capabilities: Capabilities): void {
+    this.capabilities = capabilities
+    const write = (writer: FrameWriter, id: number): void => {
       writer.item(REQUEST.secret, id, 0)
       writer.writeBytes(this.config.sessionSecret)
-      if (this.capabilities.maxFrameBytes === Infinity) return
+      if (capabilities.maxFrameBytes === Infinity) return
       writer.item(REQUEST.frameLimit, id, 8)
       writer.u53(this.config.maxFrameBytes)
     }
-    this.write({ write }, id)
+    this.write({ write }, GREETING)
   }
 
-  #onAnswer(id: number, answer: unknown): void {
-    if (id !== IDENTITY) return this.#handlers.remove(id)?.answered?.(answer)
-    this.identity = answer
+  #onIdentity(identity: unknown): void {
+    this.identity = identity
     for (const [, handler] of [...this.#handlers]) handler.identified?.()
-  }
-
-  #onError(id: number, items: ByteReader): string | undefined {
-    const bytes = items.readBytes()
-    if (items.isBroken) return undefined
-    const error = decodeError(bytes, this.codecs.values)
-    if (error === undefined) return 'malformed error'
-    this.#handlers.remove(id)?.failed(error)
-    if (isAboutThisServer(error)) this.#setComplaint(error.message)
-    return undefined
   }
 
   #setComplaint(complaint: string | undefined): void {
@@ -398,23 +335,11 @@ export class ServerConnection {
     this.owner.review()
   }
 
-  #onLeaderInfo(items: ByteReader): undefined {
-    const term = items.u53()
-    const decoder = new TextDecoder()
-    const [id, address] = [decoder.decode(items.readBytes()), decoder.decode(items.readBytes())]
-    if (items.isBroken) return
-    this.leaderInfo = { term, id, address }
+  #onLeaderInfo(leaderInfo: LeaderInfo): void {
+    this.leaderInfo = leaderInfo
     this.failure = this.#complaint = undefined
     this.isDown = false
     this.owner.changed()
-  }
-
-  #read(items: ByteReader, read: DecodeRange): unknown {
-    try {
-      return items.read(read)
-    } catch {
-      return UNREADABLE
-    }
   }
 
   #flush(): void {
@@ -424,6 +349,3 @@ export class ServerConnection {
     this.#connection?.write(this.#writer.finish(index, term, lowest))
   }
 }
-
-const isResult = (code: number): boolean =>
-  code === RESPONSE.applied || code === RESPONSE.answer || code === RESPONSE.event
