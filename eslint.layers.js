@@ -99,8 +99,8 @@ export const EXCEPTIONS = {
   'extensions/testing/laws/storage/storageLaws.ts': ['performance'],
   'extensions/coordination/client/clientTarget.ts': ['performance'],
   // These files turn given times into dates.
-  'adapters/machine/sqlite/clock.ts': ['Date'],
-  'adapters/machine/sqlite/commonDates.ts': ['Date'],
+  'adapters/machine/sqlite/statements/clock.ts': ['Date'],
+  'adapters/machine/sqlite/statements/commonDates.ts': ['Date'],
   'extensions/coordination/protocol.ts': ['Date'],
   'extensions/coordination/client/clock.ts': ['Date'],
   'extensions/coordination/client/schedule.ts': ['Date'],
@@ -108,9 +108,9 @@ export const EXCEPTIONS = {
   'extensions/coordination/client/attempt.ts': ['Date'],
   'extensions/coordination/server/scheduleDriver.ts': ['Date'],
   // Waits for a real file, also in worker threads, which do not load RxJS.
-  'adapters/machine/sqlite/closeRecord.ts': ['performance'],
-  'adapters/machine/sqlite/scans.ts': ['performance', 'setTimeout'],
-  'adapters/machine/sqlite/waits.ts': ['performance'],
+  'adapters/machine/sqlite/files/closeRecord.ts': ['performance'],
+  'adapters/machine/sqlite/hashes/scans.ts': ['performance', 'setTimeout'],
+  'adapters/machine/sqlite/files/waits.ts': ['performance'],
   // These files copy, compare and encode dates, and read no clock.
   'extensions/replica/bootstrapOption.ts': ['Date'],
   'extensions/replica/options.ts': ['Date'],
@@ -210,7 +210,7 @@ export const layers = [
   adapters(['adapters/core.ts'], BASE),
   // A machine in a worker thread loads the application's module, and encodes its messages.
   adapters(['adapters/machine/sqlite/worker.ts'], [...ADAPTER_VALUES, 'url']),
-  adapters(['adapters/machine/sqlite/messages.ts'], [...ADAPTER_VALUES, './lib/codec.ts']),
+  adapters(['adapters/machine/sqlite/thread/messages.ts'], [...ADAPTER_VALUES, './lib/codec.ts']),
   imports(
     ['adapters/machine/drizzle*.ts', 'adapters/machine/drizzle*/'],
     ['./adapters/machine/drizzle*', 'drizzle-orm*', 'rxraft*'],

@@ -13,7 +13,7 @@ import type { Clock } from '../../lib/types/machine.ts'
 import { withTables } from './sqlite/definition.ts'
 import { localMachine } from './sqlite/machine.ts'
 import { withReader } from './sqlite/reader.ts'
-import { threadMachine } from './sqlite/threadMachine.ts'
+import { threadMachine } from './sqlite/thread/threadMachine.ts'
 import type {
   Database,
   DefinedSqliteMachine,
@@ -27,8 +27,8 @@ import { workerSource } from './sqlite/workerSource.ts'
 import { checkNames } from '../../lib/options/names.ts'
 
 export { ConstraintViolated, DatabaseDamaged, DatabaseInUse, SqlError } from './sqlite/errors.ts'
-export { existingDatabase, type ExistingDatabaseOptions } from './sqlite/existing.ts'
-export { migrationsIn } from './sqlite/migrationFiles.ts'
+export { existingDatabase, type ExistingDatabaseOptions } from './sqlite/migrations/existing.ts'
+export { migrationsIn } from './sqlite/migrations/migrationFiles.ts'
 export type * from './sqlite/types.ts'
 
 /**

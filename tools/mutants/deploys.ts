@@ -391,7 +391,7 @@ export const deploys: readonly Mutant[] = [
     name: 'upgrade-by-new-rules',
     known: [],
     defect: 'A replay runs an upgrade that 0.4 refused or ran in part.',
-    file: 'adapters/machine/sqlite/migrations.ts',
+    file: 'adapters/machine/sqlite/migrations/migrations.ts',
     find: 'return isPrior ? priorText(migration) : migration',
     replace: 'return migration',
     setting: COMMENTS,

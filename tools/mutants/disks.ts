@@ -28,7 +28,7 @@ export const disks: readonly Mutant[] = [
     name: 'new-time-is-damage',
     known: [],
     defect: 'A database with a new modification time counts as edited.',
-    file: 'adapters/machine/sqlite/closeRecord.ts',
+    file: 'adapters/machine/sqlite/files/closeRecord.ts',
     find: '(checksum !== undefined && !matches)',
     replace: 'true',
     setting: { spec: 'spec/adapters/machine/damage.spec.ts' },

@@ -1,9 +1,9 @@
 import { StorageError } from '../../../lib/protocol/errors.ts'
 import type { Awaitable, DurableHost, DurableMachine } from '../../../lib/types/durableMachine.ts'
 import { loadDriver, readNumber, type Connection } from './drivers.ts'
-import { Guard } from './guard.ts'
-import { releaseFiles } from './releaseFiles.ts'
-import { tempStore } from './space.ts'
+import { Guard } from './statements/guard.ts'
+import { releaseFiles } from './libsql/releaseFiles.ts'
+import { tempStore } from './files/space.ts'
 import type { DriverName, ReadonlyDatabase, SqliteMachine } from './types.ts'
 
 export interface Location {

@@ -9,20 +9,20 @@ import type {
   DurableUpgrade,
   DurableWrite,
 } from '../../../lib/types/durableMachine.ts'
-import { Changes } from './changes.ts'
-import { SqlClock } from './clock.ts'
-import { DeferredKeys } from './deferredKeys.ts'
+import { Changes } from './hashes/changes.ts'
+import { SqlClock } from './statements/clock.ts'
+import { DeferredKeys } from './statements/deferredKeys.ts'
 import { readNumber, type Connection, type Driver } from './drivers.ts'
 import { DatabaseInUse, messageOf, SqlError } from './errors.ts'
 import { isRepeatable } from './faults.ts'
-import { unknownFunctions } from './functions.ts'
-import { Guard } from './guard.ts'
-import { damaged, FOREIGN_WRITE, recordDamage } from './localFiles.ts'
-import { checkForeignKeys, dropsParent, nameOf, wayOf } from './migrations.ts'
-import type { Parsed } from './parse.ts'
-import type { Rules } from './rules.ts'
-import { dropTemporaryObjects, runScript } from './script.ts'
-import { markUnfinished, markFinished, dropUnfinished } from './unfinished.ts'
+import { unknownFunctions } from './statements/functions.ts'
+import { Guard } from './statements/guard.ts'
+import { damaged, FOREIGN_WRITE, recordDamage } from './files/localFiles.ts'
+import { checkForeignKeys, dropsParent, nameOf, wayOf } from './migrations/migrations.ts'
+import type { Parsed } from './statements/parse.ts'
+import { rulesAt } from './statements/rules.ts'
+import { dropTemporaryObjects, runScript } from './migrations/script.ts'
+import { markUnfinished, markFinished, dropUnfinished } from './migrations/unfinished.ts'
 import type {
   Database,
   Migration,
@@ -30,7 +30,7 @@ import type {
   SqliteContext,
   SqliteOptions,
 } from './types.ts'
-import { fromSql } from './values.ts'
+import { fromSql } from './statements/values.ts'
 
 /** Creates the table for the node's rows. Refuses a database with other contents, which other servers would lack. */
 export function claim(connection: Connection, path: string): void {
@@ -77,15 +77,6 @@ function contextOf({ index, term, stamp }: DurableUpgrade, version: number): Sql
 
 /** Ends the first try of an upgrade: SQLite switches foreign keys off only between transactions. */
 const NEEDS_KEYS_OFF = new Error('the migration starts again without foreign keys')
-
-const rulesAt = (level: number, purpose: Rules['purpose']): Rules => ({
-  purpose,
-  isExact: allows(level, 'exactSqlRules'),
-  seesDisguises: allows(level, 'disguisedSqlNames'),
-  skipsTuning: allows(level, 'tuningInMigrations'),
-  followsDates: allows(level, 'textsLikeTimes'),
-  seesEverySpelling: allows(level, 'everySqlSpelling'),
-})
 
 const NO_ENTRY: DurableUpgrade = { index: 0, term: 0 }
 

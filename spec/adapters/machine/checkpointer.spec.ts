@@ -1,8 +1,8 @@
 import { existsSync, symlinkSync, writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { Checkpointer } from '../../../adapters/machine/sqlite/checkpointer.ts'
+import { Checkpointer } from '../../../adapters/machine/sqlite/files/checkpointer.ts'
 import { loadDriver, type Driver } from '../../../adapters/machine/sqlite/drivers.ts'
-import { Waits } from '../../../adapters/machine/sqlite/waits.ts'
+import { Waits } from '../../../adapters/machine/sqlite/files/waits.ts'
 import { drivers, opened, TABLE, temporaryPath } from './support.ts'
 
 /** The first checkpoint fails as SQLite's does under a quota. The disk has space again once its connection closes. */

@@ -1,8 +1,8 @@
 // The law: only a marker skips SQL, and no other comment counts once a marker or the layout says where down parts are.
 import { migrationsIn } from 'rxraft/machine/sqlite'
 import { describe, expect, it } from 'vitest'
-import { refusalOf } from '../../../adapters/machine/sqlite/migrationText.ts'
-import { split } from '../../../adapters/machine/sqlite/parse.ts'
+import { refusalOf } from '../../../adapters/machine/sqlite/migrations/migrationText.ts'
+import { split } from '../../../adapters/machine/sqlite/statements/parse.ts'
 import { folderWith } from './support.ts'
 
 type Files = Record<string, string>

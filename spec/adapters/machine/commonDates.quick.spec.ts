@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { commonDate } from '../../../adapters/machine/sqlite/commonDates.ts'
+import { commonDate } from '../../../adapters/machine/sqlite/statements/commonDates.ts'
 import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
 import { drivers } from './support.ts'
 

@@ -3,7 +3,7 @@ import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from 'nod
 import { buffer } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
-import { Proofreader } from '../../../adapters/machine/sqlite/proofreader.ts'
+import { Proofreader } from '../../../adapters/machine/sqlite/libsql/proofreader.ts'
 import { insert, Server } from './servers.ts'
 import { drivers, opened, TABLE, temporaryPath } from './support.ts'
 

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
-import { Waits } from '../../../adapters/machine/sqlite/waits.ts'
+import { Waits } from '../../../adapters/machine/sqlite/files/waits.ts'
 import { drivers, temporaryPath } from './support.ts'
 
 const PROGRAM = fileURLToPath(new URL('./shortage.js', import.meta.url))

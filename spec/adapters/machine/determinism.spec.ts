@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { SqlError } from 'rxraft/machine/sqlite'
 import { describe, expect, it } from 'vitest'
 import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
-import { checkSchema } from '../../../adapters/machine/sqlite/parse.ts'
+import { checkSchema } from '../../../adapters/machine/sqlite/statements/parse.ts'
 import { drivers, entriesOf, inMemory, STAMPED, TABLE, type Command } from './support.ts'
 
 describe.each(drivers.filter((name) => name !== 'libsql'))('time and chance with %s', (driver) => {

@@ -1,6 +1,6 @@
 import { migrationsIn, type Migration } from 'rxraft/machine/sqlite'
 import { describe, expect, it } from 'vitest'
-import { split } from '../../../adapters/machine/sqlite/parse.ts'
+import { split } from '../../../adapters/machine/sqlite/statements/parse.ts'
 import { LATEST_LEVEL } from '../../../lib/protocol/levels.ts'
 import {
   drivers,

@@ -1,5 +1,5 @@
 import { loadDriver } from '../../../adapters/machine/sqlite/drivers.ts'
-import { split } from '../../../adapters/machine/sqlite/parse.ts'
+import { split } from '../../../adapters/machine/sqlite/statements/parse.ts'
 import type { DriverName } from '../../../adapters/machine/sqlite/types.ts'
 
 /** SQLite without a node and its rules: what replicated databases must equal. */

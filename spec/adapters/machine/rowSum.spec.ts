@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { PADDING, ROW_END, sumOfRows } from '../../../adapters/machine/sqlite/rowSum.ts'
+import { PADDING, ROW_END, sumOfRows } from '../../../adapters/machine/sqlite/hashes/rowSum.ts'
 
 const row = fc.string({ unit: fc.constantFrom('a', '\0', '\x1f', ROW_END, 'ä', '😀') })
 

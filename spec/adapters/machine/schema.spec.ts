@@ -6,8 +6,8 @@ import {
   type Migration,
 } from 'rxraft/machine/sqlite'
 import { describe, expect, it } from 'vitest'
-import { hashMigration, traitsOf } from '../../../adapters/machine/sqlite/migrations.ts'
-import { split } from '../../../adapters/machine/sqlite/parse.ts'
+import { hashMigration, traitsOf } from '../../../adapters/machine/sqlite/migrations/migrations.ts'
+import { split } from '../../../adapters/machine/sqlite/statements/parse.ts'
 import { drivers, folderWith, inMemory, STAMPED } from './support.ts'
 
 const FIRST = `create table team (id integer primary key);

@@ -3,9 +3,9 @@ import { firstValueFrom, Subject } from 'rxjs'
 import type { DurableShortage, DurableWrite } from 'rxraft'
 import type { Database, DriverName } from 'rxraft/machine/sqlite'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { DatabaseFile } from '../../../adapters/machine/sqlite/databaseFile.ts'
+import { DatabaseFile } from '../../../adapters/machine/sqlite/files/databaseFile.ts'
 import { loadDriver, type Connection } from '../../../adapters/machine/sqlite/drivers.ts'
-import { Waits } from '../../../adapters/machine/sqlite/waits.ts'
+import { Waits } from '../../../adapters/machine/sqlite/files/waits.ts'
 import { drivers, TABLE, temporaryPath } from './support.ts'
 
 const ROWS: DurableWrite[] = [['position', Uint8Array.of(1)]]

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { Stage } from '../../../adapters/machine/sqlite/stage.ts'
-import { Waits } from '../../../adapters/machine/sqlite/waits.ts'
+import { Stage } from '../../../adapters/machine/sqlite/files/stage.ts'
+import { Waits } from '../../../adapters/machine/sqlite/files/waits.ts'
 import { temporaryPath } from './support.ts'
 
 it('a stage has each chunk as it was at the call, and none of an earlier snapshot', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { Waits } from '../../../adapters/machine/sqlite/waits.ts'
+import { Waits } from '../../../adapters/machine/sqlite/files/waits.ts'
 import { temporaryPath } from './support.ts'
 
 const failure = (fields: object) => Object.assign(new Error('disk I/O error'), fields)

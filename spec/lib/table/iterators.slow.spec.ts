@@ -5,7 +5,12 @@ import { firstValueFrom } from 'rxjs'
 import { Table } from 'rxraft/table'
 import { expect, it, onTestFinished } from 'vitest'
 import { sqlite } from '../../../adapters/machine/sqlite.ts'
-import { decode, encode, encodeResults, pack } from '../../../adapters/machine/sqlite/messages.ts'
+import {
+  decode,
+  encode,
+  encodeResults,
+  pack,
+} from '../../../adapters/machine/sqlite/thread/messages.ts'
 import { TestCluster } from '../../adapters/client/harness.ts'
 
 const table = Table.from([['1A', 'ada']])

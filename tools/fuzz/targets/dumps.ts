@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { loadDriver, type Connection } from '../../../adapters/machine/sqlite/drivers.ts'
-import { runDump } from '../../../adapters/machine/sqlite/dump.ts'
-import { quote } from '../../../adapters/machine/sqlite/tokens.ts'
+import { runDump } from '../../../adapters/machine/sqlite/migrations/dump.ts'
+import { quote } from '../../../adapters/machine/sqlite/statements/tokens.ts'
 import type { Target } from '../target.ts'
 
 /** Bytes that a file stream reads at once. */

@@ -1,0 +1,306 @@
+import { dirname } from 'node:path'
+import type {
+  Awaitable,
+  DurableRow,
+  DurableSnapshot,
+  DurableWrite,
+} from '../../../../lib/types/durableMachine.ts'
+import { sizeOf } from '../../../disk/blocking.ts'
+import {
+  backgroundFileSystem,
+  nodeFileSystem,
+  O_RDWR,
+  promisify,
+} from '../../../disk/fileSystem.ts'
+import { syncDirectory } from '../../../disk/publish.ts'
+import { Checkpointer } from './checkpointer.ts'
+import { checkUntouched, compareWithClose, recordClose } from './closeRecord.ts'
+import { completeRestore, snapshotOf } from './copies.ts'
+import type { Connection, Driver } from '../drivers.ts'
+import { messageOf } from '../errors.ts'
+import { isCorruption } from '../faults.ts'
+import { findingOn } from './integrity.ts'
+import { Guard } from '../statements/guard.ts'
+import { hashDatabase } from '../hashes/hash.ts'
+import { checkNoDamage, recordDamage } from './localFiles.ts'
+import { OpenFiles } from './openFiles.ts'
+import { checkNeedsNoClock } from '../statements/parse.ts'
+import { Proofreader } from '../libsql/proofreader.ts'
+import { Redo } from './redo.ts'
+import { noteUnlocked, releaseIfUnlocked } from '../libsql/releaseFiles.ts'
+import { Scans } from '../hashes/scans.ts'
+import { copyIfSparse, Shrinker, tempStore } from './space.ts'
+import type { ReadonlyDatabase, SqliteOptions } from '../types.ts'
+import type { Waits } from './waits.ts'
+import { Wal, WAL_BYTES } from './wal.ts'
+import { frameBytesOf, trimWal, WAL_HEADER_BYTES, type Frames } from './walFile.ts'
+import { checkNoRowLost, claim, rowsOf, Writer } from '../writer.ts'
+
+/** The drivers have different defaults. A commit does not wait for the disk, because the log has its commands. */
+const SETTINGS = `
+  pragma busy_timeout = 1000; pragma synchronous = normal; pragma checkpoint_fullfsync = on;
+  pragma foreign_keys = on; pragma secure_delete = off; pragma cache_size = -8000;
+  pragma wal_autocheckpoint = 0; pragma journal_size_limit = ${WAL_BYTES}`
+
+/** The connections to one file, from the start or a restore until the next restore or the stop. */
+export class DatabaseFile<C, R> {
+  readonly writer: Writer<C, R>
+  readonly #reader: Guard
+  readonly #wal: Wal
+  readonly #files: OpenFiles
+  readonly #shrinker: Shrinker
+  readonly #redo: Redo
+  readonly #scans: Scans
+  readonly #checkpointer: Checkpointer
+  readonly #proofreader: Proofreader | undefined
+  readonly #closing = new AbortController()
+  #schemaWrites = 0
+
+  static async open<C, R>(
+    path: string,
+    driver: Driver,
+    options: SqliteOptions<C, R, never, unknown>,
+    waits: Waits,
+    onDoubt?: (doubt: string) => void,
+  ): Promise<DatabaseFile<C, R>> {
+    await completeRestore(path, driver)
+    await releaseIfUnlocked(path)
+    await checkNoDamage(path)
+    const sinceClose = await compareWithClose(path)
+    const opened: { close(): unknown }[] = []
+    const connect = (): Connection => {
+      const connection = driver.connect(path)
+      opened.push(connection)
+      connection.exec(`${SETTINGS}; pragma temp_store = ${tempStore()}`)
+      return connection
+    }
+    const openFile = async (file: string): Promise<number> => {
+      const fd = await nodeFileSystem.open(file, O_RDWR)
+      opened.unshift({ close: () => nodeFileSystem.close(fd) })
+      return fd
+    }
+    try {
+      const writing = connect()
+      claim(writing, path)
+      if (!driver.hasClock) checkNeedsNoClock(writing, path)
+      const rows = rowsOf(writing)
+      checkNoRowLost(writing, path, rows.length)
+      const doubt = sinceClose && (await checkUntouched(path, rows, sinceClose))
+      if (doubt !== undefined) onDoubt?.(doubt)
+      if (await copyIfSparse(writing, path)) {
+        opened.pop()!.close()
+        return await DatabaseFile.open(path, driver, options, waits, onDoubt)
+      }
+      // A copy by hand may have another journal mode. The first read creates the WAL.
+      writing.exec('pragma journal_mode = wal; select 1 from _rxraft limit 0')
+      // Fails if a lack of descriptors has made SQLite open a file for reading only.
+      writing.exec('begin immediate; rollback')
+      const reading = connect()
+      reading.exec('pragma query_only = on')
+      const mainFile = await openFile(path)
+      const walFile = await openFile(`${path}-wal`)
+      // The last process may have ended in a transaction that filled the disk.
+      trimWal(walFile, writing)
+      await syncDirectory(nodeFileSystem, dirname(path))
+      return new DatabaseFile(path, driver, writing, reading, mainFile, walFile, options, waits)
+    } catch (error) {
+      for (const resource of opened.reverse()) await resource.close()
+      noteUnlocked(driver.name, path)
+      throw error
+    }
+  }
+
+  private constructor(
+    private readonly path: string,
+    private readonly driver: Driver,
+    private readonly writing: Connection,
+    private readonly reading: Connection,
+    /** Stays open as long as the connections: closing any descriptor of a file drops the process's locks on it. */
+    private readonly mainFile: number,
+    private readonly walFile: number,
+    options: SqliteOptions<C, R, never, unknown>,
+    private readonly waits: Waits,
+  ) {
+    this.writer = new Writer(writing, path, options, driver)
+    this.#reader = new Guard(reading)
+    this.#files = new OpenFiles(path)
+    this.#shrinker = new Shrinker(writing)
+    this.#redo = new Redo(this.writer, waits, () => this.#rollBack())
+    this.#scans = new Scans(
+      () => this.#beginRead(),
+      () => sizeOf(walFile),
+    )
+    if (driver.needsProofreading) this.#proofreader = new Proofreader(path, mainFile, walFile)
+    const checkpointer = new Checkpointer(driver, path, waits, this.#proofreader)
+    this.#checkpointer = checkpointer
+    this.#wal = new Wal(
+      {
+        run: (mode) => this.#files.shorten(() => checkpointer.run(mode, this.#closing.signal)),
+        close: () => checkpointer.close(),
+      },
+      this.writer,
+    )
+  }
+
+  /** Writes at once, or after the end of a checkpoint. A repeated transaction calls `again`. */
+  write<T>(work: (writer: Writer<C, R>) => T, again = work): Awaitable<T> {
+    return this.#afterPause(() => this.#redo.run(this.#callOf(work), this.#callOf(again)))
+  }
+
+  /** A closure of its own: `again` stays until the commit, and must not keep `work` with its commands. */
+  #callOf<T>(work: (writer: Writer<C, R>) => T): () => T {
+    return () => this.#write(work)
+  }
+
+  #afterPause<T>(run: () => T | Promise<T>): Awaitable<T> {
+    const { pause } = this.#wal
+    return pause === undefined ? run() : pause.then(run)
+  }
+
+  /** Gives back the space of a failed transaction: the log needs it, and so does a start that skips the entry. */
+  #rollBack(): void {
+    this.writer.rollbackAfterFault()
+    this.#files.check()
+    this.#files.setWalSize(trimWal(this.walFile, this.writing))
+  }
+
+  #write<T>(work: (writer: Writer<C, R>) => T): T {
+    try {
+      if (this.#reader.corruption !== undefined) throw this.#reader.corruption
+      return work(this.writer)
+    } catch (error) {
+      throw this.#explain(error)
+    }
+  }
+
+  /** An error of corruption can also come from a command, on all servers. They must not all discard their files. */
+  #explain(error: unknown): unknown {
+    if (!isCorruption(error) || this.#isSound()) return error
+    return recordDamage(this.path, messageOf(error))
+  }
+
+  #isSound(): boolean {
+    try {
+      return findingOn(this.reading) === undefined
+    } catch (error) {
+      return !isCorruption(error)
+    }
+  }
+
+  commit(rows: readonly DurableWrite[]): Awaitable<void> {
+    return this.#afterPause(() => this.#redo.commit(() => this.#commit(rows), rows))
+  }
+
+  #commit(rows: readonly DurableWrite[]): void {
+    this.#write((writer) => {
+      this.#files.check()
+      writer.commit(rows)
+      const hasShrunk = this.#shrink()
+      if (writer.schemaWrites !== this.#schemaWrites) this.#reloadSchema()
+      const size = sizeOf(this.walFile)
+      this.#files.setWalSize(size)
+      this.#wal.afterCommit(size, hasShrunk)
+    })
+  }
+
+  /** Moving pages takes space in the WAL. During a shortage a later commit does it. */
+  #shrink(): boolean {
+    try {
+      return this.#shrinker.step()
+    } catch (error) {
+      if (!this.waits.mayPass(error)) throw error
+      this.#rollBack()
+      return false
+    }
+  }
+
+  /** A connection prepares statements for the old schema until it has read from the file. */
+  #reloadSchema(): void {
+    this.#schemaWrites = this.writer.schemaWrites
+    this.#reader.clearCache()
+    this.reading.exec('select 1 from _rxraft limit 0')
+  }
+
+  read<T>(use: (db: ReadonlyDatabase, guard: Guard) => T): T {
+    this.writer.checkSoleWriter()
+    return this.#reader.lend(use, this.#reader, undefined)
+  }
+
+  hash(): Promise<number> {
+    return hashDatabase(this.reading)
+  }
+
+  scan(share: number): Promise<number | string> {
+    return this.#scans.start(share)
+  }
+
+  /** The WAL is enough: SQLite syncs the main file before it overwrites a frame. */
+  async sync(): Promise<void> {
+    this.writer.checkSoleWriter()
+    await promisify((done) => backgroundFileSystem.datasync(this.walFile, done))
+    this.#files.check()
+  }
+
+  /** Needs no second copy on disk: while a read transaction is open, later commits only lengthen the WAL. */
+  async snapshot(): Promise<DurableSnapshot> {
+    try {
+      const { log, checkpointed } = await this.#wal.freeze()
+      const main = { fd: this.mainFile, size: sizeOf(this.mainFile) }
+      const frameBytes = frameBytesOf(this.writing)
+      // A reader of another program keeps newer frames out of the main file.
+      const walSize = log === checkpointed ? 0 : WAL_HEADER_BYTES + log * frameBytes
+      const { finding } = await this.#checkpointer.beginCheck()
+      const frozen = await this.waits.run(() => this.#beginRead())
+      const snapshot = snapshotOf(main, { fd: this.walFile, size: walSize }, () => {
+        frozen.close()
+        this.#wal.thaw()
+      })
+      return { ...snapshot, check: () => finding }
+    } catch (error) {
+      this.#wal.thaw()
+      throw error
+    }
+  }
+
+  #beginRead(): Connection {
+    const connection = this.driver.connect(this.path)
+    try {
+      connection.exec('begin; select 1 from _rxraft limit 0')
+      return connection
+    } catch (error) {
+      connection.close()
+      throw error
+    }
+  }
+
+  #checkpointHere(): Frames {
+    const [, log, checkpointed] = this.writing
+      .prepare('pragma wal_checkpoint(passive)')
+      .rows([])[0]!
+    return { log: Number(log), checkpointed: Number(checkpointed) }
+  }
+
+  async close(isReplaced = false): Promise<void> {
+    this.#closing.abort()
+    await this.#scans.close()
+    await this.#wal.close()
+    let rows: DurableRow[] | undefined
+    try {
+      this.writer.rollback()
+      this.writer.checkSoleWriter()
+      await this.#proofreader?.check(this.#checkpointHere())
+      // libsql closes a connection, and empties the WAL, only when its statements are garbage collected.
+      this.writing.exec('pragma busy_timeout = 0; pragma wal_checkpoint(truncate)')
+      rows = this.writer.rows()
+    } catch {
+      // After a foreign write or on a full disk the WAL stays, and the next start reads it.
+    }
+    this.reading.close()
+    this.writing.close()
+    this.writer.close()
+    noteUnlocked(this.driver.name, this.path)
+    await Promise.all([this.walFile, this.mainFile].map((fd) => nodeFileSystem.close(fd)))
+    // Without the record, the next start is like one after a crash.
+    if (rows !== undefined && !isReplaced) await recordClose(this.path, rows).catch(() => {})
+  }
+}
