@@ -33,7 +33,8 @@ async function shell(cwd: string, script: string, variables = {}): Promise<strin
 
 async function installed(): Promise<string> {
   const folder = mkdtempSync(join(root, 'app-'))
-  await shell(folder, INSTALL!.replace('PATH/TO/rxraft.tgz', (await packed()).path), {
+  const project = `npm init -y && npm install ${(await packed()).path} rxjs@7`
+  await shell(folder, `${project}\n${INSTALL}`, {
     NODE_EXTRA_CA_CERTS: process.env['REGISTRY_CA_CERTS'],
     npm_config_prefer_offline: 'true',
     npm_config_audit: 'false',

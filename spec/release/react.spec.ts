@@ -36,7 +36,7 @@ const shell = (script: string) => execute('bash', ['-ec', script], { cwd, env: E
 const read = (file: string) => readFileSync(join(cwd, file), 'utf8')
 
 beforeAll(async () => {
-  await shell(blockOf('install').replace('PATH/TO/rxraft.tgz', (await packed()).path))
+  await shell(`npm init -y && npm install ${(await packed()).path} rxjs@7\n${blockOf('install')}`)
 }, 600_000)
 beforeEach(async () => {
   await removeDirectory(join(cwd, 'data'))
