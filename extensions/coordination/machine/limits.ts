@@ -45,11 +45,13 @@ export function windowOf(
 }
 
 export function deleteLimit(tx: Transaction, { name, isPrefix }: Command<'deleteLimit'>): Portion {
-  const open = tx.tables.timers
-    .scan(isPrefix ? ['limit'] : ['limit', name])
-    .filter(({ subject }) => subject[1].startsWith(name))
-  // Each command reads all windows, so it takes a larger portion.
-  const deleted = open.sort((a, b) => a.number - b.number).slice(0, 10 * PORTION)
+  const { timers } = tx.tables
+  // Earlier rules read all windows to take the oldest, and so take a larger portion.
+  const [portion, most] = tx.hasFifthRules ? [PORTION, PORTION + 1] : [10 * PORTION, undefined]
+  const open = isPrefix
+    ? timers.scanNames(['limit'], name, most)
+    : timers.scan(['limit', name], most)
+  const deleted = open.sort((a, b) => a.number - b.number).slice(0, portion)
   for (const { subject } of deleted) closeWindow(tx, subject as WindowKey)
   return { count: deleted.length, hasMore: deleted.length < open.length }
 }

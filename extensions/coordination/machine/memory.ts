@@ -44,6 +44,8 @@ function compareKeys(a: Key, b: Key): number {
   return a.length - b.length
 }
 
+const hasPrefix = (key: Key, prefix: Key): boolean => prefix.every((part, i) => part === key[i])
+
 /** Shares its tree with the table that it was forked from, and copies the nodes that it changes. */
 class MemoryTable implements Table<unknown> {
   #tree = EMPTY_TREE
@@ -69,11 +71,26 @@ class MemoryTable implements Table<unknown> {
   }
 
   scan(prefix: Key, limit = Infinity, from = prefix): unknown[] {
+    return this.#takeWhile(from, limit, (key) => hasPrefix(key, prefix))
+  }
+
+  scanNames(
+    prefix: Key,
+    start: string,
+    limit = Infinity,
+    from: Key = [...prefix, start],
+  ): unknown[] {
+    const matches = (key: Key) =>
+      hasPrefix(key, prefix) && String(key[prefix.length]).startsWith(start)
+    return this.#takeWhile(from, limit, matches)
+  }
+
+  #takeWhile(from: Key, limit: number, matches: (key: Key) => boolean): unknown[] {
     const rows: unknown[] = []
     const last = this.#tree.maxKey()
     if (last === undefined || limit === 0 || compareKeys(from, last) > 0) return rows
     this.#tree.forRange(from, last, true, (key, row) =>
-      prefix.every((part, i) => part === key[i]) && rows.push(row) < limit ? undefined : STOP,
+      matches(key) && rows.push(row) < limit ? undefined : STOP,
     )
     return rows
   }

@@ -17,6 +17,8 @@ const codec = msgpack<unknown>()
 
 /** Sorts behind every character that begins a part of a key. */
 const END = '~'
+/** Sorts behind the rest of every name. */
+const END_OF_NAMES = '\u{10ffff}'.repeat(513)
 
 /** Each part shows where it ends. A letter for the number of digits makes numbers sort by size. */
 function encodePart(part: string | number): string {
@@ -73,6 +75,12 @@ class SqliteTable implements Table<unknown> {
     return this.db.all<Row>(this.sql.scan, ...range, limit).map(({ value }) => codec.decode(value))
   }
 
+  scanNames(prefix: Key, start: string, limit = -1, from?: Key): unknown[] {
+    const unclosed = this.#encode([...prefix, start]).slice(0, -1)
+    const range = [from ? this.#encode(from) : unclosed, unclosed + END_OF_NAMES]
+    return this.db.all<Row>(this.sql.scan, ...range, limit).map(({ value }) => codec.decode(value))
+  }
+
   page(prefix: Key, limit: number, offset: number, isFromEnd: boolean): unknown[] {
     const [sql, from] = [isFromEnd ? this.sql.pageFromEnd : this.sql.page, this.#encode(prefix)]
     const rows = this.db.all<Row>(sql, from, from + END, limit, offset)
@@ -106,6 +114,7 @@ function addTables(db: Database): Tables {
 const EMPTY: Table<unknown> = {
   get: () => undefined,
   scan: () => [],
+  scanNames: () => [],
   page: () => [],
   set() {},
   delete() {},

@@ -16,7 +16,7 @@ import type {
 } from '../protocol.ts'
 import type { Gap } from './gaps.ts'
 
-/** Numbers are whole, from 0 on, and sort by size. No rule depends on the order of strings. */
+/** Numbers are whole, from 0 on, and sort by size. The order of strings differs between the stores, and decides only which portion of a large task comes first. */
 export type Key = readonly (string | number)[]
 
 /** A sorted map of immutable rows. The rules need no more, so they run in memory and on SQLite. */
@@ -28,6 +28,8 @@ export interface Table<V> {
   scan(prefix: Key, limit?: number, from?: Key): V[]
   /** Like `scan` where numbers follow the prefix, but skips rows without reading them, and can count from the end. */
   page(prefix: Key, limit: number, offset: number, isFromEnd: boolean): V[]
+  /** Like `scan` where a name follows the prefix, for the names that begin with `start`. `from` must have such a name. */
+  scanNames(prefix: Key, start: string, limit?: number, from?: Key): V[]
 }
 
 /** The row of each table, with its key. Snapshots and databases store these names and fields. Version 0.2 has no optional ones. */

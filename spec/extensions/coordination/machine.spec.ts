@@ -117,6 +117,7 @@ describe('the machine of coordination', () => {
         return {
           get: (key) => (rows.push(key), table.get(key)),
           scan: (prefix, limit) => table.scan(prefix, limit).filter((row) => rows.push(row)),
+          scanNames: (...range) => table.scanNames(...range).filter((row) => rows.push(row)),
           page: (...range) => table.page(...range).filter((row) => rows.push(row)),
           set: (key, row) => table.set(key, row),
           delete: (key) => table.delete(key),
