@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util'
+import { PAGE_CASES } from './pages/cases.ts'
 import type { Effort, Suite } from './suite.ts'
 import { suites } from './suites/index.ts'
 
@@ -7,6 +8,8 @@ const names = (isIncluded: (suite: Suite) => boolean): string =>
     .filter(isIncluded)
     .map(({ name }) => name)
     .join(', ')
+
+const CASES = PAGE_CASES.map(({ name }) => name)
 
 export const USAGE = `npm run bench -- [SUITE…] [options]
 
@@ -21,6 +24,8 @@ export const USAGE = `npm run bench -- [SUITE…] [options]
   --bytes N[,N…]  sizes of the values that these clients write (default 64,4096)
   --megabytes N[,N…]  sizes of the large databases of \`machine\` (default 100,2000)
   --jobs N[,N…]   numbers of jobs of \`backlog\` (default 100000,1000000)
+  --pages N[,N…]  numbers of open pages of \`pages\` (default 4000,10000)
+  --cases NAME[,NAME…]  cases of \`pages\` (default ${CASES.join()})
   --schedules N   number of stored schedules of \`schedules\` (default 100000)
   --rows N[,N…]   numbers of rows of \`application\`, \`table\` and \`table-restart\` (default 1000,100000,1000000)
   --entries N     number of commands of \`flat\` (default 10000000)
@@ -55,6 +60,8 @@ export function parse(args: string[]): Options | undefined {
       bytes: { type: 'string' },
       megabytes: { type: 'string' },
       jobs: { type: 'string' },
+      pages: { type: 'string' },
+      cases: { type: 'string' },
       schedules: { type: 'string' },
       rows: { type: 'string', default: '1000,100000,1000000' },
       entries: { type: 'string', default: '10000000' },
@@ -83,6 +90,8 @@ export function parse(args: string[]): Options | undefined {
     bytes: wholeNumbers('--bytes', values.bytes ?? (values.quick ? '64' : '64,4096')),
     megabytes: wholeNumbers('--megabytes', values.megabytes ?? (values.quick ? '20' : '100,2000')),
     jobs: wholeNumbers('--jobs', values.jobs ?? (values.quick ? '10000' : '100000,1000000')),
+    pages: wholeNumbers('--pages', values.pages ?? (values.quick ? '200' : '4000,10000')),
+    cases: values.cases?.split(',').map(caseNamed) ?? CASES,
     schedules: wholeNumber('--schedules', values.schedules ?? (values.quick ? '1000' : '100000')),
     rows: wholeNumbers('--rows', values.rows),
     entries: wholeNumber('--entries', values.entries),
@@ -115,6 +124,11 @@ function suiteNamed(name: string): Suite {
   throw new Error(
     `unknown suite "${name}": expected one of ${suites.map((suite) => suite.name).join(', ')}`,
   )
+}
+
+function caseNamed(name: string): string {
+  if (CASES.includes(name)) return name
+  throw new Error(`unknown case "${name}": expected one of ${CASES.join(', ')}`)
 }
 
 function positiveNumber(option: string, given: string | undefined, preset: number): number {

@@ -37,6 +37,10 @@ export interface Effort {
   readonly megabytes: readonly number[]
   /** Numbers of jobs of `backlog`. */
   readonly jobs: readonly number[]
+  /** Numbers of open pages of `pages`. */
+  readonly pages: readonly number[]
+  /** Names of the cases of `pages`. */
+  readonly cases: readonly string[]
   /** Number of stored schedules of `schedules`. */
   readonly schedules: number
   /** Numbers of rows of `application`, `table` and `table-restart`. */

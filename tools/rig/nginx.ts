@@ -13,6 +13,8 @@ export interface NginxOptions {
   readonly tls?: { readonly cert: string | Uint8Array; readonly key: string | Uint8Array }
   /** The lines in `location /`. Default: `WEB_SOCKET_LINES` and `FURTHER_LINES`. */
   readonly location?: string
+  /** The most sockets, of which a visitor takes two. Default: 1024. */
+  readonly connections?: number
 }
 
 /** The least that passes WebSockets on. */
@@ -88,7 +90,7 @@ export class Nginx {
       pid nginx.pid;
       error_log stderr notice;
       worker_shutdown_timeout 100ms;
-      events { worker_connections 1024; }
+      events { worker_connections ${this.options.connections ?? 1024}; }
       http {
         access_log off;
         ${temporary.map((name) => `${name}_temp_path ${name};`).join(' ')}

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 
 /** Installs libraries beside the data of the benchmarks, so that the project need not depend on them. */
 export function installLibraries(directory: string, libraries: readonly string[]): void {
-  const marker = join(directory, libraries.join('+'))
+  const marker = join(directory, libraries.join('+').replaceAll('/', '-'))
   if (existsSync(marker)) return
   mkdirSync(directory, { recursive: true })
   const flags = ['--prefix', directory, '--ignore-scripts', '--prefer-offline', '--no-audit']

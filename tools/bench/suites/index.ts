@@ -17,9 +17,9 @@ import { http } from './http.ts'
 import { idle } from './idle.ts'
 import { jobs } from './jobs.ts'
 import { largeValues } from './largeValues.ts'
-import { liveQueries } from './liveQueries.ts'
 import { machine } from './machine.ts'
 import { metrics } from './metrics.ts'
+import { pages } from './pages.ts'
 import { replicas } from './replicas.ts'
 import { restart } from './restart.ts'
 import { schedules } from './schedules.ts'
@@ -82,7 +82,7 @@ export const suites: readonly Suite[] = [
   restart,
   streams,
   subscriber,
-  liveQueries,
+  pages,
   idle,
   metrics,
   http,
