@@ -49,9 +49,9 @@ const CLIENT_VALUES = [
 ]
 
 /** The folders of `lib/protocol/` that can wait, and the only files of the protocol and the loop that import them. */
-export const TOPICS = ['clock', 'comparison', 'leadership', 'membership', 'requests', 'snapshots']
+export const FEATURES = ['clock', 'comparison', 'leadership', 'membership', 'requests', 'snapshots']
 export const PLUGS = ['step.ts', 'receiveNote.ts', 'endTurn.ts']
-const IN_TOPICS = TOPICS.map((topic) => `./lib/protocol/${topic}/*`)
+const IN_FEATURES = FEATURES.map((feature) => `./lib/protocol/${feature}/*`)
 
 /** The layers of `node/`, from the top down. None imports from one above it. */
 const NODE = [
@@ -174,16 +174,16 @@ export const layers = [
   imports(['tools/'], ['*', './*'], { refuse: ['./spec/*'] }),
   imports(['tools/rig/'], ['*', './*'], { refuse: ['./spec/*', './tools/bench/*'] }),
   imports(['lib/'], [...RX, './lib/*']),
-  imports(['lib/protocol/'], ['./lib/protocol/*.ts'], { refuse: IN_TOPICS }),
+  imports(['lib/protocol/'], ['./lib/protocol/*.ts'], { refuse: IN_FEATURES }),
   imports(
     [
-      ...TOPICS.map((topic) => `lib/protocol/${topic}/`),
+      ...FEATURES.map((feature) => `lib/protocol/${feature}/`),
       ...PLUGS.map((file) => `lib/protocol/${file}`),
     ],
     ['./lib/protocol/*.ts'],
   ),
   imports(['operators/'], [...RX, './lib/*', './operators/*']),
-  imports(['operators/engine/'], [...RX, './lib/*', './operators/*'], { refuse: IN_TOPICS }),
+  imports(['operators/engine/'], [...RX, './lib/*', './operators/*'], { refuse: IN_FEATURES }),
   imports(['node/'], [...RX, ...BASE]),
   ...NODE.map((layer, i) => {
     const above = NODE.slice(0, i).flat()

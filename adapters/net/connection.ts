@@ -8,7 +8,7 @@ import { FrameReader, frame, type Frame, malformed, type Malformed } from './fra
 const UNAUTHENTICATED_FRAME_LIMIT = 64 * 1024
 
 /** Milliseconds for the other end to read why it is refused. */
-const CLOSE_GRACE_MS = 1_000
+const CLOSE_TIMEOUT_MS = 1_000
 
 /** The part of a socket that is used. Sockets of `node:net` have it. */
 export interface SocketLike {
@@ -130,7 +130,7 @@ export class Connection {
   end(reason: ConnectionFailure): void {
     if (!this.isOpen) return
     this.#finish(reason)
-    this.socket.setTimeout(CLOSE_GRACE_MS, () => this.socket.destroy())
+    this.socket.setTimeout(CLOSE_TIMEOUT_MS, () => this.socket.destroy())
     this.socket.destroySoon()
   }
 

@@ -13,7 +13,7 @@ import {
 } from 'rxjs'
 
 /** Milliseconds that a known name waits for its lookup, so that a working resolver has the last word. */
-const GRACE_MS = 100
+const LOOKUP_WAIT_MS = 100
 
 const MAX_NAMES = 1_024
 
@@ -65,12 +65,12 @@ export class KnownNames {
     const known = this.#known.get(host)
     const { startedAt, found$ } = this.#refresh(host, options)
     if (known === undefined) return found$
-    const left = Math.max(0, startedAt + GRACE_MS - scheduler.now())
+    const left = Math.max(0, startedAt + LOOKUP_WAIT_MS - scheduler.now())
     return race(
       found$.pipe(
         catchError((error: unknown) => (isGone(error) ? throwError(() => error) : of(known))),
       ),
-      timer(Math.min(left, GRACE_MS), scheduler).pipe(map(() => known)),
+      timer(Math.min(left, LOOKUP_WAIT_MS), scheduler).pipe(map(() => known)),
     )
   }
 

@@ -13,7 +13,7 @@ import { Producer } from './client/producer.ts'
 import { createTurns } from './client/quarantine.ts'
 import { createQueue, type Queue } from './client/queue.ts'
 import { createSchedule, type Schedule, type ScheduleOptions } from './client/schedule.ts'
-import { Session } from './client/session.ts'
+import { ClaimSession } from './client/session.ts'
 import { createShared, type Shared } from './client/shared.ts'
 import type { JobTracer } from './client/tracer.ts'
 import type { QueueContext } from './client/workTypes.ts'
@@ -113,7 +113,7 @@ export function coordinate(
   const { label = cluster.label } = options
   // Only the second rules keep the trace of a job.
   const link = new Link(cluster, timeout, tracer ? RULES.second : RULES.first)
-  const session = new Session(link, { ...options, label, grace })
+  const session = new ClaimSession(link, { ...options, label, grace })
   const coordinator = createCoordinator({
     link,
     session,

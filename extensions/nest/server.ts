@@ -36,7 +36,7 @@ export const combinedOf = (machine: object): Combined | undefined =>
 const isDurable = (machine: object | undefined): boolean =>
   typeof machine === 'object' && 'open' in machine && !('initial' in machine)
 
-/** Does not wait for a cluster, because the probes must answer while it forms. */
+/** Does not wait for a cluster, because the health checks must answer while it forms. */
 export async function startServer(
   root: RaftModuleOptions | undefined,
   test: RaftTestOptions | undefined,

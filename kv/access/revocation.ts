@@ -2,7 +2,7 @@ import type { EventEmitter } from 'node:events'
 import type { IncomingMessage, Server } from 'node:http'
 import { tap, type Observable } from 'rxjs'
 import { targetOf } from '../../extensions/admin/http/requests.ts'
-import { grantedTo, type Guard } from '../../extensions/admin/access/guard.ts'
+import { grantedTo, type AccessGuard } from '../../extensions/admin/access/guard.ts'
 import { isAllowed, type Right } from '../../extensions/admin/access/rights.ts'
 
 /** Requests in progress that may last long, such as watches. */
@@ -47,7 +47,7 @@ export function trackRequests(
 /** Ends requests to the HTTP API whose clients have lost rights. */
 export function revokeRequests(
   server: Server,
-  guard: Guard,
+  guard: AccessGuard,
   changed$: Observable<unknown>,
 ): Observable<unknown> {
   const check = (request: IncomingMessage) => guard(request, targetOf(request.url ?? '/'))

@@ -11,7 +11,7 @@ import {
   ADMIN,
   createGuard,
   isLocal,
-  type Guard,
+  type AccessGuard,
   type Identify,
 } from '../../extensions/admin/access/guard.ts'
 import { pageRules } from '../access/ownNames.ts'
@@ -61,7 +61,7 @@ export function serveStoreClients(
     needsSecret(request) ? { ...ADMIN, hasToken: true } : entrance.identify(request)
   const guard = createGuard(identify, pageRules(node, options))
   const isGuarded = secret !== undefined || entrance.access.warning === undefined
-  const { checkRequest, end$ } = admission(guard, isGuarded, entrance.changed$)
+  const { checkRequest, end$ } = loginCheck(guard, isGuarded, entrance.changed$)
   const { gate, limits } = options
   const lackOf = missingRightBy(identify)
   const checks = new LeaderChecks({ node, gate, limits, credentials: entrance.credentials })
@@ -90,7 +90,7 @@ export function serveStoreClients(
 /**
  * Admits WebSocket clients that the guard allows, and disconnects them when they lose rights.
  */
-function admission(guard: Guard, isGuarded: boolean, changed$: Observable<unknown>) {
+function loginCheck(guard: AccessGuard, isGuarded: boolean, changed$: Observable<unknown>) {
   const check = (request: IncomingMessage) => guard(request, targetOf(WEBSOCKET_PATH))
   const faultOf = (request: IncomingMessage): string | undefined => {
     if (!isGuarded && !isLocal(request.socket))

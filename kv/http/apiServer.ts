@@ -1,7 +1,7 @@
 import { STATUS_CODES, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { shareWithPage } from '../../extensions/admin/access/memberPages.ts'
-import { Admission } from './admission.ts'
+import { ConnectionLimit } from './connectionLimit.ts'
 import { connectionEvent, httpServer } from '../../extensions/admin/http/httpServer.ts'
 import { problem, send } from '../../extensions/admin/http/replies.ts'
 import { respond, type Router } from '../../extensions/admin/http/respond.ts'
@@ -20,9 +20,9 @@ export interface ApiServerOptions extends Router {
  */
 export function createApiServer(service: ApiServerOptions): Server {
   const server = httpServer(service.httpTls, isWebClient)
-  const admission = new Admission(server, service.mayConnect ?? (() => true))
+  const connectionLimit = new ConnectionLimit(server, service.mayConnect ?? (() => true))
   server.on('request', (request, response) => {
-    const refusal = request.url === HEALTH ? undefined : admission.refusalOf(request.socket)
+    const refusal = request.url === HEALTH ? undefined : connectionLimit.refusalOf(request.socket)
     if (refusal !== undefined) return send(response, refusal)
     const { origin } = request.headers
     if (origin !== undefined && service.isMemberPage?.(origin) && shareWithPage(request, response))

@@ -1,7 +1,7 @@
 import { Observable, type OperatorFunction, type SchedulerLike, type Subscription } from 'rxjs'
 
 /** An async function may return an Observable, whose caller then subscribes. */
-const GRACE_MS = 1_000
+const WARN_AFTER_MS = 1_000
 
 /** Warns once for each member whose cold Observable is awaited, and never subscribed. */
 export class AwaitWatch {
@@ -26,13 +26,13 @@ export class AwaitWatch {
       if (!this.#warned.has(message)) this.warn(message)
       this.#warned.add(message)
     }
-    const waiting = this.scheduler.schedule(warn, GRACE_MS)
+    const waiting = this.scheduler.schedule(warn, WARN_AFTER_MS)
     this.#suspects.add(warn)
     waiting.add(() => this.#suspects.delete(warn))
     return waiting
   }
 
-  /** A short program ends before the time of grace does. */
+  /** A short program ends before the warning is due. */
   stop(): void {
     for (const warn of this.#suspects) warn()
   }

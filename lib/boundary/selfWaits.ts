@@ -11,7 +11,7 @@ export interface Handler {
 }
 
 /** A handler that only seems to wait, because it has begun an async function that does, may still end in this time. */
-const GRACE_MS = 1_000
+const DEADLOCK_AFTER_MS = 1_000
 
 /** The handlers in whose asynchronous context code runs, such as a lock's within a job's. */
 type Context = readonly (readonly [owner: SelfWaits, handler: Handler])[]
@@ -43,7 +43,7 @@ export class SelfWaits {
     return WatchedPromise.of(stopping, () => {
       for (const [owner, handler] of contexts?.getStore() ?? []) {
         if (owner !== this || !handler.isRunning) continue
-        const timer = this.scheduler.schedule(() => this.#giveUp(call, handler), GRACE_MS)
+        const timer = this.scheduler.schedule(() => this.#giveUp(call, handler), DEADLOCK_AFTER_MS)
         const cancel = (): void => timer.unsubscribe()
         void stopping.then(cancel, cancel)
       }

@@ -29,13 +29,13 @@ import type { Identity, Index, Millis, NodeId, ProtocolConfig } from './types.ts
  */
 
 /** What a server accepts from the sender of a message: everything, only a higher term, or nothing. */
-export type Admission = 'all' | 'term' | 'nothing'
+export type Acceptance = 'all' | 'term' | 'nothing'
 
 /** A server without contact to its own cluster stops after the leader of another one has claimed it for so long. */
 const OUTSIDE_TIMEOUT: Millis = 1000
 
 /** Decides by the sender's identity what this server accepts from a message (rules 3 and 5 to 7). */
-export function admit(turn: Turn, envelope: Envelope): readonly [Turn, Admission] {
+export function admit(turn: Turn, envelope: Envelope): readonly [Turn, Acceptance] {
   const { identity, from, message } = envelope
   const { config, cluster } = turn.state
   // Servers of earlier versions send no identity.
@@ -53,7 +53,7 @@ function admitOther(
   from: NodeId,
   identity: Identity,
   message: Message,
-): readonly [Turn, Admission] {
+): readonly [Turn, Acceptance] {
   if (identity.isConfirmed) return [noteOtherCluster(turn, from, identity, message), 'nothing']
   if (message.type === 'vote') return [turn, 'all']
   // A leader may be unable to reach a server with a higher term. It learns the term from the server's reply.
@@ -67,7 +67,7 @@ function admitLeader(
   from: NodeId,
   identity: Identity,
   message: Message,
-): readonly [Turn, Admission] {
+): readonly [Turn, Acceptance] {
   const { state } = turn
   const { id } = state.cluster.identity
   const leader = message.term === state.term ? leaderOf(state) : undefined

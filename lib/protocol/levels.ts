@@ -5,7 +5,7 @@
 
 /** The level from which each rule or format counts. All changes between two releases share one level. */
 const LEVELS = {
-  // Release 101af34.
+  // Release "0.2 with replicas".
   stamps: 1,
   hashesInUpgrades: 1,
   // Release 0.3.

@@ -215,8 +215,8 @@ function handleSaved(turn: Turn, { sequence, term }: Saved): Turn {
 function receive(before: Turn, envelope: Envelope): Turn {
   const { from, to, message } = envelope
   if (to !== before.state.config.id || from === to) return drop(before)
-  const [turn, admission] = admit(before, envelope)
-  if (admission === 'nothing') return turn
+  const [turn, acceptance] = admit(before, envelope)
+  if (acceptance === 'nothing') return turn
   const { state } = turn
   const isExpected =
     isMember(state.configurations, from) || mayComeFromNonMember(message) || isLeader(state, from)
@@ -224,7 +224,7 @@ function receive(before: Turn, envelope: Envelope): Turn {
   if (isNote(message) && readNote(message)?.type === 'membership')
     return answerMembership(turn, from)
   if (!isExpected || !isValidMessage(message, state)) return drop(turn)
-  return admission === 'term' ? checkTermOnly(turn, from, message) : checkTerm(turn, from, message)
+  return acceptance === 'term' ? checkTermOnly(turn, from, message) : checkTerm(turn, from, message)
 }
 
 const drop = (turn: Turn): Turn => update(turn, { invalidMessages: turn.state.invalidMessages + 1 })

@@ -118,7 +118,7 @@ export interface DurableMachine<C, R, Q = never, A = never> {
    */
   readonly versionHashes?: readonly string[]
   /**
-   * The `versionHashes` that release 101af34 gave the same code. Where one differs, the machine can still run that
+   * The `versionHashes` that release "0.2 with replicas" gave the same code. Where one differs, the machine can still run that
    * upgrade as it ran there, and does so for an entry with `isFormer`. Read after `open`.
    */
   readonly formerHashes?: readonly string[]

@@ -413,7 +413,7 @@ export interface RaftNode<C, R, Q = never, A = never, S = unknown> extends NodeS
   upgrade(version?: number, options?: UpgradeOptions): Observable<number>
   /**
    * Raises the level of a cluster that an earlier release of rxraft began, which switches on later rules. A new cluster
-   * has the highest level already. Level 1 keeps out release 0.2 for good, 2 also 101af34, and 3 also 0.3. Default: 1.
+   * has the highest level already. Releases that lack the level can never run in the cluster again. Default: 1.
    * Waits until every member has the level, and emits when this server has applied it. See docs/operate/upgrades.md#seals.
    *
    * Cold, and asking again is safe. Works on any server. Errors with `NotConnected`, `Stopped`.

@@ -17,17 +17,17 @@ import { feedBack } from './loop.ts'
 import type { EngineSettings } from '../../lib/options/settings.ts'
 import { persist } from './effects/persist.ts'
 import { quorumTimer } from './effects/quorumTimer.ts'
-import { Steps, type Topic } from './topics.ts'
+import { Steps, type Concern } from './concerns.ts'
 import { withClock } from './wallClock.ts'
 
 /** Carries out its part of the steps that concern it. What it emits goes into the next step. */
 export type Effect = (steps: Steps) => Observable<Event>
 
-/** The effect that runs an operator on the steps of a topic. */
+/** The effect that runs an operator on the steps of a concern. */
 export const on =
-  (topic: Topic, operator: OperatorFunction<Step, Event>): Effect =>
+  (concern: Concern, operator: OperatorFunction<Step, Event>): Effect =>
   (steps) =>
-    operator(steps.about(topic))
+    operator(steps.about(concern))
 
 /** What a node adds to the protocol. The order of each list decides the order of its events. */
 export interface Parts {

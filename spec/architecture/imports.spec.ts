@@ -11,10 +11,10 @@ const eslint = new ESLint({
 })
 
 const url = new URL('../../eslint.layers.js', import.meta.url).href
-const { EXCEPTIONS, TOPICS, PLUGS, layers } = (await import(url)) as {
+const { EXCEPTIONS, FEATURES, PLUGS, layers } = (await import(url)) as {
   layers: Linter.Config[]
   EXCEPTIONS: Record<string, string[]>
-  TOPICS: string[]
+  FEATURES: string[]
   PLUGS: string[]
 }
 
@@ -28,15 +28,15 @@ describe('the layers of the project', () => {
     expect(await violations(`${folder}/a/b.ts`, `import 'rxraft/dist'`)).toHaveLength(1)
   })
 
-  it('the reading list has all of lib that cannot wait, and says where the topics are plugged in', () => {
+  it('the reading list has all of lib that cannot wait, and says where the features are plugged in', () => {
     const page = readFileSync('docs/internals/architecture.md', 'utf8')
     const [list, later] = page.split(/^##+ (?:What can wait|A node is a loop)$/m)
     const namedIn = (text = ''): Set<string | undefined> =>
       new Set([...text.matchAll(/`lib\/protocol\/([\w.]+)\/?`/g)].map(([, name]) => name))
     expect(namedIn(list)).toEqual(
-      new Set(readdirSync('lib/protocol').filter((it) => !TOPICS.includes(it))),
+      new Set(readdirSync('lib/protocol').filter((it) => !FEATURES.includes(it))),
     )
-    expect(namedIn(later)).toEqual(new Set([...TOPICS, ...PLUGS]))
+    expect(namedIn(later)).toEqual(new Set([...FEATURES, ...PLUGS]))
   })
 
   it('every exception to the rules is still needed', async () => {

@@ -93,7 +93,7 @@ export class Heartbeat {
     })
   }
 
-  /** The number warns the server that a close may come from a living client that has given up on it. */
+  /** Sends the count of unanswered pings. A client with several may close the connection itself, which the server must not take for a crash. */
   #ping(missed = this.#missed): void {
     if (this.#phase === 'watching') this.#phase = 'pinged'
     this.#awaitsPong = true

@@ -9,7 +9,7 @@ const WRITES = 'raft/writes'
 const DIGITS = 16
 
 /** Guards each use of a database. */
-type Guard = (store: KeyValueStore) => Promise<KeyValueStore>
+type GuardStore = (store: KeyValueStore) => Promise<KeyValueStore>
 
 /**
  * LevelDB opens without an error if its journal is emptied or cut short. So a key counts the writes, and a file beside
@@ -18,7 +18,7 @@ type Guard = (store: KeyValueStore) => Promise<KeyValueStore>
  * Throws `StorageError` for a directory of `file()`, whose segments LevelDB would delete as old journals. In a browser,
  * or for a database without files, the guard does nothing.
  */
-export function guardDirectory(directory: string | undefined, prefix: string): Guard {
+export function guardDirectory(directory: string | undefined, prefix: string): GuardStore {
   if (!hasFiles() || directory === undefined) return (store) => Promise.resolve(store)
   const list = (): string[] =>
     askHere<{ isDirectory(): boolean } | undefined>('stat', directory, {

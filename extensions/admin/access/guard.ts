@@ -10,7 +10,7 @@ import { missingRight, needOf, type Need, type Right } from './rights.ts'
  * may have sent it. Returns the rights of the client, or `undefined` if everybody may send the
  * request.
  */
-export type Guard = (request: IncomingMessage, target: Target) => Right | undefined
+export type AccessGuard = (request: IncomingMessage, target: Target) => Right | undefined
 
 /** Finds the rights of the client that sent a request. Throws `Refusal` if it is unknown. */
 export type Identify = (request: IncomingMessage) => Visitor
@@ -28,7 +28,7 @@ const NO_PAGES: PageRules = { origins: [], isOwnName: () => false }
  * Creates the guard of the HTTP port. By default all clients may do everything, but pages of other
  * web sites may do nothing.
  */
-export function createGuard(identify: Identify = () => ADMIN, rules = NO_PAGES): Guard {
+export function createGuard(identify: Identify = () => ADMIN, rules = NO_PAGES): AccessGuard {
   return (request, target) => {
     const need = needOf(request.method ?? 'GET', target)
     if (need === undefined) return undefined

@@ -4,7 +4,7 @@ import { listedMembers } from '../memberList.ts'
 import type { AnyNode } from '../anyNode.ts'
 
 /** Milliseconds that the dashboard of a removed server goes on working: the operator may have removed it there. */
-const GRACE_PERIOD = 15 * 60_000
+const KEEP_MS = 15 * 60_000
 
 /** HTTP origins of the members. */
 export const originsOf = (members: Members): string[] =>
@@ -16,7 +16,7 @@ export const originsOf = (members: Members): string[] =>
 export function memberPages(node: Pick<AnyNode, 'members$'>): (origin: string) => boolean {
   const deadlines = new Map<string, number>()
   const next = (members: Members): void => {
-    const end = performance.now() + GRACE_PERIOD
+    const end = performance.now() + KEEP_MS
     for (const [origin, deadline] of deadlines) deadlines.set(origin, Math.min(deadline, end))
     for (const origin of originsOf(members)) {
       deadlines.set(origin, Infinity).set(origin.replace('//127.0.0.1:', '//localhost:'), Infinity)

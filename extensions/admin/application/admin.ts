@@ -21,7 +21,7 @@ export interface Admin {
 }
 
 /**
- * Serves the dashboard, the probes, the metrics and the API of the command line for a node.
+ * Serves the dashboard, the health checks, the metrics and the API of the command line for a node.
  *
  * ```ts
  * app.use('/raft', admin(node, { token }))

@@ -7,11 +7,11 @@ import { nameOf, targetOf } from '../http/requests.ts'
 import { respond } from '../http/respond.ts'
 import { findRoute, hasRoute, routesOf, type Routes } from '../http/routes.ts'
 import type { NodeRouter } from './routers.ts'
-import { PROBES } from './tokenGuard.ts'
+import { HEALTH_CHECKS } from './tokenGuard.ts'
 
 /** Paths at which each server has its own answer. The others concern the whole cluster. */
 const PER_SERVER = [
-  ...PROBES,
+  ...HEALTH_CHECKS,
   '/status',
   '/metrics',
   '/backup',
@@ -54,7 +54,7 @@ export const pathOf = (url: string): string => url.split('?')[0]!
 
 function relayTo(router: NodeRouter, member: string, path: string): Routes {
   const relay = async ({ node, routes, isMember, forwarder }: NodeRouter, call: RequestContext) => {
-    // Strangers may probe this server, but must not make it ask others.
+    // Strangers may check the health of this server, but must not make it ask others.
     router.guard(call.request, targetOf('/status'))
     const id = nameOf(member)
     if (id === node.id) return findRoute(routes, call.request.method!, path).handler(call)

@@ -1,7 +1,7 @@
 import { getHeapStatistics } from 'node:v8'
 import { share, Subscription, takeUntil, type Observable } from 'rxjs'
 import { boundaryOf } from 'rxraft/internal'
-import type { Guard } from '../access/guard.ts'
+import type { AccessGuard } from '../access/guard.ts'
 import type { AnyNode } from '../anyNode.ts'
 import { latestOf } from '../currentStatus.ts'
 import { Forwarder } from '../http/forwarding.ts'
@@ -21,7 +21,7 @@ import { jobMetrics } from '../coordination/metrics.ts'
 
 /** Answers the requests to one node. */
 export interface NodeRouter extends Router {
-  readonly guard: Guard
+  readonly guard: AccessGuard
   readonly forwarder: Forwarder
   readonly isMember: (id: string) => boolean
 }
@@ -29,7 +29,7 @@ export interface NodeRouter extends Router {
 /** A node has one recording and one end for its tunnels, however many handlers serve it. */
 const routers = new WeakMap<object, Omit<NodeRouter, 'guard'>>()
 
-export function routerOf(node: AnyNode, guard: Guard, directory?: string): NodeRouter {
+export function routerOf(node: AnyNode, guard: AccessGuard, directory?: string): NodeRouter {
   if (!routers.has(node.tools)) routers.set(node.tools, start(passive(node), directory))
   return { ...routers.get(node.tools)!, guard }
 }
@@ -102,7 +102,7 @@ function passive(node: AnyNode): AnyNode {
   return {
     ...node,
     ...inner,
-    // Coordination knows a node by this stream.
+    // Not wrapped: `serveCoordination` uses this object as the key of its one server for each node.
     commits$: node.commits$,
     // Five parts read it, and each subscription would cost time in every step.
     trace$: untilEnd(inner.trace$).pipe(share()),

@@ -1,25 +1,29 @@
 import { ConfigError } from 'rxraft'
 import { rightOfToken, type Entry } from '../access/accessList.ts'
-import type { Guard } from '../access/guard.ts'
+import type { AccessGuard } from '../access/guard.ts'
 import { missingRight, needOf, type Role } from '../access/rights.ts'
 import { hashToken } from '../access/tokens.ts'
 import { refuse } from '../http/replies.ts'
 import type { AdminOptions } from './options.ts'
 
-export const PROBES = ['/healthz', '/readyz']
+export const HEALTH_CHECKS = ['/healthz', '/readyz']
 
 /**
  * Admits tokens alone. Browsers never add one by themselves, so pages of other web sites need no
  * check, and a proxy may change any host name.
  */
-export function tokenGuard({ token, readToken }: AdminOptions): Guard {
+export function tokenGuard({ token, readToken }: AdminOptions): AccessGuard {
   const entries = [
     ...entriesOf('token', token, 'admin'),
     ...entriesOf('readToken', readToken, 'read'),
   ]
   return ({ method = 'GET', headers }, target) => {
-    if (entries.length === 0 && !PROBES.includes(target.path))
-      throw refuse(403, 'forbidden', 'only the probes are open: give admin() the option `token`')
+    if (entries.length === 0 && !HEALTH_CHECKS.includes(target.path))
+      throw refuse(
+        403,
+        'forbidden',
+        'only the health checks are open: give admin() the option `token`',
+      )
     const need = needOf(method, target)
     if (need === undefined) return undefined
     const shown = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1]

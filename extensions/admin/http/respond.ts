@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { NoState, type NodeId } from 'rxraft'
-import { createGuard, type Guard } from '../access/guard.ts'
+import { createGuard, type AccessGuard } from '../access/guard.ts'
 import { Body } from './body.ts'
 import { isRead, mayForward, type Forwarder } from './forwarding.ts'
 import { checkWriteParameters } from './parameters.ts'
@@ -15,7 +15,7 @@ export interface Router {
   readonly node: AnyNode
   readonly routes: Routes
   /** Checks the rights of a client. Default: only pages of other web sites are refused. */
-  readonly guard?: Guard
+  readonly guard?: AccessGuard
   /** Forwards requests to the leader. Default: redirect clients to it. */
   readonly forwarder?: Forwarder
   /** Whether to admit a new connection. Default: always. */

@@ -66,7 +66,7 @@ function health({ node }: StatusServices): HttpReply {
   return json(200, { ok: true })
 }
 
-/** Milliseconds to apply what was committed before a probe. A busy database always has such entries. */
+/** Milliseconds to apply what was committed before a health check. A busy database always has such entries. */
 const APPLY_TIMEOUT = 500
 
 /** The status once the machine has applied this much, or after the timeout. */

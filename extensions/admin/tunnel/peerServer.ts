@@ -1,5 +1,5 @@
 import { createServer, type Server } from 'node:http'
-import type { Guard } from '../access/guard.ts'
+import type { AccessGuard } from '../access/guard.ts'
 import { missingRight, needOf, ROLES } from '../access/rights.ts'
 import { refuse, send } from '../http/replies.ts'
 import { respond, type Router } from '../http/respond.ts'
@@ -22,7 +22,7 @@ export function peerServer(services: Pick<Router, 'node' | 'routes'>): Server {
 }
 
 /** Without a role, the member asks for itself, or is of an earlier version and has checked its client. */
-const byCallerRole: Guard = ({ method = 'GET', headers }, target) => {
+const byCallerRole: AccessGuard = ({ method = 'GET', headers }, target) => {
   const named = headers[CALLER_ROLE] ?? 'admin'
   const right = { role: ROLES.find((role) => role === named) ?? 'read' }
   const need = needOf(method, target)

@@ -9,7 +9,7 @@ import type { Link } from './link.ts'
 import type { Held } from './lock.ts'
 import { warnOnce } from './options.ts'
 import { Run } from './run.ts'
-import type { ClaimObserver, Session } from './session.ts'
+import type { ClaimObserver, ClaimSession } from './session.ts'
 import type { JobTracer } from './tracer.ts'
 import { decodeValue, encodeValue } from './values.ts'
 
@@ -35,7 +35,7 @@ export interface Job<T> extends Held {
 
 export interface AttemptOwner<T, R> {
   readonly link: Link
-  readonly session: Session
+  readonly session: ClaimSession
   readonly inContext: InContext
   readonly tracer: JobTracer | undefined
   readonly name: string

@@ -18,7 +18,7 @@ import { captureContext, inSubscriberContext } from './context.ts'
 import type { Link } from './link.ts'
 import { runHolding, warnIfNested } from './nesting.ts'
 import { isAsyncGenerator, Run, type RunObserver } from './run.ts'
-import type { ClaimObserver, Session } from './session.ts'
+import type { ClaimObserver, ClaimSession } from './session.ts'
 
 export interface Held {
   /** Greater than the fence of every earlier holder. Let the systems that you write to refuse smaller ones. */
@@ -86,7 +86,7 @@ export interface Leadership extends Pick<Lock, 'holder$'> {
 
 interface LockContext {
   readonly link: Link
-  readonly session: Session
+  readonly session: ClaimSession
   readonly kind: LockKind
   readonly name: string
 }

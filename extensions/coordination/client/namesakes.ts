@@ -5,7 +5,7 @@ import type { Link } from './link.ts'
 import type { Timetable } from './timetable.ts'
 
 /** A program may subscribe to the successor of a schedule before it ends the old subscription. */
-const GRACE_MS = 3_000
+const WARN_AFTER_MS = 3_000
 
 /** One subscription to a schedule. */
 interface Use {
@@ -45,7 +45,7 @@ export const usingName = (link: Link, name: string, timetable: Timetable, work?:
       )
     }
     const isRival = [...uses].some((other) => differenceOf(other, use) !== undefined)
-    const checking = isRival ? link.scheduler.schedule(check, GRACE_MS) : Subscription.EMPTY
+    const checking = isRival ? link.scheduler.schedule(check, WARN_AFTER_MS) : Subscription.EMPTY
     usesOfLinks.set(link, byName.set(name, uses.add(use)))
     return () => {
       checking.unsubscribe()

@@ -8,7 +8,7 @@ import type { LockKind } from '../protocol.ts'
 import type { Link } from './link.ts'
 
 /** A function that does not await the call may still end in this time. */
-const GRACE_MS = 3_000
+const WARN_AFTER_MS = 3_000
 
 /** Something that only one function has at a time. */
 export interface Resource {
@@ -63,5 +63,5 @@ export function warnIfNested(link: Link, { kind, name }: Resource): Subscription
     if (!outer.isHolding() || kinds.includes(kind)) return
     warned.set(link.boundary, [...kinds, kind])
     link.warn('nested-wait', WARNINGS[kind](JSON.stringify(name)))
-  }, GRACE_MS)
+  }, WARN_AFTER_MS)
 }

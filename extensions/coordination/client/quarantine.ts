@@ -22,7 +22,7 @@ export function createTurns(): Turns {
   return turns$
 }
 
-/** Empties a worker for a strong suspect, so that the next death has only one suspect. */
+/** Gives a worker no other jobs while it runs one that has probably crashed a process, so that a further crash blames no other job. */
 export class Quarantine {
   /** Set while the queue has suspects. */
   #waiting: Subscription | undefined

@@ -27,7 +27,7 @@ export interface SessionSettings extends TimeoutSettings {
 }
 
 /** Keeps the claims of this process alive, and finds out when they are lost. Sends nothing while it has none. */
-export class Session {
+export class ClaimSession {
   readonly graces: Graces
   readonly #timeouts: Timeouts
   readonly #id = randomName()

@@ -4,7 +4,7 @@ import type { AbortOptions } from './calls.ts'
 import type { Link } from './link.ts'
 import type { CheckNames } from './options.ts'
 import type { Turns } from './quarantine.ts'
-import type { Session } from './session.ts'
+import type { ClaimSession } from './session.ts'
 import type { JobTracer } from './tracer.ts'
 
 /** Options of `queue.work`. */
@@ -51,7 +51,7 @@ export interface AttemptResult<T, R> {
 
 export interface QueueContext {
   readonly link: Link
-  readonly session: Session
+  readonly session: ClaimSession
   readonly name: string
   readonly turns$: Turns
   readonly checkNames: CheckNames

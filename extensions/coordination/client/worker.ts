@@ -21,12 +21,12 @@ import {
 } from '../protocol.ts'
 import { DEFAULT_KEEP, retentionOf } from '../retention.ts'
 import type { Risk } from '../server/majority.ts'
-import { Admission, type Demand } from './admission.ts'
+import { DemandPlanner, type Demand } from './demandPlanner.ts'
 import { Attempt, type AttemptOwner, type Job } from './attempt.ts'
 import type { Work } from './calls.ts'
 import { captureContext } from './context.ts'
 import type { Link } from './link.ts'
-import type { Session } from './session.ts'
+import type { ClaimSession } from './session.ts'
 import type { Offer, Taker } from './takers.ts'
 import { BATCH_BYTES } from './values.ts'
 import type { AttemptResult, QueueContext, WorkOptions } from './workTypes.ts'
@@ -42,11 +42,11 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
   readonly name: string
   readonly number: number
   readonly timeout: number | undefined
-  readonly session: Session
+  readonly session: ClaimSession
   readonly tracer: QueueContext['tracer']
   readonly inContext = captureContext()
   readonly #retention: Retention
-  readonly #admission: Admission
+  readonly #planner: DemandPlanner
   readonly #running = new Set<Attempt<T, R>>()
   readonly #ended: Ended<T, R>[] = []
   /** Fences of jobs to give back. */
@@ -77,7 +77,7 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
     this.session = session
     this.tracer = tracer
     this.#retention = retentionOf(options)
-    this.#admission = new Admission(turns$, link.scheduler, () => this.#requestCommand())
+    this.#planner = new DemandPlanner(turns$, link.scheduler, () => this.#requestCommand())
   }
 
   open(until: ObservableInput<unknown> = NEVER): void {
@@ -101,13 +101,13 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
   }
 
   get isWaiting(): boolean {
-    return !this.#isBusy && this.#free() > 0 && this.#admission.hasFoundAll
+    return !this.#isBusy && this.#free() > 0 && this.#planner.hasFoundAll
   }
 
   askAhead(offer: Offer): void {
     if (this.#isBusy) return
     this.#isBusy = true
-    this.#admission.wake()
+    this.#planner.wake()
     this.#next(offer)
   }
 
@@ -125,17 +125,17 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
   #onWakeUp(wakeUp: Topics['queue'] | null): void {
     this.#isBack ||= wakeUp === null
     const call = typeof wakeUp === 'object' ? wakeUp : null
-    this.#admission.standBy(call?.first ?? '')
+    this.#planner.standBy(call?.first ?? '')
     const isWoken = call
       ? call.workers.includes(workerName(this.session.info().id, this.number))
       : !this.#offer?.holdsBack(wakeUp)
-    if (isWoken) this.#admission.wake()
+    if (isWoken) this.#planner.wake()
   }
 
   #onRisk(risk: Risk): void {
     const { protectMajority = 'afterCrash' } = this.options
     const isFeared = { afterCrash: risk === 'crashed', always: risk !== undefined, never: false }
-    if (this.#phase === 'working') this.#admission.skipSuspects(isFeared[protectMajority])
+    if (this.#phase === 'working') this.#planner.skipSuspects(isFeared[protectMajority])
   }
 
   #onUntil(): void {
@@ -161,7 +161,7 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
 
   #drain(drainTimeout: number): void {
     if (this.#phase === 'leaving') return
-    this.#admission.skipSuspects(true)
+    this.#planner.skipSuspects(true)
     if (this.#running.size === 0) return this.#leave()
     this.#phase = 'draining'
     if (drainTimeout === Infinity) return
@@ -176,7 +176,7 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
     if (this.#phase === 'leaving') return
     const { subscriber, link } = this
     this.#phase = 'leaving'
-    this.#admission.skipSuspects(true)
+    this.#planner.skipSuspects(true)
     for (const attempt of [...this.#running]) attempt.lose(reason)
     subscriber.add(link.scheduler.schedule(() => this.#complete(), link.timeout))
     this.#requestCommand()
@@ -197,23 +197,23 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
     if (this.#unwanted.length > 0) return this.#giveBack(this.#unwanted.splice(0))
     const ended = this.#nextReports()
     const used = this.#running.size + this.#ended.length
-    const demand = this.#admission.demand(this.#free(), used === 0, ended.length > 0)
+    const demand = this.#planner.demand(this.#free(), used === 0, ended.length > 0)
     if (demand !== undefined) return this.#send(ended, demand, offer)
     this.#isBusy = false
     if (this.#phase === 'leaving' && used === 0) this.#complete()
   }
 
   #complete(): void {
-    this.#admission.standBy('')
+    this.#planner.standBy('')
     this.#stopTask.unsubscribe()
     if (this.#isUntilOver) this.subscriber.complete()
   }
 
   #giveBack(fences: readonly number[]): void {
     this.session.release(fences, () => {
-      for (const fence of fences) this.#admission.onEnd(fence)
+      for (const fence of fences) this.#planner.onEnd(fence)
       this.#isBusy = false
-      this.#admission.wake()
+      this.#planner.wake()
     })
   }
 
@@ -235,15 +235,15 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
       at: link.wallClock(),
       // A field that is `undefined` would make each server decode the command part by part.
       ...(limit && { limit }),
-      ...(this.#admission.skipsSuspects && { skipsSuspects: true }),
+      ...(this.#planner.skipsSuspects && { skipsSuspects: true }),
       ...(this.#isBack && { isBack: true }),
       ...(this.number > 0 && { worker: this.number }),
     }
     this.#isBack = false
     const onResult = (result: ResultOf<'work'>): void => {
       this.#offer = undefined
-      this.#admission.onResult(result, demand)
-      if (offer?.owesWakeUp(result)) this.#admission.wake()
+      this.#planner.onResult(result, demand)
+      if (offer?.owesWakeUp(result)) this.#planner.wake()
       this.#onResult(result, ended, sentAt)
     }
     link.deliver(command).subscribe({
@@ -279,7 +279,7 @@ export class Worker<T, R> implements AttemptOwner<T, R>, Taker {
     // Forget these last, so that the session of a busy worker keeps its timer.
     for (const [{ fence }] of ended) {
       this.session.forget(fence)
-      this.#admission.onEnd(fence)
+      this.#planner.onEnd(fence)
     }
     this.#isBusy = false
     this.#requestCommand()

@@ -193,7 +193,7 @@ function serveLanes(
   for (const { subject } of heads) {
     const lane = laneOf(subject)!
     serveFirst(laneOrder, [...lane, ...stage], share, isReady, (timer) => {
-      // Release 101af34 can restore a backup, and then leaves the lanes as they were.
+      // Release "0.2 with replicas" can restore a backup, and then leaves the lanes as they were.
       if (timerOrder.get(orderOf(timer)) !== undefined) serve(timer)
       else laneOrder.delete([...lane, ...orderOf(timer)])
     })

@@ -94,7 +94,7 @@ export class Transaction {
     return this.counters.rules !== undefined
   }
 
-  /** False while servers of release 101af34 may apply the same log. */
+  /** False while servers of release "0.2 with replicas" may apply the same log. */
   get hasSecondRules(): boolean {
     return (this.counters.rules ?? 0) >= RULES.second
   }

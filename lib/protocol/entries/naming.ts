@@ -70,7 +70,7 @@ export function namingIn(batch: Batch): Naming | undefined {
     : { identity, members, ...readStamp(version) }
 }
 
-/** Whether a release after 101af34 wrote this entry 1. It puts a zero before the version, which that release reads past. */
+/** Whether a release after "0.2 with replicas" wrote this entry 1. It puts a zero before the version, which that release reads past. */
 export function hasPresentUpgrades(batch: Batch): boolean {
   const [, , digits = ''] = PATTERN.exec(textIn(batch, 'naming')) ?? []
   return /^0\d/.test(STAMPED.exec(digits)?.[3] ?? '')

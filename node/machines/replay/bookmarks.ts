@@ -35,7 +35,7 @@ import type { Reporting } from '../../notices/notices.ts'
 import type { EngineSettings } from '../../../lib/options/settings.ts'
 import type { Bookmarked, Storage } from '../../../lib/types/adapterTypes.ts'
 import type { Effect } from '../../../operators/engine/engine.ts'
-import type { Steps } from '../../../operators/engine/topics.ts'
+import type { Steps } from '../../../operators/engine/concerns.ts'
 import type { MachineDriver } from '../driver.ts'
 
 /** A storage without a place for the bookmark gets it in a save, at most this often. */

@@ -1,6 +1,6 @@
 import { NEVER, noop, Subject, VirtualTimeScheduler } from 'rxjs'
 import { expect, it } from 'vitest'
-import { Session } from '../../../extensions/coordination/client/session.ts'
+import { ClaimSession } from '../../../extensions/coordination/client/session.ts'
 import type { Command } from '../../../extensions/coordination/protocol.ts'
 
 it('a session releases a lock again only after its first release has failed', () => {
@@ -16,7 +16,7 @@ it('a session releases a lock again only after its first release has failed', ()
       return result$
     },
   }
-  const session = new Session(link as never, { label: 'a', grace: 0 })
+  const session = new ClaimSession(link as never, { label: 'a', grace: 0 })
   const releases = () => sent.filter(({ type }) => type === 'release')
   function renewTwice(): void {
     for (let i = 0; i < 2; i++) {

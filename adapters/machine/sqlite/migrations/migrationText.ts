@@ -59,7 +59,7 @@ export function earlierText(migration: string): string {
   return lines.length === 0 ? present!.split(PRIOR_LINE)[0]! : lines.join('\n')
 }
 
-/** The text as release 101af34 ran it. */
+/** The text as release "0.2 with replicas" ran it. */
 export const withDownPart = (migration: string): string =>
   earlierText(migration)
     .replace(NAME, '')

@@ -55,7 +55,7 @@ function beginsColumn(tokens: readonly Token[], at: number): boolean {
 export const isCompared = (tokens: readonly Token[], at: number): boolean =>
   hasOneAt(tokens, at - 1, [...COMPARISONS, 'when']) || hasOneAt(tokens, at + 1, COMPARISONS)
 
-/** Whether the token at `at`, which a rule of release 101af34 refuses, does no harm. */
+/** Whether the token at `at`, which a rule of release "0.2 with replicas" refuses, does no harm. */
 export function isLookalike(tokens: readonly Token[], at: number): boolean {
   const { text } = tokens[at]!
   if (text === 'or') return !hasOneAt(tokens, at - 1, ['insert', 'update'])

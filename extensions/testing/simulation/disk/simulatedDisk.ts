@@ -33,7 +33,7 @@ const ssdSyncTime: SyncTime = (chance) =>
   chance.is(0.02) ? chance.between(2, 5) : chance.between(0.2, 1)
 
 /** A server's subscription to the disk. */
-interface Session {
+interface Handle {
   readonly subscriber: Subscriber<DiskEvent>
   readonly deliver: (run: () => void) => void
 }
@@ -52,7 +52,7 @@ export class SimulatedDisk {
   readonly image = new DiskImage()
   readonly #snapshots: SimulatedSnapshotStore
   #isUnreadable = false
-  #handle: Session | undefined
+  #handle: Handle | undefined
   /** Unsynced saves, oldest first. The current sync covers the first `#syncing` of them. */
   #unsynced: Save[] = []
   #syncing = 0
@@ -104,7 +104,7 @@ export class SimulatedDisk {
   open(deliver: (run: () => void) => void): Storage {
     return (requests) =>
       new Observable<DiskEvent>((subscriber) => {
-        const handle: Session = { subscriber, deliver }
+        const handle: Handle = { subscriber, deliver }
         this.#handle = handle
         const opening = this.clock.after(this.syncTime(this.chance), () => {
           deliver(() => this.#load(handle))
@@ -220,7 +220,7 @@ export class SimulatedDisk {
     this.stall(false)
   }
 
-  #load({ subscriber }: Session): void {
+  #load({ subscriber }: Handle): void {
     if (this.isCorrupt) return subscriber.error(this.#corrupt('disk'))
     subscriber.next(this.image.read())
     if (this.#isSpaceShort) subscriber.next({ type: 'space', isShort: true })

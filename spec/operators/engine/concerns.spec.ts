@@ -3,21 +3,29 @@ import { describe, expect, it } from 'vitest'
 import { sendNote } from '../../../lib/protocol/notes.ts'
 import { finish, patchTurn, send, startTurn, update } from '../../../lib/protocol/turn.ts'
 import type { Step, Turn } from '../../../lib/protocol/turn.ts'
-import { Steps, type Topic } from '../../../operators/engine/topics.ts'
+import { Steps, type Concern } from '../../../operators/engine/concerns.ts'
 import { Cluster } from '../../lib/protocol/harness/cluster.ts'
 
-const TOPICS: Topic[] = ['notable', 'disk', 'network', 'leading', 'notes', 'snapshots', 'results']
+const CONCERNS: Concern[] = [
+  'notable',
+  'disk',
+  'network',
+  'leading',
+  'notes',
+  'snapshots',
+  'results',
+]
 
 const cluster = new Cluster('abc')
 cluster.elect('a')
 const turnOf = (id: string): Turn => startTurn(cluster.server(id).state)
 const stepOf = (turn: Turn): Step => finish(turn, [])
 
-/** The topics that get `step`, in the order in which they get it. */
-function topicsOf(before: Turn, step: Step): Topic[] {
+/** The concerns that get `step`, in the order in which they get it. */
+function concernsOf(before: Turn, step: Step): Concern[] {
   const steps = new Steps(stepOf(before))
-  const heard: Topic[] = []
-  for (const topic of TOPICS) steps.about(topic).subscribe(() => heard.push(topic))
+  const heard: Concern[] = []
+  for (const concern of CONCERNS) steps.about(concern).subscribe(() => heard.push(concern))
   steps.next(step)
   return heard
 }
@@ -28,7 +36,7 @@ describe('a step reaches only the effects that it may have work for', () => {
     snapshots: { writing: { meta: undefined, end: 0, isWhole: false } },
   })
 
-  it.each<[string, Turn, Topic[]]>([
+  it.each<[string, Turn, Concern[]]>([
     ['nothing', idle, []],
     ['a save', patchTurn(idle, { hasNewBallot: true }), ['disk']],
     ['a message', send(idle, 'a', { type: 'full', term: 1 }), ['network']],
@@ -45,21 +53,21 @@ describe('a step reaches only the effects that it may have work for', () => {
     [
       'another leader',
       update(idle, { role: { type: 'follower', leader: 'c', pendingReads: [] } }),
-      TOPICS,
+      CONCERNS,
     ],
-  ])('%s', (_, turn, topics) => {
-    expect(topicsOf(idle, stepOf(turn))).toEqual(topics)
+  ])('%s', (_, turn, concerns) => {
+    expect(concernsOf(idle, stepOf(turn))).toEqual(concerns)
   })
 
   it('each step of a leader, and each during a snapshot', () => {
-    expect(topicsOf(turnOf('a'), stepOf(turnOf('a')))).toEqual(['leading'])
-    expect(topicsOf(writing, stepOf(writing))).toEqual(['snapshots', 'results'])
+    expect(concernsOf(turnOf('a'), stepOf(turnOf('a')))).toEqual(['leading'])
+    expect(concernsOf(writing, stepOf(writing))).toEqual(['snapshots', 'results'])
   })
 
   it('a note', () => {
     const [envelope] = sendNote(turnOf('a'), 'b', { type: 'membership' }).send
     const step = finish(idle, [{ type: 'received', at: 0, envelope: envelope! }])
-    expect(topicsOf(idle, step)).toEqual(['notes'])
+    expect(concernsOf(idle, step)).toEqual(['notes'])
   })
 })
 

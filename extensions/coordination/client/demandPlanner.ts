@@ -11,7 +11,7 @@ const CALL_DELAY = 250
 export type Demand = Required<Pick<Command<'work'>, 'take' | 'wants'>>
 
 /** Decides when a worker asks for jobs, and for which. */
-export class Admission {
+export class DemandPlanner {
   /** The worker leaves all suspects to others. */
   skipsSuspects = false
   /** The latest command has left no job for this worker. */

@@ -5,10 +5,10 @@ import { isRoutine } from '../../lib/protocol/routine.ts'
 import type { State } from '../../lib/protocol/state.ts'
 import type { Step } from '../../lib/protocol/turn.ts'
 
-export type Topic = keyof ReturnType<typeof topicsOf>
+export type Concern = keyof ReturnType<typeof concernsOf>
 
-/** What a routine step has work for. A notable step belongs to every topic. */
-function topicsOf(before: State, { state, save, disk, send, capture, events }: Step) {
+/** What a routine step has work for. A notable step belongs to every concern. */
+function concernsOf(before: State, { state, save, disk, send, capture, events }: Step) {
   const { snapshots, comparison, appliedIndex } = state
   const hasSnapshotWork = snapshots !== before.snapshots || snapshots.writing !== undefined
   return {
@@ -32,12 +32,12 @@ const hasNote = (event: Event): boolean =>
   event.type === 'received' && isNote(event.envelope.message)
 
 interface Listener {
-  readonly topic: Topic
+  readonly concern: Concern
   readonly subscriber: Subscriber<Step>
 }
 
 /**
- * The steps of a node as one hot stream for each topic, so that an effect sees only steps that may have work for it. Effects
+ * The steps of a node as one hot stream for each concern, so that an effect sees only steps that may have work for it. Effects
  * get a step in the order in which they have subscribed.
  */
 export class Steps {
@@ -48,9 +48,9 @@ export class Steps {
     public latest: Step,
   ) {}
 
-  about(topic: Topic): Observable<Step> {
+  about(concern: Concern): Observable<Step> {
     return new Observable((subscriber) => {
-      const listener = { topic, subscriber }
+      const listener = { concern, subscriber }
       this.#listeners = [...this.#listeners, listener]
       return () => (this.#listeners = this.#listeners.filter((it) => it !== listener))
     })
@@ -59,8 +59,8 @@ export class Steps {
   next(step: Step): void {
     const before = this.latest.state
     this.latest = step
-    const topics = isRoutine(before, step) ? topicsOf(before, step) : undefined
-    for (const { topic, subscriber } of this.#listeners)
-      if (topics === undefined || topics[topic]) subscriber.next(step)
+    const concerns = isRoutine(before, step) ? concernsOf(before, step) : undefined
+    for (const { concern, subscriber } of this.#listeners)
+      if (concerns === undefined || concerns[concern]) subscriber.next(step)
   }
 }

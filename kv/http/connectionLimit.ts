@@ -15,7 +15,7 @@ const IDLE_TIMEOUT = 5_000
  * Refuses new connections while `mayConnect` returns false. A refused connection gets one response
  * with status 503.
  */
-export class Admission {
+export class ConnectionLimit {
   readonly #seen = new WeakSet<Socket>()
   readonly #refused = new Set<Socket>()
   /** Time at which each idle connection finished its last request. */
