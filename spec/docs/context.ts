@@ -46,15 +46,15 @@ const WORKER_MODULE = blocksOf('docs/guide/sqlite.md').find(({ marks }) =>
   marks.includes('notes.mjs'),
 )!.code
 
-const LIVE_VIEWS_MACHINE = /^import { Table }[^]*?^}\)$/m.exec(
-  blocksOf('docs/guide/live-views.md')[0]!.code,
+const TABLES_MACHINE = /^import { Table }[^]*?^}\)$/m.exec(
+  blocksOf('docs/guide/tables.md')[0]!.code,
 )![0]
 
 const withMachine = (code: string): string =>
   `import { defineMachine } from 'rxraft'\n${README_MACHINE}\n${code}`
 
 const withReplica = (code: string): string => `import { replica } from 'rxraft/replica'
-const node = await replica({ machine, directory: 'data' })
+const node = await replica({ machine, directory: 'data', pureQueries: true })
 await node.ready()
 ${code}
 await node.leave()`
@@ -70,13 +70,14 @@ const IMPORT = /^import .*$/gm
 /** An example with one of these marks continues an earlier one. Each function adds what the page leaves out. */
 const SURROUNDINGS: Readonly<Record<string, (code: string) => string>> = {
   machine: withMachine,
+  'seats-machine': (code) => `${TUTORIAL_MACHINE}\n${code}`,
   seats: (code) => `${TUTORIAL_MACHINE}\n${withReplica(code)}`,
   owners: (code) =>
-    `import { defineMachine } from 'rxraft'\n${LIVE_VIEWS_MACHINE}\n${withReplica(code)}`,
+    `import { defineMachine } from 'rxraft'\n${TABLES_MACHINE}\n${withReplica(code)}`,
   'own-machine': (code) => `import { defineMachine } from 'rxraft'
 import { replica } from 'rxraft/replica'
 import { Table } from 'rxraft/table'
-${code.includes('await replica(') ? code : startedAfterMachine(code)}
+${startedAfterMachine(code)}
 await node.leave()`,
   booked: (code) => `${TUTORIAL_MACHINE}
 const earlier = await replica({ machine, directory: 'data' })
