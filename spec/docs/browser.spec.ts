@@ -15,7 +15,7 @@ const executablePath = findChromium()
 const isSkipped = executablePath === undefined && process.env['CI'] === undefined
 
 const saved = (name: string): string =>
-  blocksOf('docs/guide/clients.md').find(({ marks }) => marks.includes(name))!.code
+  blocksOf('docs/reference/clients.md').find(({ marks }) => marks.includes(name))!.code
 
 /** What a visitor could type into the console. */
 const attemptsAs = (user: string) => `Promise.all([
@@ -28,8 +28,13 @@ const attemptsAs = (user: string) => `Promise.all([
 const LOGOUT = `
 server.prependListener('request', ({ url }) => url === '/logout' && users.clear())`
 
+it('the checks in the guide are those of the page that runs here', () => {
+  const { code } = blocksOf('docs/guide/clients.md').find(({ marks }) => marks.includes('excerpt'))!
+  expect(saved('server.mjs')).toContain(code)
+})
+
 it.skipIf(isSkipped)(
-  "the guide's page shows one user's notes, and gets neither another's nor any after a logout",
+  "the manual's page shows one user's notes, and gets neither another's nor any after a logout",
   async () => {
     const [port] = await freePorts(1)
     const folder = folderWith(saved('server.mjs').replaceAll('9502', String(port)) + LOGOUT)

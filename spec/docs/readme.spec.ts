@@ -17,7 +17,10 @@ const blocks = documents().flatMap((file) => blocksOf(file).map(completed))
 const runnable = blocks.filter(isRunnable).map((block) => ({ ...block, at: at(block) }))
 /** Examples that only run as a part of the reader's program. */
 const fragments = blocks.filter(
-  (block) => block.file.startsWith('docs/guide/') && block.language === 'ts' && !isRunnable(block),
+  (block) =>
+    /^docs\/(guide\/|reference\/clients)/.test(block.file) &&
+    block.language === 'ts' &&
+    !isRunnable(block),
 )
 const commands = blocks
   .filter((block) => ['bash', 'sh', 'shell', 'console'].includes(block.language))
