@@ -115,7 +115,10 @@ const STABLE_MS = 1_000
 const STABLE_ATTEMPTS = 4
 
 /** Removed servers that still run must not disturb the leader, either. */
-function expectStableLeader({ cluster, recorder }: SimulationContext): readonly string[] {
+export function expectStableLeader({
+  cluster,
+  recorder,
+}: Pick<SimulationContext, 'cluster' | 'recorder'>): readonly string[] {
   for (let i = 0; i < STABLE_ATTEMPTS; i++) {
     const { elections } = recorder
     cluster.clock.runUntil(cluster.clock.now() + STABLE_MS)

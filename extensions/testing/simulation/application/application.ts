@@ -106,9 +106,14 @@ export class Application {
 
   /** Its database may have lost what was not synced. */
   durable(id: NodeId): DurableStore {
-    const { chance, cluster } = this.stage
+    const { chance, cluster, world } = this.stage
     const database = this.#databases.get(id) ?? new SimulatedDatabase(true)
     this.#databases.set(id, database)
+    if (world.preset.hasCalmDatabases) {
+      database.losePower(1)
+      const calm = booksDatabase(this.#code(id), database, (_, run) => run(), this.#comparesChanges)
+      return { ...calm, commitDelay: 0 } as unknown as DurableStore
+    }
     if (database.losePower(chance.pick([0, 1, chance.next()])) > 0)
       this.stage.count('loseTransactions')
     const perform = this.#faults.perform(cluster, cluster.server(id)!)

@@ -46,12 +46,14 @@ export interface Preset {
   readonly snapshotEntries: readonly [number, number]
   readonly pauses?: Partial<typeof PAUSES>
   readonly tables?: Tables
+  /** Whether databases answer and commit at once, and fail only if a script says so. */
+  readonly hasCalmDatabases?: boolean
   /** These three take the place of what the seed draws. */
   readonly bugs?: readonly Bug[]
   readonly rules?: Partial<Rules>
   readonly settings?: Pick<
     StoreOptions,
-    'autoUpgrade' | 'shortcuts' | 'snapshotTailBytes' | 'strict'
+    'autoUpgrade' | 'electionTimeout' | 'shortcuts' | 'snapshotTailBytes' | 'strict'
   >
 }
 

@@ -148,6 +148,15 @@ describe('read index safety: a majority replies to a heartbeat that follows the 
     expect(judge(readIndexSafety, run)).toEqual([])
   })
 
+  it('a confirmed read passes that waits for the machine while the members change', () => {
+    const run = [
+      sendsRound(1, read(1)),
+      leads({ events: [from('b', reply(1))] }),
+      leads({ members: initialConfiguration(['a', 'c', 'd']), answers: [readable(1)] }),
+    ]
+    expect(judge(readIndexSafety, run)).toEqual([])
+  })
+
   it.each([
     ['without confirmation', [sendsRound(1, read(1)), leads({ answers: [readable(1)] })]],
     [

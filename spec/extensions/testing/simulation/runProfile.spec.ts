@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { CheckerFactory } from '../../../../extensions/testing/checkers/observation.ts'
 import { simulate } from '../../../../extensions/testing/simulation/simulate.ts'
 import { drawWitnesses } from '../../../../extensions/testing/simulation/members/witnesses.ts'
+import { runUntilSeen } from './untilSeen.ts'
 
 const small = { nodes: 3, duration: 5_000 } as const
 
@@ -46,14 +47,13 @@ describe('a seed', () => {
 
   it('some runs have witnesses, or as many as requested', () => {
     const often = { changes: 300, transfers: 300 }
-    const runs = [408, 418].map((seed) =>
-      simulate({ ...small, seed, witnesses: 1, administration: often, trace: true }),
-    )
-    expect(runs.flatMap(({ violations }) => violations)).toEqual([])
-    const told = runs.flatMap(({ trace }) => trace!.filter((line) => line.includes(' result of ')))
-    expect(told.filter((line) => /"witnesses":\["[a-z]"\].*: done$/.test(line))).not.toEqual([])
-    expect(told.filter((line) => line.endsWith(': witness'))).not.toEqual([])
-    expect(told.filter((line) => line.endsWith(': full'))).not.toEqual([])
+    const run = (seed: number) =>
+      simulate({ ...small, seed, witnesses: 1, administration: often, trace: true })
+    runUntilSeen(2, run, [
+      / result of .*"witnesses":\["[a-z]"\].*: done$/,
+      / result of .*: witness$/,
+      / result of .*: full$/,
+    ])
     const drawn = Array.from({ length: 12 }, (_, i) => drawWitnesses(i, ['a', 'b', 'c'], ['d']))
     expect(drawn.some((ids) => ids.size === 0) && drawn.some((ids) => ids.size > 0)).toBe(true)
     expect(drawWitnesses(1, ['a', 'b', 'c'], ['d'], 0).size).toBe(0)
