@@ -47,7 +47,7 @@ export interface ServeClientsOptions<C = never, Q = never, R = unknown>
    * `tcp()`; a client's has `raft://CLUSTER%2Fclients/NAME`.
    */
   readonly tls?: CertificateSource
-  /** Clients that may be connected at a time. Range: 1 or more. Default: 4,096. */
+  /** Clients that may be connected at a time, if the heap has room for them. Range: 1 or more. Default: 16,384. */
   readonly maxClients?: number
   /**
    * File descriptors that this process may have. An eighth of them, 24 to 256, is reserved for the log, its
@@ -121,7 +121,7 @@ function acceptClients(
   hooks: ConnectionHooks,
 ): Observable<Arrival> {
   const { security, listen } = config
-  const { admit, entrance } = hooks
+  const { admit, entrance, pacer } = hooks
   const report: Report = (code, ...rest) => {
     if (code === 'peer-refused') entrance.countRefusal('handshake')
     hooks.report(code, ...rest)
@@ -132,6 +132,7 @@ function acceptClients(
     mergeMap((accepted) =>
       acceptClient(accepted.socket, id, config, {
         admit,
+        pacer,
         authenticate: (connection) => identify(connection, accepted.socket, security),
       }).pipe(
         tap(accepted.release),

@@ -117,7 +117,7 @@ export function serveWebSockets<C, R, Q = never, A = never>(
       const mayStay = hooks.entrance.descriptorCheck()
       return open(hooks.report, mayStay).pipe(
         tap((server) => hooks.listensOn(server)),
-        mergeMap((server) => upgradeRequests(server, listener.path, hooks.entrance)),
+        mergeMap((server) => upgradeRequests(server, listener.path, hooks)),
         acceptWebSockets(node.id, { ...config, ...listener, mayStay }, hooks),
       )
     }),

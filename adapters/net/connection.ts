@@ -62,7 +62,7 @@ export class Connection {
       ),
     )
     socket.on('end', () => this.close(disconnected('the other end closed the connection')))
-    socket.on('close', () => this.close(disconnected('the connection was closed')))
+    socket.on('close', () => this.isOpen && this.close(disconnected('the connection was closed')))
   }
 
   get isOpen(): boolean {
@@ -76,12 +76,8 @@ export class Connection {
 
   /** Errors with the reason when the connection ends, or at once if it has ended. */
   readonly end$: Observable<never> = new Observable((subscriber) => {
-    if (this.#end !== undefined) {
-      subscriber.error(this.#end)
-      return
-    }
     const listener = (reason: ConnectionFailure): void => subscriber.error(reason)
-    this.#listeners.add(listener)
+    this.onEnd(listener)
     subscriber.add(() => this.#listeners.delete(listener))
   })
 
@@ -93,6 +89,12 @@ export class Connection {
       subscriber.complete()
     }
   })
+
+  /** As `end$`, without the memory of a subscription. */
+  onEnd(listener: (reason: ConnectionFailure) => void): void {
+    if (this.#end === undefined) this.#listeners.add(listener)
+    else listener(this.#end)
+  }
 
   /** Sets the length of the longest frame, once the other end is authenticated. */
   setFrameLimit(bytes: number): void {

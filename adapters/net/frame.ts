@@ -156,6 +156,7 @@ export class FrameReader {
       const whole = isPart ? this.#joinParts(next) : next
       if (whole !== undefined) return whole
     }
+    this.#chunk = NOTHING
     return undefined
   }
 

@@ -8,7 +8,6 @@ import { encodeHello } from '../../net/hello.ts'
 import { clientClusterName } from '../protocol/codes.ts'
 import { READS_CODES } from '../protocol/refusals.ts'
 import type { ClientConfig } from './clientConfig.ts'
-import { SLAB_BYTES } from '../protocol/frameWriter.ts'
 
 /** The address of a server, and how to connect to it. */
 export interface Endpoint {
@@ -44,8 +43,7 @@ export const runClientHandshake = (
   socket: SocketLike,
   config: ClientConfig,
   exchange: (connection: Connection) => Observable<ConnectedServer>,
-): Observable<ConnectedServer> =>
-  runHandshake(socket, config, exchange, new Arena(SLAB_BYTES), unreachable)
+): Observable<ConnectedServer> => runHandshake(socket, config, exchange, new Arena(0), unreachable)
 
 export const unreachable = (message: string): ConnectionFailure =>
   new ConnectionFailure('peer-unreachable', message)

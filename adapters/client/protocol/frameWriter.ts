@@ -3,10 +3,10 @@ import { crc32 } from '../../../lib/support/crc32.ts'
 import { writeU32, writeU64 } from '../../../lib/protocol/support/integers.ts'
 import { HEADER_BYTES, writeHeader } from '../../net/frame.ts'
 
-/** Bytes of memory that each connection reserves. There may be hundreds of connections. */
-export const SLAB_BYTES = 64 * 1024
+const FRAME_BYTES = 32 * 1024
 
-const FRAME_BYTES = SLAB_BYTES / 2
+/** Each frame begins with so much memory of its own, so that an idle connection holds none. */
+const FIRST_BYTES = 256
 
 export function frameWithoutItems(...head: readonly number[]): Uint8Array {
   const bytes = new Uint8Array(HEADER_BYTES + 8 * head.length)
@@ -17,7 +17,7 @@ export function frameWithoutItems(...head: readonly number[]): Uint8Array {
 
 /** Collects the items of one turn of the event loop in one frame. */
 export class FrameWriter {
-  #slab = new Arena(SLAB_BYTES)
+  #slab = new Arena(2 * FRAME_BYTES, FIRST_BYTES)
 
   constructor(private readonly headBytes = 0) {}
 
@@ -72,8 +72,7 @@ export class FrameWriter {
     const end = HEADER_BYTES + this.headBytes
     head.forEach((number, i) => writeU64(frame, HEADER_BYTES + 8 * i, number))
     writeHeader(frame, 0, end, 'message', frame.length - end, crc32(frame.subarray(end)))
-    // An idle connection must not keep the memory of its largest frame.
-    if (frame.length > SLAB_BYTES) this.#slab = new Arena(SLAB_BYTES)
+    this.#slab = new Arena(2 * FRAME_BYTES, FIRST_BYTES)
     return frame
   }
 }

@@ -52,7 +52,7 @@ type Listener = (what: never) => void
 
 /** A WebSocket as a socket: the payloads of its binary messages, one after another, are the stream. */
 export class WebSocketStream implements SocketLike {
-  readonly #listeners: [event: string, listener: Listener][] = []
+  readonly #listeners: Record<string, readonly Listener[]> = {}
   readonly #timers = new Subscription()
   #isPolling = false
 
@@ -82,7 +82,7 @@ export class WebSocketStream implements SocketLike {
   }
 
   on(event: string, listener: Listener): void {
-    this.#listeners.push([event, listener])
+    this.#listeners[event] = this.#listeners[event]?.concat(listener) ?? [listener]
   }
 
   write(bytes: Uint8Array): void {
@@ -142,7 +142,7 @@ export class WebSocketStream implements SocketLike {
   }
 
   #emit(event: string, what: unknown): void {
-    for (const [name, listener] of this.#listeners) if (name === event) listener(what as never)
+    for (const listener of this.#listeners[event] ?? []) listener(what as never)
   }
 }
 

@@ -6,9 +6,9 @@ import { frame } from '../../net/frame.ts'
 import { runHandshake } from '../../net/handshake.ts'
 import { encodeHello, type Hello } from '../../net/hello.ts'
 import type { ConnectionLimits } from '../../net/limits.ts'
-import { SLAB_BYTES } from '../protocol/frameWriter.ts'
 import { READS_CODES } from '../protocol/refusals.ts'
 import { ClientRefusal } from './clientRefusal.ts'
+import type { Pacer } from './pacer.ts'
 import type { Arrival } from './serveConnections.ts'
 
 /** A client that has passed authentication. */
@@ -24,6 +24,7 @@ interface Steps {
   readonly authenticate: (connection: Connection) => Observable<AuthenticatedClient>
   /** Throws `ConnectionFailure` for a client that must not connect. */
   readonly admit: (hello: Hello) => void
+  readonly pacer: Pacer
   /** Whether the client has said before its hello that it reads the code of a refusal. */
   readonly readsCodes?: boolean
   readonly checks?: { readonly pending: string | undefined }
@@ -34,7 +35,7 @@ export function acceptClient(
   socket: SocketLike,
   id: string,
   limits: Pick<ConnectionLimits, 'helloTimeout' | 'scheduler'>,
-  { authenticate, admit, checks, readsCodes = false }: Steps,
+  { authenticate, admit, pacer, checks, readsCodes = false }: Steps,
 ): Observable<Pick<Arrival, 'connection' | 'name'>> {
   const refuse = (connection: Connection, refusal: ClientRefusal): ClientRefusal => {
     connection.write(...refusal.framesFor(readsCodes))
@@ -43,6 +44,7 @@ export function acceptClient(
   }
   const exchange = (connection: Connection) =>
     authenticate(connection).pipe(
+      pacer.inTurn(),
       map(({ hello, incarnation }) => {
         readsCodes ||= hello.to === READS_CODES
         admit(hello)
@@ -60,7 +62,7 @@ export function acceptClient(
     checks?.pending === undefined
       ? new ClientRefusal('handshake', message)
       : new ClientRefusal('checkFailed', `${message}, because ${checks.pending} has not answered`)
-  return runHandshake(socket, limits, exchange, new Arena(SLAB_BYTES), (message, connection) =>
+  return runHandshake(socket, limits, exchange, new Arena(0), (message, connection) =>
     refuse(connection, late(message)),
   )
 }

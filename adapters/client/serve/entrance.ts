@@ -25,9 +25,13 @@ export class Entrance {
   ) {}
 
   /** Counts each subscription while it lasts. */
-  counting<T>(name: 'connected' | 'liveQueries'): MonoTypeOperatorFunction<T> {
+  counting<T>(name: 'liveQueries'): MonoTypeOperatorFunction<T> {
     const counts = this.tools?.clients
     return tap(counts && { subscribe: () => counts[name]++, finalize: () => counts[name]-- })
+  }
+
+  countClients(change: 1 | -1): void {
+    if (this.tools?.clients) this.tools.clients.connected += change
   }
 
   countRefusal(reason: RefusalReason): void {

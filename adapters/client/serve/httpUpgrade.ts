@@ -8,7 +8,7 @@ import { ListenError } from '../../net/failure.ts'
 import type { Report } from '../../net/notices.ts'
 import { toPem } from '../../net/security/credentials.ts'
 import { ClientRefusal } from './clientRefusal.ts'
-import type { Entrance } from './entrance.ts'
+import type { ConnectionHooks } from './serveConnections.ts'
 import { SharedSocket } from './sharedSocket.ts'
 
 /** An HTTP request that asks for a WebSocket. */
@@ -29,13 +29,16 @@ const PATH = Symbol.for('rxraft.upgradePath')
 export function upgradeRequests(
   server: Server,
   path: string,
-  entrance: Entrance,
+  { entrance, pacer }: ConnectionHooks,
 ): Observable<Upgrade> {
   return new Observable((subscriber) => {
     const serve = (upgrade: Upgrade, shared: SharedSocket): void => {
-      if (shared.isAnswered) entrance.onFailure('a client', answeredByAnother(path))
-      else if (subscriber.closed) rejectUpgrade(upgrade.socket, 503, 'this server stops')
-      else subscriber.next(upgrade)
+      if (shared.isAnswered) return entrance.onFailure('a client', answeredByAnother(path))
+      pacer.run(() => {
+        if (shared.isAnswered) return
+        if (subscriber.closed) rejectUpgrade(upgrade.socket, 503, 'this server stops')
+        else subscriber.next(upgrade)
+      })
     }
     const listener = (request: IncomingMessage, socket: Socket, head: Uint8Array): void => {
       const shared = new SharedSocket(socket)

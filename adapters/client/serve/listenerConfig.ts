@@ -20,7 +20,7 @@ const HELLO_MS = 8_000
 export function resolveListenerConfig(
   options: Partial<ListenerConfig> & Pick<ListenerConfig, 'cluster'>,
 ): ListenerConfig {
-  const { cluster, maxClients = 4096, idleTimeout = IDLE_MS, helloTimeout = HELLO_MS } = options
+  const { cluster, maxClients = 16_384, idleTimeout = IDLE_MS, helloTimeout = HELLO_MS } = options
   checkCluster(cluster)
   if (!(maxClients >= 1)) throw new ConfigError('maxClients', maxClients, 'at least 1')
   const maxDescriptors = descriptorLimit(options.maxDescriptors)

@@ -18,6 +18,7 @@ import type { ClientHandlerOptions } from './handlerOptions.ts'
 import { HangUpDetector } from './hangUps.ts'
 import type { ListenerConfig } from './listenerConfig.ts'
 import { liveAnswers } from './liveAnswers.ts'
+import { Pacer } from './pacer.ts'
 import { createPools, RequestMemory } from './requestMemory.ts'
 import { resolveAllow, type Policy } from './resolveAllow.ts'
 import { ResponseBudget } from './responseBudget.ts'
@@ -41,6 +42,7 @@ export interface Arrival {
 export interface ConnectionHooks {
   readonly report: Report
   readonly entrance: Entrance
+  readonly pacer: Pacer
   readonly role: Pick<ServerRole, 'canServe'>
   /** Logs a check of the application that has failed. */
   readonly reportCheck: (message: string) => void
@@ -89,6 +91,7 @@ function run<C, R, Q, A>(
   const listener = { node, options, maxFrameBytes, role, checks, budget, answersTo, batch }
   const pools = createPools()
   const handlers = new Set<ClientHandler<C, R, Q, A>>()
+  const pacer = new Pacer()
   const endings = new Endings(handlers, scheduler)
   let isOutvoted = false
   const admit = (hello: Hello): void =>
@@ -102,12 +105,13 @@ function run<C, R, Q, A>(
     handler.onPing = (head) => detector.onPing(head)
     handlers.add(handler)
     signs.set(handler, new SignsOfLife(connection, config))
-    connection.end$.pipe(entrance.counting('connected')).subscribe({
-      error: (reason: unknown) => {
-        handlers.delete(handler)
-        handler.close(detector.hangUp)
-        reportRefusal(report, 'a client', reason)
-      },
+    entrance.countClients(1)
+    connection.onEnd((reason) => {
+      const { hangUp } = detector
+      handlers.delete(handler)
+      entrance.countClients(-1)
+      pacer.run(() => handler.close(hangUp))
+      reportRefusal(report, 'a client', reason)
     })
     endings.onArrival(handler)
   }
@@ -119,13 +123,16 @@ function run<C, R, Q, A>(
   const error = (cause: unknown): void => subscriber.error(cause)
   const onRole = (change: RoleChange): void => {
     if (change === 'witness') endings.endAll()
-    else handlers.forEach((it) => (change === 'leader' ? it.sendLeader() : it.abandonRequests()))
+    else
+      pacer.forEach(handlers, (it) =>
+        change === 'leader' ? it.sendLeader() : it.abandonRequests(),
+      )
   }
   const isNeeded = (): boolean => [...handlers].some(({ hasRequests }) => hasRequests)
   subscriber.add(role.track(isNeeded).subscribe({ next: onRole, error: () => undefined }))
   subscriber.add(endings)
   subscriber.add(node.tools?.beforeClose?.(endings.beforeClose$))
-  const hooks = { report, reportCheck, entrance, role, admit, listensOn: endings.listensOn }
+  const hooks = { report, reportCheck, entrance, pacer, role, admit, listensOn: endings.listensOn }
   subscriber.add(accept(hooks).subscribe({ next: serve, error }))
   subscriber.add(node.leader$.subscribe({ error, complete: () => subscriber.complete() }))
   // Other servers can answer, so the clients go there.
@@ -136,7 +143,7 @@ function run<C, R, Q, A>(
   // The node's own `status$` would copy the status in each step.
   subscriber.add(innerOf(node, 'status$').subscribe({ next: onStatus, error: () => undefined }))
   const ticks$ = interval(checkInterval(idleTimeout), scheduler)
-  subscriber.add(ticks$.subscribe(() => handlers.forEach((handler) => signs.get(handler)!.check())))
+  subscriber.add(ticks$.subscribe(() => pacer.forEach(handlers, (it) => signs.get(it)!.check())))
 }
 
 /** Reports why a client was lost. A client that simply disconnects is not worth a notice. */

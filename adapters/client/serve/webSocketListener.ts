@@ -6,6 +6,7 @@ import {
   defer,
   EMPTY,
   from,
+  fromEvent,
   map,
   mergeMap,
   Observable,
@@ -90,6 +91,7 @@ export function acceptWebSockets(
               return acceptClient(stream, id, options, {
                 authenticate: (it) => admitAndAuthenticate(it, upgrade, options, checks),
                 admit: hooks.admit,
+                pacer: hooks.pacer,
                 readsCodes: offers(upgrade.request, READS_CODES),
                 checks,
               })
@@ -161,15 +163,20 @@ function upgradeToWebSocket(
         sayFull('too many unfinished handshakes')
         return subscriber.error(new ClientRefusal('full', 'too many unfinished handshakes'))
       }
-      socket.once('close', () => subscriber.complete())
+      subscriber.add(fromEvent(socket, 'close').subscribe(() => subscriber.complete()))
       server.handleUpgrade(request, socket, head, (webSocket) => {
-        webSocket.on('ping', (data) => {
-          if (socket.writableLength <= UNSENT_BYTES) webSocket.pong(data)
-        })
+        answerPings(webSocket, socket)
         subscriber.next(new WebSocketStream(webSocket, scheduler, socket))
         subscriber.complete()
       })
     })
+}
+
+/** A listener within the handshake would keep all of that in memory. */
+function answerPings(webSocket: ServedWebSocket, socket: Socket): void {
+  webSocket.on('ping', (data) => {
+    if (socket.writableLength <= UNSENT_BYTES) webSocket.pong(data)
+  })
 }
 
 function admitAndAuthenticate(

@@ -1,3 +1,4 @@
+const NOTHING = new Uint8Array(0)
 const SMALLEST = 64 * 1024
 const LARGEST = 64 * 1024 * 1024
 
@@ -8,14 +9,17 @@ const LARGEST = 64 * 1024 * 1024
  */
 export class Arena {
   /** Write only after `end`, and only as much as was reserved. */
-  bytes = new Uint8Array(0)
+  bytes = NOTHING
   /** The end of the open part. */
   end = 0
   #start = 0
   #total = 0
 
-  /** @param largest The most bytes to allocate in advance. */
-  constructor(private readonly largest = LARGEST) {}
+  /** The most and the fewest bytes to allocate in advance. With 0, the arena holds no memory between two parts. */
+  constructor(
+    private readonly largest = LARGEST,
+    private readonly smallest = SMALLEST,
+  ) {}
 
   /** Bytes of the open part. */
   get size(): number {
@@ -26,7 +30,7 @@ export class Arena {
   reserve(size: number): void {
     if (this.end + size <= this.bytes.length) return
     const open = this.bytes.subarray(this.#start, this.end)
-    const wanted = Math.min(this.largest, Math.max(SMALLEST, this.#total))
+    const wanted = Math.min(this.largest, Math.max(this.smallest, this.#total))
     // The rest of an array would not fit another part of this size.
     const isAlone = open.length === 0 && 2 * size > wanted
     this.bytes = new Uint8Array(isAlone ? size : Math.max(wanted, open.length + size))
@@ -45,6 +49,10 @@ export class Arena {
   /** Ends the open part and returns it. Its bytes never change again. */
   take(): Uint8Array {
     const piece = this.bytes.subarray(this.#start, this.end)
+    if (this.end === this.bytes.length) {
+      this.bytes = NOTHING
+      this.end = 0
+    }
     this.#start = this.end
     return piece
   }
