@@ -19,6 +19,7 @@ import {
   requireEncryptionBeyondLoopback,
   selectSecurity,
 } from '../net/security/trust.ts'
+import { holdConnection, noRoomToConnect } from './serve/connectionMemory.ts'
 import { clientClusterName, SERVER_ALIAS } from './protocol/codes.ts'
 import type { ClientHandlerOptions } from './serve/handlerOptions.ts'
 import { resolveListenerConfig, type ListenerConfig } from './serve/listenerConfig.ts'
@@ -131,7 +132,13 @@ function acceptClients(
     tap(({ server }) => hooks.listensOn(server)),
     mergeMap((accepted) =>
       acceptClient(accepted.socket, id, config, {
-        admit,
+        // Only the hello tells whether the client can read this refusal.
+        admit: (hello) => {
+          admit(hello)
+          const onAccepted = holdConnection(accepted.socket)
+          if (onAccepted === undefined) throw noRoomToConnect()
+          onAccepted()
+        },
         pacer,
         authenticate: (connection) => identify(connection, accepted.socket, security),
       }).pipe(

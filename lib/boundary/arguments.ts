@@ -13,7 +13,8 @@ export function findIgnored(
       return 'ignores the signal in the place of its options: write { signal }'
   }
   const isEqual = hasComparer && values[takes - 1]
-  if (isEqual !== undefined && isEqual !== null && typeof isEqual !== 'function')
+  // A listener passes a symbol, perhaps through the application's wrapper of a node.
+  if (isEqual !== null && !['undefined', 'function', 'symbol'].includes(typeof isEqual))
     return `ignores the ${typeof isEqual} in the place of isEqual: give a function, or nothing`
   const count = hasOptions ? takes + 1 : takes
   for (let i = count; i < values.length; i++) {

@@ -150,7 +150,7 @@ export function checkMemory(root: unknown, name: string): void {
  * The least that a copy of the value takes, counted until it exceeds `limit`. An object in two places counts twice, as
  * for the encoder and for a schema, but a large one is visited once. So forty levels of `[x, x]` end at once.
  */
-export function memoryOfValue(root: unknown): number {
+export function memoryOfValue(root: unknown, parts = partsOf): number {
   let known: Map<object, number> | undefined
   /** `NaN` leaves a value that contains itself, or is very deep, to the encoder. */
   const visit = (value: unknown, depth: number): number => {
@@ -160,7 +160,7 @@ export function memoryOfValue(root: unknown): number {
     if (found !== undefined) return found
     if (depth > 8) (known ??= new Map()).set(value, NaN)
     if (isPlainObject(value)) memory += COST.slot * slotsOf(value)
-    for (const part of partsOf(value)) {
+    for (const part of parts(value)) {
       memory += visit(part, depth + 1)
       if (!(memory <= limit.memory)) return memory
     }
@@ -172,7 +172,7 @@ export function memoryOfValue(root: unknown): number {
 }
 
 /** An object of a class has none here, because its `toJSON` may leave them out. */
-function partsOf(value: object): Iterable<unknown> {
+export function partsOf(value: object): Iterable<unknown> {
   if (Array.isArray(value)) return value as unknown[]
   if (isPlainObject(value)) return Object.values(value as Record<string, unknown>)
   return isInstance(value, Map) || isInstance(value, Set) ? value.values() : []

@@ -7,7 +7,7 @@ import {
   type Unsubscribable,
 } from 'rxjs'
 import type { Codec } from '../../../lib/codec.ts'
-import { Timeout, type RaftError } from '../../../lib/protocol/errors.ts'
+import { Overloaded, Timeout, type RaftError } from '../../../lib/protocol/errors.ts'
 import { REQUEST } from '../protocol/codes.ts'
 import { ServerError } from '../protocol/errors.ts'
 import type { CallTimeout } from './callTimeouts.ts'
@@ -52,7 +52,7 @@ const isSameBytes = (a: Uint8Array, b: Uint8Array): boolean =>
 class LiveSubscription implements ConnectionWaiter, Unsubscribable {
   readonly canWait = true
   /** The servers that have refused since the last answer, the latest one last. */
-  readonly #refusals = new Map<ServerConnection, string>()
+  readonly #refusals = new Map<ServerConnection, RaftError>()
   /** Set while no server answers. */
   #deadline: Unsubscribable | undefined
   #stopWaiting: (() => void) | undefined
@@ -91,8 +91,9 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
       failed: (error) => {
         if (!error.retryable && !isFromWitness(error)) return this.fail(error)
         this.#refusals.delete(server)
-        this.#refusals.set(server, error.message)
-        this.#connectLater()
+        this.#refusals.set(server, error)
+        this.#connectLater(error)
+        if (error.code === 'overloaded') server.onNoRoom(error)
       },
       isUrgent: () => this.#deadline !== undefined,
       dropped: () => this.connect(),
@@ -102,10 +103,12 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
 
   onDeadline(): void {
     const { router, timeout } = this.context
+    const refusal = [...this.#refusals.values()].at(-1)
+    if (refusal instanceof Overloaded) return this.fail(refusal)
     if (!router.pool.isConnected) return this.fail(notConnected(router.pool, timeout.ms))
     const reason = describeServers(router.pool.servers, (server) =>
       knowsLiveQueries(server)
-        ? this.#refusals.get(server)
+        ? this.#refusals.get(server)?.message
         : 'runs rxraft 0.5 or earlier, which has no liveQuery for clients: upgrade it',
     )
     this.fail(new Timeout(timeout.ms, 'none', reason))
@@ -133,8 +136,8 @@ class LiveSubscription implements ConnectionWaiter, Unsubscribable {
     return [...untried, ...this.#refusals.keys()].find(knowsLiveQueries)
   }
 
-  #connectLater(): void {
-    this.#stopAttempt = this.context.router.schedule(() => this.connect())
+  #connectLater(refusal?: RaftError): void {
+    this.#stopAttempt = this.context.router.schedule(() => this.connect(), refusal)
   }
 }
 

@@ -29,6 +29,9 @@ export interface RequestRouterOptions extends ServerPoolOptions {
 /** Milliseconds before a refused request is sent again, unless a new leader is known earlier. */
 const RETRY_DELAY_MS = 50
 
+/** The same for a stream that a full server has refused. Thousands may wait for room. */
+const NO_ROOM_DELAY_MS = 1_000
+
 type SessionState =
   | { readonly phase: 'none' }
   | { readonly phase: 'opening'; readonly waiting: PendingProposal<unknown>[] }
@@ -99,8 +102,9 @@ export class RequestRouter implements PoolOwner, RequestOwner {
   }
 
   /** Calls `what` after the retry delay. The returned function cancels that. */
-  schedule(what: () => void): () => void {
-    const pause = this.options.deadlines.set(RETRY_DELAY_MS, { onDeadline: what })
+  schedule(what: () => void, refusal?: RaftError): () => void {
+    const ms = refusal?.code === 'overloaded' ? NO_ROOM_DELAY_MS : RETRY_DELAY_MS
+    const pause = this.options.deadlines.set(ms, { onDeadline: what })
     return () => pause.unsubscribe()
   }
 

@@ -69,6 +69,8 @@ export interface ConnectionOwner {
   readonly drained: () => void
   /** The `trouble` of the server has changed. */
   readonly review: () => void
+  /** One server has no room for all streams of this client. */
+  readonly dialAll: () => void
   readonly ticked: () => void
   /** The link to the server has spent these milliseconds connecting, or carrying bytes. */
   readonly delayed: (server: ServerConnection, ms: number) => void
@@ -108,6 +110,7 @@ export class ServerConnection {
   #isFlushing = false
   #isInOrder = false
   #hasAnnounced = false
+  #hasServed = false
   #nextId = 1
   #heartbeat: Heartbeat | undefined
 
@@ -280,6 +283,7 @@ export class ServerConnection {
 
   #establish({ connection, id }: ConnectedServer, dialMs: number): void {
     this.id = id
+    this.#hasServed = false
     this.#connection = connection
     this.#heartbeat = new Heartbeat(connection, this.config, {
       isUrgent: () => this.#isUrgent(),
@@ -329,7 +333,14 @@ export class ServerConnection {
     for (const [, handler] of [...this.#handlers]) handler.identified?.()
   }
 
+  /** The server has no room for a stream. A client that it serves otherwise must not lose its place. */
+  onNoRoom({ message }: RaftError): void {
+    if (this.#hasServed && this.#handlers.size > 0) this.owner.dialAll()
+    else this.#setComplaint(message)
+  }
+
   #setComplaint(complaint: string | undefined): void {
+    this.#hasServed ||= complaint === undefined
     if (complaint === this.#complaint) return
     this.#complaint = complaint
     this.owner.review()

@@ -4,6 +4,7 @@ import type { Announcement } from './announcements.ts'
 import type { ClientConfig } from './clientConfig.ts'
 import type { ConnectionStatus } from './connectionStatus.ts'
 import { describeServers, takesNoCommands } from './describeServers.ts'
+import { DialChoice } from './dialChoice.ts'
 import type { Endpoint } from './endpoint.ts'
 import { pageEvents } from './pageEvents.ts'
 import { Redial } from './redial.ts'
@@ -44,7 +45,7 @@ const MAX_DISCOVERED_SERVERS = 64
 /** Shorter delays are those of any link. */
 const SLOW_MS = 250
 
-/** Keeps a connection to each address, and chooses the one that gets the requests. */
+/** Keeps the connections that the client needs, and chooses the one that gets the requests. */
 export class ServerPool implements ConnectionOwner {
   /** The server that gets commands and queries. */
   route: ServerConnection | undefined
@@ -60,6 +61,7 @@ export class ServerPool implements ConnectionOwner {
   readonly #configured: readonly ServerConnection[]
   readonly #choice: RouteChoice
   readonly #redial: Redial
+  readonly #dials: DialChoice
 
   constructor(
     private readonly config: ClientConfig,
@@ -68,6 +70,8 @@ export class ServerPool implements ConnectionOwner {
   ) {
     for (const endpoint of options.servers) this.#add(endpoint)
     this.#configured = [...this.servers]
+    const isPage = options.servers.every(({ kind }) => kind !== 'tcp')
+    this.#dials = new DialChoice(config, this.servers, !isPage)
     this.#choice = new RouteChoice(config.scheduler, () => this.changed())
     this.#redial = new Redial(
       config,
@@ -101,10 +105,11 @@ export class ServerPool implements ConnectionOwner {
 
   start(): void {
     this.#running.add(
-      pageEvents().subscribe((event) => this.servers.forEach((it) => it.probe(event === 'online'))),
+      pageEvents().subscribe((event) =>
+        this.#dials.dialled.forEach((it) => it.probe(event === 'online')),
+      ),
     )
     this.review()
-    for (const server of [...this.servers]) server.start()
   }
 
   /** Returns the requests that were in flight. */
@@ -112,6 +117,7 @@ export class ServerPool implements ConnectionOwner {
     this.#running.unsubscribe()
     this.#choice.stop()
     this.#redial.stop()
+    this.#dials.stop()
     this.route = undefined
     for (const server of this.servers) server.stop()
     this.#status$.next(Object.freeze({ state: 'closed', reason: 'the client is closed' }))
@@ -120,14 +126,23 @@ export class ServerPool implements ConnectionOwner {
   }
 
   announce(announcement: Announcement): void {
+    this.dialAll()
     this.#announcements.push(announcement)
     announcement.update(this.servers)
   }
 
   /** A request finds no server. A refused client asks again, because its user may have logged in since. */
   demand(): void {
+    if (this.owner.hasCalls()) this.dialAll()
     if (this.refusal !== undefined) for (const server of this.#configured) server.hurry()
     this.#redial.review(this.#configured, this.servers)
+  }
+
+  /** Calls go to the leader, and announcements to every server. */
+  dialAll(): void {
+    if (this.#dials.needsAll) return
+    this.#dials.needsAll = true
+    this.review()
   }
 
   changed(): void {
@@ -148,7 +163,8 @@ export class ServerPool implements ConnectionOwner {
 
   review(): void {
     if (this.isClosed) return
-    this.#routeTo(this.#choice.choose(this.servers, this.route))
+    this.#dials.review()
+    if (this.#dials.needsAll) this.#routeTo(this.#choice.choose(this.servers, this.route))
     this.#redial.review(this.#configured, this.servers)
     this.#status$.next(Object.freeze(this.#status()))
   }
@@ -197,17 +213,15 @@ export class ServerPool implements ConnectionOwner {
     if (!this.options.discover || address === '') return
     if (this.servers.length >= servers.length + MAX_DISCOVERED_SERVERS) return
     try {
-      this.#add(locate(address))?.start()
+      this.#add(locate(address))
     } catch {
       // Ignore an address that must not be dialled: the configured servers may do.
     }
   }
 
-  /** Returns the new connection, or `undefined` if there is one to this address already. */
-  #add(endpoint: Endpoint): ServerConnection | undefined {
-    if (this.servers.some((it) => it.endpoint.name === endpoint.name)) return undefined
+  #add(endpoint: Endpoint): void {
+    if (this.servers.some((it) => it.endpoint.name === endpoint.name)) return
     const server = new ServerConnection(endpoint, this.config, this.options.codecs, this)
     this.servers.push(server)
-    return server
   }
 }

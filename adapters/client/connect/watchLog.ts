@@ -112,8 +112,9 @@ class WatchSubscription<T> implements ConnectionWaiter {
       },
       identified: () => void this.#staysInCluster(server),
       failed: (error: RaftError) => {
-        if (error.retryable) this.#stopAttempt = this.router.schedule(() => this.connect())
+        if (error.retryable) this.#stopAttempt = this.router.schedule(() => this.connect(), error)
         else this.subscriber.error(error)
+        if (error.code === 'overloaded') server.onNoRoom(error)
       },
       dropped: () => this.connect(),
     })

@@ -1,5 +1,6 @@
 import {
   filter,
+  finalize,
   mergeMap,
   raceWith,
   Subject,
@@ -11,6 +12,7 @@ import {
 import { innerOf } from '../../../lib/boundary/operatorRows.ts'
 import { Overloaded, Stopped } from '../../../lib/protocol/errors.ts'
 import { SequenceMap } from '../../../lib/protocol/support/sequenceMap.ts'
+import { noMemory } from '../../../lib/support/clientMemory.ts'
 import type { Connection } from '../../net/connection.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { frame, type Frame, malformed, type Malformed } from '../../net/frame.ts'
@@ -30,6 +32,7 @@ import type { Ending } from './gracefulEnd.ts'
 import type { Listener } from './listener.ts'
 import { lastAnswer } from './liveAnswers.ts'
 import type { HangUp } from './hangUps.ts'
+import { HeldAnswer } from './heldAnswer.ts'
 import { LiveSender } from './liveSender.ts'
 import { LogTailer } from './logTailer.ts'
 import { Permissions } from './permissions.ts'
@@ -38,13 +41,16 @@ import { readRequest, type ClientRequest } from './requestTable.ts'
 import type { Recipient } from './responseBudget.ts'
 import { Responses } from './responses.ts'
 import { tailCommits, tailTopic, type StreamTarget } from './streams.ts'
-import { MAX_WAITING, WaitingRequests } from './waitingRequests.ts'
+import { WaitingRequests } from './waitingRequests.ts'
 
 /** Bytes that a client has not read yet at which the server stops reading its requests. */
 const MAX_UNSENT_BYTES = 4 * 1024 * 1024
 
 /** Bytes not sent yet at which the server stops reading the log for a client's watches. */
 const WATCH_HIGH_WATER_MARK = 1024 * 1024
+
+/** No further pong is written while the last one waits behind so many bytes. */
+const UNSENT_PONG_BYTES = 256
 
 const isStream = (request: unknown): request is LogTailer<unknown> | LiveSender =>
   request instanceof LogTailer || request instanceof LiveSender
@@ -73,6 +79,8 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
   readonly #abandoned$ = new Subject<Error>()
   #isEnding = false
   #openRequests = 0
+  /** The bytes that were written before the last pong. */
+  #pongAt = 0
 
   constructor(
     readonly connection: Connection,
@@ -197,9 +205,10 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
   /** Do not answer pings while the client does not read: pongs would pile up. */
   #sendPong(ping: Uint8Array): void {
     this.onPing?.(ping)
-    const { socket } = this.connection
-    if (socket.writableLength <= MAX_UNSENT_BYTES)
-      this.connection.write(frame('pong', ping.slice()))
+    const { socket, sent } = this.connection
+    if (this.#pongAt - sent > UNSENT_PONG_BYTES) return
+    this.#pongAt = sent + socket.writableLength
+    this.connection.write(frame('pong', ping.slice()))
   }
 
   #read(headReader: ByteReader, body: Uint8Array): Malformed | void {
@@ -240,7 +249,9 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
     const misplaced = this.listener.role.refusalOf(request)
     if (misplaced !== undefined) return misplaced
     if (this.#waiting.isFull)
-      return new Overloaded(`${MAX_WAITING} requests of this client wait for their checks already`)
+      return new Overloaded(
+        `${this.#waiting.size} requests of this client wait for their checks already`,
+      )
     const checked = this.#first.takeFor(request)
     const refusal = decodePiece(request, this.listener.node, this.#responses.codec, this.memory)
     if (checked !== undefined) {
@@ -311,9 +322,11 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
     const error = (cause: unknown): void => this.#fail(id, cause)
     const next = (answer: A): void => {
       if (budget.hasRoom(this)) return this.#answer(id, answer)
-      const room$ = budget.waitForRoom(this)
+      const held = new HeldAnswer(answer)
+      if (!held.keep('calls')) return error(noMemory())
+      const room$ = budget.waitForRoom(this).pipe(finalize(() => held.release()))
       this.#requests.remove(id)
-      this.#track(id, room$.subscribe({ next: () => this.#answer(id, answer), error }))
+      this.#track(id, room$.subscribe({ next: () => this.#answer(id, held.answer as A), error }))
     }
     // The errors of a client must not hold up those of the application.
     const answer$ = innerOf(node, 'query')(value as Q, { consistency })
@@ -343,6 +356,8 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
   }
 
   #stream(id: number, tail: (target: StreamTarget) => LogTailer<unknown> | LiveSender): undefined {
+    // Its argument counts with the streams, and must not keep large queries waiting.
+    this.memory.release(id)
     let hasFailed = false
     const fail = (error: unknown): void => {
       hasFailed = true
@@ -378,11 +393,13 @@ export class ClientHandler<C, R, Q, A> implements Recipient, Ending {
 
   #finish(id: number): void {
     this.#requests.remove(id)
+    this.memory.close(id)
     this.#release(id)
   }
 
   #fail(id: number, error: unknown): undefined {
     this.#finish(id)
+    this.listener.entrance.onRequestFailure(error)
     this.#responses.failed(id, error)
   }
 

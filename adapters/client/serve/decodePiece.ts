@@ -15,7 +15,7 @@ export function decodePiece<C>(
   memory: RequestMemory,
 ): Refusal {
   const { id, row, bytes } = request
-  if (row.piece === undefined) return undefined
+  if (row.piece === undefined) return row.needs === 'commits' ? memory.open(request) : undefined
   const isCommand = row.piece === 'command'
   if (isCommand && bytes.length > tools?.maxCommandBytes)
     return new CommandTooLarge(bytes.length, tools.maxCommandBytes)
@@ -23,6 +23,7 @@ export function decodePiece<C>(
   if (request.type === 'liveQuery') request.bytes = new Uint8Array(bytes)
   try {
     request.value = memory.decode(isCommand ? codec : values, bytes, row.piece, id)
+    return isCommand ? undefined : memory.open(request)
   } catch (error) {
     return isRefusal(error) ? error : new InvalidRequest(`malformed ${row.needs}`)
   }

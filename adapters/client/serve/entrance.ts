@@ -1,9 +1,12 @@
 import { tap, type MonoTypeOperatorFunction } from 'rxjs'
+import { messageOf } from '../../../lib/protocol/errors.ts'
+import { NO_MEMORY } from '../../../lib/support/clientMemory.ts'
 import type { NodeTools, RefusalReason } from '../../../lib/types/toolTypes.ts'
 import { clientDescriptors } from '../../disk/descriptors.ts'
 import { ConnectionFailure } from '../../net/failure.ts'
 import { reportFailure, type Report } from '../../net/notices.ts'
 import { ClientRefusal } from './clientRefusal.ts'
+import { NO_MEMORY_ADVICE } from './connectionMemory.ts'
 import type { ListenerConfig } from './listenerConfig.ts'
 
 /** Problems of one reason that are logged at a time. Strangers can make up origins. */
@@ -45,6 +48,11 @@ export class Entrance {
     this.countRefusal(reason)
     if (advice === undefined || this.#adviseOnce(reason, advice))
       reportFailure(this.report, who, cause)
+  }
+
+  /** Call it with the error of a request. */
+  onRequestFailure(error: unknown): void {
+    if (messageOf(error) === NO_MEMORY) this.#adviseOnce('full', NO_MEMORY_ADVICE)
   }
 
   /** Returns a function that says whether there is a file descriptor left for one more client. */

@@ -15,6 +15,7 @@ import {
 } from 'rxjs'
 import { boundaryOf } from '../../../lib/boundary/boundary.ts'
 import { innerOf } from '../../../lib/boundary/operatorRows.ts'
+import { FOR_CLIENT } from '../../../lib/support/clientMemory.ts'
 import type { RaftNode } from '../../../lib/types/node.ts'
 
 /** Milliseconds in which a server must confirm that it is up to date, and between two confirmations. */
@@ -39,7 +40,7 @@ export function liveAnswers<C, R, Q, A>(
   )
   return (query) =>
     confirmed$.pipe(
-      switchMap(() => innerOf(node, 'liveQuery')(query)),
+      switchMap(() => innerOf(node, 'liveQuery')(query, FOR_CLIENT as never)),
       hideFailureOf(node),
       takeUntil(behind$),
     )

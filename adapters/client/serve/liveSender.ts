@@ -1,15 +1,13 @@
 import { startWith, Subject, Subscription, switchMap, tap, type Observable } from 'rxjs'
 import { Stopped } from '../../../lib/protocol/errors.ts'
+import { noMemory } from '../../../lib/support/clientMemory.ts'
 import type { CheckedQuery } from './checkedQuery.ts'
 import type { Refusal } from './checks.ts'
 import { encodeAnswer } from './encodeAnswer.ts'
+import { HeldAnswer } from './heldAnswer.ts'
 import type { StreamTarget } from './streams.ts'
 
 type AnswersTo = (query: unknown) => Observable<unknown>
-
-interface Held {
-  readonly answer: unknown
-}
 
 /**
  * Sends the answers of a live query, one at a time and each after a check. A browser reads its socket however slow
@@ -19,9 +17,9 @@ export class LiveSender {
   readonly #subscription = new Subscription()
   readonly #changed$ = new Subject<void>()
   /** The latest answer, until its check begins. */
-  #latest: Held | undefined
+  #latest: HeldAnswer | undefined
   /** The answer that has passed its check, until there is room for it. */
-  #allowed: Held | undefined
+  #allowed: HeldAnswer | undefined
   #phase: 'first' | 'wanted' | 'sending' | 'sent' = 'first'
   /** No further answer will come, so the latest does not wait for the client to ask. */
   #isComplete = false
@@ -32,8 +30,10 @@ export class LiveSender {
     private readonly target: StreamTarget,
   ) {
     const next = (answer: unknown): void => {
-      this.#latest = { answer }
+      this.#latest?.release()
+      const held = (this.#latest = new HeldAnswer(answer))
       this.pump()
+      if (!held.keep('streams')) this.#fail(noMemory())
     }
     const complete = (): void => {
       this.#isComplete = true
@@ -80,25 +80,31 @@ export class LiveSender {
 
   unsubscribe(): void {
     this.#subscription.unsubscribe()
+    this.#latest?.release()
+    this.#allowed?.release()
   }
 
-  #onDecided(held: Held, refusal: Refusal): void {
-    if (refusal !== undefined) return this.#fail(refusal)
-    if (!this.query.hasChanged()) return this.#allow(held)
+  #onDecided(held: HeldAnswer, refusal: Refusal): void {
+    const isWanted = refusal === undefined && !this.#subscription.closed
+    if (isWanted && !this.query.hasChanged()) return this.#allow(held)
+    held.release()
+    if (!isWanted) return this.#fail(refusal)
     // The answers so far belong to a query that the check no longer allows.
+    this.#latest?.release()
     this.#latest = undefined
     this.#phase = 'first'
     this.#changed$.next()
   }
 
-  #allow(held: Held): void {
+  #allow(held: HeldAnswer): void {
     this.#allowed = held
     this.pump()
   }
 
-  #send({ answer }: Held): void {
+  #send({ answer }: HeldAnswer): void {
     const { id, responses, isFull } = this.target
     if (isFull()) return
+    this.#allowed?.release()
     this.#allowed = undefined
     this.#phase = 'sent'
     try {

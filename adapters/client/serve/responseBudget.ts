@@ -28,12 +28,15 @@ const WAIT_MS = 30_000
 /** About the memory of a response that waits: a list of 1,000 references. */
 const WAITER_BYTES = 64 * 1024
 
+/** What a socket keeps for a write that waits, besides its bytes. */
+const WRITE_BYTES = 1024
+
 /**
  * Bounds the memory of all responses that clients have not read yet. Encode a response only while
  * there is room, and then `spend` its bytes.
  */
 export class ResponseBudget {
-  readonly #held = new Map<Recipient, { bytes: number; movedAt: number }>()
+  readonly #held = new Map<Recipient, { bytes: number; writes: number; movedAt: number }>()
   readonly #waiters = new Set<Waiter>()
   readonly #freed$ = new Subject<void>()
   #used = 0
@@ -53,7 +56,9 @@ export class ResponseBudget {
 
   /** One client gets an eighth, so that it cannot keep the others waiting. */
   hasRoom(recipient: Recipient): boolean {
-    if (this.#used < this.bytes && recipient.unsent < this.bytes / 8) return true
+    const { unsent } = recipient
+    const writes = unsent && (this.#held.get(recipient)?.writes ?? 0)
+    if (this.#used < this.bytes && unsent + WRITE_BYTES * writes < this.bytes / 8) return true
     this.#wasShort = true
     this.#sweepSoon()
     return false
@@ -62,8 +67,10 @@ export class ResponseBudget {
   /** Counts bytes that were written to a client, until it has read them. */
   spend(recipient: Recipient, bytes: number): void {
     const held = this.#held.get(recipient)
-    if (held) held.bytes += bytes
-    else this.#held.set(recipient, { bytes, movedAt: this.scheduler.now() })
+    if (held) {
+      held.bytes += bytes
+      held.writes++
+    } else this.#held.set(recipient, { bytes, writes: 1, movedAt: this.scheduler.now() })
     this.#used += bytes
     this.#sweepSoon()
   }
@@ -101,9 +108,13 @@ export class ResponseBudget {
     this.#used = 0
     for (const [recipient, held] of this.#held) {
       const { unsent } = recipient
-      if (unsent < held.bytes) held.movedAt = now
+      if (unsent < held.bytes) {
+        held.movedAt = now
+        held.writes *= unsent / held.bytes
+      }
       if (unsent === 0) this.#held.delete(recipient)
-      this.#used += held.bytes = unsent
+      held.bytes = unsent
+      this.#used += unsent + WRITE_BYTES * held.writes
     }
     if (this.#used < this.bytes) return
     for (const [recipient, { movedAt }] of this.#held)

@@ -19,7 +19,7 @@ import { HangUpDetector } from './hangUps.ts'
 import type { ListenerConfig } from './listenerConfig.ts'
 import { liveAnswers } from './liveAnswers.ts'
 import { Pacer } from './pacer.ts'
-import { createPools, RequestMemory } from './requestMemory.ts'
+import { RequestMemory } from './requestMemory.ts'
 import { resolveAllow, type Policy } from './resolveAllow.ts'
 import { ResponseBudget } from './responseBudget.ts'
 import { checkInterval, SignsOfLife } from './signsOfLife.ts'
@@ -88,8 +88,17 @@ function run<C, R, Q, A>(
   const signs = new WeakMap<object, SignsOfLife>()
   const role = new ServerRole(node, options, scheduler)
   const batch = batchPerTurn()
-  const listener = { node, options, maxFrameBytes, role, checks, budget, answersTo, batch }
-  const pools = createPools()
+  const listener = {
+    node,
+    options,
+    maxFrameBytes,
+    role,
+    entrance,
+    checks,
+    budget,
+    answersTo,
+    batch,
+  }
   const handlers = new Set<ClientHandler<C, R, Q, A>>()
   const pacer = new Pacer()
   const endings = new Endings(handlers, scheduler)
@@ -98,7 +107,7 @@ function run<C, R, Q, A>(
     admitClient(hello, config, { clients: handlers.size, isOutvoted, isClosing: endings.isClosing })
   const serve = ({ connection, name, certificate, address, request }: Arrival): void => {
     connection.setFrameLimit(config.maxFrameBytes)
-    const memory = new RequestMemory(pools)
+    const memory = new RequestMemory()
     const caller = { token: request && tokenOf(request), request, certificate, address }
     const handler = new ClientHandler(connection, listener, memory, caller, name)
     const detector = new HangUpDetector(request?.socket ?? connection.socket, scheduler)

@@ -1,12 +1,17 @@
 import type { Unsubscribable } from 'rxjs'
 import { Fifo } from '../../../lib/protocol/support/fifo.ts'
+import { clientMemory, Holding } from '../../../lib/support/clientMemory.ts'
 import type { Decision, Refusal } from './checks.ts'
 import type { ClientRequest } from './requestTable.ts'
 
 /** Requests of one connection that may wait for checks: twice what a client has in flight by default. */
 export const MAX_WAITING = 2048
 
+/** Bytes of a request with a running check. A value of over 4 kB counts in `RequestMemory`. */
+const memoryOf = ({ bytes }: ClientRequest): number => 2_000 + Math.min(4_096, 64 * bytes.length)
+
 interface Waiting {
+  readonly holding: Holding
   readonly request: ClientRequest
   decision: Decision
   /** Nobody waits for the response any more. */
@@ -21,8 +26,15 @@ export class WaitingRequests {
 
   constructor(private readonly onDecided: (request: ClientRequest, refusal: Refusal) => void) {}
 
+  get size(): number {
+    return this.#size
+  }
+
+  /** Nobody knows before a check whether it will wait, so each client may have one. */
   get isFull(): boolean {
-    return this.#size >= MAX_WAITING
+    if (this.#size === 0) return false
+    const { used, limit } = clientMemory().calls
+    return this.#size >= MAX_WAITING || used >= limit / 2
   }
 
   /** Whether the request must not be served before one that waits. */
@@ -32,7 +44,9 @@ export class WaitingRequests {
 
   /** A cancelled request counts until its check ends, so that a client cannot start checks without limit. */
   add(request: ClientRequest, decision: Decision, onEnd?: () => void): Unsubscribable {
-    const waiting: Waiting = { request, decision, isOver: false, onEnd }
+    const holding = new Holding('calls')
+    holding.resize(memoryOf(request), 'forced')
+    const waiting: Waiting = { holding, request, decision, isOver: false, onEnd }
     const { keepsOrder } = request.row
     this.#size++
     if (keepsOrder) this.#inOrder.push(waiting)
@@ -59,8 +73,9 @@ export class WaitingRequests {
       this.#serve(inOrder.shift()!)
   }
 
-  #serve({ request, decision, isOver, onEnd }: Waiting): void {
+  #serve({ holding, request, decision, isOver, onEnd }: Waiting): void {
     this.#size--
+    holding.release()
     onEnd?.()
     if (!isOver) this.onDecided(request, decision as Refusal)
   }

@@ -25,6 +25,7 @@ import { acceptClient, type AuthenticatedClient } from './clientHandshake.ts'
 import { createChallenge, toHex, type HmacAuth } from '../protocol/hmacAuth.ts'
 import { NEEDS_LEADER, READS_CODES, refusalFrame } from '../protocol/refusals.ts'
 import { ClientRefusal } from './clientRefusal.ts'
+import { holdConnection, noRoomToConnect } from './connectionMemory.ts'
 import { RequestChecks } from './requestChecks.ts'
 import type { Arrival, ConnectionHooks } from './serveConnections.ts'
 import type { ListenerConfig } from './listenerConfig.ts'
@@ -86,7 +87,7 @@ export function acceptWebSockets(
       const clients$ = upgrades$.pipe(
         mergeMap((upgrade) =>
           accept(upgrade).pipe(
-            concatMap((stream) => {
+            concatMap(({ stream, onAccepted }) => {
               const checks = new RequestChecks(hooks.reportCheck)
               return acceptClient(stream, id, options, {
                 authenticate: (it) => admitAndAuthenticate(it, upgrade, options, checks),
@@ -94,7 +95,7 @@ export function acceptWebSockets(
                 pacer: hooks.pacer,
                 readsCodes: offers(upgrade.request, READS_CODES),
                 checks,
-              })
+              }).pipe(tap(onAccepted))
             }),
             tap(limiter.releaseFor(upgrade.socket)),
             map((client) => ({
@@ -121,12 +122,14 @@ const addressOf = ({ request, socket }: Upgrade, { proxies }: UpgradeRules): str
 const offers = ({ headers }: IncomingMessage, protocol: string): boolean =>
   (headers['sec-websocket-protocol'] ?? '').split(/\s*,\s*/).includes(protocol)
 
-/** Opens WebSockets, within the limits on file descriptors and unfinished handshakes. */
+/** Opens WebSockets, within the limits on file descriptors, memory and unfinished handshakes. */
 function upgradeToWebSocket(
   { WebSocketServer, scheduler, proxies, mayStay }: AcceptOptions,
   limiter: HandshakeLimiter,
   { role }: ConnectionHooks,
-): (upgrade: Upgrade) => Observable<WebSocketStream> {
+): (
+  upgrade: Upgrade,
+) => Observable<{ readonly stream: WebSocketStream; readonly onAccepted: () => void }> {
   const server = new WebSocketServer({
     noServer: true,
     clientTracking: false,
@@ -163,10 +166,16 @@ function upgradeToWebSocket(
         sayFull('too many unfinished handshakes')
         return subscriber.error(new ClientRefusal('full', 'too many unfinished handshakes'))
       }
+      const onAccepted = holdConnection(socket, request)
+      if (onAccepted === undefined) {
+        const refusal = noRoomToConnect()
+        sayFull(refusal.message)
+        return subscriber.error(refusal)
+      }
       subscriber.add(fromEvent(socket, 'close').subscribe(() => subscriber.complete()))
       server.handleUpgrade(request, socket, head, (webSocket) => {
         answerPings(webSocket, socket)
-        subscriber.next(new WebSocketStream(webSocket, scheduler, socket))
+        subscriber.next({ stream: new WebSocketStream(webSocket, scheduler, socket), onAccepted })
         subscriber.complete()
       })
     })

@@ -1,4 +1,5 @@
 import { Observable } from 'rxjs'
+import { FOR_CLIENT } from '../../../lib/support/clientMemory.ts'
 import { copyState } from '../../../lib/support/copyState.ts'
 import type { MachineStreams } from '../../../lib/types/streams.ts'
 import { queryKey } from '../queryKey.ts'
@@ -13,14 +14,18 @@ export function createLiveQuery<Q, A>(
   source: Source,
   slowViews: SlowViews,
 ): MachineStreams<unknown, never, Q, A>['liveQuery'] {
-  let queries: Queries | undefined
+  let queue: ViewQueue | undefined
+  // Clients have readers of their own, because a lack of memory ends only those.
+  const groups: Queries[] = []
   return (query, isEqual) =>
     new Observable<A>((subscriber) => {
-      queries ??= {
-        queue: new ViewQueue(source, slowViews, presentViews),
+      const isCounted = (isEqual as unknown) === FOR_CLIENT
+      const queries: Queries = (groups[Number(isCounted)] ??= {
+        queue: (queue ??= new ViewQueue(source, slowViews, presentViews)),
         readers: new Map(),
         runs: 0,
-      }
+        isCounted,
+      })
       if (!queries.queue.admit(subscriber)) return
       const key = queryKey(query)
       // The reader may outlive this subscriber, who is then free to change its query.

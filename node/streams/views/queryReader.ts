@@ -4,6 +4,7 @@ import type { Index, Millis } from '../../../lib/protocol/types.ts'
 import { withItems } from '../../../lib/results/iterators.ts'
 import { isWrittenAfter, type Tracked } from '../../../lib/results/tracked.ts'
 import { inOwnContext } from '../../../lib/support/asyncContext.ts'
+import { Holding, noMemory } from '../../../lib/support/clientMemory.ts'
 import type { View } from '../../machines/driver.ts'
 import { contentOf, isSameContent, latestContent, type Content } from '../contents.ts'
 import { flatten } from '../flatten.ts'
@@ -12,6 +13,7 @@ import { isRepairedAfter } from '../source.ts'
 import { titleOfQuery } from './purityAudit.ts'
 import type { ViewQueue } from './queue.ts'
 import { Reader } from './reader.ts'
+import { countReader } from './readerMemory.ts'
 
 /** A live query rests this many times as long as it took. */
 const REST_FACTOR = 4
@@ -24,6 +26,8 @@ export interface Queries {
   readonly readers: Map<unknown, QueryReader>
   /** Numbers the runs. A later one reads a state that is at least as new. */
   runs: number
+  /** Whether they take the memory for clients. */
+  readonly isCounted: boolean
 }
 
 interface Recipient {
@@ -48,6 +52,7 @@ export class QueryReader extends Reader {
   readonly #recipients = new Set<Recipient>()
   #content: Content
   #needsContent = false
+  #holding: Holding | undefined
 
   constructor(
     private readonly queries: Queries,
@@ -125,6 +130,7 @@ export class QueryReader extends Reader {
   #close(): void {
     if (this.#isShared) this.queries.readers.delete(this.key)
     this.#content = undefined
+    this.#holding?.release()
     this.queries.queue.delete(this)
   }
 
@@ -164,10 +170,16 @@ export class QueryReader extends Reader {
     if (era !== queue.era) queue.wake(this)
     const read = reducer && ((state: unknown) => reducer.query(state, this.query))
     queue.sleep(this, index, { ...tracked, result: view.state }, read)
+    if (this.queries.isCounted && !this.#fits()) return this.fail(noMemory())
     // First, because the subscriber may end the node, and the others must catch up then.
     if (this.#recipients.size > 1) queue.deliver(deliver)
     queue.slowViews.onResult(deliver())
     this.#restAfter(start)
+  }
+
+  #fits(): boolean {
+    this.#holding ??= new Holding('streams')
+    return countReader(this.#holding, this.key, this.#content, this.watches?.length)
   }
 
   /** Notes the content of a result. Plain data needs no search for iterators, and no encoding. */
