@@ -70,3 +70,10 @@ it('no timer runs once everything is read', () => {
   runTo(100)
   expect(scheduler.actions).toEqual([])
 })
+
+it('each unread response counts with the memory of its write, however small it is', () => {
+  const { respond } = setUp()
+  const sleeper = respond(1)
+  for (let i = 0; i < 200; i++) respond(1, sleeper)
+  expect(sleeper.unsent).toBe(128)
+})
