@@ -19,7 +19,10 @@ export async function startServers(count: number, heap: number) {
   const ports = await freePorts(2 * count)
   const discover = ports.splice(count).map((port) => `127.0.0.1:${port}`)
   const servers = ports.map((port, i) => {
-    const options = { directory: join(directory, String(i)), ...(count > 1 && { discover, listen: discover[i] }) }
+    const options = {
+      directory: join(directory, String(i)),
+      ...(count > 1 && { discover, listen: discover[i] }),
+    }
     const flags = ['--expose-gc', `--max-old-space-size=${heap}`]
     const child = startNode([...flags, program, JSON.stringify({ port, options })])
     onTestFinished(async () => void (await child.end()))
@@ -38,7 +41,13 @@ export async function startServers(count: number, heap: number) {
   const closePages = (): void => pages.splice(0).forEach((page) => page.close())
   onTestFinished(closePages)
   const openPage = (options: Partial<ConnectOptions> = {}) => {
-    const page = connect({ servers: urls, cluster: 'shop', WebSocket, timeout: Infinity, ...options })
+    const page = connect({
+      servers: urls,
+      cluster: 'shop',
+      WebSocket,
+      timeout: Infinity,
+      ...options,
+    })
     pages.push(page)
     return page
   }

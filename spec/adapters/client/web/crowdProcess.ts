@@ -32,7 +32,9 @@ const machine = defineMachine({
   queries: {
     count: ({ count }) => count,
     rows: ({ count }, { id, length }: Size) =>
-      Array.from({ length: count * length }, (_, row) => ({ title: `row ${row} of the list ${id}`.toUpperCase() })),
+      Array.from({ length: count * length }, (_, row) => ({
+        title: `row ${row} of the list ${id}`.toUpperCase(),
+      })),
     inStock: ({ stock }, { id, length }: Size) =>
       Array.from({ length }).some((_, row) => stock.has(`${id}/${row}`)),
   },

@@ -75,5 +75,6 @@ it('a heap of 2 GiB has room for 10,000 pages', async () => {
   const site = await open()
   const seen = watch(site.client().liveQuery({ type: 'text', bytes: 2_000 }))
   await site.until(() => seen.length > 0)
-  for (const { used, limit } of [connections, streams]) expect(10_000 * used).toBeLessThan(0.7 * limit)
+  for (const { used, limit } of [connections, streams])
+    expect(10_000 * used).toBeLessThan(0.7 * limit)
 })

@@ -17,7 +17,9 @@ function openPage(site: VirtualSite, client = site.client()) {
 
 describe('a page that only watches has one connection', () => {
   it('at any server, even if it is told the address of the leader', async () => {
-    const site = await VirtualSite.open(PATHS.direct, { addressOf: (id) => `ws://${id}:81/clients` })
+    const site = await VirtualSite.open(PATHS.direct, {
+      addressOf: (id) => `ws://${id}:81/clients`,
+    })
     const pages = Array.from({ length: 18 }, () => openPage(site))
     await site.pass(5_000)
     expect(pages.filter(({ shown }) => shown !== 0)).toEqual([])

@@ -9,7 +9,10 @@ type Ask = (page: Page, id: number) => Observable<unknown>
 
 const COUNT = { type: 'count' }
 
-const live = (query: object): Ask => (page, id) => page.liveQuery({ id, ...query })
+const live =
+  (query: object): Ask =>
+  (page, id) =>
+    page.liveQuery({ id, ...query })
 const rows = (length: number) => live({ type: 'rows', length })
 
 /** Reads nothing once it has sent its live queries, as on a laptop that was shut. */
@@ -50,8 +53,7 @@ it.for(BEHAVIOURS)(
     await writer.apply({ type: 'add' })
     await server.until(({ hasRefused }) => hasRefused || name.includes('checks'))
     await writer.apply({ type: 'add' })
-    const { memory, counted, ...rest } = await server.ask('weigh')
-    console.log(name, memory - before.memory, counted, rest.connected, rest.liveQueries) //DEBUG
+    const { memory, counted } = await server.ask('weigh')
     // The rest is compiled code, unread responses, and sockets that are being refused.
     expect(memory - before.memory).toBeLessThan(counted + 8e6)
     closePages()
@@ -71,6 +73,5 @@ it('an idle page takes under 33 kB, also after large frames', { timeout: 120_000
     return servers[0]!.ask('weigh')
   }
   const [before, after] = [await weighAfter(0), await weighAfter(300)]
-  console.log(after.memory - before.memory, after.counted - before.counted) //DEBUG
   expect((after.memory - before.memory) / 300).toBeLessThan(33_000)
 })
