@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { styled, textOf } from '../../../kv/cli/terminal.ts'
 import { frameOf } from '../../../kv/cli/cluster/top/frame.ts'
-import { DAY, members, Story } from '../overview/story.ts'
+import { DAY, members, Story } from '../../extensions/admin/overview/story.ts'
 
 const linesOf = (story: Story, size = { columns: 80, rows: 24 }): string[] =>
   frameOf(story.view(), size).map((line) => textOf(line).trimEnd())

@@ -1,10 +1,10 @@
 import { setImmediate } from 'node:timers/promises'
 import { Subject } from 'rxjs'
 import { expect, it } from 'vitest'
-import { elections } from '../../../extensions/admin/overview/recording/elections.ts'
-import type { Step } from '../../../lib/protocol/turn.ts'
-import { stepWith } from '../../operators/support.ts'
-import { collectGarbage } from '../../support/memory.ts'
+import { elections } from '../../../../extensions/admin/overview/recording/elections.ts'
+import type { Step } from '../../../../lib/protocol/turn.ts'
+import { stepWith } from '../../../operators/support.ts'
+import { collectGarbage } from '../../../support/memory.ts'
 
 it('recording elections keeps no step, whose log would outlive a compaction', async () => {
   const step$ = new Subject<Step>()

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import type { ServerEvent } from '../../../extensions/admin/overview/report.ts'
-import { shortId } from '../../../extensions/admin/overview/view/format.ts'
+import type { ServerEvent } from '../../../../extensions/admin/overview/report.ts'
+import { shortId } from '../../../../extensions/admin/overview/view/format.ts'
 import { members, NOON, Story, textOf } from './story.ts'
 
 const pod = (end: string): string => `shop-backend-7d9f8b6c5d-${end}-3f9a0123456789ab`

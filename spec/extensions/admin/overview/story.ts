@@ -1,13 +1,13 @@
-import type { MemberInfo } from '../../../extensions/admin/memberList.ts'
+import type { MemberInfo } from '../../../../extensions/admin/memberList.ts'
 import {
   foldMessage,
   NOTHING_KNOWN,
   type Message,
   type Overview,
-} from '../../../extensions/admin/overview/overview.ts'
-import type { Report } from '../../../extensions/admin/overview/report.ts'
-import { viewOf } from '../../../extensions/admin/overview/viewOf.ts'
-import type { ClusterView, Sentence } from '../../../extensions/admin/overview/view.ts'
+} from '../../../../extensions/admin/overview/overview.ts'
+import type { Report } from '../../../../extensions/admin/overview/report.ts'
+import { viewOf } from '../../../../extensions/admin/overview/viewOf.ts'
+import type { ClusterView, Sentence } from '../../../../extensions/admin/overview/view.ts'
 
 /** Noon, from which the stories count. */
 export const NOON = new Date('2026-01-02T12:00:00').getTime()

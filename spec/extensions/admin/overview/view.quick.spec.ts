@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import type { Commits, PeerFacts } from '../../../extensions/admin/overview/report.ts'
-import { termColors } from '../../../extensions/admin/ui/termColors.ts'
+import type { Commits, PeerFacts } from '../../../../extensions/admin/overview/report.ts'
+import { termColors } from '../../../../extensions/admin/ui/termColors.ts'
 import { bandOf, DAY, members, NOON, Story, textOf } from './story.ts'
 
 const healthy = (): Story => new Story().led('b', 12, DAY)

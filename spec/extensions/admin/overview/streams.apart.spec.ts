@@ -1,18 +1,18 @@
 import { asyncScheduler, BehaviorSubject, filter, NEVER, of, startWith, Subject } from 'rxjs'
 import type { Members, Step } from 'rxraft'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { memberPages } from '../../../extensions/admin/access/memberPages.ts'
-import { gather } from '../../../extensions/admin/overview/gather.ts'
-import { reportsFrom } from '../../../extensions/admin/overview/gather/reportsFrom.ts'
-import type { Message, Overview } from '../../../extensions/admin/overview/overview.ts'
-import { keysIn } from '../../../kv/overview.ts'
-import { commitsBySecond } from '../../../extensions/admin/overview/recording/commits.ts'
-import type { Commits, Report } from '../../../extensions/admin/overview/report.ts'
-import { watchOverview } from '../../../extensions/admin/overview/watchOverview.ts'
-import { isComplete } from '../../../kv/cli/cluster/clusterView.ts'
+import { memberPages } from '../../../../extensions/admin/access/memberPages.ts'
+import { gather } from '../../../../extensions/admin/overview/gather.ts'
+import { reportsFrom } from '../../../../extensions/admin/overview/gather/reportsFrom.ts'
+import type { Message, Overview } from '../../../../extensions/admin/overview/overview.ts'
+import { keysIn } from '../../../../kv/overview.ts'
+import { commitsBySecond } from '../../../../extensions/admin/overview/recording/commits.ts'
+import type { Commits, Report } from '../../../../extensions/admin/overview/report.ts'
+import { watchOverview } from '../../../../extensions/admin/overview/watchOverview.ts'
+import { isComplete } from '../../../../kv/cli/cluster/clusterView.ts'
 import { members, NOON } from './story.ts'
 
-vi.mock('../../../extensions/admin/overview/gather/reportsFrom.ts', { spy: true })
+vi.mock('../../../../extensions/admin/overview/gather/reportsFrom.ts', { spy: true })
 
 beforeEach(() => void vi.useFakeTimers({ now: NOON }))
 afterEach(() => void vi.useRealTimers())
